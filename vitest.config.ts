@@ -35,8 +35,7 @@ export default defineConfig({
     globalSetup: './scripts/require-server.ts',
     reporters: ['default', './packages/testkit/src/vitest-reporter.ts'],
     testTimeout: 60_000,
-    // What fails once on CI's busy machine is tried again, and named as FLAKY at the end of the output: each such line is a fault to look for.
-    retry: process.env.CI === undefined ? 0 : 2,
+    tags: [{ name: 'extended', description: 'Slow, or needs more than a Redis: not part of `npm test`.' }],
     hookTimeout: 60_000,
     // The contracts' tests run at the same time, as they mostly wait. More of them would make each other late.
     maxConcurrency: 4,
