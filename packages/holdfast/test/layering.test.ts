@@ -230,27 +230,33 @@ function read(file: string): File {
 }
 
 const inLayer = (module: string, layer: string) => module === layer || module.startsWith(`${layer}/`);
-const layerOf = (module: string) => MAY.find(([layer]) => inLayer(module, layer));
+/** The most specific layer wins: `store/memory` has other rules than `store`. */
+const layerOf = (module: string) =>
+  MAY.filter(([layer]) => inLayer(module, layer)).sort(([a], [b]) => b.length - a.length)[0];
+
+function forbiddenImports({ module, imports }: File): string[] {
+  if (LEAVES.includes(module) || inLayer(module, 'integrations')) return [];
+  const [layer, may = []] = layerOf(module) ?? [];
+  if (layer === undefined) return [`${module} is in no layer: add it to this test and to ARCHITECTURE.md`];
+  return imports
+    .filter((target) => !target.startsWith('node:') && !LEAVES.includes(target))
+    .filter((target) => ![layer, ...may].some((allowed) => inLayer(target, allowed)))
+    .map((target) => `${module} → ${target}`);
+}
 
 describe('layers', () => {
   const files = sources(SRC).map(read);
 
-  it('no arrow points upwards', () => {
-    const wrong: string[] = [];
-    const layered = files.filter(
-      ({ module }) => !LEAVES.includes(module) && !inLayer(module, 'integrations'),
-    );
-    for (const { module, imports } of layered) {
-      const [layer = '', may = []] = layerOf(module) ?? [];
-      expect(layer, `${module} stands in no layer: add it to this test and to ARCHITECTURE.md`).not.toBe('');
-      for (const target of imports.filter(
-        (target) => !target.startsWith('node:') && !LEAVES.includes(target),
-      )) {
-        if (!inLayer(target, layer) && !may.some((one) => inLayer(target, one)))
-          wrong.push(`${module} → ${target}`);
-      }
-    }
-    expect(wrong).toEqual([]);
+  it('no import points upwards', () => {
+    expect(files.flatMap(forbiddenImports)).toEqual([]);
+  });
+
+  it.each([
+    ['store/memory/memory-store', 'store/quorum/quorum'],
+    ['acquire/cooldown', 'acquire/waiter'],
+    ['clients/ioredis', 'holdfast'],
+  ])('rejects an import from %s to %s', (module, target) => {
+    expect(forbiddenImports({ module, imports: [target] })).toEqual([`${module} → ${target}`]);
   });
 
   it('leaves import nothing but leaves', () => {
