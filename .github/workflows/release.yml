@@ -5,10 +5,18 @@ on:
     tags: ["v*"]
 permissions:
   contents: read
-  id-token: write
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
   publish:
+    needs: test
+    permissions:
+      contents: read
+      id-token: write
     runs-on: ubuntu-latest
+    env:
+      # npm refuses a prerelease without a dist-tag, and it must not become `latest`.
+      DIST_TAG: ${{ contains(github.ref_name, '-') && 'next' || 'latest' }}
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -17,4 +25,4 @@ jobs:
       - run: npm ci
       - run: npm run check
       - run: node scripts/publish-manifest.mjs "$GITHUB_REF_NAME"
-      - run: npm publish --provenance --access public --ignore-scripts
+      - run: npm publish --provenance --access public --ignore-scripts --tag "$DIST_TAG"
