@@ -1,24 +1,30 @@
+import { readdirSync, readFileSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** These start many busy processes: run after the others, so that they make nobody's clock late. */
 const PROGRAMS = '{examples/{game-company,streaming,soft-cap}/test/**/*,packages/cli/test/crowd}.test.ts';
 const STORMS = 'packages/holdfast/test/{storm/**/*,quorum/storm}.test.ts';
-/** Minutes of exploring and measuring: with `npm run test:lab`. */
-const LAB = ['cli', 'market', 'page', 'steps-locks', 'steps-semaphores', 'step-8'].map(
-  (name) => `packages/lab/test/${name}.test.ts`,
-);
-/** A minute of everything the benchmark measures: beside the checks in `.ci/run`, and with `npm run test:lab`. */
+const LAB = 'packages/lab/test/{cli,market,page,steps-locks,steps-semaphores,step-8}.test.ts';
 const BENCH = 'packages/bench/test/main.test.ts';
-/** Installs the package with every package manager and tool: `npm run test:install`. A quick part of it is in `.ci/run`. */
 const INSTALL = 'packages/holdfast/test/install/*.test.ts';
 /** Their files share a process, since each would load the library and its clients anew, which takes longer than many of them: they leave nothing behind in it. */
 const TOGETHER =
   'packages/holdfast/test/{adapters,behaviour,contract,quorum,simulation,ui,unit}/**/*.test.ts';
 const ALL = ['packages/*/test/**/*.test.ts', 'examples/*/test/**/*.test.ts'];
-const NEVER = '**/node_modules/**';
-const withLab = process.env.HOLDFAST_TEST_LAB !== undefined;
-const withInstall = process.env.HOLDFAST_TEST_INSTALL !== undefined;
+/** To filter by tag, vitest has to load a file. `npm test` saves that time for files that are extended as a whole. */
+const EXCLUDED = [
+  '**/node_modules/**',
+  ...(process.argv.includes('--tags-filter=!extended') ? extendedFiles() : []),
+];
+
+function extendedFiles(): string[] {
+  return ['packages', 'examples']
+    .flatMap((root) => readdirSync(root, { recursive: true }).map((file) => `${root}/${file}`))
+    .filter(
+      (file) => file.endsWith('.test.ts') && readFileSync(file, 'utf8').includes('@module-tag extended'),
+    );
+}
 
 /** Begins with what lasts longest: small files that run a whole contract for each server or client. By size they would come last, and end alone. */
 class ContractsFirst extends BaseSequencer {
@@ -46,7 +52,7 @@ export default defineConfig({
         test: {
           name: 'tests',
           include: ALL,
-          exclude: [NEVER, TOGETHER, PROGRAMS, STORMS, BENCH, ...LAB, ...(withInstall ? [] : [INSTALL])],
+          exclude: [...EXCLUDED, TOGETHER, PROGRAMS, STORMS, BENCH, LAB, INSTALL],
           maxWorkers: 4,
           sequence: { groupOrder: 0 },
         },
@@ -56,7 +62,7 @@ export default defineConfig({
         test: {
           name: 'together',
           include: [TOGETHER],
-          exclude: [NEVER, STORMS],
+          exclude: [...EXCLUDED, STORMS],
           isolate: false,
           maxWorkers: 4,
           sequence: { groupOrder: 0 },
@@ -66,8 +72,8 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'programs',
-          include: withLab ? [PROGRAMS, BENCH, ...LAB] : [PROGRAMS],
-          exclude: [NEVER],
+          include: [PROGRAMS],
+          exclude: EXCLUDED,
           maxWorkers: 1,
           sequence: { groupOrder: 1 },
         },
@@ -77,9 +83,19 @@ export default defineConfig({
         test: {
           name: 'storms',
           include: [STORMS],
-          exclude: [NEVER],
+          exclude: EXCLUDED,
           maxWorkers: 2,
           sequence: { groupOrder: 2 },
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'tools',
+          include: [LAB, BENCH, INSTALL],
+          exclude: EXCLUDED,
+          maxWorkers: 2,
+          sequence: { groupOrder: 3 },
         },
       },
     ],

@@ -1,15 +1,17 @@
-import type { Reporter, SerializedError, TestCase, TestModule, TestRunEndReason } from 'vitest/node';
+import type { Reporter, SerializedError, TestCase, TestModule, TestRunEndReason, Vitest } from 'vitest/node';
 
 /**
- * Prints a summary at the end of the output: a line `FAILED: …` for each failure, a line `FLAKY: …` for each test that passed only at a
- * retry, and `N passed, N failed, N skipped`. It is printed even if the run was aborted. Failures outside of a test (in a file, a hook, an
- * unhandled rejection) are counted, too.
+ * Prints a summary at the end of the output: a line `FAILED: …` for each failure, and `N passed, N failed, N skipped`. It is printed even
+ * if the run was aborted. Failures outside of a test (in a file, a hook, an unhandled rejection) are counted, too. Tests of the other tier
+ * (`--tags-filter=TAG` or `!TAG`) are not counted, so "skipped" means that a test could not run.
  */
 export default class CountsReporter implements Reporter {
   #lines = ['0 passed, 1 failed, 0 skipped'];
+  #filters: readonly string[] = [];
 
   /** Prints at the exit of the process, so that the summary comes after those of all other reporters. */
-  onInit(): void {
+  onInit({ config }: Vitest): void {
+    this.#filters = config.tagsFilter ?? [];
     process.once('exit', () => console.log(this.#lines.join('\n')));
   }
 
@@ -18,7 +20,9 @@ export default class CountsReporter implements Reporter {
     errors: readonly SerializedError[],
     reason: TestRunEndReason,
   ): void {
-    const tests = modules.flatMap((one) => [...one.children.allTests()]);
+    const tests = modules
+      .flatMap((one) => [...one.children.allTests()])
+      .filter((test) => !this.#filters.some((filter) => isFilteredOut(test, filter)));
     const count = (...wanted: string[]) =>
       tests.filter((test) => wanted.includes(test.result().state)).length;
     const failures = [
@@ -27,13 +31,16 @@ export default class CountsReporter implements Reporter {
       ...errors.map((error) => `outside a test: ${firstLine(error)}`),
     ];
     const failed = failures.length || (reason === 'passed' ? 0 : 1);
-    const flaky = tests.filter((test) => test.diagnostic()?.flaky === true);
     this.#lines = [
-      ...flaky.map((test) => `FLAKY: ${failedTest(test)}`),
       ...failures.map((failure) => `FAILED: ${failure}`),
       `${count('passed')} passed, ${failed} failed, ${count('skipped', 'pending')} skipped`,
     ];
   }
+}
+
+function isFilteredOut(test: TestCase, filter: string): boolean {
+  if (test.result().state !== 'skipped') return false;
+  return filter.startsWith('!') ? test.tags.includes(filter.slice(1)) : !test.tags.includes(filter);
 }
 
 function failedTest(test: TestCase): string {

@@ -8,8 +8,8 @@ const VITEST = join(dirname(createRequire(import.meta.url).resolve('vitest/packa
 const FIXTURES = fileURLToPath(new URL('./fixtures/', import.meta.url));
 const REPORTER = fileURLToPath(new URL('../src/vitest-reporter.ts', import.meta.url));
 
-function lastLines(fixture: string): string[] {
-  const args = ['run', '--root', FIXTURES, '--config', 'vitest.fixture.config.mjs', fixture];
+function lastLines(fixture: string, ...options: string[]): string[] {
+  const args = ['run', '--root', FIXTURES, '--config', 'vitest.fixture.config.mjs', fixture, ...options];
   const reporters = ['--reporter', 'default', '--reporter', REPORTER];
   const { stdout } = spawnSync(process.execPath, [VITEST, ...args, ...reporters], { encoding: 'utf8' });
   const lines = stdout.trimEnd().split('\n');
@@ -35,4 +35,11 @@ test.each([
     ],
   ],
   ['no such file', ['0 passed, 1 failed, 0 skipped']],
-])('the last lines of a run: %s', (fixture, lines) => expect(lastLines(fixture)).toEqual(lines), 20_000);
+])('the last lines of a run: %s', (fixture, lines) => expect(lastLines(fixture)).toEqual(lines));
+
+test.each([
+  ['!extended', '1 passed, 0 failed, 0 skipped'],
+  ['extended', '1 passed, 0 failed, 1 skipped'],
+])('tests of the other tier do not count as skipped: %s', (filter, line) => {
+  expect(lastLines('tiers', `--tags-filter=${filter}`)).toEqual([line]);
+});
