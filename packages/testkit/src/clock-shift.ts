@@ -19,6 +19,11 @@ export interface ClockShift {
 
 export type MaybeClockShift = ClockShift | { unavailable: string };
 
+/** Whether this machine has what `makeClockShift` needs: Linux and a C compiler. */
+export function canShiftClock(): boolean {
+  return process.platform === 'linux' && Boolean(onPath('cc'));
+}
+
 /** Compiles the library into `folder`. If that is not possible, the result says why. */
 export async function makeClockShift(folder: string): Promise<MaybeClockShift> {
   if (process.platform !== 'linux')

@@ -8,6 +8,9 @@ import { encodeCommand, type Reply, ReplyError, RespParser } from './resp-parser
 
 export type Arg = string | number | Buffer;
 
+/** Connecting may take this long even if the timeout for replies is shorter. */
+const CONNECT_MS = 5_000;
+
 export interface RespOptions {
   host?: string;
   port?: number;
@@ -17,7 +20,7 @@ export interface RespOptions {
   password?: string;
   /** The certificate (PEM) to trust; gives a TLS connection. */
   ca?: string;
-  /** Milliseconds a connect or a reply may take, then the connection is dropped. Default 5000; 0 waits for ever. */
+  /** Milliseconds a reply may take, then the connection is dropped. Default 5000; 0 waits for ever. */
   timeoutMs?: number;
   /** Called with every reply that answers no command: messages on a subscribed connection. */
   onMessage?: (message: Reply) => void;
@@ -34,7 +37,11 @@ export async function connectResp(options: RespOptions): Promise<RespClient> {
   const socket = openSocket(options);
   const client = new RespClient(socket, timeoutMs, options.onMessage);
   try {
-    await connected(socket, options.ca === undefined ? 'connect' : 'secureConnect', timeoutMs);
+    await connected(
+      socket,
+      options.ca === undefined ? 'connect' : 'secureConnect',
+      timeoutMs && Math.max(timeoutMs, CONNECT_MS),
+    );
     if (password !== undefined) await client.command('AUTH', ...(username ? [username] : []), password);
     return client;
   } catch (error) {

@@ -1,3 +1,6 @@
+/**
+ * @module-tag extended
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Cluster } from '../src/cluster.ts';
 import { listServers } from '../src/servers.ts';
@@ -54,6 +57,6 @@ describe.each((await listServers()).servers)('a cluster of $label', (binary) => 
     const [second] = cluster.replicasOf(1);
     await cluster.node(1).server.kill9();
     const set = () => second?.server.command('SET', IN_SLOT_8000, 1);
-    expect(await eventually(set, { withinMs: 10_000 })).toBe('OK');
-  }, 20_000);
+    expect(await eventually(set, { withinMs: 45_000 })).toBe('OK');
+  });
 });

@@ -17,7 +17,7 @@ beforeEach(async () => {
 });
 afterEach(() => proxy.shutdown());
 
-const through = (timeoutMs = 3_000) => connectResp({ port: proxy.port, timeoutMs });
+const through = (timeoutMs = 0) => connectResp({ port: proxy.port, timeoutMs });
 
 test('bytes pass both ways, and are counted', async () => {
   const client = await through();
@@ -68,7 +68,7 @@ test.each([1, 2, 3])(
 );
 
 test('a silent proxy keeps even the end of a connection to itself', async () => {
-  const client = await through(0);
+  const client = await through();
   await client.command('CLIENT', 'SETNAME', 'behind');
   proxy.silence('down');
   const reply = client.command('BLPOP', 'no such list', 0);
@@ -87,9 +87,10 @@ test('a silent proxy keeps even the end of a connection to itself', async () => 
 
 test('cut and reset end connections, and new ones work', async () => {
   for (const end of ['cut', 'reset'] as const) {
-    const client = await through(0);
+    const client = await through();
+    const { upBytes } = proxy.stats;
     const waiting = client.command('BLPOP', 'no such list', 0);
-    await eventually(() => proxy.stats.upBytes > 0);
+    await eventually(() => proxy.stats.upBytes > upBytes);
     proxy[end]();
     await expect(waiting).rejects.toThrow(end === 'cut' ? /connection closed|ECONNRESET/ : 'ECONNRESET');
   }
@@ -113,7 +114,8 @@ test('refusing keeps new connections out and leaves open ones alone', async () =
 
 test('a server that is down is seen as a reset', async () => {
   await server.kill9();
-  const client = await through();
-  await expect(client.command('PING')).rejects.toThrow(/ECONNRESET|connection closed/);
+  await expect(through().then((client) => client.command('PING'))).rejects.toThrow(
+    /ECONNRESET|connection closed/,
+  );
   await server.restart();
 });

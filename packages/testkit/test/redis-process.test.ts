@@ -1,11 +1,13 @@
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { canShiftClock } from '../src/clock-shift.ts';
+import { isAlive } from '../src/process-table.ts';
 import type { RedisProcess } from '../src/redis-process.ts';
 import { connectResp } from '../src/resp.ts';
 import { startServer } from '../src/start-server.ts';
 import { eventually, freePort } from '../src/wait.ts';
-import { isAlive } from './is-alive.ts';
+import { expectClockOffset } from './clock-offset.ts';
 
 const SECRET = 'p: "#w@rd';
 
@@ -51,20 +53,23 @@ describe('a server', () => {
   });
 
   test('is silent while it is stopped and answers when it goes on', async () => {
-    const client = await server.connect({ timeoutMs: 200 });
+    // No password: the short timeout must not apply to an AUTH.
+    const client = await connectResp({ port: server.port, timeoutMs: 200 });
     server.stop();
     await expect(client.command('PING')).rejects.toThrow('no reply to PING within 200 ms');
     server.cont();
     expect(await server.command('PING')).toBe('PONG');
   });
 
-  test('can be waited for while it still loads', async () => {
-    await server.command('CONFIG', 'SET', 'key-load-delay', 50);
+  test('can be waited for while it still loads', { tags: ['extended'] }, async () => {
+    // Loading takes over 10 s, and the server answers after every 1,024 commands that it has replayed.
+    await server.command('CONFIG', 'SET', 'key-load-delay', 250);
     await server.command('CONFIG', 'REWRITE');
-    await server.pipeline(Array.from({ length: 10_000 }, (_, i) => ['SET', `key ${i}`, i]));
+    await server.pipeline(Array.from({ length: 40_000 }, (_, i) => ['SET', `key ${i}`, i]));
     await server.kill9();
     await server.restart({ until: 'answer' });
     await expect(server.command('GET', 'round')).rejects.toMatchObject({ code: 'LOADING' });
+    await server.kill9();
   });
 });
 
@@ -109,17 +114,20 @@ test('a TLS server answers over TLS and not in the clear', async () => {
   await expect(plain.command('PING')).rejects.toThrow();
 });
 
-test('the clock shift moves TIME and leaves time-outs of running keys to it', async () => {
-  await using server = await startServer({ clockShift: true });
-  const offset = async () => Number(((await server.command('TIME')) as string[])[0]) - Date.now() / 1000;
-  expect(Math.abs(await offset())).toBeLessThan(2);
-  await server.command('SET', 'short', 'x', 'PX', 20_000);
-  await server.shiftClock(30_000);
-  expect(Math.abs((await offset()) - 30)).toBeLessThan(2);
-  await eventually(async () => (await server.command('EXISTS', 'short')) === 0);
-  await server.shiftClock(-60_000);
-  expect(Math.abs((await offset()) + 60)).toBeLessThan(2);
-});
+test.runIf(canShiftClock())(
+  'the clock shift moves TIME and leaves time-outs of running keys to it',
+  { tags: ['extended'] },
+  async () => {
+    await using server = await startServer({ clockShift: true });
+    await expectClockOffset(server, 0);
+    await server.command('SET', 'short', 'x', 'PX', 20_000);
+    await server.shiftClock(30_000);
+    await expectClockOffset(server, 30_000);
+    await eventually(async () => (await server.command('EXISTS', 'short')) === 0);
+    await server.shiftClock(-60_000);
+    await expectClockOffset(server, -60_000);
+  },
+);
 
 test('without the shim, shifting the clock is an error', async () => {
   await using server = await startServer();

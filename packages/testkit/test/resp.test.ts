@@ -3,7 +3,7 @@ import type { RedisProcess } from '../src/redis-process.ts';
 import { connectResp } from '../src/resp.ts';
 import { encodeCommand, ReplyError, RespParser } from '../src/resp-parser.ts';
 import { startServer } from '../src/start-server.ts';
-import { eventually, freePort } from '../src/wait.ts';
+import { closedPort, eventually } from '../src/wait.ts';
 
 describe('the parser', () => {
   test('reads replies that come byte by byte as if they came at once', () => {
@@ -80,6 +80,7 @@ describe('the client', () => {
 
   test('a connection that is closed under a command rejects it', async () => {
     const client = await server.connect({ timeoutMs: 0 });
+    await client.command('PING'); // CLIENT KILL only sees connections that the server has accepted
     const rejected = expect(client.command('BLPOP', 'no such list', 0)).rejects.toThrow(LOST);
     await server.command('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
     await rejected;
@@ -87,6 +88,6 @@ describe('the client', () => {
   });
 
   test('connecting to nobody rejects', async () => {
-    await expect(connectResp({ port: await freePort() })).rejects.toThrow('ECONNREFUSED');
+    await expect(connectResp({ port: await closedPort() })).rejects.toThrow('ECONNREFUSED');
   });
 });

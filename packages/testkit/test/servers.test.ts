@@ -1,7 +1,9 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { canShiftClock } from '../src/clock-shift.ts';
 import { unpackSuite } from '../src/debian-suite.ts';
 import { findServer, listServers, tryFindServer } from '../src/servers.ts';
 import { startServer } from '../src/start-server.ts';
+import { expectClockOffset } from './clock-offset.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 
@@ -30,7 +32,7 @@ test('none stands for a machine without servers', async () => {
   );
 });
 
-test('a suite that is not there is a reason, not an exception', async () => {
+test('a suite that is not there is a reason, not an exception', { tags: ['extended'] }, async () => {
   expect(await unpackSuite('no-such-suite')).toEqual({
     why: expect.stringMatching(/no-such-suite|no apt-get/),
   });
@@ -43,11 +45,14 @@ const { servers, missing } = await listServers();
 test('every server asked for is there', () => expect(missing).toEqual([]));
 
 describe.each(servers)('$label', (binary) => {
-  test('starts, is the version it says, can have its clock shifted, and ends', async () => {
-    await using server = await startServer({ binary, clockShift: true });
-    await server.shiftClock(30_000);
-    const [seconds] = (await server.command('TIME')) as string[];
-    expect(Math.abs(Number(seconds) - Date.now() / 1000 - 30)).toBeLessThan(2);
-    expect(await server.command('INFO', 'server')).toContain(binary.version);
-  });
+  test.runIf(canShiftClock())(
+    'starts, is the version it says, can have its clock shifted, and ends',
+    { tags: ['extended'] },
+    async () => {
+      await using server = await startServer({ binary, clockShift: true });
+      await server.shiftClock(30_000);
+      await expectClockOffset(server, 30_000);
+      expect(await server.command('INFO', 'server')).toContain(binary.version);
+    },
+  );
 });

@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { isAlive, listProcesses } from '../src/process-table.ts';
 import { dyingWithParent } from '../src/processes.ts';
 import { eventually } from '../src/wait.ts';
 import { startWorker } from '../src/workers.ts';
-import { isAlive } from './is-alive.ts';
 
 const SCRIPT = new URL('./fixtures/worker.mjs', import.meta.url);
 const ofType = (type: string) => (message: { type: string }) => message.type === type;
@@ -65,7 +64,9 @@ test.runIf(process.platform === 'linux')('what a worker started dies with it, ev
   worker.send({ task: 'spawn', ...dyingWithParent({ command: 'sleep', args: ['60'] }) });
   const { pid } = (await worker.waitFor(ofType('spawned'))) as unknown as { pid: number };
   // The tie is made between fork and exec: before that nobody could have heard of the child.
-  await eventually(() => readFileSync(`/proc/${pid}/comm`, 'utf8') === 'sleep\n', { what: 'the child runs' });
+  await eventually(() => listProcesses().some((one) => one.pid === pid && one.command === 'sleep 60'), {
+    what: 'the child runs',
+  });
   await worker.kill9();
   await eventually(() => !isAlive(pid), { what: 'the child of the dead worker is gone' });
 });
