@@ -1,6 +1,6 @@
 /** Help, wrong usage, the man page, completion. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Holdfast } from 'holdfast';
@@ -126,13 +126,14 @@ describe('the man page', () => {
     }
   });
 
-  test('is understood by man without a complaint', () => {
-    const { status, stderr, error } = spawnSync(
+  test('is understood by man without a complaint', ({ skip }) => {
+    const help = spawnSync('man', ['--help'], { encoding: 'utf8' });
+    if (!help.stdout?.includes('--warnings')) skip('needs man from man-db');
+    const { status, stderr } = spawnSync(
       'man',
       ['--warnings', '-l', '-Tutf8', fileURLToPath(new URL('../man/holdfast.1', import.meta.url))],
       { encoding: 'utf8', env: { ...process.env, MANWIDTH: '100' } },
     );
-    if (error) return console.warn(`\nNOT RUN: man: ${error.message}\n`);
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
   });
 });
@@ -150,6 +151,27 @@ describe('completion', () => {
     if (shell === 'bash') execFileSync('bash', ['-n'], { input: text });
   });
 
+  /** Completes in bash, with nothing on the PATH but `sh` and the given shell scripts. */
+  function completer(programs: Record<string, string>): (...words: string[]) => string[] {
+    const bin = folder();
+    symlinkSync('/bin/sh', join(bin, 'sh'));
+    for (const [name, code] of Object.entries(programs))
+      writeFileSync(join(bin, name), `#!/bin/sh\n${code}\n`, { mode: 0o755 });
+    const functions = script('bash');
+    return (...words) => {
+      const ask = `PATH=${bin}
+${functions}
+COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(' ')}); COMP_CWORD=${words.length}; _holdfast; printf '%s\\n' "\${COMPREPLY[@]}"`;
+      const env = { ...process.env, REDIS_URL: server.url };
+      return execFileSync('bash', ['-c', ask], { encoding: 'utf8', env }).trim().split('\n').sort();
+    };
+  }
+
+  test('offers no names when the time limit expires before they are listed', () => {
+    const holdfast = `exec "${process.execPath}" -e 'setTimeout(console.log, 30_000, "late")'`;
+    expect(completer({ holdfast, sleep: '' })('show', '')).toEqual(['']);
+  });
+
   test('in bash completes verbs, options, names of locks, and commands behind --; a name is text, never run', async () => {
     const trap = join(folder(), 'ran');
     const redis = new Redis(server.url);
@@ -160,17 +182,14 @@ describe('completion', () => {
     await holdfast.lock('job:7').acquire();
     await holdfast.lock(`$(touch ${trap})`).acquire();
     await holdfast.lock('two words').acquire();
-    const functions = script('bash');
-    // The program itself is asked once: its start takes longer than all the rest.
+    // The real program is asked only once: starting it takes longer than all the rest.
     const names = join(folder(), 'names');
-    const complete = (...words: string[]) => {
-      const ask = `holdfast() { [[ -e ${names} ]] || "${process.execPath}" "${PROGRAM}" "$@" > ${names}; cat ${names}; }
-timeout() { shift; "$@" --within 1m; }
-${functions}
-COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(' ')}); COMP_CWORD=${words.length}; _holdfast; printf '%s\\n' "\${COMPREPLY[@]}"`;
-      const env = { ...process.env, REDIS_URL: server.url };
-      return execFileSync('bash', ['-c', ask], { encoding: 'utf8', env }).trim().split('\n').sort();
-    };
+    const complete = completer({
+      holdfast: `[ -e ${names} ] || "${process.execPath}" "${PROGRAM}" "$@" --within 1m > ${names}; /bin/cat ${names}`,
+      // The script's time limit never expires.
+      sleep: 'while [ -e "$0" ] && kill -0 $PPID; do /bin/sleep 0.1; done',
+      printenv: '',
+    });
     expect(complete('rel')).toEqual(['release']);
     expect(complete('run', '--no')).toEqual(['--no-guard', '--no-wait']);
     expect(complete('show', '')).toEqual(

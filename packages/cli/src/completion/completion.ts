@@ -6,8 +6,16 @@ import type { Command } from 'commander';
 import { EXIT } from '../say/exit.ts';
 import type { Shell } from '../verbs/rest.ts';
 
-/** Lists the lock names for a completion. It has to be quick, so a distant or busy server gives none. */
-const NAMES = 'timeout 2 holdfast ls --names --within 500ms --max-keys 20000 2>/dev/null';
+/**
+ * Lists the lock names for a completion. It has to be quick, so a distant or busy server gives none. `sh` enforces the time limit, because
+ * macOS has no `timeout` command.
+ */
+const NAMES = `sh -c '${[
+  'holdfast ls --names --within 500ms --max-keys 20000 & list=$!',
+  '(sleep 2; kill $list) >/dev/null & timer=$!',
+  'wait $list',
+  'kill $timer',
+].join('; ')}' 2>/dev/null`;
 
 export interface Verb {
   readonly name: string;
@@ -152,7 +160,7 @@ function fish(verbs: readonly Verb[]): string {
         ({ flag, about: its, takesValue }) =>
           `complete -c holdfast ${within} -l ${flag.slice(2)} ${needs(flag, takesValue)}-d ${quoted(its)}`,
       ),
-      ...(takesName ? [`complete -c holdfast ${first} -a '(${NAMES})'`] : []),
+      ...(takesName ? [`complete -c holdfast ${first} -a '(__holdfast_names)'`] : []),
       ...(choices.length > 0 ? [`complete -c holdfast ${first} -a '${choices.join(' ')}'`] : []),
     ];
   });
@@ -171,6 +179,9 @@ function __holdfast_first
       return 1
     end
   end
+end
+function __holdfast_names
+  ${NAMES}
 end
 complete -c holdfast -f
 complete -c holdfast -n '__fish_seen_subcommand_from run; and not __holdfast_first run' -a '(__fish_complete_subcommand --fcs-skip=3)'
