@@ -60,19 +60,6 @@ afterEach(async () => {
   ends = [];
 });
 
-let redisPy: RedisPy | undefined;
-beforeAll(async () => {
-  redisPy = await RedisPy.start(server.port).catch((error: Error) => {
-    console.warn(`\nNOT RUN: audit of locks of redis-py: ${error.message}\n`);
-    return undefined;
-  });
-}, 240_000);
-afterAll(() => redisPy?.[Symbol.asyncDispose]());
-
-async function python(timeoutS: number): Promise<void> {
-  expect(await redisPy?.acquire('report:42', timeoutS)).toBe('acquired');
-}
-
 const TABLE: readonly Row[] = [
   {
     title: 'redlock: a lock of 10 s',
@@ -111,8 +98,6 @@ const TABLE: readonly Row[] = [
     },
     flagged: [],
   },
-  { title: 'redis-py: Lock with a timeout', fill: () => python(30), flagged: [] },
-  { title: 'redis-py: Lock without', fill: () => python(0), flagged: ['no expiry, likely'], never: true },
   {
     title: 'Holdfast: a lock, a semaphore, a read-write lock with three readers, a waiter',
     fill: async () => {
@@ -289,15 +274,26 @@ const TABLE: readonly Row[] = [
   { title: 'a UUID that may be anything', fill: () => redis.set('something', randomUUID()), flagged: [] },
 ];
 
+async function check({ fill, flagged, never }: Row): Promise<void> {
+  await fill();
+  const { code, findings } = await audit();
+  expect(told(findings).map((line) => line.slice(line.lastIndexOf(': ') + 2))).toEqual([...flagged].sort());
+  expect(code).toBe(never ? 1 : 0);
+  for (const { why, todo, what } of findings)
+    for (const text of [why, todo, what]) expect(text.length).toBeGreaterThan(10);
+}
+
 describe('what it must flag, and what it must not', () => {
-  test.each(TABLE)('$title', async ({ title, fill, flagged, never = false }) => {
-    if (title.startsWith('redis-py') && redisPy === undefined) return;
-    await fill();
-    const { code, findings } = await audit();
-    expect(told(findings).map((line) => line.slice(line.lastIndexOf(': ') + 2))).toEqual([...flagged].sort());
-    expect(code).toBe(never ? 1 : 0);
-    for (const { why, todo, what } of findings)
-      for (const text of [why, todo, what]) expect(text.length).toBeGreaterThan(10);
+  test.each(TABLE)('$title', check);
+
+  test.for([
+    { title: 'redis-py: Lock with a timeout', timeoutS: 30, flagged: [] },
+    { title: 'redis-py: Lock without', timeoutS: 0, flagged: ['no expiry, likely'], never: true as const },
+  ])('$title', { tags: ['extended'], timeout: 240_000 }, async (row, { skip }) => {
+    await using python = await RedisPy.start(server.port).catch((error: Error) => skip(error.message));
+    const fill = async (): Promise<void> =>
+      expect(await python.acquire('report:42', row.timeoutS)).toBe('acquired');
+    await check({ ...row, fill });
   });
 
   test('all of them at once are found beside 1,000 ordinary keys, and none of those', async () => {

@@ -1,4 +1,8 @@
-/** Many `holdfast run` at once. */
+/**
+ * Many `holdfast run` at once.
+ *
+ * @module-tag extended
+ */
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -3,7 +3,13 @@ import { randomUUID } from 'node:crypto';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
-import { type RedisProcess, startCluster, startReplica, startServer } from '../../testkit/src/index.ts';
+import {
+  canShiftClock,
+  type RedisProcess,
+  startCluster,
+  startReplica,
+  startServer,
+} from '../../testkit/src/index.ts';
 import type { Finding } from '../src/audit/finding.ts';
 import type { Check } from '../src/doctor/checks.ts';
 import { run } from './support/cli.ts';
@@ -93,7 +99,10 @@ test('too few replicas for a write', async () => {
   });
 });
 
-test('a Cluster: nothing is recommended that it has not', async () => {
+test('a Cluster: nothing is recommended that it has not', {
+  tags: ['extended'],
+  timeout: 120_000,
+}, async () => {
   const cluster = await startCluster({ replicasPerMaster: 1 });
   try {
     const { checks } = await doctor(`redis-cluster://127.0.0.1:${cluster.ports[0]}`);
@@ -102,7 +111,7 @@ test('a Cluster: nothing is recommended that it has not', async () => {
   } finally {
     await cluster.shutdown();
   }
-}, 120_000);
+});
 
 test('a name behind a prefix that is the same key as a name without one', async () => {
   const { url } = await started();
@@ -205,14 +214,18 @@ test('keys or channels that the user may not use', async () => {
   expect(missing).toEqual(['~*', '&holdfast:*']);
 });
 
-test('a quorum whose nodes keep no data, and whose clocks differ', async () => {
-  const nodes = [await started({ clockShift: true }), await started(), await started()];
-  await nodes[0]?.shiftClock(60_000);
-  const { code, checks } = await doctor('', '--quorum', nodes.map(({ url }) => url).join(','));
-  expect(code).toBe(1);
-  expect(checks.persistence?.status).toBe('bad');
-  expect(checks.clocks?.status).toBe('warn');
-});
+test.runIf(canShiftClock())(
+  'a quorum whose nodes keep no data, and whose clocks differ',
+  { tags: ['extended'] },
+  async () => {
+    const nodes = [await started({ clockShift: true }), await started(), await started()];
+    await nodes[0]?.shiftClock(60_000);
+    const { code, checks } = await doctor('', '--quorum', nodes.map(({ url }) => url).join(','));
+    expect(code).toBe(1);
+    expect(checks.persistence?.status).toBe('bad');
+    expect(checks.clocks?.status).toBe('warn');
+  },
+);
 
 test('leaves nothing behind', async () => {
   const { url } = await started();

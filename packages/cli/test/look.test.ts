@@ -149,8 +149,11 @@ describe('ls', () => {
     expect(looked).toBeLessThan(5_500);
   });
 
-  test('marks a holder that has missed a renewal: it is dead, paused or stuck', async () => {
-    await holdfast.lock('fine', { ttlMs: 6_000 }).acquire();
+  test('marks a holder that has missed a renewal: it is dead, paused or stuck', {
+    tags: ['extended'],
+    timeout: 60_000,
+  }, async () => {
+    await holdfast.lock('fine', { ttlMs: 600_000 }).acquire();
     const job = start(server.url, ['run', 'job', '--ttl', '20s', '--', 'sleep', '60']);
     await eventually(async () => (await holdfast.inspect('job')).state === 'held', { withinMs: 20_000 });
     job.child.kill('SIGSTOP');
@@ -163,7 +166,7 @@ describe('ls', () => {
       /\nNO RENEWAL by \S+\/\d+ \(run sleep\) for \S+ s: it is dead, paused or stuck, and its lease ends in /,
     );
     job.child.kill('SIGKILL');
-  }, 60_000);
+  });
 
   test('a name is shown so that one sees where it ends, and show says when nobody knows it', async () => {
     await holdfast.lock('job ').acquire();
@@ -183,7 +186,7 @@ describe('ls', () => {
     expect(stdout).toContain('evil\\u001b[31m\\nname');
   });
 
-  test('scans every master of a Cluster', async () => {
+  test('scans every master of a Cluster', { tags: ['extended'], timeout: 120_000 }, async () => {
     const cluster = await startCluster({ replicasPerMaster: 0 });
     const { Cluster } = await import('ioredis');
     const client = new Cluster(
@@ -207,7 +210,7 @@ describe('ls', () => {
       client.disconnect();
       await cluster.shutdown();
     }
-  }, 120_000);
+  });
 
   async function calls(): Promise<{ scan: number; keys: number }> {
     const info = await redis.info('commandstats');
@@ -337,34 +340,38 @@ describe('release', () => {
     expect(await seats.inspect()).toMatchObject({ held: 1, leases: [{ fencingToken: other.fencingToken }] });
   });
 
-  describe.skipIf(!hasTmux('the question of holdfast release'))('on a terminal', () => {
-    let terminal: Terminal;
-    beforeAll(() => {
-      terminal = new Terminal('release');
-    });
-    afterAll(() => terminal?.shut());
+  describe.skipIf(!hasTmux('the question of holdfast release'))(
+    'on a terminal',
+    { tags: ['extended'] },
+    () => {
+      let terminal: Terminal;
+      beforeAll(() => {
+        terminal = new Terminal('release');
+      });
+      afterAll(() => terminal?.shut());
 
-    test.each([
-      ['n', ['n', 'Enter']],
-      ['Enter alone', ['Enter']],
-      ['Ctrl-C', ['C-c']],
-      ['Ctrl-D', ['C-d']],
-    ])('it asks first; %s leaves all as it was', async (_, keys) => {
-      terminal.holdfast(server.url, 'release orders --force');
-      await terminal.shows(/This releases orders, held by .*\nNobody waits: [\s\S]*Release it\? \[y\/N\]/);
-      terminal.type(...keys);
-      await terminal.shows(/nothing was done\s+ended with 1/);
-      expect((await holdfast.inspect('orders')).fencingToken).toBe(lease.fencingToken);
-    });
+      test.each([
+        ['n', ['n', 'Enter']],
+        ['Enter alone', ['Enter']],
+        ['Ctrl-C', ['C-c']],
+        ['Ctrl-D', ['C-d']],
+      ])('it asks first; %s leaves all as it was', async (_, keys) => {
+        terminal.holdfast(server.url, 'release orders --force');
+        await terminal.shows(/This releases orders, held by .*\nNobody waits: [\s\S]*Release it\? \[y\/N\]/);
+        terminal.type(...keys);
+        await terminal.shows(/nothing was done\s+ended with 1/);
+        expect((await holdfast.inspect('orders')).fencingToken).toBe(lease.fencingToken);
+      });
 
-    test('y releases it', async () => {
-      terminal.holdfast(server.url, 'release orders --force --json');
-      await terminal.shows(/Release it\?/);
-      terminal.type('y', 'Enter');
-      await terminal.shows(/"outcome": "released"[\s\S]*ended with 0/);
-      expect((await holdfast.inspect('orders')).state).toBe('free');
-    });
-  });
+      test('y releases it', async () => {
+        terminal.holdfast(server.url, 'release orders --force --json');
+        await terminal.shows(/Release it\?/);
+        terminal.type('y', 'Enter');
+        await terminal.shows(/"outcome": "released"[\s\S]*ended with 0/);
+        expect((await holdfast.inspect('orders')).state).toBe('free');
+      });
+    },
+  );
 
   test('of a read-write lock: a writer, then all its readers', async () => {
     const doc = holdfast.readWrite('doc');

@@ -1,4 +1,8 @@
-/** What a user gets: the packed package, installed in another folder, without any other. */
+/**
+ * What a user gets: the packed package, installed in another folder, without any other.
+ *
+ * @module-tag extended
+ */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';

@@ -1,5 +1,6 @@
 /** What a verb prints reaches its reader, however slowly that reads; a reader that has seen enough ends the program quietly. */
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -46,7 +47,7 @@ test.each([
   expect(await shell(line)).toEqual({ stdout: `ended ${code}\n`, stderr: '' });
 });
 
-test('output that cannot be written is a failure of one line', async () => {
+test.runIf(existsSync('/dev/full'))('output that cannot be written is a failure of one line', async () => {
   const { stdout, stderr } = await shell('$HOLDFAST ls > /dev/full; echo "ended $?"');
   expect(stdout).toBe('ended 74\n');
   expect(stderr).toMatch(/^holdfast: the output could not be written: ENOSPC.*\n$/);

@@ -87,7 +87,7 @@ describe('every form works', () => {
     await works(server.socketPath ?? '');
   });
 
-  test('redis-sentinel://', async () => {
+  test('redis-sentinel://', { tags: ['extended'] }, async () => {
     const group = await startSentinel();
     ends.push(() => group.shutdown());
     const hosts = group.sentinelPorts.map((port) => `127.0.0.1:${port}`).join(',');
@@ -98,7 +98,7 @@ describe('every form works', () => {
     expect(stderr.trim().split('\n')).toHaveLength(1);
   });
 
-  test('redis-cluster://', async () => {
+  test('redis-cluster://', { tags: ['extended'] }, async () => {
     const cluster = await startCluster({ replicasPerMaster: 0 });
     ends.push(() => cluster.shutdown());
     await works(`redis-cluster://127.0.0.1:${cluster.ports[1]}`);

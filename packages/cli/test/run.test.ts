@@ -1,12 +1,20 @@
 /** `holdfast run`, end to end on a real server. */
-import { execFileSync } from 'node:child_process';
+
 import { once } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { constants } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { eventually, type RedisProcess, startProxy, startServer } from '../../testkit/src/index.ts';
-import { folder, isAlive, lineIn, run, start } from './support/cli.ts';
+import {
+  eventually,
+  isAlive,
+  listProcesses,
+  type RedisProcess,
+  startProxy,
+  startServer,
+} from '../../testkit/src/index.ts';
+import { folder, lineIn, run, start } from './support/cli.ts';
 import { hasTmux, Terminal } from './support/tmux.ts';
 
 let server: RedisProcess;
@@ -28,6 +36,8 @@ afterAll(async () => {
 /** For a command that goes on; not for ever, whatever becomes of the test. */
 const ON = 'i=0; while [ $((i += 1)) -lt 600 ]; do sleep 0.1; done';
 
+/** Shell code that waits until `file` exists, or until the test folder is removed. */
+const untilExists = (file: string): string => `while [ -d ${dir} ] && [ ! -e ${file} ]; do sleep 0.05; done`;
 const ttlOf = (name: string) => redis.pttl(name);
 
 /** Starts a command that says `ready` when it is, and holds the lock until it is ended. */
@@ -37,7 +47,7 @@ async function holder(name: string, options: readonly string[] = [], script = 'r
   const held = start(server.url, ['run', name, '--verbose', ...options, '--shell', '--', line]);
   const pid = Number(await lineIn(file));
   // Said when the guard knows it.
-  await eventually(() => held.text.stderr.includes(`process group ${pid}\n`), { withinMs: 10_000 });
+  await eventually(() => held.text.stderr.includes(`process group ${pid}\n`));
   return { ...held, command: pid };
 }
 
@@ -64,13 +74,12 @@ describe('the command', () => {
 
   test('holds the lock as long as it runs, renewed, and no longer', async () => {
     const name = fresh();
-    const held = await holder(name, ['--ttl', '1s'], 'ready; sleep 3');
-    await eventually(async () => (await ttlOf(name)) > 0);
-    const until = performance.now() + 2_000;
-    while (performance.now() < until) {
-      expect(await ttlOf(name)).toBeGreaterThan(0);
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+    const file = freshFile();
+    const held = await holder(name, ['--ttl', '4s'], `ready; ${untilExists(file)}`);
+    await redis.set(`${name}:unrenewed`, 1, 'PX', 4_000);
+    await eventually(async () => (await redis.exists(`${name}:unrenewed`)) === 0);
+    expect(await ttlOf(name)).toBeGreaterThan(0);
+    writeFileSync(file, '');
     expect((await held.ended).code).toBe(0);
     expect(await redis.exists(name)).toBe(0);
   });
@@ -90,7 +99,7 @@ describe('the command', () => {
 
   test('that a signal ends gives 128 and its number', async () => {
     const { code } = await run(server.url, ['run', fresh(), '--', 'sh', '-c', 'kill -USR1 $$']);
-    expect(code).toBe(128 + 10);
+    expect(code).toBe(128 + constants.signals.SIGUSR1);
   });
 
   test('may be one line for the shell, and only one', async () => {
@@ -179,22 +188,29 @@ describe('busy', () => {
     expect(performance.now() - startedAt).toBeGreaterThan(700);
   });
 
-  test('a long wait is told to whoever wants to know, and to whoever sits before it', async () => {
+  test('a long wait is reported only with --verbose', async () => {
     const waiting = /^holdfast: waiting for job:\d+ \(.+\/\d+ \(the first\), for .+\)$/m;
-    const args = ['run', name, '--wait', '2s'];
-    const told = await run(server.url, [...args, '--verbose', '--', 'true']);
-    expect(told.stderr).toMatch(waiting);
-    const silent = await run(server.url, [...args, '--', 'true']);
+    const told = start(server.url, ['run', name, '--wait', 'forever', '--verbose', '--', 'true']);
+    const silent = await run(server.url, ['run', name, '--wait', '2s', '--', 'true']);
     expect(silent.stderr).not.toMatch(waiting);
-    if (!hasTmux('the line that a long wait prints on a terminal')) return;
-    const terminal = new Terminal('run');
-    try {
-      terminal.holdfast(server.url, [...args, '--', 'true'].join(' '));
-      await terminal.shows(/waiting for job:\d+ \([\s\S]*is busy[\s\S]*ended with 75/);
-    } finally {
-      terminal.shut();
-    }
+    await eventually(() => waiting.test(told.text.stderr));
+    told.child.kill('SIGINT');
+    await told.ended;
   });
+
+  test.runIf(hasTmux('the line that a long wait prints on a terminal'))(
+    'a long wait is reported on a terminal',
+    { tags: ['extended'] },
+    async () => {
+      const terminal = new Terminal('run');
+      try {
+        terminal.holdfast(server.url, `run ${name} --wait 4s -- true`);
+        await terminal.shows(/waiting for job:\d+ \([\s\S]*is busy[\s\S]*ended with 75/);
+      } finally {
+        terminal.shut();
+      }
+    },
+  );
 
   test('a quick job with --at-least runs once, on machines whose clocks differ; ls and show say when it is free again', async () => {
     const [job, file] = [fresh(), freshFile()];
@@ -205,7 +221,7 @@ describe('busy', () => {
       '--at-least',
       '1m',
       '--ttl',
-      '2s',
+      '10s',
       '--shell',
       '--',
       `echo ran >> ${file}`,
@@ -218,7 +234,7 @@ describe('busy', () => {
     expect((await run(server.url, ['show', job])).stdout).toMatch(
       /State: +held by nobody, free again in \d+ s/,
     );
-    expect(await ttlOf(job)).toBeGreaterThan(2_000);
+    expect(await ttlOf(job)).toBeGreaterThan(10_000);
   });
 
   test('--json tells it as one JSON document on stderr', async () => {
@@ -229,7 +245,7 @@ describe('busy', () => {
   test('a wait that a signal ends leaves no place in the queue', async () => {
     const waiting = start(server.url, ['run', name, '--wait', 'forever', '--', 'echo', 'ran']);
     const queue = `holdfast:{${name}}:queue:`;
-    await eventually(async () => (await redis.zcard(queue)) === 1, { withinMs: 10_000 });
+    await eventually(async () => (await redis.zcard(queue)) === 1);
     waiting.child.kill('SIGINT');
     expect(await waiting.ended).toMatchObject({ code: 130, stdout: '' });
     expect(await redis.zcard(queue)).toBe(0);
@@ -249,7 +265,7 @@ test('who waited starts with a full lease as soon as the holder has ended', asyn
     '-c',
     'echo $HOLDFAST_EXPIRES_IN_MS',
   ]);
-  await eventually(async () => (await redis.zcard(`holdfast:{${name}}:queue:`)) === 1, { withinMs: 10_000 });
+  await eventually(async () => (await redis.zcard(`holdfast:{${name}}:queue:`)) === 1);
   first.child.kill('SIGTERM');
   expect((await first.ended).code).toBe(143);
   const { code, stdout } = await next.ended;
@@ -257,7 +273,9 @@ test('who waited starts with a full lease as soon as the holder has ended', asyn
   expect(Number(stdout)).toBeGreaterThan(15_000);
 });
 
-test('--wait counts for a server that is away, too; what was missing in the end is in the exit code', async () => {
+test('--wait counts for a server that is away, too; what was missing in the end is in the exit code', {
+  tags: ['extended'],
+}, async () => {
   const away = await startServer();
   try {
     await away.kill9();
@@ -280,8 +298,11 @@ describe('signals', () => {
     const held = await holder(fresh(), [], `trap 'echo term' TERM; trap 'exit 3' USR1; ${script}`);
     const { pid } = held;
     const children = () =>
-      readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number);
-    const unit = [pid, ...children()];
+      listProcesses()
+        .filter(({ parent }) => parent === pid)
+        .map((child) => child.pid);
+    // holdfast last, so that a pause of this process between two signals does not matter.
+    const unit = [...children(), pid];
     expect(unit).toHaveLength(3);
     for (const one of unit) process.kill(one, 'SIGTERM');
     await eventually(() => held.text.stdout.includes('term'));
@@ -313,9 +334,12 @@ describe('signals', () => {
 
   test('as long as a command ignores SIGTERM it holds the lock', async () => {
     const name = fresh();
-    const held = await holder(name, [], "trap '' TERM; ready; sleep 1.5; exit 4");
+    const file = freshFile();
+    const held = await holder(name, [], `trap 'echo ignored' TERM; ready; ${untilExists(file)}; exit 4`);
     held.child.kill('SIGTERM');
-    await eventually(async () => (await ttlOf(name)) > 0, { withinMs: 100 });
+    await eventually(() => held.text.stdout.includes('ignored'));
+    expect((await run(server.url, ['run', name, '--no-wait', '--', 'true'])).code).toBe(75);
+    writeFileSync(file, '');
     expect((await held.ended).code).toBe(4);
     expect(await redis.exists(name)).toBe(0);
   });
@@ -335,7 +359,7 @@ describe('signals', () => {
 describe('a lease that is lost', () => {
   test('ends the command with SIGTERM, and us with 76', async () => {
     const name = fresh();
-    const held = await holder(name, ['--ttl', '600ms']);
+    const held = await holder(name, ['--ttl', '4s']);
     await redis.del(name);
     const { code, stderr } = await held.ended;
     expect(code).toBe(76);
@@ -343,11 +367,11 @@ describe('a lease that is lost', () => {
     expect(isAlive(held.command)).toBe(false);
   });
 
-  test('ends a whole group that ignores SIGTERM, after --kill-after', async () => {
+  test('ends a whole group that ignores SIGTERM, after --kill-after', { tags: ['extended'] }, async () => {
     const name = fresh();
     const file = freshFile();
     const stubborn = `trap '' TERM; ready; sh -c 'trap "" TERM; echo $$ > ${file}; ${ON}' & ${ON}`;
-    const held = await holder(name, ['--ttl', '600ms', '--kill-after', '500ms'], stubborn);
+    const held = await holder(name, ['--ttl', '4s', '--kill-after', '500ms'], stubborn);
     const grandchild = Number(await lineIn(file));
     await redis.set(name, 'somebody-else');
     expect((await held.ended).code).toBe(76);
@@ -355,10 +379,12 @@ describe('a lease that is lost', () => {
     expect(await redis.get(name)).toBe('somebody-else');
   });
 
-  test('that nobody can renew any more ends the command, --kill-after included, before the next one has the lock', async () => {
+  test('that nobody can renew any more ends the command, --kill-after included, before the next one has the lock', {
+    tags: ['extended'],
+  }, async () => {
     await using proxy = await startProxy(server);
     const [name, file] = [fresh(), freshFile()];
-    const options = ['--url', `redis://127.0.0.1:${proxy.port}`, '--ttl', '6s', '--kill-after', '1s'];
+    const options = ['--url', `redis://127.0.0.1:${proxy.port}`, '--ttl', '15s', '--kill-after', '3s'];
     const stubborn = `trap '' TERM; ready; i=0; while [ $((i += 1)) -lt 2000 ]; do echo on > ${file}; sleep 0.02; done`;
     const held = await holder(name, options, stubborn);
     await lineIn(file);
@@ -380,11 +406,7 @@ describe('a lease that is lost', () => {
     );
     const late = fresh();
     const file = freshFile();
-    const slow = await holder(
-      late,
-      ['--ttl', '20s'],
-      `ready; while [ ! -e ${file} ]; do sleep 0.05; done; exit 0`,
-    );
+    const slow = await holder(late, ['--ttl', '20s'], `ready; ${untilExists(file)}; exit 0`);
     await redis.del(late);
     writeFileSync(file, '');
     const { code, stderr } = await slow.ended;
@@ -394,14 +416,16 @@ describe('a lease that is lost', () => {
 });
 
 describe('kill -9 of holdfast itself', () => {
-  test('the guard ends the command at once; the lock is free when its ttl has run out', async () => {
+  test('the guard ends the command at once; the lock is free when its ttl has run out', {
+    tags: ['extended'],
+  }, async () => {
     const name = fresh();
-    const held = await holder(name, ['--ttl', '2s']);
+    const held = await holder(name, ['--ttl', '4s']);
     held.child.kill('SIGKILL');
     await once(held.child, 'exit');
     const leftMs = await ttlOf(name);
     expect(leftMs).toBeGreaterThan(0);
-    await eventually(() => !isAlive(held.command), { withinMs: 5_000 });
+    await eventually(() => !isAlive(held.command));
     const { code } = await run(server.url, ['run', name, '--wait', '15s', '--', 'true']);
     expect(code).toBe(0);
   });
@@ -414,11 +438,7 @@ describe('kill -9 of holdfast itself', () => {
 
   test('with --no-guard the command runs on', async () => {
     const file = freshFile();
-    const held = await holder(
-      fresh(),
-      ['--no-guard'],
-      `ready; while [ ! -e ${file} ]; do sleep 0.05; done; echo on > ${file}2`,
-    );
+    const held = await holder(fresh(), ['--no-guard'], `ready; ${untilExists(file)}; echo on > ${file}2`);
     held.child.kill('SIGKILL');
     await once(held.child, 'exit');
     writeFileSync(file, '');
@@ -426,10 +446,12 @@ describe('kill -9 of holdfast itself', () => {
   });
 
   test('nothing of the guard is left after a run', async () => {
-    const held = await holder(fresh(), ['--kill-after', '4321s'], 'ready; read line');
+    const seconds = server.port; // identifies this guard among those of other test runs
+    const held = await holder(fresh(), ['--kill-after', `${seconds}s`], 'ready; read line');
     await held.ended;
-    const running = () => execFileSync('ps', ['-eo', 'stat,args'], { encoding: 'utf8' });
-    await eventually(() => !running().includes('holdfast-guard 4321'));
+    await eventually(
+      () => !listProcesses().some(({ command }) => command.endsWith(`holdfast-guard ${seconds}`)),
+    );
   });
 });
 
@@ -456,7 +478,7 @@ describe('a quorum', () => {
     const urls = nodes.map(({ url }) => url).join(',');
     try {
       const args = ['run', 'q', '--quorum', urls, '--', 'sh', '-c', 'echo $HOLDFAST_FENCING_TOKEN'];
-      const held = await holder('q2', ['--quorum', urls, '--ttl', '2s']);
+      const held = await holder('q2', ['--quorum', urls, '--ttl', '6s']);
       const { stdout: listed } = await run(server.url, ['ls', '--quorum', urls]);
       expect(listed).toMatch(/^q2 +lock +1\/1 +\S+\/\d+ \(run sh\)/m);
       expect(await run(server.url, ['release', 'q2', '--quorum', urls, '--force'])).toMatchObject({

@@ -40,7 +40,7 @@ afterAll(async () => {
   await server?.shutdown();
 });
 
-describe.skipIf(!hasTmux('holdfast top on a terminal'))('on a terminal', () => {
+describe.skipIf(!hasTmux('holdfast top on a terminal'))('on a terminal', { tags: ['extended'] }, () => {
   let terminal: Terminal;
   const shows = (pattern: RegExp) => terminal.shows(pattern);
   const type = (...keys: string[]) => terminal.type(...keys);

@@ -45,7 +45,7 @@ test('listens on 127.0.0.1 alone, and ends with Ctrl-C', async () => {
   });
 });
 
-describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', () => {
+describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended'] }, () => {
   let browser: Browser;
   let tab: Page;
   let said: string[];
