@@ -20,7 +20,8 @@ export class PriceServer {
   }
 
   private constructor() {
-    this.server = createServer((request, response) => this.answer(request, response));
+    // A hang-up and the next holder's request can arrive in one turn of the event loop. Handle the hang-up first.
+    this.server = createServer((request, response) => setImmediate(() => this.answer(request, response)));
     this.timer = setInterval(() => this.push(), PUSH_EVERY_MS);
   }
 
@@ -36,6 +37,7 @@ export class PriceServer {
 
   private answer(request: IncomingMessage, response: ServerResponse): void {
     if (request.method === 'HEAD') return void response.end();
+    if (!request.socket.readable) return;
     const ticket = ticketOf(request);
     if (!this.makeRoom(ticket)) return void response.writeHead(409).end();
     const connection = this.judge.admit(ticket);
@@ -53,7 +55,8 @@ export class PriceServer {
     const before = this.judge.open.find((connection) => connection.seat === seat);
     if (!before) return true;
     if (before.token >= token) return false;
-    before.displaced = true;
+    // The response emits `close` only some turns after its socket has ended.
+    before.displaced = this.streams.get(before)?.socket?.readable === true;
     this.judge.close(before);
     this.streams.get(before)?.destroy();
     return true;
