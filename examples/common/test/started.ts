@@ -1,13 +1,13 @@
 /* An example program as a child process, as its user starts it. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
+import { descendantsOf, listProcesses, type ProcessEntry } from '@holdfast/testkit';
 
 interface Ended {
   code: number | null;
   stdout: string;
   stderr: string;
-  tookMs: number;
 }
 
 class Started {
@@ -18,7 +18,6 @@ class Started {
 
   /** Without what the tests themselves were told: where a server is, and whether to use colours. */
   constructor(main: URL, args: string[], env: Record<string, string>) {
-    const startedAt = performance.now();
     const { REDIS_URL, FORCE_COLOR, HOLDFAST_TEST_SERVERS, ...own } = process.env;
     this.child = spawn(process.execPath, [fileURLToPath(main), ...args], { env: { ...own, ...env } });
     this.child.stdout?.setEncoding('utf8').on('data', (text) => {
@@ -31,20 +30,38 @@ class Started {
       code,
       stdout: this.stdout,
       stderr: this.stderr,
-      tookMs: performance.now() - startedAt,
     }));
   }
 
-  /** The processes that it has started, and those that these have. */
-  descendants(): { pid: number; command: string }[] {
-    const lines = execFileSync('ps', ['-eo', 'pid=,ppid=,args='], { encoding: 'utf8' }).trim().split('\n');
-    const all = lines.flatMap((line) => {
-      const [, own, parent, command = ''] = /^\s*(\d+)\s+(\d+)\s+(.*)$/.exec(line) ?? [];
-      return own ? [{ pid: Number(own), parent: Number(parent), command }] : [];
+  /** Resolves as soon as the program has printed `text`. Rejects with its output if it exits first. */
+  printed(text: string): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        if (this.stdout.includes(text)) resolve();
+      };
+      this.child.stdout?.on('data', check);
+      check();
+      this.ended.then(
+        ({ code }) =>
+          reject(new Error(`exited with ${code} before "${text}":\n${this.stdout}${this.stderr}`)),
+        reject,
+      );
     });
-    const below = (root: number): typeof all =>
-      all.filter(({ parent }) => parent === root).flatMap((each) => [each, ...below(each.pid)]);
-    return below(this.child.pid ?? 0).filter(({ command }) => !command.startsWith('ps '));
+  }
+
+  descendants(): ProcessEntry[] {
+    return this.child.pid === undefined ? [] : descendantsOf(this.child.pid);
+  }
+
+  /** Sends SIGINT and returns the descendants at that moment. The program is paused while they are listed, so it cannot finish first. */
+  interrupt(): ProcessEntry[] {
+    this.child.kill('SIGSTOP');
+    try {
+      return this.descendants();
+    } finally {
+      this.child.kill('SIGINT');
+      this.child.kill('SIGCONT');
+    }
   }
 }
 
@@ -53,13 +70,8 @@ export function starter(main: URL) {
   return (args: string[] = [], env: Record<string, string> = {}) => new Started(main, args, env);
 }
 
-export function isAlive({ pid }: { pid: number }): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch {
-    return false;
-  }
+export function survivors(processes: readonly ProcessEntry[]): ProcessEntry[] {
+  return listProcesses().filter(({ pid }) => processes.some((one) => one.pid === pid));
 }
 
 export function longestLine(text: string): number {

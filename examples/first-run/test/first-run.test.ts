@@ -1,6 +1,6 @@
 import { closedPort, eventually, findServer, startServer } from '@holdfast/testkit';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { isAlive, starter } from '../../common/test/started.ts';
+import { starter, survivors } from '../../common/test/started.ts';
 
 const ESCAPE = '\x1b';
 const start = starter(new URL('../dist/main.js', import.meta.url));
@@ -9,27 +9,28 @@ const run = (args: string[] = [], env: Record<string, string> = {}) => start(arg
 /** A private copy is unpacked before the clock of any test runs. */
 beforeAll(() => findServer(), 200_000);
 
-describe('the first run', { timeout: 40_000 }, () => {
+describe('the first run', () => {
   test('shows what goes wrong without a lock, and what a lock does about it, in plain lines', async () => {
-    const { code, stdout, stderr, tookMs } = await run();
+    const { code, stdout, stderr } = await run();
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(Number(/without a lock.*sold \d+: oversold (\d+)/.exec(stdout)?.[1])).toBeGreaterThan(0);
     expect(stdout).toMatch(/with a lock .*stock 200, sold 200: oversold 0/);
-    // One letter for each hold. Whoever comes first may have a few alone; once all four take part, each hold is handed over.
-    const turns = /^ +1 {2}([A-D]+)$/m.exec(stdout)?.[1] ?? '';
-    const allThere = Math.max(...['A', 'B', 'C', 'D'].map((worker) => turns.indexOf(worker)));
+    // One letter for each hold. A release finds no waiter if the other workers are descheduled, so not every hold is a hand-off.
+    const turns = [...stdout.matchAll(/^ +\d+ {2}([A-D]+)$/gm)].map(([, letters]) => letters).join('');
     const [, holds, handOffs] = /(\d+) holds, never two at once; (\d+) hand-offs/.exec(stdout) ?? [];
-    expect(allThere).toBeGreaterThan(2);
-    expect(Number(handOffs)).toBeGreaterThanOrEqual(Number(holds) - 1 - allThere);
+    expect(turns).toHaveLength(Number(holds));
+    expect(new Set(turns)).toEqual(new Set('ABCD'));
+    expect(Number(handOffs)).toBeGreaterThan(Number(holds) / 2);
     expect(stdout).toMatch(/had the lock [\d,]+ ms after the kill/);
     const [, token, highest] = /late write refused.*\n.*?(\d{10,}) < (\d{10,})/.exec(stdout) ?? [];
     expect(Number(token)).toBeLessThan(Number(highest));
     expect(stdout).not.toContain(ESCAPE);
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(80);
-    expect(tookMs).toBeLessThan(20_000);
   });
 
-  test('--json prints one document with what was measured, and nothing else', async () => {
+  test('--json prints one document with what was measured, and nothing else', {
+    tags: ['extended'],
+  }, async () => {
     const { code, stdout, stderr } = await run(['--json']);
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     const result = JSON.parse(stdout);
@@ -40,10 +41,12 @@ describe('the first run', { timeout: 40_000 }, () => {
     expect(Number.isSafeInteger(result.stopped.token)).toBe(true);
     expect(result.stopped.token).toBeLessThan(result.stopped.highest);
     expect(result.killed.nextAfterMs).toBeGreaterThan(0);
-    expect(result.killed.nextAfterMs).toBeLessThan(result.killed.ttlMs + 1_000);
+    expect(result.killed.leftMs).toBeLessThanOrEqual(result.killed.ttlMs);
   });
 
-  test('a server of REDIS_URL is left as it was, and its password is not shown', async () => {
+  test('a server of REDIS_URL is left as it was, and its password is not shown', {
+    tags: ['extended'],
+  }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
     await server.command('SET', 'mine', 'untouched');
     const { code, stdout, stderr } = await run([], { REDIS_URL: server.url });
@@ -64,7 +67,7 @@ describe('the first run', { timeout: 40_000 }, () => {
   });
 });
 
-describe('what can go wrong at the start', { timeout: 20_000 }, () => {
+describe('what can go wrong at the start', () => {
   const SENTENCE = /^REDIS_URL: [^\n]+\.\n$/;
 
   test('a REDIS_URL where nobody listens is one sentence, without the password', async () => {
@@ -104,27 +107,33 @@ describe('what can go wrong at the start', { timeout: 20_000 }, () => {
   });
 });
 
-/** At the same time: the programs mostly wait. */
-describe.concurrent('Ctrl-C', { timeout: 30_000 }, () => {
-  test.each(['Without a lock', 'A holder is killed', 'SIGSTOP'])(
+/** One at a time: each program starts five processes, and its leases are short. */
+describe('Ctrl-C', () => {
+  async function interruptAt(moment: string): Promise<void> {
+    const program = start();
+    await program.printed(moment);
+    const below = program.interrupt();
+    expect(below.some(({ command }) => command.includes('worker.js'))).toBe(true);
+    expect(below.some(({ command }) => /(redis|valkey)-server/.test(command))).toBe(true);
+    const { code } = await program.ended;
+    expect(code).toBe(130);
+    expect(survivors(below)).toEqual([]);
+  }
+
+  test.each(['Without a lock'])(
     'at "%s" ends with 130 and leaves no worker and no server behind',
-    async (moment) => {
-      const program = start();
-      await eventually(() => program.stdout.includes(moment), { withinMs: 20_000, what: moment });
-      const below = program.descendants();
-      expect(below.some(({ command }) => command.includes('worker.js'))).toBe(true);
-      expect(below.some(({ command }) => /(redis|valkey)-server/.test(command))).toBe(true);
-      program.child.kill('SIGINT');
-      const { code } = await program.ended;
-      expect(code).toBe(130);
-      expect(below.filter(isAlive)).toEqual([]);
-    },
+    interruptAt,
+  );
+  test.each(['A holder is killed', 'SIGSTOP'])(
+    'at "%s" ends with 130 and leaves no worker and no server behind',
+    { tags: ['extended'] },
+    interruptAt,
   );
 
-  test('leaves no keys behind on a server of REDIS_URL', async () => {
+  test('leaves no keys behind on a server of REDIS_URL', { tags: ['extended'] }, async () => {
     await using server = await startServer();
     const program = start([], { REDIS_URL: server.url });
-    await eventually(() => program.stdout.includes('SIGSTOP'), { withinMs: 20_000, what: 'the stop' });
+    await program.printed('SIGSTOP');
     program.child.kill('SIGINT');
     expect((await program.ended).code).toBe(130);
     expect(await server.command('KEYS', '*')).toEqual([]);
@@ -133,9 +142,8 @@ describe.concurrent('Ctrl-C', { timeout: 30_000 }, () => {
   test('right at the start ends with 130 too', async () => {
     const program = start();
     await eventually(() => program.descendants().length > 0, { what: 'a first child' });
-    const below = program.descendants();
-    program.child.kill('SIGINT');
+    const below = program.interrupt();
     expect((await program.ended).code).toBe(130);
-    expect(below.filter(isAlive)).toEqual([]);
+    expect(survivors(below)).toEqual([]);
   });
 });

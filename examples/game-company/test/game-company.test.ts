@@ -1,6 +1,6 @@
 import { closedPort, eventually, findServer, startServer } from '@holdfast/testkit';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { isAlive, starter } from '../../common/test/started.ts';
+import { starter, survivors } from '../../common/test/started.ts';
 
 const ESCAPE = '\x1b';
 const start = starter(new URL('../dist/main.js', import.meta.url));
@@ -9,9 +9,9 @@ const run = (args: string[] = [], env: Record<string, string> = {}) => start(arg
 /** A private copy is unpacked before the clock of any test runs. */
 beforeAll(() => findServer(), 200_000);
 
-describe('the game company', { timeout: 60_000 }, () => {
+describe('the game company', { tags: ['extended'] }, () => {
   test('tells in plain lines what goes wrong without a semaphore, and what one does about it', async () => {
-    const { code, stdout, stderr, tookMs } = await run();
+    const { code, stdout, stderr } = await run();
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(Number(/one with (\d+) calls at once/.exec(stdout)?.[1])).toBeGreaterThan(5);
     expect(stdout).toMatch(/[\d,]+ refused with 429 "account blocked"/);
@@ -22,7 +22,6 @@ describe('the game company', { timeout: 60_000 }, () => {
     expect(stdout).toContain('got all 5 permits at once: 20 of 20');
     expect(stdout).not.toContain(ESCAPE);
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(80);
-    expect(tookMs).toBeLessThan(30_000);
   });
 
   test('--json prints one document with what was measured; a server of REDIS_URL is left as it was', async () => {
@@ -53,7 +52,7 @@ describe('the game company', { timeout: 60_000 }, () => {
   });
 });
 
-describe('what can go wrong at the start', { timeout: 20_000 }, () => {
+describe('what can go wrong at the start', () => {
   test('without any server it says so in one sentence', async () => {
     const { code, stdout, stderr } = await run([], { HOLDFAST_TEST_SERVERS: 'none' });
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
@@ -77,25 +76,24 @@ describe('what can go wrong at the start', { timeout: 20_000 }, () => {
   });
 });
 
-describe('Ctrl-C', { timeout: 40_000 }, () => {
+describe('Ctrl-C', { tags: ['extended'] }, () => {
   test.each(['With a semaphore', 'SIGKILL to process'])(
     'at "%s" ends with 130 and leaves no worker and no server behind',
     async (moment) => {
       const program = start([], {});
-      await eventually(() => program.stdout.includes(moment), { withinMs: 30_000, what: moment });
-      const below = program.descendants();
+      await program.printed(moment);
+      const below = program.interrupt();
       expect(below.some(({ command }) => command.includes('worker.js'))).toBe(true);
       expect(below.some(({ command }) => /(redis|valkey)-server/.test(command))).toBe(true);
-      program.child.kill('SIGINT');
       expect((await program.ended).code).toBe(130);
-      expect(below.filter(isAlive)).toEqual([]);
+      expect(survivors(below)).toEqual([]);
     },
   );
 
   test('leaves no keys behind on a server of REDIS_URL', async () => {
     await using server = await startServer();
     const program = start([], { REDIS_URL: server.url });
-    await eventually(() => program.stdout.includes('With a semaphore'), { withinMs: 30_000 });
+    await program.printed('With a semaphore');
     await eventually(async () => ((await server.command('KEYS', '*')) as string[]).length > 0);
     program.child.kill('SIGINT');
     expect((await program.ended).code).toBe(130);

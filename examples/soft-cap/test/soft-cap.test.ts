@@ -1,6 +1,6 @@
-import { eventually, findServer, startServer } from '@holdfast/testkit';
+import { findServer, startServer } from '@holdfast/testkit';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { isAlive, longestLine, starter } from '../../common/test/started.ts';
+import { longestLine, starter, survivors } from '../../common/test/started.ts';
 import type { Change, Result } from '../src/result.ts';
 
 const start = starter(new URL('../dist/main.js', import.meta.url));
@@ -12,7 +12,9 @@ beforeAll(() => findServer(), 200_000);
 
 /** At the same time: the programs mostly wait. */
 describe.concurrent('the soft-cap example', { timeout: 120_000 }, () => {
-  test('--json prints one document: the database never sees more than the limits allow', async () => {
+  test('--json prints one document: the database never sees more than the limits allow', {
+    tags: ['extended'],
+  }, async () => {
     const { code, stdout, stderr } = await start(['--json']).ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     const result: Result = JSON.parse(stdout);
@@ -59,7 +61,9 @@ describe.concurrent('the soft-cap example', { timeout: 120_000 }, () => {
     }
   }
 
-  test('tells it in plain lines, on a server of REDIS_URL that is left as it was', async () => {
+  test('tells it in plain lines, on a server of REDIS_URL that is left as it was', {
+    tags: ['extended'],
+  }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
     await server.command('SET', 'mine', 'untouched');
     const { code, stdout, stderr } = await start([], { REDIS_URL: server.url }).ended;
@@ -73,17 +77,20 @@ describe.concurrent('the soft-cap example', { timeout: 120_000 }, () => {
     expect(await server.command('KEYS', '*')).toEqual(['mine']);
   });
 
-  test.each(['1  The limit is 4', '3  The operator lowers it'])(
+  async function interruptAt(moment: string): Promise<void> {
+    const program = start();
+    await program.printed(moment);
+    const below = program.interrupt();
+    expect(below.filter(({ command }) => command.includes('worker.js'))).not.toEqual([]);
+    expect((await program.ended).code).toBe(130);
+    expect(survivors(below)).toEqual([]);
+  }
+
+  test.each(['1  The limit is 4'])('Ctrl-C at "%s" ends with 130 and leaves no process behind', interruptAt);
+  test.each(['3  The operator lowers it'])(
     'Ctrl-C at "%s" ends with 130 and leaves no process behind',
-    async (moment) => {
-      const program = start();
-      await eventually(() => program.stdout.includes(moment), { withinMs: 90_000, what: moment });
-      const below = program.descendants();
-      expect(below.filter(({ command }) => command.includes('worker.js'))).not.toEqual([]);
-      program.child.kill('SIGINT');
-      expect((await program.ended).code).toBe(130);
-      expect(below.filter(isAlive)).toEqual([]);
-    },
+    { tags: ['extended'] },
+    interruptAt,
   );
 
   test('without any server it says so in one sentence', async () => {

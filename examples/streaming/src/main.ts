@@ -15,7 +15,7 @@ connected. One leaves, one loses Redis, one is killed, one stays.
 
 It uses the server of REDIS_URL (its own keys only), else it starts a
 redis-server or valkey-server from PATH, else a private copy unpacked into
-.servers/. NO_COLOR switches colours off.
+.servers/. NO_COLOR switches colours off. STREAMING_TTL_MS sets the ttl.
 `;
 
 const NEXT = `The code to copy is in examples/streaming/src/subscriber.ts: acquire, pass

@@ -55,10 +55,12 @@ function hire(reports: Reports<Report>, cleanup: Cleanup): Stage['members'] {
   return new Map(all.map((one) => [one.name, one]));
 }
 
-/** @returns the ttl that this machine is fast enough for */
+/** @returns STREAMING_TTL_MS, or else the ttl that this machine is fast enough for */
 async function whenStarted(members: Stage['members'], reports: Reports<Report>): Promise<number> {
   const beganAt = machineNow();
   await Promise.all([...members.keys()].map((name) => reports.until('started', name)));
+  const chosenMs = Number(process.env.STREAMING_TTL_MS);
+  if (chosenMs > 0) return chosenMs;
   return machineNow() - beganAt < BUSY.startMs ? TTL_MS : BUSY.ttlMs;
 }
 

@@ -1,15 +1,19 @@
-import { closedPort, eventually, findServer, startServer } from '@holdfast/testkit';
+import { closedPort, findServer, startServer } from '@holdfast/testkit';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { isAlive, longestLine, starter } from '../../common/test/started.ts';
+import { longestLine, starter, survivors } from '../../common/test/started.ts';
 import type { Result } from '../src/result.ts';
 
-const start = starter(new URL('../dist/main.js', import.meta.url));
+const startProgram = starter(new URL('../dist/main.js', import.meta.url));
+/** The program allows for delays of half a ttl, and cannot tell at its start how busy the machine will become. */
+const start: typeof startProgram = (args, env) => startProgram(args, { STREAMING_TTL_MS: '3000', ...env });
 /** A private copy is unpacked before the clock of any test runs. */
 beforeAll(() => findServer(), 200_000);
 
 /** At the same time: the programs mostly wait. */
 describe.concurrent('the streaming example', { timeout: 120_000 }, () => {
-  test('--json prints one document: never more connections than seats, whatever happens to whom', async () => {
+  test('--json prints one document: never more connections than seats, whatever happens to whom', {
+    tags: ['extended'],
+  }, async () => {
     const { code, stdout, stderr } = await start(['--json']).ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     const result: Result = JSON.parse(stdout);
@@ -27,7 +31,8 @@ describe.concurrent('the streaming example', { timeout: 120_000 }, () => {
     expect(cutOff).toMatchObject({ subscriber: 'B', next: 'F', reason: 'expired' });
     expect(cutOff.leaseEndsAfterMs).toBeLessThanOrEqual(ttlMs);
     expect(cutOff.toldAfterMs).toBeLessThan(cutOff.leaseEndsAfterMs + busyMs);
-    expect(cutOff.toldAfterMs).toBeLessThanOrEqual(cutOff.closedAfterMs);
+    // If B's timer fires late, the server closes its connection first, because F has a newer fencing token.
+    if (!cutOff.displaced) expect(cutOff.toldAfterMs).toBeLessThanOrEqual(cutOff.closedAfterMs);
     expect(cutOff.closedAfterMs).toBeLessThanOrEqual(cutOff.nextConnectedAfterMs);
     expect(cutOff.nextAfterMs).toBeGreaterThan(cutOff.leaseEndsAfterMs);
     expect(cutOff.pushedMeanwhile).toBeGreaterThan(0);
@@ -46,7 +51,9 @@ describe.concurrent('the streaming example', { timeout: 120_000 }, () => {
     expect(Number.isSafeInteger(kept.token)).toBe(true);
   }
 
-  test('tells it in plain lines, on a server of REDIS_URL that is left as it was', async () => {
+  test('tells it in plain lines, on a server of REDIS_URL that is left as it was', {
+    tags: ['extended'],
+  }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
     await server.command('SET', 'mine', 'untouched');
     const { code, stdout, stderr } = await start([], { REDIS_URL: server.url }).ended;
@@ -60,17 +67,20 @@ describe.concurrent('the streaming example', { timeout: 120_000 }, () => {
     expect(await server.command('KEYS', '*')).toEqual(['mine']);
   });
 
-  test.each(['1  The seats fill', 'Nothing gets through', 'SIGKILL'])(
+  async function interruptAt(moment: string): Promise<void> {
+    const program = start();
+    await program.printed(moment);
+    const below = program.interrupt();
+    expect(below.filter(({ command }) => command.includes('subscriber-worker.js'))).not.toEqual([]);
+    expect((await program.ended).code).toBe(130);
+    expect(survivors(below)).toEqual([]);
+  }
+
+  test.each(['1  The seats fill'])('Ctrl-C at "%s" ends with 130 and leaves no process behind', interruptAt);
+  test.each(['Nothing gets through', 'SIGKILL'])(
     'Ctrl-C at "%s" ends with 130 and leaves no process behind',
-    async (moment) => {
-      const program = start();
-      await eventually(() => program.stdout.includes(moment), { withinMs: 90_000, what: moment });
-      const below = program.descendants();
-      expect(below.filter(({ command }) => command.includes('subscriber-worker.js'))).not.toEqual([]);
-      program.child.kill('SIGINT');
-      expect((await program.ended).code).toBe(130);
-      expect(below.filter(isAlive)).toEqual([]);
-    },
+    { tags: ['extended'] },
+    interruptAt,
   );
 
   test('without any server, or with a wrong REDIS_URL, it says so in one sentence', async () => {

@@ -12,7 +12,7 @@ export async function fill(stage: Stage): Promise<Visit[]> {
   const { story, server, seats, ttlMs } = stage;
   const { limit } = SEATS;
   story.heading(`1  The seats fill, the others wait (ttl ${ms(ttlMs)})`);
-  if (ttlMs !== TTL_MS) story.say(dim('   This machine is busy, so the ttl is longer than usual.'));
+  if (ttlMs > TTL_MS) story.say(dim('   The ttl is longer than usual, to allow for a busy machine.'));
   story.say('   Each subscriber acquires a seat first, and connects only when it has one.');
   for (const name of NAMES.slice(0, limit)) await takeSeat(stage, name);
   const waiting: Visit[] = [];
