@@ -1,4 +1,8 @@
-/** The program as it was built, end to end: that it runs, not how fast. */
+/**
+ * The program as it was built, end to end: that it runs, not how fast.
+ *
+ * @module-tag extended
+ */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';

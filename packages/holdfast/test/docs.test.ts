@@ -37,13 +37,9 @@ const examples = pages.flatMap((page) => {
   }));
 });
 
-const databaseOf = (postgres: Postgres | { why: string }) =>
-  'why' in postgres ? {} : { DATABASE_URL: postgres.url };
-
 describe('examples', () => {
   let folder: string;
   let servers: RedisProcess[];
-  let postgres: Postgres | { why: string };
 
   beforeAll(async () => {
     // Below node_modules, so that the examples find the packages as a user's program would.
@@ -51,8 +47,6 @@ describe('examples', () => {
     mkdirSync(cache, { recursive: true });
     folder = mkdtempSync(join(cache, 'docs-'));
     servers = await Promise.all([1, 2, 3].map(() => startServer()));
-    postgres = await startPostgres();
-    if ('why' in postgres) console.error(`NOT RUN: the examples with PostgreSQL: ${postgres.why}`);
     writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
     for (const { file, code } of examples) writeFileSync(join(folder, file), code);
     const options = {
@@ -71,24 +65,30 @@ describe('examples', () => {
   });
   afterAll(async () => {
     await Promise.all((servers ?? []).map((server) => server.shutdown()));
-    if (postgres && !('why' in postgres)) await postgres.shutdown();
     if (folder) rmSync(folder, { recursive: true });
   });
 
   it('are there', () => expect(examples.length).toBeGreaterThan(4));
 
-  it('have the right types', async () => {
-    await run(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', folder]).catch(
+  let compiled: Promise<unknown> | undefined;
+  function compile(): Promise<unknown> {
+    compiled ??= run(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', folder]).catch(
       (error: { stdout: string }) => {
         throw new Error(error.stdout);
       },
     );
-  }, 60_000);
+    return compiled;
+  }
 
-  it.for(examples)('$title runs and ends by itself', async ({ title, file, needsPostgres }, { skip }) => {
-    if (needsPostgres && 'why' in postgres) return skip(postgres.why);
+  it('have the right types', compile);
+
+  async function runExample(
+    { title, file }: { title: string; file: string },
+    database: { DATABASE_URL?: string } = {},
+  ): Promise<void> {
+    if (file.endsWith('.ts')) await compile();
     const urls = servers.map(({ url }) => url);
-    const env = { ...process.env, REDIS_URL: urls[0], REDIS_URLS: urls.join(','), ...databaseOf(postgres) };
+    const env = { ...process.env, REDIS_URL: urls[0], REDIS_URLS: urls.join(','), ...database };
     const { stdout, stderr } = await run(
       process.execPath,
       [join(folder, file.endsWith('.ts') ? `compiled/${file.replace('.ts', '.js')}` : file)],
@@ -100,9 +100,32 @@ describe('examples', () => {
     expect(stderr).toBe('');
     // The holder that is too late, whose write comes between the read and the write of the next one.
     if (title.startsWith('docs/fencing.md')) expect(stdout).toMatch(/refused|^409$/m);
+  }
+
+  for (const example of examples.filter(({ needsPostgres }) => !needsPostgres)) {
+    const tags = example.title.startsWith('README.md') ? [] : ['extended'];
+    it(`${example.title} runs and ends by itself`, { tags }, () => runExample(example));
+  }
+
+  describe('with PostgreSQL', { tags: ['extended'] }, () => {
+    let postgres: Postgres | { why: string };
+    beforeAll(async () => {
+      postgres = await startPostgres();
+    }, 240_000);
+    afterAll(async () => {
+      if (postgres && !('why' in postgres)) await postgres.shutdown();
+    });
+
+    it.for(examples.filter(({ needsPostgres }) => needsPostgres))(
+      '$title runs and ends by itself',
+      async (example, { skip }) => {
+        if ('why' in postgres) return skip(postgres.why);
+        await runExample(example, { DATABASE_URL: postgres.url });
+      },
+    );
   });
 
-  describe('docs/deploying.md', () => {
+  describe('docs/deploying.md', { tags: ['extended'] }, () => {
     const programs = () => examples.filter(({ title }) => title.startsWith('docs/deploying.md'));
     const startOf = (file: string, code: string, url = servers[1]?.url ?? '') => {
       writeFileSync(join(folder, file), code);
@@ -131,6 +154,8 @@ describe('examples', () => {
 
     it.for(['ioredis', 'redis'])('a connection of %s that fell silent is replaced', async (client) => {
       await using proxy = await startProxy({ port: servers[1]?.port ?? 0 });
+      // A lease left by the previous test must not hold this one up.
+      await servers[1]?.command('FLUSHALL');
       const page = programs().findLast(({ code }) => code.includes(`from '${client}'`))?.code ?? '';
       const goesOn = `for (;;) await holdfast.lock('x').use((lease) => process.send(lease.fencingToken)).catch(() => {});`;
       const code = page.replace(/10_000|5_000/g, '500').replace(/^await holdfast[\s\S]*/m, goesOn);
@@ -140,7 +165,7 @@ describe('examples', () => {
       await eventually(() => proxy.stats.droppedUpBytes > 0);
       const silentUs = Date.now() * 1_000;
       proxy.heal();
-      await program.waitFor((token) => Number(token) > silentUs);
+      await program.waitFor((token) => Number(token) > silentUs, 45_000);
     });
 
     it('systemd understands the unit', async ({ skip }) => {

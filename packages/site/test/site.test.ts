@@ -85,7 +85,7 @@ test('markup in a doc comment is text', () => {
   expect(commentHtml('<img src=x onerror=alert(1)> `a<b>`')).not.toMatch(/<img|<b>/);
 });
 
-describe.skipIf(!hasBrowser('the documentation'))('in a browser', () => {
+describe.skipIf(!hasBrowser('the documentation'))('in a browser', { tags: ['extended'] }, () => {
   let browser: Browser;
   beforeAll(async () => {
     browser = await startBrowser();

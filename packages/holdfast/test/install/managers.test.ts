@@ -1,4 +1,8 @@
-/** The package is installed in each way that docs/install.md has, and README's first page works there. */
+/**
+ * The package is installed in each way that docs/install.md has, and README's first page works there.
+ *
+ * @module-tag extended
+ */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -9,7 +13,6 @@ import { execute, type GitHost, newFolder, newProject, pack, serveRepository, tr
 const FROM_GIT = { timeout: 900_000 };
 const CLIENTS = ['ioredis@5.11.1', 'redis@6.3.1'];
 const MANAGERS = ['pnpm@12.30.1', 'yarn1@npm:yarn@1.22.22', '@yarnpkg/cli-dist@4.18.1'];
-const quick = process.env.HOLDFAST_TEST_INSTALL === 'quick';
 
 let folder: string;
 let server: RedisProcess;
@@ -20,7 +23,6 @@ let registry: string;
 beforeAll(async () => {
   folder = newFolder();
   [server, git, tarball] = await Promise.all([startServer(), serveRepository(folder), pack(folder)]);
-  if (quick) return;
   registry = (await execute(folder, ['npm', 'config', 'get', 'registry'])).trim();
   await execute(newProject(folder, 'managers'), ['npm', 'install', '--no-audit', '--no-fund', ...MANAGERS]);
 }, 300_000);
@@ -47,7 +49,7 @@ test('npm, from a branch of a git repository', FROM_GIT, async () => {
   await works(project);
 });
 
-test.skipIf(quick)('npm, from a git repository', FROM_GIT, async () => {
+test('npm, from a git repository', FROM_GIT, async () => {
   const project = newProject(folder, 'npm-git-main');
   await execute(project, ['npm', 'install', git.url, ...CLIENTS]);
   await works(project);
@@ -59,27 +61,23 @@ test('npm, a tarball', { timeout: 120_000 }, async () => {
   await works(project);
 });
 
-test.skipIf(quick)('pnpm, a tarball', { timeout: 120_000 }, async () => {
+test('pnpm, a tarball', { timeout: 120_000 }, async () => {
   const project = newProject(folder, 'pnpm');
   await execute(project, [manager('.bin/pnpm'), 'add', tarball, ...CLIENTS]);
   await works(project);
 });
 
-test.skipIf(quick)(
-  'pnpm, from a git repository, when the build is allowed as it says',
-  FROM_GIT,
-  async () => {
-    const project = newProject(folder, 'pnpm-git');
-    const add = [manager('.bin/pnpm'), 'add', `${git.url}#fix`, ...CLIENTS];
-    const advice = await execute(project, add).catch((error: Error) => error.message);
-    const allowed = /allowBuilds:\s+"[^"\n]+": true/.exec(advice)?.[0] ?? '';
-    writeFileSync(join(project, 'pnpm-workspace.yaml'), `${allowed.replace(/\n\s+/, '\n  ')}\n`);
-    await execute(project, add);
-    await works(project);
-  },
-);
+test('pnpm, from a git repository, when the build is allowed as it says', FROM_GIT, async () => {
+  const project = newProject(folder, 'pnpm-git');
+  const add = [manager('.bin/pnpm'), 'add', `${git.url}#fix`, ...CLIENTS];
+  const advice = await execute(project, add).catch((error: Error) => error.message);
+  const allowed = /allowBuilds:\s+"[^"\n]+": true/.exec(advice)?.[0] ?? '';
+  writeFileSync(join(project, 'pnpm-workspace.yaml'), `${allowed.replace(/\n\s+/, '\n  ')}\n`);
+  await execute(project, add);
+  await works(project);
+});
 
-test.skipIf(quick)('yarn 1, a tarball and from a git repository', FROM_GIT, async () => {
+test('yarn 1, a tarball and from a git repository', FROM_GIT, async () => {
   const env = { YARN_CACHE_FOLDER: join(folder, 'yarn1-cache') };
   for (const [name, source] of Object.entries({ yarn1: tarball, 'yarn1-git': `${git.url}#fix` })) {
     const project = newProject(folder, name);
@@ -88,7 +86,7 @@ test.skipIf(quick)('yarn 1, a tarball and from a git repository', FROM_GIT, asyn
   }
 });
 
-test.skipIf(quick)('yarn 4, a tarball and from an approved git repository', FROM_GIT, async () => {
+test('yarn 4, a tarball and from an approved git repository', FROM_GIT, async () => {
   const env = { YARN_NPM_REGISTRY_SERVER: registry, YARN_ENABLE_TELEMETRY: '0' };
   const settings = `nodeLinker: node-modules\napprovedGitRepositories: ["${git.url}"]\n`;
   for (const [name, source] of Object.entries({ yarn4: tarball, 'yarn4-git': `${git.url}#fix` })) {

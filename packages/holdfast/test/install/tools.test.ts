@@ -1,4 +1,8 @@
-/** The installed package under test runners, and in bundles. */
+/**
+ * The installed package under test runners, and in bundles.
+ *
+ * @module-tag extended
+ */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -6,10 +10,8 @@ import { type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import { execute, newFolder, newProject, pack } from './support.ts';
 
 const TIMEOUT = { timeout: 120_000 };
-const quick = process.env.HOLDFAST_TEST_INSTALL === 'quick';
-const JEST = 'jest@30.5.2';
 const TOOLS = [
-  ...[JEST, 'vitest@4.1.12', 'vite@8.3.8', 'esbuild@0.28.2', 'webpack@5.114.1'],
+  ...['jest@30.5.2', 'vitest@4.1.12', 'vite@8.3.8', 'esbuild@0.28.2', 'webpack@5.114.1'],
   ...['ts-node@10.9.2', 'typescript@5.9.3', '@types/node@20.19.43'],
 ];
 
@@ -63,7 +65,7 @@ beforeAll(async () => {
   folder = newFolder();
   project = newProject(folder, 'tools', FILES);
   server = await startServer();
-  const packages = [await pack(folder), 'ioredis@5.11.1', ...(quick ? [JEST] : TOOLS)];
+  const packages = [await pack(folder), 'ioredis@5.11.1', ...TOOLS];
   await execute(project, ['npm', 'install', '--no-audit', '--no-fund', ...packages]);
 }, 900_000);
 afterAll(async () => {
@@ -78,27 +80,27 @@ test('Jest in its default mode', TIMEOUT, async () => {
   await execute(project, [bin('jest'), 'jest.test.js'], { REDIS_URL: server.url });
 });
 
-test.skipIf(quick)('vitest', TIMEOUT, async () => {
+test('vitest', TIMEOUT, async () => {
   await execute(project, [bin('vitest'), 'run', 'vitest.spec.mjs'], { REDIS_URL: server.url });
 });
 
-test.skipIf(quick)('ts-node', TIMEOUT, async () => {
+test('ts-node', TIMEOUT, async () => {
   expect(await execute(project, [bin('ts-node'), 'typed.ts'])).toBe('held x\n');
 });
 
-test.skipIf(quick)('esbuild', TIMEOUT, async () => {
+test('esbuild', TIMEOUT, async () => {
   const options = ['--bundle', '--platform=node', '--format=esm', '--outfile=esbuild.mjs'];
   const require = `import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);`;
   await execute(project, [bin('esbuild'), 'app.mjs', ...options, `--banner:js=${require}`]);
   expect(await start('esbuild.mjs')).toBe('held true true\n');
 });
 
-test.skipIf(quick)('vite, for a server', TIMEOUT, async () => {
+test('vite, for a server', TIMEOUT, async () => {
   await execute(project, [bin('vite'), 'build', '--config', 'vite-server.mjs']);
   expect(await start('vite/app.mjs')).toBe('held true true\n');
 });
 
-test.skipIf(quick)('webpack', TIMEOUT, async () => {
+test('webpack', TIMEOUT, async () => {
   await start('webpack.mjs');
   expect(await start('webpack/app.cjs')).toBe('held true true\n');
 });

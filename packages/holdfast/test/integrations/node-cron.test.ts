@@ -50,7 +50,28 @@ async function instance(aheadMs: number, { skip }: { skip: (note: string) => voi
   return { worker, said, listening };
 }
 
-test(`each second runs once, also when an instance dies; ls shows it`, async (context) => {
+test('two instances never run the same second', async () => {
+  await using own = await startServer();
+  await using one = startWorker(INSTANCE, { args: [own.url] });
+  await using other = startWorker(INSTANCE, { args: [own.url] });
+  await Promise.all([one, other].map((worker) => worker.waitFor((message) => message === 'ready', 30_000)));
+  const seconds: string[] = [];
+  const listening = [one, other].map(async ({ messages }) => {
+    for await (const message of messages) {
+      const { ran } = message as Said;
+      if (ran !== undefined) seconds.push(ran);
+    }
+  });
+  await eventually(() => seconds.length > 2);
+  for (const worker of [one, other]) worker.send('end');
+  await Promise.all(listening);
+  expect(seconds).toEqual([...new Set(seconds)]);
+});
+
+test(`each second runs once, also when an instance dies; ls shows it`, {
+  tags: ['extended'],
+  timeout: 120_000,
+}, async (context) => {
   const instances = await Promise.all(AHEAD.map((aheadMs) => instance(aheadMs, context)));
   const all = () => instances.flatMap(({ said }) => said);
   const ran = () => all().flatMap((one) => one.ran ?? []);
@@ -79,4 +100,4 @@ test(`each second runs once, also when an instance dies; ls shows it`, async (co
     .filter((at) => !seconds.includes(at) && !missed.includes(at));
   // The one that was killed may have taken a second with it.
   expect(lost.length).toBeLessThanOrEqual(1);
-}, 120_000);
+});

@@ -100,7 +100,7 @@ test('Prometheus sees what is held, waited for, handed off, renewed and lost, in
   await expect(
     here.holdfast.lock('order:2:pay').use(() => other.holdfast.lock('order:2:pay').acquire({ waitMs: 20 })),
   ).rejects.toThrow('not acquired');
-  const short = await here.holdfast.lock('order:3:pay', { ttlMs: 30, renew: false }).acquire();
+  const short = await here.holdfast.lock('order:3:pay', { ttlMs: 1_000, renew: false }).acquire();
   await eventually(() => short.lost !== undefined);
 
   const after = await scrape();

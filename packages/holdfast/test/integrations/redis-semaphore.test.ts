@@ -101,7 +101,7 @@ test('onLockLost is called when it is gone', async () => {
   const key = fresh();
   const lost = new Promise<[Mutex, LostLockError]>((resolve) => {
     const mutex = new Mutex(redis, key, {
-      lockTimeout: 150,
+      lockTimeout: 2_000,
       onLockLost(error) {
         resolve([this as Mutex, error]);
       },

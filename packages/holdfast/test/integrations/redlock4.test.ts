@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { setTimeout } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type RedisProcess, startServer } from '../../../testkit/src/index.ts';
+import { eventually, type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import Redlock, { type Lock } from '../../src/integrations/redlock4/index.ts';
 
 let server: RedisProcess;
@@ -41,6 +41,7 @@ test('options of one lock, and how many tries went by', async () => {
   const resource = fresh();
   const first = await redlock.lock(resource, 60_000);
   const waiting = busy.lockWithOptions(resource, 5_000, { retryCount: 1_000, retryDelay: 10 });
+  await eventually(() => server.command('EXISTS', `holdfast:{${resource}}:queue:`));
   await setTimeout(60); // longer than a slow answer, so that it is known to have waited
   await first.unlock();
   const lock = await waiting;

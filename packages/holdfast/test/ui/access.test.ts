@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, request, type Server } from 'node:h
 import type { AddressInfo } from 'node:net';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { type RedisProcess, startServer } from '../../../testkit/src/index.ts';
+import { eventually, type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import { Holdfast } from '../../src/index.ts';
 import { type Dashboard, type DashboardOptions, dashboard } from '../../src/integrations/ui/index.ts';
 
@@ -138,10 +138,12 @@ test('no holderId leaves the server, whatever is asked', async () => {
   const { port } = await open({ always: true });
   await using lock = await holdfast.lock('order').acquire();
   await using seats = await holdfast.semaphore('seats', { limit: 3 }).acquire();
+  const giveUp = new AbortController();
   const waiting = holdfast
     .lock('order')
-    .acquire({ waitMs: 2_000 })
+    .acquire({ signal: giveUp.signal })
     .catch(() => {});
+  await eventually(async () => (await holdfast.inspect('order')).queueLength === 1);
   const all = await Promise.all(
     ['/', '/events', '/events?name=order', '/events?name=seats', '/events?waits'].map((path) =>
       ask(port, path),
@@ -151,6 +153,7 @@ test('no holderId leaves the server, whatever is asked', async () => {
     expect(text).not.toContain('hf1-');
     for (const { holderId } of [lock, seats]) expect(text).not.toContain(holderId.slice(4, 26));
   }
+  giveUp.abort();
   await waiting;
 });
 

@@ -30,12 +30,20 @@ class Invoices {
 
   @Limited((account: string) => `account:${account}`, { limit: 2 })
   async call(account: string): Promise<number> {
-    return await inside(`inside:${account}`, 20);
+    const count = await redis.incr(`inside:${account}`);
+    // The first caller waits for the second, so the limit is always reached.
+    await redis.incr('entered');
+    do await new Promise((resolve) => setTimeout(resolve, 20));
+    while (Number(await redis.get('entered')) < 2);
+    await redis.decr(`inside:${account}`);
+    return count;
   }
 
   @Locked('slow')
   async slow(): Promise<void> {
+    const signalled = new Promise((resolve) => process.once('SIGTERM', resolve));
     say({ slow: 'began' });
+    await signalled;
     await new Promise((resolve) => setTimeout(resolve, 300));
     say({ slow: 'ended' });
   }
@@ -46,13 +54,13 @@ class Reports {
   @OncePerTick('above', { minHoldMs: 500 })
   @Cron('* * * * * *')
   above(): void {
-    say({ above: Math.round(Date.now() / 1_000) });
+    say({ above: Date.now() });
   }
 
   @Cron('* * * * * *')
   @OncePerTick('below', { minHoldMs: 500 })
   below(): void {
-    say({ below: Math.round(Date.now() / 1_000) });
+    say({ below: Date.now() });
   }
 }
 
