@@ -144,7 +144,7 @@ describe('a bad option', () => {
     const lease = await instance.holdfast.lock(freshName()).acquire();
     expect((await errorOf(() => lease.renew(0))).message).toMatch(/^ttlMs: /);
     expect((await errorOf(() => lease.renew(Number.NaN))).message).toMatch(/^ttlMs: /);
-    expect(await lease.renew(1_000)).toBe('renewed');
+    expect(await lease.renew(20_000)).toBe('renewed');
     expect(await lease.release()).toBe('released');
     await server.command('FLUSHALL');
   });

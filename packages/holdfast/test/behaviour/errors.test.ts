@@ -1,9 +1,10 @@
 /** Errors name the lock and say what to do. A busy lock is no error. */
 import { inspect } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import { recorded } from './support/events.ts';
 import { ioredis } from './support/instance.ts';
+import { paceClock } from './support/paced-clock.ts';
 import { freshName } from './support/server.ts';
 import { errorOf } from './support/time.ts';
 
@@ -14,12 +15,13 @@ beforeAll(async () => {
 afterAll(async () => {
   await server.shutdown();
 });
+beforeEach(() => paceClock(server));
 
 describe('errors', () => {
   test('name the lock, say what to do, and keep secrets', async () => {
     await using instance = ioredis(server.port);
     const name = `order ${'"42"'} ${freshName()}`;
-    const lock = instance.holdfast.lock(name, { ttlMs: 300 });
+    const lock = instance.holdfast.lock(name);
     const lease = await lock.acquire();
     const timeout = await errorOf(() => lock.acquire({ waitMs: 20 }));
     expect(timeout).toMatchObject({
@@ -45,7 +47,7 @@ describe('errors', () => {
 
   test('what goes wrong inside use comes out as it was, and a lost lease as LeaseLostError', async () => {
     await using instance = ioredis(server.port);
-    const lock = instance.holdfast.lock(freshName(), { ttlMs: 300 });
+    const lock = instance.holdfast.lock(freshName());
     const own = new Error('my own');
     await expect(lock.use(() => Promise.reject(own))).rejects.toBe(own);
     const lose = async () => void (await server.command('DEL', lock.name));

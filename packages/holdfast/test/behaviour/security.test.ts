@@ -3,6 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type RedisProcess, startServer, startWorker } from '../../../testkit/src/index.ts';
 import { AcquireTimeoutError, ServerRefusedError } from '../../src/index.ts';
 import { type Instance, KINDS, open } from './support/instance.ts';
+import { paceClock } from './support/paced-clock.ts';
 import { commandCounts, freshName, queued } from './support/server.ts';
 import { took } from './support/time.ts';
 
@@ -59,6 +60,7 @@ describe.each(KINDS)('messages that somebody else sends on the channel of a proc
   const sameClient = (holderId: string) => holderId.replace(/hf1-[^.]+/, `hf1-${'A'.repeat(22)}`);
 
   test('10,000 forged ones grant nothing and make it send next to nothing', async () => {
+    paceClock(server);
     const { lease, waiting, holderId, channel, granted } = await waitingFor(freshName());
     const messages: (string | Buffer)[] = [];
     for (let i = 0; i < 10_000; i += 10) {
@@ -85,7 +87,7 @@ describe.each(KINDS)('messages that somebody else sends on the channel of a proc
     // A message behind them, which it gets: by then it has seen them all.
     await lease.renew();
     const after = await commandCounts(server);
-    const cost = [...after.keys()].filter((name) => !/^(publish|info)$/.test(name));
+    const cost = [...after.keys()].filter((name) => !/^(publish|info|ping)$/.test(name));
     const calls = cost.reduce((sum, name) => sum + (after.get(name) ?? 0) - (before.get(name) ?? 0), 0);
     expect(calls).toBeLessThan(20);
     expect(granted()).toBe(false);
@@ -111,6 +113,7 @@ describe.each(KINDS)('messages that somebody else sends on the channel of a proc
   });
 
   test('a grant that carries the holderId of a waiter that gave up is no lease', async () => {
+    paceClock(server);
     const name = freshName();
     await using lease = await holder.holdfast.lock(name).acquire();
     const abort = new AbortController();
@@ -182,6 +185,7 @@ test.each(KINDS)(
   'a server without EVALSHA, which repeats the arguments in its refusal, does not put a holderId into an error: %s',
   async (kind) => {
     await using bare = await startServer({ lines: ['rename-command EVALSHA ""'] });
+    paceClock(bare);
     await using instance = await open(bare.port, { kind });
     const errors: unknown[] = [];
     for (const name of ['x', 'a-longer-name'])

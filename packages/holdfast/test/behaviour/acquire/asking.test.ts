@@ -4,7 +4,9 @@ import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts
 import type { Lease } from '../../../src/index.ts';
 import { waitedForAWhile } from '../../suites/listening.ts';
 import { crowd } from '../support/crowd.ts';
+import { type HandOff, handOffsDuring } from '../support/hand-offs.ts';
 import { ioredis, several } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { commandCounts, freshName, holderOf, isHeldBy, queued, queueKey } from '../support/server.ts';
 import { pass } from '../support/time.ts';
 
@@ -33,33 +35,32 @@ describe('a remaining time that means nothing', () => {
       set: ['hf1-x.y:1', 'PX', '100000000000'],
       withinMs: 5_500,
     },
-  ])(
-    '$what is neither waited for for ever nor asked for all the time',
-    { timeout: 10_000 },
-    async ({ set, withinMs }) => {
-      await using waiter = ioredis(server.port);
-      const name = freshName();
-      await server.command('SET', name, ...set);
-      const waiting = waiter.holdfast.lock(name).acquire({ waitMs: 9_000 });
-      await queued(server, name, 1);
-      const before = await commandsSent();
-      await pass(500);
-      expect((await commandsSent()) - before).toBeLessThan(30);
-      await server.command('DEL', name);
-      const deletedAt = performance.now();
-      await using lease = await waiting;
-      expect(performance.now() - deletedAt).toBeLessThan(withinMs);
-      expect(await isHeldBy(server, lease)).toBe(true);
-    },
-  );
-
-  test('a lock that goes without a word, between two asks, is found in time', async () => {
+  ])('$what is neither waited for for ever nor asked for all the time', async ({ set, withinMs }) => {
+    paceClock(server);
     await using waiter = ioredis(server.port);
     const name = freshName();
+    await server.command('SET', name, ...set);
+    const waiting = waiter.holdfast.lock(name).acquire({ waitMs: 9_000 });
+    await queued(server, name, 1);
+    const before = await commandsSent();
+    await pass(500);
+    expect((await commandsSent()) - before).toBeLessThan(30);
+    await server.command('DEL', name);
+    const deletedAt = performance.now();
+    await using lease = await waiting;
+    expect(performance.now() - deletedAt).toBeLessThan(withinMs);
+    expect(await isHeldBy(server, lease)).toBe(true);
+  });
+
+  test('a lock that goes without a word, between two asks, is found in time', async () => {
+    paceClock(server);
+    await using waiter = ioredis(server.port);
+    const name = freshName();
+    const setAt = Date.now();
     await server.command('SET', name, 'x', 'PX', 300);
     const from = performance.now();
     await using lease = await waiter.holdfast.lock(name).acquire();
-    expect(performance.now() - from).toBeGreaterThan(250);
+    expect(Date.now() - setAt).toBeGreaterThan(250);
     expect(performance.now() - from).toBeLessThan(800);
     expect(await isHeldBy(server, lease)).toBe(true);
   });
@@ -69,10 +70,11 @@ describe('a crowd', () => {
   test.each([1, 5])(
     'of fifty waiters in %i processes costs a handful of commands each',
     async (processes) => {
+      paceClock(server);
       await using holder = ioredis(server.port);
       await using waiters = several(server.port, processes);
       const name = freshName();
-      const lease = await holder.holdfast.lock(name, { ttlMs: 600 }).acquire();
+      const lease = await holder.holdfast.lock(name, { ttlMs: 60_000, renewEveryMs: 200 }).acquire();
       const before = await commandsSent();
       const served = Array.from({ length: 50 }, (_, i) =>
         waiters.all[i % processes]?.holdfast.lock(name).use((mine: Lease) => mine.fencingToken),
@@ -81,7 +83,7 @@ describe('a crowd', () => {
       const joined = await commandsSent();
       await pass(1_000);
       const waited = await commandsSent();
-      // Three renewals per ttl, and one look of each process.
+      // Five renewals, and one look of each process.
       expect(waited - joined).toBeLessThan(20 + 8 * processes);
       await lease.release();
       const tokens = await Promise.all(served);
@@ -92,50 +94,58 @@ describe('a crowd', () => {
   );
 
   test('of five thousand dead waiters does not stop the server, nor delay the live one', async () => {
+    paceClock(server);
     await using holder = ioredis(server.port);
     await using live = ioredis(server.port);
     const name = freshName();
-    const lease = await holder.holdfast.lock(name, { ttlMs: 30_000 }).acquire();
+    const lease = await holder.holdfast.lock(name, { ttlMs: 600_000 }).acquire();
     await using dead = crowd(server.port, name, { count: 5_000 });
     await queued(server, name, 5_000);
     const waiting = live.holdfast.lock(name).acquire();
     await queued(server, name, 5_001);
     await waitedForAWhile(server, queueKey(name));
     await dead.kill9();
-    await server.pipeline([
-      ['CONFIG', 'SET', 'slowlog-log-slower-than', 25_000],
-      ['SLOWLOG', 'RESET'],
-    ]);
-    const releasedAt = performance.now();
-    expect(await lease.release()).toBe('released');
-    await using next = await waiting;
-    expect(performance.now() - releasedAt).toBeLessThan(1_000);
-    expect(await isHeldBy(server, next)).toBe(true);
-    expect(await server.command('SLOWLOG', 'GET', 10)).toEqual([]);
-  }, 40_000);
+    const handOffs = await handOffsDuring(server, async () => {
+      const releasedAt = performance.now();
+      expect(await lease.release()).toBe('released');
+      const next = await waiting;
+      expect(performance.now() - releasedAt).toBeLessThan(1_000);
+      expect(await isHeldBy(server, next)).toBe(true);
+    });
+    // Other clients are served between two script calls.
+    expect(Math.max(...handOffs.map(({ pops }) => pops))).toBe(500);
+  });
 
   test('of five thousand live waiters: a hand-over costs the server no more than with one', async () => {
+    const [alone] = await firstHandOffs(1);
+    const crowded = await firstHandOffs(5_000);
+    expect(crowded).toHaveLength(20);
+    for (const { commands } of crowded)
+      expect(commands.length).toBeLessThanOrEqual(alone?.commands.length ?? 0);
+    // A command that walks the queue slows down every call, a pause of the machine only some.
+    expect(Math.min(...crowded.map(({ tookUs }) => tookUs))).toBeLessThan(1_000);
+  });
+
+  /** Up to twenty hand-offs at the head of a queue of that length. */
+  async function firstHandOffs(length: number): Promise<HandOff[]> {
     await using holder = ioredis(server.port);
     await using waiter = ioredis(server.port);
     const name = freshName();
-    const lease = await holder.holdfast.lock(name, { ttlMs: 30_000 }).acquire();
+    let lease = await holder.holdfast.lock(name, { ttlMs: 30_000 }).acquire();
     const lock = waiter.holdfast.lock(name, { waitMs: 60_000 });
-    const waits = Array.from({ length: 5_000 }, () => lock.acquire());
+    const waits = Array.from({ length }, () => lock.acquire());
     const settled = Promise.allSettled(waits);
-    await queued(server, name, 5_000);
-    await server.pipeline([
-      ['CONFIG', 'SET', 'slowlog-log-slower-than', 5_000],
-      ['SLOWLOG', 'RESET'],
-    ]);
-    const first = await Promise.all([lease.release(), waits[0]]);
-    expect(first[0]).toBe('released');
-    for (let i = 0; i < 20; i++) {
-      await (await waits[i])?.release();
-    }
-    expect(await holderOf(server, name)).toBe((await waits[20])?.holderId);
-    expect(await server.command('SLOWLOG', 'GET', 10)).toEqual([]);
+    await queued(server, name, length);
+    const handOffs = await handOffsDuring(server, async () => {
+      for (const next of waits.slice(0, 20)) {
+        expect(await lease.release()).toBe('released');
+        lease = await next;
+      }
+    });
+    expect(await holderOf(server, name)).toBe(lease.holderId);
     await waiter.holdfast.close();
     await settled;
     await queued(server, name, 0);
-  }, 40_000);
+    return handOffs;
+  }
 });

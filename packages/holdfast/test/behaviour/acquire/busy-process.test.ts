@@ -1,33 +1,36 @@
 /** A process that is too busy to read what has arrived in time: answers, and grants by another's release. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { eventually, startServer } from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError } from '../../../src/index.ts';
 import { KINDS, open } from '../support/instance.ts';
-import { freshName, queued } from '../support/server.ts';
+import { paceClock } from '../support/paced-clock.ts';
+import { freshName, queued, ttlWhileBusy } from '../support/server.ts';
 import { block } from '../support/time.ts';
 
 const TIMEOUT_MS = 100;
 
-/** Nothing runs in this process until long after the deadline of what has just been sent. */
-async function busy(): Promise<void> {
+/** This process reads nothing until the server has replied to what has just been sent, and its deadline is long past. */
+async function busy(port: number): Promise<void> {
   // node-redis writes at the end of the turn.
   await new Promise(setImmediate);
-  block(3 * TIMEOUT_MS);
+  ttlWhileBusy(port, 'any');
+  vi.advanceTimersByTime(3 * TIMEOUT_MS);
 }
 
 test.each(KINDS)('with %s, answers that came in time count, however late they are read', async (kind) => {
   await using server = await startServer();
+  paceClock(server);
   await using one = await open(server.port, { kind, commandTimeoutMs: TIMEOUT_MS });
   await using other = await open(server.port, { kind });
   await one.holdfast.lock(freshName()).use(() => {});
 
   const trying = one.holdfast.lock(freshName()).tryAcquire();
-  await busy();
+  await busy(server.port);
   expect(await (await trying)?.release()).toBe('released');
 
   await using lease = await other.holdfast.lock(freshName()).acquire();
   const waiting = one.holdfast.lock(lease.name).acquire({ waitMs: TIMEOUT_MS });
-  await busy();
+  await busy(server.port);
   await expect(waiting).rejects.toBeInstanceOf(AcquireTimeoutError);
 });
 

@@ -3,11 +3,12 @@
  * back with older data has everybody in it who waited then. Whoever is handed the lock by mistake gives it back at once.
  */
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast, type Lease } from '../../../src/index.ts';
 import { scripts } from '../../../src/lua/generated.ts';
 import { isWaitedIn } from '../../suites/listening.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName } from '../support/server.ts';
 import { took } from '../support/time.ts';
 
@@ -26,6 +27,7 @@ afterAll(async () => {
   for (const { redis } of parts) redis.disconnect();
   await server.shutdown();
 });
+beforeEach(() => paceClock(server));
 
 function open(): Holdfast {
   const redis = new Redis(server.port);

@@ -1,9 +1,11 @@
 /** An acquire that is aborted or runs out of time leaves nothing behind. */
 import { getEventListeners } from 'node:events';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
-import { ioredis, UNCONNECTED } from '../support/instance.ts';
+import { ioredis } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, holderOf, isFree, isHeldBy, queued, queueKey } from '../support/server.ts';
+import { describeUnconnected } from '../support/tiers.ts';
 import { settled } from '../support/time.ts';
 
 let server: RedisProcess;
@@ -13,8 +15,9 @@ beforeAll(async () => {
 afterAll(async () => {
   await server.shutdown();
 });
+beforeEach(() => paceClock(server));
 
-describe.each(UNCONNECTED)('with $name', ({ open }) => {
+describeUnconnected(({ open }) => {
   test.each(['abort', 'timeout'])('a wait that ends by %s leaves no place in the queue', async (how) => {
     await using instance = await open(server.port);
     await using other = ioredis(server.port);

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast, type HoldfastOptions, type Lease } from '../../../src/index.ts';
 import { isWaitedIn } from '../../suites/listening.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName } from '../support/server.ts';
 import { took } from '../support/time.ts';
 
@@ -24,28 +25,29 @@ function client(port = server.port): Redis {
   return redis;
 }
 
-/** Its subscriber connection stalls: messages are read so much later. `heard` resolves when the first one has been. */
-function hardOfHearing(ms: number): { redis: Redis; heard: Promise<void> } {
-  const redis = client();
-  let tell = () => {};
-  const heard = new Promise<void>((resolve) => {
-    tell = resolve;
-  });
+/** Its subscriber stalls: grants are read only at `deliver()`, which resolves when at least one has been. */
+function hardOfHearing(port: number): { redis: Redis; deliver(): Promise<void> } {
+  const redis = client(port);
+  const unread: (() => void)[] = [];
+  let isStalled = true;
   const duplicate = redis.duplicate.bind(redis);
   redis.duplicate = (...args) => {
     const subscriber = duplicate(...args);
     const emit = subscriber.emit.bind(subscriber);
     subscriber.emit = (event: string, ...rest: unknown[]) => {
-      if (event !== 'message') return emit(event, ...rest);
-      setTimeout(() => {
-        emit(event, ...rest);
-        tell();
-      }, ms);
+      if (!isStalled || event !== 'message' || !String(rest[1]).startsWith('hf1-'))
+        return emit(event, ...rest);
+      unread.push(() => emit(event, ...rest));
       return true;
     };
     return subscriber;
   };
-  return { redis, heard };
+  const deliver = async () => {
+    await eventually(() => unread.length > 0);
+    isStalled = false;
+    for (const read of unread) read();
+  };
+  return { redis, deliver };
 }
 
 /** The reply to the next command for that script's body comes so much later than its lease lasts. */
@@ -93,15 +95,15 @@ const KINDS: readonly Kind[] = [
 describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
   test('a grant that is read after its lease has ended is no lease, though its waiter has asked again meanwhile', async () => {
     await using a = new Holdfast(client());
-    const { redis, heard } = hardOfHearing(2_350);
+    await using proxy = await startProxy(server);
+    const { redis, deliver } = hardOfHearing(proxy.port);
     await using w = new Holdfast(redis);
     await using b = new Holdfast(client());
     const name = freshName();
     const queue = (length: number) => eventually(async () => (await queueLength(a, name)) === length);
     const waitedIn = (length: number) => eventually(() => isWaitedIn(server, queueKey(name), length));
     const options = { ttlMs: 700, waitMs: 20_000 };
-    // Who waits asks again when this would have ended.
-    const first = await acquire(a, name, { ttlMs: 2_000, renew: false });
+    const first = await acquire(a, name, { ttlMs: 60_000 });
     let late: Lease | undefined;
     const waiting = acquire(w, name, options).then((lease) => {
       late = lease;
@@ -109,17 +111,21 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     });
     await waitedIn(1);
     let next: Lease | undefined;
-    void acquire(b, name, options).then((lease) => {
+    void acquire(b, name, { ...options, ttlMs: 60_000 }).then((lease) => {
       next = lease;
     });
     await waitedIn(2);
+    // W must not learn of its lease by asking.
+    proxy.silence('up');
     await first.release();
     // W's lease ends unheard, and somebody who asks lets B in.
     await eventually(() => next ?? acquire(a, name, { waitMs: 0 }).catch(() => undefined));
     const held = next as Lease | undefined;
     // W asks again, and has a place behind B; then comes the message of the lease that it missed.
+    proxy.heal();
     await queue(1);
-    await heard;
+    await redis.ping();
+    await deliver();
     // By then whatever W makes of it has been done.
     expect(await held?.renew()).toBe('renewed');
     expect(late).toBeUndefined();
@@ -128,7 +134,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
   });
 
   test('a grant that came too late is given back, and not what the same acquire gets next', async () => {
-    const { redis, slow } = slowToHearOnce(500);
+    const { redis, slow } = slowToHearOnce(1_600);
     await using w = new Holdfast(redis);
     await using b = new Holdfast(client());
     const other = freshName();
@@ -140,7 +146,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     // A restarted server, another node, a new version: scripts are sent whole once, so the giving back takes two commands.
     await server.command('SCRIPT', 'FLUSH');
     slow();
-    const lease = await acquire(w, name, { ttlMs: 300, waitMs: 5_000, renew: false });
+    const lease = await acquire(w, name, { ttlMs: 1_500, renew: false });
     // The giving back takes two commands on W's connection: they have been answered behind these.
     for (let i = 0; i < 3; i++) await redis.ping();
     expect(lease.remainingMs()).toBeGreaterThan(0);
@@ -165,8 +171,8 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     await taken.release();
     await (await waited).release();
     proxy.silence('up', 'hold');
-    const asked = acquire(ours, name, { ttlMs: 400, waitMs: 10_000, renew: false });
-    await new Promise((resolve) => setTimeout(resolve, 450));
+    const asked = acquire(ours, name, { ttlMs: 1_500, waitMs: 10_000, renew: false });
+    await new Promise((resolve) => setTimeout(resolve, 1_550));
     // The server does not know how to release, as after a restart, but how to acquire.
     await server.command('SCRIPT', 'FLUSH');
     const knowing = await acquire(other, freshName(), {});
@@ -181,6 +187,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
   });
 
   test('who waits behind one that was served by asking finds the end of a lease all the same', async () => {
+    paceClock(server);
     const [x, w, p] = [new Holdfast(client()), new Holdfast(client()), new Holdfast(client())];
     const name = freshName();
     const options = { ttlMs: 400, waitMs: 30_000, renew: false };

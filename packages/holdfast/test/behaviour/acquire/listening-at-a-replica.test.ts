@@ -57,9 +57,9 @@ describe('a waiter that listens at a replica', () => {
         holders--;
       });
     const first = await normal.lock(name).acquire();
-    const deafWaits = work(deaf.lock(name, { ttlMs: 1_000 }), 1);
+    const deafWaits = work(deaf.lock(name), 1);
     await eventually(async () => expect((await normal.inspect(name)).queueLength).toBe(1));
-    const served = work(normal.lock(name, { ttlMs: 1_000 }), 300);
+    const served = work(normal.lock(name), 300);
     await eventually(async () => expect((await normal.inspect(name)).queueLength).toBe(2));
     await first.release();
     await Promise.all([served, deafWaits]);

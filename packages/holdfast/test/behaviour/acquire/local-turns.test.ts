@@ -95,6 +95,7 @@ describe('a lock with local turns', () => {
     const all = Array.from({ length: 100 }, () => notes.use(b, name, 'b'));
     await queued(server, name, 1);
     all.push(notes.use(a, name, 'a'));
+    await queued(server, name, 2);
     await held.release();
     await Promise.all(all);
     expect(notes.order.indexOf('a')).toBeLessThanOrEqual(64);
@@ -103,7 +104,7 @@ describe('a lock with local turns', () => {
 
   test('gives whoever comes after a process that died in the middle a higher token', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 3, { ttlMs: 300 });
+    const { first, others } = await crowded(name, 3);
     await first.release();
     const second = (await others[0]) as Lease;
     await second.release();
@@ -115,13 +116,14 @@ describe('a lock with local turns', () => {
     expect(fence).toBeGreaterThan(third.fencingToken);
     expectGrowing([first.fencingToken, second.fencingToken, third.fencingToken]);
     await a.end();
+    await server.command('PEXPIRE', name, 1);
     const next = await b.holdfast.lock(name).acquire();
     expect(next.fencingToken).toBeGreaterThan(fence);
   });
 
   test('tells the one who has it that it is lost, and nobody else begins before the server says so', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 2, { ttlMs: 400 });
+    const { first, others } = await crowded(name, 2, { ttlMs: 60_000, renewEveryMs: 130 });
     await first.release();
     const second = (await others[0]) as Lease;
     await b.holdfast.lock(name).forceRelease();
@@ -141,6 +143,8 @@ describe('a lock with local turns', () => {
   test('a caller may give up, without a word to the server', async () => {
     const name = freshName();
     const { lock, first } = await crowded(name, 0);
+    // No renewal is in flight while commands are counted.
+    await first.renew();
     const leaving = new AbortController();
     const waits = [lock.acquire({ signal: leaving.signal }), lock.acquire({ waitMs: 30 })];
     const calls = await callsDuring(server, ['evalsha', 'eval'], async () => {
@@ -172,13 +176,15 @@ describe('a lock with local turns', () => {
 
   test('each turn has its own maxHoldMs', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 2, { maxHoldMs: 200 });
+    const { first, others } = await crowded(name, 2, { maxHoldMs: 1_500 });
     await new Promise((resolve) => setTimeout(resolve, 120));
+    const passedOnAt = performance.now();
     await first.release();
     const second = (await others[0]) as Lease;
     expect(second.remainingMs()).toBeGreaterThan(0);
     await eventually(() => second.signal.aborted, { what: 'the end' });
     expect(second.lost?.reason).toBe('max-hold');
+    expect(performance.now() - passedOnAt).toBeGreaterThan(1_500 - 60);
     // Nobody has to release it.
     await ((await others[1]) as Lease).release();
   });
@@ -197,9 +203,11 @@ describe('a lock with local turns', () => {
 
   test('finds a deadlock of two who wait in one process', async () => {
     const [one, other] = [freshName(), freshName()];
+    let holders = 0;
     const nested = async ({ holdfast }: Instance, outer: string, inner: string) =>
       holdfast.lock(outer).use(async () => {
-        await new Promise((resolve) => setTimeout(resolve, 50));
+        holders++;
+        await eventually(() => holders === 2);
         await holdfast.lock(inner).use(() => {});
       });
     const ends = await Promise.allSettled([nested(a, one, other), nested(a, other, one)]);

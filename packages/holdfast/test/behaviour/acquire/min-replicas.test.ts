@@ -1,9 +1,11 @@
 /** `minReplicas`: no lease that fewer replicas have confirmed. */
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type RedisProcess, startReplica, startServer } from '../../../../testkit/src/index.ts';
-import { ConnectionError, Holdfast, ServerRefusedError } from '../../../src/index.ts';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { eventually, type RedisProcess, startReplica, startServer } from '../../../../testkit/src/index.ts';
+import { ConnectionError, Holdfast, type HoldfastOptions, ServerRefusedError } from '../../../src/index.ts';
 import { fresh } from '../../suites/backend.ts';
+import { paceClock } from '../support/paced-clock.ts';
+import { isFree } from '../support/server.ts';
 
 describe('minReplicas', () => {
   let master: RedisProcess;
@@ -11,9 +13,9 @@ describe('minReplicas', () => {
   const clients: Redis[] = [];
   const instances: Holdfast[] = [];
 
-  function open(minReplicas: number): Holdfast {
+  function open(minReplicas: number, options: HoldfastOptions = {}): Holdfast {
     const client = new Redis({ port: master.port, host: '127.0.0.1' });
-    const holdfast = new Holdfast(client, { minReplicas });
+    const holdfast = new Holdfast(client, { minReplicas, ...options });
     clients.push(client);
     instances.push(holdfast);
     return holdfast;
@@ -22,6 +24,9 @@ describe('minReplicas', () => {
   beforeAll(async () => {
     master = await startServer();
     replica = await startReplica(master);
+    // A new replica gets writes only after its first acknowledgement, which it sends once a second.
+    await master.command('SET', 'replicated', 1);
+    await eventually(() => replica.command('EXISTS', 'replicated'));
   }, 60_000);
   afterAll(async () => {
     await Promise.all(instances.map((one) => one.close()));
@@ -34,7 +39,7 @@ describe('minReplicas', () => {
     const name = fresh('confirmed');
     const lease = await open(1).lock(name).acquire();
     const waiting = open(1).lock(name).acquire();
-    await expect.poll(async () => (await instances[0]?.inspect(name))?.queueLength).toBe(1);
+    await eventually(async () => (await instances[0]?.inspect(name))?.queueLength === 1);
     expect(await replica.command('GET', name)).toBe(lease.holderId);
     await lease.release();
     const next = await waiting;
@@ -44,17 +49,20 @@ describe('minReplicas', () => {
   });
 
   it('where too few confirm, the acquire rejects and the lock is free again', async () => {
+    paceClock(master);
     const name = fresh('two');
     const error = await open(2)
-      .lock(name, { ttlMs: 600 })
+      .lock(name, { ttlMs: 60_000 })
       .acquire()
       .catch((e: unknown) => e);
     expect(error).toBeInstanceOf(ServerRefusedError);
     expect(error).toMatchObject({ reply: 'NOREPLICAS', lockName: name });
     expect(String(error)).toMatch(/1 of 2 replicas confirmed/);
+    await eventually(() => isFree(master, name));
     const plain = await open(0).lock(name).tryAcquire();
     expect(await plain?.release()).toBe('released');
-    await expect(open(2).lock(name, { ttlMs: 300 }).tryAcquire()).rejects.toMatchObject({
+    const short = fresh('short');
+    await expect(open(2).lock(short, { ttlMs: 300 }).tryAcquire()).rejects.toMatchObject({
       reply: 'NOREPLICAS',
     });
     // With the defaults too: WAIT ends before the deadline of the command.
@@ -64,67 +72,68 @@ describe('minReplicas', () => {
   it('a signal that aborts meanwhile ends the acquire, and nothing is held', async () => {
     const name = fresh('aborted');
     const abort = new AbortController();
-    const holdfast = open(1);
+    const holdfast = open(1, { ttlMs: 600_000, commandTimeoutMs: 600_000 });
     await (await holdfast.lock(name).acquire()).release();
     replica.stop();
     const asked = holdfast.lock(name).acquire({ signal: abort.signal });
     asked.catch(() => {});
-    await expect.poll(() => master.command('EXISTS', name)).toBe(1);
-    const abortedAt = performance.now();
+    await eventually(async () => (await master.command('EXISTS', name)) === 1);
     abort.abort();
+    // WAIT itself would go on for minutes.
     await expect(asked).rejects.toBe(abort.signal.reason);
-    // WAIT itself goes on for a second.
-    expect(performance.now() - abortedAt).toBeLessThan(500);
     replica.cont();
-    await expect.poll(() => master.command('EXISTS', name)).toBe(0);
+    await eventually(async () => (await master.command('EXISTS', name)) === 0);
   });
 
   it('a server that stops meanwhile costs two thirds of the ttl, not the deadline of a command', async () => {
+    paceClock();
     const name = fresh('silent');
-    const lock = open(1).lock(name, { ttlMs: 300 });
+    const lock = open(1, { commandTimeoutMs: 600_000 }).lock(name, { ttlMs: 3_000 });
     await (await lock.acquire()).release();
     replica.stop();
     const asked = lock.acquire();
     asked.catch(() => {});
-    await expect.poll(() => master.command('EXISTS', name)).toBe(1);
+    await eventually(async () => (await master.command('EXISTS', name)) === 1);
     master.stop();
     const stoppedAt = performance.now();
     await expect(asked).rejects.toThrow(ConnectionError);
-    expect(performance.now() - stoppedAt).toBeLessThan(1_000);
+    expect(performance.now() - stoppedAt).toBeLessThan(2_500);
     master.cont();
     replica.cont();
-    await expect.poll(() => master.command('EXISTS', name)).toBe(0);
+    await eventually(async () => (await master.command('EXISTS', name)) === 0);
   });
 
   it('a lease that was confirmed too late is no lease', async () => {
     const name = fresh('late');
-    const lock = open(1).lock(name, { ttlMs: 600 });
+    const lock = open(1, { commandTimeoutMs: 600_000 }).lock(name, { ttlMs: 60_000 });
     await (await lock.acquire()).release();
     replica.stop();
     const asked = lock.acquire();
     asked.catch(() => {});
     // It has its grant, and the server holds its WAIT.
-    const looks = { interval: 5 };
-    await expect.poll(() => master.command('INFO', 'clients'), looks).toMatch(/^blocked_clients:1/m);
+    await eventually(async () => /^blocked_clients:1/m.test(String(await master.command('INFO', 'clients'))));
+    const now = performance.now.bind(performance);
+    using _later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 60_000);
     replica.cont();
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 700);
-    await expect(asked).rejects.toThrow(/confirmed|no answer/);
+    await expect(asked).rejects.toThrow('the lease was over before it was known to be confirmed');
   });
 
   it('a hand-off that is not confirmed goes on to the next waiter', async () => {
+    paceClock(master);
     const name = fresh('hand-off');
     const held = await open(0).lock(name).acquire();
     const strict = open(2).lock(name, { ttlMs: 600 }).acquire();
     strict.catch(() => {});
-    await expect.poll(async () => (await instances[0]?.inspect(name))?.queueLength).toBe(1);
+    await eventually(async () => (await instances[0]?.inspect(name))?.queueLength === 1);
     const plain = open(0).lock(name).acquire();
-    await expect.poll(async () => (await instances[0]?.inspect(name))?.queueLength).toBe(2);
+    await eventually(async () => (await instances[0]?.inspect(name))?.queueLength === 2);
     await held.release();
     await expect(strict).rejects.toMatchObject({ reply: 'NOREPLICAS' });
     expect(await (await plain).release()).toBe('released');
   });
 
   it('a server that wants more replicas before it writes is waited for', async () => {
+    paceClock(master);
     const lock = open(0).lock(fresh('refused'));
     await master.command('CONFIG', 'SET', 'min-replicas-to-write', '2');
     // On a busy machine the last try may get no answer.
@@ -133,7 +142,7 @@ describe('minReplicas', () => {
       /errorstat_NOREPLICAS:count=(\d+)/.exec(String(await master.command('INFO', 'errorstats')))?.[1];
     const before = Number(await refusals());
     const waiting = lock.acquire({ waitMs: 20_000 });
-    await expect.poll(async () => Number(await refusals())).toBeGreaterThan(before + 2);
+    await eventually(async () => Number(await refusals()) > before + 2);
     await master.command('CONFIG', 'SET', 'min-replicas-to-write', '0');
     expect(await (await waiting).release()).toBe('released');
   });

@@ -1,12 +1,14 @@
 /** The prefix `app` with the name `n`, and the name `app:n` without one, are one Redis key. */
 import { expect, test } from 'vitest';
-import { startServer } from '../../../../testkit/src/index.ts';
+import { eventually, startServer } from '../../../../testkit/src/index.ts';
 import { open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { queued } from '../support/server.ts';
-import { pass, took } from '../support/time.ts';
+import { took } from '../support/time.ts';
 
 test('whoever waits for a key under its other name gets it soon after the release, and is warned', async () => {
   await using server = await startServer();
+  paceClock(server);
   await using one = await open(server.port, { prefix: 'app' });
   await using other = await open(server.port);
   const warnings: string[] = [];
@@ -23,7 +25,7 @@ test('whoever waits for a key under its other name gets it soon after the releas
   const held = await one.holdfast.lock('n', { ttlMs: 60_000 }).acquire();
   const waiting = other.holdfast.lock('app:n').acquire({ waitMs: 30_000 });
   await queued(server, 'app:n', 1);
-  await pass(300);
+  await eventually(() => warnings.length > 0);
   await held.release();
   const { ms, value } = await took(waiting);
   expect(ms).toBeLessThan(1_500);

@@ -4,6 +4,7 @@ import { eventually, type RedisProcess, startProxy, startServer } from '../../..
 import type { Holdfast } from '../../../src/index.ts';
 import { clients } from '../../suites/clients.ts';
 import { instanceOf, KINDS, open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { callsDuring, commandCounts, freshName, queued } from '../support/server.ts';
 import { took } from '../support/time.ts';
 
@@ -45,6 +46,7 @@ describe.each(KINDS)('within one process, with %s', (kind) => {
   );
 
   test('a grant whose answer got lost with its connection is asked for at once', async () => {
+    paceClock(server);
     await using proxy = await startProxy(server);
     const made = await clients[kind]({ port: proxy.port });
     listensAt(made.client, server.port);

@@ -10,7 +10,9 @@ import {
 } from '../../../../testkit/src/index.ts';
 import { waitedForAWhile } from '../../suites/listening.ts';
 import { crowd } from '../support/crowd.ts';
+import { handOffsDuring } from '../support/hand-offs.ts';
 import { ioredis, open, several } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isHeldBy, queued, queueKey } from '../support/server.ts';
 import { took } from '../support/time.ts';
 
@@ -19,7 +21,6 @@ const QUEUE_WORKER = new URL('../workers/queue.mjs', import.meta.url);
 interface Served {
   served: number;
   token: number;
-  servedAt: number;
 }
 
 let server: RedisProcess;
@@ -76,7 +77,7 @@ describe('the queue', () => {
     await end(workers);
   });
 
-  test('waiters of a process that is killed in the middle of the queue delay nobody by more than 100 ms', async () => {
+  test('waiters of a process that is killed in the middle of the queue are skipped by the release that finds them', async () => {
     const name = freshName('killed');
     await using holder = await open(server.port);
     const lease = await holder.holdfast.lock(name).acquire();
@@ -86,15 +87,14 @@ describe('the queue', () => {
     await workers[1]?.kill9();
     const alive = [workers[0], workers[2]].filter((worker) => worker !== undefined);
     const served = servedBy(alive, 8);
-    await lease.release();
+    const handOffs = await handOffsDuring(server, () => Promise.all([lease.release(), served]));
     const order = await served;
     expect(order.map((one) => one.served)).toEqual([0, 2, 3, 5, 6, 8, 9, 11]);
-    const gaps = order.slice(1).map((one, i) => one.servedAt - (order[i]?.servedAt ?? 0));
-    expect(Math.max(...gaps)).toBeLessThan(100);
+    expect(handOffs.slice(0, 8).map(({ pops }) => pops)).toEqual([1, 2, 1, 2, 1, 2, 1, 2]);
     await end(alive);
   });
 
-  test('5,000 waiters of one process are all served, in order', async () => {
+  test('5,000 waiters of one process are all served, in order', { tags: ['extended'] }, async () => {
     const name = freshName('crowd');
     await using holder = await open(server.port);
     // Without renewals, so that a process that is busy for a second is not passed over.
@@ -113,6 +113,7 @@ describe('the queue', () => {
 
 describe('600 entries of a dead process in front, more than one script call drops,', () => {
   test('do not stop the release from reaching the live waiter behind them', async () => {
+    paceClock(server);
     const name = freshName('dead');
     await using holder = await open(server.port);
     const lease = await holder.holdfast.lock(name).acquire();
@@ -129,6 +130,7 @@ describe('600 entries of a dead process in front, more than one script call drop
   });
 
   test('do not keep a live waiter from the lock when the holder died with them', async () => {
+    paceClock(server);
     const name = freshName('dead-holder');
     await using waiter = await open(server.port);
     // One of them holds the lock.
@@ -147,6 +149,7 @@ describe('600 entries of a dead process in front, more than one script call drop
 
 describe('a process that dies in the queue', () => {
   test('is passed over at once, and leaves no queue behind', async () => {
+    paceClock(server);
     await using holder = ioredis(server.port);
     await using live = ioredis(server.port);
     const name = freshName();
@@ -166,10 +169,11 @@ describe('a process that dies in the queue', () => {
   });
 
   test('costs its claim, not its ttl, when its machine stops without a word', async () => {
+    paceClock(server);
     await using holder = ioredis(server.port);
     await using live = ioredis(server.port);
     const name = freshName();
-    const lease = await holder.holdfast.lock(name, { ttlMs: 1_000 }).acquire();
+    const lease = await holder.holdfast.lock(name).acquire();
     await using frozen = crowd(server.port, name, { ttlMs: 600_000 });
     await queued(server, name, 1);
     const waiting = live.holdfast.lock(name).acquire();
@@ -180,16 +184,18 @@ describe('a process that dies in the queue', () => {
     await using next = await waiting;
     expect(performance.now() - releasedAt).toBeLessThan(4_500);
     expect(await isHeldBy(server, next)).toBe(true);
-  }, 10_000);
+  });
 
   test('and the holder with it: whoever comes next has the lock when the lease ends', async () => {
+    paceClock(server);
     await using live = ioredis(server.port);
     const name = freshName();
-    await using holder = crowd(server.port, name, { ttlMs: 1_000 });
+    await using holder = crowd(server.port, name);
     await holder.waitFor((message) => message === 'holds');
     await using dead = crowd(server.port, name, { count: 5 });
     await queued(server, name, 5);
     await Promise.all([holder.kill9(), dead.kill9()]);
+    await server.command('PEXPIRE', name, 1_000);
     const diedAt = performance.now();
     await using lease = await live.holdfast.lock(name).acquire();
     expect(performance.now() - diedAt).toBeLessThan(1_500);
@@ -199,7 +205,7 @@ describe('a process that dies in the queue', () => {
 
   test('alone: every key it leaves expires by itself', async () => {
     const name = freshName();
-    await using holder = crowd(server.port, name, { ttlMs: 500 });
+    await using holder = crowd(server.port, name);
     await holder.waitFor((message) => message === 'holds');
     await using dead = crowd(server.port, name, { count: 2 });
     await queued(server, name, 2);
@@ -218,7 +224,7 @@ describe('a long wait', () => {
     await using slow = ioredis(proxy.port);
     await using others = several(server.port, 3);
     const name = freshName();
-    const lease = await holder.holdfast.lock(name, { ttlMs: 500 }).acquire();
+    const lease = await holder.holdfast.lock(name).acquire();
     const order: number[] = [];
     const served: Promise<unknown>[] = [];
     for (const [i, { holdfast }] of [slow, ...others.all].entries()) {

@@ -1,14 +1,16 @@
 /** Waiters whom no release can tell that they are next: they ask, and get the free lock all the same. */
 import { createServer, type Server } from 'node:net';
-import { setTimeout as pass } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
+import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { type Client, fromIoredis, Holdfast } from '../../../src/index.ts';
+import { isWaitedIn, waitedForAWhile } from '../../suites/listening.ts';
 import { KINDS, open } from '../support/instance.ts';
-import { freshName } from '../support/server.ts';
+import { paceClock } from '../support/paced-clock.ts';
+import { freshName, queued, queueKey } from '../support/server.ts';
+import { pass } from '../support/time.ts';
 
-/** A free lock may stay free for this long while somebody waits; on a busy machine a little longer. */
+/** A free lock may stay free for this long while somebody waits. */
 const SOON_MS = 1_500;
 
 let server: RedisProcess;
@@ -33,7 +35,7 @@ afterAll(() => {
 /** In the queue, heard or not. */
 async function standsIn(name: string, count: number): Promise<void> {
   const key = `holdfast:{${name}}:queue:`;
-  await expect.poll(() => server.command('ZCARD', key), { timeout: 5_000, interval: 5 }).toBe(count);
+  await eventually(async () => (await server.command('ZCARD', key)) === count, { everyMs: 5 });
 }
 
 /** A client of `server` that gets its messages in another way. */
@@ -55,7 +57,7 @@ async function servedAfterRelease(holder: Holdfast, waiters: Holdfast, warnings:
   const lease = await holder.lock(name).acquire();
   const at: number[] = [];
   const waits = [0, 1, 2].map(() => waiters.lock(name).use(() => at.push(performance.now())));
-  await expect.poll(() => warnings.length, { timeout: 10_000 }).toBe(1);
+  await eventually(() => warnings.length > 0);
   const releasedAt = performance.now();
   await lease.release();
   await Promise.all(waits);
@@ -64,6 +66,7 @@ async function servedAfterRelease(holder: Holdfast, waiters: Holdfast, warnings:
 
 describe.each(KINDS)('%s: a server without room for one more connection', (kind) => {
   test('serves the waiters soon, and they warn once', async () => {
+    paceClock(server);
     await using holder = await open(server.port, { kind });
     await using waiters = await open(server.port, { kind });
     await Promise.all([holder, waiters].map(({ holdfast }) => holdfast.lock('warm').tryAcquire()));
@@ -83,6 +86,7 @@ describe.each(KINDS)('%s: a server without room for one more connection', (kind)
   });
 
   test('serves a waiter that is alone soon, too', async () => {
+    paceClock(server);
     await using holder = await open(server.port, { kind });
     await using waiter = await open(server.port, { kind });
     await waiter.holdfast.lock('warm').use(() => {});
@@ -95,7 +99,8 @@ describe.each(KINDS)('%s: a server without room for one more connection', (kind)
     try {
       const waiting = waiter.holdfast.lock(kind).acquire();
       const codes = () => warnings.map(({ code }) => code);
-      await expect.poll(codes, { timeout: 5_000 }).toEqual(['HOLDFAST_NO_MESSAGES']);
+      await eventually(() => warnings.length > 0);
+      expect(codes()).toEqual(['HOLDFAST_NO_MESSAGES']);
       const releasedAt = performance.now();
       await lease.release();
       await (await waiting).release();
@@ -115,6 +120,7 @@ describe('a connection for messages that is accepted and never answered', () => 
   });
 
   test('keeps nobody from a free lock', async () => {
+    paceClock(server);
     const { port } = silent.address() as { port: number };
     const deaf = fromIoredis(connect(port));
     await using holder = new Holdfast(connect(server.port));
@@ -130,6 +136,7 @@ describe('a connection for messages that is accepted and never answered', () => 
 describe.each(['PUBSUB', 'PUBLISH'])('a service without %s', (command) => {
   test('serves the waiters soon, and the warning names it', async () => {
     const service = await startServer({ lines: [`rename-command ${command} ""`] });
+    paceClock(service);
     try {
       await using holder = new Holdfast(connect(service.port));
       await using waiters = new Holdfast(connect(service.port));
@@ -146,8 +153,9 @@ describe.each(['PUBSUB', 'PUBLISH'])('a service without %s', (command) => {
 
 test('the first wait of an instance stands in the queue before its connection for messages is open', async () => {
   const client = fromIoredis(connect(server.port));
+  let mayOpen = false;
   const slow = hearing(async (events) => {
-    await pass(200);
+    await eventually(() => mayOpen);
     return client.openSubscriber(events);
   });
   await using holder = new Holdfast(connect(server.port));
@@ -160,13 +168,15 @@ test('the first wait of an instance stands in the queue before its connection fo
   await standsIn(name, 1);
   waits.push(second.lock(name).use(() => order.push('second')));
   await standsIn(name, 2);
-  await pass(400);
+  mayOpen = true;
+  await queued(server, name, 2);
   await lease.release();
   await Promise.all(waits);
   expect(order).toEqual(['first', 'second']);
 });
 
 test('a lock that is kept for a new waiter of an unheard process goes to it, though an older one asks for all', async () => {
+  paceClock(server);
   await using holder = new Holdfast(connect(server.port));
   const refusing = async () => {
     await pass(3_000);
@@ -179,10 +189,12 @@ test('a lock that is kept for a new waiter of an unheard process goes to it, tho
   const waits = [unheard.lock(name).use(() => order.push('older'))];
   await standsIn(name, 1);
   // The release takes it for dead.
-  await pass(600);
-  waits.push(unheard.lock(name).use(() => order.push('new')));
+  await waitedForAWhile(server, queueKey(name));
+  waits.push(unheard.lock(name).use(() => order.push('new'), { waitMs: 900 }));
   await standsIn(name, 2);
   await lease.release();
+  // The server reserves it for half a second of real time; `waitMs` sets the limit on the test's clock instead.
+  await server.command('PEXPIRE', name, 60_000);
   await Promise.all(waits);
   expect(order).toEqual(['new', 'older']);
 });
@@ -199,7 +211,7 @@ test.each([
   const lease = await of(holder, name).acquire();
   const waiting = of(waiter, name).acquire({ ttlMs: 60_000, renew: false });
   const queues = ['queue', 'waiters', 'turns'].map((queue) => `holdfast:{${name}}:${queue}:`);
-  await expect.poll(() => server.command('EXISTS', ...queues), { interval: 5 }).toBe(1);
+  await eventually(async () => (await server.command('EXISTS', ...queues)) === 1, { everyMs: 5 });
   await lease.release();
   await using next = await waiting;
   expect(next.remainingMs()).toBeGreaterThan(30_000);
@@ -233,6 +245,7 @@ describe.each(['lock', 'semaphore', 'read-write lock'] as const)('eight waiters 
   test.each(['FLUSHALL', 'the loss of the queue'])(
     'are served one after the other after %s',
     async (loss) => {
+      paceClock(server);
       await using holder = new Holdfast(connect(server.port));
       await using waiters = new Holdfast(connect(server.port));
       const name = freshName();
@@ -243,7 +256,8 @@ describe.each(['lock', 'semaphore', 'read-write lock'] as const)('eight waiters 
       );
       const queue = { lock: 'queue', semaphore: 'waiters', 'read-write lock': 'turns' }[what];
       const key = `holdfast:{${name}}:${queue}:`;
-      await expect.poll(() => server.command('ZCARD', key), { timeout: 5_000 }).toBe(8);
+      await eventually(() => isWaitedIn(server, key, 8));
+      // The requests that follow a new subscription would find the loss by chance.
       await pass(200);
       if (loss === 'FLUSHALL') await server.command('FLUSHALL');
       else await server.command('DEL', key);

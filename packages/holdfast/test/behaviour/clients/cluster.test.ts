@@ -106,8 +106,8 @@ describe('in a cluster', () => {
       times.push(performance.now() - from);
       await next.release();
     }
-    // A waiter that hears nothing asks again after five seconds.
-    expect(Math.max(...times)).toBeLessThan(4_000);
+    // A waiter that hears nothing asks again after a second. One deaf node would delay a third of the rounds, a pause of the machine one.
+    expect(times.filter((ms) => ms > 800).length).toBeLessThan(3);
   });
 
   test.each(['ioredis 5', 'node-redis 6'] as const)(
@@ -116,11 +116,9 @@ describe('in a cluster', () => {
       for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) {
         const plain = await clients[kind]({ port: cluster.ports[0] ?? 0 });
         await using one = instanceOf(plain);
-        const from = performance.now();
-        await expect(one.holdfast.lock(freshName(name)).acquire()).rejects.toThrow(
+        await expect(one.holdfast.lock(freshName(name)).acquire({ waitMs: 600_000 })).rejects.toThrow(
           /node of a Cluster.*cluster client/,
         );
-        expect(performance.now() - from).toBeLessThan(5_000);
         await expect(one.holdfast.semaphore(freshName(name), { limit: 2 }).tryAcquire()).rejects.toThrow(
           /node of a Cluster/,
         );
@@ -140,7 +138,7 @@ describe('in a cluster', () => {
   test('a node that was removed says how its clients get away from it', async () => {
     await using removed = await startServer({ lines: ['cluster-enabled yes'] });
     await using one = instanceOf(await clients['node-redis 6'](removed));
-    const asked = one.holdfast.lock('any').acquire({ waitMs: 50 });
+    const asked = one.holdfast.lock('any').acquire({ waitMs: 1_000 });
     await expect(asked).rejects.toThrow(/removed from the cluster, shut it down/);
   });
 
@@ -173,7 +171,7 @@ describe('in a cluster', () => {
     expectGrowing(load.tokens);
   });
 
-  test('a lock works on through a planned fail-over of its master', async () => {
+  test('a lock works on through a planned fail-over of its master', { tags: ['extended'] }, async () => {
     await using load = new Load(freshName('planned'));
     const master = await cluster.nodeForSlot(keySlot(load.name));
     const [replica] = cluster.replicasOf(cluster.nodes.indexOf(master));
@@ -187,7 +185,9 @@ describe('in a cluster', () => {
     expectGrowing(load.tokens);
   });
 
-  test('a lock is back within seconds after its master was killed, with greater tokens', async () => {
+  test('a lock is back within seconds after its master was killed, with greater tokens', {
+    tags: ['extended'],
+  }, async () => {
     await using load = new Load(freshName('killed'));
     const slot = keySlot(load.name);
     const master = await cluster.nodeForSlot(slot);
@@ -210,5 +210,5 @@ describe('in a cluster', () => {
         String(error),
       ).toBe(true);
     expectGrowing(load.tokens);
-  }, 40_000);
+  });
 });

@@ -5,9 +5,11 @@ import { createClient } from 'redis';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
-import { ioredis, nodeRedis, UNCONNECTED } from '../support/instance.ts';
-import { freshName, keysLeft } from '../support/server.ts';
-import { errorOf, pass, settled } from '../support/time.ts';
+import { ioredis, nodeRedis } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
+import { freshName, keysLeft, queued } from '../support/server.ts';
+import { describeUnconnected } from '../support/tiers.ts';
+import { errorOf, settled } from '../support/time.ts';
 
 let server: RedisProcess;
 let locked: RedisProcess;
@@ -122,16 +124,16 @@ describe('what is handed in as a client', () => {
     }
   });
 
-  test.each(UNCONNECTED)(
-    '$name, closed under a held lease and a wait: both end, the wait at its next look',
-    async ({ name, open }) => {
+  describeUnconnected(({ name, open }) => {
+    test('closed under a held lease and a wait: both end, the wait at its next look', async () => {
+      paceClock(server);
       const instance = await open(server.port);
       await using other = ioredis(server.port);
-      const lock = instance.holdfast.lock(freshName(), { ttlMs: 300 });
-      const foreign = await other.holdfast.lock(freshName(), { ttlMs: 600 }).acquire();
+      const lock = instance.holdfast.lock(freshName());
+      const foreign = await other.holdfast.lock(freshName()).acquire();
       const lease = await lock.acquire();
       const waiting = settled(() => instance.holdfast.lock(foreign.name).acquire({ waitMs: 60_000 }));
-      await pass(50);
+      await queued(server, foreign.name, 1);
       const raw = instance.client as Record<'destroy' | 'close' | 'disconnect', () => void>;
       if (name === 'node-redis') raw.destroy();
       else if (name === 'GLIDE') raw.close();
@@ -143,9 +145,8 @@ describe('what is handed in as a client', () => {
       await foreign.release();
       await instance[Symbol.asyncDispose]();
       await server.command('FLUSHALL');
-    },
-    10_000,
-  );
+    });
+  });
 
   test('a node-redis client that is connected after the lock was made works', async () => {
     const raw = createClient({ url: server.url });
@@ -167,6 +168,7 @@ describe('a server that refuses the password', () => {
     { name: 'node-redis, wrong', open: () => nodeRedis(locked.port, {}, { password: 'wr0ng-secret' }) },
     { name: 'node-redis, none', open: () => nodeRedis(locked.port) },
   ])('$name: every call says so in good time, and no secret is told', async ({ open }) => {
+    paceClock(locked);
     await using instance = open();
     const lock = instance.holdfast.lock(freshName(), { waitMs: 20_000 });
     for (const call of ['acquire', 'tryAcquire'] as const) {

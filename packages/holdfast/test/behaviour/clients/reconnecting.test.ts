@@ -1,9 +1,11 @@
 /** Waiters are served after broken connections and restarts. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { waitedForAWhile } from '../../suites/listening.ts';
-import { ioredis, several, UNCONNECTED } from '../support/instance.ts';
+import { ioredis, several } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isFree, isHeldBy, queued, queueKey } from '../support/server.ts';
+import { describeUnconnected } from '../support/tiers.ts';
 import { pass } from '../support/time.ts';
 
 let server: RedisProcess;
@@ -14,8 +16,9 @@ afterAll(async () => {
   await server.shutdown();
 });
 
-describe.each(UNCONNECTED)('with $name', ({ open }) => {
+describeUnconnected(({ open }) => {
   test('waiters whose connections break twice within half a second are handed the lock on release', async () => {
+    paceClock(server);
     await using holder = ioredis(server.port);
     await using waiter = await open(server.port);
     const name = freshName();
@@ -38,6 +41,7 @@ describe.each(UNCONNECTED)('with $name', ({ open }) => {
   });
 
   test('a waiter that was passed over while its connection was down has the lock soon after it is back', async () => {
+    paceClock(server);
     await using proxy = await startProxy(server);
     await using holder = ioredis(server.port);
     await using waiter = await open(proxy.port);
@@ -89,10 +93,11 @@ const subscribed = async () => ((await server.command('PUBSUB', 'CHANNELS')) as 
 
 test('after a restart of the server that lost everything, every waiter is served, one at a time', async () => {
   await using own = await startServer();
+  paceClock();
   await using holder = ioredis(own.port);
   await using waiters = several(own.port, 8);
   const name = freshName();
-  const lease = await holder.holdfast.lock(name, { ttlMs: 2_000 }).acquire();
+  const lease = await holder.holdfast.lock(name, { ttlMs: 60_000, renewEveryMs: 700 }).acquire();
   let inside = 0;
   let most = 0;
   const work = async () => {
@@ -110,4 +115,4 @@ test('after a restart of the server that lost everything, every waiter is served
   expect(most).toBe(1);
   expect(await lease.release()).not.toBe('released');
   expect(await isFree(own, name)).toBe(true);
-}, 20_000);
+});

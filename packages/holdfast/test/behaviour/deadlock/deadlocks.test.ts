@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer, startWorker } from '../../../../testkit/src/index.ts';
 import type { WaitLink } from '../../../src/index.ts';
 import { type Instance, open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { allKeys, callsDuring, freshName, queued } from '../support/server.ts';
 import { pass } from '../support/time.ts';
 
@@ -61,7 +62,8 @@ describe('a circle', () => {
     return { ends, foundMs: performance.now() - last, names };
   }
 
-  test('of 2 to 6 processes has one victim, and ends soon, 30 times', async () => {
+  test('of 2 to 6 processes has one victim, and ends soon, 30 times', { tags: ['extended'] }, async () => {
+    paceClock(server);
     const took: number[] = [];
     for (let round = 0; round < 30; round++) {
       const size = 2 + (round % 5);
@@ -73,19 +75,19 @@ describe('a circle', () => {
       took.push(foundMs);
     }
     took.sort((a, b) => a - b);
-    console.log(`deadlocks: found and over after ${took.map(Math.round).join(', ')} ms`);
     expect(took[15]).toBeLessThan(250);
     expect(took.at(-1)).toBeLessThan(SLACK_MS);
   });
 
   test('is told with names, processes and times', async () => {
+    const from = performance.now();
     const { ends, names } = await ring(2);
     const { message = '', cycle = [] } = ends.find(({ outcome }) => outcome === 'DeadlockError') ?? {};
     for (const name of names) expect(message).toContain(`"${name}"`);
     for (const { process, waitedMs } of cycle) {
       expect(process.label).toMatch(/^worker [01]$/);
       expect(crew.map(({ pid }) => pid)).toContain(process.pid);
-      expect(waitedMs).toBeLessThan(SLACK_MS);
+      expect(waitedMs).toBeLessThan(performance.now() - from);
     }
   });
 
@@ -151,7 +153,9 @@ describe('many at once', () => {
     expect(seen.reduce((sum, { done }) => sum + done, 0)).toBe(360);
   });
 
-  test('in any order all get what they want, some after they were a victim', async () => {
+  test('in any order all get what they want, some after they were a victim', {
+    tags: ['extended'],
+  }, async () => {
     const order = (i: number) =>
       [0, 1, 2, 3, 4].map((part) => (part * (1 + (i % 4)) + i) % 5).slice(0, 2 + (i % 3));
     const seen = await together(
@@ -183,6 +187,7 @@ const SHARED = {
 
 test.each(Object.entries(SHARED))(
   '%s that is free, and not asked for yet, makes no circle',
+  { tags: ['extended'] },
   async (_, partsOf) => {
     const server = await startServer({
       aclLines: ['user deaf on >secret ~* &* +@all -subscribe -ssubscribe'],

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { eventually, type RedisProcess, startServer, startWorker } from '../../../../testkit/src/index.ts';
 import type { HoldfastEventName, HoldfastEvents } from '../../../src/index.ts';
 import { type Instance, KINDS, open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { callsDuring, freshName, queued } from '../support/server.ts';
 
 const LABELLED = new URL('../workers/labelled.mjs', import.meta.url);
@@ -57,6 +58,7 @@ describe.each(KINDS)('%s', (kind) => {
   });
 
   test('a hand-off is told by both sides, a wait that ends otherwise by its outcome', async () => {
+    paceClock(server);
     await using other = await open(server.port, { kind });
     const name = freshName();
     const handedOff: HoldfastEvents['handedOff'][] = [];
@@ -210,7 +212,7 @@ test('a card that somebody else has written is taken over field by field, and on
 test('after a FLUSHDB whoever holds the lock next is known by its label again, also one that waited for it', async () => {
   const name = freshName();
   await using here = await open(server.port);
-  const options = { ttlMs: 600, waitMs: 30_000 };
+  const options = { renewEveryMs: 200, waitMs: 30_000 };
   await using day = await open(server.port, { ...options, label: 'day shift' });
   await using night = await open(server.port, { ...options, label: 'night shift' });
   const labels = async () => {

@@ -1,6 +1,6 @@
 /** Holdfast neither ends a program nor keeps it alive. */
 import { getEventListeners } from 'node:events';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   eventually,
   type RedisProcess,
@@ -9,9 +9,10 @@ import {
   startWorker,
 } from '../../../../testkit/src/index.ts';
 import { glide } from '../../suites/glide.ts';
-import { ioredis, UNCONNECTED } from '../support/instance.ts';
+import { ioredis } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isFree, queued } from '../support/server.ts';
-import { settled } from '../support/time.ts';
+import { describeClients, describeUnconnected } from '../support/tiers.ts';
 
 let server: RedisProcess;
 beforeAll(async () => {
@@ -25,12 +26,12 @@ const WORKER_KINDS = ['ioredis', 'node-redis', ...(glide ? ['GLIDE'] : [])];
 const worker = (script: string, ...args: string[]) =>
   startWorker(new URL(`../workers/${script}.mjs`, import.meta.url), { args });
 
-describe.each(WORKER_KINDS)('a program with %s', (kind) => {
+describeClients(WORKER_KINDS, (kind) => {
   test('lives on when the connection breaks during renewals and waits, and is served when it is back', async () => {
     await using proxy = await startProxy(server);
     await using other = ioredis(server.port);
     const name = freshName();
-    const inTheWay = await other.holdfast.lock(`${name}:waited`, { ttlMs: 1_000 }).acquire();
+    const inTheWay = await other.holdfast.lock(`${name}:waited`).acquire();
     await using program = worker('cut-off-holder', kind, String(proxy.port), name);
     await program.waitFor((message) => message === 'holds');
     await queued(server, `${name}:waited`, 1);
@@ -42,7 +43,7 @@ describe.each(WORKER_KINDS)('a program with %s', (kind) => {
     expect(lost).toEqual({ lost: 'expired', faults: [] });
     await proxy.refuse(false);
     await inTheWay.release();
-    expect(await program.waitFor(() => true, 5_000)).toEqual({ got: `${name}:waited`, faults: [] });
+    expect(await program.waitFor(() => true)).toEqual({ got: `${name}:waited`, faults: [] });
     expect(program.running).toBe(true);
     expect(program.stderr).toBe('');
   });
@@ -53,17 +54,16 @@ describe.each(WORKER_KINDS)('a program with %s', (kind) => {
       const name = freshName();
       await using program = worker('finished-program', kind, String(server.port), name, how);
       expect(await program.waitFor(() => true)).toEqual({ done: true, faults: [] });
-      const { ms, result } = await settled(() => program.exited);
-      expect(result).toMatchObject({ value: { code: 0, signal: null } });
-      expect(ms).toBeLessThan(1_000);
+      expect(await program.exited, program.stderr).toEqual({ code: 0, signal: null });
       expect(program.stderr).toBe('');
       expect(await isFree(server, name)).toBe(true);
     },
   );
 });
 
-describe.each(UNCONNECTED)('with $name', ({ open }) => {
+describeUnconnected(({ open }) => {
   test('a hundred acquires, waits and aborts leave no listener and no connection', async () => {
+    paceClock(server);
     const client = await open(server.port);
     const raw = client.client as NodeJS.EventEmitter;
     // A client of GLIDE has no events.

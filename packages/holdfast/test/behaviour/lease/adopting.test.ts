@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { ConnectionError, Holdfast, NotAdoptedError } from '../../../src/index.ts';
 import { ioredis } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName } from '../support/server.ts';
 
 describe('on a server', () => {
@@ -16,6 +17,7 @@ describe('on a server', () => {
   });
 
   it('an adoption that hears no answer is taken back: the text works for the next who tries', async () => {
+    paceClock(server);
     await using proxy = await startProxy(server);
     await using api = ioredis(server.port);
     await using deaf = ioredis(proxy.port, { commandTimeoutMs: 1_000 });
@@ -74,6 +76,7 @@ describe('in memory', () => {
   });
 
   it('is renewed as often as its holder wants, and no more once that is stopped', async () => {
+    paceClock();
     await using holdfast = Holdfast.inMemory();
     let renewals = 0;
     holdfast.on('renewed', () => renewals++);

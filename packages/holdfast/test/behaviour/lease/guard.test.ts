@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   aborted,
   type Cluster,
+  eventually,
   type RedisProcess,
   startCluster,
   startProxy,
@@ -12,6 +13,7 @@ import { GuardedWriteError, Holdfast, LeaseLostError } from '../../../src/index.
 import { type ClientName, clients, clusters } from '../../suites/clients.ts';
 import { instanceOf, open } from '../support/instance.ts';
 import { callsDuring, freshName } from '../support/server.ts';
+import { describeClients } from '../support/tiers.ts';
 import { pass } from '../support/time.ts';
 
 let server: RedisProcess;
@@ -21,7 +23,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.shutdown());
 
-describe.each(Object.keys(clients) as ClientName[])('with %s', (kind) => {
+describeClients(Object.keys(clients) as ClientName[], (kind) => {
   test('runs all while it is held, in one round trip, and nothing after that', async () => {
     await using instance = await open(server.port, { kind });
     const [name, key, other] = [freshName(), freshName('key'), freshName('key')];
@@ -89,7 +91,7 @@ test('a call whose reply is lost with the connection is done once', async () => 
   proxy.silence('down', 'drop');
   // ioredis sends it again by itself when it is connected anew.
   const lost = lease.guard([['INCR', counter]]).catch((error: unknown) => error);
-  await expect.poll(() => server.command('GET', counter)).toBe('2');
+  await eventually(async () => (await server.command('GET', counter)) === '2');
   proxy.heal();
   proxy.cut();
   expect(await lost).toMatchObject({
@@ -102,14 +104,14 @@ test('a call whose reply is lost with the connection is done once', async () => 
 
 test('it is done once, too, when the lease was renewed meanwhile, and lasts longer than it would have', async () => {
   await using proxy = await startProxy(server);
-  await using instance = await open(proxy.port);
+  await using instance = await open(proxy.port, { commandTimeoutMs: 30_000 });
   const counter = freshName('counter');
-  const lease = await instance.holdfast.lock(freshName(), { ttlMs: 500, renew: false }).acquire();
+  const lease = await instance.holdfast.lock(freshName(), { ttlMs: 1_500, renew: false }).acquire();
   await lease.guard([['INCR', counter]]);
   await lease.renew();
   proxy.silence('down', 'drop');
   const unheard = lease.guard([['INCR', counter]]).catch((error: unknown) => error);
-  await expect.poll(() => server.command('GET', counter)).toBe('2');
+  await eventually(async () => (await server.command('GET', counter)) === '2');
   // The server does that, too, and nobody here hears of it.
   void lease.renew(60_000);
   await aborted(lease.signal);
@@ -142,7 +144,7 @@ test('a release waits for the calls that were made before it', async () => {
 
 test('in the pause after its end a lease with a cooldown writes no more', async () => {
   await using instance = await open(server.port);
-  const lock = instance.holdfast.lock(freshName(), { ttlMs: 300, renew: false, cooldownMs: 5_000 });
+  const lock = instance.holdfast.lock(freshName(), { ttlMs: 1_500, renew: false, cooldownMs: 5_000 });
   const lease = await lock.acquire();
   const key = freshName('key');
   await lease.guard([['SET', key, 'in time']]);
@@ -170,7 +172,7 @@ test('bad input, and leases that cannot', async () => {
   await expect(inMemory.guard([['SET', 'k', 'v']])).rejects.toThrow(TypeError);
 });
 
-describe('in a Cluster', () => {
+describe('in a Cluster', { tags: ['extended'] }, () => {
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await startCluster();

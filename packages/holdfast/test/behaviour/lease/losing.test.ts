@@ -2,8 +2,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { abortedAt, recorded } from '../support/events.ts';
-import { ioredis, UNCONNECTED } from '../support/instance.ts';
+import { ioredis } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, holderOf, isFree, isHeldBy, queued } from '../support/server.ts';
+import { describeUnconnected } from '../support/tiers.ts';
 import { pass } from '../support/time.ts';
 
 let server: RedisProcess;
@@ -14,7 +16,7 @@ afterAll(async () => {
   await server.shutdown();
 });
 
-describe.each(UNCONNECTED)('with $name', ({ open }) => {
+describeUnconnected(({ open }) => {
   test.each([true, false])(
     'a holder whose server falls silent knows before anybody else gets the lock (renew: %s)',
     async (renew) => {
@@ -61,9 +63,11 @@ describe.each(UNCONNECTED)('with $name', ({ open }) => {
     proxy.delay({ downMs: 300 });
     expect(await lock.tryAcquire()).toBeUndefined();
     await expect(lock.acquire({ waitMs: 900 })).rejects.toThrow(/within \d+ ms/);
-    const acquiring = lock.acquire();
-    await pass(350);
     proxy.delay({});
+    proxy.silence('down');
+    const acquiring = late.holdfast.lock(freshName(), { ttlMs: 1_200 }).acquire();
+    await pass(1_250);
+    proxy.heal();
     await using lease = await acquiring;
     expect(lease.remainingMs()).toBeGreaterThan(0);
     expect(await isHeldBy(server, lease)).toBe(true);
@@ -75,26 +79,28 @@ describe.each(UNCONNECTED)('with $name', ({ open }) => {
     await using holder = ioredis(server.port);
     const name = freshName();
     const held = await holder.holdfast.lock(name).acquire();
-    const waiting = late.holdfast.lock(name, { ttlMs: 200, renew: false }).acquire();
+    const waiting = late.holdfast.lock(name, { ttlMs: 1_200, renew: false }).acquire();
     await queued(server, name, 1);
     proxy.silence('down');
     await held.release();
     const granted = await holderOf(server, name);
-    await pass(300);
+    await eventually(async () => (await holderOf(server, name)) !== granted);
     proxy.heal();
     await using lease = await waiting;
+    const onServerMs = Number(await server.command('PTTL', name));
     const remainingMs = lease.remainingMs();
     expect(granted?.split(':')[0]).toBe(lease.holderId.split(':')[0]);
     expect(granted).not.toBe(lease.holderId);
     expect(remainingMs).toBeGreaterThan(0);
-    expect(remainingMs).toBeLessThanOrEqual(Number(await server.command('PTTL', name)) + 50);
+    expect(remainingMs).toBeLessThanOrEqual(onServerMs + 1);
     expect(await isHeldBy(server, lease)).toBe(true);
   });
 
   test('a late reply to a first attempt does not take back what the second attempt got', async () => {
+    paceClock(server);
     await using proxy = await startProxy(server);
     await using late = await open(proxy.port, { commandTimeoutMs: 500 });
-    const lock = late.holdfast.lock(freshName(), { ttlMs: 5_000 });
+    const lock = late.holdfast.lock(freshName(), { ttlMs: 60_000 });
     await lock.tryAcquire().then((lease) => lease?.release());
     proxy.silence('down');
     const acquiring = lock.acquire({ waitMs: 10_000 });
@@ -112,9 +118,10 @@ describe('a key that is no longer ours', () => {
     { what: 'taken by force', command: (name: string) => ['SET', name, 'somebody else'] },
     { what: 'overwritten by another type', command: (name: string) => ['EVAL', REPLACE, 1, name] },
   ])('a holder whose key was $what is told at the next renewal', async ({ command }) => {
+    paceClock(server);
     await using holder = ioredis(server.port);
     const name = freshName();
-    const lease = await holder.holdfast.lock(name, { ttlMs: 900 }).acquire();
+    const lease = await holder.holdfast.lock(name, { ttlMs: 60_000, renewEveryMs: 300 }).acquire();
     const aborted = abortedAt(lease.signal);
     await server.command(...command(name));
     const goneAt = performance.now();
@@ -138,7 +145,7 @@ describe('a key that is no longer ours', () => {
 
   test('a lock that was lost and acquired again is renewed again', async () => {
     await using holder = ioredis(server.port);
-    const lock = holder.holdfast.lock(freshName(), { ttlMs: 300 });
+    const lock = holder.holdfast.lock(freshName(), { ttlMs: 60_000, renewEveryMs: 100 });
     const first = await lock.acquire();
     await server.command('DEL', first.name);
     await abortedAt(first.signal);

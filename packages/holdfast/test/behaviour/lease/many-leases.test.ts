@@ -2,9 +2,10 @@
 import { Redis } from 'ioredis';
 import { Redis as Redis6 } from 'ioredis6';
 import Valkey from 'iovalkey';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
+import { describeClients } from '../support/tiers.ts';
 
 const LEASES = 200;
 const CLIENTS = { 'ioredis 5': Redis, 'ioredis 6': Redis6, iovalkey: Valkey };
@@ -34,7 +35,9 @@ function writesOf(redis: { readonly stream?: unknown }): () => number {
   return () => writes;
 }
 
-describe.each(Object.entries(CLIENTS))('with %s', (_, Client) => {
+describeClients(Object.keys(CLIENTS) as (keyof typeof CLIENTS)[], (kind) => {
+  const Client = CLIENTS[kind];
+
   test('acquires of one turn are few writes, and so are the renewals of leases that are due at about the same time', async () => {
     const redis = new (Client as typeof Redis)(server.port);
     await redis.ping();
@@ -44,12 +47,14 @@ describe.each(Object.entries(CLIENTS))('with %s', (_, Client) => {
     const writes = writesOf(redis);
     const names = Array.from(
       { length: LEASES },
-      (_, i) => `many:${redis.options.port}:${_}${i}:${Math.random()}`,
+      (_, i) => `many:${redis.options.port}:${kind}${i}:${Math.random()}`,
     );
     const before = writes();
-    const leases = await Promise.all(names.map((name) => holdfast.lock(name, { ttlMs: 1_500 }).acquire()));
+    const leases = await Promise.all(
+      names.map((name) => holdfast.lock(name, { ttlMs: 60_000, renewEveryMs: 500 }).acquire()),
+    );
     const acquiring = writes() - before;
-    await eventually(() => renewed >= LEASES, { withinMs: 3_000 });
+    await eventually(() => renewed >= LEASES);
     const renewing = writes() - before - acquiring;
     for (const lease of leases) await lease.release();
     redis.disconnect();

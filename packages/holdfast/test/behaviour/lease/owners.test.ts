@@ -2,8 +2,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { abortedAt } from '../support/events.ts';
-import { ioredis, UNCONNECTED } from '../support/instance.ts';
+import { ioredis } from '../support/instance.ts';
 import { freshName, holderOf, isFree, isHeldBy } from '../support/server.ts';
+import { describeUnconnected } from '../support/tiers.ts';
 
 let server: RedisProcess;
 beforeAll(async () => {
@@ -75,7 +76,7 @@ test.each(['worker-12', 'worker-1:2'])(
   },
 );
 
-describe.each(UNCONNECTED)('with $name', ({ open }) => {
+describeUnconnected(({ open }) => {
   test('an acquire that is sent again after a lost reply recognises itself', async () => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port);

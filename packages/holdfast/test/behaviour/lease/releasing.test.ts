@@ -1,9 +1,11 @@
 /** A release that falls into an outage: the lock must not stay taken while its process lives. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { heard, recorded } from '../support/events.ts';
-import { ioredis, UNCONNECTED } from '../support/instance.ts';
+import { ioredis } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isFree, isHeldBy } from '../support/server.ts';
+import { describeUnconnected } from '../support/tiers.ts';
 
 const TIMEOUT_MS = 200;
 
@@ -14,8 +16,9 @@ beforeAll(async () => {
 afterAll(async () => {
   await server.shutdown();
 });
+beforeEach(() => paceClock(server));
 
-describe.each(UNCONNECTED)('with $name', ({ open }) => {
+describeUnconnected(({ open }) => {
   test('a release that got no answer is tried again, and another call asks again', async () => {
     await using proxy = await startProxy(server);
     await using holder = await open(proxy.port, { commandTimeoutMs: TIMEOUT_MS });

@@ -1,9 +1,11 @@
 /** Renewals that fail, and renewals that must not be sent. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { heard, recorded } from '../support/events.ts';
-import { ioredis, UNCONNECTED } from '../support/instance.ts';
+import { ioredis } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isFree, isHeldBy } from '../support/server.ts';
+import { describeUnconnected } from '../support/tiers.ts';
 import { pass } from '../support/time.ts';
 
 let server: RedisProcess;
@@ -13,13 +15,14 @@ beforeAll(async () => {
 afterAll(async () => {
   await server.shutdown();
 });
+beforeEach(() => paceClock(server));
 
-describe.each(UNCONNECTED)('with $name', ({ open }) => {
+describeUnconnected(({ open }) => {
   test('a renewal that fails with a broken connection costs nothing when the next one works', async () => {
     await using proxy = await startProxy(server);
     await using holder = await open(proxy.port);
     const name = freshName();
-    await using lease = await holder.holdfast.lock(name, { ttlMs: 1_500 }).acquire();
+    await using lease = await holder.holdfast.lock(name, { ttlMs: 60_000, renewEveryMs: 500 }).acquire();
     const lost = recorded(holder.holdfast, 'lost');
     const { downBytes, upBytes } = proxy.stats;
     proxy.silence('down');
@@ -39,7 +42,9 @@ describe.each(UNCONNECTED)('with $name', ({ open }) => {
   test('a renewal without an answer is unknown, and tried again while the lease is valid', async () => {
     await using proxy = await startProxy(server);
     await using holder = await open(proxy.port, { commandTimeoutMs: 100 });
-    await using lease = await holder.holdfast.lock(freshName(), { ttlMs: 1_500 }).acquire();
+    await using lease = await holder.holdfast
+      .lock(freshName(), { ttlMs: 60_000, renewEveryMs: 500 })
+      .acquire();
     const unknown = heard(holder.holdfast, 'renewalUnknown');
     proxy.silence('both');
     const told = await unknown;
@@ -57,7 +62,7 @@ describe('renewal and release', () => {
   test.each(['renew first', 'release first'])('%s: the key is gone and stays gone', async (order) => {
     await using holder = ioredis(server.port);
     const name = freshName();
-    const lease = await holder.holdfast.lock(name, { ttlMs: 300 }).acquire();
+    const lease = await holder.holdfast.lock(name).acquire();
     const renewing = order === 'renew first' ? lease.renew() : undefined;
     const releasing = lease.release();
     expect(await (renewing ?? lease.renew())).toBe('lost');
@@ -69,7 +74,7 @@ describe('renewal and release', () => {
 
   test('a released lease is never renewed again', async () => {
     await using holder = ioredis(server.port);
-    const lease = await holder.holdfast.lock(freshName(), { ttlMs: 150 }).acquire();
+    const lease = await holder.holdfast.lock(freshName(), { renewEveryMs: 50 }).acquire();
     await heard(holder.holdfast, 'renewed');
     await lease.release();
     await server.command('CONFIG', 'RESETSTAT');
@@ -81,7 +86,7 @@ describe('renewal and release', () => {
     await using proxy = await startProxy(server);
     await using holder = ioredis(proxy.port);
     const name = freshName();
-    const lease = await holder.holdfast.lock(name, { ttlMs: 3_000 }).acquire();
+    const lease = await holder.holdfast.lock(name, { ttlMs: 60_000 }).acquire();
     proxy.silence('down');
     const renewing = lease.renew();
     const releasing = lease.release();

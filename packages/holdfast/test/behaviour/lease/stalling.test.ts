@@ -1,10 +1,9 @@
 /** A process that stands still for longer than its lease. */
-import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RedisProcess, startServer, startWorker } from '../../../../testkit/src/index.ts';
 import { recorded } from '../support/events.ts';
 import { ioredis } from '../support/instance.ts';
-import { freshName, isHeldBy, queued } from '../support/server.ts';
+import { freshName, isHeldBy, queued, ttlWhileBusy } from '../support/server.ts';
 import { block, pass } from '../support/time.ts';
 
 let server: RedisProcess;
@@ -23,8 +22,7 @@ describe('a process that stands still', () => {
       args: [String(server.port), name],
     });
     await worker.waitFor((message) => message === 'renewed');
-    worker.stop();
-    await using next = await other.holdfast.lock(name, { ttlMs: 2_000 }).acquire();
+    await using next = await other.holdfast.lock(name).acquire();
     worker.cont();
     const report = await worker.waitFor<StoppedReport>(
       (message) => (message as StoppedReport).log !== undefined,
@@ -114,13 +112,6 @@ describe('a process that stands still', () => {
     await also;
   });
 });
-
-/** What the server says while this process does nothing else. */
-function ttlWhileBusy(port: number, name: string): number {
-  const ask = `const c = require('net').connect(${port}, '127.0.0.1', () => c.write('PTTL ${name}\\r\\n'));
-    c.on('data', (reply) => { process.stdout.write(String(reply).slice(1)); c.destroy(); })`;
-  return Number(execFileSync(process.execPath, ['-e', ask]));
-}
 
 interface StoppedReport {
   log: string[];

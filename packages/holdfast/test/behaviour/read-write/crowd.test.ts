@@ -11,6 +11,7 @@ import type { ReadWrite } from '../../../src/index.ts';
 import type { ReadWriteMode } from '../../../src/store/store.ts';
 import { type ClientName, clients } from '../../suites/clients.ts';
 import { KINDS, open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName } from '../support/server.ts';
 import { pass, took } from '../support/time.ts';
 
@@ -56,7 +57,10 @@ describe.each(KINDS)('killed: %s', { timeout: 90_000 }, (kind) => {
   const holds = (one: Worker) =>
     one.waitFor<{ fencingToken: number }>((message) => typeof message === 'object', 30_000);
 
-  test('a reader, an upgradeable or a writer that is killed costs those behind it one ttl', async () => {
+  test('a reader, an upgradeable or a writer that is killed costs those behind it one ttl', {
+    tags: ['extended'],
+  }, async () => {
+    paceClock(server);
     await using one = await open(server.port, { kind });
     const lock = one.holdfast.readWrite(freshName('killed'));
     for (const [dies, waits] of [
@@ -99,6 +103,7 @@ describe.each(KINDS)('killed: %s', { timeout: 90_000 }, (kind) => {
   });
 
   test('an upgrade whose process is killed keeps readers out no longer than it takes to notice, and writers one ttl', async () => {
+    paceClock(server);
     await using one = await open(server.port, { kind });
     const lock = one.holdfast.readWrite(freshName('killed'));
     const live = await lock.read.acquire();
@@ -118,7 +123,9 @@ describe.each(KINDS)('killed: %s', { timeout: 90_000 }, (kind) => {
 });
 
 describe('a crowd', { timeout: 90_000 }, () => {
-  test('of processes with each client, one of them killed, loses no change and reads nothing that moves', async () => {
+  test('of processes with each client, one of them killed, loses no change and reads nothing that moves', {
+    tags: ['extended'],
+  }, async () => {
     await using one = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('crowd'));
     const number = `${lock.name}:number`;

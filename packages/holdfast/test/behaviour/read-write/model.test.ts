@@ -1,6 +1,8 @@
 /**
  * Thousands of random commands, late ones and doubled ones among them: the scripts, and the store in memory, answer as the model
  * does, and leave what it leaves. At no moment does a writer hold with anybody else, or two that may upgrade.
+ *
+ * @module-tag extended
  */
 import fc from 'fast-check';
 import { Redis } from 'ioredis';

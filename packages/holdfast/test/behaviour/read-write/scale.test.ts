@@ -4,7 +4,9 @@ import { eventually, type RedisProcess, startServer } from '../../../../testkit/
 import { LeaseLostError, type ReadWrite } from '../../../src/index.ts';
 import { inBatches } from '../support/batches.ts';
 import { open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { allKeys, callsDuring, freshName } from '../support/server.ts';
+import { took } from '../support/time.ts';
 
 let server: RedisProcess;
 beforeAll(async () => {
@@ -52,7 +54,7 @@ const OPERATIONS: Record<string, (lock: ReadWrite) => Promise<unknown>> = {
 };
 
 describe('a read-write lock', { timeout: 90_000 }, () => {
-  test('with 10,000 readers asks of the server what it asks with 10', async () => {
+  test('with 10,000 readers asks of the server what it asks with 10', { tags: ['extended'] }, async () => {
     await using one = await open(server.port);
     const seen: Record<string, { calls: number; us: string }[]> = {};
     for (const readers of [10, 10_000]) {
@@ -92,9 +94,11 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     const at = String((Date.now() + 50_000) * 1000);
     const same = leases.map(({ holderId }) => ['XX', at, `${holderId.split(':')[0]} r`]);
     await server.pipeline(same.map((args) => ['ZADD', lock.name, ...args]));
-    expect(
-      new Set((await lock.inspect()).leases.map(({ remainingMs }) => Math.floor(remainingMs / 1000))).size,
-    ).toBe(1);
+    const { ms, value } = await took(lock.inspect());
+    const remaining = value.leases.map(({ remainingMs }) => remainingMs);
+    expect(remaining).not.toEqual([]);
+    // The pages are read one after the other.
+    expect(Math.max(...remaining) - Math.min(...remaining)).toBeLessThanOrEqual(ms + 1);
     await inBatches(1_500, async (i) => leases[i]?.release());
   });
 
@@ -113,7 +117,9 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     expect(await server.command('ZSCORE', lock.name, '#weight')).toBe('0');
   });
 
-  test('lets 2,000 readers that wait in together, each once, after a release and after a downgrade', async () => {
+  test('lets 2,000 readers that wait in together, each once, after a release and after a downgrade', {
+    tags: ['extended'],
+  }, async () => {
     await using one = await open(server.port);
     await using two = await open(server.port, { kind: 'node-redis 6' });
     for (const ends of ['release', 'downgrade'] as const) {
@@ -195,8 +201,9 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
   });
 
   test('tells a writer whose upgrade the server has forgotten', async () => {
+    paceClock(server);
     await using one = await open(server.port);
-    const lock = one.holdfast.readWrite(freshName('forgotten'), { ttlMs: 600 });
+    const lock = one.holdfast.readWrite(freshName('forgotten'), { ttlMs: 60_000, renewEveryMs: 200 });
     const lease = await lock.upgradeable.acquire();
     await lease.upgrade();
     expect(await lease.renew()).toBe('renewed');
@@ -212,8 +219,9 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
   });
 
   test('a process that dies while its upgrade waits holds no reader up, and a writer for one ttl', async () => {
+    paceClock(server);
     await using one = await open(server.port);
-    const dying = await open(server.port, { ttlMs: 1_000 });
+    const dying = await open(server.port, { ttlMs: 1_500 });
     const lock = one.holdfast.readWrite(freshName('dies'));
     const reader = await lock.read.acquire();
     const lease = await dying.holdfast.readWrite(lock.name, { renew: false }).upgradeable.acquire();
@@ -230,7 +238,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     await reader.release();
     const askedAt = performance.now();
     const writer = await lock.write.acquire({ waitMs: 5_000 });
-    expect(performance.now() - askedAt).toBeLessThan(1_500);
+    expect(performance.now() - askedAt).toBeLessThan(1_500 + 500);
     await writer.release();
     await dying.holdfast.close();
   });

@@ -1,7 +1,8 @@
 /** Semaphores when processes die, replies get lost, and the server forgets or refuses. */
-import { getEventListeners, once } from 'node:events';
+import { getEventListeners } from 'node:events';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import {
+  aborted,
   eventually,
   type RedisProcess,
   startProxy,
@@ -11,6 +12,7 @@ import {
 import type { Semaphore } from '../../../src/index.ts';
 import { waitedForAWhile } from '../../suites/listening.ts';
 import { KINDS, open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName } from '../support/server.ts';
 import { took } from '../support/time.ts';
 
@@ -39,28 +41,32 @@ describe.each(KINDS)('%s', (kind) => {
     });
 
   test('a permit of a killed process comes back after its ttl, with a waiter and without', async () => {
+    paceClock(server);
     await using one = await open(server.port, { kind });
     const seats = one.holdfast.semaphore(freshName('killed'), { limit: 2 });
     await seats.setLimit(2);
     for (const waits of [true, false]) {
-      await using holder = worker(seats.name, { ttlMs: 1_000, permits: 2 });
+      await using holder = worker(seats.name, { ttlMs: 1_500, permits: 2 });
       await holder.waitFor((message) => typeof message === 'object');
       const waiting = waits ? took(seats.acquire({ waitMs: 10_000 })) : undefined;
       if (waits) await queueOf(seats, 1);
       const killedAt = performance.now();
       await holder.kill9();
-      expect((await seats.inspect()).leases[0]?.holder.label).toBe('to be killed');
+      const inspectedAt = Date.now();
+      const [left] = (await seats.inspect()).leases;
+      expect(left?.holder.label).toBe('to be killed');
       if (waits) await (await waiting)?.value.release();
       else await heldOf(seats, 0);
       const ms = performance.now() - killedAt;
-      expect(ms, `waits: ${waits}`).toBeGreaterThan(300);
-      expect(ms, `waits: ${waits}`).toBeLessThan(2_000);
+      expect(Date.now() - inspectedAt, `waits: ${waits}`).toBeGreaterThan(Number(left?.remainingMs) - 5);
+      expect(ms, `waits: ${waits}`).toBeLessThan(1_500 + 1_000);
     }
     await using all = await seats.tryAcquire(2);
     expect(all?.permits).toBe(2);
   });
 
   test('a dead waiter for 3 permits at the head does not block the others', async () => {
+    paceClock(server);
     await using one = await open(server.port, { kind });
     await using two = await open(server.port, { kind });
     const seats = one.holdfast.semaphore(freshName('dead-head'), { limit: 3 });
@@ -101,6 +107,7 @@ describe.each(KINDS)('%s', (kind) => {
   });
 
   test('a try whose reply is held back is undone, whether it is aborted or runs out of time', async () => {
+    paceClock(server);
     await using proxy = await startProxy(server);
     await using one = await open(proxy.port, { kind, commandTimeoutMs: 300 });
     await using other = await open(server.port, { kind });
@@ -122,6 +129,7 @@ describe.each(KINDS)('%s', (kind) => {
   });
 
   test('an acquire whose reply is lost with its connection leaves nothing behind', async () => {
+    paceClock(server);
     await using proxy = await startProxy(server);
     await using one = await open(proxy.port, { kind, commandTimeoutMs: 300 });
     await using other = await open(server.port, { kind });
@@ -138,6 +146,7 @@ describe.each(KINDS)('%s', (kind) => {
   });
 
   test('a grant that crosses the end of a wait goes to the next waiter', async () => {
+    paceClock(server);
     await using proxy = await startProxy(server);
     await using quitter = await open(proxy.port, { kind });
     await using other = await open(server.port, { kind });
@@ -194,15 +203,20 @@ describe.each(KINDS)('%s', (kind) => {
   });
 
   test('when the key is deleted the holder is told at the next renewal, and a waiter is served', async () => {
+    paceClock(server);
     await using one = await open(server.port, { kind });
     await using two = await open(server.port, { kind });
-    const seats = one.holdfast.semaphore(freshName('deleted'), { limit: 1, ttlMs: 600 });
+    const seats = one.holdfast.semaphore(freshName('deleted'), {
+      limit: 1,
+      ttlMs: 60_000,
+      renewEveryMs: 200,
+    });
     const lease = await seats.acquire();
     const { signal } = lease;
     const waiting = two.holdfast.semaphore(seats.name, { limit: 1 }).acquire();
     await queueOf(seats, 1);
     await server.command('DEL', seats.name);
-    const { ms } = await took(once(signal, 'abort'));
+    const { ms } = await took(aborted(signal));
     expect(ms).toBeLessThan(500);
     expect(signal.reason).toMatchObject({ reason: 'lost' });
     expect(await lease.release()).toBe('lost');

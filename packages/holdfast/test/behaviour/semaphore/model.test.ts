@@ -1,4 +1,8 @@
-/** Thousands of random commands: the scripts, and the store in memory, answer as the model does, and leave what it leaves. */
+/**
+ * Thousands of random commands: the scripts, and the store in memory, answer as the model does, and leave what it leaves.
+ *
+ * @module-tag extended
+ */
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

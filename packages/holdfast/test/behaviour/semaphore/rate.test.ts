@@ -1,4 +1,8 @@
-/** An API that allows so many calls in any window, and four processes that call it as often as they may; some are killed. */
+/**
+ * An API that allows so many calls in any window, and four processes that call it as often as they may; some are killed.
+ *
+ * @module-tag extended
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

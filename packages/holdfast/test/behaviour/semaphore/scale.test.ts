@@ -6,6 +6,7 @@ import { fromIoredis, type SemaphoreLease } from '../../../src/index.ts';
 import { CompleteStore } from '../../../src/store/complete-store.ts';
 import { inBatches } from '../support/batches.ts';
 import { open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { allKeys, callsDuring, freshName } from '../support/server.ts';
 
 let server: RedisProcess;
@@ -68,6 +69,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     ]);
     expect(seen.held).toBe(1_500);
     expect(seen.leases).toHaveLength(1_500);
+    paceClock(server);
     // Each of the two parts may take as long as a command.
     await using proxy = await startProxy(server);
     await using far = await open(proxy.port, { commandTimeoutMs: 500 });
@@ -77,7 +79,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     proxy.delay({});
   });
 
-  test('tells of each of 100,000 leases', async () => {
+  test('tells of each of 100,000 leases', { tags: ['extended'] }, async () => {
     await using one = await open(server.port);
     const seats = one.holdfast.semaphore(freshName('crowd'), { limit: 1_000_000, ttlMs: 600_000 });
     await using lease = await seats.acquire();
@@ -124,7 +126,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     client.disconnect();
   });
 
-  test('serves 2,000 waiters of one raised limit, and each once', async () => {
+  test('serves 2,000 waiters of one raised limit, and each once', { tags: ['extended'] }, async () => {
     await using one = await open(server.port);
     await using two = await open(server.port, { kind: 'node-redis 6' });
     const seats = one.holdfast.semaphore(freshName('many'), { limit: 1, waitMs: 60_000 });
@@ -142,7 +144,9 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     expect(await seats.inspect()).toMatchObject({ held: 0, free: 2_001 });
   });
 
-  test('does not walk over its leases: as many commands with 5,000 held as with 5', async () => {
+  test('does not walk over its leases: as many commands with 5,000 held as with 5', {
+    tags: ['extended'],
+  }, async () => {
     await using one = await open(server.port);
     const counts: number[] = [];
     for (const held of [5, 5_000]) {
@@ -163,6 +167,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
   });
 
   test('leaves two kinds of keys, each with an expiry that outlives every lease', async () => {
+    paceClock(server);
     await using one = await open(server.port);
     const seats = one.holdfast.semaphore(freshName('keys'), { limit: 1, ttlMs: 86_400_000 });
     const held = await seats.acquire();

@@ -1,16 +1,27 @@
-/** The server's wall clock steps: a lease that expires by it may be gone at once, the queue outlives steps of minutes. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+/**
+ * The server's wall clock steps: a lease that expires by it may be gone at once, the queue outlives steps of minutes.
+ *
+ * @module-tag extended
+ */
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { open } from '../support/instance.ts';
 import { freshName, queued } from '../support/server.ts';
 
 let server: RedisProcess;
+let unavailable: string | undefined;
 
 beforeAll(async () => {
-  server = await startServer({ clockShift: true });
+  try {
+    server = await startServer({ clockShift: true });
+  } catch (error) {
+    unavailable = (error as Error).message;
+    if (!/clock shift unavailable/.test(unavailable)) throw error;
+  }
 });
 
-afterAll(() => server.shutdown());
+beforeEach(({ skip }) => skip(unavailable !== undefined, unavailable));
+afterAll(() => server?.shutdown());
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -69,7 +80,7 @@ test('a waiter keeps its place when the clock steps back by a minute and forward
   await using newcomer = await open(server.port);
   const name = freshName();
   await server.shiftClock(-60_000);
-  await holder.holdfast.lock(name, { ttlMs: 2_000, renew: false }).acquire();
+  await holder.holdfast.lock(name, { ttlMs: 30_000, renew: false }).acquire();
   const waiting = waiter.holdfast.lock(name).acquire();
   await queued(server, name, 1);
   await server.shiftClock(0);

@@ -12,6 +12,7 @@ import {
 import type { Holdfast, Lease } from '../../../src/index.ts';
 import { sentinels } from '../../suites/clients.ts';
 import { type Instance, instanceOf, KINDS, open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { callsDuring, freshName, queued } from '../support/server.ts';
 import { pass, took } from '../support/time.ts';
 import { expectGrowing } from '../support/tokens.ts';
@@ -48,7 +49,10 @@ describe('on one server', () => {
     await server.shutdown();
   });
 
-  test('10,000 grants by two clients, alone, in turn and handed off, have growing tokens', async () => {
+  test('10,000 grants by two clients, alone, in turn and handed off, have growing tokens', {
+    tags: ['extended'],
+    timeout: 180_000,
+  }, async () => {
     const name = freshName();
     const tokens: number[] = [];
     // One that has never waited takes the plain pair: its scripts only release, but for the first grant after a queue.
@@ -77,7 +81,9 @@ describe('on one server', () => {
     expectGrowing(tokens);
   });
 
-  test('over 1,000 times FLUSHALL between grants, and with it the loss of the fence, tokens grow', async () => {
+  test('over 1,000 times FLUSHALL between grants, and with it the loss of the fence, tokens grow', {
+    tags: ['extended'],
+  }, async () => {
     const name = freshName();
     const tokens: number[] = [];
     for (let round = 0; round < 1_000; round++) {
@@ -116,7 +122,7 @@ describe('on one server', () => {
   });
 });
 
-describe('over a Sentinel fail-over', () => {
+describe('over a Sentinel fail-over', { tags: ['extended'] }, () => {
   let group: SentinelGroup;
   let instances: Instance[];
 
@@ -161,7 +167,7 @@ describe('over a Sentinel fail-over', () => {
       expectGrowing(own);
     };
     const working = Promise.all(instances.map(work));
-    await pass(200);
+    await eventually(() => before.length >= 20);
     await during();
     over = true;
     await working;
@@ -195,7 +201,7 @@ describe('over a Sentinel fail-over', () => {
   });
 });
 
-describe('when the clock of the server steps back by 60 s', () => {
+describe('when the clock of the server steps back by 60 s', { tags: ['extended'] }, () => {
   let server: RedisProcess | undefined;
   let unavailable = '';
   let a: Instance;
@@ -255,12 +261,12 @@ describe('when the clock of the server steps back by 60 s', () => {
   test('a holder that renews after the step and is then stopped past its ttl is followed by a greater token', async (context) => {
     if (!server) return context.skip(unavailable);
     const name = freshName();
-    const worker = startWorker(HOLDER, { args: [String(server.port), name, '600'] });
+    const worker = startWorker(HOLDER, { args: [String(server.port), name, '1500'] });
     const { token } = await worker.waitFor<{ token: number }>((m) => m?.token !== undefined);
     await server.shiftClock(-60_000);
     for (let renewals = 0; renewals < 3; renewals++) await worker.waitFor((m) => m === 'renewed');
     worker.stop();
-    const lease = await b.holdfast.lock(name).acquire({ waitMs: 5_000 });
+    const lease = await b.holdfast.lock(name).acquire();
     expectGrowing([token, lease.fencingToken]);
     worker.cont();
     expect(await worker.waitFor<{ lost: string }>((m) => m?.lost !== undefined)).toEqual({ lost: 'expired' });
@@ -278,6 +284,7 @@ describe('when the clock of the server steps back by 60 s', () => {
     // Longer than the lease that a hand-off begins with: by its own clock alone it would be over on arrival.
     await pass(3_200);
     await server.shiftClock(-60_000);
+    paceClock(server);
     await lease.release();
     const { ms, value } = await took(Promise.all(waits));
     expect(ms).toBeLessThan(1_000);

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError } from '../../../src/index.ts';
 import { type Instance, KINDS, open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { RedisPy } from '../support/redis-py.ts';
 import { callsDuring, freshName } from '../support/server.ts';
 import { took } from '../support/time.ts';
@@ -79,21 +80,23 @@ async function byHand(): Promise<Foreign> {
   };
 }
 
-const PEERS = [
-  { peer: "redis-py's Lock", start: redisPy },
-  { peer: 'the protocol by hand', start: byHand },
-];
+describe("with redis-py's Lock", { tags: ['extended'] }, () => testsWith(redisPy, RedisPy.whyUnavailable));
+describe('with the protocol by hand', () => testsWith(byHand));
 
-describe.each(PEERS)('with $peer', ({ start }) => {
+function testsWith(start: () => Promise<Foreign>, whyUnavailable?: () => Promise<string | undefined>): void {
   let foreign: Foreign;
+  let unavailable: string | undefined;
   beforeAll(async () => {
-    foreign = await start();
+    unavailable = await whyUnavailable?.();
+    if (unavailable === undefined) foreign = await start();
   });
+  beforeEach(({ skip }) => skip(unavailable !== undefined, unavailable));
   afterAll(async () => {
     await foreign?.end();
   });
 
   test('while Holdfast holds, the other is refused, and the other way round', async () => {
+    paceClock(server);
     const name = freshName();
     const lease = await here.holdfast.lock(name).acquire();
     expect(await foreign.acquire(name, 10_000)).toBe('busy');
@@ -137,6 +140,7 @@ describe.each(PEERS)('with $peer', ({ start }) => {
   });
 
   test("a waiter gets the lock soon after the other's release, long before its lease would have ended", async () => {
+    paceClock(server);
     const name = freshName();
     for (const { holdfast } of [here, there]) {
       expect(await foreign.acquire(name, 30_000)).toBe('acquired');
@@ -151,6 +155,7 @@ describe.each(PEERS)('with $peer', ({ start }) => {
   });
 
   test("a waiter gets the lock within 300 ms after the other's expiry", async () => {
+    paceClock(server);
     const name = freshName();
     expect(await foreign.acquire(name, 600)).toBe('acquired');
     const { ms, value } = await took(here.holdfast.lock(name).acquire());
@@ -160,6 +165,7 @@ describe.each(PEERS)('with $peer', ({ start }) => {
   });
 
   test('a lock of the other without expiry is waited for at a few looks per second, to the end of waitMs', async () => {
+    paceClock(server);
     const name = freshName();
     expect(await foreign.acquire(name)).toBe('acquired');
     const wait = async () => {
@@ -189,9 +195,10 @@ describe.each(PEERS)('with $peer', ({ start }) => {
   test('a release that comes too late leaves the lock of the other alone, both ways', async () => {
     const name = freshName();
     const lease = await here.holdfast.lock(name, { ttlMs: 100, renew: false }).acquire();
-    expect(await foreign.acquire(name, 300, 3_000)).toBe('acquired');
+    expect(await foreign.acquire(name, 60_000, 15_000)).toBe('acquired');
     expect(await lease.release()).toBe('lost');
     expect(await here.holdfast.inspect(name)).toMatchObject({ state: 'held', foreign: true });
+    await server.command('PEXPIRE', name, 1);
     await using next = await here.holdfast.lock(name).acquire();
     expect(await foreign.release(name)).not.toBe('released');
     expect(await next.renew()).toBe('renewed');
@@ -201,14 +208,14 @@ describe.each(PEERS)('with $peer', ({ start }) => {
     const name = freshName();
     const lease = await here.holdfast.lock(name).acquire();
     await server.command('DEL', name);
-    expect(await foreign.acquire(name, 400)).toBe('acquired');
+    expect(await foreign.acquire(name, 5_000)).toBe('acquired');
     expect(await lease.renew()).toBe('lost');
     expect(lease.signal.reason).toMatchObject({ reason: 'lost' });
-    expect((await there.holdfast.inspect(name)).remainingMs).toBeLessThanOrEqual(400);
+    expect((await there.holdfast.inspect(name)).remainingMs).toBeLessThanOrEqual(5_000);
     expect(await lease.release()).toBe('lost');
     expect(await foreign.release(name)).toBe('released');
   });
-});
+}
 
 function rejected(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(

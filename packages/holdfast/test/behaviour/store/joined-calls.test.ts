@@ -1,10 +1,11 @@
 /** Calls of one turn travel as one script call, and each of them is answered as if it were alone, in their order. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RedisProcess, startCluster, startServer } from '../../../../testkit/src/index.ts';
 import { WrongTypeError } from '../../../src/index.ts';
 import type { ClientName } from '../../suites/clients.ts';
 import { open } from '../support/instance.ts';
 import { callsDuring, freshName } from '../support/server.ts';
+import { describeClients } from '../support/tiers.ts';
 
 const MANY = 64;
 const CLIENTS = [
@@ -24,7 +25,7 @@ afterAll(() => server.shutdown());
 const freshNames = () => Array.from({ length: MANY }, () => freshName('joined'));
 const scriptsDuring = (work: () => Promise<unknown>) => callsDuring(server, ['eval', 'evalsha'], work);
 
-describe.each(CLIENTS)('with %s', (kind) => {
+describeClients(CLIENTS, (kind) => {
   test('many acquires, renewals and releases of one turn are a few script calls', async () => {
     await using one = await open(server.port, { kind });
     const locks = freshNames().map((name) => one.holdfast.lock(name));
@@ -48,9 +49,7 @@ describe.each(CLIENTS)('with %s', (kind) => {
     });
     expect(calls).toBeLessThan(20);
   });
-});
 
-describe.each(CLIENTS)('with %s', (kind) => {
   test('many renewals of one turn are a few script calls', async () => {
     await using one = await open(server.port, { kind });
     const leases = await Promise.all(freshNames().map((name) => one.holdfast.lock(name).acquire()));

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { recorded } from '../support/events.ts';
 import { ioredis, nodeRedis } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isFree, isHeldBy, queued } from '../support/server.ts';
 import { settled } from '../support/time.ts';
 
@@ -23,6 +24,7 @@ afterAll(async () => {
 
 describe('a server that is out of memory', () => {
   test('refuses new leases with a typed error, at once; renewal and release still work', async () => {
+    paceClock(server);
     await using instance = ioredis(server.port);
     const name = freshName();
     const lease = await instance.holdfast.lock(name).acquire();

@@ -1,9 +1,10 @@
 /** What users of the server who lack a right can still do. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError, ServerRefusedError } from '../../../src/index.ts';
 import { recorded } from '../support/events.ts';
 import { ioredis, KINDS, open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, holderOf, isHeldBy, queued } from '../support/server.ts';
 import { pass, settled, took } from '../support/time.ts';
 
@@ -30,6 +31,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await server.shutdown();
 });
+beforeEach(() => paceClock(server));
 
 const as = (username: string) => ioredis(server.port, {}, { username, password: 'secret' });
 
@@ -63,7 +65,7 @@ describe('a user without some right', () => {
     await using waiter = ioredis(server.port);
     const warnings = recorded(holder.holdfast, 'warning');
     const name = freshName();
-    const lease = await holder.holdfast.lock(name, { ttlMs: 1_000 }).acquire();
+    const lease = await holder.holdfast.lock(name).acquire();
     const waiting = waiter.holdfast.lock(name).acquire();
     await queued(server, name, 1);
     expect(await lease.release()).toBe('released');
@@ -98,7 +100,7 @@ test('who is refused while it asks for all waiters of its process leaves the ask
   await using waiter = as('changing');
   const name = freshName();
   // Of a holder that died: nobody will tell of its end.
-  await server.command('SET', name, 'hf1-dead.dead:1', 'PX', 2_000);
+  await server.command('SET', name, 'hf1-dead.dead:1', 'PX', 60_000);
   const waits = [1, 2, 3].map(async (place) => {
     await queued(server, name, place - 1);
     return await settled(() => waiter.holdfast.lock(name).acquire());
@@ -159,16 +161,16 @@ describe.each(KINDS)('with %s', (kind) => {
       await using waiter = await openAs('all');
       for (let round = 0; round < 2; round++) {
         const name = freshName();
-        const lease = await holder.holdfast.lock(name, { ttlMs: 1_000 }).acquire();
+        const lease = await holder.holdfast.lock(name).acquire();
         const waiting = waiter.holdfast.lock(name).acquire();
         await queued(server, name, 1);
         expect(await lease.release()).toBe('released');
         const { ms, value } = await took(waiting);
-        // When the lease in its way would have ended.
+        // The first waiter asks once a second.
         expect(ms).toBeLessThan(1_500);
         expect(await value.release()).toBe('released');
       }
-      const seats = holder.holdfast.semaphore(freshName(), { limit: 1, ttlMs: 1_000 });
+      const seats = holder.holdfast.semaphore(freshName(), { limit: 1 });
       const held = await seats.acquire();
       const asking = waiter.holdfast.semaphore(seats.name).acquire();
       await eventually(async () => (await seats.inspect()).queueLength === 1);

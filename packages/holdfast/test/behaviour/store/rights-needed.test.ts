@@ -4,6 +4,7 @@ import { eventually, type RedisProcess, startServer } from '../../../../testkit/
 import { AcquireTimeoutError, type Holdfast } from '../../../src/index.ts';
 import { clients } from '../../suites/clients.ts';
 import { type Instance, instanceOf, KINDS, open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName } from '../support/server.ts';
 
 /** All that Holdfast needs on one server, for the prefix `app`: this is the line that docs/safety.md gives. */
@@ -136,6 +137,7 @@ describe.each(KINDS)('%s', (kind) => {
   }
 
   test('the documented line of rights is enough for everything, with a prefix, without a warning', async () => {
+    paceClock(server);
     await using one = await as('minimal', 'app');
     await using two = await as('minimal', 'app');
     await server.command('ACL', 'LOG', 'RESET');
@@ -164,6 +166,7 @@ describe.each(KINDS)('%s', (kind) => {
     const refusals = async () => (await Promise.all(servers.map(refused))).flat();
 
     test('the rights of that line and those for hashes are enough, without a warning', async () => {
+      paceClock(...servers);
       await using one = await asVoter(servers);
       await using two = await asVoter(servers);
       for (const server of servers) await server.command('ACL', 'LOG', 'RESET');
@@ -181,7 +184,8 @@ describe.each(KINDS)('%s', (kind) => {
       expect(await refusals()).toEqual([]);
     });
 
-    test('of the rights for hashes none can be left out', async () => {
+    test('of the rights for hashes none can be left out', { tags: ['extended'] }, async () => {
+      paceClock(...servers);
       const missed: string[] = [];
       for (const command of QUORUM) {
         const others = [...COMMANDS, ...QUORUM, ...USEFUL].filter((one) => one !== command);
@@ -200,7 +204,8 @@ describe.each(KINDS)('%s', (kind) => {
     });
   });
 
-  test('of the rights in that line none can be left out', async () => {
+  test('of the rights in that line none can be left out', { tags: ['extended'] }, async () => {
+    paceClock(server);
     const missed: string[] = [];
     for (const command of COMMANDS) {
       const others = COMMANDS.filter((one) => one !== command);

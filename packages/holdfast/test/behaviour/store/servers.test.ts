@@ -1,13 +1,15 @@
 /** A server that forgets its scripts, has a key of another type, is read-only or too old. */
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { suiteServer } from '../../../../testkit/src/debian-suite.ts';
-import { type RedisProcess, startReplica, startServer } from '../../../../testkit/src/index.ts';
+import { closedPort, type RedisProcess, startReplica, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
 import { scripts } from '../../../src/lua/generated-all.ts';
 import { heard } from '../support/events.ts';
-import { ioredis, UNCONNECTED } from '../support/instance.ts';
+import { ioredis } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isFree, isHeldBy, queued } from '../support/server.ts';
+import { describeUnconnected } from '../support/tiers.ts';
 import { pass, settled } from '../support/time.ts';
 
 let server: RedisProcess;
@@ -18,7 +20,7 @@ afterAll(async () => {
   await server.shutdown();
 });
 
-describe.each(UNCONNECTED)('with $name', ({ open }) => {
+describeUnconnected(({ open }) => {
   test('a server that forgets its scripts, at any moment, is no trouble', async () => {
     await using instance = await open(server.port);
     await using other = ioredis(server.port);
@@ -47,6 +49,7 @@ describe.each(UNCONNECTED)('with $name', ({ open }) => {
   });
 
   test('a key of another type is a WrongTypeError at once, not busy', async () => {
+    paceClock(server);
     await using instance = await open(server.port);
     const name = freshName();
     await server.command('RPUSH', name, 'x');
@@ -68,9 +71,10 @@ describe.each(UNCONNECTED)('with $name', ({ open }) => {
   });
 
   test('a key that becomes another type ends a wait, and a release, with a WrongTypeError', async () => {
+    paceClock(server);
     await using instance = await open(server.port);
     const name = freshName();
-    const lock = instance.holdfast.lock(name, { ttlMs: 400, renew: false });
+    const lock = instance.holdfast.lock(name, { renew: false });
     const lease = await lock.acquire();
     const waiting = settled(() => lock.acquire());
     await queued(server, name, 1);
@@ -84,11 +88,12 @@ describe.each(UNCONNECTED)('with $name', ({ open }) => {
   });
 
   test('a server that is read-only for a while is waited for, then it is a typed error', async () => {
+    paceClock(server);
     await using instance = await open(server.port);
     const lock = instance.holdfast.lock(freshName());
     await lock.tryAcquire().then((lease) => lease?.release());
     try {
-      await server.command('REPLICAOF', '127.0.0.1', 1);
+      await server.command('REPLICAOF', '127.0.0.1', await closedPort());
       const { ms, result } = await settled(() => lock.acquire({ waitMs: 300 }));
       const refused = { name: 'ServerRefusedError', reply: 'READONLY', lockName: lock.name };
       expect(result).toMatchObject({ status: 'rejected', reason: refused });
@@ -106,10 +111,12 @@ describe.each(UNCONNECTED)('with $name', ({ open }) => {
 
   test('a lease whose renewal meets a read-only server for a while goes on', async () => {
     await using instance = await open(server.port);
-    await using lease = await instance.holdfast.lock(freshName(), { ttlMs: 900 }).acquire();
+    await using lease = await instance.holdfast
+      .lock(freshName(), { ttlMs: 60_000, renewEveryMs: 300 })
+      .acquire();
     try {
-      await server.command('REPLICAOF', '127.0.0.1', 1);
-      await pass(450);
+      await server.command('REPLICAOF', '127.0.0.1', await closedPort());
+      await heard(instance.holdfast, 'renewalUnknown');
     } finally {
       await server.command('REPLICAOF', 'NO', 'ONE');
     }
@@ -121,6 +128,7 @@ describe.each(UNCONNECTED)('with $name', ({ open }) => {
 
 test('a server that became a replica: the error names the option that makes the client reconnect', async () => {
   const replica = await startReplica(server);
+  paceClock(replica);
   const client = new Redis({ port: replica.port, host: '127.0.0.1' });
   try {
     await using holdfast = new Holdfast(client, { commandTimeoutMs: 200 });
@@ -139,23 +147,27 @@ test('no script uses an option of PEXPIRE, which some compatible servers do not 
 });
 
 const wantsAll = process.env.HOLDFAST_TEST_SERVERS?.includes('all') === true;
-test.skipIf(!wantsAll)('Redis 6.0: the first call of each kind says which version is needed', async () => {
-  const old = await suiteServer('bullseye', 'redis-server');
-  if ('why' in old) throw new Error(old.why);
-  const service = await startServer({ binary: old.server });
-  const client = new Redis({ port: service.port, host: '127.0.0.1' });
-  try {
-    await using holdfast = new Holdfast(client);
-    const name = freshName();
-    for (const one of [
-      holdfast.lock(name),
-      holdfast.semaphore(name, { limit: 1 }),
-      holdfast.readWrite(name).read,
-    ])
-      await expect(one.acquire()).rejects.toThrow(/Redis 7\.0 or later/);
-    expect(await service.command('EXISTS', name)).toBe(0);
-  } finally {
-    client.disconnect();
-    await service.shutdown();
-  }
-});
+test.skipIf(!wantsAll)(
+  'Redis 6.0: the first call of each kind says which version is needed',
+  { tags: ['extended'] },
+  async ({ skip }) => {
+    const old = await suiteServer('bullseye', 'redis-server');
+    if ('why' in old) return skip(old.why);
+    const service = await startServer({ binary: old.server });
+    const client = new Redis({ port: service.port, host: '127.0.0.1' });
+    try {
+      await using holdfast = new Holdfast(client);
+      const name = freshName();
+      for (const one of [
+        holdfast.lock(name),
+        holdfast.semaphore(name, { limit: 1 }),
+        holdfast.readWrite(name).read,
+      ])
+        await expect(one.acquire()).rejects.toThrow(/Redis 7\.0 or later/);
+      expect(await service.command('EXISTS', name)).toBe(0);
+    } finally {
+      client.disconnect();
+      await service.shutdown();
+    }
+  },
+);

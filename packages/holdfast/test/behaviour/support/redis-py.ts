@@ -8,7 +8,7 @@ import { type Python, privateRedisPy } from '../../../../testkit/src/index.ts';
 const SCRIPT = fileURLToPath(new URL('../workers/redis_py_lock.py', import.meta.url));
 
 /** The machine's own Python if it has redis-py, else a private copy of both. */
-async function python(): Promise<Python> {
+async function python(): Promise<Python | { why: string }> {
   const own = { command: '/usr/bin/python3', args: [], env: {} };
   try {
     execFileSync(own.command, ['-c', 'import redis'], { stdio: 'ignore' });
@@ -16,7 +16,7 @@ async function python(): Promise<Python> {
   } catch {
     const copy = await privateRedisPy();
     if (!('why' in copy)) return copy;
-    throw new Error(`these tests need redis-py: run \`apt-get install python3-redis\` (${copy.why})`);
+    return { why: `these tests need redis-py: run \`apt-get install python3-redis\` (${copy.why})` };
   }
 }
 
@@ -24,8 +24,16 @@ export class RedisPy implements AsyncDisposable {
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #answers: AsyncIterator<string>;
 
+  /** Why tests with redis-py have to be skipped on this machine, if they do. */
+  static async whyUnavailable(): Promise<string | undefined> {
+    const found = await python();
+    return 'why' in found ? found.why : undefined;
+  }
+
   static async start(port: number): Promise<RedisPy> {
-    const { command, args, env } = await python();
+    const found = await python();
+    if ('why' in found) throw new Error(found.why);
+    const { command, args, env } = found;
     const peer = new RedisPy(
       spawn(command, [...args, SCRIPT, String(port)], { env: { ...process.env, ...env } }),
     );

@@ -1,4 +1,5 @@
 /** What tests read off a server. */
+import { execFileSync } from 'node:child_process';
 import { eventually, type RedisProcess } from '../../../../testkit/src/index.ts';
 import type { Lease } from '../../../src/index.ts';
 import { isWaitedIn } from '../../suites/listening.ts';
@@ -28,6 +29,13 @@ export async function isHeldBy(server: RedisProcess, lease: Lease): Promise<bool
 
 export const isFree = async (server: RedisProcess, name: string) =>
   (await server.command('EXISTS', name)) === 0;
+
+/** The key's PTTL. The event loop stays blocked until the server has replied. */
+export function ttlWhileBusy(port: number, name: string): number {
+  const ask = `const c = require('net').connect(${port}, '127.0.0.1', () => c.write('PTTL ${name}\\r\\n'));
+    c.on('data', (reply) => { process.stdout.write(String(reply).slice(1)); c.destroy(); })`;
+  return Number(execFileSync(process.execPath, ['-e', ask]));
+}
 
 export async function allKeys(server: RedisProcess): Promise<string[]> {
   const keys: string[] = [];

@@ -22,10 +22,14 @@ export async function settled<T>(
   return { ms: performance.now() - from, result };
 }
 
-/** What the call throws, or rejects with; it must not take long. */
+/** What the call throws, or rejects with. It has 300 ms, counted in timer ticks, so that a pause of the machine is only one. */
 export async function errorOf(call: () => unknown): Promise<Error & { code?: string }> {
-  const { ms, result } = await settled(async () => call());
-  if (result.status === 'fulfilled') throw new Error('it did not fail');
-  if (ms > 300) throw new Error(`it took ${ms} ms to fail`, { cause: result.reason });
-  return result.reason;
+  const outcome = settled(async () => call());
+  for (let tick = 0; tick < 30; tick++) {
+    const ended = await Promise.race([outcome, pass(10)]);
+    if (!ended) continue;
+    if (ended.result.status === 'fulfilled') throw new Error('it did not fail');
+    return ended.result.reason;
+  }
+  throw new Error('it did not fail at once');
 }

@@ -1,8 +1,10 @@
 /** Every call settles by its deadline. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { UNCONNECTED } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isFree, isHeldBy, queued } from '../support/server.ts';
+import { describeUnconnected } from '../support/tiers.ts';
 import { pass, settled } from '../support/time.ts';
 
 let server: RedisProcess;
@@ -13,9 +15,10 @@ afterAll(async () => {
   await server.shutdown();
 });
 
-describe.each(UNCONNECTED)('with $name', ({ open }) => {
+describeUnconnected(({ open }) => {
   const DEADLINE_MS = 300;
   const SLACK_MS = 350;
+  beforeEach(() => paceClock(server));
 
   test('every call settles by its deadline while the server is silent, and is undone when it is back', async () => {
     await using proxy = await startProxy(server);
@@ -189,6 +192,7 @@ test('while the server loads its data there is an answer by the deadline, and th
   });
   await loading.pipeline(Array.from({ length: 1_500 }, (_, i) => ['SET', `filler:${i}`, 'x'.repeat(100)]));
   await loading.restart({ until: 'answer' });
+  paceClock();
   const withKind = async ({ name, open }: (typeof UNCONNECTED)[number]) => {
     await using instance = await open(loading.port, { commandTimeoutMs: 200 });
     const early = await settled(() => instance.holdfast.lock(`early ${name}`).acquire({ waitMs: 300 }));

@@ -67,7 +67,7 @@ for (const name of EVENTS)
 const open = [];
 async function holdfastAs(username, password, options = {}) {
   const { client, end } = await connect(kind, port, { username, password });
-  const holdfast = new Holdfast(tapped(client), { commandTimeoutMs: 500, label: 'everything', ...options });
+  const holdfast = new Holdfast(tapped(client), { label: 'everything', ...options });
   for (const name of EVENTS) if (name !== 'warning') holdfast.on(name, look);
   open.push({ holdfast, end });
   return { holdfast, client };
@@ -87,9 +87,9 @@ const { holdfast, client } = await holdfastAs('user', secret);
 const { holdfast: other } = await holdfastAs('user', secret);
 
 // Acquire, wait, hand-off, inspect.
-const lock = holdfast.lock('name', { ttlMs: 300 });
+const lock = holdfast.lock('name', { renewEveryMs: 100 });
 const lease = await lock.acquire();
-const waiting = other.lock('name', { ttlMs: 300 }).acquire();
+const waiting = other.lock('name', { renewEveryMs: 100 }).acquire();
 await failing(lock.acquire({ waitMs: 20 }));
 await failing(lock.acquire({ signal: AbortSignal.timeout(10) }));
 for (const one of [holdfast, lock, lease, lease.signal]) look(one);
@@ -102,7 +102,7 @@ const next = await waiting;
 await once(next.signal, 'abort', { signal: AbortSignal.timeout(150) }).catch(() => {});
 
 // The same with permits.
-const seats = holdfast.semaphore('seats', { limit: 2, slots: true, ttlMs: 300 });
+const seats = holdfast.semaphore('seats', { limit: 2, slots: true, renewEveryMs: 100 });
 const seat = await seats.acquire(2);
 const queued = other.semaphore('seats', { limit: 3, slots: true }).acquire();
 await failing(seats.acquire({ permits: 1, waitMs: 20 }));
@@ -132,7 +132,7 @@ await admin.client.hset('hash', 'field', 'value');
 await failing(holdfast.lock('hash').acquire());
 await failing(holdfast.lock('hash').tryAcquire());
 await admin.client.config('SET', 'maxmemory', '1');
-await failing(holdfast.lock('full').acquire({ waitMs: 100 }));
+await failing(holdfast.lock('full').tryAcquire());
 await admin.client.config('SET', 'maxmemory', '0');
 for (const username of ['noscripts', 'nowrite', 'mute', 'deaf', 'narrow']) {
   const { holdfast: limited } = await holdfastAs(username, secret);
@@ -155,15 +155,16 @@ await failing((async () => new Holdfast(`redis://user:${secret}@127.0.0.1:${port
 await failing((async () => new Holdfast({ url: `redis://user:${secret}@127.0.0.1:${port}` }))());
 
 // No answer, for a renewal, a release, a wait and an acquire.
-const cut = await holdfast.lock('cut', { ttlMs: 900 }).acquire();
+const { holdfast: impatient } = await holdfastAs('user', secret, { commandTimeoutMs: 200 });
+const cut = await impatient.lock('cut', { ttlMs: 1_500 }).acquire();
 const cutSignal = once(cut.signal, 'abort');
-await admin.client.client('PAUSE', 2000, 'ALL');
-const cutWait = failing(holdfast.lock('other').acquire({ waitMs: 700 }));
+await admin.client.client('PAUSE', 2500, 'ALL');
+const cutWait = failing(impatient.lock('other').acquire({ waitMs: 700 }));
 look(await cut.renew());
 await cutSignal;
 look(cut.signal.reason);
 await failing(cut.release());
-await failing(holdfast.lock('other').tryAcquire());
+await failing(impatient.lock('other').tryAcquire());
 await cutWait;
 await admin.client.ping();
 if (kind === 'ioredis') client.disconnect();

@@ -2,6 +2,7 @@
 import { Holdfast } from 'holdfast';
 import { connect } from './connect.mjs';
 import { faults } from './faults.mjs';
+import { failIfLingering } from './lingering.mjs';
 
 const [, , kind, port, name, how] = process.argv;
 const { client, quit } = await connect(kind, port);
@@ -19,3 +20,4 @@ if (how !== 'release') await holdfast.close();
 await quit();
 process.send({ done: true, faults });
 process.disconnect();
+failIfLingering();

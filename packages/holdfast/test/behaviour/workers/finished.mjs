@@ -1,6 +1,7 @@
 /** Uses a lock in every way, then either closes Holdfast and its client, or only ends its client; nothing else is to be done. */
 import { Holdfast } from 'holdfast';
 import { connect } from './connect.mjs';
+import { failIfLingering } from './lingering.mjs';
 
 const [, , kind, port, how] = process.argv;
 const { client, end } = await connect(kind, port);
@@ -16,3 +17,4 @@ if (how === 'close') await holdfast.close();
 end();
 process.send('finished');
 process.disconnect();
+failIfLingering();

@@ -9,9 +9,8 @@ const lock = holdfast.lock(name, { ttlMs: 20_000, waitMs: 120_000 });
 
 async function join(n) {
   const lease = await lock.acquire();
-  const servedAt = performance.timeOrigin + performance.now();
   await lease.release();
-  process.send({ served: n, token: lease.fencingToken, servedAt });
+  process.send({ served: n, token: lease.fencingToken });
 }
 
 process.on('message', async (message) => {

@@ -1,4 +1,4 @@
-/** Holds a lock and looks at it all the time; reports in which order things happened around a stop of the process. */
+/** Holds a lock and stops its own process after the first renewal; reports in which order things happened once it was continued. */
 import { Holdfast } from 'holdfast';
 import { connect } from './connect.mjs';
 import { faults } from './faults.mjs';
@@ -7,18 +7,18 @@ const [, , port, name] = process.argv;
 const log = [];
 const { client, quit } = await connect('ioredis', port);
 const holdfast = new Holdfast(client);
-const lease = await holdfast.lock(name, { ttlMs: 400 }).acquire();
+const lease = await holdfast.lock(name, { ttlMs: 1_500 }).acquire();
 holdfast.on('renewed', () => {
   log.push('renewed');
   process.send('renewed');
 });
 lease.signal.addEventListener('abort', () => log.push('aborted'));
 
-let lastLook = performance.now();
 const looking = setInterval(() => {
-  const now = performance.now();
-  if (now - lastLook > 350) log.push('woke');
-  lastLook = now;
+  if (log.at(-1) === 'renewed') {
+    process.kill(process.pid, 'SIGSTOP');
+    log.push('woke');
+  }
   log.push(lease.signal.aborted ? 'gone' : 'held');
   if (log.at(-1) === 'gone') void report();
 }, 5);
