@@ -1,11 +1,14 @@
+/**
+ * @module-tag extended
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, test } from 'vitest';
-import { closedPort } from '../../testkit/src/index.ts';
+import { closedPort, descendantsOf, isAlive } from '../../testkit/src/index.ts';
 
 const PROGRAM = fileURLToPath(new URL('../bin/holdfast-lab.js', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-lab-'));
@@ -166,15 +169,14 @@ test('without a server there is one sentence, and 1', async () => {
 test('Ctrl-C ends it with 130, its server too, and says nothing more', async () => {
   const { child, ended } = start(['run', 'all']);
   await once(child.stderr as NodeJS.ReadableStream, 'data');
-  const servers = serversOf(child.pid as number);
+  child.kill('SIGSTOP'); // listing processes is slow
+  const servers = descendantsOf(child.pid as number);
   child.kill('SIGINT');
+  child.kill('SIGCONT');
   const { code, stderr } = await ended;
   expect(code).toBe(130);
-  expect(stderr.trim().split('\n')).toHaveLength(1);
+  // Only progress lines; how many depends on when the signal arrives.
+  expect(stderr).toMatch(/^(\d+\/\d+ step .*\n)+$/);
   expect(servers).toHaveLength(1);
-  for (const pid of servers) expect(existsSync(`/proc/${pid}`)).toBe(false);
+  for (const { pid } of servers) expect(isAlive(pid)).toBe(false);
 });
-
-function serversOf(pid: number): string[] {
-  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').filter(Boolean);
-}

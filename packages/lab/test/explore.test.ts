@@ -18,12 +18,14 @@ const of = (scenario: Partial<Scenario>): Scenario => ({
 });
 const bounds = { maxOrders: 5_000, seed: 1 };
 
-test('six commands of each of two actors have 924 orders', async () => {
+test('six commands of each of two actors have 924 orders', { tags: ['extended'] }, async () => {
   const found = await explore(of({ actors: { A: pings(6), B: pings(6) } }), lab.own, bounds);
   expect(found).toMatchObject({ orders: 924, bad: 0, complete: true, share: 1, shortest: undefined });
 });
 
-test('more orders than the bound are sampled, each counted once, and the share is estimated', async () => {
+test('more orders than the bound are sampled, each counted once, and the share is estimated', {
+  tags: ['extended'],
+}, async () => {
   const found = await explore(of({ actors: { A: pings(6), B: pings(6) } }), lab.own, {
     ...bounds,
     maxOrders: 200,

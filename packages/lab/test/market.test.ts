@@ -1,3 +1,6 @@
+/**
+ * @module-tag extended
+ */
 import { startServer } from '@holdfast/testkit';
 import { Redis, type RedisKey } from 'ioredis';
 import { beforeAll, describe, expect, test } from 'vitest';

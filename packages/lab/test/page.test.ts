@@ -1,4 +1,8 @@
-/** The page in a browser. */
+/**
+ * The page in a browser.
+ *
+ * @module-tag extended
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,9 @@
-/** Steps 1, 2, 3, 9 and 10: every bug is found, and its shortest order is the one that a teacher would draw. */
-import { describe, expect, test } from 'vitest';
+/**
+ * Steps 1, 2, 3, 9 and 10: every bug is found, and its shortest order is the one that a teacher would draw.
+ *
+ * @module-tag extended
+ */
+import { describe, expect, test, vi } from 'vitest';
 import { listServers, newerServers, startServer } from '../../testkit/src/index.ts';
 import { connections } from '../src/explore/connections.ts';
 import { explore } from '../src/explore/explore.ts';
@@ -11,6 +15,9 @@ import { oneCommand } from '../src/steps/3-one-command.ts';
 import { failOver } from '../src/steps/9-fail-over.ts';
 import { twoLocks } from '../src/steps/10-two-locks.ts';
 import { ownServer } from './own-server.ts';
+
+// An exploration is thousands of runs, so its duration depends on the CPU time available.
+vi.setConfig({ testTimeout: 300_000 });
 
 const bounds = { maxOrders: 3_000, seed: 1 };
 

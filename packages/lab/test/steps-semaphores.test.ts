@@ -1,5 +1,9 @@
-/** Steps 4 to 7: every order of every scenario, and what the shortest bad one tells. */
-import { describe, expect, test } from 'vitest';
+/**
+ * Steps 4 to 7: every order of every scenario, and what the shortest bad one tells.
+ *
+ * @module-tag extended
+ */
+import { describe, expect, test, vi } from 'vitest';
 import { explore } from '../src/explore/explore.ts';
 import type { Found, Scenario } from '../src/explore/scenario.ts';
 import { basicSemaphore } from '../src/steps/4-basic-semaphore.ts';
@@ -7,6 +11,9 @@ import { fairSemaphore } from '../src/steps/5-fair-semaphore.ts';
 import { guardedFairSemaphore } from '../src/steps/6-guarded-fair-semaphore.ts';
 import { refreshedSemaphore } from '../src/steps/7-refresh.ts';
 import { ownServer } from './own-server.ts';
+
+// An exploration is thousands of runs, so its duration depends on the CPU time available.
+vi.setConfig({ testTimeout: 300_000 });
 
 const lab = ownServer();
 

@@ -4,7 +4,8 @@ import { LeaseLostError } from 'holdfast';
 import { type Played, Recorder, type Script } from '../../explore/script.ts';
 import { member } from './together.ts';
 
-const TTL_MS = 200;
+/** A has to re-enter its lease within this time, even on a busy machine. */
+const TTL_MS = 2_000;
 const COOLDOWN_MS = 200;
 
 const keyed = (server: RedisProcess, key: string) => async (): Promise<Record<string, string>> => ({
@@ -45,15 +46,15 @@ async function late(): Promise<Played> {
   await using b = member('B', server);
   const recorder = new Recorder(keyed(server, 'stock'));
   const options = { ttlMs: TTL_MS, renew: false, reentrant: true, cooldownMs: COOLDOWN_MS };
+  const from = performance.now();
   const outer = await a.holdfast.lock('x', options).acquire();
   await recorder.say('A', 'acquires x with Holdfast', 'lease');
   const inner = await a.holdfast.lock('x', options).acquire({ within: outer });
   const same = inner.fencingToken === outer.fencingToken;
   await recorder.say('A', 'acquires x again, within it', same ? 'the same lease' : 'another lease');
-  const from = performance.now();
   const next = await b.holdfast.lock('x', options).acquire({ waitMs: 10 * TTL_MS });
-  // Compared with the cooldown alone, since A's lease had begun before `from`.
-  const paused = performance.now() - from > COOLDOWN_MS;
+  // The server counts in whole milliseconds.
+  const paused = performance.now() - from >= TTL_MS + COOLDOWN_MS - 2;
   await recorder.say('B', 'gets x after the lease of A and the pause behind it (cooldownMs)', 'lease');
   await next.guard([['SET', 'stock', 'by B']]);
   await recorder.say('B', 'writes: guard', 'OK');
