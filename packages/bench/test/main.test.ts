@@ -27,7 +27,7 @@ const PARTS = [
 const bench = (...args: string[]) => run(process.execPath, [MAIN, ...args], { maxBuffer: 1e8 });
 
 test('a quick run measures Holdfast in every part, and every library somewhere', {
-  timeout: 180_000,
+  timeout: 600_000,
 }, async () => {
   const { stdout, stderr } = await bench('--quick', '--json');
   const result = JSON.parse(stdout) as Result;

@@ -284,7 +284,7 @@ async function check({ fill, flagged, never }: Row): Promise<void> {
 }
 
 describe('what it must flag, and what it must not', () => {
-  test.each(TABLE)('$title', check);
+  test.each(TABLE)('$title', { tags: ['extended'] }, check);
 
   test.for([
     { title: 'redis-py: Lock with a timeout', timeoutS: 30, flagged: [] },
@@ -395,7 +395,7 @@ describe('how it looks', () => {
     );
   });
 
-  test('--prefix, more than once, and --sample bound what is looked at', async () => {
+  test('--prefix, more than once, and --sample bound what is looked at', { tags: ['extended'] }, async () => {
     await redis.mset('a:lock', '1', 'b:lock', '1', 'c:lock', '1', 'a*:lock', '1');
     const keys = async (...args: string[]) =>
       [...new Set((await audit(...args)).findings.map(({ key }) => key))].sort();

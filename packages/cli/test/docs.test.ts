@@ -1,4 +1,8 @@
-/** Every example for the shell in docs/cli.md is run, against a real server, with the built program. */
+/**
+ * Every example for the shell in docs/cli.md is run, against a real server, with the built program.
+ *
+ * @module-tag extended
+ */
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';

@@ -169,7 +169,9 @@ test('rights that are missing are named, and the line that it prints gives all o
   expect(url).not.toContain('app');
 });
 
-test('the line for audits gives what audit needs, and nothing that writes', async () => {
+test('the line for audits gives what audit needs, and nothing that writes', {
+  tags: ['extended'],
+}, async () => {
   const server = await started();
   const { auditAcl } = await doctor(server.url);
   await server.command(...auditAcl.split(' '));
@@ -192,7 +194,9 @@ test('the line for audits gives what audit needs, and nothing that writes', asyn
   expect(refused).toMatchObject({ code: 77, stdout: '' });
 });
 
-test('a user who may do nothing is told what to grant, and nothing that nobody could see', async () => {
+test('a user who may do nothing is told what to grant, and nothing that nobody could see', {
+  tags: ['extended'],
+}, async () => {
   const server = await started({ aclLines: ['user app on >pw resetchannels -@all'] });
   const mine = `redis://app:pw@127.0.0.1:${server.port}`;
   const { code, acl, missing, checks } = await doctor(mine);

@@ -127,7 +127,7 @@ describe('ls', () => {
     await billing.close();
   });
 
-  test('looks at no more keys than it may, and says so', async () => {
+  test('looks at no more keys than it may, and says so', { tags: ['extended'] }, async () => {
     const pipeline = redis.pipeline();
     for (let i = 0; i < 5_000; i++) pipeline.set(`cache:${i}`, 'x');
     await pipeline.exec();
@@ -168,7 +168,9 @@ describe('ls', () => {
     job.child.kill('SIGKILL');
   });
 
-  test('a name is shown so that one sees where it ends, and show says when nobody knows it', async () => {
+  test('a name is shown so that one sees where it ends, and show says when nobody knows it', {
+    tags: ['extended'],
+  }, async () => {
     await holdfast.lock('job ').acquire();
     expect((await run(server.url, ['ls'])).stdout).toMatch(/^"job " +lock/m);
     expect((await run(server.url, ['ls', '--names'])).stdout).toBe('job \n');
@@ -307,7 +309,7 @@ describe('release', () => {
     await next.release();
   });
 
-  test('by host/pid, by token, and by force', async () => {
+  test('by host/pid, by token, and by force', { tags: ['extended'] }, async () => {
     const { host, pid } = (await json('show', 'orders')).holders[0].holder;
     expect((await run(server.url, ['release', 'orders', '--holder', `${host}/${pid}`])).code).toBe(0);
     const second = await holdfast.lock('orders').acquire();

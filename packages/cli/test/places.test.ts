@@ -31,7 +31,7 @@ describe('every form works', () => {
     await works(`redis://default:${ENCODED}@127.0.0.1:${server.port}`);
   });
 
-  test('as it stands in .env files and CI settings', async () => {
+  test('as it stands in .env files and CI settings', { tags: ['extended'] }, async () => {
     const server = await startServer();
     ends.push(() => server.shutdown());
     const where = `127.0.0.1:${server.port}`;
@@ -44,7 +44,7 @@ describe('every form works', () => {
       await works(typed);
   });
 
-  test('in the database that was asked for, or not at all', async () => {
+  test('in the database that was asked for, or not at all', { tags: ['extended'] }, async () => {
     const server = await startServer();
     ends.push(() => server.shutdown());
     const url = (path: string, login = '') => `redis://${login}127.0.0.1:${server.port}${path}`;
@@ -120,7 +120,7 @@ describe('what does not work is told in one line, without the password', () => {
     }
   };
 
-  test('nobody listens', async () => {
+  test('nobody listens', { tags: ['extended'] }, async () => {
     const port = await closedPort();
     await one(
       `redis://:${ENCODED}@127.0.0.1:${port}`,
@@ -140,7 +140,7 @@ describe('what does not work is told in one line, without the password', () => {
     await one(`redis://127.0.0.1:${server.port}`, 77, /wants a password, and the address has none/, ['ls']);
   });
 
-  test('somebody else listens', async () => {
+  test('somebody else listens', { tags: ['extended'] }, async () => {
     // A web server's answer. It leaves the connection open: what is cut at once may never be read.
     const web = createServer((socket) =>
       socket.once('data', () => socket.write('HTTP/1.1 400 Bad Request\r\n\r\n')),
@@ -151,7 +151,7 @@ describe('what does not work is told in one line, without the password', () => {
     await one(`redis://127.0.0.1:${(web.address() as AddressInfo).port}`, 69, /is no Redis server/);
   });
 
-  test('an address that is none', async () => {
+  test('an address that is none', { tags: ['extended'] }, async () => {
     const port = await closedPort();
     await one(`http://me:hunter2@127.0.0.1:${port}`, 64, /is no address of a server/);
     await one(`redis://me:hunter2@:${port}`, 64, /a host is missing/);

@@ -27,6 +27,7 @@ afterAll(() => server?.shutdown());
 describe('help', () => {
   test.each(verbs.filter(({ name }) => !['bench', 'lab', 'review'].includes(name)))(
     'of $name',
+    { tags: ['extended'] },
     async ({ name, options }) => {
       const { code, stdout, stderr } = await run(NOWHERE, [name, '--help']);
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -55,7 +56,7 @@ describe('help', () => {
   });
 });
 
-describe('wrong usage ends with 64', () => {
+describe('wrong usage ends with 64', { tags: ['extended'] }, () => {
   test.each([
     ['an unknown verb', ['walk'], /unknown command 'walk'/],
     ['an unknown option', ['ls', '--walk'], /unknown option '--walk'/],

@@ -125,17 +125,23 @@ describe('the command', () => {
     ['one that env starts', join(dir, 'crlf-env'), 127, /Windows line ends/],
     ['a script of a program that is not there', join(dir, 'nowhere'), 127, /not there: #!\/nowhere\/sh/],
     ['a folder', dir, 126, /it is a folder/],
-  ])('that cannot be run for %s: says what to do', async (_, word, code, sentence) => {
-    const script = (name: string, line: string) => writeFileSync(join(dir, name), line, { mode: 0o755 });
-    script('crlf', '#!/bin/sh\r\ndate\r\n');
-    script('crlf-env', '#!/usr/bin/env sh\r\ndate\r\n');
-    script('nowhere', '#!/nowhere/sh\ndate\n');
-    const ended = await run(server.url, ['run', fresh(), word, 'env']);
-    expect(ended.stderr).toMatch(sentence);
-    expect(ended).toMatchObject({ code, stdout: '' });
-  });
+  ])(
+    'that cannot be run for %s: says what to do',
+    { tags: ['extended'] },
+    async (_, word, code, sentence) => {
+      const script = (name: string, line: string) => writeFileSync(join(dir, name), line, { mode: 0o755 });
+      script('crlf', '#!/bin/sh\r\ndate\r\n');
+      script('crlf-env', '#!/usr/bin/env sh\r\ndate\r\n');
+      script('nowhere', '#!/nowhere/sh\ndate\n');
+      const ended = await run(server.url, ['run', fresh(), word, 'env']);
+      expect(ended.stderr).toMatch(sentence);
+      expect(ended).toMatchObject({ code, stdout: '' });
+    },
+  );
 
-  test('keeps its options when -- was forgotten, whatever they look like', async () => {
+  test('keeps its options when -- was forgotten, whatever they look like', {
+    tags: ['extended'],
+  }, async () => {
     const name = fresh();
     const held = await holder(name);
     const second = ['run', name, '--no-wait', 'echo', '--limit', '1000', '-h'];
@@ -151,7 +157,7 @@ describe('the command', () => {
   });
 });
 
-test('a name of another kind: says with which option it works', async () => {
+test('a name of another kind: says with which option it works', { tags: ['extended'] }, async () => {
   const [lock, seats] = [fresh(), fresh()];
   await run(server.url, ['run', seats, '--limit', '2', '--', 'true']);
   expect((await run(server.url, ['run', seats, '--', 'true'])).stderr).toMatch(
@@ -430,7 +436,7 @@ describe('kill -9 of holdfast itself', () => {
     expect(code).toBe(0);
   });
 
-  test('the guard ends a group that ignores SIGTERM too', async () => {
+  test('the guard ends a group that ignores SIGTERM too', { tags: ['extended'] }, async () => {
     const held = await holder(fresh(), ['--kill-after', '1s'], `trap '' TERM; ready; ${ON}`);
     held.child.kill('SIGKILL');
     await eventually(() => !isAlive(held.command), { withinMs: 15_000 });

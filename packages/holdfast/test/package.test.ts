@@ -44,32 +44,25 @@ describe('the packed library', () => {
   });
   afterAll(() => folder && rmSync(folder, { recursive: true }));
 
-  it.each(MODES)(
-    'resolves its types with $title',
-    async ({ file, options }) => {
-      const project = mkdtempSync(join(folder, 'mode-'));
-      writeFileSync(join(project, file), PROGRAM);
-      writeFileSync(join(project, 'package.json'), '{}');
-      const strict = {
-        strict: true,
-        exactOptionalPropertyTypes: true,
-        noEmit: true,
-        types: ['node'],
-        lib: ['es2023', 'esnext.disposable'],
-        ...options,
-      };
-      writeFileSync(
-        join(project, 'tsconfig.json'),
-        JSON.stringify({ compilerOptions: strict, files: [file] }),
-      );
-      await run(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', project]).catch(
-        (error: { stdout: string }) => {
-          throw new Error(error.stdout);
-        },
-      );
-    },
-    60_000,
-  );
+  it.each(MODES)('resolves its types with $title', { tags: ['extended'] }, async ({ file, options }) => {
+    const project = mkdtempSync(join(folder, 'mode-'));
+    writeFileSync(join(project, file), PROGRAM);
+    writeFileSync(join(project, 'package.json'), '{}');
+    const strict = {
+      strict: true,
+      exactOptionalPropertyTypes: true,
+      noEmit: true,
+      types: ['node'],
+      lib: ['es2023', 'esnext.disposable'],
+      ...options,
+    };
+    writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions: strict, files: [file] }));
+    await run(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', project]).catch(
+      (error: { stdout: string }) => {
+        throw new Error(error.stdout);
+      },
+    );
+  });
 
   it('shares its classes and state among its entries, by import and by require', async () => {
     const program = `
