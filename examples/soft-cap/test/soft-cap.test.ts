@@ -10,9 +10,9 @@ const BUSY_MS = 2_000;
 /** A private copy is unpacked before the clock of any test runs. */
 beforeAll(() => findServer(), 200_000);
 
-/** At the same time: the programs mostly wait. */
-describe.concurrent('the soft-cap example', { timeout: 120_000 }, () => {
-  test('--json prints one document: the database never sees more than the limits allow', {
+/** Only the two full runs overlap, as they mostly wait. A program that is starting would starve the leases of one that is running. */
+describe('the soft-cap example', { timeout: 120_000 }, () => {
+  test.concurrent('--json prints one document: the database never sees more than the limits allow', {
     tags: ['extended'],
   }, async () => {
     const { code, stdout, stderr } = await start(['--json']).ended;
@@ -61,7 +61,7 @@ describe.concurrent('the soft-cap example', { timeout: 120_000 }, () => {
     }
   }
 
-  test('tells it in plain lines, on a server of REDIS_URL that is left as it was', {
+  test.concurrent('tells it in plain lines, on a server of REDIS_URL that is left as it was', {
     tags: ['extended'],
   }, async () => {
     await using server = await startServer({ password: 'se/cr et' });

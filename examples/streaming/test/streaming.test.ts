@@ -9,9 +9,9 @@ const start: typeof startProgram = (args, env) => startProgram(args, { STREAMING
 /** A private copy is unpacked before the clock of any test runs. */
 beforeAll(() => findServer(), 200_000);
 
-/** At the same time: the programs mostly wait. */
-describe.concurrent('the streaming example', { timeout: 120_000 }, () => {
-  test('--json prints one document: never more connections than seats, whatever happens to whom', {
+/** Only the two full runs overlap, as they mostly wait. A program that is starting would starve the leases of one that is running. */
+describe('the streaming example', { timeout: 120_000 }, () => {
+  test.concurrent('--json prints one document: never more connections than seats, whatever happens to whom', {
     tags: ['extended'],
   }, async () => {
     const { code, stdout, stderr } = await start(['--json']).ended;
@@ -51,7 +51,7 @@ describe.concurrent('the streaming example', { timeout: 120_000 }, () => {
     expect(Number.isSafeInteger(kept.token)).toBe(true);
   }
 
-  test('tells it in plain lines, on a server of REDIS_URL that is left as it was', {
+  test.concurrent('tells it in plain lines, on a server of REDIS_URL that is left as it was', {
     tags: ['extended'],
   }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
