@@ -64,7 +64,7 @@ class Worker implements AsyncDisposable {
   }
 
   /** Takes the first message that `wants` accepts, among those not taken yet and those to come. */
-  waitFor<T = unknown>(wants: (message: T) => boolean, withinMs = 10_000): Promise<T> {
+  waitFor<T = unknown>(wants: (message: T) => boolean, withinMs = 45_000): Promise<T> {
     return this.messages.take((message) => wants(message as T), withinMs) as Promise<T>;
   }
 

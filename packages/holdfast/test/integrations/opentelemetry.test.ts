@@ -98,7 +98,9 @@ test('Prometheus sees what is held, waited for, handed off, renewed and lost, in
   await lease.release();
   await (await waiting).release();
   await expect(
-    here.holdfast.lock('order:2:pay').use(() => other.holdfast.lock('order:2:pay').acquire({ waitMs: 20 })),
+    here.holdfast
+      .lock('order:2:pay')
+      .use(() => other.holdfast.lock('order:2:pay').acquire({ waitMs: 1_500 })),
   ).rejects.toThrow('not acquired');
   const short = await here.holdfast.lock('order:3:pay', { ttlMs: 1_000, renew: false }).acquire();
   await eventually(() => short.lost !== undefined);

@@ -66,7 +66,8 @@ test('whoever comes second is refused, and told by whom', async () => {
 test.each([true, false])('a refusal has an attempt for each retry, with queue: %s', async (queue) => {
   const resources = [fresh(), fresh()];
   const lock = await one.acquire(resources, 60_000);
-  const settings = { queue, retryCount: 2, retryDelay: 10, retryJitter: 5 };
+  // In the queue, the retry window is also the deadline for the first reply.
+  const settings = { queue, retryCount: 2, retryDelay: queue ? 750 : 10, retryJitter: 5 };
   const { message, attempts } = await refusal(other.acquire(resources, 60_000, settings));
   expect(message).toBe('The operation was unable to achieve a quorum during its retry window.');
   const votes = (await Promise.all(attempts)).map(({ votesAgainst }) => [...votesAgainst.values()]);
@@ -168,13 +169,13 @@ test('with queue: false it asks again after each delay', async () => {
 
 test('of three servers one may be gone; of those that did not answer the error names each', async () => {
   const resource = fresh();
-  const quorum = new Redlock(clients as Client[], { retryCount: 2, retryDelay: 100 });
+  const quorum = new Redlock(clients as Client[], { retryCount: -1, retryDelay: 100 });
   await servers[2]?.shutdown();
   const lock = await quorum.acquire([resource], 60_000);
   await refusal(quorum.acquire([resource], 60_000, NO_RETRY));
   await new Lock(quorum, [resource], lock.value, [], lock.expiration).release();
   await servers[1]?.shutdown();
-  const stats = await (await refusal(quorum.acquire([resource], 60_000))).attempts[0];
+  const stats = await (await refusal(quorum.acquire([resource], 60_000, NO_RETRY))).attempts[0];
   expect(stats).toMatchObject({ membershipSize: 3, quorumSize: 2 });
   expect([...(stats?.votesAgainst.keys() ?? [])]).toEqual(clients.slice(1));
 });

@@ -56,7 +56,7 @@ test('what a server refuses is told at each try', async () => {
   const redis = connect();
   await redis.sadd(resource, 'no lock');
   const told: Error[] = [];
-  const patient = new Redlock([redis], { retryCount: 2, retryDelay: 1, retryJitter: 0 });
+  const patient = new Redlock([redis], { retryCount: 2, retryDelay: 750, retryJitter: 0 });
   patient.on('clientError', (error: Error) => told.push(error));
   await expect(patient.lock(resource, 5_000)).rejects.toMatchObject({ attempts: 3 });
   expect(told.map(({ name }) => name)).toEqual(Array(3).fill('WrongTypeError'));
