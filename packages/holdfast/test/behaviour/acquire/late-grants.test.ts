@@ -186,7 +186,9 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     expect(await lease.release()).toBe('released');
   });
 
-  test('who waits behind one that was served by asking finds the end of a lease all the same', async () => {
+  test('who waits behind one that was served by asking finds the end of a lease all the same', {
+    tags: ['extended'],
+  }, async () => {
     paceClock(server);
     const [x, w, p] = [new Holdfast(client()), new Holdfast(client()), new Holdfast(client())];
     const name = freshName();

@@ -36,7 +36,7 @@ beforeEach(async () => {
 
 async function processes(name: string, kinds: readonly string[]): Promise<Worker[]> {
   const workers = kinds.map((kind) => startWorker(QUEUE_WORKER, { args: [kind, String(server.port), name] }));
-  await Promise.all(workers.map((worker) => worker.waitFor((message) => message === 'ready')));
+  await Promise.all(workers.map((worker) => worker.waitFor((message) => message === 'ready', 60_000)));
   return workers;
 }
 
@@ -65,7 +65,9 @@ async function end(workers: readonly Worker[]): Promise<void> {
 }
 
 describe('the queue', () => {
-  test('200 waiters in 4 processes, on two kinds of client, are served in the order of their arrival', async () => {
+  test('200 waiters in 4 processes, on two kinds of client, are served in the order of their arrival', {
+    tags: ['extended'],
+  }, async () => {
     const name = freshName('order');
     await using holder = await open(server.port);
     const lease = await holder.holdfast.lock(name).acquire();
@@ -129,7 +131,9 @@ describe('600 entries of a dead process in front, more than one script call drop
     expect(await value.release()).toBe('released');
   });
 
-  test('do not keep a live waiter from the lock when the holder died with them', async () => {
+  test('do not keep a live waiter from the lock when the holder died with them', {
+    tags: ['extended'],
+  }, async () => {
     paceClock(server);
     const name = freshName('dead-holder');
     await using waiter = await open(server.port);

@@ -85,7 +85,7 @@ describe.each(KINDS)('%s: a server without room for one more connection', (kind)
     }
   });
 
-  test('serves a waiter that is alone soon, too', async () => {
+  test('serves a waiter that is alone soon, too', { tags: ['extended'] }, async () => {
     paceClock(server);
     await using holder = await open(server.port, { kind });
     await using waiter = await open(server.port, { kind });

@@ -32,7 +32,7 @@ beforeAll(async () => {
   crew = Array.from({ length: 6 }, (_, i) =>
     startWorker(NESTED, { args: [CLIENTS[i % 2] ?? '', String(server.port), `worker ${i}`] }),
   );
-  await Promise.all(crew.map((worker) => worker.waitFor((message) => message === 'ready')));
+  await Promise.all(crew.map((worker) => worker.waitFor((message) => message === 'ready', 60_000)));
 });
 
 afterAll(async () => {

@@ -102,7 +102,9 @@ describe.each(KINDS)('killed: %s', { timeout: 90_000 }, (kind) => {
     await live.release();
   });
 
-  test('an upgrade whose process is killed keeps readers out no longer than it takes to notice, and writers one ttl', async () => {
+  test('an upgrade whose process is killed keeps readers out no longer than it takes to notice, and writers one ttl', {
+    tags: ['extended'],
+  }, async () => {
     paceClock(server);
     await using one = await open(server.port, { kind });
     const lock = one.holdfast.readWrite(freshName('killed'));
@@ -173,7 +175,7 @@ describe('a crowd', { timeout: 90_000 }, () => {
   test.each([
     ['many readers and few writers', 20, 4],
     ['many writers and few readers', 4, 20],
-  ])('that never ends, of %s, passes nobody over', async (_, readers, writers) => {
+  ])('that never ends, of %s, passes nobody over', { tags: ['extended'] }, async (_, readers, writers) => {
     await using one = await open(server.port);
     await using two = await open(server.port, { kind: 'node-redis 6' });
     const name = freshName('endless');

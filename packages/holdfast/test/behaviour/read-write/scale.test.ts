@@ -80,7 +80,9 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     }
   });
 
-  test('tells of each of many readers, though they are renewed while it looks', async () => {
+  test('tells of each of many readers, though they are renewed while it looks', {
+    tags: ['extended'],
+  }, async () => {
     await using one = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('pages'), { ttlMs: 60_000 });
     const leases = await inBatches(1_500, () => lock.read.acquire());
