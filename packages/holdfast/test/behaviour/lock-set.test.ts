@@ -48,7 +48,9 @@ test('plain locks among others are tried in one step, and none is held when one 
   for (const lease of seated) await lease.release();
 });
 
-test('more names or commands than one script can do are refused at once, and many are warned of', async () => {
+test('more names or commands than one script can do are refused at once, and many are warned of', {
+  tags: ['extended'],
+}, async () => {
   await using one = await open(server.port, { commandTimeoutMs: 20_000 });
   const warnings: string[] = [];
   one.holdfast.on('warning', ({ message }) => warnings.push(message));

@@ -16,6 +16,13 @@ afterAll(async () => {
   await server.shutdown();
 });
 
+/** After a pause, this process may read the next holder's grant before it runs the timers that were already due. This lets those run. */
+async function overdueTimers(): Promise<'too late'> {
+  await pass(0);
+  await new Promise(setImmediate);
+  return 'too late';
+}
+
 describeUnconnected(({ open }) => {
   test.each([true, false])(
     'a holder whose server falls silent knows before anybody else gets the lock (renew: %s)',
@@ -28,8 +35,8 @@ describeUnconnected(({ open }) => {
       const aborted = abortedAt(lease.signal);
       proxy.silence('both');
       await using next = await other.holdfast.lock(name).acquire();
-      const takenAt = performance.now();
-      expect(await aborted).toBeLessThan(takenAt);
+      expect(lease.remainingMs()).toBe(0);
+      expect(await Promise.race([aborted, overdueTimers()])).not.toBe('too late');
       expect(lease.signal.reason).toMatchObject({
         name: 'LeaseLostError',
         reason: 'expired',
@@ -49,9 +56,8 @@ describeUnconnected(({ open }) => {
     proxy.silence('down');
     void lease.renew(500);
     await using next = await other.holdfast.lock(lease.name).acquire();
-    const takenAt = performance.now();
     expect(lease.remainingMs()).toBe(0);
-    expect(await aborted).toBeLessThan(takenAt);
+    expect(await Promise.race([aborted, overdueTimers()])).not.toBe('too late');
     expect(next.fencingToken).toBeGreaterThan(lease.fencingToken);
   });
 

@@ -104,7 +104,7 @@ const keysOf = (name: string, rule: KeyRules) => {
 const shared = (one: readonly string[], other: readonly string[]) => one.filter((key) => other.includes(key));
 const MANY = { numRuns: 5_000 };
 
-describe('the keys of a name', () => {
+describe('the keys of a name', { tags: ['extended'] }, () => {
   test('are five different ones, and no other name has any of them', () => {
     fc.assert(
       fc.property(twoNames, rules, ([one, other], rule) => {
