@@ -5,9 +5,6 @@ import { Redis } from 'ioredis';
 import type { Happening, Order } from './protocol.ts';
 import { Subscriber } from './subscriber.ts';
 
-/** A subscriber that cannot reach Redis shall not wait long for an answer to its release. */
-const COMMAND_TIMEOUT_MS = 500;
-
 let subscriber: Subscriber | undefined;
 
 async function open({ url, servername, ttlMs, prefix, stream }: Order & { do: 'open' }): Promise<void> {
@@ -17,7 +14,8 @@ async function open({ url, servername, ttlMs, prefix, stream }: Order & { do: 'o
   await Promise.all([redis.ping(), fetch(stream, { method: 'HEAD' })]);
   const name = workerName();
   const label = `subscriber ${name}`;
-  const holdfast = new Holdfast(redis, { prefix, label, commandTimeoutMs: COMMAND_TIMEOUT_MS });
+  // A subscriber that cannot reach Redis should not wait long for the reply to its release.
+  const holdfast = new Holdfast(redis, { prefix, label, commandTimeoutMs: Math.ceil(ttlMs / 2) });
   subscriber = new Subscriber({ name, stream, ttlMs, holdfast });
   tell<Happening>({ is: 'ready' });
 }
