@@ -4,13 +4,15 @@
  * ever hold at once; tokens are in real-time order; a resource that refuses older tokens never refuses a holder, nor accepts the work of
  * a former one after that of a later one.
  *
- * HOLDFAST_QUORUM_GRANTS sets the number of grants.
+ * HOLDFAST_QUORUM_GRANTS sets the minimum number of grants.
+ *
+ * @module-tag extended
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { readHistory } from '../../../testkit/src/index.ts';
+import { eventually, readHistory } from '../../../testkit/src/index.ts';
 import { violations } from '../suites/storm/observer.ts';
 import { FencedResource } from '../suites/storm/resource.ts';
 import { Crew } from './support/crew.ts';
@@ -25,6 +27,10 @@ async function storm(nodes: Nodes, grants: number, { control = false, faults = t
   const resource = new FencedResource();
   await using crew = await Crew.start({ ...SETTINGS, ports: nodes.ports, folder, control, faults }, resource);
   await crew.until(grants, 200_000);
+  const sawEveryFault = () =>
+    Object.values(crew.inflicted).every((count) => count > 3) &&
+    resource.operations.some(({ accepted }) => !accepted);
+  if (faults) await eventually(sawEveryFault, { withinMs: 120_000, what: 'every kind of fault happened' });
   await crew.end();
   const history = readHistory(crew.files);
   const { operations } = resource;
@@ -54,7 +60,7 @@ describe('a storm over three nodes', () => {
     // A storm that was none proves nothing.
     for (const kind of ['kill', 'stop', 'cut', 'renewals'] as const)
       expect(all[kind], kind).toBeGreaterThan(3);
-    if (GRANTS >= 1_000) expect(all.refused).toBeGreaterThan(0);
+    expect(all.refused).toBeGreaterThan(0);
     for (const name of NAMES) await nodes.nothingLeft(name, 5_000);
     rmSync(folder, { recursive: true });
   }, 240_000);

@@ -1,4 +1,8 @@
-/** The semaphore's storm in a Cluster, whose nodes each have some of the names. */
+/**
+ * The semaphore's storm in a Cluster, whose nodes each have some of the names.
+ *
+ * @module-tag extended
+ */
 import { clusters } from '../suites/clients.ts';
 import { FEW_ROUNDS, semaphoreStorm } from '../suites/semaphore-storm.ts';
 import { clusterPlace } from '../suites/storm/places.ts';

@@ -9,7 +9,7 @@ import type { Operation } from '../suites/storm/resource.ts';
 
 const ROUNDS = 8;
 
-describe('a storm that breaks the promise', () => {
+describe('a storm that breaks the promise', { tags: ['extended'] }, () => {
   let place: Place;
   beforeAll(async () => {
     place = await serverPlace(['ioredis 5', 'ioredis 5', 'ioredis 5', 'ioredis 5']);

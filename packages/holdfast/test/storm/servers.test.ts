@@ -1,4 +1,8 @@
-/** The semaphore's storm, by four clients at a time, on every further server version that can be had here. */
+/**
+ * The semaphore's storm, by four clients at a time, on every further server version that can be had here.
+ *
+ * @module-tag extended
+ */
 import { it } from 'vitest';
 import { listServers } from '../../../testkit/src/index.ts';
 import { FEW_ROUNDS, semaphoreStorm } from '../suites/semaphore-storm.ts';

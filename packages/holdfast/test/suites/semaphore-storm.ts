@@ -4,7 +4,7 @@
  * Never are more permits certainly held than there are, no work of a former holder is let through, nobody waits for
  * longer than he wanted, and no permit is lost.
  *
- * HOLDFAST_STORM_ROUNDS sets the number of rounds of every storm, HOLDFAST_STORM_SEED repeats the dice of a run (not its timing).
+ * HOLDFAST_STORM_ROUNDS sets the minimum number of rounds of every storm, HOLDFAST_STORM_SEED repeats the dice of a run (not its timing).
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -68,8 +68,11 @@ export async function storm(place: Place, options: StormOptions): Promise<Storm>
   const crew = new Crew(settings, resource);
   const names = new Set<string>();
   let next = 0;
+  // Whether a successor takes a stopped holder's slot in time is up to the scheduler, so a short storm goes on until one has.
+  const lacksFault = () => crew.inflicted.stop === 0 || resource.operations.every(({ accepted }) => accepted);
+  const goesOn = () => next < rounds || (faults && next < ALL_ROUNDS && lacksFault());
   const lane = async (i: number) => {
-    for (let name = `storm:${i}`; next < rounds; ) {
+    for (let name = `storm:${i}`; goesOn(); ) {
       const plan = planRound(next++, crowd);
       if (plan.fresh) name = `storm:${i}:${plan.round}`;
       names.add(name);
@@ -154,9 +157,8 @@ function tell(title: string, seen: Storm, ms: number): void {
 function expectEnough(seen: Storm, rounds: number): void {
   const { grants, renewals, refused } = counts(seen);
   expect(grants).toBeGreaterThan(rounds * 30);
-  if (rounds < 100) return;
-  expect(seen.inflicted.kill).toBeGreaterThan(5);
-  expect(seen.inflicted.stop).toBeGreaterThan(5);
-  expect(renewals).toBeGreaterThan(50);
-  expect(refused).toBeGreaterThan(0);
+  expect(seen.inflicted.kill, 'kills').toBeGreaterThan(rounds / 40);
+  expect(seen.inflicted.stop, 'stops').toBeGreaterThan(rounds / 40);
+  expect(renewals, 'renewals').toBeGreaterThan(rounds / 4);
+  expect(refused, 'refused writes').toBeGreaterThan(0);
 }

@@ -10,7 +10,7 @@ import {
 import type { FencedResource, Shown } from '../../suites/storm/resource.ts';
 
 const SCRIPT = new URL('../workers/contender.mjs', import.meta.url);
-/** One lease of so many hits somebody. */
+/** One lease of so many hits somebody, beginning with the first. */
 const FAULT_EVERY = 12;
 /** Each five hits are these, in any order: left to chance alone, some storms would hardly kill. */
 const ROUND = ['kill', 'stop', 'cut', 'cut', 'cut'] as const;
@@ -91,13 +91,17 @@ export class Crew implements AsyncDisposable {
     const file = join(folder, `${this.files.length}.jsonl`);
     this.files.push(file);
     const ports = ways.map(({ port }) => port);
-    return startWorker(SCRIPT, { args: [JSON.stringify({ ports, file, names, ttlMs, waitMs, control })] });
+    // Warnings go to the journal, which knows the expected ones; anything on stderr is a fault.
+    return startWorker(SCRIPT, {
+      execArgv: ['--no-warnings'],
+      args: [JSON.stringify({ ports, file, names, ttlMs, waitMs, control })],
+    });
   }
 
   async #hear(member: Member, worker: Worker): Promise<void> {
     for await (const message of worker.messages as AsyncIterable<Shown & { readonly n: number }>) {
       this.#resource.take(message);
-      if (message.what === 'enter' && ++this.#entered % FAULT_EVERY === 0) this.#inflict(member);
+      if (message.what === 'enter' && this.#entered++ % FAULT_EVERY === 0) this.#inflict(member);
       // Whoever is stopped reads it later, and then still believes that he holds.
       if (worker.running) worker.send({ n: message.n });
     }
@@ -125,8 +129,10 @@ export class Crew implements AsyncDisposable {
   /** From one node, two or all, in any direction, for up to twice the ttl. */
   #cut(member: Member): void {
     const any = <T>(list: readonly T[]) => list[Math.floor(Math.random() * list.length)] as T;
+    const certain = any(member.ways);
     for (const way of member.ways) {
-      if (Math.random() < 0.4) way.silence(any(['up', 'down', 'both']), any(['hold', 'drop']));
+      if (way === certain || Math.random() < 0.25)
+        way.silence(any(['up', 'down', 'both']), any(['hold', 'drop']));
     }
     setTimeout(() => this.#mend(member), Math.random() * 2 * this.#options.ttlMs);
   }

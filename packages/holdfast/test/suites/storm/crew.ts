@@ -33,6 +33,8 @@ interface Entry extends Shown {
 interface Round {
   readonly plan: RoundPlan;
   entered: number;
+  /** Whether its fault has been injected. */
+  hit: boolean;
   /** By process: called when its contenders have ended. */
   readonly ended: (() => void)[];
 }
@@ -65,7 +67,7 @@ export class Crew implements AsyncDisposable {
   async run(name: string, plan: RoundPlan): Promise<void> {
     await this.#allReady();
     const { round } = plan;
-    const running: Round = { plan, entered: 0, ended: [] };
+    const running: Round = { plan, entered: 0, hit: false, ended: [] };
     this.#rounds.set(round, running);
     const tasks = plan.contenders.map((plans) => ({ round, name, plans }));
     await Promise.all(tasks.map((task, index) => this.#contend(running, index, task)));
@@ -103,7 +105,8 @@ export class Crew implements AsyncDisposable {
     const file = join(folder, `${this.files.length}.jsonl`);
     const args = [JSON.stringify({ ...settings, title: titles[index], file })];
     const env = { CLOCK_OFF_MS: String(CLOCKS_OFF_MS[index] ?? 0) };
-    const worker = startWorker(SCRIPT, { args, env });
+    // Warnings go to the journal, which knows the expected ones; anything on stderr is a fault.
+    const worker = startWorker(SCRIPT, { args, env, execArgv: ['--no-warnings'] });
     this.files.push(file);
     this.#workers[index] = worker;
     this.#ready[index] = worker
@@ -136,15 +139,19 @@ export class Crew implements AsyncDisposable {
   #shown(worker: Worker, index: number, entry: Entry): void {
     this.#resource.take(entry);
     const round = this.#rounds.get(entry.round);
-    if (entry.what === 'enter' && round !== undefined && ++round.entered === round.plan.faultAt)
-      this.#inflict(worker, index, round.plan);
+    if (entry.what === 'enter' && round !== undefined && ++round.entered >= round.plan.faultAt)
+      this.#inflict(worker, index, round);
     // Whoever is stopped reads it later, and then still believes that he holds.
     if (worker.running) worker.send({ n: entry.n });
   }
 
   /** It certainly holds: it waits for the resource's answer to what it has shown of its lease. */
-  #inflict(worker: Worker, index: number, { fault, stopMs }: RoundPlan): void {
-    if (fault === undefined || !worker.running || this.#stopped.has(worker)) return;
+  #inflict(worker: Worker, index: number, round: Round): void {
+    const { fault, stopMs } = round.plan;
+    // Messages of a process may still arrive after it was killed or stopped.
+    const isRunning = worker.running && worker === this.#workers[index] && !this.#stopped.has(worker);
+    if (fault === undefined || round.hit || !isRunning) return;
+    round.hit = true;
     this.inflicted[fault]++;
     if (fault === 'stop') {
       this.#stopped.add(worker);

@@ -14,7 +14,7 @@ export interface RoundPlan {
   readonly round: number;
   /** A name that was never used, or the last one again, with what earlier rounds left there. */
   readonly fresh: boolean;
-  /** What happens to the process whose lease is the `faultAt`-th that the resource sees. */
+  /** What happens to the process whose lease is the `faultAt`-th that the resource sees, or to the next one that is running. */
   readonly fault: 'kill' | 'stop' | undefined;
   readonly faultAt: number;
   readonly stopMs: number;
@@ -43,7 +43,7 @@ function seeded(seed: number): () => number {
 }
 
 /** Each hits all rounds that are under way, so that about every sixth is hit by a kill, and every fourth by a stop. */
-const faultOf = (round: number) => (round % 24 === 5 ? 'kill' : round % 16 === 12 ? 'stop' : undefined);
+const faultOf = (round: number) => (round % 24 === 0 ? 'kill' : round % 16 === 1 ? 'stop' : undefined);
 
 export function planRound(round: number, crowd: Crowd): RoundPlan {
   const random = seeded(crowd.seed * 10_007 + round);
@@ -52,7 +52,8 @@ export function planRound(round: number, crowd: Crowd): RoundPlan {
   const fault = crowd.faults ? faultOf(round) : undefined;
   const faultAt = 1 + below(16);
   const stopMs = Math.round(crowd.ttlMs * (1.1 + random() * 0.5));
-  const slotted = below(3);
+  // Only a lease with slots is fenced, and the late write of a stopped holder is to be refused.
+  const slotted = fault === 'stop' ? 0 : below(3);
   const contender = (): ContenderPlan => ({
     permits: below(16) === 0 ? crowd.limit : 1 + below(3),
     how: (['try', 'short', 'abort'] as const)[below(8)] ?? 'wait',
