@@ -1,4 +1,8 @@
-/** Each client as its users may have set it up. */
+/**
+ * Each client as its users may have set it up.
+ *
+ * @module-tag extended
+ */
 import { serverBackend, sharedServer } from '../suites/backends.ts';
 import type { ClientName } from '../suites/clients.ts';
 import { contract } from '../suites/contract.ts';

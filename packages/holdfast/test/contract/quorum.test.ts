@@ -1,10 +1,13 @@
-/** The same contract on three independent servers, with the same client for each, and with one of each kind. */
+/** The same contract on three independent servers, with a mix of clients. */
+
+import { describe } from 'vitest';
 import { startServers } from '../../../testkit/src/index.ts';
 import type { Backend } from '../suites/backend.ts';
 import { backendOf, shared } from '../suites/backends.ts';
 import { type ClientName, clients } from '../suites/clients.ts';
 import { contract } from '../suites/contract.ts';
 import { glide } from '../suites/glide.ts';
+import { extendedUnless } from '../suites/tiers.ts';
 
 const nodes = shared(async () => {
   const servers = await startServers(3, {});
@@ -24,8 +27,11 @@ async function quorumBackend(names: readonly ClientName[]): Promise<Backend> {
 }
 
 const QUORUMS: readonly (readonly ClientName[])[] = [
-  ['ioredis 5', 'ioredis 5', 'iovalkey'],
-  ['ioredis 6', 'node-redis 6', glide ? 'GLIDE' : 'iovalkey'],
+  ['ioredis 5', 'ioredis 5', 'node-redis 6'],
+  ['ioredis 6', 'iovalkey', glide ? 'GLIDE' : 'iovalkey'],
 ];
 
-for (const names of QUORUMS) contract(`quorum of ${names.join(', ')}`, () => quorumBackend(names), 'any');
+for (const [i, names] of QUORUMS.entries())
+  describe('three servers', extendedUnless(i === 0), () =>
+    contract(`quorum of ${names.join(', ')}`, () => quorumBackend(names), 'any'),
+  );

@@ -1,6 +1,8 @@
 /**
  * The contract on every server version that can be had here: the machine's own (in the other files), and those that
  * HOLDFAST_TEST_SERVERS names (`all` for Debian's newer suites).
+ *
+ * @module-tag extended
  */
 import { expect, it } from 'vitest';
 import { listServers } from '../../../testkit/src/index.ts';
@@ -9,8 +11,9 @@ import { contract } from '../suites/contract.ts';
 
 const { servers, missing } = await listServers();
 
+for (const { what, why } of missing) it.skip(`NOT RUN: ${what}: ${why}`, () => {});
+
 it('says which servers ran', () => {
-  for (const { what, why } of missing) console.warn(`\nNOT RUN: ${what}: ${why}\n`);
   console.info(`\nServers: ${servers.map(({ label }) => label).join(', ')}; Node ${process.version}\n`);
   expect(servers.length).toBeGreaterThan(0);
 });

@@ -27,6 +27,14 @@ export const NAMES = [
   '🔒'.repeat(128),
 ];
 
+/**
+ * For a wait that is meant to time out. The server's first reply has to arrive within it, or the error is a `ConnectionError` instead of an
+ * `AcquireTimeoutError`.
+ */
+export const SHORT_WAIT_MS = 1_000;
+/** Longer than any test: a call that wrongly waits this out fails the test, whatever the speed of the machine. */
+export const FOREVER_MS = 600_000;
+
 let names = 0;
 /** A name that no other test uses. */
 export const fresh = (what: string) => `${what}:${process.pid}:${names++}`;

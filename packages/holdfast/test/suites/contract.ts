@@ -13,7 +13,7 @@ export function contract(
   slots?: 'lowest' | 'any',
   { readsAndWrites = true } = {},
 ): void {
-  lockContract(title, start);
+  lockContract(title, start, slots === 'any');
   semaphoreContract(title, start, slots);
   severalContract(title, start);
   adoptionContract(title, start, slots !== 'any' && readsAndWrites);

@@ -27,7 +27,9 @@ export function cooldownContract(title: string, start: () => Promise<Backend>): 
       expect(await lease.release()).toBe('released');
       expect(await here.lock(name).tryAcquire()).toBeUndefined();
       const seen = await there.inspect(name);
-      if (seen.holder === undefined) expect(seen.freeAgainInMs).toBeLessThanOrEqual(MIN_HOLD_MS + 1);
+      // The minimum hold may be over by now.
+      if (seen.state !== 'free' && seen.holder === undefined)
+        expect(seen.freeAgainInMs).toBeLessThanOrEqual(MIN_HOLD_MS + 1);
       // It would not have asked again for five seconds.
       const next = await waiting;
       expect(between(lease, next)).toBeGreaterThanOrEqual(MIN_HOLD_MS);

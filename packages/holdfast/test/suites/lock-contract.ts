@@ -8,9 +8,9 @@ import {
   type Lease,
   LeaseLostError,
 } from '../../src/index.ts';
-import { type Backend, fresh, NAMES, withInstances } from './backend.ts';
+import { type Backend, fresh, NAMES, SHORT_WAIT_MS, withInstances } from './backend.ts';
 
-export function lockContract(title: string, start: () => Promise<Backend>): void {
+export function lockContract(title: string, start: () => Promise<Backend>, overQuorum: boolean): void {
   describe.concurrent(`lock contract: ${title}`, () => {
     let here: Holdfast;
     let there: Holdfast;
@@ -87,7 +87,7 @@ export function lockContract(title: string, start: () => Promise<Backend>): void
       await there.inspect(name);
       const error = await there
         .lock(name)
-        .acquire({ waitMs: 50 })
+        .acquire({ waitMs: SHORT_WAIT_MS })
         .catch((e: unknown) => e);
       expect(error).toBeInstanceOf(AcquireTimeoutError);
       expect(error).toMatchObject({
@@ -95,7 +95,7 @@ export function lockContract(title: string, start: () => Promise<Backend>): void
         code: 'HOLDFAST_ACQUIRE_TIMEOUT',
         lockName: name,
       });
-      expect((await here.inspect(name)).queueLength).toBe(0);
+      await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(0));
       expect(held.remainingMs()).toBeGreaterThan(0);
     });
 
@@ -117,7 +117,7 @@ export function lockContract(title: string, start: () => Promise<Backend>): void
       await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(1));
       abort.abort(reason);
       expect(await waiting).toBe(reason);
-      expect((await here.inspect(name)).queueLength).toBe(0);
+      await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(0));
       await expect(there.lock(name).tryAcquire({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
     });
 
@@ -174,7 +174,7 @@ export function lockContract(title: string, start: () => Promise<Backend>): void
     it('maxHoldMs ends a lease that would be renewed for ever', async () => {
       const name = fresh('max');
       // A ttl that no busy machine misses: a lease that nobody could renew in time has expired before its maxHoldMs is over.
-      const lease = await here.lock(name, { ttlMs: 10_000, maxHoldMs: 600 }).acquire();
+      const lease = await here.lock(name, { ttlMs: 10_000, maxHoldMs: 1_500 }).acquire();
       await lease.renew();
       await aborted(lease.signal);
       expect(lease.lost?.reason).toBe('max-hold');
@@ -328,7 +328,7 @@ export function lockContract(title: string, start: () => Promise<Backend>): void
       for (const event of ['acquired', 'waited', 'handedOff', 'renewed', 'released', 'lost'] as const) {
         one.on(event, (details) => (seen[event] = details));
       }
-      const first = await one.lock(name, { ttlMs: 1_000 }).acquire();
+      const first = await one.lock(name).acquire();
       const waiting = one.lock(name, { ttlMs: 3_000, maxHoldMs: 4_000 }).acquire();
       await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(1));
       await first.release();
@@ -342,7 +342,9 @@ export function lockContract(title: string, start: () => Promise<Backend>): void
         'renewed',
         'waited',
       ]);
-      expect(seen.acquired).toMatchObject({ name, handedOff: true, tookMs: expect.any(Number) });
+      // Over a quorum, a grant that the waiter collects by a request instead of a message is not reported as handed off.
+      const handedOff = overQuorum ? expect.any(Boolean) : true;
+      expect(seen.acquired).toMatchObject({ name, handedOff, tookMs: expect.any(Number) });
       expect(seen.released).toMatchObject({ outcome: 'released', heldMs: expect.any(Number) });
       for (const secret of [first.holderId, second.holderId]) {
         expect(JSON.stringify(seen)).not.toContain(secret.slice(0, 26));

@@ -12,7 +12,7 @@ import {
   type ReadWriteLease,
   WrongTypeError,
 } from '../../src/index.ts';
-import { type Backend, fresh, NAMES, withInstances } from './backend.ts';
+import { type Backend, FOREVER_MS, fresh, NAMES, SHORT_WAIT_MS, withInstances } from './backend.ts';
 
 const lostOf = ({ signal }: ReadWriteLease) => aborted(signal);
 const caught = (promise: Promise<unknown>) =>
@@ -185,7 +185,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       abort.abort(reason);
       expect(await head).toBe(reason);
       await (await behind).release();
-      expect(await caught(two.write.acquire({ waitMs: 60 }))).toBeInstanceOf(AcquireTimeoutError);
+      expect(await caught(two.write.acquire({ waitMs: SHORT_WAIT_MS }))).toBeInstanceOf(AcquireTimeoutError);
       expect(await caught(two.write.acquire({ waitMs: 0 }))).toBeInstanceOf(AcquireTimeoutError);
       await reader.release();
       await nothingLeft(one);
@@ -371,7 +371,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
     });
 
     it('an upgrade that is aborted, or takes too long, leaves the lease what it was', async () => {
-      const [one, two] = both('given-up', { ttlMs: 2_000 });
+      const [one, two] = both('given-up');
       const lease = await one.upgradeable.acquire();
       const { fencingToken } = lease;
       const reader = await two.read.acquire();
@@ -379,7 +379,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       const reason = { my: 'reason' };
       const attempts = [
         { waitMs: 0 },
-        { waitMs: 80 },
+        { waitMs: SHORT_WAIT_MS },
         { signal: abort.signal },
         { signal: AbortSignal.abort(reason) },
       ];
@@ -396,6 +396,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
         if (options.signal) expect(error).toBe(reason);
         else expect(error).toBeInstanceOf(AcquireTimeoutError);
         expect(lease).toMatchObject({ mode: 'upgradeable', fencingToken, lost: undefined });
+        await queueOf(one, 0);
         await (await two.read.tryAcquire())?.release();
         expect(await one.upgradeable.tryAcquire()).toBeUndefined();
         expect(await lease.renew()).toBe('renewed');
@@ -677,12 +678,10 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       }
     });
 
-    it('in a crowd of all kinds, some of them impatient, no writer meets anybody, and nothing is lost', {
-      timeout: 30_000,
-    }, async () => {
-      const [one, two] = both('crowd', { ttlMs: 2_000, waitMs: 15_000 });
+    it('in a crowd of all kinds, some of them impatient, no writer meets anybody, and nothing is lost', async () => {
+      const [one, two] = both('crowd', { ttlMs: FOREVER_MS, waitMs: FOREVER_MS });
       const book = new Book();
-      const patienceMs = 250;
+      const patienceMs = SHORT_WAIT_MS;
       const all = await one.write.acquire();
       const impatient = (i: number) => {
         if (i % 9 === 0) return { waitMs: patienceMs + i };
@@ -717,7 +716,10 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
         if (lease === undefined) return;
         book.enter('upgradeable');
         await hold();
-        const upgraded = await lease.upgrade(i % 3 ? {} : { waitMs: 2 }).then(() => true, expected);
+        // A wait of 2 ms may end before the server's first reply.
+        const gaveUp = (error: Error) =>
+          i % 3 === 0 && error.name === 'ConnectionError' ? undefined : expected(error);
+        const upgraded = await lease.upgrade(i % 3 ? {} : { waitMs: 2 }).then(() => true, gaveUp);
         if (upgraded) book.become('upgradeable', 'write');
         await hold();
         book.leave(upgraded ? 'write' : 'upgradeable');

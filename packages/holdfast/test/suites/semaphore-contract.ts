@@ -10,7 +10,7 @@ import {
   type SemaphoreLease,
   WrongTypeError,
 } from '../../src/index.ts';
-import { type Backend, fresh, NAMES, withInstances } from './backend.ts';
+import { type Backend, FOREVER_MS, fresh, NAMES, SHORT_WAIT_MS, withInstances } from './backend.ts';
 
 const lostOf = ({ signal }: SemaphoreLease) => aborted(signal);
 const slotsOf = (lease: SemaphoreLease | undefined) => lease?.slots.map(({ slot }) => slot);
@@ -142,11 +142,11 @@ export function semaphoreContract(
       abort.abort(reason);
       expect(await head.catch((e: unknown) => e)).toBe(reason);
       await (await behind).release();
-      const late = there.semaphore(seats.name).acquire({ permits: 3, waitMs: 1_000 });
-      const told = late.catch((e: unknown) => e);
-      await queueOf(seats, 1);
+      const late = there.semaphore(seats.name).acquire({ permits: 3, waitMs: SHORT_WAIT_MS });
+      const told = watched(late.catch((e: unknown) => e));
+      await eventually(async () => told.settled || (await seats.inspect()).queueLength === 1);
       const next = seats.acquire();
-      const error = await told;
+      const error = await told.promise;
       expect(error).toBeInstanceOf(AcquireTimeoutError);
       expect(error).toMatchObject({ code: 'HOLDFAST_ACQUIRE_TIMEOUT', lockName: seats.name });
       expect(String(error)).toContain(`semaphore ${JSON.stringify(seats.name)}`);
@@ -168,7 +168,7 @@ export function semaphoreContract(
       const long = await seats.acquire({ ttlMs: 60_000 });
       const short = await there.semaphore(seats.name).acquire({ ttlMs: 150, renew: false });
       const { signal } = short;
-      const next = await seats.acquire({ waitMs: 5_000, ttlMs: 1_000 });
+      const next = await seats.acquire({ waitMs: 5_000 });
       expect(signal.aborted).toBe(true);
       expect(signal.reason).toBeInstanceOf(LeaseLostError);
       expect(signal.reason).toMatchObject({ reason: 'expired', lockName: seats.name });
@@ -207,7 +207,7 @@ export function semaphoreContract(
     });
 
     it('maxHoldMs ends a lease that would be renewed for ever', async () => {
-      const seats = here.semaphore(fresh('max'), { limit: 1, ttlMs: 10_000, maxHoldMs: 250 });
+      const seats = here.semaphore(fresh('max'), { limit: 1, ttlMs: 10_000, maxHoldMs: 1_500 });
       const lease = await seats.acquire();
       await lease.renew();
       await lostOf(lease);
@@ -218,8 +218,11 @@ export function semaphoreContract(
     it('raising the limit serves waiters at once', async () => {
       const seats = here.semaphore(fresh('raise'), { limit: 1 });
       const held = await seats.acquire();
-      const waits = Array.from({ length: 4 }, () => there.semaphore(seats.name).acquire());
-      await queueOf(seats, 4);
+      const waits: Promise<SemaphoreLease>[] = [];
+      for (let i = 1; i <= 4; i++) {
+        waits.push(there.semaphore(seats.name).acquire());
+        await queueOf(seats, i);
+      }
       await seats.setLimit(4);
       const got = await Promise.all(waits.slice(0, 3));
       expect(await seats.inspect()).toMatchObject({ limit: 4, held: 4, free: 0, queueLength: 1 });
@@ -485,15 +488,15 @@ export function semaphoreContract(
 
     it('in a crowd of mixed weights, some of them impatient, the limit holds and nothing is lost', async () => {
       const limit = 7;
-      const seats = here.semaphore(fresh('crowd'), { limit, ttlMs: 2_000 });
+      const seats = here.semaphore(fresh('crowd'), { limit, ttlMs: FOREVER_MS });
       // Held until some of the impatient have given up and others are about to: on a busy machine too they have their answer by then.
-      const patienceMs = 250;
+      const patienceMs = SHORT_WAIT_MS;
       const all = await seats.acquire(limit);
       let held = 0;
       let most = 0;
       let served = 0;
       const one = async (i: number) => {
-        const semaphore = (i % 2 ? here : there).semaphore(seats.name, { limit, ttlMs: 2_000 });
+        const semaphore = (i % 2 ? here : there).semaphore(seats.name, { limit, ttlMs: FOREVER_MS });
         const permits = 1 + ((i * 5) % 7);
         const patience =
           i % 5 === 0
@@ -501,7 +504,7 @@ export function semaphoreContract(
             : i % 7 === 0
               ? { signal: AbortSignal.timeout(patienceMs + i) }
               : {};
-        const asked = semaphore.acquire({ permits, waitMs: 15_000, ...patience });
+        const asked = semaphore.acquire({ permits, waitMs: FOREVER_MS, ...patience });
         const lease = await asked.catch((error: Error) => {
           expect(['AcquireTimeoutError', 'TimeoutError']).toContain(error.name);
         });
@@ -536,7 +539,9 @@ export function semaphoreContract(
       const second = await waiting;
       await second.release();
       const { name } = seats;
-      expect(seen.acquired).toMatchObject({ name, handedOff: true, tookMs: expect.any(Number) });
+      // Over a quorum, permits that the waiter collects by a request instead of a message are not reported as handed off.
+      const handedOff = slots === 'any' ? expect.any(Boolean) : true;
+      expect(seen.acquired).toMatchObject({ name, handedOff, tookMs: expect.any(Number) });
       expect(seen.waited).toMatchObject({ name, outcome: 'acquired' });
       expect(seen.handedOff).toMatchObject({ name, fencingToken: first.fencingToken });
       expect(seen.released).toMatchObject({ name, outcome: 'released', heldMs: expect.any(Number) });

@@ -8,7 +8,7 @@ import {
   type Lease,
   type LeaseSet,
 } from '../../src/index.ts';
-import { type Backend, fresh, withInstances } from './backend.ts';
+import { type Backend, FOREVER_MS, fresh, SHORT_WAIT_MS, withInstances } from './backend.ts';
 
 export function severalContract(title: string, start: () => Promise<Backend>): void {
   describe.concurrent(`several at once: ${title}`, () => {
@@ -52,10 +52,12 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
     it('a wait that ends without one of them gives the others back, and says for which', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       await using held = await there.lock(b).acquire();
-      const waiting = here.all([b, a]).acquire({ waitMs: 60 });
+      const waiting = here.all([b, a]).acquire({ waitMs: SHORT_WAIT_MS });
       await expect(waiting).rejects.toSatisfy(
-        (error) => error instanceof AcquireTimeoutError && error.lockName === b && error.waitedMs > 50,
+        (error) =>
+          error instanceof AcquireTimeoutError && error.lockName === b && error.waitedMs > SHORT_WAIT_MS - 10,
       );
+      await eventually(async () => expect((await here.inspect(b)).queueLength).toBe(0));
       const aborting = new AbortController();
       const aborted = here.all([a, b]).acquire({ signal: aborting.signal });
       await eventually(async () => expect((await here.inspect(b)).queueLength).toBe(1));
@@ -138,7 +140,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       const semaphore = here.semaphore(fresh('s'), { limit: 3 });
       await using held = await there.lock(fresh('a')).acquire();
       const all = here.all([held.name, { semaphore, permits: 4 }]);
-      await expect(all.acquire({ waitMs: 100 })).rejects.toThrow(RangeError);
+      await expect(all.acquire({ waitMs: FOREVER_MS })).rejects.toThrow(RangeError);
       await expect(all.tryAcquire()).rejects.toThrow(RangeError);
     });
 
@@ -193,12 +195,10 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       const [a, b] = [fresh('a'), fresh('b')];
       const one = await here.lock(a).acquire();
       const other = await there.lock(b).acquire();
-      const first = here.lock(b).acquire({ within: one });
+      const first = here.lock(b).acquire({ within: one, waitMs: FOREVER_MS });
       await eventually(async () => expect((await here.inspect(b)).queueLength).toBe(1));
-      const began = performance.now();
-      const second = there.lock(a).acquire({ within: other });
+      const second = there.lock(a).acquire({ within: other, waitMs: FOREVER_MS });
       const error = await second.catch((reason: unknown) => reason);
-      expect(performance.now() - began).toBeLessThan(2_000);
       expect(error).toBeInstanceOf(DeadlockError);
       expect((error as DeadlockError).cycle).toMatchObject([
         { holds: b, waitsFor: a, process: { pid: process.pid } },

@@ -1,0 +1,1 @@
+export function withoutLongTimers<T>(work: () => Promise<T>, longMs?: number): Promise<T>;

@@ -1,0 +1,12 @@
+/** Which cases of a matrix run in `npm test`. The others are tagged `extended`. */
+
+export interface Tier {
+  readonly tags: string[];
+}
+
+export const extendedUnless = (quick: boolean): Tier => ({ tags: quick ? [] : ['extended'] });
+
+const MAIN_CLIENTS = ['ioredis 5', 'node-redis 6', 'node-redis 6 RESP3'];
+
+/** `npm test` covers the two main clients with their default options. */
+export const tierOf = (client: string): Tier => extendedUnless(MAIN_CLIENTS.includes(client));
