@@ -1,6 +1,7 @@
 /** During a deployment, processes of the released version and of this one share locks, whichever came first. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, FORMAT_1, whyMissing } from '../../../testkit/src/index.ts';
+import { extendedUnless } from '../suites/tiers.ts';
 import { type Both, startBoth } from './support/processes.ts';
 
 /** Each is one of the `USES` of support/uses.mjs. */
@@ -20,9 +21,6 @@ const CASES = [
 ];
 /** What only the new version can do with them, the released one has to bear. */
 const MOVING = CASES.filter(({ use }) => ['lock', 'semaphore', 'read-write lock'].includes(use));
-
-/** Without a message, a waiter of the released version asks again after five seconds. */
-const ASKS_AGAIN_MS = 4_000;
 
 let names = 0;
 const freshName = (what: string) => `${what}:${++names}`;
@@ -51,20 +49,34 @@ describe.skipIf(missing !== undefined)('processes of two versions', () => {
       const waiting = waiter.does('acquire', its);
       await queued(its.name, its.where);
       await holder.does('release', its);
-      const releasedAt = performance.now();
       const grant = await waiting;
-      expect(performance.now() - releasedAt).toBeLessThan(ASKS_AGAIN_MS);
-      // If the nodes of a quorum tell the released version at times that differ too much, it asks all of them at once.
-      if (its.where === 'one server' || next === 'new') expect(grant).toMatchObject({ handedOff: true });
+      // The waiter cannot poll, so the release has woken it. If the messages of a quorum's nodes are more than 10 ms apart, it gets its
+      // grant by a request, which is not reported as a hand-off.
+      if (its.where === 'one server') expect(grant).toMatchObject({ handedOff: true });
       await waiter.does('release', its);
     });
 
-    test('and it is never given out twice', async () => {
+    test('and it is never given out twice', extendedUnless(shared.use === 'lock'), async () => {
       const its = { ...shared, name: freshName('contended'), workers: 3, rounds: 12 };
       const faults = await Promise.all(both.all.map((program) => program.does<string[]>('contend', its)));
       expect(faults.flat()).toEqual([]);
-    }, 60_000);
+    });
   });
+
+  test.each(OVER_A_QUORUM)(
+    'a release of a %s that reaches the nodes at different times serves a waiter',
+    async (use) => {
+      const its = { use, where: 'a quorum', name: freshName('staggered') };
+      const [holder, waiter] = [both.released[0], both.new[1]];
+      const first = await holder.does<{ token: number }>('acquire', its);
+      const waiting = waiter.does<{ token: number }>('acquire', its);
+      await queued(its.name, its.where);
+      await Promise.all(both.servers.slice(1).map((server) => server.command('CLIENT', 'PAUSE', 100)));
+      await holder.does('release', its);
+      expect((await waiting).token).toBeGreaterThan(first.token);
+      expect(await waiter.does('release', its)).toBe('released');
+    },
+  );
 
   test('a waiter of the released version gets a lock as soon as its minimum hold is over', async () => {
     const its = { use: 'lock with a minimum hold', where: 'one server', name: freshName('minimum') };
@@ -73,9 +85,7 @@ describe.skipIf(missing !== undefined)('processes of two versions', () => {
     const waiting = waiter.does('acquire', its);
     await queued(its.name);
     await holder.does('release', its);
-    const releasedAt = performance.now();
     await waiting;
-    expect(performance.now() - releasedAt).toBeLessThan(ASKS_AGAIN_MS);
     await waiter.does('release', its);
   });
 

@@ -4,6 +4,7 @@
  */
 import { pathToFileURL } from 'node:url';
 import { connect } from '../../behaviour/workers/connect.mjs';
+import { withoutLongTimers } from '../../suites/long-timers.mjs';
 import { USES } from './uses.mjs';
 
 const { module, client, ports } = JSON.parse(process.argv[2]);
@@ -16,14 +17,14 @@ const leases = new Map();
 let permits = [];
 
 const ORDERS = {
-  /** Acquires all of it, and says with which token, and whether somebody's release handed it over. */
+  /** Acquires all of it without polling, and says with which token, and whether somebody's release handed it over. */
   async acquire({ where, use, name }) {
     let handedOff = false;
     on[where].on('acquired', (event) => {
       handedOff ||= event.handedOff;
     });
     const [whole] = USES[use](on[where], name);
-    const lease = await whole.acquire();
+    const lease = await withoutLongTimers(() => whole.acquire());
     leases.set(name, lease);
     return { handedOff, token: lease.fencingToken };
   },

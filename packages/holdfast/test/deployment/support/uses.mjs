@@ -3,7 +3,7 @@
  * lease takes (`weight`); the whole room is 1,000, and the first way of each use takes all of it.
  */
 
-const options = { ttlMs: 5_000, waitMs: 30_000 };
+const options = { ttlMs: 60_000, waitMs: 30_000 };
 
 const exclusive = (lock) => [
   { weight: 1_000, acquire: () => lock.acquire(), tryAcquire: () => lock.tryAcquire() },

@@ -14,7 +14,7 @@ let names = 0;
 /** A lock's name that no other test of the file uses. */
 export const freshName = (what = 'lock') => `${what}:${++names}`;
 export const fenceKey = (name: string) => `holdfast:{${name}}:fence:`;
-const queueKey = (name: string) => `holdfast:{${name}}:queue:`;
+export const queueKey = (name: string) => `holdfast:{${name}}:queue:`;
 
 /** One "process" of the tests. */
 export interface Peer extends AsyncDisposable {
@@ -23,6 +23,8 @@ export interface Peer extends AsyncDisposable {
   readonly ways: readonly TcpProxy[];
   /** Closes its client of that node, for good. */
   leave(node: number): Promise<void>;
+  /** Resolves when every node has run the commands in flight and those that their replies cause. A call itself waits for a majority only. */
+  drain(): Promise<void>;
 }
 
 export interface PeerOptions extends HoldfastOptions {
@@ -31,6 +33,9 @@ export interface PeerOptions extends HoldfastOptions {
 
 /** ioredis is back soon after a connection was cut; node-redis is so by itself. */
 const RECONNECT = { retryStrategy: () => 20 };
+
+/** The longest chain of background commands: a renewal, a top-up and its release, each sent again after NOSCRIPT. */
+const DRAIN_ROUND_TRIPS = 6;
 
 /** The library on these servers, in this order. */
 export async function openQuorum(
@@ -47,6 +52,12 @@ export async function openQuorum(
     holdfast,
     ways: [],
     leave: async (node) => made[node]?.end(),
+    async drain() {
+      for (let i = 0; i < DRAIN_ROUND_TRIPS; i++) {
+        await new Promise(setImmediate);
+        await Promise.all(made.map(({ client }) => (client as { ping(): Promise<unknown> }).ping()));
+      }
+    },
     async [Symbol.asyncDispose]() {
       await holdfast.close();
       await Promise.all(made.map(({ end }) => end()));
@@ -124,6 +135,7 @@ export class Nodes implements AsyncDisposable {
       return (await this.each('EXISTS', fenceKey(name))).every(Boolean);
     };
     await eventually(known, { what: 'all nodes are known' });
+    await peer.drain();
     return peer;
   }
 
