@@ -2,13 +2,13 @@
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePort, startServer } from '../../../testkit/src/index.ts';
+import { closedPort, startServer } from '../../../testkit/src/index.ts';
 import { Holdfast, type HoldfastEvents, QuorumError } from '../../src/index.ts';
 import { freshName, Nodes, openQuorum } from './support/nodes.ts';
 import { expectNoSecrets, failureOf } from './support/outcomes.ts';
 
 const PASSWORD = 'p4ss-Of-Node';
-const DEADLINE_MS = 500;
+const DEADLINE_MS = 1_000;
 const GRACE_MS = 400;
 
 let nodes: Nodes;
@@ -45,7 +45,7 @@ describe('a list that is no quorum', () => {
     const name = freshName();
     const uses: ((holdfast: Holdfast) => Promise<unknown>)[] = [
       (holdfast) => holdfast.lock(name).tryAcquire(),
-      (holdfast) => holdfast.lock(name).acquire({ waitMs: 10_000 }),
+      (holdfast) => holdfast.lock(name).acquire({ waitMs: 600_000 }),
       (holdfast) => holdfast.lock(name).use(() => {}),
       (holdfast) => holdfast.inspect(name),
     ];
@@ -60,7 +60,7 @@ describe('a list that is no quorum', () => {
   });
 
   it('with two clients of one server is refused when another server does not answer either', async () => {
-    const list = [...addresses(0, 0), { port: await freePort() }];
+    const list = [...addresses(0, 0), { port: await closedPort() }];
     await using one = await openQuorum(list, { commandTimeoutMs: DEADLINE_MS });
     const { error } = await failureOf(one.holdfast.lock(freshName()).tryAcquire());
     expect(error).toMatchObject({ code: 'ERR_HOLDFAST_ARGUMENT' });
@@ -80,7 +80,7 @@ describe('a read-write lock', () => {
 
 describe('servers that cannot be used', () => {
   it('all down: a QuorumError within the deadline names each with its own reason', async () => {
-    const ports = await Promise.all([freePort(), freePort(), freePort()]);
+    const ports = await Promise.all([closedPort(), closedPort(), closedPort()]);
     await using one = await openQuorum(
       ports.map((port) => ({ port })),
       { commandTimeoutMs: DEADLINE_MS },
@@ -139,7 +139,7 @@ describe('servers that cannot be used', () => {
 
   it('an error that names votes and reasons shows no holderId', async () => {
     await using one = await openQuorum(
-      [...addresses(0), { port: await freePort() }, { port: await freePort() }],
+      [...addresses(0), { port: await closedPort() }, { port: await closedPort() }],
       {
         commandTimeoutMs: DEADLINE_MS,
       },

@@ -1,20 +1,32 @@
 /**
  * The wall clock of one node of three is wrong: a minority, so nothing depends on it. (One that steps forward under a lease is another
  * matter: what expires at once there is a node that forgets, see restarting.test.ts.)
+ *
+ * @module-tag extended
  */
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../../testkit/src/index.ts';
+import { eventually, makeClockShift } from '../../../testkit/src/index.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 
 const PEERS = 4;
 const TURNS_EACH = 75;
 
-describe.each([30_000, -60_000])('one clock at %i ms', (ms) => {
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-clocks-'));
+const shift = await makeClockShift(folder);
+rmSync(folder, { recursive: true });
+
+describe.skipIf('unavailable' in shift).each([30_000, -60_000])('one clock at %i ms', (ms) => {
   let nodes: Nodes;
   let peers: Peer[];
   beforeAll(async () => {
     nodes = await Nodes.start(3, { clockShift: true });
-    peers = await Promise.all(Array.from({ length: PEERS }, () => nodes.open({ ttlMs: 1_500 })));
+    peers = await Promise.all(
+      Array.from({ length: PEERS }, () => nodes.open({ ttlMs: 10_000, renewEveryMs: 200 })),
+    );
   });
   afterAll(async () => {
     await Promise.all(peers.map((peer) => peer[Symbol.asyncDispose]()));

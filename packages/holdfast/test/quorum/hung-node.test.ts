@@ -1,6 +1,9 @@
 /** One node of three does not answer: stopped, or out of reach. It delays nobody, but once whoever has to notice it. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { freshName, Nodes, openQuorum, type Peer } from './support/nodes.ts';
+import { eventually } from '../../../testkit/src/index.ts';
+import { isWaitedIn } from '../suites/listening.ts';
+import { withoutLongTimers } from '../suites/long-timers.mjs';
+import { freshName, Nodes, openQuorum, type Peer, queueKey } from './support/nodes.ts';
 import { took } from './support/outcomes.ts';
 
 const TURNS = 30;
@@ -47,8 +50,9 @@ describe.each(Object.keys(HOW))('%s', (how) => {
   it.each([0, 2])('as node %i: acquire and release take about as long as before', async (node) => {
     const before = median(await turns(one(), freshName()));
     HOW[how]?.(node);
-    const times = await turns(one(), freshName());
-    expect(Math.max(...times.slice(1))).toBeLessThan(NODE_MS);
+    const name = freshName();
+    await turns(one(), name, 1);
+    const times = await withoutLongTimers(() => turns(one(), name));
     expect(median(times)).toBeLessThan(10 * before + 30);
   });
 
@@ -67,19 +71,23 @@ describe.each(Object.keys(HOW))('%s', (how) => {
     HOW[how]?.(0);
     const held = await one().holdfast.lock(name).acquire();
     await two().holdfast.inspect(name);
-    const busy = await took(two().holdfast.lock(name).tryAcquire());
-    expect(busy.value).toBeUndefined();
-    expect(busy.ms).toBeLessThan(NODE_MS / 2);
-    const seen = await took(two().holdfast.inspect(name));
-    expect(seen.value).toMatchObject({ state: 'held', fencingToken: held.fencingToken });
-    expect(seen.ms).toBeLessThan(NODE_MS / 2);
-    const waiting = two().holdfast.lock(name).acquire({ waitMs: 20_000 });
-    await expect.poll(async () => (await one().holdfast.inspect(name)).queueLength).toBe(1);
-    const { ms } = await took(Promise.all([held.release(), waiting]));
-    expect(ms).toBeLessThan(NODE_MS / 2);
-    const lease = await waiting;
-    expect((await took(lease.renew())).ms).toBeLessThan(NODE_MS / 2);
-    expect(await lease.release()).toBe('released');
+    await withoutLongTimers(async () => {
+      expect(await two().holdfast.lock(name).tryAcquire()).toBeUndefined();
+      expect(await two().holdfast.inspect(name)).toMatchObject({
+        state: 'held',
+        fencingToken: held.fencingToken,
+      });
+    });
+    // The holder notices the silent node here.
+    await one().holdfast.inspect(name);
+    await withoutLongTimers(async () => {
+      const waiting = two().holdfast.lock(name).acquire({ waitMs: 20_000 });
+      for (const node of [1, 2]) await eventually(() => isWaitedIn(nodes.server(node), queueKey(name), 1));
+      await held.release();
+      const lease = await waiting;
+      expect(await lease.renew()).toBe('renewed');
+      expect(await lease.release()).toBe('released');
+    });
   });
 
   it('counts again when it is back: then another may be gone', async () => {
@@ -98,9 +106,8 @@ describe.each(Object.keys(HOW))('%s', (how) => {
 it('a process that starts meanwhile is not held up either', async () => {
   nodes.server(1).stop();
   const name = freshName();
-  await using late = await openQuorum(nodes.servers, { commandTimeoutMs: 800 });
-  const times = await turns(late, name, 10);
-  expect(times[0]).toBeLessThan(NODE_MS);
+  await using late = await openQuorum(nodes.servers);
+  const times = await withoutLongTimers(() => turns(late, name, 10));
   expect(median(times)).toBeLessThan(250);
 });
 

@@ -7,6 +7,7 @@ import { eventually, type TcpProxy } from '../../../testkit/src/index.ts';
 import { AcquireTimeoutError } from '../../src/index.ts';
 import { scripts } from '../../src/lua/generated-all.ts';
 import { monotonicClock } from '../../src/time/clock.ts';
+import { SHORT_WAIT_MS } from '../suites/backend.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 import { failureOf } from './support/outcomes.ts';
 
@@ -52,6 +53,7 @@ it('a node whose votes are late is sent one release for each lease, not two', as
     Number(/cmdstat_evalsha:calls=(\d+)/.exec(String(await slow?.command('INFO', 'commandstats')))?.[1]);
   // The nodes know the lock afterwards, and all the scripts.
   for (let i = 0; i < 2; i++) await far.holdfast.lock(name).use(() => far.holdfast.inspect(name));
+  await far.drain();
   third.delay({ downMs: 30 });
   const before = await calls();
   for (let i = 0; i < 5; i++) await (await far.holdfast.lock(name).acquire()).release();
@@ -73,11 +75,13 @@ describe.each([
     expect(await lease.release()).toBe('released');
     await before();
     third.heal();
+    await far.drain();
     await nodes.nothingLeft(name);
   });
 
   it('of a vote, when the try has failed already', async () => {
     const held = await near.holdfast.lock(name).acquire();
+    await near.drain();
     await nodes.server(2).command('DEL', name);
     third.silence('up');
     expect(await far.holdfast.lock(name).tryAcquire()).toBeUndefined();
@@ -89,9 +93,10 @@ describe.each([
 
   it('of a vote of a waiter, when that has given up', async () => {
     const held = await near.holdfast.lock(name).acquire();
+    await near.drain();
     await nodes.server(2).command('DEL', name);
     third.silence('up');
-    const { error } = await failureOf(far.holdfast.lock(name).acquire({ waitMs: 100 }));
+    const { error } = await failureOf(far.holdfast.lock(name).acquire({ waitMs: SHORT_WAIT_MS }));
     expect(error).toBeInstanceOf(AcquireTimeoutError);
     await before();
     third.heal();
@@ -110,7 +115,7 @@ describe.each([
     third.delay({});
     // Its top-up, if it sends one, is a message or two behind the renewal.
     await eventually(async () => (await far.holdfast.inspect(name)).state === 'free');
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    await far.drain();
     await nodes.nothingLeft(name);
   });
 
@@ -121,40 +126,42 @@ describe.each([
     await before();
     expect(await lease.renew()).toBe('renewed');
     expect(await lease.release()).toBe('released');
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await far.drain();
     await nodes.nothingLeft(name);
   });
 });
 
 it('a node that hears late of a try, when its time was over a moment before the clock says so, is not asked again', async () => {
-  await using hasty = await nodes.openFar({ ...OPTIONS, commandTimeoutMs: 60 });
+  await using hasty = await nodes.openFar({ ...OPTIONS, commandTimeoutMs: SHORT_WAIT_MS });
   await hasty.holdfast.lock(freshName()).use(() => {});
   // The first node is somebody else's, the second votes for it, the third does not know that script, and says so late.
   await nodes.server(0).command('SET', name, 'foreign');
   await forgetVotes();
-  hasty.ways[2]?.delay({ downMs: 100 });
+  hasty.ways[2]?.silence('down');
   // A timer may be early. Here it is so by 20 ms, and the try is not repeated.
   let now = performance.now();
   using _clock = vi.spyOn(monotonicClock, 'now').mockImplementation(() => now);
   using _random = vi.spyOn(Math, 'random').mockReturnValue(0.99);
   const trying = hasty.holdfast.lock(name).tryAcquire();
-  now += 40;
+  now += SHORT_WAIT_MS - 20;
   expect(await trying).toBeUndefined();
-  hasty.ways[2]?.delay({});
+  hasty.ways[2]?.heal();
   await nodes.server(0).command('DEL', name);
   // The answer that it does not know the script, and the script.
-  await new Promise((resolve) => setTimeout(resolve, 250));
+  await hasty.drain();
   await nodes.nothingLeft(name);
 });
 
 describe('whoever gives up', () => {
   it('while all nodes have it in their queues leaves all of them', async () => {
     const held = await near.holdfast.lock(name).acquire();
+    await near.drain();
     const abort = new AbortController();
     const waiting = failureOf(far.holdfast.lock(name).acquire({ signal: abort.signal }));
     await waitingAt(1, 1, 1);
     abort.abort();
     expect((await waiting).error.name).toBe('AbortError');
+    await far.drain();
     expect(await nodes.queues(name)).toEqual([0, 0, 0]);
     await held.release();
     await nodes.nothingLeft(name);
@@ -203,7 +210,7 @@ describe('whoever gives up', () => {
     third.delay({});
     for (const i of [0, 2]) await nodes.server(i).command('DEL', name);
     // The answer that it does not know the script, and the script.
-    await new Promise((resolve) => setTimeout(resolve, 250));
+    await far.drain();
     await nodes.nothingLeft(name);
   });
 
@@ -231,6 +238,7 @@ describe('whoever gives up', () => {
 
 it('a waiter that was granted by two nodes is in the queue of none after its release', async () => {
   const held = await near.holdfast.lock(name).acquire();
+  await near.drain();
   const waiting = far.holdfast.lock(name).acquire();
   await waitingAt(1, 1, 1);
   third.silence('both');
@@ -243,6 +251,7 @@ it('a waiter that was granted by two nodes is in the queue of none after its rel
 
 it('a node that gives something to a waiter that has released already gets it back at once', async () => {
   const held = await near.holdfast.lock(name).acquire();
+  await near.drain();
   const waiting = far.holdfast.lock(name).acquire();
   await waitingAt(1, 1, 1);
   const queue = `holdfast:{${name}}:queue:`;
@@ -251,6 +260,7 @@ it('a node that gives something to a waiter that has released already gets it ba
   expect(await (await waiting).release()).toBe('released');
   await nodes.nothingLeft(name);
   const next = await near.holdfast.lock(name).acquire();
+  await near.drain();
   // As a message that was late would have put it back.
   await nodes.server(0).command('ZADD', queue, '1', member);
   await next.release();
@@ -258,7 +268,9 @@ it('a node that gives something to a waiter that has released already gets it ba
   await nodes.nothingLeft(name, 1_500);
 });
 
-it('a crowd of waits, short waits, tries and calls that are called off, over ways of any delay, at a node that forgets scripts, leaves nothing', async () => {
+it('a crowd of waits, short waits, tries and calls that are called off, over ways of any delay, at a node that forgets scripts, leaves nothing', {
+  tags: ['extended'],
+}, async () => {
   const peers = await Promise.all(Array.from({ length: 4 }, () => nodes.openFar(OPTIONS)));
   const below = (n: number) => Math.floor(Math.random() * n);
   let grants = 0;
@@ -290,4 +302,4 @@ it('a crowd of waits, short waits, tries and calls that are called off, over way
   }
   expect(grants).toBeGreaterThan(80);
   await Promise.all(peers.map((peer) => peer[Symbol.asyncDispose]()));
-}, 60_000);
+});

@@ -5,10 +5,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Direction, eventually } from '../../../testkit/src/index.ts';
 import { QuorumError } from '../../src/index.ts';
+import { extendedUnless } from '../suites/tiers.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 import { failureOf, took } from './support/outcomes.ts';
 
-const DEADLINE_MS = 400;
+/** The longest timeout that a node can have: the reachable ones must reply within it. */
+const DEADLINE_MS = 1_000;
 const GRACE_MS = 600;
 /** Nothing here is waited for until it ends by itself. */
 const TTL_MS = 60_000;
@@ -17,6 +19,8 @@ const LOST = { none: undefined, requests: 'up', replies: 'down', both: 'both' } 
 type Lost = keyof typeof LOST;
 const STATES = Object.keys(LOST) as Lost[];
 const COMBINATIONS = STATES.flatMap((a) => STATES.flatMap((b) => STATES.map((c) => [a, b, c] as const)));
+/** Each kind of loss at a minority and at a majority. */
+const isQuick = ([a, b, c]: readonly Lost[]) => a === 'none' && (b === 'none' || b === c);
 
 let nodes: Nodes;
 let other: Peer;
@@ -33,33 +37,34 @@ describe.each([
   ['for ever', 'drop'],
   ['for a while', 'hold'],
 ] as const)('lost %s', (_, how) => {
-  it.concurrent.each(COMBINATIONS)('at the three nodes: %s, %s, %s', async (...lost) => {
-    await using one = await nodes.openFar({ commandTimeoutMs: DEADLINE_MS, ttlMs: TTL_MS });
-    const name = freshName('lost');
-    for (const [i, way] of one.ways.entries()) {
-      const direction: Direction | undefined = LOST[lost[i] ?? 'none'];
-      if (direction !== undefined) way.silence(direction, how);
-    }
-    const trying = one.holdfast.lock(name).tryAcquire();
-    if (lost.filter((what) => what === 'none').length >= 2) {
-      const { value: lease, ms } = await took(trying);
-      expect(ms).toBeLessThan(DEADLINE_MS + GRACE_MS);
-      expect(await other.holdfast.lock(name).tryAcquire()).toBeUndefined();
-      expect(await lease?.release()).toBe('released');
-    } else {
-      const { error, ms } = await failureOf(trying);
-      expect(ms).toBeLessThan(DEADLINE_MS + GRACE_MS);
-      expectVotes(error, lost);
-    }
-    for (const way of one.ways) {
-      way.heal();
-      if (how === 'drop') way.cut();
-    }
-    await nodes.nothingLeft(name);
-    // What the client sends again when it is connected anew is given back a moment later.
-    const next = await eventually(() => other.holdfast.lock(name).tryAcquire());
-    expect(await next.release()).toBe('released');
-  });
+  for (const lost of COMBINATIONS)
+    it.concurrent(`at the three nodes: ${lost.join(', ')}`, extendedUnless(isQuick(lost)), async () => {
+      await using one = await nodes.openFar({ commandTimeoutMs: DEADLINE_MS, ttlMs: TTL_MS });
+      const name = freshName('lost');
+      for (const [i, way] of one.ways.entries()) {
+        const direction: Direction | undefined = LOST[lost[i] ?? 'none'];
+        if (direction !== undefined) way.silence(direction, how);
+      }
+      const trying = one.holdfast.lock(name).tryAcquire();
+      if (lost.filter((what) => what === 'none').length >= 2) {
+        const { value: lease, ms } = await took(trying);
+        expect(ms).toBeLessThan(DEADLINE_MS + GRACE_MS);
+        expect(await other.holdfast.lock(name).tryAcquire()).toBeUndefined();
+        expect(await lease?.release()).toBe('released');
+      } else {
+        const { error, ms } = await failureOf(trying);
+        expect(ms).toBeLessThan(DEADLINE_MS + GRACE_MS);
+        expectVotes(error, lost);
+      }
+      for (const way of one.ways) {
+        way.heal();
+        if (how === 'drop') way.cut();
+      }
+      await nodes.nothingLeft(name);
+      // What the client sends again when it is connected anew is given back a moment later.
+      const next = await eventually(() => other.holdfast.lock(name).tryAcquire());
+      expect(await next.release()).toBe('released');
+    });
 });
 
 /** Too few votes: of each node what it said, or why it did not. Whoever is not needed any more may still be pending. */

@@ -5,6 +5,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { eventually } from '../../../testkit/src/index.ts';
+import { SHORT_WAIT_MS } from '../suites/backend.ts';
 import { freshName, Nodes } from './support/nodes.ts';
 
 const TTL_MS = 60_000;
@@ -21,11 +23,16 @@ it('a lease that was won while a release is still under way is not given up by a
   const lock = far.holdfast.lock(name);
   const first = await near.holdfast.lock(name).acquire();
   // It listens from here on.
-  await expect(lock.acquire({ waitMs: 200 })).rejects.toThrow('not acquired within');
+  await expect(lock.acquire({ waitMs: SHORT_WAIT_MS })).rejects.toThrow('not acquired within');
+  await far.drain();
   far.ways[2]?.silence('both', 'hold');
   // It gives up before its first request is answered, so it waits for every node: it wants to be out of every queue.
+  const abort = new AbortController();
+  const waiting = lock.acquire({ signal: abort.signal });
+  await eventually(async () => String(await nodes.queues(name)) === '1,1,0', { everyMs: 1 });
   const from = performance.now();
-  await expect(lock.acquire({ waitMs: 20 })).rejects.toThrow('not acquired within');
+  abort.abort(new Error('enough'));
+  await expect(waiting).rejects.toThrow('enough');
   await first.release();
   await using lease = await lock.acquire();
   expect(performance.now() - from).toBeGreaterThan(DEADLINE_MS - 5);

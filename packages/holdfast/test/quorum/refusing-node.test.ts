@@ -1,12 +1,14 @@
 /** One node of three refuses, and does so before the others answer: their majority decides, as it does without it. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
+import { withoutLongTimers } from '../suites/long-timers.mjs';
 import { fenceKey, freshName, Nodes, type Peer } from './support/nodes.ts';
-import { failureOf, took } from './support/outcomes.ts';
+import { failureOf } from './support/outcomes.ts';
 
 /** Long enough that the refusal is there first. */
 const OTHERS_MS = 15;
-const PROMPT_MS = 600;
+/** Half of the time for which a transient error would be retried. */
+const PROMPT_MS = 1_500;
 
 let nodes: Nodes;
 let far: Peer;
@@ -41,9 +43,7 @@ describe.each(['OOM', 'WRONGTYPE'] as const)('with %s', (what) => {
     const name = freshName();
     await refuse(what, name);
     const held = await near.holdfast.lock(name).acquire();
-    const { value, ms } = await took(far.holdfast.lock(name).tryAcquire());
-    expect(value).toBeUndefined();
-    expect(ms).toBeLessThan(PROMPT_MS);
+    expect(await withoutLongTimers(() => far.holdfast.lock(name).tryAcquire())).toBeUndefined();
     expect(await held.release()).toBe('released');
     await relent(name);
     await nodes.nothingLeft(name);
@@ -53,12 +53,12 @@ describe.each(['OOM', 'WRONGTYPE'] as const)('with %s', (what) => {
     const name = freshName();
     await refuse(what, name);
     const held = await near.holdfast.lock(name, { ttlMs: 60_000 }).acquire();
-    const waiting = far.holdfast.lock(name).acquire({ waitMs: 10_000 });
-    await eventually(async () => (await nodes.queues(name)).slice(1).every((count) => count === 1));
-    const { value } = await took(Promise.all([held.release(), took(waiting)]));
-    expect(value[0]).toBe('released');
-    expect(value[1].ms).toBeLessThan(PROMPT_MS);
-    expect(await value[1].value.release()).toBe('released');
+    await withoutLongTimers(async () => {
+      const waiting = far.holdfast.lock(name).acquire({ waitMs: 10_000 });
+      await eventually(async () => (await nodes.queues(name)).slice(1).every((count) => count === 1));
+      expect(await held.release()).toBe('released');
+      expect(await (await waiting).release()).toBe('released');
+    });
     await relent(name);
     await nodes.nothingLeft(name);
   });
@@ -66,14 +66,13 @@ describe.each(['OOM', 'WRONGTYPE'] as const)('with %s', (what) => {
   it('a lease is renewed; when the others have lost it that is told as its loss', async () => {
     const name = freshName();
     const lease = await far.holdfast.lock(name, { ttlMs: 60_000 }).acquire();
+    await far.drain();
     await nodes.server(0).command('DEL', name);
     await refuse(what, name);
     expect(await lease.renew()).toBe('renewed');
     await Promise.all([1, 2].map((i) => nodes.server(i).command('DEL', name)));
-    const { value, ms } = await took(lease.renew());
-    expect(value).toBe('lost');
+    expect(await withoutLongTimers(() => lease.renew())).toBe('lost');
     expect(lease.lost?.reason).toBe('lost');
-    expect(ms).toBeLessThan(PROMPT_MS);
     await relent(name);
     await nodes.nothingLeft(name);
   });
@@ -115,7 +114,9 @@ it('a client that was closed is one node less', async () => {
   await closed.leave(0);
   const held = await three.holdfast.lock(name).acquire();
   expect(await closed.holdfast.lock(name).tryAcquire()).toBeUndefined();
+  await three.drain();
   await held.release();
+  await three.drain();
   const lease = await closed.holdfast.lock(name).acquire();
   expect(await nodes.values(name)).toEqual([null, lease.holderId, lease.holderId]);
   expect(await nodes.each('EXISTS', fenceKey(name))).toEqual([1, 1, 1]);

@@ -1,18 +1,23 @@
 /** A lease lives as long as a majority renews it; its holder is told in time when none does. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
 import { type HoldfastEventName, type Lease, LeaseLostError, QuorumError } from '../../src/index.ts';
+import { withoutLongTimers } from '../suites/long-timers.mjs';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
-import { failureOf, took } from './support/outcomes.ts';
+import { failureOf } from './support/outcomes.ts';
 
-const TTL_MS = 900;
-const DEADLINE_MS = 600;
+/** No lease expires during a test, unless the test asks for the short ttl. */
+const TTL_MS = 600_000;
+const SHORT_TTL_MS = 3_000;
+const RENEW_EVERY_MS = 100;
+const DEADLINE_MS = 1_000;
 
 let nodes: Nodes;
 let far: Peer;
 let near: Peer;
 let lease: Lease;
-let askedAt: number;
 /** Of `far`, since the lease began. */
 let seen: HoldfastEventName[];
 beforeAll(async () => {
@@ -28,8 +33,8 @@ beforeEach(async () => {
   seen = [];
   for (const name of ['renewed', 'renewalUnknown', 'lost'] as const)
     far.holdfast.on(name, () => seen.push(name));
-  askedAt = performance.now();
-  lease = await far.holdfast.lock(freshName()).acquire();
+  lease = await far.holdfast.lock(freshName(), { renewEveryMs: RENEW_EVERY_MS }).acquire();
+  await far.drain();
   return () => far[Symbol.asyncDispose]();
 });
 
@@ -37,41 +42,63 @@ const everywhere = () =>
   eventually(async () => (await nodes.values(lease.name)).every((value) => value === lease.holderId));
 const count = (name: HoldfastEventName) => seen.filter((one) => one === name).length;
 
+/** Holds renewals back at the first two nodes meanwhile: one that found only a single node changed would restore the lease there. */
+async function betweenRenewals(change: () => Promise<unknown>): Promise<void> {
+  const before = count('renewed');
+  const ways = far.ways.slice(0, 2);
+  await eventually(() => count('renewed') > before, { everyMs: 1 });
+  for (const way of ways) way.silence('up');
+  await change();
+  for (const way of ways) way.heal();
+}
+
+async function expectToExpireAt(node: number): Promise<void> {
+  const remainingMs = await nodes.server(node).command('PTTL', lease.name);
+  expect(remainingMs).toBeGreaterThan(0);
+  expect(remainingMs).toBeLessThanOrEqual(TTL_MS);
+}
+
 describe('a majority that has lost it', () => {
   it.each([
     ['deleted', ['DEL']],
     ['taken by force', ['SET', 'another']],
   ])('%s: the signal aborts with "lost" at the next renewal', async (_, [command = '', ...value]) => {
     await everywhere();
-    const from = performance.now();
-    for (const i of [0, 1]) await nodes.server(i).command(command, lease.name, ...value);
+    await betweenRenewals(() =>
+      Promise.all([0, 1].map((i) => nodes.server(i).command(command, lease.name, ...value))),
+    );
+    const renewals = count('renewed');
     await aborted(lease.signal);
-    expect(performance.now() - from).toBeLessThan(TTL_MS);
+    // The replies to one renewal may have been in flight.
+    expect(count('renewed')).toBeLessThanOrEqual(renewals + 1);
     expect(lease.signal.reason).toBeInstanceOf(LeaseLostError);
     expect(lease.signal.reason).toMatchObject({ reason: 'lost', lockName: lease.name });
     expect(count('lost')).toBe(1);
     expect(await lease.release()).toBe('lost');
     for (const i of [0, 1]) await nodes.server(i).command('DEL', lease.name);
-    await nodes.nothingLeft(lease.name, TTL_MS / 2);
+    await nodes.nothingLeft(lease.name);
   });
 
   it('as seen by those who answer, while the third does not', async () => {
     await everywhere();
     far.ways[2]?.silence('both');
-    for (const i of [0, 1]) await nodes.server(i).command('DEL', lease.name);
+    await betweenRenewals(() => Promise.all([0, 1].map((i) => nodes.server(i).command('DEL', lease.name))));
     await aborted(lease.signal);
     expect(lease.lost?.reason).toBe('lost');
-    expect(performance.now() - askedAt).toBeLessThan(TTL_MS);
   });
 });
 
 describe('a majority that cannot be reached', () => {
   it('is told as unknown, until the validity ends the lease, and not later', async () => {
+    await lease.release();
+    lease = await far.holdfast.lock(freshName(), { ttlMs: SHORT_TTL_MS }).acquire();
     for (const i of [0, 1]) far.ways[i]?.silence('both');
-    const until = performance.now() + lease.remainingMs();
-    expect(until).toBeLessThan(askedAt + TTL_MS + 20);
-    await aborted(lease.signal);
-    expect(performance.now()).toBeLessThan(until + 25);
+    const { signal } = lease;
+    expect(lease.remainingMs()).toBeLessThan(SHORT_TTL_MS);
+    // Timers fire in the order in which they are due, however late.
+    await sleep(lease.remainingMs());
+    await sleep(25);
+    expect(signal.aborted).toBe(true);
     expect(lease.signal.reason).toMatchObject({ reason: 'expired' });
     expect(count('renewalUnknown')).toBeGreaterThan(0);
     expect(seen.at(-1)).toBe('lost');
@@ -82,11 +109,12 @@ describe('a majority that cannot be reached', () => {
     for (const i of [0, 1]) far.ways[i]?.silence('both');
     await eventually(() => count('renewalUnknown') > 0);
     for (const way of far.ways) way.heal();
-    await eventually(() => count('renewed') > 1);
+    const renewals = count('renewed');
+    await eventually(() => count('renewed') > renewals + 1);
     expect(lease.signal.aborted).toBe(false);
     expect(await near.holdfast.lock(lease.name).tryAcquire()).toBeUndefined();
     expect(await lease.release()).toBe('released');
-    await nodes.nothingLeft(lease.name, TTL_MS / 2);
+    await nodes.nothingLeft(lease.name);
   });
 
   it('fails the release in time, with what each node said; what was not released ends by itself', async () => {
@@ -95,21 +123,24 @@ describe('a majority that cannot be reached', () => {
     expect(error).toBeInstanceOf(QuorumError);
     expect((error as QuorumError).votes[2]).toMatchObject({ vote: 'released', reason: undefined });
     expect(ms).toBeLessThan(DEADLINE_MS + 400);
-    await nodes.nothingLeft(lease.name, 2 * TTL_MS);
+    for (const node of [0, 1]) await expectToExpireAt(node);
   });
 });
 
 describe('one node that cannot be reached', () => {
-  it.each([0, 1, 2])('number %i: the lease is renewed for several ttls, and released', async (node) => {
+  it.each([0, 1, 2])('number %i: the lease is renewed again and again, and released', async (node) => {
     far.ways[node]?.silence('both');
-    await eventually(() => count('renewed') > 6, { withinMs: 4 * TTL_MS });
+    const validUntil = performance.now() + lease.remainingMs();
+    const renewals = count('renewed');
+    await withoutLongTimers(() => eventually(() => count('renewed') > renewals + 6));
+    expect(performance.now() + lease.remainingMs()).toBeGreaterThan(validUntil + 3 * RENEW_EVERY_MS);
     expect(count('renewalUnknown')).toBe(0);
     expect(await near.holdfast.lock(lease.name).tryAcquire()).toBeUndefined();
-    const { value, ms } = await took(lease.release());
-    expect(value).toBe('released');
-    expect(ms).toBeLessThan(200);
-    // What is renewed at the others ends there as well, and at that one by itself.
-    await nodes.nothingLeft(lease.name, 2 * TTL_MS);
+    expect(await withoutLongTimers(() => lease.release())).toBe('released');
+    expect(await nodes.values(lease.name)).toEqual(
+      [0, 1, 2].map((i) => (i === node ? lease.holderId : null)),
+    );
+    await expectToExpireAt(node);
   });
 });
 

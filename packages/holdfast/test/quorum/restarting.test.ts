@@ -26,6 +26,7 @@ describe('nodes that keep their data', () => {
     const name = freshName();
     let last = 0;
     for (let round = 0; round < 2; round++) {
+      await Promise.all([one.drain(), two.drain()]);
       const lease = await one.holdfast.lock(name).acquire();
       expect(lease.fencingToken).toBeGreaterThan(last);
       last = lease.fencingToken;
@@ -40,6 +41,7 @@ describe('nodes that keep their data', () => {
       }
       expect(lease.signal.aborted).toBe(false);
       expect(await lease.release()).toBe('released');
+      await Promise.all([one.drain(), two.drain()]);
       for (const server of nodes.servers) {
         await server.kill9();
         await server.start();
@@ -55,6 +57,7 @@ describe('nodes that keep their data', () => {
     await using one = await nodes.open(LONG);
     await using two = await nodes.open(LONG);
     const lease = await one.holdfast.lock(freshName()).acquire();
+    await one.drain();
     await Promise.all(nodes.servers.map((server) => server.kill9()));
     await Promise.all(nodes.servers.map((server) => server.start()));
     await eventually(async () => expect(await lease.renew()).toBe('renewed'));
@@ -74,6 +77,7 @@ describe('nodes that forget', () => {
     await using one = await nodes.open(LONG);
     const name = freshName('seats');
     await one.holdfast.semaphore(name).setLimit(2);
+    await one.drain();
     for (const node of [1, 2]) {
       await nodes.server(node).restart();
       // Another process each time: it knows no more than the servers do.
@@ -103,6 +107,7 @@ describe('nodes that forget', () => {
     // It shows where the first acquire draws the one slot that there is, which is every second time.
     const names = Array.from({ length: 10 }, () => freshName('seats'));
     for (const name of names) await one.holdfast.semaphore(name).setLimit(1);
+    await one.drain();
     for (const node of [1, 2]) await nodes.server(node).restart();
     await using far = await nodes.openFar(LONG);
     far.ways[0]?.delay({ downMs: 20 });

@@ -43,7 +43,10 @@ describe('a semaphore over three nodes', () => {
       way.delay({ upMs: Math.random() * 4, downMs: Math.random() * 4 });
   }
 
-  it(`${ROUNDS} rounds of random delays with limit ${LIMIT} never admit ${LIMIT + 1}`, async () => {
+  it(`${ROUNDS} rounds of random delays with limit ${LIMIT} never admit ${LIMIT + 1}`, {
+    tags: ['extended'],
+    timeout: 120_000,
+  }, async () => {
     let fullRounds = 0;
     const last = new Map<number, number>();
     const name = freshName('rounds');
@@ -68,7 +71,7 @@ describe('a semaphore over three nodes', () => {
     }
     // Else it would say nothing.
     expect(fullRounds).toBeGreaterThan(ROUNDS / 10);
-  }, 120_000);
+  });
 
   // Whose votes gave each slot a majority, but not both at every node, still stands in the queues of the others; so does whoever was put back by an ask
   // that was held up on its way.
@@ -81,12 +84,16 @@ describe('a semaphore over three nodes', () => {
     const queue = `holdfast:{${name}}:waiters:`;
     const seats = { limit: 2, ttlMs: 60_000 };
     const before = await first?.semaphore(name, seats).acquire(2);
+    await peers[0]?.drain();
     const waiting = second?.semaphore(name, seats).acquire(2);
     const entries = () => nodes.each('ZRANGE', queue, '0', '-1') as Promise<string[][]>;
-    await expect.poll(entries).toEqual([[expect.any(String)], [expect.any(String)], [expect.any(String)]]);
+    await expect
+      .poll(entries, { timeout: 15_000 })
+      .toEqual([[expect.any(String)], [expect.any(String)], [expect.any(String)]]);
     const [[entry = ''] = []] = await entries();
     await before?.release();
     const lease = await waiting;
+    await Promise.all(peers.map((peer) => peer.drain()));
     const holder = `=${entry.split(' ', 1)}`;
     for (const [slot, node] of parts.entries()) {
       await nodes.server(node).command('HDEL', name, String(slot));
@@ -105,6 +112,7 @@ describe('a semaphore over three nodes', () => {
   it('a node that has another slot of a lease than the majority gets that one with a renewal', async () => {
     const name = freshName('stray');
     const lease = await peers[0]?.holdfast.semaphore(name, { limit: 2, ttlMs: 60_000 }).acquire();
+    await peers[0]?.drain();
     const node = nodes.server(2);
     const [slot = 0] = lease?.slots?.map(({ slot }) => slot) ?? [];
     const holding = String(await node.command('HGET', name, String(slot)));
@@ -113,7 +121,7 @@ describe('a semaphore over three nodes', () => {
     await node.command('HSET', name, String(1 - slot), holding, `=${holder}`, `,${1 - slot},`);
     expect(await lease?.renew()).toBe('renewed');
     const slots = () => node.command('HMGET', name, String(slot), String(1 - slot));
-    await expect.poll(slots).toEqual([expect.stringContaining(`${holder}`), null]);
+    await expect.poll(slots, { timeout: 15_000 }).toEqual([expect.stringContaining(`${holder}`), null]);
     await lease?.release();
   });
 

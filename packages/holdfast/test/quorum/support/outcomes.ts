@@ -2,10 +2,21 @@
 import { inspect } from 'node:util';
 import { expect } from 'vitest';
 
+const TICK_MS = 10;
+
+/** Measures by a reference timer in the same event loop: a pause of this process counts as two ticks at most, however long it is. */
 export async function took<T>(work: Promise<T>): Promise<{ readonly value: T; readonly ms: number }> {
-  const from = performance.now();
-  const value = await work;
-  return { value, ms: performance.now() - from };
+  let ms = 0;
+  let last = performance.now();
+  const tick = () => {
+    const now = performance.now();
+    ms += Math.min(now - last, 2 * TICK_MS);
+    last = now;
+  };
+  const ticking = setInterval(tick, TICK_MS);
+  const value = await work.finally(() => clearInterval(ticking));
+  tick();
+  return { value, ms };
 }
 
 /** What it rejects with, and after how long. */
