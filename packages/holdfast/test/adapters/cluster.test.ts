@@ -1,3 +1,6 @@
+/**
+ * @module-tag extended
+ */
 import { Cluster as Cluster5 } from 'ioredis';
 import { Cluster as Cluster6 } from 'ioredis6';
 import { Cluster as ValkeyCluster } from 'iovalkey';
@@ -73,7 +76,7 @@ function viaGlide({ GlideClusterClient }: NonNullable<typeof glide>): ClusterKin
     prefixes: false,
     async open(cluster) {
       const addresses = cluster.ports.slice(0, 2).map((port) => ({ host: '127.0.0.1', port }));
-      const raw = await GlideClusterClient.createClient({ addresses });
+      const raw = await GlideClusterClient.createClient({ addresses, requestTimeout: 30_000 });
       return { client: fromGlideCluster(raw), end: () => raw.close() };
     },
   };
@@ -154,9 +157,12 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
     async function expectEachOnce(text: string) {
       log.messages.length = 0;
       for (const channel of CHANNELS) await publish(channel, text);
-      await eventually(() => log.messages.length >= CHANNELS.length);
-      await new Promise((resolve) => setTimeout(resolve, 30));
-      expect([...log.messages].sort()).toEqual(CHANNELS.map((channel) => `${channel} ${text}`).sort());
+      // A duplicate would arrive before the next message on its channel.
+      for (const channel of CHANNELS) await publish(channel, 'end');
+      await eventually(() => CHANNELS.every((channel) => log.messages.includes(`${channel} end`)));
+      expect([...log.messages].sort()).toEqual(
+        CHANNELS.flatMap((channel) => [`${channel} ${text}`, `${channel} end`]).sort(),
+      );
     }
     return {
       log,
@@ -222,7 +228,7 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
       );
       if (!replica) throw new Error('no replica');
       await cluster.failover(replica);
-      await eventually(async () => (await cluster.nodeForSlot(slot)) === replica, { withinMs: 5000 });
+      await eventually(async () => (await cluster.nodeForSlot(slot)) === replica);
       await eventually(() => log.resubscribed > told); // within 5 s; it may be at the replica, which hears all
 
       await expectEachOnce('failed over');
@@ -247,3 +253,5 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
     60_000,
   );
 });
+
+if (!glide) test.skip('NOT RUN: GLIDE does not load here', () => {});

@@ -1,9 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { closedPort, eventually, type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import type { Client } from '../../src/clients/client.ts';
-import { KINDS, type Opened, recorder, type Wish } from './kinds.ts';
+import { glide } from '../suites/glide.ts';
+import { tierOf } from '../suites/tiers.ts';
+import { KINDS, type Kind, type Opened, recorder, type Wish } from './kinds.ts';
 
-describe.each(KINDS)('$name', ({ open, connect, prefixes }) => {
+for (const kind of KINDS) describe(kind.name, tierOf(kind.name), () => adapterContract(kind));
+
+function adapterContract({ open, connect, prefixes }: Kind): void {
   let server: RedisProcess;
   let secure: RedisProcess;
 
@@ -225,7 +229,7 @@ describe.each(KINDS)('$name', ({ open, connect, prefixes }) => {
     if (!/pool|GLIDE/.test(one.client.kind)) await eventually(() => one.client.drops > before);
     await subscriber.close();
   });
-});
+}
 
 test('many Holdfast instances on one client put one listener on it and take it off', async () => {
   const kind = KINDS[0];
@@ -239,3 +243,5 @@ test('many Holdfast instances on one client put one listener on it and take it o
   expect(emitter.listenerCount('close')).toBe(0);
   end();
 });
+
+if (!glide) test.skip('NOT RUN: GLIDE does not load here', () => {});

@@ -8,6 +8,7 @@ import type { LinkEvents } from '../../src/clients/link.ts';
 import { oneShot, openNodeRedisLink } from '../../src/clients/node-redis-link.ts';
 import { Subscriptions } from '../../src/clients/subscriptions.ts';
 import { glide } from '../suites/glide.ts';
+import { extendedUnless } from '../suites/tiers.ts';
 import { recorder } from './kinds.ts';
 
 const LINKS = {
@@ -32,23 +33,31 @@ function viaGlide({ GlideClient }: NonNullable<typeof glide>) {
   };
 }
 
-test.each(Object.entries(LINKS))('%s: a connection that fell silent is replaced', async (_, openTo) => {
-  await using server = await startServer();
-  await using proxy = await startProxy(server);
-  const { log, events } = recorder();
-  const pulse = { pingEveryMs: 100, answerWithinMs: 200 };
-  const subscriber = new Subscriptions({ open: openTo(proxy.port), pulse }, events);
-  await subscriber.subscribe('c');
-  await new Promise((resolve) => setTimeout(resolve, 350));
-  expect(log.resubscribed).toBe(0); // three pings were answered
-  proxy.silence('both', 'drop');
-  const late = subscriber.subscribe('late');
-  await new Promise((resolve) => setTimeout(resolve, 600));
-  proxy.heal();
-  await late;
-  await eventually(() => log.resubscribed > 0);
-  await server.command('PUBLISH', 'c', 'x');
-  await eventually(() => log.messages.length > 0);
-  expect(log.messages).toEqual(['c x']);
-  await subscriber.close();
-});
+for (const [name, openTo] of Object.entries(LINKS))
+  test(`${name}: a connection that fell silent is replaced`, extendedUnless(name !== 'GLIDE'), async () => {
+    await using server = await startServer();
+    await using proxy = await startProxy(server);
+    const { log, events } = recorder();
+    const pulse = { pingEveryMs: 100, answerWithinMs: 1_000 };
+    const subscriber = new Subscriptions({ open: openTo(proxy.port), pulse }, events);
+    await subscriber.subscribe('c');
+    // Answered pings keep the connection for longer than one of them may take.
+    for (let pings = 0; pings <= pulse.answerWithinMs / pulse.pingEveryMs; pings++) {
+      const { downBytes } = proxy.stats;
+      await eventually(() => proxy.stats.downBytes > downBytes, { what: 'a ping is answered' });
+    }
+    expect(log.resubscribed).toBe(0);
+    const { accepted } = proxy.stats;
+    proxy.silence('both', 'drop');
+    const late = subscriber.subscribe('late');
+    await eventually(() => proxy.stats.accepted > accepted, { what: 'a new connection is tried' });
+    proxy.heal();
+    await late;
+    await eventually(() => log.resubscribed > 0);
+    await server.command('PUBLISH', 'c', 'x');
+    await eventually(() => log.messages.length > 0);
+    expect(log.messages).toEqual(['c x']);
+    await subscriber.close();
+  });
+
+if (!glide) test.skip('NOT RUN: GLIDE does not load here', () => {});

@@ -131,6 +131,8 @@ function viaGlide({ GlideClient, ProtocolVersion }: NonNullable<typeof glide>, e
       const raw = await GlideClient.createClient({
         addresses: [{ host: ca ? 'localhost' : '127.0.0.1', port }],
         protocol: ProtocolVersion.RESP3,
+        // Its default of 250 ms is too short for a busy machine, and an adapter does not retry.
+        requestTimeout: 30_000,
         ...(password !== undefined && { credentials: { password, ...(username && { username }) } }),
         ...(db !== undefined && { databaseId: db }),
         ...(ca && {

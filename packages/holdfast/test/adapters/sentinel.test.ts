@@ -7,6 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { eventually, type SentinelGroup, startSentinel } from '../../../testkit/src/index.ts';
 import type { Client } from '../../src/clients/client.ts';
 import { fromIoredis, fromIovalkey, fromNodeRedisSentinel } from '../../src/clients/index.ts';
+import { tierOf } from '../suites/tiers.ts';
 import { recorder } from './kinds.ts';
 
 interface Opened {
@@ -51,8 +52,8 @@ describe.concurrent.each([
   { name: 'node-redis 6 RESP2', open: nodeRedis(redis6, 2), keyPrefix: '' },
   { name: 'node-redis 5 RESP3', open: nodeRedis(redis5, 3), keyPrefix: '' },
   { name: 'node-redis 5 RESP2', open: nodeRedis(redis5, 2), keyPrefix: '' },
-])('$name', ({ open, keyPrefix }) => {
-  test('follows the master', { timeout: 60_000 }, async () => {
+])('$name', ({ name, open, keyPrefix }) => {
+  test('follows the master', tierOf(name), async () => {
     await using group = await startSentinel();
     const { client, end } = await open(group);
     const { log, events } = recorder();

@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import type { Client } from '../../src/clients/client.ts';
 import { recogniseClient } from '../../src/clients/index.ts';
+import { tierOf } from '../suites/tiers.ts';
 
 const ROUNDS = 20;
 
@@ -25,39 +26,40 @@ const CLIENTS = [
   ['node-redis 6', (port: number) => redis6.createClient({ socket: { host: '127.0.0.1', port } })],
 ] as const;
 
-describe.each(CLIENTS)('a connection that dies with commands not yet written: %s', (_, make) => {
-  let server: RedisProcess;
-  const sockets: Socket[] = [];
-  const keep = (message: unknown) => void sockets.push((message as { socket: Socket }).socket);
+for (const [name, make] of CLIENTS)
+  describe(`a connection that dies with commands not yet written: ${name}`, tierOf(name), () => {
+    let server: RedisProcess;
+    const sockets: Socket[] = [];
+    const keep = (message: unknown) => void sockets.push((message as { socket: Socket }).socket);
 
-  beforeAll(async () => {
-    server = await startServer();
-    subscribe('net.client.socket', keep);
-  });
-  afterAll(async () => {
-    unsubscribe('net.client.socket', keep);
-    await server?.shutdown();
-  });
+    beforeAll(async () => {
+      server = await startServer();
+      subscribe('net.client.socket', keep);
+    });
+    afterAll(async () => {
+      unsubscribe('net.client.socket', keep);
+      await server?.shutdown();
+    });
 
-  it('mixes up no replies', async () => {
-    const raw = make(server.port);
-    raw.on('error', () => {});
-    await raw.connect();
-    const client = recogniseClient(raw);
-    for (let round = 0; round < ROUNDS; round++) {
-      const dying = sockets.at(-1);
-      const early = await inATurn(server.port, () => {
-        const sent = [0, 1, 2].map((i) => echo(client, `${round} early ${i}`));
-        dying?.destroy(new Error('read ECONNRESET'));
-        return sent;
-      });
-      const late = [0, 1, 2].map((i) => echo(client, `${round} late ${i}`));
-      await Promise.all([...early, ...late]);
-    }
-    client.detach();
-    await ('destroy' in raw ? raw.destroy() : raw.disconnect());
+    it('mixes up no replies', async () => {
+      const raw = make(server.port);
+      raw.on('error', () => {});
+      await raw.connect();
+      const client = recogniseClient(raw);
+      for (let round = 0; round < ROUNDS; round++) {
+        const dying = sockets.at(-1);
+        const early = await inATurn(server.port, () => {
+          const sent = [0, 1, 2].map((i) => echo(client, `${round} early ${i}`));
+          dying?.destroy(new Error('read ECONNRESET'));
+          return sent;
+        });
+        const late = [0, 1, 2].map((i) => echo(client, `${round} late ${i}`));
+        await Promise.all([...early, ...late]);
+      }
+      client.detach();
+      await ('destroy' in raw ? raw.destroy() : raw.disconnect());
+    });
   });
-});
 
 /** Its own reply, or none: the connection was lost. */
 async function echo(client: Client, text: string): Promise<void> {

@@ -1,3 +1,6 @@
+/**
+ * @module-tag extended
+ */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';

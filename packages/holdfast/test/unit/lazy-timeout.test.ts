@@ -1,4 +1,6 @@
 /** Timeouts that mostly never come still come when they have to. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, it, vi } from 'vitest';
 import { LazyTimeout } from '../../src/time/lazy-timeout.ts';
 
@@ -13,27 +15,28 @@ function late(ms: number): Promise<number> {
 }
 
 it.each([1, 19, 21, 60])('one of %i ms comes after that time', async (ms) => {
-  const lateMs = await late(ms);
-  // Node's timers are early by up to a millisecond.
-  expect(lateMs).toBeGreaterThan(-1.5);
-  expect(lateMs).toBeLessThan(500);
+  vi.useFakeTimers();
+  const lateMs = late(ms);
+  vi.runAllTimers();
+  expect(await lateMs).toBe(0);
 });
 
-it('one that is cleared never comes, before or after it has a timer of its own, nor when another one clears it at that moment', async () => {
+it('one that is cleared never comes, before or after it has a timer of its own, nor when another one clears it at that moment', () => {
+  vi.useFakeTimers();
   const told: string[] = [];
   const timeout = (name: string, ms: number) =>
     new LazyTimeout({ timeUp: () => void told.push(name) }, performance.now() + ms, false);
   timeout('without its own timer', 30).clear();
   const old = timeout('old', 90);
-  await late(40);
+  vi.advanceTimersByTime(40);
   old.clear();
+  vi.runAllTimers();
   const twin = { other: undefined as LazyTimeout | undefined, timeUp: () => twin.other?.clear() };
   new LazyTimeout(twin, performance.now() + 21, false);
   twin.other = timeout('cleared by its twin', 21);
   // Both are due when the shared timer fires.
-  const until = performance.now() + 50;
-  while (performance.now() < until);
-  await late(60);
+  using _paused = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 50);
+  vi.runAllTimers();
   expect(told).toEqual([]);
 });
 
@@ -50,7 +53,7 @@ it('a process that did not run hears at once of all that is due', async () => {
 it('one whose time has passed when it begins comes at once, and asks Node for no negative time', async () => {
   const asked = vi.spyOn(globalThis, 'setTimeout');
   try {
-    expect(await late(-5)).toBeLessThan(500);
+    expect(await Promise.race([late(-5), sleep(10, 'too late')])).not.toBe('too late');
     for (const [, ms] of asked.mock.calls) expect(ms).toBeGreaterThanOrEqual(1);
   } finally {
     asked.mockRestore();
@@ -61,5 +64,5 @@ it('comes although somebody has given up the fake timers under which another beg
   vi.useFakeTimers();
   new LazyTimeout({ timeUp: () => {} }, performance.now() + 100, false);
   vi.useRealTimers();
-  expect(await late(300)).toBeLessThan(500);
+  expect(await Promise.race([late(300), sleep(800, 'too late')])).not.toBe('too late');
 });
