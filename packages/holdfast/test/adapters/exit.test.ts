@@ -1,3 +1,6 @@
+/**
+ * @module-tag extended
+ */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +9,6 @@ import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { closedPort, type RedisProcess, startServer, startWorker } from '../../../testkit/src/index.ts';
 import { glide } from '../suites/glide.ts';
-import { extendedUnless } from '../suites/tiers.ts';
 
 let server: RedisProcess;
 let folder: string;
@@ -32,20 +34,19 @@ afterAll(async () => {
 const libraries = ['ioredis', 'ioredis4', 'ioredis6', 'iovalkey', 'redis', 'redis3', 'redis4', 'redis5'];
 if (glide) libraries.push('@valkey/valkey-glide');
 
-for (const library of libraries)
-  describe(library, extendedUnless(['ioredis', 'redis'].includes(library)), () => {
-    test.each(['subscriber closed', 'subscriber left open', 'server down'])(
-      'a program ends by itself: %s',
-      async (scenario) => {
-        const port = scenario === 'server down' ? await closedPort() : server.port;
-        await using worker = startWorker(new URL('./fixtures/exit-worker.mjs', import.meta.url), {
-          args: [join(folder, 'adapters.mjs'), library, String(port), scenario],
-        });
-        await worker.waitFor(() => true, 50_000);
-        const { code } = await worker.exited;
-        expect({ code, stderr: worker.stderr }).toEqual({ code: 0, stderr: '' });
-      },
-    );
-  });
+describe.each(libraries)('%s', (library) => {
+  test.each(['subscriber closed', 'subscriber left open', 'server down'])(
+    'a program ends by itself: %s',
+    async (scenario) => {
+      const port = scenario === 'server down' ? await closedPort() : server.port;
+      await using worker = startWorker(new URL('./fixtures/exit-worker.mjs', import.meta.url), {
+        args: [join(folder, 'adapters.mjs'), library, String(port), scenario],
+      });
+      await worker.waitFor(() => true, 50_000);
+      const { code } = await worker.exited;
+      expect({ code, stderr: worker.stderr }).toEqual({ code: 0, stderr: '' });
+    },
+  );
+});
 
 if (!glide) test.skip('NOT RUN: GLIDE does not load here', () => {});

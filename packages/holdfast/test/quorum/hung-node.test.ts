@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { isWaitedIn } from '../suites/listening.ts';
 import { withoutLongTimers } from '../suites/long-timers.mjs';
+import { extendedUnless } from '../suites/tiers.ts';
 import { freshName, Nodes, openQuorum, type Peer, queueKey } from './support/nodes.ts';
 import { took } from './support/outcomes.ts';
 
@@ -44,64 +45,65 @@ async function turns({ holdfast }: Peer, name: string, count = TURNS): Promise<n
   return times;
 }
 
-describe.each(Object.keys(HOW))('%s', (how) => {
-  const [one, two] = [() => peers[0] as Peer, () => peers[1] as Peer];
+for (const how of Object.keys(HOW))
+  describe(how, extendedUnless(how === 'a stopped server'), () => {
+    const [one, two] = [() => peers[0] as Peer, () => peers[1] as Peer];
 
-  it.each([0, 2])('as node %i: acquire and release take about as long as before', async (node) => {
-    const before = median(await turns(one(), freshName()));
-    HOW[how]?.(node);
-    const name = freshName();
-    await turns(one(), name, 1);
-    const times = await withoutLongTimers(() => turns(one(), name));
-    expect(median(times)).toBeLessThan(10 * before + 30);
-  });
+    it.each([0, 2])('as node %i: acquire and release take about as long as before', async (node) => {
+      const before = median(await turns(one(), freshName()));
+      HOW[how]?.(node);
+      const name = freshName();
+      await turns(one(), name, 1);
+      const times = await withoutLongTimers(() => turns(one(), name));
+      expect(median(times)).toBeLessThan(10 * before + 30);
+    });
 
-  it('two contenders settle, and neither waits for the node again and again', async () => {
-    const name = freshName();
-    HOW[how]?.(1);
-    const both = await Promise.all([turns(one(), name), turns(two(), name)]);
-    for (const times of both) {
-      expect(times.filter((ms) => ms > NODE_MS / 2).length).toBeLessThanOrEqual(3);
-      expect(median(times)).toBeLessThan(250);
-    }
-  });
+    it('two contenders settle, and neither waits for the node again and again', async () => {
+      const name = freshName();
+      HOW[how]?.(1);
+      const both = await Promise.all([turns(one(), name), turns(two(), name)]);
+      for (const times of both) {
+        expect(times.filter((ms) => ms > NODE_MS / 2).length).toBeLessThanOrEqual(3);
+        expect(median(times)).toBeLessThan(250);
+      }
+    });
 
-  it('a held lock is busy at once, a waiter is handed it, and it can be inspected', async () => {
-    const name = freshName();
-    HOW[how]?.(0);
-    const held = await one().holdfast.lock(name).acquire();
-    await two().holdfast.inspect(name);
-    await withoutLongTimers(async () => {
-      expect(await two().holdfast.lock(name).tryAcquire()).toBeUndefined();
-      expect(await two().holdfast.inspect(name)).toMatchObject({
-        state: 'held',
-        fencingToken: held.fencingToken,
+    it('a held lock is busy at once, a waiter is handed it, and it can be inspected', async () => {
+      const name = freshName();
+      HOW[how]?.(0);
+      const held = await one().holdfast.lock(name).acquire();
+      await two().holdfast.inspect(name);
+      await withoutLongTimers(async () => {
+        expect(await two().holdfast.lock(name).tryAcquire()).toBeUndefined();
+        expect(await two().holdfast.inspect(name)).toMatchObject({
+          state: 'held',
+          fencingToken: held.fencingToken,
+        });
+      });
+      // The holder notices the silent node here.
+      await one().holdfast.inspect(name);
+      await withoutLongTimers(async () => {
+        const waiting = two().holdfast.lock(name).acquire({ waitMs: 20_000 });
+        for (const node of [1, 2]) await eventually(() => isWaitedIn(nodes.server(node), queueKey(name), 1));
+        await held.release();
+        const lease = await waiting;
+        expect(await lease.renew()).toBe('renewed');
+        expect(await lease.release()).toBe('released');
       });
     });
-    // The holder notices the silent node here.
-    await one().holdfast.inspect(name);
-    await withoutLongTimers(async () => {
-      const waiting = two().holdfast.lock(name).acquire({ waitMs: 20_000 });
-      for (const node of [1, 2]) await eventually(() => isWaitedIn(nodes.server(node), queueKey(name), 1));
-      await held.release();
-      const lease = await waiting;
-      expect(await lease.renew()).toBe('renewed');
-      expect(await lease.release()).toBe('released');
+
+    it('counts again when it is back: then another may be gone', async () => {
+      const name = freshName();
+      HOW[how]?.(1);
+      await turns(one(), name, 3);
+      nodes.server(1).cont();
+      for (const { ways } of peers) ways[1]?.heal();
+      await turns(one(), name, 3);
+      await nodes.server(2).kill9();
+      const times = await turns(one(), name, 10);
+      expect(median(times)).toBeLessThan(250);
     });
   });
-
-  it('counts again when it is back: then another may be gone', async () => {
-    const name = freshName();
-    HOW[how]?.(1);
-    await turns(one(), name, 3);
-    nodes.server(1).cont();
-    for (const { ways } of peers) ways[1]?.heal();
-    await turns(one(), name, 3);
-    await nodes.server(2).kill9();
-    const times = await turns(one(), name, 10);
-    expect(median(times)).toBeLessThan(250);
-  });
-});
 
 it('a process that starts meanwhile is not held up either', async () => {
   nodes.server(1).stop();

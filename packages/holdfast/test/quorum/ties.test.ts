@@ -3,6 +3,7 @@
  * for long.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { extendedUnless } from '../suites/tiers.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 import { took } from './support/outcomes.ts';
 
@@ -10,90 +11,91 @@ const PEERS = 6;
 const ROUNDS = 30;
 const TURNS_EACH = 12;
 
-describe.each([2, 3, 4])('on %i nodes', (count) => {
-  let nodes: Nodes;
-  let peers: Peer[];
-  beforeAll(async () => {
-    nodes = await Nodes.start(count);
-    peers = await Promise.all(Array.from({ length: PEERS }, () => nodes.open({ ttlMs: 60_000 })));
-  });
-  afterAll(async () => {
-    await Promise.all(peers.map((peer) => peer[Symbol.asyncDispose]()));
-    await nodes[Symbol.asyncDispose]();
-  });
+for (const count of [2, 3, 4])
+  describe(`on ${count} nodes`, extendedUnless(count === 3), () => {
+    let nodes: Nodes;
+    let peers: Peer[];
+    beforeAll(async () => {
+      nodes = await Nodes.start(count);
+      peers = await Promise.all(Array.from({ length: PEERS }, () => nodes.open({ ttlMs: 60_000 })));
+    });
+    afterAll(async () => {
+      await Promise.all(peers.map((peer) => peer[Symbol.asyncDispose]()));
+      await nodes[Symbol.asyncDispose]();
+    });
 
-  it(`of ${PEERS} that try at once never two get it, and nearly always one`, async () => {
-    const winners: number[] = [];
-    const times: number[] = [];
-    for (let round = 0; round < ROUNDS; round++) {
-      const name = freshName('tie');
-      const tries = peers.map(({ holdfast }) => holdfast.lock(name).tryAcquire());
-      const { value, ms } = await took(Promise.all(tries));
-      const leases = value.filter((lease) => lease !== undefined);
-      winners.push(leases.length);
-      times.push(ms);
-      for (const lease of leases) expect(await lease.release()).toBe('released');
+    it(`of ${PEERS} that try at once never two get it, and nearly always one`, async () => {
+      const winners: number[] = [];
+      const times: number[] = [];
+      for (let round = 0; round < ROUNDS; round++) {
+        const name = freshName('tie');
+        const tries = peers.map(({ holdfast }) => holdfast.lock(name).tryAcquire());
+        const { value, ms } = await took(Promise.all(tries));
+        const leases = value.filter((lease) => lease !== undefined);
+        winners.push(leases.length);
+        times.push(ms);
+        for (const lease of leases) expect(await lease.release()).toBe('released');
+        await nodes.nothingLeft(name);
+      }
+      expect(Math.max(...winners)).toBe(1);
+      expect(winners.filter((won) => won === 0).length).toBeLessThanOrEqual(ROUNDS / 10);
+      // Half of them settle in a round or two; the worst is far from the deadline of a command.
+      expect(times.sort((a, b) => a - b)[ROUNDS / 2]).toBeLessThan(150);
+      expect(times.at(-1)).toBeLessThan(1_500);
+    });
+
+    it(`${PEERS} that take it ${TURNS_EACH} times each are all served, one at a time`, async () => {
+      const name = freshName('turns');
+      const tokens: number[] = [];
+      let holders = 0;
+      const takeTurns = async ({ holdfast }: Peer) => {
+        const lock = holdfast.lock(name);
+        for (let i = 0; i < TURNS_EACH; i++) {
+          const lease = await lock.acquire({ waitMs: 10_000 });
+          expect(++holders).toBe(1);
+          tokens.push(lease.fencingToken);
+          await new Promise(setImmediate);
+          holders--;
+          expect(await lease.release()).toBe('released');
+        }
+      };
+      const { ms } = await took(Promise.all(peers.map(takeTurns)));
+      expect(ms).toBeLessThan(10_000);
+      expect(tokens).toHaveLength(PEERS * TURNS_EACH);
+      expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
       await nodes.nothingLeft(name);
-    }
-    expect(Math.max(...winners)).toBe(1);
-    expect(winners.filter((won) => won === 0).length).toBeLessThanOrEqual(ROUNDS / 10);
-    // Half of them settle in a round or two; the worst is far from the deadline of a command.
-    expect(times.sort((a, b) => a - b)[ROUNDS / 2]).toBeLessThan(150);
-    expect(times.at(-1)).toBeLessThan(1_500);
-  });
+    });
 
-  it(`${PEERS} that take it ${TURNS_EACH} times each are all served, one at a time`, async () => {
-    const name = freshName('turns');
-    const tokens: number[] = [];
-    let holders = 0;
-    const takeTurns = async ({ holdfast }: Peer) => {
-      const lock = holdfast.lock(name);
-      for (let i = 0; i < TURNS_EACH; i++) {
-        const lease = await lock.acquire({ waitMs: 10_000 });
+    it('those who only try, again and again, get through beside those who wait', async () => {
+      const name = freshName('mixed');
+      let holders = 0;
+      const hold = async (release: () => Promise<unknown>) => {
         expect(++holders).toBe(1);
-        tokens.push(lease.fencingToken);
         await new Promise(setImmediate);
         holders--;
-        expect(await lease.release()).toBe('released');
-      }
-    };
-    const { ms } = await took(Promise.all(peers.map(takeTurns)));
-    expect(ms).toBeLessThan(10_000);
-    expect(tokens).toHaveLength(PEERS * TURNS_EACH);
-    expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
-    await nodes.nothingLeft(name);
+        await release();
+      };
+      const waiter = async ({ holdfast }: Peer) => {
+        for (let i = 0; i < TURNS_EACH; i++) {
+          const lease = await holdfast.lock(name).acquire({ waitMs: 10_000 });
+          await hold(() => lease.release());
+        }
+      };
+      const trier = async ({ holdfast }: Peer) => {
+        for (let i = 0; i < TURNS_EACH; ) {
+          const lease = await holdfast.lock(name).tryAcquire();
+          if (lease === undefined) continue;
+          await hold(() => lease.release());
+          i++;
+        }
+      };
+      const { ms } = await took(
+        Promise.all(peers.map((peer, i) => (i % 2 === 0 ? waiter(peer) : trier(peer)))),
+      );
+      expect(ms).toBeLessThan(10_000);
+      await nodes.nothingLeft(name);
+    });
   });
-
-  it('those who only try, again and again, get through beside those who wait', async () => {
-    const name = freshName('mixed');
-    let holders = 0;
-    const hold = async (release: () => Promise<unknown>) => {
-      expect(++holders).toBe(1);
-      await new Promise(setImmediate);
-      holders--;
-      await release();
-    };
-    const waiter = async ({ holdfast }: Peer) => {
-      for (let i = 0; i < TURNS_EACH; i++) {
-        const lease = await holdfast.lock(name).acquire({ waitMs: 10_000 });
-        await hold(() => lease.release());
-      }
-    };
-    const trier = async ({ holdfast }: Peer) => {
-      for (let i = 0; i < TURNS_EACH; ) {
-        const lease = await holdfast.lock(name).tryAcquire();
-        if (lease === undefined) continue;
-        await hold(() => lease.release());
-        i++;
-      }
-    };
-    const { ms } = await took(
-      Promise.all(peers.map((peer, i) => (i % 2 === 0 ? waiter(peer) : trier(peer)))),
-    );
-    expect(ms).toBeLessThan(10_000);
-    await nodes.nothingLeft(name);
-  });
-});
 
 /** A tie that is sure: each of two has one half of the nodes before it hears of the other half. */
 describe('a made tie', () => {

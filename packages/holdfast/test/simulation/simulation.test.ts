@@ -4,6 +4,7 @@
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { scripts } from '../../src/lua/generated-all.ts';
+import { extendedUnless } from '../suites/tiers.ts';
 import { CONTESTS, type Kind } from './contest.ts';
 import { type Library, simulate } from './world.ts';
 
@@ -23,35 +24,36 @@ beforeAll(async () => {
   }
 });
 
-describe.each(Object.keys(CONTESTS) as Kind[])('a %s', (kind) => {
-  const seeds = SEEDS ?? (kind === 'semaphore over three servers' ? 10 : 30);
+for (const kind of Object.keys(CONTESTS) as Kind[])
+  describe(`a ${kind}`, extendedUnless(kind === 'lock'), () => {
+    const seeds = SEEDS ?? (kind === 'semaphore over three servers' ? 10 : 30);
 
-  test('keeps its promises in every crowd', { timeout: 60_000 + 5_000 * seeds }, async () => {
-    const first = HOLDFAST_SEED === undefined ? 1 : Number(HOLDFAST_SEED);
-    const last = HOLDFAST_SEED === undefined ? seeds : first;
-    const found: string[] = [];
-    let grants = 0;
-    for (let seed = first; seed <= last && found.length < 5; seed++) {
-      const run = await simulate(seed, kind, libraries);
-      grants += run.grants;
-      for (const violation of run.violations) found.push(`seed ${seed}: ${violation}`);
-    }
-    expect(found).toEqual([]);
-    if (HOLDFAST_SEED === undefined) expect(grants).toBeGreaterThan(5 * seeds);
-  });
+    test('keeps its promises in every crowd', { timeout: 60_000 + 5_000 * seeds }, async () => {
+      const first = HOLDFAST_SEED === undefined ? 1 : Number(HOLDFAST_SEED);
+      const last = HOLDFAST_SEED === undefined ? seeds : first;
+      const found: string[] = [];
+      let grants = 0;
+      for (let seed = first; seed <= last && found.length < 5; seed++) {
+        const run = await simulate(seed, kind, libraries);
+        grants += run.grants;
+        for (const violation of run.violations) found.push(`seed ${seed}: ${violation}`);
+      }
+      expect(found).toEqual([]);
+      if (HOLDFAST_SEED === undefined) expect(grants).toBeGreaterThan(5 * seeds);
+    });
 
-  test.skipIf(HOLDFAST_SEED !== undefined)('with a wrong script does not', async () => {
-    const [script, right, wrong] = CONTESTS[kind].control;
-    expect(scripts[script].body, `the text to replace in ${script}`).toContain(right);
-    let replaced = false;
-    const edit = (body: string) => {
-      replaced ||= body.includes(right);
-      return body.replaceAll(right, wrong);
-    };
-    const found: string[] = [];
-    for (let seed = 1; seed <= CONTROL_SEEDS && found.length === 0; seed++)
-      found.push(...(await simulate(seed, kind, libraries, edit)).violations);
-    expect(replaced, 'a wrong script ran').toBe(true);
-    expect(found).not.toEqual([]);
+    test.skipIf(HOLDFAST_SEED !== undefined)('with a wrong script does not', async () => {
+      const [script, right, wrong] = CONTESTS[kind].control;
+      expect(scripts[script].body, `the text to replace in ${script}`).toContain(right);
+      let replaced = false;
+      const edit = (body: string) => {
+        replaced ||= body.includes(right);
+        return body.replaceAll(right, wrong);
+      };
+      const found: string[] = [];
+      for (let seed = 1; seed <= CONTROL_SEEDS && found.length === 0; seed++)
+        found.push(...(await simulate(seed, kind, libraries, edit)).violations);
+      expect(replaced, 'a wrong script ran').toBe(true);
+      expect(found).not.toEqual([]);
+    });
   });
-});

@@ -1,4 +1,8 @@
-/** The simulation is worth what its server is worth: the model and a real server are asked the same, and say the same. */
+/**
+ * The simulation is worth what its server is worth: the model and a real server are asked the same, and say the same.
+ *
+ * @module-tag extended
+ */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
