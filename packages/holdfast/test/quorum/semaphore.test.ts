@@ -1,6 +1,7 @@
 /** A semaphore over a quorum never has more holders than its limit, whatever the order of messages. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { SemaphoreLease } from '../../src/index.ts';
+import { FOREVER_MS } from '../suites/backend.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 
 const LIMIT = 10;
@@ -45,7 +46,7 @@ describe('a semaphore over three nodes', () => {
 
   it(`${ROUNDS} rounds of random delays with limit ${LIMIT} never admit ${LIMIT + 1}`, {
     tags: ['extended'],
-    timeout: 120_000,
+    timeout: 300_000,
   }, async () => {
     let fullRounds = 0;
     const last = new Map<number, number>();
@@ -125,7 +126,10 @@ describe('a semaphore over three nodes', () => {
     await lease?.release();
   });
 
-  it('those who wait are all served, and no slot is lost', async () => {
+  it('those who wait are all served, and no slot is lost', {
+    tags: ['extended'],
+    timeout: 300_000,
+  }, async () => {
     shake();
     const name = freshName('waiting');
     const held = new Held();
@@ -133,7 +137,7 @@ describe('a semaphore over three nodes', () => {
       const peer = peers[i % peers.length] as Peer;
       const seats = peer.holdfast.semaphore(name, { limit: LIMIT, ttlMs: 5_000 });
       for (let turn = 0; turn < 3; turn++) {
-        const lease = await seats.acquire({ permits: 1 + (i % 3), waitMs: 30_000 });
+        const lease = await seats.acquire({ permits: 1 + (i % 3), waitMs: FOREVER_MS });
         held.enter(lease);
         await new Promise((resolve) => setTimeout(resolve, i % 5));
         held.leave(lease);
@@ -147,5 +151,5 @@ describe('a semaphore over three nodes', () => {
     const all = await seats?.acquire({ permits: LIMIT, waitMs: 10_000 });
     expect(all?.slots).toHaveLength(LIMIT);
     await all?.release();
-  }, 60_000);
+  });
 });

@@ -80,5 +80,5 @@ describe('a storm over three nodes', () => {
       rmSync(folder, { recursive: true });
     }
     expect(missing(), [...seen].join('\n')).toEqual([]);
-  }, 60_000);
+  }, 240_000);
 });

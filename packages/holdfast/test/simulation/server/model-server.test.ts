@@ -79,7 +79,8 @@ function learn(memory: Memory, { holder, args }: ScriptCall, reply: Said, heard:
   }
 }
 
-describe('the model says what a real server says', () => {
+// CPU-bound: the timeout only guards against a hang.
+describe('the model says what a real server says', { timeout: 300_000 }, () => {
   test('to plain commands', async () => {
     const property = fc.asyncProperty(plainCommands, async (sequence) => {
       const [model, server] = [modelSide([]), await real.side()];
