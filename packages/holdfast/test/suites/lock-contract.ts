@@ -8,7 +8,7 @@ import {
   type Lease,
   LeaseLostError,
 } from '../../src/index.ts';
-import { type Backend, fresh, NAMES, SHORT_WAIT_MS, withInstances } from './backend.ts';
+import { type Backend, fresh, NAMES, SHORT_TTL_MS, SHORT_WAIT_MS, withInstances } from './backend.ts';
 
 export function lockContract(title: string, start: () => Promise<Backend>, overQuorum: boolean): void {
   describe.concurrent(`lock contract: ${title}`, () => {
@@ -152,7 +152,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
 
     it('without renewal the signal aborts before anybody else gets the lock', async () => {
       const name = fresh('expiry');
-      const lease = await here.lock(name, { ttlMs: 200, renew: false }).acquire();
+      const lease = await here.lock(name, { ttlMs: SHORT_TTL_MS, renew: false }).acquire();
       const { signal } = lease;
       const next = await there.lock(name).acquire({ waitMs: 5_000 });
       expect(signal.aborted).toBe(true);
@@ -165,7 +165,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
     });
 
     it('a lease that ended and that nobody took since is "expired"', async () => {
-      const lease = await here.lock(fresh('expired'), { ttlMs: 50, renew: false }).acquire();
+      const lease = await here.lock(fresh('expired'), { ttlMs: SHORT_TTL_MS, renew: false }).acquire();
       await aborted(lease.signal);
       await eventually(async () => expect((await here.inspect(lease.name)).state).toBe('free'));
       expect(await lease.release()).toBe('expired');
@@ -196,7 +196,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
     });
 
     it('use rejects with LeaseLostError when the lease was lost meanwhile', async () => {
-      const lock = here.lock(fresh('used'), { ttlMs: 50, renew: false });
+      const lock = here.lock(fresh('used'), { ttlMs: SHORT_TTL_MS, renew: false });
       const slow = ({ signal }: Lease) => aborted(signal);
       await expect(lock.use(slow)).rejects.toBeInstanceOf(LeaseLostError);
     });

@@ -12,7 +12,15 @@ import {
   type ReadWriteLease,
   WrongTypeError,
 } from '../../src/index.ts';
-import { type Backend, FOREVER_MS, fresh, NAMES, SHORT_WAIT_MS, withInstances } from './backend.ts';
+import {
+  type Backend,
+  FOREVER_MS,
+  fresh,
+  NAMES,
+  SHORT_TTL_MS,
+  SHORT_WAIT_MS,
+  withInstances,
+} from './backend.ts';
 
 const lostOf = ({ signal }: ReadWriteLease) => aborted(signal);
 const caught = (promise: Promise<unknown>) =>
@@ -284,7 +292,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       expect(await lease.renew(5_000)).toBe('renewed');
       expect(await lease.release()).toBe('released');
       expect(await lease.renew()).toBe('lost');
-      const short = await here.readWrite(name).write.acquire({ ttlMs: 60, renew: false });
+      const short = await here.readWrite(name).write.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
       await lostOf(short);
       expect(await caught(short.downgrade())).toBeInstanceOf(LeaseLostError);
       expect(short.mode).toBe('write');
@@ -424,7 +432,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       const [one, two] = both('upgrade-within');
       const lease = await one.upgradeable.acquire();
       const reader = await two.read.acquire();
-      const other = await here.lock(fresh('other')).acquire({ ttlMs: 100, renew: false });
+      const other = await here.lock(fresh('other')).acquire({ ttlMs: SHORT_TTL_MS, renew: false });
       expect(await caught(lease.upgrade({ signal: other.signal }))).toBe(other.lost);
       expect(lease).toMatchObject({ mode: 'upgradeable', lost: undefined });
       await Promise.all([lease.release(), reader.release()]);
@@ -475,7 +483,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
 
     it('an upgrade ends when its lease does', async () => {
       const [one, two] = both('upgrade-lost');
-      const lease = await one.upgradeable.acquire({ ttlMs: 150, renew: false });
+      const lease = await one.upgradeable.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
       const reader = await two.read.acquire();
       const error = await caught(lease.upgrade({ waitMs: 10_000 }));
       expect(error).toBeInstanceOf(LeaseLostError);
@@ -498,7 +506,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       expect(performance.now() - askedAt).toBeLessThan(4_000);
       await writer.release();
       const upgradeable = await one.upgradeable.acquire();
-      await two.read.acquire({ ttlMs: 300, renew: false });
+      await two.read.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
       await upgradeable.upgrade({ waitMs: 5_000 });
       await upgradeable.release();
       await nothingLeft(one);
@@ -641,7 +649,9 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       expect(await one.upgradeable.use(({ mode }) => mode)).toBe('upgradeable');
       const mine = new Error('mine');
       await expect(one.write.use(() => Promise.reject(mine))).rejects.toBe(mine);
-      await expect(one.read.use(lostOf, { ttlMs: 50, renew: false })).rejects.toBeInstanceOf(LeaseLostError);
+      await expect(one.read.use(lostOf, { ttlMs: SHORT_TTL_MS, renew: false })).rejects.toBeInstanceOf(
+        LeaseLostError,
+      );
       await nothingLeft(one);
     });
 

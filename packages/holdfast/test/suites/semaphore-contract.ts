@@ -10,7 +10,15 @@ import {
   type SemaphoreLease,
   WrongTypeError,
 } from '../../src/index.ts';
-import { type Backend, FOREVER_MS, fresh, NAMES, SHORT_WAIT_MS, withInstances } from './backend.ts';
+import {
+  type Backend,
+  FOREVER_MS,
+  fresh,
+  NAMES,
+  SHORT_TTL_MS,
+  SHORT_WAIT_MS,
+  withInstances,
+} from './backend.ts';
 
 const lostOf = ({ signal }: SemaphoreLease) => aborted(signal);
 const slotsOf = (lease: SemaphoreLease | undefined) => lease?.slots.map(({ slot }) => slot);
@@ -166,7 +174,7 @@ export function semaphoreContract(
     it('each lease lives its own time, whatever the others do', async () => {
       const seats = here.semaphore(fresh('ttls'), { limit: 2 });
       const long = await seats.acquire({ ttlMs: 60_000 });
-      const short = await there.semaphore(seats.name).acquire({ ttlMs: 150, renew: false });
+      const short = await there.semaphore(seats.name).acquire({ ttlMs: SHORT_TTL_MS, renew: false });
       const { signal } = short;
       const next = await seats.acquire({ waitMs: 5_000 });
       expect(signal.aborted).toBe(true);
@@ -180,7 +188,7 @@ export function semaphoreContract(
 
     it('a permit that ran out is free for whoever tries next, without waiters too', async () => {
       const seats = here.semaphore(fresh('ran-out'), { limit: 1 });
-      const short = await seats.acquire({ ttlMs: 80, renew: false });
+      const short = await seats.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
       await lostOf(short);
       await eventually(async () => (await seats.inspect()).free === 1);
       expect(await seats.inspect()).toMatchObject({ held: 0, leases: [] });
@@ -380,7 +388,7 @@ export function semaphoreContract(
       it('slots of leases that ran out, and above a lowered limit, are handled', async () => {
         const shards = here.semaphore(fresh('slot-ends'), { limit: 4, slots: true });
         const kept = await shards.acquire(3);
-        const short = await shards.acquire({ ttlMs: 80, renew: false });
+        const short = await shards.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
         expect(slotsOf(short)).toEqual([3]);
         await lostOf(short);
         const next = await shards.acquire({ waitMs: 5_000 });
@@ -413,7 +421,7 @@ export function semaphoreContract(
       it('a lease that ran out gives its slot back', async () => {
         const shards = here.semaphore(fresh('slot-ends'), { limit: 2 });
         const kept = await shards.acquire();
-        const short = await shards.acquire({ ttlMs: 80, renew: false });
+        const short = await shards.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
         await lostOf(short);
         const next = await there.semaphore(shards.name, { limit: 2 }).acquire({ waitMs: 5_000 });
         expect(slotsOf(next)).toEqual(slotsOf(short));
@@ -449,7 +457,9 @@ export function semaphoreContract(
       expect(await seats.use(({ permits }) => permits, { permits: 2 })).toBe(2);
       const mine = new Error('mine');
       await expect(seats.use(() => Promise.reject(mine))).rejects.toBe(mine);
-      await expect(seats.use(lostOf, { ttlMs: 50, renew: false })).rejects.toBeInstanceOf(LeaseLostError);
+      await expect(seats.use(lostOf, { ttlMs: SHORT_TTL_MS, renew: false })).rejects.toBeInstanceOf(
+        LeaseLostError,
+      );
       await nothingLeft(seats, 2);
     });
 
