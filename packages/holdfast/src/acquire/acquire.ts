@@ -15,14 +15,6 @@ import { Round } from './round.ts';
 import { Waiter, type WaitRequest } from './waiter.ts';
 import type { WaitingRoom } from './waiting-room.ts';
 
-/**
- * When a release hands the lock to a waiter, the new lease is this short at first, and the new holder renews it to its full ttl at once. So a
- * waiter whose process is stopped, or whose machine died with its socket open, delays the others by a second and not by a whole ttl.
- */
-const CLAIM_MS = 1_000;
-/** The same for clients that write only at the end of the event loop's turn: what the new holder does first may delay that renewal. */
-const LATE_CLAIM_MS = 3_000;
-
 type WaitOutcome = HoldfastEvents['waited']['outcome'];
 
 export interface Wanted<L> {
@@ -98,11 +90,8 @@ function requestOf<L>(
   const holderId = newHolderId(engine.clientId, renewed ? settings.ttlMs : undefined, identity);
   // The server's side of the lease never outlives `maxHoldMs`.
   const ttlMs = Math.min(settings.ttlMs, leaseToCover(settings.maxHoldMs ?? settings.ttlMs));
-  const claimMs = settings.renew
-    ? Math.min(ttlMs, engine.store.writesLate ? LATE_CLAIM_MS : CLAIM_MS)
-    : ttlMs;
   const passesOn = settings.localTurns && line === undefined;
-  return { target, holderId, ttlMs, claimMs, patienceMs, signal, within, passesOn, line };
+  return { target, holderId, ttlMs, patienceMs, signal, within, passesOn, line };
 }
 
 async function waited<L>(wanted: Wanted<L>, waiter: Waiter): Promise<L> {

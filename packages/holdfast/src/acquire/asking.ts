@@ -9,12 +9,12 @@ const UNHEARD = { firstMs: 20, maxMs: 400 };
 const FAILED = { firstMs: 50, maxMs: 1_000 };
 /**
  * The longest time between two asks, however long the current lease lasts. The lock may have been deleted, the queue may have been lost, or the
- * new holder's process may be stopped. The next waiter in the queue finds that out within a second. Those behind it ask less often, so that a
- * long queue costs the server a few asks a second.
+ * new holder's process may be stopped. The next waiter in the queue finds that out within a second. Those behind it ask less often, but
+ * all waiters in front of them may belong to one silent process.
  */
 const QUIET_MS = 1_000;
 const QUIET_PER_RANK_MS = 100;
-const MAX_QUIET_MS = 20_000;
+const MAX_QUIET_MS = 2_400;
 /** When a lease ends, the first waiter asks, which serves the whole queue. Those behind it ask a little later, in case all in front of them are dead. */
 const PER_RANK_MS = 5;
 const MAX_BEHIND_MS = 1_000;

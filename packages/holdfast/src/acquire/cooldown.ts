@@ -8,14 +8,13 @@
 
 import { driftMs } from '../lease/validity.ts';
 import type { LeaseSettings } from '../options.ts';
-import {
-  type Acquirable,
-  type AcquireReply,
-  type AcquireRequest,
-  type CallLimits,
-  type GrantedReply,
-  isGrant,
-  type ReleaseReply,
+import type {
+  Acquirable,
+  AcquireReply,
+  AcquireRequest,
+  CallLimits,
+  GrantedReply,
+  ReleaseReply,
 } from '../store/store.ts';
 import type { Clock } from '../time/clock.ts';
 import type { QueueEntry, RenewReply } from './grant.ts';
@@ -69,7 +68,7 @@ class Cooling implements Acquirable {
     this.lease = value === undefined ? undefined : { value, heardAt: this.clock.now() };
   }
 
-  async acquire(
+  acquire(
     request: AcquireRequest,
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
@@ -79,9 +78,7 @@ class Cooling implements Acquirable {
       ttlMs: this.onServerMs(request.ttlMs),
       entry: request.entry && this.longer(request.entry),
     };
-    const reply = await this.target.acquire(longer, limits, late);
-    if (!isGrant(reply)) return reply;
-    return { ...reply, leaseMs: Math.min(reply.leaseMs - this.cooldownMs, request.ttlMs) };
+    return this.target.acquire(longer, limits, late);
   }
 
   /** A lease that no caller ever got is free at once. */
@@ -94,8 +91,8 @@ class Cooling implements Acquirable {
     await this.target.part?.(value, entry && this.longer(entry));
   }
 
-  renew(value: string, ttlMs: number, limits: CallLimits): Promise<RenewReply> {
-    return this.target.renew(value, this.onServerMs(ttlMs), limits);
+  renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
+    return this.target.renew(value, this.onServerMs(ttlMs), limits, shortens);
   }
 
   /** Gives the same entry each time, because it has to be found in the queue again. */

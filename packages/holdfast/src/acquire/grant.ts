@@ -3,7 +3,7 @@
 /** A waiter's entry in the server's queue. */
 export interface QueueEntry {
   readonly holderId: string;
-  /** How long the lease lasts that a hand-off writes for this waiter. Its first renewal extends it to the full ttl. */
+  /** How long the lease lasts that a hand-off writes for this waiter. */
   readonly leaseMs: number;
   /** The channel on which its process listens. */
   readonly channel: string;
@@ -15,17 +15,9 @@ export interface QueueEntry {
 export interface Turn {
   readonly fencingToken: number;
   readonly startedAt: number;
-  /** A renewal that was under way when this turn began. */
-  readonly renewal?: SentRenewal | undefined;
 }
 
 export type RenewReply = 'renewed' | 'expired' | 'lost';
-
-export interface SentRenewal {
-  readonly askedAt: number;
-  readonly leaseMs: number;
-  readonly reply: Promise<RenewReply>;
-}
 
 /** All that a lease is made from. */
 export interface Granted {

@@ -127,9 +127,9 @@ export class Group {
    * The waiter got its lease by asking, not by a message. The queue may have been lost together with those behind it, which would then wait in
    * vain. So the next waiter asks.
    */
-  private served({ leaseMs }: Waiter): void {
+  private served({ leaseMs, wasOffered }: Waiter): void {
     const { first } = this;
-    if (leaseMs === undefined || first === undefined) return;
+    if (leaseMs === undefined || wasOffered || first === undefined) return;
     this.round = 0;
     if (!first.asking) void this.ask(first);
   }

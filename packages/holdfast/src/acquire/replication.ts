@@ -18,15 +18,14 @@ export interface Replicated {
 }
 
 /**
- * WAIT only covers what this connection has written. A lease that the release of another process wrote is therefore renewed first. Each of the two
- * commands gets a third of the ttl, and of the deadline of a command, because the connection does nothing else in the meantime.
+ * The replicas get a third of the ttl or of the command timeout, whichever is less.
  * @returns the grant if it was confirmed; otherwise it is given back
  */
 export async function confirmed(replicated: Replicated, grant: Granted): Promise<Granted> {
   const { engine, target, signal } = replicated;
   try {
-    const kept = await unlessAborted(signal, () => confirm(replicated, grant));
-    if (validUntil(kept.startedAt, kept.leaseMs) > engine.clock.now()) return kept;
+    await unlessAborted(signal, () => confirm(replicated));
+    if (validUntil(grant.startedAt, grant.leaseMs) > engine.clock.now()) return grant;
     throw notReplicated(target, 'the lease was over before it was known to be confirmed');
   } catch (error) {
     void engine.undo(target, `${grant.holderId}:${grant.fencingToken}`);
@@ -34,23 +33,17 @@ export async function confirmed(replicated: Replicated, grant: Granted): Promise
   }
 }
 
-async function confirm({ engine, target, ttlMs }: Replicated, grant: Granted): Promise<Granted> {
-  const { store, commandTimeoutMs, clock } = engine;
+async function confirm({ engine, target, ttlMs }: Replicated): Promise<void> {
+  const { store, commandTimeoutMs } = engine;
   // The same error, but with the name of this lock.
   await store.doubt?.catch(() => store.assertUsable(target));
-  if (store.minReplicas === 0) return grant;
-  const ms = Math.min(ttlMs, commandTimeoutMs) / 3;
-  const startedAt = clock.now();
-  const value = `${grant.holderId}:${grant.fencingToken}`;
-  if (grant.handedOff && (await target.renew(value, ttlMs, { deadlineAt: startedAt + ms })) !== 'renewed')
-    throw notReplicated(target, 'the lease was gone before a replica could confirm it');
-  const replicas = await store.replicas(ms, { deadlineAt: clock.now() + 2 * ms });
+  if (store.minReplicas === 0) return;
+  const replicas = await engine.replicas.acknowledged(Math.min(ttlMs, commandTimeoutMs) / 3);
   if (replicas < store.minReplicas)
     throw notReplicated(
       target,
       `${replicas} of ${store.minReplicas} replicas confirmed the lease in time, so it was given back`,
     );
-  return grant.handedOff ? { ...grant, startedAt, leaseMs: ttlMs } : grant;
 }
 
 function notReplicated(subject: Subject, what: string): ServerRefusedError {

@@ -2,16 +2,15 @@
  * One lease on the server that callers of this process use one after the other. Each caller that was waiting when the lease was granted has one turn. Every turn is
  * a hold of its own, and this class is what it holds. The server knows only the first turn.
  *
- * Tokens: with the first renewal, the server reserves a range of fencing tokens for this lease. So the next holder in any process has a higher token, even if this
+ * Tokens: during the first turn, the server reserves a range of fencing tokens for this lease. So the next holder in any process has a higher token, even if this
  * process crashes. The second turn often need not wait for that reservation: a lease from the queue has the time of its grant, in µs, as its token. While the
  * fence is marked `queued`, the next grant is made by a script, with the time of that moment as its token. So a turn may use any token below the present time.
  */
 import { setImmediate } from 'node:timers';
 import { isWaiting } from '../deadlock/notes.ts';
 import type { Engine, PassedOn } from '../instance/engine.ts';
-import { validUntil } from '../lease/validity.ts';
 import type { Acquirable, CallLimits, Guarding, ReleaseReply } from '../store/store.ts';
-import type { Granted, QueueEntry, RenewReply, SentRenewal, Turn } from './grant.ts';
+import type { Granted, QueueEntry, RenewReply, Turn } from './grant.ts';
 import type { Line } from './local-turns.ts';
 import type { Waiter } from './waiter.ts';
 
@@ -19,8 +18,6 @@ export const MAX_TURNS = 64;
 
 /** How long the lease on the server lasts, by its last renewal. */
 type Lasts = Pick<Granted, 'startedAt' | 'leaseMs'>;
-
-const endOf = ({ startedAt, leaseMs }: Lasts): number => validUntil(startedAt, leaseMs);
 
 export class Round implements Acquirable, PassedOn {
   readonly kind: Acquirable['kind'];
@@ -34,8 +31,6 @@ export class Round implements Acquirable, PassedOn {
   private readonly begunAt: number;
   private lasts: Lasts;
   private turn: Turn;
-  /** The renewal that is under way. */
-  private renewal: SentRenewal | undefined;
   private turns = 1;
   private isHeld = true;
   /** The first token of the reserved range. */
@@ -78,26 +73,22 @@ export class Round implements Acquirable, PassedOn {
 
   acquire: Acquirable['acquire'] = (request, limits, late) => this.target.acquire(request, limits, late);
 
-  /** Called when the first hold has begun. It may have sent a renewal already. */
+  /** Called when the first hold has begun. Reserves the tokens of the further turns; a ttl of 1 ms leaves the expiry as it is. */
   begun(): void {
-    if (this.kept === undefined && this.next !== undefined)
-      void this.renew(this.value, this.ttlMs, this.engine.limits()).catch(() => undefined);
+    if (this.next === undefined) return;
+    this.kept = this.target.reserve?.(this.value, 1, MAX_TURNS - 1, this.engine.limits()).then(
+      (first) => (typeof first === 'number' ? first : undefined),
+      () => undefined,
+    );
   }
 
-  renew(value: string, ttlMs: number, limits: CallLimits): Promise<RenewReply> {
-    const askedAt = this.engine.clock.now();
-    const lasts = { startedAt: askedAt, leaseMs: ttlMs };
-    // The server may apply a shorter ttl from now on, whether or not its answer arrives.
-    if (endOf(lasts) < endOf(this.lasts)) this.lasts = lasts;
-    const reply = this.renewOrReserve(value, ttlMs, limits);
-    const renewal = { askedAt, leaseMs: ttlMs, reply };
-    this.renewal = renewal;
-    const answered = (its?: RenewReply) => {
-      if (this.renewal === renewal) this.renewal = undefined;
-      if (its === 'renewed') this.lasts = lasts;
-      else if (its !== undefined) this.stop();
-    };
-    reply.then(answered, () => answered());
+  async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
+    const startedAt = this.engine.clock.now();
+    // The next caller must not inherit another expiry than it has asked for.
+    if (shortens || ttlMs > this.ttlMs) this.stop();
+    const reply = await this.target.renew(value, ttlMs, limits, shortens);
+    if (reply !== 'renewed') this.stop();
+    else if (ttlMs === this.ttlMs) this.lasts = { startedAt, leaseMs: ttlMs };
     return reply;
   }
 
@@ -134,25 +125,15 @@ export class Round implements Acquirable, PassedOn {
     );
   }
 
-  private async renewOrReserve(value: string, ttlMs: number, limits: CallLimits): Promise<RenewReply> {
-    const { target } = this;
-    if (this.kept !== undefined || this.next === undefined || target.reserve === undefined)
-      return await target.renew(value, ttlMs, limits);
-    const reserved = target.reserve(value, ttlMs, MAX_TURNS - 1, limits);
-    this.kept = reserved.then(
-      (first) => (typeof first === 'number' ? first : undefined),
-      () => undefined,
-    );
-    const first = await reserved;
-    return typeof first === 'number' ? 'renewed' : first;
+  private get isFresh(): boolean {
+    return this.engine.clock.now() - this.lasts.startedAt <= this.ttlMs / 10;
   }
 
   /** The caller that has the next turn, if there is one. */
   private get next(): Waiter | undefined {
     const { first } = this.line;
     if (first === undefined || first.startedAt > this.begunAt || this.turns >= MAX_TURNS) return undefined;
-    const leftMs = endOf(this.lasts) - this.engine.clock.now();
-    const fits = first.request.ttlMs === this.ttlMs && leftMs > this.lasts.leaseMs / 2;
+    const fits = first.request.ttlMs === this.ttlMs;
     // The server has a note of what this holder waits for, which would be wrong for the next one.
     return fits && !isWaiting(this.granted.holderId, this.name) ? first : undefined;
   }
@@ -160,16 +141,17 @@ export class Round implements Acquirable, PassedOn {
   private async pass(): Promise<void> {
     const kept = this.isBehindTheClock ? this.firstToken + 1 : await this.kept;
     await new Promise<void>((resolve) => setImmediate(resolve));
+    if (!this.isFresh)
+      await this.renew(this.value, this.ttlMs, this.engine.limits()).catch(() => this.stop());
     const { next } = this;
-    if (next === undefined || kept === undefined) {
+    if (next === undefined || !this.isFresh || kept === undefined) {
       void this.engine.undo(this.target, this.value);
       this.over();
       return;
     }
     // All turns use one range. If the reservation was sent twice, the answer is about the second one.
     this.range ??= kept;
-    const { renewal } = this;
-    this.turn = { fencingToken: this.range + this.turns - 1, startedAt: this.engine.clock.now(), renewal };
+    this.turn = { fencingToken: this.range + this.turns - 1, startedAt: this.engine.clock.now() };
     this.turns++;
     this.isHeld = true;
     if (this.place < 0) this.engine.passedOn.add(this);

@@ -29,6 +29,8 @@ import type { ServerClocks } from './server-clocks.ts';
 export const ANSWER_GRACE_MS = 50;
 /** A caller that gives up waits for at most this long until the server has confirmed that nothing is left behind. */
 const UNDO_GRACE_MS = 50;
+/** A grant whose message is older than this fraction of the ttl is confirmed like an offer. */
+const MAX_GRANT_AGE = 0.1;
 const MAX_TIMER_MS = 2 ** 31 - 1;
 /** No lease has this token. So a release with it only takes the waiter out of the queue, and leaves its lease alone. */
 const NO_TOKEN = 0;
@@ -37,8 +39,6 @@ export interface WaitRequest {
   readonly target: Acquirable;
   readonly holderId: string;
   readonly ttlMs: number;
-  /** How long the lease lasts that a release writes when it hands the lock to this waiter. */
-  readonly claimMs: number;
   /** How long the acquire may take. */
   readonly patienceMs: number;
   readonly signal: AbortSignal | undefined;
@@ -55,6 +55,8 @@ export interface Waits {
   readonly clocks: ServerClocks;
   /** Whether a message on that channel would reach this process now. */
   isHeard(channel: string): boolean;
+  /** Sends another request for this waiter, as soon as none is in flight. */
+  askAgain(waiter: Waiter): void;
   left(waiter: Waiter): void;
 }
 
@@ -91,8 +93,8 @@ export class Waiter {
   /** True while a grant waits until a release of this process has settled. Another ask would replace that grant at the nodes of a quorum. */
   private granting = false;
   private doubts = 0;
-  /** Grants up to this token are being given back. */
-  private declinedToken = 0;
+  /** The offer that the next request confirms. */
+  private offer: Granted | undefined;
   private ticket: string | undefined;
   private namesakes = 0;
   private met: Obstacles | undefined;
@@ -131,8 +133,8 @@ export class Waiter {
 
   /** Its entry in the server's queue. */
   get entry(): QueueEntry {
-    const { target, claimMs } = this.request;
-    return { holderId: this.holderId, leaseMs: claimMs, channel: target.channel, unheard: this.begunUnheard };
+    const { target, ttlMs } = this.request;
+    return { holderId: this.holderId, leaseMs: ttlMs, channel: target.channel, unheard: this.begunUnheard };
   }
 
   /**
@@ -207,14 +209,15 @@ export class Waiter {
     this.asking = true;
     this.hasAsked = true;
     const askedAt = this.engine.clock.now();
-    const { doubts, holderId, entry, ticket } = this;
+    const { doubts, holderId, entry, ticket, offer } = this;
     const { ttlMs } = this.request;
     try {
-      const ask = { holderId, ttlMs, entry, ticket, crowded: true };
+      const ask = { holderId, ttlMs, entry, ticket, offer, crowded: true };
       const until = Math.max(this.deadlineAt, this.answerBy);
       const reply = await this.send(ask, askedAt, Math.min(until, askedAt + this.engine.commandTimeoutMs));
       const standing = this.answered(reply, askedAt);
       this.joined = standing !== undefined && doubts === this.doubts;
+      if (this.joined) this.offer = undefined;
       return standing;
     } catch (error) {
       return this.failed(error);
@@ -243,17 +246,45 @@ export class Waiter {
     this.doubts++;
   }
 
-  /** Accepts a grant that came as a message. */
+  /** Handles a grant or an offer that came as a message. */
   hear(grant: GrantMessage): void {
     const now = this.engine.clock.now();
-    const { target, ttlMs } = this.request;
+    const { target } = this.request;
     const pair = this.room?.clocks.of(target.channel);
     const startedAt = handedOffAt(pair, grant.startedUs, now, this.startedAt);
-    const leaseMs = Math.min(grant.leaseMs - (target.cooldownMs ?? 0), ttlMs);
+    const leaseMs = this.usableMs(grant);
     const { holderId, fencingToken, slots } = grant;
     const isTime = fencingToken === grant.startedUs;
     const entry = this.mayStand;
-    this.grant({ holderId, fencingToken, isTime, leaseMs, startedAt, handedOff: true, slots, entry });
+    const granted = { holderId, fencingToken, isTime, leaseMs, startedAt, handedOff: true, slots, entry };
+    if (this.needsConfirmation(granted, now)) this.confirm(granted);
+    else this.grant(granted);
+  }
+
+  /** A reply never needs confirmation, so a slow link costs one round trip at most. */
+  private needsConfirmation({ startedAt, leaseMs }: Granted, now: number): boolean {
+    const { target, ttlMs } = this.request;
+    // WAIT only covers what our own connection has written.
+    if (this.engine.store.minReplicas > 0) return true;
+    // An upgrade lasts as long as its lease.
+    return target.goesFirst !== true && (leaseMs < ttlMs || now - startedAt > ttlMs * MAX_GRANT_AGE);
+  }
+
+  /** Requests the lease again. That extends it to the full ttl or, if it has expired, puts the waiter back at its place in the queue. */
+  private confirm(offer: Granted): void {
+    if (this.granting) return;
+    this.offer = offer;
+    this.room?.askAgain(this);
+  }
+
+  get wasOffered(): boolean {
+    return this.offer !== undefined;
+  }
+
+  /** The server's lease may include a cooldown or a minimum hold time. */
+  private usableMs({ leaseMs }: { readonly leaseMs: number }): number {
+    const { target, ttlMs } = this.request;
+    return Math.min(leaseMs - (target.cooldownMs ?? 0), ttlMs);
   }
 
   /** Ends the wait with an error, after taking back what it may have got. */
@@ -300,13 +331,13 @@ export class Waiter {
   private begun(reply: GrantedReply, entry: QueueEntry | undefined, crowded: boolean): Granted | undefined {
     const grant = this.granted(reply, this.startedAt, entry && this.mayStand);
     const afterRelease = crowded && this.engine.pendingRelease(this.request.target) !== undefined;
-    // If the ask was sent twice, the second one may find a lease that a release has handed over in the meantime.
-    if (afterRelease || (entry !== undefined && grant.handedOff && this.isNearlyOver(grant))) {
+    if (afterRelease) {
       this.early = () => this.grant(grant);
       return undefined;
     }
     if (this.isTooLate(grant)) {
-      this.decline(grant);
+      // A caller that waits requests it again, which extends it.
+      if (this.room === undefined) void this.giveBack(grant.fencingToken);
       return undefined;
     }
     this.acceptedToken = grant.fencingToken;
@@ -315,8 +346,9 @@ export class Waiter {
   }
 
   private granted(reply: GrantedReply, askedAt: number, entry: QueueEntry | undefined): Granted {
-    const { status, fencingToken, leaseMs, slots, startedAt = askedAt } = reply;
-    const handedOff = status === 'yours';
+    const { status, fencingToken, slots, startedAt = askedAt } = reply;
+    const leaseMs = this.usableMs(reply);
+    const handedOff = status === 'yours' || this.wasOffered;
     return { holderId: this.holderId, fencingToken, leaseMs, startedAt, handedOff, slots, entry };
   }
 
@@ -326,7 +358,7 @@ export class Waiter {
       return undefined;
     }
     // Usually a release hands the lock over. If it was free, the holder has died or the key was deleted.
-    if (reply.status === 'granted' && this.ticket !== undefined) this.engine.forgotten();
+    if (reply.status === 'granted' && this.ticket !== undefined && !this.wasOffered) this.engine.forgotten();
     if (isGrant(reply)) {
       this.met?.overcome();
       this.grant(this.granted(reply, askedAt, this.mayStand));
@@ -382,13 +414,9 @@ export class Waiter {
   }
 
   private accept(grant: Granted): void {
-    if (this.settled || grant.fencingToken <= this.declinedToken) return;
+    if (this.settled) return;
     if (this.isTooLate(grant)) {
-      this.decline(grant);
-      return;
-    }
-    if (this.isNearlyOver(grant)) {
-      void this.acceptRenewed(grant);
+      this.confirm(grant);
       return;
     }
     this.acceptedToken = grant.fencingToken;
@@ -397,38 +425,9 @@ export class Waiter {
     this.resolve(grant);
   }
 
-  /** True if little is left of a lease that was short at first, because its message took long or this process was busy. */
-  private isNearlyOver({ startedAt, leaseMs }: Granted): boolean {
-    const { claimMs, ttlMs, target } = this.request;
-    // A lease without renewals has its whole ttl from the start, unless the release could not tell this process of it.
-    const mayBeShort = claimMs < ttlMs || (this.begunUnheard && target.goesFirst !== true);
-    return mayBeShort && validUntil(startedAt, leaseMs) - this.engine.clock.now() < claimMs / 2;
-  }
-
-  private async acceptRenewed(grant: Granted): Promise<void> {
-    const { target, ttlMs } = this.request;
-    const startedAt = this.engine.clock.now();
-    const limits = { deadlineAt: startedAt + this.engine.commandTimeoutMs };
-    this.granting = true;
-    const renewal = target.renew(`${this.holderId}:${grant.fencingToken}`, ttlMs, limits);
-    const reply = await renewal.catch(() => 'unknown');
-    this.granting = false;
-    if (this.settled) return;
-    if (reply === 'renewed') this.accept({ ...grant, startedAt, leaseMs: ttlMs });
-    else this.decline(grant);
-  }
-
   /** True if the grant arrived after its lease had ended. */
   private isTooLate({ startedAt, leaseMs }: Granted): boolean {
     return validUntil(startedAt, leaseMs) <= this.engine.clock.now();
-  }
-
-  /** Gives back a grant that came too late to be used, and asks again from the same place in the queue. */
-  private decline({ fencingToken }: Granted): void {
-    this.declinedToken = fencingToken;
-    // The grant took it out of the queue. If the next ask fails, the group's timer has to know that.
-    this.doubt();
-    void this.giveBack(fencingToken).then(() => (this.waits ? this.ask() : undefined));
   }
 
   private settle(): void {

@@ -168,7 +168,11 @@ export class WaitingRoom implements Waits {
   private tell(waiter: Waiter, message: Message): void {
     this.early.delete(waiter.holderId);
     if (message.kind === 'grant') waiter.hear(message.grant);
-    else this.groups.get(waiter.request.target.key)?.askAnew(waiter);
+    else this.askAgain(waiter);
+  }
+
+  askAgain(waiter: Waiter): void {
+    this.groups.get(waiter.request.target.key)?.askAnew(waiter);
   }
 
   /** Gives back a grant whose wait is over, unless it is the grant that ended the wait. */

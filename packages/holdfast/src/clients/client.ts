@@ -47,7 +47,7 @@ export interface Client {
   readonly state: 'usable' | 'not connected' | 'closed';
   /**
    * How many connections were lost so far. If this number grows during a command, a client that sends commands again after a reconnect
-   * may have sent that command twice.
+   * may have sent that command twice. Holdfast also checks its leases whenever it grows.
    */
   readonly drops: number;
   /** Sends a command without any delay, in the order of the calls. Rejects with the client's own error. */
@@ -57,7 +57,9 @@ export interface Client {
    * their order; Holdfast then acquires a free lock by a script.
    */
   sendPair?(first: Command, second: Command): [Promise<unknown>, Promise<unknown>];
-  /** Set if the client writes only at the end of a turn of the event loop, so that other work in that turn delays it. */
+  /** Optional, in a cluster: the address of the node that has this key. Without it, the text of a script is sent once for each slot. */
+  nodeOf?(key: string): string | undefined;
+  /** @deprecated Has no effect. */
   readonly writesLate?: true;
   /** Opens a separate connection for messages, with the client's own address, TLS options and credentials. */
   openSubscriber(events: SubscriberEvents): Promise<Subscriber>;

@@ -33,8 +33,16 @@ export function shareWatch(client: object, start: () => Watch): Watch {
 export function watchDrops(client: Emitter, event = 'close'): Watch {
   return shareWatch(client, () => {
     let drops = 0;
-    const listener = () => void drops++;
-    client.on(event, listener);
-    return { count: () => drops, detach: () => client.off(event, listener) };
+    // The event is also emitted for each failed attempt to reconnect.
+    let wasConnected = true;
+    const connected = () => {
+      wasConnected = true;
+    };
+    const closed = () => {
+      if (wasConnected) drops++;
+      wasConnected = false;
+    };
+    client.on('connect', connected).on(event, closed);
+    return { count: () => drops, detach: () => client.off('connect', connected).off(event, closed) };
   });
 }

@@ -38,6 +38,7 @@ export function fromIoredisCluster(client: IoredisClusterLike, kind = 'ioredis')
     get drops() {
       return drops.count();
     },
+    nodeOf: (key) => client.slots[keySlot(keyPrefix + key)]?.[0],
     send: (command) => callIoredis(client, client.options, command.name, wireArguments(command)),
     async openSubscriber(events) {
       return new Subscriptions(

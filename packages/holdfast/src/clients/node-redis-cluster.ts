@@ -38,7 +38,6 @@ export function fromNodeRedisCluster<Node extends ClusterNode>(client: NodeRedis
   let drops = 0;
   return {
     kind: 'node-redis cluster',
-    writesLate: true,
     keyPrefix,
     cluster: true,
     get endpoint() {
@@ -58,6 +57,7 @@ export function fromNodeRedisCluster<Node extends ClusterNode>(client: NodeRedis
       drops = Math.max(drops, reconnects);
       return drops;
     },
+    nodeOf: (key) => client.slots[keySlot(keyPrefix + key)]?.master.address,
     send: (command) => {
       const args = wireCommand(command, keyPrefix);
       const [firstKey] = command.keys;

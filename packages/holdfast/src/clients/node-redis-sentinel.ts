@@ -21,7 +21,6 @@ export function fromNodeRedisSentinel(client: NodeRedisSentinelLike): Client {
   let drops = 0;
   return {
     kind: 'node-redis sentinel',
-    writesLate: true,
     keyPrefix,
     cluster: false,
     get state() {

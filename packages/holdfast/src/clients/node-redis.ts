@@ -39,7 +39,6 @@ export function fromNodeRedis(client: NodeRedisLike): Client {
     send,
     // node-redis sends all commands of one turn of the event loop in one write, in their order.
     sendPair: (first, second) => [send(first), send(second)],
-    writesLate: true,
     async openSubscriber(events) {
       const open = openNodeRedisLink(() => oneShot(client));
       return new Subscriptions({ open: (_, link) => open(link) }, events);
@@ -54,7 +53,6 @@ export function fromNodeRedisPool(pool: NodeRedisPoolLike): Client {
   let wasOpen = pool.isOpen;
   return {
     kind: 'node-redis pool',
-    writesLate: true,
     keyPrefix,
     cluster: false,
     get state() {

@@ -5,10 +5,12 @@ import { ClosedError, type LeaseLostReason, quote, type Subject } from '../error
 import type { Events } from '../events.ts';
 import { Running } from '../lease/running.ts';
 import { Renewals } from '../lease/watchdog-renewals.ts';
-import type { Acquirable, CallLimits, ReleaseReply, Store } from '../store/store.ts';
+import type { Acquirable, CallLimits, ReleaseReply, Store, TrackedLimits } from '../store/store.ts';
 import type { Clock } from '../time/clock.ts';
 import type { Follow, Followed, HoldEnd } from './following.ts';
+import { ReconnectWatch } from './reconnect-watch.ts';
 import { type Registered, Registry } from './registry.ts';
+import { ReplicaAcks } from './replica-acks.ts';
 
 /** Something that `close()` has to end: a hold, or a release that is being tried again. */
 export interface Endable extends Registered {
@@ -40,6 +42,8 @@ export class Engine {
   readonly leases = new Registry<Endable>();
   readonly passedOn = new Registry<PassedOn>();
   readonly renewals: Renewals;
+  readonly replicas: ReplicaAcks;
+  readonly reconnects: ReconnectWatch;
   /** Callers of this process that wait for others of it, and are unknown to the server; the first to come first. */
   waitingHere: (subject: Subject) => readonly WaitingHere[] = () => [];
   /** Called when a hold begins. */
@@ -70,6 +74,8 @@ export class Engine {
         `renewing ${leases} leases takes ${Math.round(tookMs)} ms, and they last ${ttlMs} ms: with some more of them, or a slower server, they will be lost; take a longer ttlMs, or fewer leases for each process`,
       ),
     );
+    this.replicas = new ReplicaAcks(store, clock, this.renewals, commandTimeoutMs);
+    this.reconnects = new ReconnectWatch(store, this.leases, this.renewals);
   }
 
   /** @param within what the caller holds already; `undefined` for a call that acquires nothing */
@@ -92,6 +98,16 @@ export class Engine {
   /** The deadline of an operation that starts now. */
   limits(): CallLimits {
     return { deadlineAt: this.clock.now() + this.commandTimeoutMs };
+  }
+
+  /** Limits that also tell whether the command may have reached the server twice: Holdfast retried it, or the client did after a reconnect. */
+  trackResends(deadlineAt: number, unwanted?: () => boolean): TrackedLimits {
+    const { drops } = this.store;
+    let retried = false;
+    const resent = () => {
+      retried = true;
+    };
+    return { deadlineAt, unwanted, resent, wasResent: () => retried || this.store.drops !== drops };
   }
 
   /**

@@ -31,7 +31,7 @@ export class Introduction implements Renewing {
     if (this.engine.clock.now() < this.renewAt) return;
     if (this.writtenAt === Number.NEGATIVE_INFINITY) void this.engine.inBackground(this.advise());
     this.queued();
-    void this.renewNow();
+    void this.refresh();
   }
 
   queued(): void {
@@ -39,7 +39,7 @@ export class Introduction implements Renewing {
     this.renewAt = this.writtenAt + CARD_AGE_MS;
   }
 
-  renewNow(): Promise<void> {
+  refresh(): Promise<void> {
     const { engine } = this;
     const card = JSON.stringify({ host: hostname(), pid: process.pid, label: this.label });
     return engine.inBackground(engine.store.announce(engine.clientId, card, engine.limits()));

@@ -45,13 +45,18 @@ export class GuardQueue {
     if (commands.length > MANY_COMMANDS)
       engine.events.warn('HOLDFAST_LONG_SCRIPT', longScriptText(`guard() with ${commands.length} commands`));
     const guarding = { value, number, cooldownMs: target.cooldownMs ?? 0 };
-    const { status, replies } = await target.guard(guarding, commands, engine.limits());
+    const limits = engine.trackResends(engine.limits().deadlineAt);
+    const { status, replies } = await target.guard(guarding, commands, limits);
     if (status === 'done') return repliesOf(target, commands, replies);
     if (status === 'again') throw new ConnectionError(APPLIED, target);
-    throw this.hold.refused(status);
+    const refusal = this.hold.refused(status);
+    // The next holder may have overwritten the record of an earlier copy.
+    throw limits.wasResent() ? new ConnectionError(UNKNOWN, target, refusal) : refusal;
   }
 }
 
 const NO_GUARD =
   'guard: expected the lease of a lock on one server; a semaphore, a lock over several servers or in memory has no one place where lease and data are together: send the fencing token along instead';
+const UNKNOWN =
+  'the connection was lost and the lease has since ended, so the guarded commands may or may not have been applied';
 const APPLIED = 'the guarded commands were applied, but the connection was lost before their replies came';

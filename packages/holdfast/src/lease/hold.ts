@@ -15,8 +15,7 @@ import type { Guarded } from './guard.ts';
 import { GuardQueue } from './guard-queue.ts';
 import { goneOutcome, type Released } from './release-outcome.ts';
 import { StuckRelease } from './stuck-release.ts';
-import { leaseToCover } from './validity.ts';
-import { type RenewOutcome, Watchdog } from './watchdog.ts';
+import { type RenewOutcome, Watchdog, type Watched } from './watchdog.ts';
 
 /** A reference to a hold for objects that may live longer, so that they do not keep the hold in memory. */
 export interface HoldReference {
@@ -37,8 +36,6 @@ export class Hold implements Endable, Followed {
   private readonly entry: QueueEntry | undefined;
   readonly startedAt: number;
   readonly waitedMs: number;
-  /** When `maxHoldMs` ends the hold, by the monotonic clock. */
-  private readonly endsAt: number;
   private readonly watchdog: Watchdog;
   private abort: AbortController | undefined;
   /** Called when the hold is lost. Costs a hundredth of a listener on the signal. */
@@ -67,7 +64,6 @@ export class Hold implements Endable, Followed {
     this.startedAt = startedAt;
     this.waitedMs = granted.waitedMs ?? 0;
     const endsAt = startedAt + (settings.maxHoldMs ?? Number.POSITIVE_INFINITY);
-    this.endsAt = endsAt;
     const watch = {
       ttlMs: settings.ttlMs,
       startedAt: granted.startedAt,
@@ -80,10 +76,7 @@ export class Hold implements Endable, Followed {
     this.watchdog = new Watchdog(watch, engine.clock, engine.renewals, () => this.watched());
     engine.leases.add(this);
     this.followers = engine.followers.length > 0 ? engine.followers.map((follow) => follow(this)) : NOBODY;
-    const renewal = granted.turn?.renewal;
-    if (renewal !== undefined) this.watchdog.follow(renewal);
-    // Send this renewal before the caller goes on, since the caller may block the event loop.
-    else if (this.watchdog.fill()) void Promise.resolve().then(() => engine.store.flush());
+    engine.reconnects.start();
   }
 
   remainingMs(): number {
@@ -171,10 +164,8 @@ export class Hold implements Endable, Followed {
         `detach: ${this.leases} leases of a re-entrant lock share this hold; release the others first`,
       );
     const { engine, target, value, entry } = this;
-    // This renewal has to be sent before the text can reach another process. Without it, little of the lease may be left: a hand-off gives
-    // only a short lease until the first renewal.
-    const leaseMs = Math.min(ttlMs ?? this.watchdog.ttlMs, leaseToCover(this.endsAt - engine.clock.now()));
-    void engine.inBackground(target.renew(value, leaseMs, engine.limits()));
+    // This has to be sent before the text can reach another process.
+    void engine.inBackground(this.watchdog.handOver(ttlMs));
     this.ended();
     if (target.part !== undefined) void engine.inBackground(target.part(value, entry));
     this.releasing = Promise.resolve('handedOver');
@@ -218,14 +209,13 @@ export class Hold implements Endable, Followed {
     return abort;
   }
 
-  private watched() {
+  private watched(): Watched {
     const { events, clock, commandTimeoutMs } = this.engine;
     const nameAndToken = this.nameAndToken();
     return {
-      renew: (ttlMs: number, until: number) => {
-        const deadlineAt = Math.min(until, clock.now() + commandTimeoutMs);
-        return this.target.renew(this.value, ttlMs, { deadlineAt });
-      },
+      limits: (until, unwanted) =>
+        this.engine.trackResends(Math.min(until, clock.now() + commandTimeoutMs), unwanted),
+      renew: (ttlMs, limits, shortens) => this.target.renew(this.value, ttlMs, limits, shortens),
       renewed: (tookMs: number) =>
         events.emit('renewed', () => ({ ...nameAndToken, tookMs, remainingMs: this.remainingMs() })),
       unknown: (error: unknown) =>
@@ -276,18 +266,11 @@ export class Hold implements Endable, Followed {
   }
 
   private async release(deadlineAt: number): Promise<ReleaseOutcome> {
-    const { store, clock, events } = this.engine;
+    const { clock, events } = this.engine;
     const askedAt = clock.now();
     const { validUntil } = this.watchdog;
-    const drops = store.drops;
-    let resent = false;
+    const limits = this.engine.trackResends(deadlineAt);
     // Send the release before everything else: a waiter is waiting for it.
-    const limits = {
-      deadlineAt,
-      resent: () => {
-        resent = true;
-      },
-    };
     const replying = this.engine.release(this.target, this.value, this.entry, limits);
     this.ended();
     const event = () => ({ ...this.nameAndToken(), heldMs: askedAt - this.startedAt });
@@ -299,6 +282,7 @@ export class Hold implements Endable, Followed {
     try {
       reply = await replying;
     } catch (error) {
+      if (validUntil <= askedAt && this.whyLost === undefined) this.lose('expired');
       ended('unknown');
       if (isPassing(error) && !this.engine.closed) this.tryFurther(askedAt, validUntil > askedAt);
       throw error;
@@ -310,10 +294,11 @@ export class Hold implements Endable, Followed {
       outcome = goneOutcome(reply, {
         wasValid: validUntil > askedAt,
         stillValid: validUntil > clock.now(),
-        // Either Holdfast has sent it again, or a client that resends after a reconnect.
-        sentTwice: resent || store.drops !== drops,
+        sentTwice: limits.wasResent(),
       });
-    if (outcome !== 'released' && this.whyLost === undefined) this.lose(outcome);
+    // A lease that expired while its release was in flight has protected all of the work.
+    const expiredSince = validUntil > askedAt && validUntil <= clock.now();
+    if (outcome !== 'released' && !expiredSince && this.whyLost === undefined) this.lose(outcome);
     if (reply === 'given') events.emit('handedOff', event);
     if (reply === 'mute') events.warn('HOLDFAST_NO_PUBLISH', NO_PUBLISH);
     ended(outcome);

@@ -22,11 +22,11 @@ const TOO_SLOW = 1 / 3;
 export interface Renewing extends Registered {
   readonly ttlMs: number;
   /** When the next renewal is due; infinite while one is in flight, or if there will be none. */
-  readonly renewAt: number;
+  renewAt: number;
   /** Called when its renewal is about to be sent, so that it is no longer due. */
   queued(): void;
-  /** Sends the renewal now. Never rejects. */
-  renewNow(): Promise<unknown>;
+  /** Sends the renewal now; a lease that is not renewed is only verified. Never rejects. */
+  refresh(): Promise<unknown>;
 }
 
 export class Renewals {
@@ -61,13 +61,24 @@ export class Renewals {
     this.send();
   }
 
+  /** Checks all leases now, because the server may have lost them. */
+  verifyAll(): void {
+    const now = this.clock.now();
+    for (const one of this.registry.all()) one.renewAt = now;
+    this.takeAlong(now);
+  }
+
+  shortestTtlMs(): number {
+    return this.registry.all().reduce((least, { ttlMs }) => Math.min(least, ttlMs), Number.POSITIVE_INFINITY);
+  }
+
   private send(): void {
     while (this.next < this.due.length && this.underWay < MOST_AT_ONCE) {
       const one = this.due[this.next++];
       // It was released or lost in the meantime.
       if (one === undefined || one.place < 0) continue;
       this.underWay++;
-      void one.renewNow().then(() => this.answered(one));
+      void one.refresh().then(() => this.answered(one));
     }
     if (this.next < this.due.length) return;
     this.due = [];

@@ -1,13 +1,15 @@
 /**
- * Renews one lease, and reports in time when it is lost.
+ * Owns the expiry of one lease: sends every renewal, and reports in time when the lease is lost. A renewal only ever extends the lease on the
+ * server, unless the user has asked for a shorter ttl, so a delayed or resent one cannot undercut a later one.
  *
  * Guarantees: `lost` is called no later than the end of the validity by this process's own clock, even if the server cannot be reached. If
  * the process did not run at that moment, `lost` is called as soon as it runs again. No timer callback rejects or throws, no timer keeps
  * the process alive, and after `stop()` nothing is called any more. It does not guarantee that a renewal succeeds.
  */
 
-import type { RenewReply, SentRenewal } from '../acquire/grant.ts';
+import type { RenewReply } from '../acquire/grant.ts';
 import { type LeaseLostReason, WrongTypeError } from '../errors.ts';
+import type { CallLimits, TrackedLimits } from '../store/store.ts';
 import { backoffMs } from '../time/backoff.ts';
 import type { Clock } from '../time/clock.ts';
 import { whatArrivedIsRead } from '../time/deadline.ts';
@@ -23,8 +25,9 @@ const TIMER_SLACK_MS = 5;
 export type RenewOutcome = 'renewed' | 'lost' | 'unknown';
 
 export interface Watched {
-  /** Sends one renewal. Has to settle by `deadlineAt`. */
-  renew(ttlMs: number, deadlineAt: number): Promise<RenewReply>;
+  /** The limits of a command that has to settle by `deadlineAt`. */
+  limits(deadlineAt: number, unwanted?: () => boolean): TrackedLimits;
+  renew(ttlMs: number, limits: CallLimits, shortens: boolean): Promise<RenewReply>;
   renewed(tookMs: number): void;
   unknown(error: unknown): void;
   lost(reason: LeaseLostReason): void;
@@ -49,6 +52,10 @@ export class Watchdog implements Renewing, Timed {
   place = -1;
   private until: number;
   private failures = 0;
+  /** The number of the latest renewal. Earlier ones are not retried. */
+  private latest = 0;
+  /** The shortest ttl that a stray copy of a shortening renewal may still set. No later renewal counts for longer. */
+  private capMs = Number.POSITIVE_INFINITY;
   private inFlight: Promise<RenewOutcome> | undefined;
   /** When the validity will end if the renewal that is in flight succeeds. */
   private untilIfRenewed = Number.NEGATIVE_INFINITY;
@@ -67,7 +74,7 @@ export class Watchdog implements Renewing, Timed {
     this.until = Math.min(validUntil(watch.startedAt, watch.leaseMs), watch.endsAt);
     this.renews = watch.renew;
     this.renewAt = this.renewalAfter(watch.startedAt, watch.leaseMs);
-    if (watch.renew) renewals.add(this);
+    renewals.add(this);
     this.arm();
   }
 
@@ -77,18 +84,6 @@ export class Watchdog implements Renewing, Timed {
 
   get isRenewing(): boolean {
     return this.renews;
-  }
-
-  /**
-   * A hand-off writes a shorter lease than was asked for. If this is one, sends the renewal that extends it to the full ttl, and returns
-   * true.
-   */
-  fill(): boolean {
-    const { startedAt, endsAt } = this.watch;
-    if (!this.renews || this.until >= Math.min(validUntil(startedAt, this.ttlMs), endsAt)) return false;
-    this.queued();
-    void this.renewNow();
-    return true;
   }
 
   /** When the validity ends; minus infinity once the lease is over. */
@@ -120,9 +115,36 @@ export class Watchdog implements Renewing, Timed {
     this.checkUnlessRenewing();
     if (this.stopped) return Promise.resolve('lost');
     if (this.inFlight !== undefined && ttlMs === this.ttlMs) return this.inFlight;
+    const isLower = ttlMs < this.ttlMs;
     this.ttlMs = ttlMs;
     const before = this.inFlight;
-    return this.keep(before?.then(() => this.attempt(ttlMs)) ?? this.attempt(ttlMs));
+    return this.keep(before?.then(() => this.attempt(ttlMs, isLower)) ?? this.attempt(ttlMs, isLower));
+  }
+
+  /** @internal */
+  refresh(): Promise<unknown> {
+    return this.renews ? this.renewNow() : this.verify();
+  }
+
+  /** Sets the expiry for the process that adopts the lease. This is the last renewal. */
+  handOver(ttlMs = this.ttlMs): Promise<RenewReply> {
+    const watched = this.watched();
+    this.latest++;
+    return watched.renew(this.withinMaxHold(ttlMs), watched.limits(Number.POSITIVE_INFINITY), true);
+  }
+
+  /** Finds out whether the server still has the lease. A renewal for 1 ms extends nothing. */
+  private async verify(): Promise<void> {
+    const watched = this.watched();
+    const reply = await watched.renew(1, watched.limits(this.until), false).catch(() => 'unknown');
+    this.checkUnlessRenewing();
+    if (this.stopped || reply === 'renewed') return;
+    if (reply === 'unknown') this.retryLater();
+    else this.lose('lost');
+  }
+
+  private withinMaxHold(ttlMs: number): number {
+    return Math.min(ttlMs, leaseToCover(this.watch.endsAt - this.clock.now()));
   }
 
   private keep(asked: Promise<RenewOutcome>): Promise<RenewOutcome> {
@@ -137,7 +159,6 @@ export class Watchdog implements Renewing, Timed {
   stopRenewing(): void {
     this.renews = false;
     this.renewAt = Number.POSITIVE_INFINITY;
-    this.renewals.delete(this);
     if (!this.stopped) this.arm();
   }
 
@@ -147,22 +168,25 @@ export class Watchdog implements Renewing, Timed {
     return startedAt + (renewEveryMs < leaseMs ? renewEveryMs : leaseMs / 3);
   }
 
-  private async attempt(ttlMs: number): Promise<RenewOutcome> {
+  /** @param isLower whether the user has just lowered the ttl */
+  private async attempt(ttlMs: number, isLower: boolean): Promise<RenewOutcome> {
     if (this.stopped) return 'lost';
     const askedAt = this.clock.now();
-    const leaseMs = Math.min(ttlMs, leaseToCover(this.watch.endsAt - askedAt));
-    this.renewalSent(askedAt, leaseMs);
-    return await this.outcomeOf({ askedAt, leaseMs, reply: this.watched().renew(leaseMs, this.until) });
-  }
-
-  /**
-   * With `localTurns`, the previous caller may have sent a renewal of the same lease that is still in flight. Its answer counts for this
-   * one.
-   */
-  follow(sent: SentRenewal): void {
-    this.renewalSent(sent.askedAt, sent.leaseMs);
-    this.queued();
-    this.keep(this.outcomeOf(sent));
+    const leaseMs = this.withinMaxHold(ttlMs);
+    const validMs = Math.min(leaseMs, this.capMs);
+    const shortens = isLower && validUntil(askedAt, leaseMs) < this.until;
+    this.renewalSent(askedAt, validMs);
+    const watched = this.watched();
+    const number = ++this.latest;
+    const limits = watched.limits(this.until, () => this.latest !== number);
+    try {
+      const reply = await watched.renew(leaseMs, limits, shortens);
+      if (shortens && limits.wasResent()) this.capMs = validMs;
+      return this.answered(reply, askedAt, validMs);
+    } catch (error) {
+      if (shortens) this.capMs = validMs;
+      return this.failed(error);
+    }
   }
 
   private renewalSent(askedAt: number, leaseMs: number): void {
@@ -171,14 +195,6 @@ export class Watchdog implements Renewing, Timed {
     if (this.untilIfRenewed < this.until) {
       this.until = this.untilIfRenewed;
       this.arm();
-    }
-  }
-
-  private async outcomeOf({ askedAt, leaseMs, reply }: SentRenewal): Promise<RenewOutcome> {
-    try {
-      return this.answered(await reply, askedAt, leaseMs);
-    } catch (error) {
-      return this.failed(error);
     }
   }
 
@@ -206,10 +222,15 @@ export class Watchdog implements Renewing, Timed {
     if (this.stopped) return 'lost';
     // Somebody has replaced the key by a value of another type.
     if (error instanceof WrongTypeError) return this.lose('lost');
-    if (this.renews) this.renewAt = this.clock.now() + backoffMs(this.failures++, RETRY, Math.random());
-    this.arm();
+    if (this.renews) this.retryLater();
     this.watched().unknown(error);
     return 'unknown';
+  }
+
+  private retryLater(): void {
+    const delayMs = backoffMs(this.failures++, RETRY, Math.random());
+    this.renewAt = this.clock.now() + Math.min(delayMs, this.ttlMs / 20);
+    this.arm();
   }
 
   private lose(reason: LeaseLostReason): RenewOutcome {

@@ -1,7 +1,8 @@
 -- Takes several free locks in one step, or none of them. All get the same token, which is greater than every fence. If a lock has waiters, they go first.
 -- KEYS[1] lock
 -- KEYS[2] fence
--- KEYS[3] queue   and the same of each further lock
+-- KEYS[3] queue
+-- KEYS[4] offers  and the same of each further lock
 -- ARGV[1] holderId
 -- ARGV[2] ttlMs
 -- Returns {'granted' or 'yours', token, leaseMs}; or, for the first lock that is taken, {'busy', remainingMs, foreign, number}; all strings
@@ -9,33 +10,34 @@ local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 local token = tonumber(now)
 local mine, all = 0, nil
-for i = 1, #KEYS, 3 do
+for i = 1, #KEYS, 4 do
   local value = redis.call('get', KEYS[i])
   if not value and redis.call('exists', KEYS[i + 2]) == 1 then
     local function serve(KEYS)
       --! fence
+      --! offers
       --! hand-off
       handOff(nil, now)
     end
-    serve({ KEYS[i], KEYS[i + 1], KEYS[i + 2] })
+    serve({ KEYS[i], KEYS[i + 1], KEYS[i + 2], KEYS[i + 3] })
     value = redis.call('get', KEYS[i])
   end
   local isMine = value and string.sub(value, 1, #ARGV[1]) == ARGV[1]
   if isMine then
-    mine, all = mine + 3, { 'yours', string.sub(value, #ARGV[1] + 2), tostring(redis.call('pttl', KEYS[i])) }
+    mine, all = mine + 4, { 'yours', string.sub(value, #ARGV[1] + 2), tostring(redis.call('pttl', KEYS[i])) }
   elseif value or redis.call('exists', KEYS[i + 2]) == 1 then
     local foreign = (value and string.sub(value, 1, 4) ~= 'hf1-') and '1' or '0'
-    return { 'busy', tostring(redis.call('pttl', KEYS[i])), foreign, tostring((i + 2) / 3) }
+    return { 'busy', tostring(redis.call('pttl', KEYS[i])), foreign, tostring((i + 3) / 4) }
   end
   local last = redis.call('zrange', KEYS[i + 1], 0, 0, 'withscores')[2]
   token = math.max(token, (tonumber(last) or 0) + 1)
 end
 if mine == #KEYS then return all end
 token = string.format('%.0f', token)
-for i = 1, #KEYS, 3 do
+for i = 1, #KEYS, 4 do
   if redis.call('zadd', KEYS[i + 1], token, 'alone') == 1 then redis.call('zrem', KEYS[i + 1], 'queued') end
   redis.call('pexpire', KEYS[i + 1], 1200000)
 end
 -- The locks are written last, so that a script that the server refuses half-way (memory, rights) leaves nobody holding one.
-for i = 1, #KEYS, 3 do redis.call('set', KEYS[i], ARGV[1] .. ':' .. token, 'px', ARGV[2]) end
+for i = 1, #KEYS, 4 do redis.call('set', KEYS[i], ARGV[1] .. ':' .. token, 'px', ARGV[2]) end
 return { 'granted', token, ARGV[2] }

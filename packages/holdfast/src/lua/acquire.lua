@@ -3,6 +3,7 @@
 -- KEYS[1] lock
 -- KEYS[2] fence
 -- KEYS[3] queue
+-- KEYS[4] offers
 -- ARGV[1] holderId      the lock's value is holderId:token
 -- ARGV[2] ttlMs
 -- ARGV[3] member        how this waiter stands in the queue; '' = does not wait
@@ -27,16 +28,21 @@ local waits = ARGV[3] ~= ''
 local value = redis.call('get', KEYS[1])
 local mine = value and string.sub(value, 1, #ARGV[1]) == ARGV[1]
 
--- A hand-off has made this waiter the holder, but the message was lost.
+--! alive
+if waits then markAlive(KEYS[4], ARGV[3]) end
+
+-- The waiter confirms an offer, or has missed the message of its grant. This never shortens the lease: a delayed poll may arrive after a renewal.
 if mine and waits then
   redis.call('zrem', KEYS[3], ARGV[3])
-  return { 'yours', string.sub(value, #ARGV[1] + 2), redis.call('pttl', KEYS[1]) }
+  redis.call('pexpire', KEYS[1], string.format('%.0f', math.max(ARGV[2], redis.call('pttl', KEYS[1]))))
+  return { 'yours', string.sub(value, #ARGV[1] + 2), ARGV[2] }
 end
 
 if not value or mine then
   --! fence
   local served = 'empty'
   if redis.call('exists', KEYS[3]) == 1 then
+    --! offers
     --! hand-off
     if waits and ticket ~= '' then redis.call('zadd', KEYS[3], 'nx', ticket, ARGV[3]) end
     served = handOff(nil, now, ARGV[1])

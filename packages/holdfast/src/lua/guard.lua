@@ -8,11 +8,11 @@
 -- ARGV[3] number     of this call, from 1
 -- ARGV beyond        of each command: its name, how many keys, how many arguments, the arguments
 -- Returns {'done', 'ok' or 'error', reply, …} with one pair for each command, or {'lost'}, {'expired'}, {'again'}
+local whose, last = string.match(redis.call('get', KEYS[2]) or '', '^(%S+) (%d+)$')
+if whose == ARGV[1] and tonumber(last) >= tonumber(ARGV[3]) then return { 'again' } end
 local value = redis.call('get', KEYS[1])
 if value ~= ARGV[1] then return { value and 'lost' or 'expired' } end
 if redis.call('pttl', KEYS[1]) <= tonumber(ARGV[2]) then return { 'expired' } end
-local whose, last = string.match(redis.call('get', KEYS[2]) or '', '^(%S+) (%d+)$')
-if whose == ARGV[1] and tonumber(last) >= tonumber(ARGV[3]) then return { 'again' } end
 redis.call('set', KEYS[2], ARGV[1] .. ' ' .. ARGV[3], 'px', 86400000)
 local replies, key, arg = { 'done' }, 3, 4
 while arg <= #ARGV do

@@ -1,6 +1,7 @@
 -- Takes a lease when it fits and nobody was there before; else joins the queue, or says how it stands.
 -- KEYS[1] leases
 -- KEYS[2] turns
+-- KEYS[3] offers
 -- ARGV[1] holderId
 -- ARGV[2] mode       'r' = reads, 'u' = may upgrade, 'w' = writes
 -- ARGV[3] ttlMs
@@ -27,13 +28,18 @@ end
 
 --! read-write-change
 --! read-write-drop
+--! offers
 --! read-write-serve
 local waits = ARGV[4] ~= ''
--- A command that was sent twice, or a hand-off whose message got lost.
+--! alive
+if waits then markAlive(KEYS[3], ARGV[4]) end
+-- The confirmation of an offer, a resent command, or a missed grant. As in acquire.lua, this never shortens the lease.
 local has, endsUs, token = find(holder)
 if has and endsUs > nowUs then
   if waits then redis.call('zrem', KEYS[2], ARGV[4]) end
-  return { 'yours', token, tostring(math.ceil((endsUs - nowUs) / 1000)) }
+  redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
+  redis.call('zadd', KEYS[1], 'xx', 'gt', nowUs + ARGV[3] * 1000, holder .. ' ' .. has)
+  return { 'yours', token, ARGV[3] }
 end
 if has then leave(holder, has) end
 

@@ -2,6 +2,7 @@
 -- which may be what those behind it waited for.
 -- KEYS[1] leases
 -- KEYS[2] turns
+-- KEYS[3] offers
 -- ARGV[1] holderId   '' = nobody: only serves the queue
 -- ARGV[2] token      '' when a waiter that gives up never heard it
 -- ARGV[3] member     '' = was not in the queue
@@ -11,7 +12,11 @@
 -- waiters on the caller's own channel would have been told
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
-if ARGV[3] ~= '' then redis.call('zrem', KEYS[2], ARGV[3]) end
+if ARGV[3] ~= '' then
+  --! alive
+  redis.call('zrem', KEYS[2], ARGV[3])
+  markAlive(KEYS[3], ARGV[3])
+end
 local meta = redis.call('zmscore', KEYS[1], '#weight', '#token')
 local weight, lastToken = tonumber(meta[1]), -(tonumber(meta[2]) or 0)
 if not weight then return { 'expired' } end
@@ -33,6 +38,7 @@ if redis.call('exists', KEYS[2]) == 0 then return { status } end
 
 --! read-write-change
 --! read-write-drop
+--! offers
 --! read-write-serve
 local more = dropEnded()
 local near = { channel = ARGV[5] }

@@ -4,6 +4,7 @@
 -- ARGV[2] token
 -- ARGV[3] ttlMs
 -- ARGV[4] writes     '1' = only as a writer; an upgrade may have been lost in a fail-over
+-- ARGV[5] shortens  optional; without it, a later end stays
 -- Returns 'renewed' or 'expired' (nobody's)
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
@@ -14,5 +15,5 @@ if ARGV[4] == '1' and mode ~= 'w' then return 'expired' end
 if not mode or tonumber(endsUs) <= nowUs or tonumber(of[4]) ~= -ARGV[2] then return 'expired' end
 -- In this order: a server without memory refuses a ZADD, but not behind another write of the same script.
 redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
-redis.call('zadd', KEYS[1], 'xx', nowUs + ARGV[3] * 1000, ARGV[1] .. ' ' .. mode)
+redis.call('zadd', KEYS[1], 'xx', math.max(nowUs + ARGV[3] * 1000, ARGV[5] and 0 or endsUs), ARGV[1] .. ' ' .. mode)
 return 'renewed'

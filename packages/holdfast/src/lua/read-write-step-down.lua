@@ -1,6 +1,7 @@
 -- Makes a lease less than it is, without a gap, and serves the queue: a reader, or, where an upgrade is taken back, what it was before.
 -- KEYS[1] leases
 -- KEYS[2] turns
+-- KEYS[3] offers
 -- ARGV[1] holderId
 -- ARGV[2] token      of the lease
 -- ARGV[3] number     of the attempt to upgrade that is taken back; '' = becomes a reader
@@ -31,6 +32,7 @@ local status = mine and 'done' or 'gone'
 if redis.call('exists', KEYS[2]) == 0 then return { status } end
 
 --! read-write-drop
+--! offers
 --! read-write-serve
 local more = dropEnded()
 local near = { channel = ARGV[6] }

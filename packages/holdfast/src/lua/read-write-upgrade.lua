@@ -25,6 +25,8 @@ local leaseMs = tostring(math.floor((endsUs - nowUs) / 1000))
 local more = dropEnded()
 if mode == 'w' or alone() then
   if waits then redis.call('zrem', KEYS[2], ARGV[4]) end
+  -- Always a write, so that a WAIT on this connection also covers an upgrade that a release has granted.
+  redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
   if mode == 'w' and again then return { 'yours', string.sub(meta[3], 2), leaseMs } end
   return { 'granted', upgrade(holder, mode, endsUs, ARGV[3]), leaseMs }
 end

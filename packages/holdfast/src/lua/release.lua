@@ -3,6 +3,7 @@
 -- KEYS[1] lock
 -- KEYS[2] fence
 -- KEYS[3] queue
+-- KEYS[4] offers
 -- ARGV[1] value    holderId:token, or the holderId alone when a waiter that gives up never heard its token
 -- ARGV[2] own      optional; the caller's channel, if it waits for the answer there; '' = none
 -- ARGV[3] member   optional; '' = none
@@ -11,7 +12,11 @@
 -- ARGV[6] next     optional; a waiter of the caller's process, who gets it before the first one
 -- Returns 'released', 'given', 'mute', 'more' (still held: call again), 'lost' (somebody else holds it) or 'expired' (nobody holds it). If it was
 -- handed to a waiter on the caller's own channel, returns the message that would have been published
-if ARGV[3] and ARGV[3] ~= '' then redis.call('zrem', KEYS[3], ARGV[3]) end
+if ARGV[3] and ARGV[3] ~= '' then
+  --! alive
+  redis.call('zrem', KEYS[3], ARGV[3])
+  markAlive(KEYS[4], ARGV[3])
+end
 local value = redis.call('get', KEYS[1])
 -- A holderId without a token matches its lease. Any other value, also that of another library, has to match as a whole.
 if value ~= ARGV[1] and (not value or string.match(value, '^(hf1%-[^:]*):') ~= ARGV[1]) then
@@ -37,6 +42,7 @@ end
 
 -- From here on somebody waits. The functions are defined only now, because a definition takes time even if it is not called.
 --! fence
+--! offers
 --! hand-off
 local time = redis.call('time')
 local served, told = handOff(first, time[1] .. string.sub('00000' .. time[2], -6), nil, ARGV[4], ARGV[2])

@@ -2,8 +2,9 @@
 -- KEYS[1] lock
 -- ARGV[1] value     holderId:token
 -- ARGV[2] ttlMs
+-- ARGV[3] shortens  optional; without it, a later end stays
 -- Returns 'renewed', 'lost' (another's) or 'expired' (nobody's)
 local value = redis.call('get', KEYS[1])
 if value ~= ARGV[1] then return value and 'lost' or 'expired' end
-redis.call('pexpire', KEYS[1], ARGV[2])
+if ARGV[3] or redis.call('pttl', KEYS[1]) <= tonumber(ARGV[2]) then redis.call('pexpire', KEYS[1], ARGV[2]) end
 return 'renewed'

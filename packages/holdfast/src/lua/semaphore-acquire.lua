@@ -1,6 +1,7 @@
 -- Takes permits when so many are free and nobody was there before; else joins the queue, or says how it stands.
 -- KEYS[1] permits
 -- KEYS[2] waiters
+-- KEYS[3] offers
 -- ARGV[1] holderId
 -- ARGV[2] permits
 -- ARGV[3] ttlMs
@@ -36,17 +37,22 @@ end
 --! leave
 --! ask-anew
 --! ask-cooling
+--! offers
 --! serve
 local waits = ARGV[6] ~= ''
--- A command that was sent twice, or a hand-off whose message got lost.
+--! alive
+if waits then markAlive(KEYS[3], ARGV[6]) end
+-- The confirmation of an offer, a resent command, or a missed grant. As in acquire.lua, this never shortens the lease.
 if endsUs and endsUs > nowUs then
   if waits then redis.call('zrem', KEYS[2], ARGV[6]) end
+  redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
+  redis.call('zadd', KEYS[1], 'xx', 'gt', nowUs + ARGV[3] * 1000, holder .. ' ' .. permits)
   local taken = {}
   for i = 1, ARGV[5] == '1' and permits or 0 do
     taken[i] = redis.call('zscore', KEYS[1], '^' .. holder .. ' ' .. i) - 4000000
   end
   local token = string.sub(redis.call('zscore', KEYS[1], '=' .. holder), 2)
-  return { 'yours', limit, token, tostring(math.ceil((endsUs - nowUs) / 1000)), table.concat(taken, ',') }
+  return { 'yours', limit, token, ARGV[3], table.concat(taken, ',') }
 end
 if endsUs then leave(holder, permits, ARGV[5] == '1') end
 

@@ -1,6 +1,7 @@
 -- Sets the limit, and serves the queue. Kept for 30 days, whatever is used meanwhile.
 -- KEYS[1] permits
 -- KEYS[2] waiters
+-- KEYS[3] offers
 -- ARGV[1] limit
 -- Returns how the queue was served ('more' = call again, '' = nobody waits)
 local time = redis.call('time')
@@ -18,6 +19,7 @@ if redis.call('exists', KEYS[2]) == 0 then return '' end
 --! take
 --! ask-anew
 --! ask-cooling
+--! offers
 --! serve
 local more = dropEnded()
 local served = serve()

@@ -2,6 +2,7 @@
 -- leaves the queue, which may be what those behind it waited for.
 -- KEYS[1] permits
 -- KEYS[2] waiters
+-- KEYS[3] offers
 -- ARGV[1] holderId   '' = nobody: only serves the queue
 -- ARGV[2] permits
 -- ARGV[3] token      '' when a waiter that gives up never heard it
@@ -14,7 +15,11 @@
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 local nowUs = tonumber(now)
-if ARGV[5] ~= '' then redis.call('zrem', KEYS[2], ARGV[5]) end
+if ARGV[5] ~= '' then
+  --! alive
+  redis.call('zrem', KEYS[2], ARGV[5])
+  markAlive(KEYS[3], ARGV[5])
+end
 local meta = redis.call('zmscore', KEYS[1], '#held', ARGV[1] .. ' ' .. ARGV[2], '=' .. ARGV[1])
 local held = tonumber(meta[1])
 local mine = meta[2] and (ARGV[3] == '' or tonumber(meta[3]) == -ARGV[3])
@@ -39,6 +44,7 @@ if not limit then return { status } end
 --! take
 --! ask-anew
 --! ask-cooling
+--! offers
 --! serve
 local more = dropEnded()
 local near = { channel = ARGV[7] }

@@ -4,6 +4,7 @@
 -- ARGV[2] permits
 -- ARGV[3] token
 -- ARGV[4] ttlMs
+-- ARGV[5] shortens  optional; without it, a later end stays
 -- Returns 'renewed' or 'expired' (nobody's)
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
@@ -12,5 +13,5 @@ local lease = redis.call('zmscore', KEYS[1], member, '=' .. ARGV[1])
 if not lease[1] or tonumber(lease[1]) <= nowUs or tonumber(lease[2]) ~= -ARGV[3] then return 'expired' end
 -- In this order: a server without memory refuses a ZADD, but not behind another write of the same script.
 redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
-redis.call('zadd', KEYS[1], 'xx', nowUs + ARGV[4] * 1000, member)
+redis.call('zadd', KEYS[1], 'xx', math.max(nowUs + ARGV[4] * 1000, ARGV[5] and 0 or lease[1]), member)
 return 'renewed'

@@ -15,5 +15,5 @@ local first = 1 - (lease[3] or lease[2])
 local last = string.format('%.0f', first + ARGV[5] - 1)
 -- In this order: a server without memory refuses a ZADD, but not behind another write of the same script.
 redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
-redis.call('zadd', KEYS[1], nowUs + ARGV[4] * 1000, member, '-' .. last, '#token')
+redis.call('zadd', KEYS[1], math.max(nowUs + ARGV[4] * 1000, lease[1]), member, '-' .. last, '#token')
 return string.format('%.0f', first)

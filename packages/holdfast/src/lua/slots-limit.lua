@@ -1,6 +1,7 @@
 -- Sets the limit at this node, unless a later one is there, and serves those that a higher one lets in.
 -- KEYS[1] permits
 -- KEYS[2] waiters
+-- KEYS[3] offers
 -- ARGV[1] limit
 -- ARGV[2] stamp     orders the limits; the waiters' token
 -- ARGV[3] version   optional; this is what other nodes have, with that version ('' = none), and nobody is served
@@ -17,6 +18,7 @@ redis.call('pexpire', KEYS[1], 2592000000)
 if version > 0 then redis.call('hset', KEYS[1], 'version', ARGV[3]) end
 if ARGV[3] then return 'set' end
 --! slots
+--! offers
 --! serve-slots
 serve('', ARGV[2])
 return 'set'

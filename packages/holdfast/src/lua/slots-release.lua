@@ -1,6 +1,7 @@
 -- Gives slots back if they are still this holder's, to the next waiters where their slots are free.
 -- KEYS[1] permits
 -- KEYS[2] waiters
+-- KEYS[3] offers
 -- ARGV[1] value       holderId:token, or the holderId alone for all slots of one acquire
 -- ARGV[2] stamp       what a waiter gets as its token; '' = nobody is served (see retract.lua)
 -- ARGV[3] member      leaves the queue; '' = none
@@ -12,10 +13,15 @@ local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 local limit = tonumber(string.match(redis.call('hget', KEYS[1], 'limit') or '', '^%d+')) or 0
 --! slots
+--! offers
 --! serve-slots
 --! nobody
 --! ask-anew
-if ARGV[3] ~= '' then redis.call('zrem', KEYS[2], ARGV[3]) end
+if ARGV[3] ~= '' then
+  --! alive
+  redis.call('zrem', KEYS[2], ARGV[3])
+  markAlive(KEYS[3], ARGV[3])
+end
 local holder, token = string.match(ARGV[1], '^([^:]+):?(%d*)$')
 local outcome = 'expired'
 for slot in slotsOf(holder) do

@@ -2,6 +2,7 @@
 -- queue when not all are accepted. Whoever stands in the queue comes first.
 -- KEYS[1] permits
 -- KEYS[2] waiters
+-- KEYS[3] offers
 -- ARGV[1] holderId
 -- ARGV[2] ttlMs
 -- ARGV[3] stamp         becomes the fencing token of the slots that a majority accepts
@@ -35,6 +36,7 @@ if not limit or permits > limit then
   return answer
 end
 --! slots
+--! offers
 --! serve-slots
 -- What an earlier attempt or a release gave it here has found no majority, or it would not ask any more.
 for slot in slotsOf(ARGV[1]) do
@@ -42,6 +44,8 @@ for slot in slotsOf(ARGV[1]) do
   if tonumber(its) < tonumber(ARGV[3]) then drop(slot, ARGV[1]) end
 end
 local waits = ARGV[7] ~= ''
+--! alive
+if waits then markAlive(KEYS[3], ARGV[7]) end
 local served = 'empty'
 if redis.call('exists', KEYS[2]) == 1 then
   if waits then redis.call('zadd', KEYS[2], 'nx', ARGV[8], ARGV[7]) end

@@ -3,6 +3,7 @@
 -- KEYS[1] lock
 -- KEYS[2] fence
 -- KEYS[3] queue
+-- KEYS[4] offers
 -- ARGV[1] holderId
 -- ARGV[2] ttlMs
 -- ARGV[3] stamp         becomes the fencing token when a majority accepts it; the lock's value is holderId:stamp
@@ -11,8 +12,11 @@
 -- ARGV[6] queueTtlMs
 -- Returns {'yes', nowUs, kept} (kept for it until now), {'stale', nowUs, fence} or {'held', nowUs, who, remainingMs, foreign, rank, isNew}; all strings
 --! fence
+--! offers
 --! hand-off
 local waits = ARGV[4] ~= ''
+--! alive
+if waits then markAlive(KEYS[4], ARGV[4]) end
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 local value = redis.call('get', KEYS[1])

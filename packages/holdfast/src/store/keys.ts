@@ -18,6 +18,8 @@ export interface LockKeys {
   readonly fence: string;
   /** A sorted set: waiters by ticket. */
   readonly queue: string;
+  /** A sorted set: processes with an unconfirmed offer (see `lua/parts/offers.lua`). */
+  readonly offers: string;
 }
 
 export interface SemaphoreKeys {
@@ -26,6 +28,8 @@ export interface SemaphoreKeys {
   readonly permits: string;
   /** A sorted set: waiters by ticket. */
   readonly waiters: string;
+  /** A sorted set: processes with an unconfirmed offer (see `lua/parts/offers.lua`). */
+  readonly offers: string;
 }
 
 export interface ReadWriteKeys {
@@ -34,6 +38,8 @@ export interface ReadWriteKeys {
   readonly leases: string;
   /** A sorted set: waiters by ticket. */
   readonly turns: string;
+  /** A sorted set: processes with an unconfirmed offer (see `lua/parts/offers.lua`). */
+  readonly offers: string;
 }
 
 export interface KeyRules {
@@ -46,7 +52,7 @@ export interface KeyRules {
 export function lockKeys(name: string, rules: KeyRules): LockKeys {
   const lock = mainKey(name, rules);
   const helper = helperKeys(lock, rules);
-  return { name, lock, fence: helper('fence'), queue: helper('queue') };
+  return { name, lock, fence: helper('fence'), queue: helper('queue'), offers: helper('offers') };
 }
 
 /**
@@ -55,12 +61,14 @@ export function lockKeys(name: string, rules: KeyRules): LockKeys {
  */
 export function semaphoreKeys(name: string, rules: KeyRules): SemaphoreKeys {
   const permits = mainKey(name, rules);
-  return { name, permits, waiters: helperKeys(permits, rules)('waiters') };
+  const helper = helperKeys(permits, rules);
+  return { name, permits, waiters: helper('waiters'), offers: helper('offers') };
 }
 
 export function readWriteKeys(name: string, rules: KeyRules): ReadWriteKeys {
   const leases = mainKey(name, rules);
-  return { name, leases, turns: helperKeys(leases, rules)('turns') };
+  const helper = helperKeys(leases, rules);
+  return { name, leases, turns: helper('turns'), offers: helper('offers') };
 }
 
 function mainKey(name: string, { prefix }: KeyRules): string {
@@ -98,14 +106,14 @@ export function waitsKey(digest: string, prefix: string): string {
 
 /**
  * The channel on which a process gets the messages about its grants. There is one for each process; in a cluster one for each process and
- * slot, since a sharded channel belongs to a slot.
+ * slot, since a sharded channel belongs to a slot. The suffix `:c` tells the scripts that this process confirms offers.
  */
 export function grantChannel(clientId: string, mainKey: string, rules: KeyRules, sharded: boolean): string {
   const base = `${rules.prefix}${RESERVED}`;
-  if (!sharded) return `${base}grants:${clientId}`;
+  if (!sharded) return `${base}grants:${clientId}:c`;
   const slot = keySlot(rules.clientPrefix + mainKey);
   const group = `{${tagOfSlot(slot)}}`;
   // The client adds its prefix only to keys. So if both prefixes have a hash tag, the instance's tag counts for channels, but not for keys.
   const misled = hashTag(base) !== undefined && keySlot(base) !== slot;
-  return `${misled ? `${group}:${base}` : `${base}${group}:`}grants:${clientId}`;
+  return `${misled ? `${group}:${base}` : `${base}${group}:`}grants:${clientId}:c`;
 }

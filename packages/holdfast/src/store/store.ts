@@ -19,6 +19,8 @@ export interface AcquireRequest {
   readonly crowded?: boolean | undefined;
   /** The place in the queue that an earlier answer told. The waiter gets it again if the queue was lost meanwhile. */
   readonly ticket?: string | undefined;
+  /** The offer that this request confirms. */
+  readonly offer?: Pick<GrantedReply, 'fencingToken' | 'slots'> | undefined;
 }
 
 /** What a refused acquire learns about the lease in its way (of a semaphore: the one that ends first). */
@@ -31,7 +33,7 @@ interface InTheWay {
   readonly namesake?: boolean;
 }
 
-/** `granted` just now; `yours`: this holderId held it already, since a command was sent twice or a message got lost. */
+/** `granted` just now; `yours`: this holderId had it already (an offer, a resent command, a lost message). */
 export interface GrantedReply {
   readonly status: 'granted' | 'yours';
   readonly fencingToken: number;
@@ -87,6 +89,10 @@ export interface CallLimits {
   readonly resent?: (() => void) | undefined;
 }
 
+export interface TrackedLimits extends CallLimits {
+  wasResent(): boolean;
+}
+
 /**
  * What a store offers to be acquired, waited for, renewed and released: a lock, a number of permits of a semaphore, one side of a read-write lock,
  * an upgrade, or several locks in one step.
@@ -122,7 +128,8 @@ export interface Acquirable extends Subject {
    * @param takenMs its place stays taken for so long, by nobody, and those who wait are told to ask again
    */
   release(value: string, limits: CallLimits, entry?: QueueEntry, takenMs?: number): Promise<ReleaseReply>;
-  renew(value: string, ttlMs: number, limits: CallLimits): Promise<RenewReply>;
+  /** Makes the lease last for at least `ttlMs` from now, so renewals may be applied in any order. With `shortens`, for exactly `ttlMs`. */
+  renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply>;
   /**
    * Renews, and keeps so many tokens for the holder, above all that were given out so far. Where it is missing, a lease cannot be passed on within a process.
    */
@@ -329,10 +336,8 @@ export interface Store {
   listen(events: Listener): Promise<Subscriber>;
   /** Proves that a release reaches whoever listens on `channel` for a grant of `key`; rejects with what the server says against it. */
   probe(channel: string, key: string, limits: CallLimits): Promise<void>;
-  /** Writes now what was gathered in this turn. */
-  flush(): void;
-  /** As of a client: writes only at the end of the turn. */
-  readonly writesLate: boolean;
+  /** In this process, without a connection. */
+  readonly isLocal?: true;
   /** Grows when commands may have been sent twice by the client. */
   readonly drops: number;
   /** Why nothing can work at all, e.g. a closed client; thrown at once. */

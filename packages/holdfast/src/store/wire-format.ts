@@ -30,6 +30,7 @@ export interface GrantMessage {
   readonly fencingToken: number;
   /** The server's clock when the lease began, in µs. */
   readonly startedUs: number;
+  /** 0 for an offer, which the waiter has to confirm: see `lua/parts/offers.lua`. */
   readonly leaseMs: number;
   readonly slots?: readonly number[] | undefined;
 }

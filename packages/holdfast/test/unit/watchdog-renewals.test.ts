@@ -19,7 +19,7 @@ async function renewAll(batchMs: number, ttlMs: number) {
       ttlMs,
       renewAt: 0,
       queued: () => void Object.assign(one, { renewAt: Number.POSITIVE_INFINITY }),
-      renewNow: () => {
+      refresh: () => {
         most = Math.max(most, ++underWay);
         renewed.add(one);
         return new Promise<void>((resolve) => answers.push(resolve));

@@ -8,6 +8,7 @@ function heldFor600Ms() {
   const clock = { ms: performance.now() + 1e9, now: () => clock.ms };
   const reasons: LeaseLostReason[] = [];
   const watched = {
+    limits: (deadlineAt: number) => ({ deadlineAt, wasResent: () => false }),
     renew: async () => 'renewed' as const,
     renewed: () => {},
     unknown: () => {},

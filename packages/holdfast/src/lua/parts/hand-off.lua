@@ -5,6 +5,7 @@
 -- the same stamp. If the stamp is not above the fence, the lock is only reserved for it for a moment, with token 0, and it is told to ask all nodes.
 -- A waiter whose process was not subscribed when it joined has an odd `leaseMs`, and asks at intervals until it is. In its first half second it does not
 -- count as dead: it gets the lock for half a second without a message, and finds that out when it asks.
+-- Other waiters get their full lease or an offer, or are skipped: see offers.lua.
 -- `first` is the waiter that was popped already, if there is one.
 -- Returns 'given', 'self' (the caller was first), 'empty', 'more' (limit reached, call again) or 'mute' (no right to use PUBSUB or PUBLISH; the caller
 -- then frees or takes the lock).
@@ -33,17 +34,16 @@ local function handOff(first, now, self, stamp, own)
     local sharded, ofQuorum = kind == 's' or kind == 'r', kind == 'q' or kind == 'r'
     local answer = channel == own and { own, 1 } or redis.pcall('pubsub', sharded and 'shardnumsub' or 'numsub', channel)
     local listens = answer[2] and answer[2] > 0
-    if listens or (answer[2] and leaseMs % 2 == 1 and now - first[2] < 500000) then
+    local terms = listens and channel ~= own and termsFor(KEYS[4], channel, first[2], leaseMs, now)
+    if terms == 'skip' then
+      redis.pcall(sharded and 'spublish' or 'publish', channel, holder .. ' ask')
+    elseif listens or (answer[2] and leaseMs % 2 == 1 and now - first[2] < 500000) then
       local token = raiseFence(now, listens and stamp, ofQuorum)
-      if not listens then leaseMs = math.min(leaseMs, 500) end
+      if not listens or not token then leaseMs = math.min(leaseMs, 500) end
+      if terms == 'offer' then leaseMs = offer(KEYS[4], channel, leaseMs, now) end
       -- The lock is written first, so that a script that the server refuses half-way has not told anybody that it holds the lock.
-      local message = holder .. ' ask'
-      if token then
-        redis.call('set', KEYS[1], holder .. ':' .. token, 'px', leaseMs)
-        message = table.concat({ holder, token, now, leaseMs }, ' ')
-      else
-        redis.call('set', KEYS[1], holder .. ':0', 'px', math.min(leaseMs, 500))
-      end
+      redis.call('set', KEYS[1], holder .. ':' .. (token or '0'), 'px', leaseMs)
+      local message = token and table.concat({ holder, token, now, terms == 'offer' and '0' or leaseMs }, ' ') or holder .. ' ask'
       if channel == own then return 'given', message end
       if not listens then return 'given' end
       answer = redis.pcall(sharded and 'spublish' or 'publish', channel, message)

@@ -37,14 +37,18 @@ local function serve(self, near)
     local early = listeners and listeners[2] == 0 and leaseMs % 2 == 1 and (nowUs - first[2]) % 1e15 < 500000
     local listens = not listeners or listeners[2] > 0 or early
     if early then leaseMs = math.min(leaseMs, 500) end
+    -- An upgrade leaves the end of its lease as it is, so it needs no offer.
+    local terms = listeners and listeners[2] > 0 and weights[wants] and termsFor(KEYS[3], channel, first[2], leaseMs, nowUs)
+    if terms == 'skip' then now = nil end
     if listens and now == false then return 'full', given end
     redis.call('zrem', KEYS[2], first[1])
     if waiter == self then return 'self', given end
     local text, takeBack = waiter .. ' ask', nil
     if listens and now then
+      if terms == 'offer' then leaseMs = offer(KEYS[3], channel, leaseMs, nowUs) end
       local token, ms
       token, ms, takeBack = grant(waiter, leaseMs, wants)
-      text = table.concat({ waiter, token, string.format('%.0f', nowUs), ms }, ' ')
+      text = table.concat({ waiter, token, string.format('%.0f', nowUs), terms == 'offer' and '0' or ms }, ' ')
     end
     if isNear then near[#near + 1] = text end
     local sent = isNear or early or not listens or redis.pcall(kind == 's' and 'spublish' or 'publish', channel, text)

@@ -32,13 +32,15 @@ local function serve(self, stamp)
     if answer.err then return 'mute', given end
     if answer[2] == 0 and leaseMs % 2 == 1 and nowUs - first[2] < 500000 and not holds(holder) then return 'full', given end
     local waits = answer[2] > 0 and not holds(holder)
-    local free = waits and permits <= limit and freeFor(holder)
+    local terms = waits and termsFor(KEYS[3], channel, first[2], leaseMs, nowUs)
+    local free = waits and terms ~= 'skip' and permits <= limit and freeFor(holder)
     if free and #free < permits then return 'full', given end
     local chosen = free and choose(free, permits, stamp)
     local message = holder .. ' ask'
     if chosen then
+      if terms == 'offer' then leaseMs = offer(KEYS[3], channel, leaseMs, nowUs) end
       for _, slot in ipairs(chosen) do take(slot, holder, stamp, leaseMs) end
-      message = table.concat({ holder, stamp, string.format('%.0f', nowUs), leaseMs, table.concat(chosen, ',') }, ' ')
+      message = table.concat({ holder, stamp, string.format('%.0f', nowUs), terms == 'offer' and '0' or leaseMs, table.concat(chosen, ',') }, ' ')
     end
     redis.call('zrem', KEYS[2], first[1])
     local sent = not waits or redis.pcall(kind == 'r' and 'spublish' or 'publish', channel, message)

@@ -35,7 +35,10 @@ local function serve(self, near)
     local early = listeners and listeners[2] == 0 and leaseMs % 2 == 1 and now - first[2] < 500000
     local listens = not listeners or listeners[2] > 0 or early
     if early then leaseMs = math.min(leaseMs, 500) end
-    if listens and permits <= limit and not fits then
+    local terms = listeners and listeners[2] > 0 and termsFor(KEYS[3], channel, first[2], leaseMs, now)
+    if terms == 'skip' then
+      fits = false
+    elseif listens and permits <= limit and not fits then
       if given > 0 then askCooling() end
       return 'full', given
     end
@@ -43,8 +46,9 @@ local function serve(self, near)
     if holder == self then return 'self', given end
     local text = holder .. ' ask'
     if listens and fits then
+      if terms == 'offer' then leaseMs = offer(KEYS[3], channel, leaseMs, now) end
       local token, taken = take(holder, permits, leaseMs, slotted)
-      text = table.concat({ holder, token, now, leaseMs, taken ~= '' and taken or nil }, ' ')
+      text = table.concat({ holder, token, now, terms == 'offer' and '0' or leaseMs, taken ~= '' and taken or nil }, ' ')
     end
     if isNear then near[#near + 1] = text end
     local sent = isNear or early or not listens or redis.pcall(kind == 's' and 'spublish' or 'publish', channel, text)

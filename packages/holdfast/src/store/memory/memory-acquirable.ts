@@ -13,7 +13,7 @@ import type {
   Reserved,
 } from '../store.ts';
 import type { MemoryServer } from './memory-server.ts';
-import { type Claim, type Grant, leftMs, serverUs, type WeightedSemaphore } from './weighted-semaphore.ts';
+import { type Claim, type Grant, serverUs, type WeightedSemaphore } from './weighted-semaphore.ts';
 
 /** A name, and the channel on which one client hears of its grants. */
 export interface MemoryName extends Subject {
@@ -45,7 +45,7 @@ export class MemoryAcquirable implements Acquirable {
     const { state } = this;
     const { holderId, ttlMs, entry, ticket } = request;
     state.limit ??= this.limit;
-    const known = this.grantedTo(holderId);
+    const known = this.grantedTo(holderId, ttlMs);
     if (known !== undefined) {
       state.leave(holderId);
       return { status: 'yours', ...known };
@@ -96,11 +96,11 @@ export class MemoryAcquirable implements Acquirable {
     return this.goneFrom(state);
   }
 
-  async renew(value: string, ttlMs: number): Promise<RenewReply> {
+  async renew(value: string, ttlMs: number, _limits?: unknown, shortens?: boolean): Promise<RenewReply> {
     const { state } = this;
     const lease = state.find(value);
     if (lease === undefined) return this.goneFrom(state);
-    lease.expiresAt = monotonicClock.now() + ttlMs;
+    lease.expiresAt = Math.max(monotonicClock.now() + ttlMs, shortens ? 0 : lease.expiresAt);
     return 'renewed';
   }
 
@@ -140,9 +140,11 @@ export class MemoryAcquirable implements Acquirable {
   }
 
   /** A hand-off may have made this caller the holder while its message is still on the way. */
-  protected grantedTo(holderId: string): Grant | undefined {
+  protected grantedTo(holderId: string, ttlMs: number): Grant | undefined {
     const lease = this.state.leases.get(holderId);
-    return lease && { fencingToken: lease.token, leaseMs: leftMs(lease), slots: lease.slots };
+    if (lease === undefined) return undefined;
+    lease.expiresAt = Math.max(lease.expiresAt, monotonicClock.now() + ttlMs);
+    return { fencingToken: lease.token, leaseMs: ttlMs, slots: lease.slots };
   }
 
   protected claimOf(_request: AcquireRequest): Claim {

@@ -18,8 +18,8 @@ import type { MemoryServer } from './memory-server.ts';
 import { MemoryWaits } from './memory-waits.ts';
 
 export class MemoryStore implements Store {
+  readonly isLocal = true;
   readonly drops = 0;
-  readonly writesLate = false;
   readonly minReplicas = 0;
   readonly waits: MemoryWaits;
   private readonly rules: KeyRules;
@@ -79,8 +79,6 @@ export class MemoryStore implements Store {
   async advice(): Promise<readonly Advice[]> {
     return [];
   }
-
-  flush(): void {}
 
   detach(): void {
     this.server.cards.delete(this.clientId);

@@ -37,12 +37,14 @@ export async function contest<B extends Ballot, V>(
 ): Promise<AcquireReply> {
   const { quorum, proposals } = parts;
   const { clock, stamps } = quorum;
-  const { entry, holderId, ttlMs } = request;
+  const { entry, holderId, ttlMs, offer } = request;
+  // The waiter confirms an offer by a new attempt, which replaces the offer at each node.
+  if (offer !== undefined) proposals.declined(holderId);
   const calledAt = clock.now();
   const unready = quorum.ready(rules.subject, limits);
   if (unready !== undefined) await unready;
   let { ticket } = request;
-  let above = 0;
+  let above = offer?.fencingToken ?? 0;
   let splits = 0;
   let stale = 0;
   let corrections = 0;
@@ -56,7 +58,8 @@ export async function contest<B extends Ballot, V>(
     ticket ??= entry && String(stamp);
     const value = `${holderId}:${stamp}`;
     const plain = stamps.fresh;
-    const ballot = rules.ballot({ holderId, value, ttlMs, stamp, entry, ticket, plain }, last);
+    const offered = last === undefined ? offer?.slots : undefined;
+    const ballot = rules.ballot({ holderId, value, ttlMs, stamp, entry, ticket, plain }, last, offered);
     const attempt = new Attempt(parts, rules, ballot, startedAt, limits);
     const answers = await quorum.ask(attempt);
     const outcome = rules.outcome(answers, ballot);

@@ -36,7 +36,7 @@ export class Proposals {
     if (known !== undefined) known.granted = true;
   }
 
-  /** The grant was given back, so the waiter may propose again. */
+  /** The grant was given back or has to be confirmed, so the waiter may propose again. */
   declined(holderId: string): void {
     const known = this.all.get(holderId);
     if (known !== undefined) known.granted = false;

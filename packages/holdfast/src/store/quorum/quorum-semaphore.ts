@@ -123,8 +123,8 @@ class QuorumPermits implements Acquirable {
     const { limit, limitVersion } = semaphore.limits;
     this.rules = {
       subject: semaphore,
-      ballot: (ballot, last) => {
-        const [slots, storedLimits] = [this.choose(last), semaphore.storedLimits()];
+      ballot: (ballot, last, offered) => {
+        const [slots, storedLimits] = [offered ?? this.choose(last), semaphore.storedLimits()];
         return { ...ballot, limit, limitVersion, permits, slots, storedLimits };
       },
       vote: async (i, ballot, limits) => ballot.storedLimits.collect(i, await node(i).vote(ballot, limits)),
@@ -182,12 +182,12 @@ class QuorumPermits implements Acquirable {
   }
 
   /** Each slot needs a majority of its own. After that, nodes that have lost some of the slots get them back. */
-  async renew(value: string, ttlMs: number, limits: CallLimits): Promise<RenewReply> {
+  async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const { quorum } = this.semaphore.parts;
     const nodeLimits = quorum.nodeLimits(limits, ttlMs);
     const node = (i: number) => this.semaphore.node(i);
     const renewal: Renewal<readonly number[], readonly number[]> = {
-      renew: (i) => node(i).renew(value, ttlMs, nodeLimits),
+      renew: (i) => node(i).renew(value, ttlMs, nodeLimits, shortens),
       confirmed: (answers) => {
         const slots = proposed(answers, (kept) => kept);
         return slots.length >= this.permits ? slots : undefined;

@@ -44,10 +44,6 @@ export class QuorumStore implements Store {
     return this.stores.reduce((sum, { drops }) => sum + drops, 0);
   }
 
-  get writesLate(): boolean {
-    return this.stores.some(({ writesLate }) => writesLate);
-  }
-
   lock(name: string): StoredLock {
     const voters = this.stores.map((store) => store.voter(name));
     return new QuorumLock(name, this.parts, voters);
@@ -120,10 +116,6 @@ export class QuorumStore implements Store {
 
   async replicas(): Promise<number> {
     return 0;
-  }
-
-  flush(): void {
-    for (const store of this.stores) store.flush();
   }
 
   detach(): void {

@@ -21,8 +21,9 @@ export interface Rules<B extends Ballot, V> {
   /**
    * Completes the ballot of the next attempt.
    * @param last the answers to the attempt before it
+   * @param offered the slots of the offer that this attempt confirms
    */
-  ballot(ballot: Ballot, last: readonly Answer<V>[] | undefined): B;
+  ballot(ballot: Ballot, last: readonly Answer<V>[] | undefined, offered?: readonly number[]): B;
   vote(node: number, ballot: B, limits: CallLimits): Promise<V>;
   /** True if a node that votes like this has granted nothing. */
   refused(vote: V): boolean;

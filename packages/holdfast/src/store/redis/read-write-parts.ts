@@ -42,7 +42,7 @@ abstract class Part implements Acquirable {
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply>;
   abstract release(value: string, limits: CallLimits, entry?: QueueEntry): Promise<ReleaseReply>;
-  abstract renew(value: string, ttlMs: number, limits: CallLimits): Promise<RenewReply>;
+  abstract renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply>;
 }
 
 /** One of the three sides: `read`, `upgradeable` or `write`. */
@@ -74,12 +74,12 @@ export class Side extends Part implements StoredSide {
     return this.whole.release(args, limits);
   }
 
-  async renew(value: string, ttlMs: number, limits: CallLimits): Promise<RenewReply> {
+  async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const writes = this.mode === 'write';
-    const reply = await this.whole.renew(value, ttlMs, writes, limits);
+    const reply = await this.whole.renew(value, ttlMs, writes, limits, shortens);
     // A downgrade may have changed the mode in the meantime.
     const downgraded = writes && this.mode !== 'write';
-    return reply === 'expired' && downgraded ? this.renew(value, ttlMs, limits) : reply;
+    return reply === 'expired' && downgraded ? this.renew(value, ttlMs, limits, shortens) : reply;
   }
 
   adopt(

@@ -32,7 +32,7 @@ export class RedisLock implements StoredLock {
   readonly shared = false;
   readonly name: string;
   readonly key: string;
-  readonly threeKeys: readonly string[];
+  readonly scriptKeys: readonly string[];
 
   constructor(
     readonly runner: ScriptRunner,
@@ -45,7 +45,7 @@ export class RedisLock implements StoredLock {
   ) {
     this.name = keys.name;
     this.key = keys.lock;
-    this.threeKeys = [keys.lock, keys.fence, keys.queue];
+    this.scriptKeys = [keys.lock, keys.fence, keys.queue, keys.offers];
   }
 
   get channel(): string {
@@ -88,7 +88,7 @@ export class RedisLock implements StoredLock {
       if (isGrant(reply)) late(reply);
     };
     const call = { limits, subject: this, late: lateGrant };
-    const reply = acquireReply(await this.runner.script(scripts.acquire, this.threeKeys, args, call));
+    const reply = acquireReply(await this.runner.script(scripts.acquire, this.scriptKeys, args, call));
     this.learn(reply);
     return reply;
   }
@@ -120,7 +120,9 @@ export class RedisLock implements StoredLock {
   private async handOver(args: readonly string[], call: Call): Promise<ReleaseReply> {
     // Each call that answers 'more' has dropped 500 dead waiters, so this loop ends.
     for (;;) {
-      const reply = this.heard(String(await this.runner.script(scripts.release, this.threeKeys, args, call)));
+      const reply = this.heard(
+        String(await this.runner.script(scripts.release, this.scriptKeys, args, call)),
+      );
       if (reply !== 'more') return reply;
     }
   }
@@ -165,10 +167,15 @@ export class RedisLock implements StoredLock {
     return String(await this.runner.script(scripts.adoptUndo, [this.key], args, call)) as ReleaseReply;
   }
 
-  async renew(value: string, ttlMs: number, limits: CallLimits): Promise<RenewReply> {
+  async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const call = { limits, subject: this };
     return String(
-      await this.runner.script(scripts.renew, [this.key], [value, String(ttlMs)], call),
+      await this.runner.script(
+        scripts.renew,
+        [this.key],
+        [value, String(ttlMs), ...(shortens ? ['1'] : [])],
+        call,
+      ),
     ) as RenewReply;
   }
 
@@ -190,7 +197,7 @@ export class RedisLock implements StoredLock {
 
   async inspect(limits: CallLimits): Promise<LockState> {
     const call = { limits, subject: this };
-    const reply = (await this.runner.script(scripts.inspect, this.threeKeys, [], call)) as unknown[];
+    const reply = (await this.runner.script(scripts.inspect, this.scriptKeys, [], call)) as unknown[];
     const [state, holder = '', remainingMs, token, queueLength, nowUs] = texts(reply.slice(0, 6));
     const serverUs = Number(nowUs);
     return {

@@ -39,7 +39,7 @@ export class RedisLocks implements StoredLocks {
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
-    const keys = this.locks.flatMap(({ threeKeys }) => threeKeys);
+    const keys = this.locks.flatMap(({ scriptKeys }) => scriptKeys);
     const lateGrant = (raw: unknown) => {
       const reply = acquireReply(raw);
       if (isGrant(reply)) late(reply);
@@ -58,8 +58,11 @@ export class RedisLocks implements StoredLocks {
     return worst(await Promise.all(this.locks.map((lock) => lock.release(value, limits))), RELEASES);
   }
 
-  async renew(value: string, ttlMs: number, limits: CallLimits): Promise<RenewReply> {
-    return worst(await Promise.all(this.locks.map((lock) => lock.renew(value, ttlMs, limits))), RENEWALS);
+  async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
+    return worst(
+      await Promise.all(this.locks.map((lock) => lock.renew(value, ttlMs, limits, shortens))),
+      RENEWALS,
+    );
   }
 }
 

@@ -110,7 +110,7 @@ export class RedisReadWrite implements StoredReadWrite {
     late?: (raw: unknown) => void,
   ): Promise<unknown> {
     const call = { limits, subject: this, late };
-    return this.runner.script(script, [this.keys.leases, this.keys.turns], args, call);
+    return this.runner.script(script, [this.keys.leases, this.keys.turns, this.keys.offers], args, call);
   }
 
   /** Each call that answers 'more' has dropped 500 ended leases or served 500 waiters, so this ends. */
@@ -147,8 +147,14 @@ export class RedisReadWrite implements StoredReadWrite {
     }
   }
 
-  async renew(value: string, ttlMs: number, writes: boolean, limits: CallLimits): Promise<RenewReply> {
-    const args = [...halves(value), String(ttlMs), writes ? '1' : '0'];
+  async renew(
+    value: string,
+    ttlMs: number,
+    writes: boolean,
+    limits: CallLimits,
+    shortens?: boolean,
+  ): Promise<RenewReply> {
+    const args = [...halves(value), String(ttlMs), writes ? '1' : '0', ...(shortens ? ['1'] : [])];
     return String(await this.onLeases(scripts.readWriteRenew, args, limits)) as RenewReply;
   }
 

@@ -108,7 +108,7 @@ export class RedisSemaphore implements StoredSemaphore {
     limits: CallLimits,
     late?: (raw: unknown) => void,
   ): Promise<unknown> {
-    return this.runner.script(script, [this.keys.permits, this.keys.waiters], args, {
+    return this.runner.script(script, [this.keys.permits, this.keys.waiters, this.keys.offers], args, {
       limits,
       subject: this,
       late,
@@ -189,9 +189,9 @@ class Permits implements Acquirable {
     return await this.semaphore.giveBack(args, limits);
   }
 
-  async renew(value: string, ttlMs: number, limits: CallLimits): Promise<RenewReply> {
+  async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const [holderId, token = ''] = valueParts(value);
-    const args = [holderId, String(this.permits), token, String(ttlMs)];
+    const args = [holderId, String(this.permits), token, String(ttlMs), ...(shortens ? ['1'] : [])];
     return String(await this.semaphore.onLeases(scripts.semaphoreRenew, args, limits)) as RenewReply;
   }
 

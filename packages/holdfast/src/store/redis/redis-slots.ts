@@ -132,8 +132,13 @@ export class RedisSlots implements Subject {
   }
 
   /** Returns the slots that this holder still has. */
-  async renew(value: string, ttlMs: number, limits: CallLimits): Promise<readonly number[]> {
-    const args = [value, String(ttlMs)];
+  async renew(
+    value: string,
+    ttlMs: number,
+    limits: CallLimits,
+    shortens?: boolean,
+  ): Promise<readonly number[]> {
+    const args = [value, String(ttlMs), ...(shortens ? ['1'] : [])];
     return parseSlots(String(await this.run(scripts.slotsRenew, args, limits))) ?? [];
   }
 
@@ -206,8 +211,8 @@ export class RedisSlots implements Subject {
   }
 
   private run(script: Script, args: readonly string[], limits: CallLimits): Promise<unknown> {
-    const { permits, waiters } = this.keys;
-    return this.runner.script(script, [permits, waiters], args, { limits, subject: this });
+    const { permits, waiters, offers } = this.keys;
+    return this.runner.script(script, [permits, waiters, offers], args, { limits, subject: this });
   }
 }
 

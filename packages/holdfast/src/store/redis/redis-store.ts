@@ -39,7 +39,6 @@ export interface RedisStoreOptions {
 
 export class RedisStore implements Store {
   protected readonly client: Client;
-  private readonly outgoing: Outgoing;
   protected readonly runner: ScriptRunner;
   private readonly pair: PlainPair;
   protected readonly rules: KeyRules;
@@ -61,7 +60,6 @@ export class RedisStore implements Store {
     this.clientId = clientId;
     this.rules = { prefix, clientPrefix: client.keyPrefix };
     const outgoing = new Outgoing(client, joinable);
-    this.outgoing = outgoing;
     this.neighbours = new Neighbours(client);
     this.runner = new ScriptRunner(client, outgoing, clock, commandTimeoutMs);
     this.pair = new PlainPair(client, outgoing, clock, commandTimeoutMs);
@@ -71,14 +69,6 @@ export class RedisStore implements Store {
 
   get drops(): number {
     return this.client.drops;
-  }
-
-  flush(): void {
-    this.outgoing.flush();
-  }
-
-  get writesLate(): boolean {
-    return this.client.writesLate === true;
   }
 
   /** True if commands arrive in the order in which they are sent, because there is one connection to one server. */

@@ -63,7 +63,7 @@ export class RedisVoter {
     const member = entry === undefined ? '' : lock.member(entry);
     const args = [holderId, String(ttlMs), String(stamp), member, ticket, String(QUEUE_TTL_MS)];
     const call = { limits, subject: lock };
-    const vote = voteOf(texts(await lock.runner.script(scripts.vote, lock.threeKeys, args, call)));
+    const vote = voteOf(texts(await lock.runner.script(scripts.vote, lock.scriptKeys, args, call)));
     if (vote.kind === 'yes') lock.pair.knows(lock.key);
     return vote;
   }
@@ -97,14 +97,14 @@ export class RedisVoter {
   async retract(value: string, entry: QueueEntry, ticket: string, limits: CallLimits): Promise<void> {
     const { lock } = this;
     const args = [value, lock.member(entry), ticket, String(QUEUE_TTL_MS)];
-    await lock.runner.script(scripts.retract, lock.threeKeys, args, { limits, subject: lock });
+    await lock.runner.script(scripts.retract, lock.scriptKeys, args, { limits, subject: lock });
   }
 
   /** Gives the lease to a node that has lost its data, while a majority of the nodes still has it. */
   async topUp(value: string, ttlMs: number, limits: CallLimits): Promise<void> {
     const { lock } = this;
     const [, token = ''] = valueParts(value);
-    const keys = lock.threeKeys.slice(0, 2);
+    const keys = lock.scriptKeys.slice(0, 2);
     await lock.runner.script(scripts.topUp, keys, [value, String(ttlMs), token], {
       limits,
       subject: lock,

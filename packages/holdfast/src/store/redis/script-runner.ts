@@ -7,6 +7,7 @@ import { scripts } from '../../lua/generated.ts';
 import { backoffBefore } from '../../time/backoff.ts';
 import type { Clock } from '../../time/clock.ts';
 import { type Limit, pause } from '../../time/deadline.ts';
+import { keySlot } from '../hash-slot.ts';
 import type { CallLimits } from '../store.ts';
 import { byBody, type Outgoing, type Script } from './outgoing.ts';
 
@@ -35,7 +36,8 @@ interface Trial {
 }
 
 export class ScriptRunner {
-  private readonly known = new Set<Script>();
+  /** The scripts that each node has loaded. */
+  private readonly known = new Map<string | number, Set<Script>>();
   private knownAtDrops = 0;
   /** True if the client is made for one server but has reached a node of a Cluster, so that other nodes have some of the names. */
   misplaced = false;
@@ -52,20 +54,25 @@ export class ScriptRunner {
     const { outgoing } = this;
     const bySha: Send = (limit) => outgoing.call(script, keys, args, limit);
     const withBody: Send = (limit) => outgoing.send(byBody(script.body, keys, args), limit);
-    if (!script.once || this.isKnown(script)) return this.untilAnswered(bySha, call, keys, withBody);
+    const known = script.once && this.loadedAt(keys[0] ?? '');
+    if (known === undefined || known.has(script)) return this.untilAnswered(bySha, call, keys, withBody);
     // If the client keeps the order, the next calls on this connection reach the server after this one.
-    if (this.client.sendPair !== undefined) this.known.add(script);
+    if (this.client.sendPair !== undefined) known.add(script);
     return this.untilAnswered(withBody, call, keys).then((reply) => {
-      this.known.add(script);
+      known.add(script);
       return reply;
     });
   }
 
-  /** Whether the server knows the script, as far as we know. A server that restarts has forgotten its scripts. */
-  private isKnown(script: Script): boolean {
-    if (this.knownAtDrops !== this.client.drops) this.known.clear();
-    this.knownAtDrops = this.client.drops;
-    return this.known.has(script);
+  /** The scripts that the node of this key has loaded, as far as we know. A server that restarts has forgotten them. */
+  private loadedAt(key: string): Set<Script> {
+    const { client } = this;
+    if (this.knownAtDrops !== client.drops) this.known.clear();
+    this.knownAtDrops = client.drops;
+    const node = client.cluster ? (client.nodeOf?.(key) ?? keySlot(client.keyPrefix + key)) : '';
+    const loaded = this.known.get(node) ?? new Set();
+    if (loaded.size === 0) this.known.set(node, loaded);
+    return loaded;
   }
 
   command(command: Command, call: Call): Promise<unknown> {
