@@ -56,6 +56,8 @@ export class Watchdog implements Renewing, Timed {
   private latest = 0;
   /** The shortest ttl that a stray copy of a shortening renewal may still set. No later renewal counts for longer. */
   private capMs = Number.POSITIVE_INFINITY;
+  /** The user has lowered the ttl, and the server has not confirmed that yet. */
+  private mustShorten = false;
   private inFlight: Promise<RenewOutcome> | undefined;
   /** When the validity will end if the renewal that is in flight succeeds. */
   private untilIfRenewed = Number.NEGATIVE_INFINITY;
@@ -174,7 +176,8 @@ export class Watchdog implements Renewing, Timed {
     const askedAt = this.clock.now();
     const leaseMs = this.withinMaxHold(ttlMs);
     const validMs = Math.min(leaseMs, this.capMs);
-    const shortens = isLower && validUntil(askedAt, leaseMs) < this.until;
+    this.mustShorten ||= isLower && validUntil(askedAt, leaseMs) < this.until;
+    const shortens = this.mustShorten;
     this.renewalSent(askedAt, validMs);
     const watched = this.watched();
     const number = ++this.latest;
@@ -182,7 +185,10 @@ export class Watchdog implements Renewing, Timed {
     try {
       const reply = await watched.renew(leaseMs, limits, shortens);
       if (shortens && limits.wasResent()) this.capMs = validMs;
-      return this.answered(reply, askedAt, validMs);
+      this.mustShorten = false;
+      const outcome = this.answered(reply, askedAt, validMs);
+      // Without background renewals, the caller relies on the whole ttl.
+      return outcome === 'renewed' && validMs < leaseMs && !this.renews ? 'unknown' : outcome;
     } catch (error) {
       if (shortens) this.capMs = validMs;
       return this.failed(error);

@@ -160,8 +160,9 @@ describe('nodes that forget', () => {
     for (const [i, server] of nodes.servers.entries()) {
       await server.kill9();
       await server.start();
-      expect((await nodes.values(name))[i]).toBeNull();
+      expect(String(await server.command('INFO', 'persistence'))).toContain('rdb_last_load_keys_loaded:0');
       await heldEverywhere(nodes, one, lease);
+      expect((await nodes.values(name))[i]).toBe(lease.holderId);
       expect(await server.command('PTTL', name)).toBeGreaterThan(LONG.ttlMs / 2);
       const [, fence] = (await server.command('ZRANGE', fenceKey(name), 0, 0, 'WITHSCORES')) as string[];
       expect(Number(fence)).toBeGreaterThanOrEqual(lease.fencingToken);

@@ -1,4 +1,12 @@
--- Any command for a waiter shows that its process is alive: see offers.lua. Reads first, since a write would bypass the server's memory limit.
+-- Any command for a waiter shows that its process is alive, and a late one that it is slow: see offers.lua. Reads first, since a write would
+-- bypass the server's memory limit.
 local function markAlive(offers, member)
-  if redis.call('exists', offers) == 1 then redis.call('zrem', offers, string.match(member, ' (%S+)$')) end
+  if redis.call('exists', offers) == 0 then return end
+  local channel = string.match(member, ' (%S+)$')
+  local dueUs = redis.call('zscore', offers, channel)
+  if not dueUs then return end
+  local time = redis.call('time')
+  if time[1] * 1000000 + time[2] < tonumber(dueUs) then return redis.call('zrem', offers, channel) end
+  redis.call('pexpire', offers, '300000')
+  redis.call('zadd', offers, '0', channel)
 end

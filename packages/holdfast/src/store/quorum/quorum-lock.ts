@@ -113,7 +113,7 @@ export class QuorumLock implements StoredLock {
 
   /** A renewal counts only with a majority. After that, nodes that have lost the lease get it back. */
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
-    const nodeLimits = this.quorum.nodeLimits(limits, ttlMs);
+    const nodeLimits = this.quorum.nodeLimits(limits);
     const renewed = (reply: RenewReply) => reply === 'renewed';
     const { confirmed, answers } = await renewAtAll(this.parts, value, {
       renew: (i) => this.voter(i).lock.renew(value, ttlMs, nodeLimits, shortens),

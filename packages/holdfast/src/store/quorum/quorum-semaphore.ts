@@ -184,7 +184,7 @@ class QuorumPermits implements Acquirable {
   /** Each slot needs a majority of its own. After that, nodes that have lost some of the slots get them back. */
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const { quorum } = this.semaphore.parts;
-    const nodeLimits = quorum.nodeLimits(limits, ttlMs);
+    const nodeLimits = quorum.nodeLimits(limits);
     const node = (i: number) => this.semaphore.node(i);
     const renewal: Renewal<readonly number[], readonly number[]> = {
       renew: (i) => node(i).renew(value, ttlMs, nodeLimits, shortens),

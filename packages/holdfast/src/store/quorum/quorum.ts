@@ -44,9 +44,9 @@ export class Quorum {
     return Math.min(deadlineAt, this.clock.now() + ms);
   }
 
-  nodeLimits(limits = FOR_EVER, ttlMs?: number): CallLimits {
+  nodeLimits(limits = FOR_EVER): CallLimits {
     const { unwanted, refused, resent } = limits;
-    return { deadlineAt: this.nodeDeadline(limits, ttlMs), unwanted, refused, resent };
+    return { deadlineAt: this.nodeDeadline(limits), unwanted, refused, resent };
   }
 
   /** For giving things back in the background. `untimed`: if a node does not know the script, it is sent even after the deadline. */

@@ -132,7 +132,8 @@ describe('a crowd', () => {
     await using waiter = ioredis(server.port);
     const name = freshName();
     let lease = await holder.holdfast.lock(name, { ttlMs: 30_000 }).acquire();
-    const lock = waiter.holdfast.lock(name, { waitMs: 60_000 });
+    // With this ttl the first hand-off is an offer, however long the queue took to build.
+    const lock = waiter.holdfast.lock(name, { ttlMs: 60_000, waitMs: 60_000 });
     const waits = Array.from({ length }, () => lock.acquire());
     const settled = Promise.allSettled(waits);
     await queued(server, name, length);

@@ -143,7 +143,8 @@ test('an ask that arrives when its waiter has had the lock leaves the queue agai
   await asked;
   // It listens again, so that the release reaches it.
   await inQueue(1);
-  await first.release();
+  // A release by its own process grants without an offer, whose confirmation would wait for the request that is held back.
+  await late.lock(name).forceRelease(first.fencingToken);
   await (await waiting).release();
   await using _other = await open().lock(name).acquire();
   // The answer comes when the server has put the waiter into the queue.

@@ -5,7 +5,7 @@ import { eventually, type RedisProcess, startProxy, startServers } from '../../.
 import { isWaitedIn } from '../../suites/listening.ts';
 import { instanceOf } from '../support/instance.ts';
 import { PRIMITIVES } from '../support/primitives.ts';
-import { freshName } from '../support/server.ts';
+import { freshName, queueKey } from '../support/server.ts';
 
 let all: RedisProcess[];
 beforeAll(async () => {
@@ -81,6 +81,28 @@ describe.concurrent.each(CASES)('a $kind on $nodes server(s)', ({ of, serverMs, 
 });
 
 describe.concurrent.each([700, 1_800])('at a round trip of %i ms', (roundTripMs) => {
+  test('a waiter is not starved by a nearby process', { tags: ['extended'] }, async ({ expect }) => {
+    await using proxy = await startProxy(all[0] as RedisProcess);
+    await using far = connect([proxy]);
+    await using near = connect(all.slice(0, 1));
+    const name = freshName();
+    let held = await near.holdfast.lock(name).acquire();
+    let token = 0;
+    const served = far.holdfast.lock(name).use((lease) => {
+      token = lease.fencingToken;
+    });
+    const queued = () => eventually(() => isWaitedIn(all[0] as RedisProcess, queueKey(name), 1));
+    await queued();
+    proxy.delay({ upMs: roundTripMs / 2, downMs: roundTripMs / 2 });
+    while (token === 0) {
+      await queued();
+      await held.release();
+      held = await near.holdfast.lock(name).acquire();
+    }
+    await served;
+    expect(held.fencingToken).toBeGreaterThan(token);
+  });
+
   test('every waiter gets to run', { tags: ['extended'] }, async ({ expect }) => {
     await using proxy = await startProxy(all[0] as RedisProcess);
     await using a = connect([proxy]);

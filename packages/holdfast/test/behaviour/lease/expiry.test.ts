@@ -33,6 +33,18 @@ describe.each(PRIMITIVES)('a $kind', ({ of, serverMs }) => {
     expect(lease.remainingMs()).toBeGreaterThan(60_000);
   });
 
+  test('repeats a shortening that failed, and does not promise a longer ttl afterwards', async () => {
+    await using one = intercepted(server.port, { ttlMs: 600_000, renew: false });
+    const name = freshName();
+    const lease = await of(one.holdfast, name).acquire();
+    one.wire.forward = () => Promise.reject(new Error('MISCONF cannot persist'));
+    expect(await lease.renew(60_000)).toBe('unknown');
+    one.wire.forward = one.wire.deliver;
+    expect(await lease.renew()).toBe('renewed');
+    expect(await serverMs(one.holdfast, name)).toBeLessThanOrEqual(60_000);
+    expect(await lease.renew(600_000)).toBe('unknown');
+  });
+
   test('allows for a stray copy of a renewal that shortens it', async () => {
     await using one = intercepted(server.port, { ttlMs: 600_000 });
     const { wire } = one;
