@@ -4,8 +4,8 @@
  */
 import { type Channel, channel } from 'node:diagnostics_channel';
 import { EventEmitter } from 'node:events';
-import type { ForceReleaseOutcome, ReleaseOutcome } from './acquire/grant.ts';
 import type { LeaseLostReason } from './errors.ts';
+import type { ForceReleaseOutcome, ReleaseOutcome } from './protocol/grant.ts';
 
 export interface HoldfastEvents {
   /** A lease was acquired, at once or after a wait; or a lease was upgraded, and has a new fencing token. */

@@ -9,7 +9,7 @@ import {
   WrongTypeError,
   withoutSecrets,
 } from './errors.ts';
-import { DeadlineError } from './time/deadline.ts';
+import { DeadlineError } from './util/deadline.ts';
 
 /**
  * - `no script`: the server does not know the script of this digest, so send its text

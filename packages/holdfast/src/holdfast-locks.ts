@@ -3,18 +3,14 @@
  * adds the rest.
  */
 
-import { assertTurns } from './acquire/local-turns.ts';
-import { WaitingRoom } from './acquire/waiting-room.ts';
+import { assertTurns } from './acquire/cohort/queue.ts';
+import type { Instance } from './acquire/context.ts';
+import { WaitingRoom } from './acquire/waiters.ts';
 import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
+import { close } from './close.ts';
 import { argumentError } from './errors.ts';
 import { Events, type HoldfastEventName, type HoldfastEvents } from './events.ts';
-import { close } from './instance/closing.ts';
-import { Engine } from './instance/engine.ts';
-import { newClientId } from './instance/holder-id.ts';
-import type { Instance } from './instance/instance.ts';
-import { Introduction } from './instance/introduction.ts';
-import { Lock } from './lock.ts';
 import {
   type CloseOptions,
   checkCloseOptions,
@@ -29,9 +25,13 @@ import {
   type LockOptions,
   withLeaseOptions,
 } from './options.ts';
+import { Lock } from './primitives/lock.ts';
+import { newClientId } from './protocol/holder-id.ts';
+import { Introduction } from './session/heartbeat.ts';
+import { Engine } from './session/session.ts';
 import { RedisStore } from './store/redis/redis-store.ts';
 import type { Store } from './store/store.ts';
-import { type Clock, monotonicClock } from './time/clock.ts';
+import { type Clock, monotonicClock } from './util/clock.ts';
 
 /** What every store needs, on Redis, over a quorum or in memory. */
 export interface StoreSettings {

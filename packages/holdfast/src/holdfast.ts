@@ -1,5 +1,6 @@
 /** The class that users make: one instance for each Redis or Valkey server and process. */
 
+import type { Instance } from './acquire/context.ts';
 import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
 import { argumentError } from './errors.ts';
@@ -7,10 +8,7 @@ import { adviceOn, type HoldAdvice } from './hold-times/advice.ts';
 import { HoldTimes } from './hold-times/hold-times.ts';
 import { HoldfastLocks, partsOf, type StoreSettings } from './holdfast-locks.ts';
 import { type Inspection, inspect } from './inspect/inspect.ts';
-import type { Instance } from './instance/instance.ts';
-import { adopt } from './lease/adoption.ts';
 import type { Lease } from './lease/lease.ts';
-import { type AllPart, LockSet } from './lock-set.ts';
 import {
   checkLeaseOptions,
   checkName,
@@ -20,8 +18,10 @@ import {
   type SemaphoreOptions,
   withLeaseOptions,
 } from './options.ts';
-import { ReadWrite } from './read-write.ts';
-import { Semaphore } from './semaphore.ts';
+import { adopt } from './primitives/adoption.ts';
+import { type AllPart, LockSet } from './primitives/lock-set.ts';
+import { ReadWrite } from './primitives/read-write.ts';
+import { Semaphore } from './primitives/semaphore.ts';
 import { CompleteStore } from './store/complete-store.ts';
 import { MemoryServer } from './store/memory/memory-server.ts';
 import { MemoryStore } from './store/memory/memory-store.ts';

@@ -1,4 +1,3 @@
-export type { ForceReleaseOutcome, ReleaseOutcome } from './acquire/grant.ts';
 export type { Client, Command, Subscriber, SubscriberEvents } from './clients/client.ts';
 export {
   fromGlide,
@@ -45,15 +44,10 @@ export type {
   SemaphoreInspection,
   SemaphoreWaiter,
 } from './inspect/inspect-semaphore.ts';
-export type { ProcessCard } from './instance/cards.ts';
-export type { GuardedCommand } from './lease/guard.ts';
 export type { Lease } from './lease/lease.ts';
 export type { LeaseSet } from './lease/lease-set.ts';
-export type { ReadWriteLease, UpgradeableLease, WriteLease } from './lease/read-write-lease.ts';
 export type { SemaphoreLease, Slot } from './lease/semaphore-lease.ts';
 export type { RenewOutcome } from './lease/watchdog.ts';
-export type { Lock } from './lock.ts';
-export type { AllPart, LockSet } from './lock-set.ts';
 export type {
   AcquireOptions,
   CloseOptions,
@@ -67,6 +61,12 @@ export type {
   SemaphoreOptions,
   UpgradeOptions,
 } from './options.ts';
-export type { ReadWrite, ReadWriteSide } from './read-write.ts';
-export type { Semaphore } from './semaphore.ts';
+export type { Lock } from './primitives/lock.ts';
+export type { AllPart, LockSet } from './primitives/lock-set.ts';
+export type { ReadWrite, ReadWriteSide } from './primitives/read-write.ts';
+export type { ReadWriteLease, UpgradeableLease, WriteLease } from './primitives/read-write-lease.ts';
+export type { Semaphore } from './primitives/semaphore.ts';
+export type { ForceReleaseOutcome, ReleaseOutcome } from './protocol/grant.ts';
+export type { GuardedCommand } from './protocol/guard.ts';
+export type { ProcessCard } from './session/process-info.ts';
 export { MemoryServer } from './store/memory/memory-server.ts';

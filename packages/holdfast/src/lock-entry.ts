@@ -3,7 +3,6 @@
  * possible.
  */
 
-export type { ForceReleaseOutcome, ReleaseOutcome } from './acquire/grant.ts';
 export type { Client, Command, Subscriber, SubscriberEvents } from './clients/client.ts';
 export {
   fromGlide,
@@ -33,8 +32,9 @@ export {
 } from './errors.ts';
 export type { HoldfastEventName, HoldfastEvents } from './events.ts';
 export { HoldfastLocks as Holdfast } from './holdfast-locks.ts';
-export type { GuardedCommand } from './lease/guard.ts';
 export type { Lease } from './lease/lease.ts';
 export type { RenewOutcome } from './lease/watchdog.ts';
-export type { Lock } from './lock.ts';
 export type { AcquireOptions, HeldLease, HoldfastOptions, LeaseOptions, LockOptions } from './options.ts';
+export type { Lock } from './primitives/lock.ts';
+export type { ForceReleaseOutcome, ReleaseOutcome } from './protocol/grant.ts';
+export type { GuardedCommand } from './protocol/guard.ts';

@@ -2,18 +2,18 @@
 import { DeadlockWatch } from '../deadlock/deadlock-watch.ts';
 import { AcquireTimeoutError, ClosedError, DeadlockError } from '../errors.ts';
 import type { HoldfastEvents } from '../events.ts';
-import type { Engine } from '../instance/engine.ts';
-import { newHolderId } from '../instance/holder-id.ts';
 import type { Hold } from '../lease/hold.ts';
-import { leaseToCover } from '../lease/validity.ts';
 import type { LeaseSettings } from '../options.ts';
+import type { Granted } from '../protocol/grant.ts';
+import { newHolderId } from '../protocol/holder-id.ts';
+import { leaseToCover } from '../protocol/validity.ts';
+import type { Engine } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
-import type { Granted } from './grant.ts';
-import type { Line } from './local-turns.ts';
+import type { Line } from './cohort/queue.ts';
+import { Round } from './cohort/shared-lease.ts';
 import { confirmed } from './replication.ts';
-import { Round } from './round.ts';
 import { Waiter, type WaitRequest } from './waiter.ts';
-import type { WaitingRoom } from './waiting-room.ts';
+import type { WaitingRoom } from './waiters.ts';
 
 type WaitOutcome = HoldfastEvents['waited']['outcome'];
 

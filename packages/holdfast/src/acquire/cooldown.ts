@@ -6,8 +6,9 @@
  * the lock stays taken. The holder's own clock measures that from the moment when it heard of the grant, so the time is never too short.
  */
 
-import { driftMs } from '../lease/validity.ts';
 import type { LeaseSettings } from '../options.ts';
+import type { QueueEntry, RenewReply } from '../protocol/grant.ts';
+import { driftMs } from '../protocol/validity.ts';
 import type {
   Acquirable,
   AcquireReply,
@@ -16,8 +17,7 @@ import type {
   GrantedReply,
   ReleaseReply,
 } from '../store/store.ts';
-import type { Clock } from '../time/clock.ts';
-import type { QueueEntry, RenewReply } from './grant.ts';
+import type { Clock } from '../util/clock.ts';
 
 /** Wraps `target` for one acquire if it has to cool down. */
 export function cooling(

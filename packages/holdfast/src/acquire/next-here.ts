@@ -3,8 +3,8 @@
  * this process, and the answer to the release tells that caller. So nothing is published, and no other process has to wake up between two turns. As in a `Round`,
  * the callers that were waiting when this process got the lock have one turn each; then the first waiter in the server's queue gets it.
  */
-import type { QueueEntry } from './grant.ts';
-import { MAX_TURNS } from './round.ts';
+import type { QueueEntry } from '../protocol/grant.ts';
+import { MAX_TURNS } from './cohort/shared-lease.ts';
 import type { Waiter } from './waiter.ts';
 
 export class NextHere {

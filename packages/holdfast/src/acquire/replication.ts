@@ -4,11 +4,11 @@
  */
 
 import { ServerRefusedError, type Subject } from '../errors.ts';
-import type { Engine } from '../instance/engine.ts';
-import { validUntil } from '../lease/validity.ts';
+import type { Granted } from '../protocol/grant.ts';
+import { validUntil } from '../protocol/validity.ts';
+import type { Engine } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
-import { unlessAborted } from '../time/abort.ts';
-import type { Granted } from './grant.ts';
+import { unlessAborted } from '../util/abort.ts';
 
 export interface Replicated {
   readonly engine: Engine;

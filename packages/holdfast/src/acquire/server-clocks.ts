@@ -3,7 +3,7 @@
  * Each reading is wrong by the time that its answer took. A process that begins thousands of waits at once reads most answers late, so the
  * best reading of the last seconds is used for all.
  */
-import type { ClockPair } from '../lease/validity.ts';
+import type { ClockPair } from '../protocol/validity.ts';
 
 /** A reading is used for this long, since the clocks drift apart and may be set. */
 const MAX_AGE_MS = 5_000;

@@ -6,8 +6,10 @@
 
 import { AcquireTimeoutError, ServerRefusedError } from '../errors.ts';
 import { failureOfAll, isPassing } from '../failure.ts';
-import type { Engine } from '../instance/engine.ts';
-import { handedOffAt, validUntil } from '../lease/validity.ts';
+import type { Granted, QueueEntry } from '../protocol/grant.ts';
+import { handedOffAt, validUntil } from '../protocol/validity.ts';
+import type { GrantMessage } from '../protocol/wire-format.ts';
+import type { Engine } from '../session/session.ts';
 import {
   type Acquirable,
   type AcquireReply,
@@ -16,13 +18,11 @@ import {
   type GrantedReply,
   isGrant,
 } from '../store/store.ts';
-import type { GrantMessage } from '../store/wire-format.ts';
-import { onAbort, unlessAborted } from '../time/abort.ts';
-import { whatArrivedIsRead } from '../time/deadline.ts';
-import type { Granted, QueueEntry } from './grant.ts';
-import type { Line } from './local-turns.ts';
+import { onAbort, unlessAborted } from '../util/abort.ts';
+import { whatArrivedIsRead } from '../util/deadline.ts';
+import type { Line } from './cohort/queue.ts';
+import type { Round } from './cohort/shared-lease.ts';
 import { Obstacles } from './obstacles.ts';
-import type { Round } from './round.ts';
 import type { ServerClocks } from './server-clocks.ts';
 
 /** A healthy server's answer may take this long. An acquire settles no later than its `waitMs` and this. */

@@ -1,4 +1,4 @@
-import { keySlot } from '../store/hash-slot.ts';
+import { keySlot } from '../protocol/hash-slot.ts';
 import { type Client, wireArguments } from './client.ts';
 import { checkedPrefix } from './client-error.ts';
 import { shareWatch, type Watch, watchDrops } from './drops.ts';

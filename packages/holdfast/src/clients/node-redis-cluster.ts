@@ -1,4 +1,4 @@
-import { keySlot, tagOfSlot } from '../store/hash-slot.ts';
+import { keySlot, tagOfSlot } from '../protocol/hash-slot.ts';
 import type { Client } from './client.ts';
 import type { Emitter } from './drops.ts';
 import { hostAndPort } from './link.ts';

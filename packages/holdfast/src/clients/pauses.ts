@@ -1,4 +1,4 @@
-import { backoffMs } from '../time/backoff.ts';
+import { backoffMs } from '../util/backoff.ts';
 
 const RETRY = { firstMs: 50, maxMs: 1000 };
 

@@ -13,11 +13,11 @@
  */
 
 import { DeadlockError, ServerRefusedError } from '../errors.ts';
-import { cardOf } from '../instance/cards.ts';
-import type { Engine } from '../instance/engine.ts';
 import type { Hold } from '../lease/hold.ts';
+import { cardOf } from '../session/process-info.ts';
+import type { Engine } from '../session/session.ts';
 import type { Acquirable, CallLimits } from '../store/store.ts';
-import { pause } from '../time/deadline.ts';
+import { pause } from '../util/deadline.ts';
 import { circleOf, type Graph, sameCircle, victimOf, wayRound } from './graph.ts';
 import { lookFrom } from './look.ts';
 import { digestOf, note, unnote, type Wait } from './notes.ts';

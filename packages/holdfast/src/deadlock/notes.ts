@@ -4,10 +4,10 @@
  */
 
 import type { Subject } from '../errors.ts';
-import { crypto } from '../instance/crypto.ts';
-import type { Engine } from '../instance/engine.ts';
 import type { Hold } from '../lease/hold.ts';
+import type { Engine } from '../session/session.ts';
 import type { CallLimits, Store } from '../store/store.ts';
+import { crypto } from '../util/crypto.ts';
 
 /** How long a note lives, and so how long others believe the note of a process that has died. */
 const NOTE_MS = 2_000;

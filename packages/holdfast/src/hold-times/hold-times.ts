@@ -6,10 +6,10 @@
 
 import type { HoldfastEvents } from '../events.ts';
 import { isPassing } from '../failure.ts';
-import type { Engine } from '../instance/engine.ts';
-import type { Followed, HoldEnd } from '../instance/following.ts';
-import { type Templates, templatesOf } from '../instance/templates.ts';
+import type { Followed, HoldEnd } from '../session/observer.ts';
+import type { Engine } from '../session/session.ts';
 import { Group, merged, summaryOf } from './group.ts';
+import { type Templates, templatesOf } from './templates.ts';
 
 const PERIOD_MS = 12 * 3_600_000;
 const FIRST_TOLD_MS = 10_000;

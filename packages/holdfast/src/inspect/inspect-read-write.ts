@@ -1,7 +1,7 @@
 /** `readWrite.inspect()`: who reads, who writes and who waits, for people and dashboards. It changes nothing, and never shows a holderId. */
 
-import { cardOf, type ProcessCard } from '../instance/cards.ts';
-import type { Engine } from '../instance/engine.ts';
+import { cardOf, type ProcessCard } from '../session/process-info.ts';
+import type { Engine } from '../session/session.ts';
 import type { ReadWriteMode, StoredReadWrite } from '../store/store.ts';
 
 export interface ReadWriteInspection {

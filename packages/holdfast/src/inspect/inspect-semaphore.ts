@@ -1,10 +1,10 @@
 /** `semaphore.inspect()`: who holds permits and who waits, for people and dashboards. It changes nothing, and never shows a holderId. */
 
 import type { WaitLink } from '../errors.ts';
-import { cardsOf, type ProcessCard } from '../instance/cards.ts';
-import type { Engine } from '../instance/engine.ts';
+import { cardsOf, type ProcessCard } from '../session/process-info.ts';
+import type { Engine } from '../session/session.ts';
 import type { StoredSemaphore } from '../store/store.ts';
-import { withWaitersHere } from './waiters-here.ts';
+import { withWaitersHere } from './local-waiters.ts';
 import { waitsFor } from './waits-for.ts';
 
 export interface SemaphoreInspection {

@@ -4,8 +4,8 @@ import type { Graph } from '../deadlock/graph.ts';
 import { lookFrom } from '../deadlock/look.ts';
 import { digestOf, type Wait, waitsOf } from '../deadlock/notes.ts';
 import type { Subject, WaitLink } from '../errors.ts';
-import { cardOf, type ProcessCard } from '../instance/cards.ts';
-import type { Engine } from '../instance/engine.ts';
+import { cardOf, type ProcessCard } from '../session/process-info.ts';
+import type { Engine } from '../session/session.ts';
 
 /**
  * The waits of the holders of `subject`, and of all holders behind them. Empty if they cannot be read, so that `inspect` can still show the

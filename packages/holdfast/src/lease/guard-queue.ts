@@ -1,8 +1,8 @@
 /** Runs the `lease.guard()` calls of one hold, one after the other. */
 import { argumentError, ConnectionError, type LeaseLostError, longScriptText } from '../errors.ts';
-import type { Engine } from '../instance/engine.ts';
+import { type Guarded, MANY_COMMANDS, repliesOf } from '../protocol/guard.ts';
+import type { Engine } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
-import { type Guarded, MANY_COMMANDS, repliesOf } from './guard.ts';
 
 /** What the queue needs of its hold. */
 interface GuardingHold {

@@ -1,8 +1,8 @@
 /** Finds out what the calling code holds already: the leases of the `use` calls around it, and those that it names in `within`. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { argumentError } from '../errors.ts';
-import type { Engine } from '../instance/engine.ts';
 import type { HeldLease } from '../options.ts';
+import type { Engine } from '../session/session.ts';
 import type { Hold, HoldReference } from './hold.ts';
 import { Lease } from './lease.ts';
 

@@ -3,15 +3,15 @@
  * object belongs to it. A re-entrant lock may have several, and the last of them releases the hold.
  */
 
-import type { Granted, QueueEntry, ReleaseOutcome } from '../acquire/grant.ts';
 import { argumentError, LeaseLostError, type LeaseLostReason } from '../errors.ts';
 import { isPassing } from '../failure.ts';
-import type { Endable, Engine } from '../instance/engine.ts';
-import type { Followed, HoldEnd } from '../instance/following.ts';
 import type { LeaseSettings } from '../options.ts';
+import type { Granted, QueueEntry, ReleaseOutcome } from '../protocol/grant.ts';
+import type { Guarded } from '../protocol/guard.ts';
+import type { Followed, HoldEnd } from '../session/observer.ts';
+import type { Endable, Engine } from '../session/session.ts';
 import type { Acquirable, ReleaseReply } from '../store/store.ts';
-import { looksFirst } from '../time/abort.ts';
-import type { Guarded } from './guard.ts';
+import { looksFirst } from '../util/abort.ts';
 import { GuardQueue } from './guard-queue.ts';
 import { goneOutcome, type Released } from './release-outcome.ts';
 import { StuckRelease } from './stuck-release.ts';

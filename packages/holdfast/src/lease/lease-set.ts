@@ -1,9 +1,9 @@
 /** The leases of `holdfast.all()`, used as one. */
 
-import type { ReleaseOutcome } from '../acquire/grant.ts';
 import type { LeaseLostError } from '../errors.ts';
 import { checkTtlMs } from '../options.ts';
-import { looksFirst } from '../time/abort.ts';
+import type { ReleaseOutcome } from '../protocol/grant.ts';
+import { looksFirst } from '../util/abort.ts';
 import { Lease } from './lease.ts';
 import type { RenewOutcome } from './watchdog.ts';
 

@@ -1,10 +1,10 @@
 /** What a user gets from `acquire`, `tryAcquire`, `use` or `adopt`: the right to hold a lock for a limited time. */
 
-import type { ReleaseOutcome } from '../acquire/grant.ts';
 import { argumentError, type LeaseLostError } from '../errors.ts';
 import { checkDetachOptions, checkTtlMs, type DetachOptions } from '../options.ts';
+import type { ReleaseOutcome } from '../protocol/grant.ts';
+import { checkGuarded, type GuardedCommand } from '../protocol/guard.ts';
 import { detachedText } from './detached.ts';
-import { checkGuarded, type GuardedCommand } from './guard.ts';
 import type { Hold } from './hold.ts';
 import type { RenewOutcome } from './watchdog.ts';
 

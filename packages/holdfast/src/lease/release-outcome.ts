@@ -1,5 +1,5 @@
 /** What it means that the server no longer had the lease when it was released. */
-import type { ReleaseOutcome } from '../acquire/grant.ts';
+import type { ReleaseOutcome } from '../protocol/grant.ts';
 
 /** The outcomes of a release that was sent. */
 export type Released = Exclude<ReleaseOutcome, 'handedOver'>;

@@ -3,11 +3,11 @@
  * So the release is tried again in the background until the lease has ended by itself. The timer does not keep the process alive.
  */
 
-import type { ReleaseOutcome } from '../acquire/grant.ts';
 import { isPassing } from '../failure.ts';
-import type { Endable, Engine } from '../instance/engine.ts';
+import type { ReleaseOutcome } from '../protocol/grant.ts';
+import type { Endable, Engine } from '../session/session.ts';
 import type { CallLimits, ReleaseReply } from '../store/store.ts';
-import { backoffMs } from '../time/backoff.ts';
+import { backoffMs } from '../util/backoff.ts';
 import { goneOutcome } from './release-outcome.ts';
 
 /** The pauses between the tries. Each try lasts up to `commandTimeoutMs`, and is sent as soon as the client is connected again. */

@@ -7,15 +7,15 @@
  * the process alive, and after `stop()` nothing is called any more. It does not guarantee that a renewal succeeds.
  */
 
-import type { RenewReply } from '../acquire/grant.ts';
 import { type LeaseLostReason, WrongTypeError } from '../errors.ts';
+import type { RenewReply } from '../protocol/grant.ts';
+import { leaseToCover, validUntil } from '../protocol/validity.ts';
+import type { Renewals, Renewing } from '../session/renewal-scheduler.ts';
 import type { CallLimits, TrackedLimits } from '../store/store.ts';
-import { backoffMs } from '../time/backoff.ts';
-import type { Clock } from '../time/clock.ts';
-import { whatArrivedIsRead } from '../time/deadline.ts';
-import { LazyTimeout, type Timed } from '../time/lazy-timeout.ts';
-import { leaseToCover, validUntil } from './validity.ts';
-import type { Renewals, Renewing } from './watchdog-renewals.ts';
+import { backoffMs } from '../util/backoff.ts';
+import type { Clock } from '../util/clock.ts';
+import { whatArrivedIsRead } from '../util/deadline.ts';
+import { LazyTimeout, type Timed } from '../util/lazy-timeout.ts';
 
 /** The pauses after renewals that got no answer. It is tried again until the validity ends. */
 const RETRY = { firstMs: 20, maxMs: 500 };

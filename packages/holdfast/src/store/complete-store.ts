@@ -4,9 +4,10 @@
  */
 import { ServerRefusedError } from '../errors.ts';
 import { scripts } from '../lua/generated-all.ts';
-import { keySlot } from './hash-slot.ts';
-import { readWriteKeys, semaphoreKeys } from './keys.ts';
-import { Joinable } from './redis/outgoing.ts';
+import { keySlot } from '../protocol/hash-slot.ts';
+import { readWriteKeys, semaphoreKeys } from '../protocol/keys.ts';
+import { entryKind } from '../protocol/wire-format.ts';
+import { Joinable } from './redis/batcher.ts';
 import { RedisLock } from './redis/redis-lock.ts';
 import { RedisLocks } from './redis/redis-locks.ts';
 import { RedisReadWrite } from './redis/redis-read-write.ts';
@@ -23,7 +24,6 @@ import type {
   StoredReadWrite,
   StoredSemaphore,
 } from './store.ts';
-import { entryKind } from './wire-format.ts';
 
 const JOINABLE = new Joinable(
   [scripts.renew, scripts.semaphoreRenew, scripts.readWriteRenew],

@@ -3,11 +3,11 @@
  * `MemoryStore` does the same in this process; their callers cannot tell them apart.
  */
 
-import type { QueueEntry, RenewReply } from '../acquire/grant.ts';
 import type { Subscriber, SubscriberEvents } from '../clients/client.ts';
 import type { Subject } from '../errors.ts';
-import type { PublicHolder } from '../instance/holder-id.ts';
-import type { Guarded } from '../lease/guard.ts';
+import type { QueueEntry, RenewReply } from '../protocol/grant.ts';
+import type { Guarded } from '../protocol/guard.ts';
+import type { PublicHolder } from '../protocol/holder-id.ts';
 
 export interface AcquireRequest {
   /** Each acquire has its own. The value of the lease will be `holderId:fencingToken`. */

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vites
 import { eventually, type TcpProxy } from '../../../testkit/src/index.ts';
 import { AcquireTimeoutError } from '../../src/index.ts';
 import { scripts } from '../../src/lua/generated-all.ts';
-import { monotonicClock } from '../../src/time/clock.ts';
+import { monotonicClock } from '../../src/util/clock.ts';
 import { SHORT_WAIT_MS } from '../suites/backend.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 import { failureOf } from './support/outcomes.ts';

@@ -1,10 +1,10 @@
 /** When a question to all nodes ends, and what becomes of what comes later. No server: the nodes answer by hand. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ConnectionError } from '../../src/index.ts';
+import { type Asked, Question } from '../../src/store/quorum/broadcast.ts';
 import type { QuorumNode } from '../../src/store/quorum/node.ts';
-import { type Asked, Question } from '../../src/store/quorum/question.ts';
 import { type Answer, isClear } from '../../src/store/quorum/votes.ts';
-import { monotonicClock } from '../../src/time/clock.ts';
+import { monotonicClock } from '../../src/util/clock.ts';
 
 interface Reply {
   readonly resolve: (value: boolean) => void;

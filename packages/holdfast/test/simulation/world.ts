@@ -1,7 +1,7 @@
 /** One run: some processes contend for one name, their network and they themselves are broken, and everybody is checked at every grant. */
 
 import type { Holdfast as HoldfastClass } from '../../src/index.ts';
-import { crypto } from '../../src/instance/crypto.ts';
+import { crypto } from '../../src/util/crypto.ts';
 import { Believed, type Hold } from './believed.ts';
 import { Connection } from './connection.ts';
 import { type AnyLease, CONTESTS, type Contest, type Kind, type Stage, type Way } from './contest.ts';

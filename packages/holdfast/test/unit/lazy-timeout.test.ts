@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, it, vi } from 'vitest';
-import { LazyTimeout } from '../../src/time/lazy-timeout.ts';
+import { LazyTimeout } from '../../src/util/lazy-timeout.ts';
 
 afterEach(() => void vi.useRealTimers());
 

@@ -1,10 +1,10 @@
 /** The pure decisions, at their edges. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nextAskMs } from '../../src/acquire/asking.ts';
-import { driftMs, handedOffAt, leaseToCover, validUntil } from '../../src/lease/validity.ts';
-import { parseMessage } from '../../src/store/wire-format.ts';
-import { backoffBefore, backoffMs } from '../../src/time/backoff.ts';
+import { nextAskMs } from '../../src/acquire/poll-delay.ts';
+import { driftMs, handedOffAt, leaseToCover, validUntil } from '../../src/protocol/validity.ts';
+import { parseMessage } from '../../src/protocol/wire-format.ts';
+import { backoffBefore, backoffMs } from '../../src/util/backoff.ts';
 
 describe('validity', () => {
   it('is shorter than the lease, counted from before the request, for any lease', () => {

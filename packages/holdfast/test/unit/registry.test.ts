@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Registry } from '../../src/instance/registry.ts';
+import { Registry } from '../../src/util/registry.ts';
 
 const sorted = (members: Iterable<{ id: number }>) => [...members].map(({ id }) => id).sort((a, b) => a - b);
 

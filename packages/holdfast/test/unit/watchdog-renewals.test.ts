@@ -1,6 +1,6 @@
 /** Very many leases of one process. */
 import { expect, it } from 'vitest';
-import { Renewals, type Renewing } from '../../src/lease/watchdog-renewals.ts';
+import { Renewals, type Renewing } from '../../src/session/renewal-scheduler.ts';
 
 const LEASES = 10_000;
 

@@ -1,5 +1,5 @@
 /** The attributes that metrics and spans share. */
-import type { HoldEnd } from '../../instance/following.ts';
+import type { HoldEnd } from '../../session/observer.ts';
 
 export const TEMPLATE = 'holdfast.template';
 /** The lock's own name, only on spans; metrics and the names of spans have the template. */

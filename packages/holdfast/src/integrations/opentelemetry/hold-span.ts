@@ -3,9 +3,9 @@
  * if holds end in quick succession, their spans are made together a moment later, with their real times.
  */
 import { type Context, context, type Span, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
-import type { Engine } from '../../instance/engine.ts';
-import type { Followed } from '../../instance/following.ts';
-import type { Registered } from '../../instance/registry.ts';
+import type { Followed } from '../../session/observer.ts';
+import type { Engine } from '../../session/session.ts';
+import type { Registered } from '../../util/registry.ts';
 import { ERROR_TYPE, NAME, TOKEN } from './attributes.ts';
 
 /** The active context; `undefined` if there is no span in it that is being recorded. */

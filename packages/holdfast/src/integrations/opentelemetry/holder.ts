@@ -1,6 +1,6 @@
 /** Asks the server who is in the way of a wait. If there are several holders, it is the one whose lease ends first. */
-import { cardOf } from '../../instance/cards.ts';
-import type { Engine } from '../../instance/engine.ts';
+import { cardOf } from '../../session/process-info.ts';
+import type { Engine } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
 
 export interface Holder {

@@ -1,9 +1,9 @@
 /** The entry `holdfast/opentelemetry`: metrics and spans of a Holdfast instance, for any OpenTelemetry SDK. */
 import { type MeterProvider, metrics, type TracerProvider, trace } from '@opentelemetry/api';
+import type { Instance } from '../../acquire/context.ts';
+import { templatesOf } from '../../hold-times/templates.ts';
 import { type HoldfastLocks, partsOf } from '../../holdfast-locks.ts';
-import type { Follow } from '../../instance/following.ts';
-import type { Instance } from '../../instance/instance.ts';
-import { templatesOf } from '../../instance/templates.ts';
+import type { Follow } from '../../session/observer.ts';
 import { metricsOf } from './metrics.ts';
 import { Spans } from './spans.ts';
 import { followWaits } from './waits.ts';

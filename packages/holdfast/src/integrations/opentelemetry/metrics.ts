@@ -1,8 +1,8 @@
 /** The metrics. Names, units and `error.type` follow OpenTelemetry's semantic conventions. There is one series for each group of names. */
 import type { Attributes, Meter } from '@opentelemetry/api';
 import type { Events, HoldfastEventName, HoldfastEvents } from '../../events.ts';
-import type { HoldEnd } from '../../instance/following.ts';
-import type { Templates } from '../../instance/templates.ts';
+import type { Templates } from '../../hold-times/templates.ts';
+import type { HoldEnd } from '../../session/observer.ts';
 import { ERROR_TYPE, isLoss, TEMPLATE } from './attributes.ts';
 
 /** The boundaries of the histograms, in seconds. */

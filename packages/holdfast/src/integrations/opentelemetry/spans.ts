@@ -4,10 +4,10 @@
  */
 import type { Span, SpanContext, Tracer } from '@opentelemetry/api';
 import { AcquireTimeoutError, DeadlockError, HoldfastError } from '../../errors.ts';
-import type { Engine } from '../../instance/engine.ts';
-import type { Followed, HoldEnd } from '../../instance/following.ts';
-import { Registry } from '../../instance/registry.ts';
+import type { Followed, HoldEnd } from '../../session/observer.ts';
+import type { Engine } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
+import { Registry } from '../../util/registry.ts';
 import { isLoss, NAME, TOKEN } from './attributes.ts';
 import { end, HoldSpan, LateSpans, recordedContext } from './hold-span.ts';
 import { type Holder, holderOf } from './holder.ts';

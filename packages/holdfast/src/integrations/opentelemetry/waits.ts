@@ -1,6 +1,7 @@
 /** Observes the waits of an instance from their beginning. The event `waited` comes only at the end of a wait. */
-import type { Granted } from '../../acquire/grant.ts';
-import type { Instance } from '../../instance/instance.ts';
+
+import type { Instance } from '../../acquire/context.ts';
+import type { Granted } from '../../protocol/grant.ts';
 import type { Acquirable } from '../../store/store.ts';
 
 type Room = Instance['room'];

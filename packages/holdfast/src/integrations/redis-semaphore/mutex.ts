@@ -1,6 +1,6 @@
 /** The mutexes. They are locks of Holdfast at the keys that redis-semaphore uses, so mutexes of both libraries exclude each other. */
 import type { Lease } from '../../lease/lease.ts';
-import { Lock as HoldfastLock } from '../../lock.ts';
+import { Lock as HoldfastLock } from '../../primitives/lock.ts';
 import { checkKey, holdfastOf } from './instances.ts';
 import { Lock, type Rules } from './lock.ts';
 import type { LockOptions } from './options.ts';

@@ -6,7 +6,7 @@ import { NotAdoptedError } from '../../errors.ts';
 import type { Holdfast } from '../../holdfast.ts';
 import type { Lease } from '../../lease/lease.ts';
 import { checkPermits } from '../../options.ts';
-import { Semaphore as HoldfastSemaphore } from '../../semaphore.ts';
+import { Semaphore as HoldfastSemaphore } from '../../primitives/semaphore.ts';
 import { checkKey, holdfastOf } from './instances.ts';
 import { Lock, type Rules } from './lock.ts';
 import type { LockOptions } from './options.ts';

@@ -2,10 +2,10 @@
 
 import { NotAdoptedError } from '../../errors.ts';
 import type { Holdfast } from '../../holdfast.ts';
-import { tokenIn } from '../../instance/holder-id.ts';
 import { detachedText } from '../../lease/detached.ts';
 import { LeaseSet } from '../../lease/lease-set.ts';
-import { Lock } from '../../lock.ts';
+import { Lock } from '../../primitives/lock.ts';
+import { tokenIn } from '../../protocol/holder-id.ts';
 import { acquirePatiently, type Patience } from '../patience.ts';
 
 /** `leases` is `undefined` once they are released. */

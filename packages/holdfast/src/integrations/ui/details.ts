@@ -1,11 +1,11 @@
 /** The details of one lock, and its release by a button. */
 import { hostname } from 'node:os';
-import type { ForceReleaseOutcome } from '../../acquire/grant.ts';
 import type { Client } from '../../clients/client.ts';
 import type { WaitLink } from '../../errors.ts';
 import type { HoldAdvice } from '../../hold-times/advice.ts';
 import type { Holdfast } from '../../holdfast.ts';
-import type { ProcessCard } from '../../instance/cards.ts';
+import type { ForceReleaseOutcome } from '../../protocol/grant.ts';
+import type { ProcessCard } from '../../session/process-info.ts';
 import type { Asked } from './access.ts';
 import type { History, Stretch } from './history.ts';
 import { HoldTimesReader } from './hold-times-reader.ts';

@@ -4,7 +4,7 @@
  */
 import type { Client } from '../../clients/client.ts';
 import { adviceFrom, type HoldAdvice } from '../../hold-times/advice.ts';
-import { processKey } from '../../store/keys.ts';
+import { processKey } from '../../protocol/keys.ts';
 
 const KEPT_MS = 60_000;
 const MOST = 100;

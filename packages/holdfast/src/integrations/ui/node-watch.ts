@@ -4,7 +4,7 @@
  * have changed, have waiters, or have their turn for a check.
  */
 import type { Client } from '../../clients/client.ts';
-import { type KeyRules, lockKeys, readWriteKeys, semaphoreKeys } from '../../store/keys.ts';
+import { type KeyRules, lockKeys, readWriteKeys, semaphoreKeys } from '../../protocol/keys.ts';
 import { askAbout, type Kind, type LockSummary } from './questions.ts';
 
 export interface Seen extends LockSummary {

@@ -1,8 +1,8 @@
 /** Reads the cards of processes, by which the page can show who is behind a client id. Each card is read at most once a minute. */
 
 import type { Client } from '../../clients/client.ts';
-import { type ProcessCard, processCard } from '../../instance/cards.ts';
-import { processKey } from '../../store/keys.ts';
+import { processKey } from '../../protocol/keys.ts';
+import { type ProcessCard, processCard } from '../../session/process-info.ts';
 
 const KEPT_MS = 60_000;
 

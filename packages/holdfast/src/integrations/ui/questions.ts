@@ -1,6 +1,6 @@
 /** Reads the state of several hundred keys in one step. It changes nothing, and the secret part of a holderId never leaves the server. */
 import type { Client } from '../../clients/client.ts';
-import { type PublicHolder, publicHolder } from '../../instance/holder-id.ts';
+import { type PublicHolder, publicHolder } from '../../protocol/holder-id.ts';
 
 export type Kind = 'lock' | 'semaphore' | 'read-write lock';
 

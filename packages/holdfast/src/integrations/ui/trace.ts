@@ -1,7 +1,7 @@
 /** The list of forced releases, which `holdfast show` prints: a stream on the server with the last 1,000, kept for 30 days. */
 
-import type { ForceReleaseOutcome } from '../../acquire/grant.ts';
 import type { Client } from '../../clients/client.ts';
+import type { ForceReleaseOutcome } from '../../protocol/grant.ts';
 
 export interface Trace {
   /** By the server's clock, in ms since the epoch. */

@@ -1,7 +1,7 @@
 /** Follows all locks while the page is open anywhere, and sends the changes to every open page. */
 
 import type { Client } from '../../clients/client.ts';
-import type { ProcessCard } from '../../instance/cards.ts';
+import type { ProcessCard } from '../../session/process-info.ts';
 import { History } from './history.ts';
 import { NodeWatch, type Seen, type WatchBounds } from './node-watch.ts';
 import { nodesOf } from './nodes.ts';

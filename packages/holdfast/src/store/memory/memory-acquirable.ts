@@ -1,9 +1,9 @@
 /** What a caller acquires of a name in memory: a lock, some permits of a semaphore, or a side of a read-write lock. */
 
-import type { QueueEntry, RenewReply } from '../../acquire/grant.ts';
 import type { Subject } from '../../errors.ts';
-import { nobody, valueParts } from '../../instance/holder-id.ts';
-import { monotonicClock } from '../../time/clock.ts';
+import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
+import { nobody, valueParts } from '../../protocol/holder-id.ts';
+import { monotonicClock } from '../../util/clock.ts';
 import type {
   Acquirable,
   AcquireReply,

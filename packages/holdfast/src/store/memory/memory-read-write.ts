@@ -1,8 +1,8 @@
 /** A read-write lock in memory: its sides, and the upgrades of its leases. */
 
-import type { QueueEntry, RenewReply } from '../../acquire/grant.ts';
 import { LeaseLostError } from '../../errors.ts';
-import { valueParts } from '../../instance/holder-id.ts';
+import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
+import { valueParts } from '../../protocol/holder-id.ts';
 import {
   type AcquireRequest,
   attemptNumbers,

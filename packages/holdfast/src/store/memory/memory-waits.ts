@@ -1,7 +1,7 @@
 /** Who holds what within this process, and what they wait for. */
 
 import type { Subject } from '../../errors.ts';
-import { monotonicClock } from '../../time/clock.ts';
+import { monotonicClock } from '../../util/clock.ts';
 import type { Waits, WantedBy } from '../store.ts';
 import type { MemoryServer } from './memory-server.ts';
 

@@ -3,10 +3,10 @@
  * 1. In a read-write lock a writer weighs as much as the limit. The scripts on a server decide alike, each in one step, so nothing in this file awaits.
  */
 
-import type { QueueEntry } from '../../acquire/grant.ts';
 import type { Subject } from '../../errors.ts';
-import { publicHolderOf, valueParts } from '../../instance/holder-id.ts';
-import { monotonicClock } from '../../time/clock.ts';
+import type { QueueEntry } from '../../protocol/grant.ts';
+import { publicHolderOf, valueParts } from '../../protocol/holder-id.ts';
+import { monotonicClock } from '../../util/clock.ts';
 import type { GrantedReply } from '../store.ts';
 import type { MemoryServer } from './memory-server.ts';
 

@@ -1,11 +1,11 @@
 /** One attempt of an acquire: asks all nodes for their votes at once, and gives back what a late vote granted. */
 
-import type { QueueEntry } from '../../acquire/grant.ts';
 import { GivenUpError } from '../../errors.ts';
+import type { QueueEntry } from '../../protocol/grant.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
 import type { CallLimits } from '../store.ts';
+import type { Asked } from './broadcast.ts';
 import type { PendingCall } from './pending-calls.ts';
-import type { Asked } from './question.ts';
 import type { Quorum } from './quorum.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import type { Answer } from './votes.ts';

@@ -5,9 +5,9 @@
  * the next attempt comes after a random time.
  */
 
-import type { QueueEntry } from '../../acquire/grant.ts';
 import { GivenUpError } from '../../errors.ts';
-import { pause } from '../../time/deadline.ts';
+import type { QueueEntry } from '../../protocol/grant.ts';
+import { pause } from '../../util/deadline.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
 import type { AcquireReply, AcquireRequest, CallLimits } from '../store.ts';
 import { Attempt, giveBackAt, placeOnly } from './attempt.ts';

@@ -1,6 +1,6 @@
 /** One of the independent servers of a quorum. */
 
-import type { Clock } from '../../time/clock.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { CompleteStore } from '../complete-store.ts';
 import type { CallLimits } from '../store.ts';
 

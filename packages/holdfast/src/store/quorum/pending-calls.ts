@@ -2,7 +2,7 @@
  * Votes, renewals and top-ups that a node has not answered yet. If the attempt fails or the lease is released in the meantime, a late yes
  * has to be given back: if a node does not know a script, the script is sent again, and may then run after the release.
  */
-import { type Registered, Registry } from '../../instance/registry.ts';
+import { type Registered, Registry } from '../../util/registry.ts';
 
 export class PendingCall implements Registered {
   place = -1;

@@ -4,7 +4,7 @@
  * have a node in common, so a later lease has the greater token, whatever the clocks say, as long as the nodes keep their data.
  */
 
-import type { QueueEntry, RenewReply } from '../../acquire/grant.ts';
+import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import type { Ballot, RedisVoter, Vote } from '../redis/redis-voter.ts';
 import type {
   AcquireReply,
@@ -16,14 +16,14 @@ import type {
   ReleaseReply,
   StoredLock,
 } from '../store.ts';
-import { adoptAtAll, partAtAll, unadoptAtAll } from './adopt-at-all.ts';
+import { adoptAtAll, partAtAll, unadoptAtAll } from './adopt.ts';
 import { at } from './at.ts';
 import { contest } from './contest.ts';
-import { forceReleaseAtAll } from './force-release-at-all.ts';
+import { forceReleaseAtAll } from './force-release.ts';
 import { majorityState } from './majority-state.ts';
 import type { Quorum } from './quorum.ts';
-import { releaseAtAll } from './release-at-all.ts';
-import { renewAtAll } from './renew-at-all.ts';
+import { releaseAtAll } from './release.ts';
+import { renewAtAll } from './renew.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import {
   type Answer,

@@ -4,9 +4,9 @@
  * admit 3 holders.
  */
 
-import type { QueueEntry, RenewReply } from '../../acquire/grant.ts';
 import { argumentError, noLimitText, prefixed } from '../../errors.ts';
 import { tooManyPermits } from '../../options.ts';
+import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import type { LimitSetting, RedisSlots, SlotsBallot, SlotsVote } from '../redis/redis-slots.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
 import type {
@@ -20,12 +20,12 @@ import type {
   SemaphoreState,
   StoredSemaphore,
 } from '../store.ts';
-import { adoptAtAll, partAtAll, unadoptAtAll } from './adopt-at-all.ts';
+import { adoptAtAll, partAtAll, unadoptAtAll } from './adopt.ts';
 import { at } from './at.ts';
 import { contest } from './contest.ts';
-import { forceReleaseAtAll } from './force-release-at-all.ts';
-import { releaseAtAll } from './release-at-all.ts';
-import { type Renewal, renewAtAll } from './renew-at-all.ts';
+import { forceReleaseAtAll } from './force-release.ts';
+import { releaseAtAll } from './release.ts';
+import { type Renewal, renewAtAll } from './renew.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import {
   chosenSlots,

@@ -1,7 +1,7 @@
 /** The store on several independent servers. The rest of Holdfast uses it like a single server. */
 import type { Subscriber, SubscriberEvents } from '../../clients/client.ts';
 import { argumentError, quote, type Subject } from '../../errors.ts';
-import type { Clock } from '../../time/clock.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { CompleteStore } from '../complete-store.ts';
 import type {
   Advice,

@@ -4,7 +4,7 @@
  * other messages are mostly still on their way.
  */
 import type { Subscriber, SubscriberEvents } from '../../clients/client.ts';
-import { type GrantMessage, parseMessage } from '../wire-format.ts';
+import { type GrantMessage, parseMessage } from '../../protocol/wire-format.ts';
 import type { QuorumNode } from './node.ts';
 import type { Proposals } from './proposals.ts';
 import type { Quorum } from './quorum.ts';

@@ -2,13 +2,13 @@
 
 import { argumentError, NO_ANSWER, QuorumError, type Subject, WrongTypeError } from '../../errors.ts';
 import { isPassing } from '../../failure.ts';
-import { backoffBefore } from '../../time/backoff.ts';
-import type { Clock } from '../../time/clock.ts';
-import { pause } from '../../time/deadline.ts';
+import { backoffBefore } from '../../util/backoff.ts';
+import type { Clock } from '../../util/clock.ts';
+import { pause } from '../../util/deadline.ts';
 import type { CompleteStore } from '../complete-store.ts';
 import type { CallLimits } from '../store.ts';
+import { type Asked, Question } from './broadcast.ts';
 import { QuorumNode } from './node.ts';
-import { type Asked, Question } from './question.ts';
 import { Stamps } from './stamps.ts';
 import { type Answer, majorityOf, verdict } from './votes.ts';
 

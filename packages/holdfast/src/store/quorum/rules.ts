@@ -1,7 +1,7 @@
 /** What `contest` and `releaseAtAll` need to know about a lock, or about the slots of a semaphore. */
 
-import type { QueueEntry } from '../../acquire/grant.ts';
 import type { Subject } from '../../errors.ts';
+import type { QueueEntry } from '../../protocol/grant.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
 import type { AcquireReply, CallLimits, ReleaseReply } from '../store.ts';
 import type { PendingCalls } from './pending-calls.ts';

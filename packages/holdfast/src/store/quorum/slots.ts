@@ -1,6 +1,6 @@
 /** Combines the nodes' answers about the slots of a semaphore. Pure functions. */
 import { rangeError } from '../../errors.ts';
-import type { PublicHolder } from '../../instance/holder-id.ts';
+import type { PublicHolder } from '../../protocol/holder-id.ts';
 import type { SlotsBallot, SlotsState, SlotsVote } from '../redis/redis-slots.ts';
 import type { SemaphoreLeaseState, SemaphoreState } from '../store.ts';
 import { countingLimit } from './stored-limits.ts';

@@ -4,8 +4,8 @@
  * clock makes sure that tokens also grow after the nodes have lost their data. The median is not affected by a minority of wrong clocks.
  */
 
-import { handedOffAt } from '../../lease/validity.ts';
-import type { Clock } from '../../time/clock.ts';
+import { handedOffAt } from '../../protocol/validity.ts';
+import type { Clock } from '../../util/clock.ts';
 
 /** How much faster our clock may run than a node's without a stamp getting ahead of the node's clock. */
 const DRIFT = 1 / 1000;

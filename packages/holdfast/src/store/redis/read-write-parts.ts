@@ -1,9 +1,9 @@
 /** The parts of a read-write lock on a real server that can be acquired: its sides, and the upgrades of its leases. */
 
-import type { QueueEntry, RenewReply } from '../../acquire/grant.ts';
 import { LeaseLostError } from '../../errors.ts';
-import { valueParts } from '../../instance/holder-id.ts';
 import { scripts } from '../../lua/generated-all.ts';
+import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
+import { valueParts } from '../../protocol/holder-id.ts';
 import {
   type Acquirable,
   type AcquireReply,

@@ -1,9 +1,9 @@
 /** Runs guarded commands on a real server. See `lua/guard.lua`. */
 import { argumentError, quote, type Subject } from '../../errors.ts';
-import type { Guarded } from '../../lease/guard.ts';
 import { scripts } from '../../lua/generated.ts';
-import { keySlot } from '../hash-slot.ts';
-import { guardKey, type KeyRules, lockKeys } from '../keys.ts';
+import type { Guarded } from '../../protocol/guard.ts';
+import { keySlot } from '../../protocol/hash-slot.ts';
+import { guardKey, type KeyRules, lockKeys } from '../../protocol/keys.ts';
 import type { CallLimits, Guarding, GuardReply } from '../store.ts';
 import type { ScriptRunner } from './script-runner.ts';
 

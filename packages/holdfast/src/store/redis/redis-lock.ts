@@ -1,11 +1,12 @@
 /** The lock on a real server. A free lock is taken by two plain commands if possible; every other operation is one script. */
 
-import type { QueueEntry, RenewReply } from '../../acquire/grant.ts';
 import { GivenUpError } from '../../errors.ts';
-import { publicHolder, tokenIn } from '../../instance/holder-id.ts';
-import type { Guarded } from '../../lease/guard.ts';
 import { scripts } from '../../lua/generated.ts';
-import type { LockKeys } from '../keys.ts';
+import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
+import type { Guarded } from '../../protocol/guard.ts';
+import { publicHolder, tokenIn } from '../../protocol/holder-id.ts';
+import type { LockKeys } from '../../protocol/keys.ts';
+import { type EntryKind, entryText } from '../../protocol/wire-format.ts';
 import {
   type AcquireReply,
   type AcquireRequest,
@@ -20,9 +21,8 @@ import {
   type Reserved,
   type StoredLock,
 } from '../store.ts';
-import { type EntryKind, entryText } from '../wire-format.ts';
-import type { Neighbours } from './neighbours.ts';
-import type { PlainPair } from './plain-pair.ts';
+import type { PlainPair } from './fast-path.ts';
+import type { Neighbours } from './local-delivery.ts';
 import type { RedisGuard } from './redis-guard.ts';
 import { grantedReply, QUEUE_TTL_MS, queuedReply, reservedReply, rows, texts } from './replies.ts';
 import type { Call, ScriptRunner } from './script-runner.ts';

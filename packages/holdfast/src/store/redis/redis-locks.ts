@@ -1,7 +1,7 @@
 /** Several locks of one server, or of one slot of a Cluster, that are taken in one step. They are renewed and released one by one. */
 
-import type { RenewReply } from '../../acquire/grant.ts';
 import { scripts } from '../../lua/generated-all.ts';
+import type { RenewReply } from '../../protocol/grant.ts';
 import {
   type AcquireReply,
   type AcquireRequest,

@@ -1,10 +1,11 @@
 /** The read-write lock on a real server: one script per operation. */
 
-import type { QueueEntry, RenewReply } from '../../acquire/grant.ts';
 import type { Client } from '../../clients/client.ts';
-import { publicHolder } from '../../instance/holder-id.ts';
 import { scripts } from '../../lua/generated-all.ts';
-import type { ReadWriteKeys } from '../keys.ts';
+import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
+import { publicHolder } from '../../protocol/holder-id.ts';
+import type { ReadWriteKeys } from '../../protocol/keys.ts';
+import { entryKind, entryText } from '../../protocol/wire-format.ts';
 import {
   type Acquirable,
   type AcquireReply,
@@ -19,9 +20,8 @@ import {
   type StoredReadWrite,
   type StoredSide,
 } from '../store.ts';
-import { entryKind, entryText } from '../wire-format.ts';
-import type { Neighbours, Served } from './neighbours.ts';
-import type { Script } from './outgoing.ts';
+import type { Script } from './batcher.ts';
+import type { Neighbours, Served } from './local-delivery.ts';
 import { halves, Side, Upgrade } from './read-write-parts.ts';
 import { behind, PAGE, rows, sharedReply, texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';

@@ -1,12 +1,13 @@
 /** The semaphore on a real server: one script per operation. */
 
-import type { QueueEntry, RenewReply } from '../../acquire/grant.ts';
 import type { Client } from '../../clients/client.ts';
 import { argumentError, noLimitText, prefixed } from '../../errors.ts';
-import { NOBODY, publicHolder, valueParts } from '../../instance/holder-id.ts';
 import { scripts } from '../../lua/generated-all.ts';
 import { tooManyPermits } from '../../options.ts';
-import type { SemaphoreKeys } from '../keys.ts';
+import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
+import { NOBODY, publicHolder, valueParts } from '../../protocol/holder-id.ts';
+import type { SemaphoreKeys } from '../../protocol/keys.ts';
+import { entryKind, entryText, parseSlots } from '../../protocol/wire-format.ts';
 import {
   type Acquirable,
   type AcquireReply,
@@ -22,9 +23,8 @@ import {
   type SemaphoreState,
   type StoredSemaphore,
 } from '../store.ts';
-import { entryKind, entryText, parseSlots } from '../wire-format.ts';
-import type { Neighbours } from './neighbours.ts';
-import type { Script } from './outgoing.ts';
+import type { Script } from './batcher.ts';
+import type { Neighbours } from './local-delivery.ts';
 import { behind, PAGE, QUEUE_TTL_MS, reservedReply, rows, sharedReply, texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';
 import { adoptShared, type Run, unadoptShared } from './shared-adoption.ts';

@@ -1,13 +1,13 @@
 /** One node of a quorum: its votes on an attempt to take slots of a semaphore. See `lua/slots-vote.lua`. */
 
-import type { QueueEntry } from '../../acquire/grant.ts';
 import type { Subject } from '../../errors.ts';
-import { type PublicHolder, publicHolder, valueParts } from '../../instance/holder-id.ts';
 import { scripts } from '../../lua/generated-all.ts';
-import type { SemaphoreKeys } from '../keys.ts';
+import type { QueueEntry } from '../../protocol/grant.ts';
+import { type PublicHolder, publicHolder, valueParts } from '../../protocol/holder-id.ts';
+import type { SemaphoreKeys } from '../../protocol/keys.ts';
+import { type EntryKind, entryText, parseSlots } from '../../protocol/wire-format.ts';
 import type { CallLimits, HandedOver, ReleaseReply } from '../store.ts';
-import { type EntryKind, entryText, parseSlots } from '../wire-format.ts';
-import type { Script } from './outgoing.ts';
+import type { Script } from './batcher.ts';
 import { type Ballot, notThere, type Vote } from './redis-voter.ts';
 import { QUEUE_TTL_MS, rows, texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';

@@ -3,8 +3,9 @@ import type { Client, Subscriber } from '../../clients/client.ts';
 import { argumentError, type Subject } from '../../errors.ts';
 import { ClusterNeededError } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
-import type { Clock } from '../../time/clock.ts';
-import { grantChannel, type KeyRules, lockKeys, processKey } from '../keys.ts';
+import { grantChannel, type KeyRules, lockKeys, processKey } from '../../protocol/keys.ts';
+import { entryKind } from '../../protocol/wire-format.ts';
+import type { Clock } from '../../util/clock.ts';
 import type {
   Advice,
   CallLimits,
@@ -14,10 +15,9 @@ import type {
   StoredReadWrite,
   StoredSemaphore,
 } from '../store.ts';
-import { entryKind } from '../wire-format.ts';
-import { Neighbours } from './neighbours.ts';
-import { Joinable, Outgoing } from './outgoing.ts';
-import { PlainPair } from './plain-pair.ts';
+import { Joinable, Outgoing } from './batcher.ts';
+import { PlainPair } from './fast-path.ts';
+import { Neighbours } from './local-delivery.ts';
 import { RedisGuard } from './redis-guard.ts';
 import { RedisLock } from './redis-lock.ts';
 import { RedisWaits } from './redis-waits.ts';

@@ -1,12 +1,12 @@
 /** One node of a quorum: its vote on an attempt to take a lock. See `lua/vote.lua`. */
 
-import type { QueueEntry } from '../../acquire/grant.ts';
 import { GivenUpError } from '../../errors.ts';
-import { crypto } from '../../instance/crypto.ts';
-import { HOLDER_MARK, valueParts } from '../../instance/holder-id.ts';
 import { scripts } from '../../lua/generated-all.ts';
+import type { QueueEntry } from '../../protocol/grant.ts';
+import { HOLDER_MARK, valueParts } from '../../protocol/holder-id.ts';
+import { crypto } from '../../util/crypto.ts';
 import type { CallLimits, ReleaseReply } from '../store.ts';
-import { offered, TAKEN } from './plain-pair.ts';
+import { offered, TAKEN } from './fast-path.ts';
 import type { RedisLock } from './redis-lock.ts';
 import { QUEUE_TTL_MS, texts } from './replies.ts';
 

@@ -1,7 +1,7 @@
 /** Reads from a real server who holds a lock, and what the holders wait for. */
 import type { Subject } from '../../errors.ts';
 import { scripts } from '../../lua/generated.ts';
-import { type KeyRules, lockKeys, readWriteKeys, semaphoreKeys, waitsKey } from '../keys.ts';
+import { type KeyRules, lockKeys, readWriteKeys, semaphoreKeys, waitsKey } from '../../protocol/keys.ts';
 import type { CallLimits, Waits, WantedBy } from '../store.ts';
 import { texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';

@@ -1,6 +1,7 @@
 /** Parses the answers that the scripts of locks and semaphores have in common. */
+
+import { parseSlots } from '../../protocol/wire-format.ts';
 import type { AcquireReply, GrantedReply, Reserved } from '../store.ts';
-import { parseSlots } from '../wire-format.ts';
 
 /** A queue expires after this time without an ask. Waiters ask far more often. */
 export const QUEUE_TTL_MS = 300_000;

@@ -4,12 +4,12 @@ import type { Client, Command } from '../../clients/client.ts';
 import { ClosedError, GivenUpError, type Subject, WrongTypeError } from '../../errors.ts';
 import { ClusterNeededError, classify, failureError } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
-import { backoffBefore } from '../../time/backoff.ts';
-import type { Clock } from '../../time/clock.ts';
-import { type Limit, pause } from '../../time/deadline.ts';
-import { keySlot } from '../hash-slot.ts';
+import { keySlot } from '../../protocol/hash-slot.ts';
+import { backoffBefore } from '../../util/backoff.ts';
+import type { Clock } from '../../util/clock.ts';
+import { type Limit, pause } from '../../util/deadline.ts';
 import type { CallLimits } from '../store.ts';
-import { byBody, type Outgoing, type Script } from './outgoing.ts';
+import { byBody, type Outgoing, type Script } from './batcher.ts';
 
 /** Every command gets at least this long for its answer, even if the process was busy or the wait is nearly over. */
 const LEAST_MS = 20;

@@ -1,6 +1,7 @@
 /** Gives a lease of a semaphore or read-write lock to another process. Both store their leases in the same way, in a sorted set. */
-import { valueParts } from '../../instance/holder-id.ts';
+
 import { scripts } from '../../lua/generated-all.ts';
+import { valueParts } from '../../protocol/holder-id.ts';
 import {
   type AcquireReply,
   type AcquireRequest,
@@ -10,7 +11,7 @@ import {
   isGrant,
   type ReleaseReply,
 } from '../store.ts';
-import type { Script } from './outgoing.ts';
+import type { Script } from './batcher.ts';
 import { grantedReply, texts } from './replies.ts';
 
 /** Runs a script on the key of the leases. */

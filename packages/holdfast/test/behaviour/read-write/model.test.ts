@@ -8,13 +8,13 @@ import fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
-import type { QueueEntry } from '../../../src/acquire/grant.ts';
 import { fromIoredis, LeaseLostError } from '../../../src/index.ts';
+import type { QueueEntry } from '../../../src/protocol/grant.ts';
+import { parseMessage } from '../../../src/protocol/wire-format.ts';
 import { CompleteStore } from '../../../src/store/complete-store.ts';
 import { MemoryServer } from '../../../src/store/memory/memory-server.ts';
 import { MemoryStore } from '../../../src/store/memory/memory-store.ts';
 import { type Acquirable, isGrant, type ReadWriteMode, type Store } from '../../../src/store/store.ts';
-import { parseMessage } from '../../../src/store/wire-format.ts';
 import { ReadWriteModel } from '../support/read-write-model.ts';
 
 const EARS = 3;

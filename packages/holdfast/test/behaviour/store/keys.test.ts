@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keySlot as kitSlot, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { checkedPrefix } from '../../../src/clients/client-error.ts';
 import { checkName, checkPrefix } from '../../../src/options.ts';
-import { hashTag, keySlot, tagOfSlot } from '../../../src/store/hash-slot.ts';
+import { hashTag, keySlot, tagOfSlot } from '../../../src/protocol/hash-slot.ts';
 import {
   grantChannel,
   type KeyRules,
@@ -12,7 +12,7 @@ import {
   processKey,
   readWriteKeys,
   semaphoreKeys,
-} from '../../../src/store/keys.ts';
+} from '../../../src/protocol/keys.ts';
 
 /** What keys are made of, so that names look like keys of other names, or nearly. */
 const PIECES = [

@@ -1,8 +1,8 @@
 /** The library's script calls with the arguments that `src/store/` passes, made by a few holders who heard what the servers said. */
 
 import { scripts } from '../../../src/lua/generated-all.ts';
-import { lockKeys, readWriteKeys, semaphoreKeys } from '../../../src/store/keys.ts';
-import { type EntryKind, entryText } from '../../../src/store/wire-format.ts';
+import { lockKeys, readWriteKeys, semaphoreKeys } from '../../../src/protocol/keys.ts';
+import { type EntryKind, entryText } from '../../../src/protocol/wire-format.ts';
 
 /** Nobody listens on the last one. */
 export const CHANNELS = ['ears:0', 'ears:1', 'ears:2'] as const;

@@ -1,0 +1,188 @@
+/**
+ * The connection over which this process is told of its grants. All waits share it, and it is closed when nobody has waited for a while. In a
+ * cluster there is one channel for each slot. No wait depends on this connection: until a channel works, the waiters ask the server at
+ * intervals. Each ask also calls `listen`, so that a connection that failed is tried again.
+ */
+
+import type { Subscriber } from '../clients/client.ts';
+import { isPassing } from '../failure.ts';
+import type { QueueEntry } from '../protocol/grant.ts';
+import type { Engine } from '../session/session.ts';
+import type { Acquirable } from '../store/store.ts';
+import { backoffMs } from '../util/backoff.ts';
+
+/** A connection that nobody has used for this long is closed. Its timer never keeps the process alive. */
+const IDLE_MS = 5_000;
+/** If nobody has waited for this long, it is no longer known whether messages are missing on a channel. */
+const PAUSE_MS = 1_000;
+const RETRY = { firstMs: 100, maxMs: 5_000 };
+
+export interface MailboxEvents {
+  message(text: string): void;
+  /** The waiter of this process that gets the lock with that key at its release, instead of the first one in the queue. */
+  next(key: string): QueueEntry | undefined;
+  /** From now on, the message of a release arrives on this channel. */
+  heard(channel: string): void;
+  /** Messages on this channel may have been missed until now, so all who wait for one have to ask. */
+  missed(channel: string): void;
+  /** Messages do not arrive, for this reason. The mailbox tries again. */
+  unheard(reason: unknown): void;
+}
+
+interface Channel {
+  /** `heard`: messages arrive. `interrupted`: they did, and will again when the connection is back. */
+  state: 'opening' | 'heard' | 'interrupted' | 'unheard';
+  /** How many attempts in a row have failed. */
+  failures: number;
+  /** When the next attempt may begin. */
+  retryAt: number;
+  /** Since when messages arrive. */
+  heardAt: number;
+  /** From when until when the server has answered waiters that no message here could have reached. */
+  silentSince: number;
+  silentUntil: number;
+}
+
+const UNKNOWN: Channel = {
+  state: 'opening',
+  failures: 0,
+  retryAt: 0,
+  heardAt: 0,
+  silentSince: 0,
+  silentUntil: Number.NEGATIVE_INFINITY,
+};
+
+export class Mailbox {
+  private subscriber: Promise<Subscriber> | undefined;
+  private readonly channels = new Map<string, Channel>();
+  private users = 0;
+  private lastUsed = 0;
+  private idleTimer: NodeJS.Timeout | undefined;
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly events: MailboxEvents,
+  ) {}
+
+  hears(channel: string): boolean {
+    // While nobody waits, a free lock need not even compute the name's channel.
+    return this.channels.size > 0 && this.channels.get(channel)?.state === 'heard';
+  }
+
+  /** Notes that the server has answered a waiter that no message here would reach. Returns for how many ms that has been so. */
+  silentMs(channel: string): number {
+    const its = this.channels.get(channel);
+    if (its === undefined) return 0;
+    const now = this.engine.clock.now();
+    if (now - its.silentUntil > PAUSE_MS) its.silentSince = now;
+    its.silentUntil = now;
+    return now - its.silentSince;
+  }
+
+  /** Subscribes to the channel of that target, unless that is done, under way, or has failed a moment ago. */
+  listen(target: Acquirable): void {
+    const known = this.channels.get(target.channel);
+    if (known === undefined) void this.open(target, { ...UNKNOWN });
+    else if (known.state === 'unheard' && this.engine.clock.now() >= known.retryAt)
+      void this.open(target, known);
+  }
+
+  /**
+   * A release has passed over a waiter although its process is subscribed. The subscription may be on a server where nobody publishes (a
+   * replica), so it is made anew. That is not needed for a waiter that joined the queue before the subscription was made.
+   */
+  refresh(target: Acquirable, joinedAt: number): void {
+    const known = this.channels.get(target.channel);
+    if (known?.state === 'heard' && joinedAt >= known.heardAt)
+      void this.leave(target.channel).then(() => this.open(target, known));
+  }
+
+  /** A wait begins. The connection stays open until `left` is called. */
+  entered(): void {
+    this.users++;
+  }
+
+  left(): void {
+    this.users--;
+    this.lastUsed = performance.now();
+    this.idleTimer ??= setTimeout(this.closeIfIdle, IDLE_MS).unref();
+  }
+
+  async close(): Promise<void> {
+    clearTimeout(this.idleTimer);
+    this.idleTimer = undefined;
+    const { subscriber } = this;
+    this.subscriber = undefined;
+    this.channels.clear();
+    // If the connection was never made, there is nothing to close.
+    await subscriber?.then(
+      (open) => open.close(),
+      () => undefined,
+    );
+  }
+
+  private readonly closeIfIdle = (): void => {
+    this.idleTimer = undefined;
+    const idleMs = performance.now() - this.lastUsed;
+    if (this.users === 0 && idleMs >= IDLE_MS) void this.close();
+    else if (this.users === 0) this.idleTimer = setTimeout(this.closeIfIdle, IDLE_MS - idleMs + 1).unref();
+  };
+
+  /** Subscribes, and checks that the message of a release would arrive. Never rejects. */
+  private async open({ channel, key }: Acquirable, its: Channel): Promise<void> {
+    its.state = 'opening';
+    this.channels.set(channel, its);
+    const isCurrent = () => this.channels.get(channel) === its;
+    try {
+      this.subscriber ??= this.connect();
+      const subscriber = await this.subscriber;
+      await subscriber.subscribe(channel);
+      if (isCurrent()) await this.engine.store.probe(channel, key, this.engine.limits());
+      if (!isCurrent()) return;
+      its.state = 'heard';
+      its.heardAt = this.engine.clock.now();
+      its.failures = 0;
+      its.silentUntil = Number.NEGATIVE_INFINITY;
+      this.events.heard(channel);
+    } catch (error) {
+      if (!isCurrent()) return;
+      // A busy process may only have read the answer too late. If it unsubscribed then, releases would pass its waiters over.
+      if (!isPassing(error)) await this.leave(channel);
+      its.state = 'unheard';
+      its.retryAt = this.engine.clock.now() + backoffMs(its.failures++, RETRY, Math.random());
+      this.events.unheard(error);
+    }
+  }
+
+  private async leave(channel: string): Promise<void> {
+    await this.subscriber?.then((open) => open.unsubscribe(channel)).catch(() => {});
+  }
+
+  private connect(): Promise<Subscriber> {
+    const connecting = this.engine.store.listen({
+      message: (_channel, text) => this.events.message(text),
+      next: (key) => this.events.next(key),
+      resubscribed: () => {
+        for (const [channel, its] of this.channels) {
+          if (its.state === 'opening' || its.state === 'unheard') continue;
+          its.state = 'heard';
+          its.heardAt = this.engine.clock.now();
+          this.events.missed(channel);
+        }
+      },
+      failing: (channel, reason) => {
+        const its = this.channels.get(channel);
+        if (its?.state === 'heard') its.state = 'interrupted';
+        this.events.unheard(reason);
+      },
+      dropped: (channel) => {
+        this.channels.delete(channel);
+        this.events.missed(channel);
+      },
+    });
+    connecting.catch(() => {
+      if (this.subscriber === connecting) this.subscriber = undefined;
+    });
+    return connecting;
+  }
+}

@@ -1,0 +1,210 @@
+/** The leases of a read-write lock: of a reader, of a writer, and of a reader that may become the writer. */
+
+import { acquire } from '../acquire/acquire.ts';
+import type { Instance } from '../acquire/context.ts';
+import { argumentError, LeaseLostError, prefixed } from '../errors.ts';
+import { heldByCaller } from '../lease/held-by-caller.ts';
+import { Hold } from '../lease/hold.ts';
+import { Lease } from '../lease/lease.ts';
+import {
+  checkUpgradeOptions,
+  type DetachOptions,
+  type LeaseSettings,
+  type UpgradeOptions,
+  withLeaseOptions,
+} from '../options.ts';
+import type { Granted, ReleaseOutcome } from '../protocol/grant.ts';
+import type { Acquirable, ReadWriteMode, StoredReadWrite, StoredSide } from '../store/store.ts';
+import { onAbort } from '../util/abort.ts';
+
+/** A grant of one side of a read-write lock, with what its lease needs to renew, upgrade and downgrade. */
+export interface ReadWriteGrant {
+  readonly instance: Instance;
+  readonly stored: StoredReadWrite;
+  readonly side: StoredSide;
+  /** `side`, wrapped for `minHoldMs` if that is set. */
+  readonly target: Acquirable;
+  readonly granted: Granted;
+  readonly settings: LeaseSettings;
+}
+
+/** The lease of a reader. Others may read at the same time. */
+export class ReadWriteLease extends Lease {
+  readonly #side: StoredSide;
+
+  /** @internal */
+  constructor({ instance, side, target, granted, settings }: ReadWriteGrant) {
+    super(new Hold(instance.engine, target, granted, settings));
+    this.#side = side;
+  }
+
+  /** What the lease allows now: `read`, `upgradeable` (to read, and to become the writer) or `write`. */
+  get mode(): ReadWriteMode {
+    return this.#side.mode;
+  }
+
+  protected override shown(): object {
+    return { mode: this.mode };
+  }
+
+  /** @internal */
+  protected became(mode: ReadWriteMode): void {
+    this.#side.mode = mode;
+  }
+}
+
+/** The lease of the writer. Nobody else holds the lock until it is released or downgraded. */
+export class WriteLease extends ReadWriteLease {
+  readonly #grant: ReadWriteGrant;
+  #downgrading: Promise<void> | undefined;
+  #released = false;
+
+  /** @internal */
+  constructor(grant: ReadWriteGrant) {
+    super(grant);
+    this.#grant = grant;
+  }
+
+  /**
+   * Makes this the lease of a reader, with the same fencing token. Readers at the head of the queue are admitted at once, and no writer
+   * gets in between. The `mode` is `read` as soon as this is called, so write nothing after it. One round trip; further calls send nothing.
+   *
+   * Rejects with a `LeaseLostError` if the lease was lost, with a `TypeError` if it was released, and with a `ConnectionError` or
+   * `ServerRefusedError` if the server did not answer or refused. In these last two cases, call it again, or release.
+   */
+  downgrade(): Promise<void> {
+    this.#downgrading ??= this.#downgrade().catch((error: unknown) => {
+      this.#downgrading = undefined;
+      throw error;
+    });
+    return this.#downgrading;
+  }
+
+  override release(): Promise<ReleaseOutcome> {
+    this.#released = true;
+    return super.release();
+  }
+
+  override detach(options?: DetachOptions): string {
+    const text = super.detach(options);
+    this.#released = true;
+    return text;
+  }
+
+  /** @internal Throws if the lease is lost or released. */
+  protected assertHeld(what: string): void {
+    if (this.lost !== undefined) throw this.lost;
+    if (this.#released)
+      throw argumentError(
+        prefixed(this.#grant.stored, `${what}: this lease has been released; acquire again`),
+      );
+  }
+
+  /** @internal The server does not have this lease. A renewal makes sure that its signal aborts, too. */
+  protected async notKnown(): Promise<LeaseLostError> {
+    if (this.lost === undefined) await this.renew();
+    return this.lost ?? new LeaseLostError(this.#grant.stored, 'lost');
+  }
+
+  async #downgrade(): Promise<void> {
+    this.assertHeld('downgrade');
+    const { instance, stored } = this.#grant;
+    this.became('read');
+    const reply = await stored.downgrade(this.holderId, instance.engine.limits());
+    // If a release was faster, there is nothing left to downgrade, and that is fine.
+    if (reply === 'gone' && !this.#released) throw await this.notKnown();
+  }
+}
+
+/** The lease of a reader that may become the writer. There is one such lease at a time, beside ordinary readers. */
+export class UpgradeableLease extends WriteLease {
+  readonly #grant: ReadWriteGrant;
+  #attempts = 0;
+  #upgrading: Promise<void> | undefined;
+  #stop: AbortController | undefined;
+
+  /** @internal */
+  constructor(grant: ReadWriteGrant) {
+    super(grant);
+    this.#grant = grant;
+  }
+
+  /**
+   * Makes this the lease of the writer. Waits up to `waitMs` (default: that of the lock) until all readers have left, in front of everybody
+   * in the queue, and no new reader is admitted in the meantime. Then `mode` is `write`, and `fencingToken` is a new one, greater than all
+   * before. Nobody else has written in between, so what you have read is still true. One round trip if nobody else reads; a wait costs one
+   * more command. Concurrent calls share the wait of the first.
+   *
+   * Rejects with `AcquireTimeoutError` if readers stayed, with `signal.reason` if `signal` aborts, with `DeadlockError` if a reader waits
+   * for something that this caller holds, and otherwise as `acquire` does. After each of these, the lease is still upgradeable. Also
+   * rejects with a `LeaseLostError` if the lease is lost, and with a `TypeError` if it was released or downgraded.
+   */
+  upgrade(options?: UpgradeOptions): Promise<void> {
+    this.#upgrading ??= this.#upgrade(options).finally(() => {
+      this.#upgrading = undefined;
+    });
+    return this.#upgrading;
+  }
+
+  override downgrade(): Promise<void> {
+    this.#endWait('downgraded');
+    return super.downgrade();
+  }
+
+  override release(): Promise<ReleaseOutcome> {
+    this.#endWait('released');
+    return super.release();
+  }
+
+  override detach(options?: DetachOptions): string {
+    this.#endWait('detached');
+    return super.detach(options);
+  }
+
+  async #upgrade(options: UpgradeOptions | undefined): Promise<void> {
+    checkUpgradeOptions(options);
+    const { instance, stored, settings } = this.#grant;
+    options?.signal?.throwIfAborted();
+    this.assertHeld('upgrade');
+    if (this.mode === 'write') return;
+    if (this.mode === 'read')
+      throw argumentError(prefixed(stored, 'upgrade: this lease has been downgraded'));
+    const { engine, room } = instance;
+    engine.assertOpen(stored);
+    const stop = new AbortController();
+    const forget = [this.signal, options?.signal].map((one) => onAbort(one, () => stop.abort(one?.reason)));
+    this.#stop = stop;
+    try {
+      await acquire({
+        engine,
+        room,
+        target: stored.upgrade(this.holderId, () => ++this.#attempts),
+        settings: withLeaseOptions(settings, options),
+        signal: stop.signal,
+        within: heldByCaller(engine, this),
+        changes: Lease.holdOf(this),
+        lease: (granted) => this.#writes(granted),
+      });
+    } catch (error) {
+      // A LeaseLostError that does not come from `stop` is the server's answer that it does not have this lease.
+      throw error instanceof LeaseLostError && error !== stop.signal.reason ? await this.notKnown() : error;
+    } finally {
+      this.#stop = undefined;
+      for (const one of forget) one();
+    }
+  }
+
+  #endWait(what: string): void {
+    const why = prefixed(this.#grant.stored, `upgrade: the lease was ${what} meanwhile`);
+    this.#stop?.abort(argumentError(why));
+  }
+
+  #writes({ fencingToken }: Granted): this {
+    this.assertHeld('upgrade');
+    // The upgrade was granted, so an abort of the wait comes too late, but a downgrade in the meantime counts.
+    if (this.mode !== 'upgradeable') throw this.#stop?.signal.reason;
+    this.became('write');
+    this.renamed(fencingToken);
+    return this;
+  }
+}

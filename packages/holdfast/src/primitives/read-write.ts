@@ -1,0 +1,133 @@
+/**
+ * The read-write lock: a name with three sides (`read`, `write`, `upgradeable`), each acquired like a lock. It has no state, so one object
+ * may be shared and called concurrently.
+ */
+import { acquire, tryOnce, type Wanted } from '../acquire/acquire.ts';
+import type { Instance } from '../acquire/context.ts';
+import { cooling } from '../acquire/cooldown.ts';
+import { inspectReadWrite, type ReadWriteInspection } from '../inspect/inspect-read-write.ts';
+import { heldByCaller } from '../lease/held-by-caller.ts';
+import { checkFunction, runUnder } from '../lease/use.ts';
+import {
+  type AcquireOptions,
+  checkAcquireOptions,
+  checkToken,
+  type LeaseSettings,
+  withLeaseOptions,
+} from '../options.ts';
+import type { ForceReleaseOutcome, Granted } from '../protocol/grant.ts';
+import type { ReadWriteMode, StoredReadWrite } from '../store/store.ts';
+import { type ReadWriteGrant, ReadWriteLease, UpgradeableLease, WriteLease } from './read-write-lease.ts';
+
+export class ReadWrite {
+  readonly name: string;
+  /** Any number of readers at a time, while there is no writer. */
+  readonly read: ReadWriteSide<ReadWriteLease>;
+  /** One writer, and nobody else. Its lease can become a reader: `lease.downgrade()`. */
+  readonly write: ReadWriteSide<WriteLease>;
+  /** A reader, one at a time beside ordinary readers, whose lease can become the writer: `lease.upgrade()`. */
+  readonly upgradeable: ReadWriteSide<UpgradeableLease>;
+  readonly #instance: Instance;
+  readonly #stored: StoredReadWrite;
+
+  /** @internal */
+  constructor(instance: Instance, stored: StoredReadWrite, settings: LeaseSettings) {
+    this.name = stored.name;
+    this.#instance = instance;
+    this.#stored = stored;
+    const place = { instance, stored, settings };
+    this.read = new ReadWriteSide(place, 'read', (grant) => new ReadWriteLease(grant));
+    this.write = new ReadWriteSide(place, 'write', (grant) => new WriteLease(grant));
+    this.upgradeable = new ReadWriteSide(place, 'upgradeable', (grant) => new UpgradeableLease(grant));
+  }
+
+  /**
+   * Who reads, who writes and who waits for what. Changes nothing. One round trip if nobody holds it, else two; one more for every 1,000
+   * leases.
+   */
+  async inspect(): Promise<ReadWriteInspection> {
+    const { engine } = this.#instance;
+    engine.assertOpen(this.#stored);
+    return await inspectReadWrite(engine, this.#stored);
+  }
+
+  /**
+   * For operators: releases the lease with this fencing token (`inspect` shows it), whatever its mode, in place of its holder, and serves
+   * waiters in the same step. Resolves with `expired` if there is no such lease. The holder learns of it only at its next renewal, and may
+   * go on working until then. Two round trips. Rejects as `inspect` does.
+   */
+  async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {
+    checkToken(fencingToken);
+    return await this.#instance.engine.forceRelease(this.#stored, fencingToken);
+  }
+}
+
+interface Place {
+  readonly instance: Instance;
+  readonly stored: StoredReadWrite;
+  readonly settings: LeaseSettings;
+}
+
+/** One side of a read-write lock, with the calls of a lock. All sides share one queue. */
+export class ReadWriteSide<L extends ReadWriteLease> {
+  readonly name: string;
+  readonly #place: Place;
+  readonly #mode: ReadWriteMode;
+  readonly #lease: (grant: ReadWriteGrant) => L;
+
+  /** @internal */
+  constructor(place: Place, mode: ReadWriteMode, lease: (grant: ReadWriteGrant) => L) {
+    this.name = place.stored.name;
+    this.#place = place;
+    this.#mode = mode;
+    this.#lease = lease;
+  }
+
+  /**
+   * Waits up to `waitMs` (default 10,000) in strict arrival order. Readers and writers share one queue: neighbouring readers are admitted
+   * together, and nobody overtakes. One round trip if nobody is in the way; a wait costs one more command.
+   *
+   * Rejects with `AcquireTimeoutError` if others were in the way all that time, with `signal.reason` if `signal` aborts,
+   * with `DeadlockError` if it would wait for ever (only for callers that hold something, see `within`),
+   * with `WrongTypeError`, `ServerRefusedError` (no memory, no permission, …), `ConnectionError` (no answer) or `ClosedError`.
+   * Nothing is left on the server then: no lease, and no place in the queue.
+   */
+  async acquire(options?: AcquireOptions): Promise<L> {
+    return await acquire(this.#wanted(options));
+  }
+
+  /**
+   * Does not wait: resolves with the lease, or with `undefined` if others are in the way or wait. One round trip.
+   * Rejects as `acquire` does, but never for contention. `waitMs` has no effect.
+   */
+  async tryAcquire(options?: AcquireOptions): Promise<L | undefined> {
+    return await tryOnce(this.#wanted(options));
+  }
+
+  /**
+   * Acquires, runs `fn`, and releases however `fn` ends. Rejects with `fn`'s error if it has one, and otherwise with `LeaseLostError` if
+   * the lease was lost before `fn` settled, since somebody else may have written at the same time. Watch `lease.signal` in `fn`.
+   */
+  async use<T>(fn: (lease: L) => T | PromiseLike<T>, options?: AcquireOptions): Promise<T> {
+    checkFunction(fn);
+    return await runUnder(await this.acquire(options), fn);
+  }
+
+  #wanted(options: AcquireOptions | undefined): Wanted<L> {
+    checkAcquireOptions(options);
+    const { instance, stored } = this.#place;
+    const side = stored.side(this.#mode);
+    const settings = withLeaseOptions(this.#place.settings, options);
+    options?.signal?.throwIfAborted();
+    const { engine, room, introduction } = instance;
+    const within = heldByCaller(engine, options?.within);
+    engine.assertOpen(stored, within);
+    introduction.renew();
+    const target = cooling(side, settings, engine.clock);
+    // A later upgrade waits for the `waitMs` of the lock, not for that of this acquire.
+    const { waitMs } = this.#place.settings;
+    const lease = (granted: Granted) =>
+      this.#lease({ instance, stored, side, target, granted, settings: { ...settings, waitMs } });
+    return { engine, room, target, settings, signal: options?.signal, within, lease };
+  }
+}

@@ -1,0 +1,192 @@
+/** The counting semaphore: a name and its options. One object may be shared and called concurrently. */
+import { acquire, tryOnce, type Wanted } from '../acquire/acquire.ts';
+import { assertTurns } from '../acquire/cohort/queue.ts';
+import type { Instance } from '../acquire/context.ts';
+import { cooling } from '../acquire/cooldown.ts';
+import { takeHeld } from '../acquire/take-over.ts';
+import { inspectSemaphore, type SemaphoreInspection } from '../inspect/inspect-semaphore.ts';
+import { heldByCaller } from '../lease/held-by-caller.ts';
+import { Hold } from '../lease/hold.ts';
+import { SemaphoreLease } from '../lease/semaphore-lease.ts';
+import { checkFunction, runUnder } from '../lease/use.ts';
+import {
+  checkLimit,
+  checkPermitOptions,
+  checkPermits,
+  checkSemaphoreOptions,
+  checkToken,
+  type LeaseSettings,
+  type SemaphoreAcquireOptions,
+  type SemaphoreOptions,
+  withLeaseOptions,
+} from '../options.ts';
+import type { ForceReleaseOutcome, Granted } from '../protocol/grant.ts';
+import { identityOf } from '../protocol/holder-id.ts';
+import type { Acquirable, StoredSemaphore } from '../store/store.ts';
+
+export interface SemaphorePart {
+  readonly instance: Instance;
+  readonly key: string;
+  /** @throws RangeError for more permits than there are */
+  assertPossible(): void;
+}
+
+export class Semaphore {
+  readonly name: string;
+  readonly #instance: Instance;
+  readonly #stored: StoredSemaphore;
+  readonly #limit: number | undefined;
+  readonly #limitVersion: number | undefined;
+  readonly #slots: boolean;
+  readonly #settings: LeaseSettings;
+  /** True once `#limit` is no longer what counts: the server has another limit, or this object has called `setLimit`. */
+  #overruled = false;
+
+  /** @internal */
+  constructor(
+    instance: Instance,
+    name: string,
+    options: SemaphoreOptions | undefined,
+    defaults: LeaseSettings,
+  ) {
+    const { limit, limitVersion, slots } = checkSemaphoreOptions(options);
+    this.#limitVersion = limitVersion;
+    this.#settings = withLeaseOptions(defaults, options);
+    this.name = name;
+    this.#instance = instance;
+    this.#limit = limit;
+    this.#slots = slots;
+    const limitDiffers = (stored: number) => this.#limitDiffers(stored);
+    this.#stored = instance.engine.store.semaphore(name, { limit, limitVersion, slots, limitDiffers });
+    assertTurns(this.#settings, this.#stored.permits(1));
+  }
+
+  /**
+   * Does not wait: resolves with a lease of `permits` (default 1), or with `undefined` if fewer are free, or others wait. One
+   * round trip. Rejects as `acquire` does, but never for contention.
+   */
+  async tryAcquire(permits: number | SemaphoreAcquireOptions = 1): Promise<SemaphoreLease | undefined> {
+    return await tryOnce(this.#wanted(permits));
+  }
+
+  /**
+   * Waits up to `waitMs` (default 10,000) for `permits` (default 1), in strict arrival order: a request for one permit does not overtake
+   * an earlier request for many. A release or a raised limit grants permits to the first waiters in the same step. One
+   * round trip if the permits are free; a wait costs one more command.
+   *
+   * Rejects with `AcquireTimeoutError` if others held them all that time, with `signal.reason` if `signal` aborts, with
+   * `DeadlockError` if it would wait for ever (only for callers that hold something, see `within`), with a
+   * `RangeError` as soon as the limit is lower than `permits`, with a `TypeError` if no limit is known, and with
+   * `WrongTypeError`, `ServerRefusedError`, `ConnectionError` or `ClosedError`. Nothing is left on the server then.
+   */
+  async acquire(options?: number | SemaphoreAcquireOptions): Promise<SemaphoreLease> {
+    return await acquire(this.#wanted(options));
+  }
+
+  /**
+   * Acquires, runs `fn`, and releases however `fn` ends. Rejects with `fn`'s error if it has one, and otherwise with `LeaseLostError` if
+   * the lease was lost before `fn` settled. Watch `lease.signal` in `fn`.
+   */
+  async use<T>(
+    fn: (lease: SemaphoreLease) => T | PromiseLike<T>,
+    options?: number | SemaphoreAcquireOptions,
+  ): Promise<T> {
+    checkFunction(fn);
+    return await runUnder(await this.acquire(options), fn);
+  }
+
+  /**
+   * Sets the stored limit for everybody: 1 to 1,000,000. A higher limit serves waiters at once. A lower one ends no lease; nobody is
+   * admitted until enough permits have been released. Waiters that want more permits than the new limit reject with a `RangeError`. One
+   * round trip, and one more for every 500 waiters that are served. The server keeps the limit for 30 days, and at least for 25 hours after the
+   * last use.
+   */
+  async setLimit(limit: number): Promise<void> {
+    checkLimit(limit);
+    const { engine } = this.#instance;
+    engine.assertOpen(this.#stored);
+    this.#overruled = true;
+    await this.#stored.setLimit(limit, engine.limits());
+  }
+
+  /**
+   * The limit, who holds how many permits since when, and who waits. Changes nothing. One round trip if nobody holds any, else three; more
+   * if a holder waits for another lock, and one more for every 1,000 leases.
+   */
+  async inspect(): Promise<SemaphoreInspection> {
+    const { engine } = this.#instance;
+    engine.assertOpen(this.#stored);
+    return await inspectSemaphore(engine, this.#stored);
+  }
+
+  /** @internal Acquires under an identifier, with which `takeOver` can take over the lease. */
+  static acquireAs(
+    semaphore: Semaphore,
+    identifier: string,
+    options: SemaphoreAcquireOptions,
+  ): Promise<SemaphoreLease> {
+    return acquire(semaphore.#wanted(options, identityOf(identifier)));
+  }
+
+  /** @internal Takes over a lease of as many permits that was acquired with that identifier; `undefined` if there is none. */
+  static async takeOver(
+    semaphore: Semaphore,
+    identifier: string,
+    options: SemaphoreAcquireOptions,
+  ): Promise<SemaphoreLease | undefined> {
+    const identity = identityOf(identifier);
+    const wanted = semaphore.#wanted(options, identity);
+    const cooled = (target: Acquirable) => cooling(target, wanted.settings, wanted.engine.clock);
+    const permits = semaphore.#stored.permits(wanted.target.permits ?? 1);
+    return await takeHeld(wanted, identity, permits, cooled);
+  }
+
+  /** @internal What `holdfast.all()` needs to know. */
+  static partOf(semaphore: Semaphore, permits: number): SemaphorePart {
+    checkPermits(permits, undefined, semaphore.#slots);
+    const assertPossible = () => void semaphore.#checked(permits);
+    return { instance: semaphore.#instance, key: semaphore.#stored.permits(permits).key, assertPossible };
+  }
+
+  /**
+   * For operators: releases the lease with this fencing token (`inspect` shows it) in place of its holder, and serves waiters in the same
+   * step. Resolves with `expired` if there is no such lease. The holder learns of it only at its next renewal, and may go on working until
+   * then. Two round trips. Rejects as `acquire` does.
+   */
+  async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {
+    checkToken(fencingToken);
+    return await this.#instance.engine.forceRelease(this.#stored, fencingToken);
+  }
+
+  #wanted(given: number | SemaphoreAcquireOptions | undefined, identity?: string): Wanted<SemaphoreLease> {
+    const { permits: asked, ...options } = checkPermitOptions(given);
+    const settings = withLeaseOptions(this.#settings, options);
+    const permits = this.#checked(asked);
+    options.signal?.throwIfAborted();
+    const { engine, room, introduction } = this.#instance;
+    const within = heldByCaller(engine, options.within);
+    engine.assertOpen(this.#stored, within);
+    introduction.renew();
+    const target = cooling(this.#stored.permits(permits), settings, engine.clock);
+    const lease = (granted: Granted, on = target) =>
+      new SemaphoreLease(new Hold(engine, on, granted, settings), permits, granted.slots);
+    return { engine, room, target, settings, signal: options.signal, within, identity, lease };
+  }
+
+  /** Refuses too many permits without asking the server, unless `#limit` is known to be out of date. */
+  #checked(permits: number | undefined): number {
+    return checkPermits(permits, this.#overruled ? undefined : this.#limit, this.#slots);
+  }
+
+  #limitDiffers(stored: number): void {
+    if (this.#overruled) return;
+    this.#overruled = true;
+    const { name } = this;
+    const why =
+      this.#limitVersion === undefined
+        ? `is stored and counts; change it for everybody with setLimit(), or with limitVersion`
+        : `counts: a later version, or setLimit(), has set it since version ${this.#limitVersion}`;
+    const message = `semaphore ${JSON.stringify(name)}: the limit ${this.#limit} was asked for, but ${stored} ${why}`;
+    this.#instance.engine.events.warn('HOLDFAST_LIMIT_DIFFERS', message, name);
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * A holderId proves ownership of a lease. Each acquisition makes a new one: `hf1-`, 128 random bits, the ttl to which the lease is renewed
+ * (in base 36; empty if it is not renewed), a dot, and the client id. A grant appends the fencing token, and `holderId:token` is the lock's
+ * value on the server. By the mark `hf1-`, Holdfast knows its own leases from those of other libraries, whose releases hand over nothing.
+ */
+import { crypto } from '../util/crypto.ts';
+
+/** Every holderId begins with this; the scripts look for it. */
+export const HOLDER_MARK = 'hf1-';
+const RANDOM_BYTES = 16;
+const CLIENT_BYTES = 9;
+const IDENTITY_LENGTH = 11;
+
+const pool = Buffer.allocUnsafe(RANDOM_BYTES * 256);
+let used = pool.length;
+
+function randomText(bytes: number): string {
+  if (used + bytes > pool.length) {
+    crypto().randomFillSync(pool);
+    used = 0;
+  }
+  used += bytes;
+  return pool.toString('base64url', used - bytes, used);
+}
+
+/** 72 random bits that name one Holdfast instance of one process. */
+export function newClientId(): string {
+  return randomText(CLIENT_BYTES);
+}
+
+/** The holderId and the token of a lease's value; a holderId alone has no token. */
+export function valueParts(value: string): [holderId: string, token: string | undefined] {
+  const colon = value.indexOf(':');
+  return colon < 0 ? [value, undefined] : [value.slice(0, colon), value.slice(colon + 1)];
+}
+
+/** The fencing token in a lock's value; `undefined` if another library wrote it. */
+export function tokenIn(value: string): number | undefined {
+  const [, token] = /^hf1-[\w-]+\.[\w-]+:(\d+)$/.exec(value) ?? [];
+  return token === undefined ? undefined : Number(token);
+}
+
+/**
+ * @param renewedToMs how long the lease lasts after each renewal, so that `inspect` can show whether one was missed
+ * @param identity replaces the mark and the first random bits, see `identityOf`
+ */
+export function newHolderId(clientId: string, renewedToMs?: number, identity = HOLDER_MARK): string {
+  const ttl = renewedToMs === undefined ? '' : Math.round(renewedToMs).toString(36);
+  const random = randomText(RANDOM_BYTES).slice(identity.length - HOLDER_MARK.length);
+  return `${identity}${random}${ttl}.${clientId}`;
+}
+
+/** The length of the mark and the secret bits. The scripts of `inspect` return only what comes after them. */
+const SECRET_LENGTH = HOLDER_MARK.length + Math.ceil((RANDOM_BYTES * 4) / 3);
+
+/** Stands in place of the ttl if nobody holds the lock any more, but `minHoldMs` keeps it taken: see `lua/parts/nobody.lua`. */
+export const NOBODY = '0.';
+
+/** The holderId of such a lock in memory. */
+export function nobody(token: number): string {
+  return `${HOLDER_MARK}nobody${String(token).padStart(16, '0')}${NOBODY}`;
+}
+
+export interface PublicHolder {
+  /** `''`: nobody holds it any more, but `minHoldMs` keeps it taken. */
+  readonly clientId: string;
+  /** To how many ms the lease is renewed; `undefined` if it is not renewed, or its process runs a version that does not write this. */
+  readonly ttlMs?: number | undefined;
+}
+
+/** @param told what follows the secret part: `n9c.clientId`, or `.clientId` */
+export function publicHolder(told: string): PublicHolder {
+  if (told.startsWith(NOBODY)) return { clientId: '' };
+  const dot = told.indexOf('.');
+  const ttlMs = dot > 0 ? Number.parseInt(told.slice(0, dot), 36) : undefined;
+  return { clientId: told.slice(dot + 1), ttlMs };
+}
+
+export function publicHolderOf(holderId: string): PublicHolder {
+  return publicHolder(holderId.slice(SECRET_LENGTH));
+}
+
+/**
+ * All holderIds for the same `identifier` begin with this, so a script can recognise them: the mark and 66 bits of a digest. About as many
+ * random bits follow.
+ */
+export function identityOf(identifier: string): string {
+  const digest = crypto().hash('sha256', identifier, 'base64url');
+  return `${HOLDER_MARK}${digest.slice(0, IDENTITY_LENGTH)}`;
+}

@@ -1,0 +1,34 @@
+/**
+ * Notices a lost connection while leases are held, since the server may come back without them. It samples the client's counter instead of
+ * listening to events: every adapter has the counter, and node-redis cannot safely remove a listener.
+ */
+
+import type { Store } from '../store/store.ts';
+import type { Renewals } from './renewal-scheduler.ts';
+
+const SAMPLE_MS = 100;
+
+export class ReconnectWatch {
+  private timer: NodeJS.Timeout | undefined;
+  private drops = 0;
+
+  constructor(
+    private readonly store: Store,
+    private readonly leases: { readonly size: number },
+    private readonly renewals: Renewals,
+  ) {}
+
+  /** Called when a hold begins. The timer stops by itself after the last hold, and never keeps the process alive. */
+  start(): void {
+    if (this.timer !== undefined || this.store.isLocal) return;
+    this.drops = this.store.drops;
+    this.timer = setTimeout(this.sample, SAMPLE_MS).unref();
+  }
+
+  private readonly sample = (): void => {
+    this.timer = undefined;
+    if (this.leases.size === 0) return;
+    if (this.store.drops !== this.drops) this.renewals.verifyAll();
+    this.start();
+  };
+}

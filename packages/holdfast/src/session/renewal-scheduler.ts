@@ -1,0 +1,95 @@
+/**
+ * Sends the renewals of one instance. When one lease is due, all that are due soon are renewed with it. Commands of one turn of the event
+ * loop are sent together (`store/redis/batcher.ts`), so many leases cost few commands and round trips.
+ *
+ * Only a limited number is in flight at a time; the next ones are sent as these are answered. Otherwise, with very many leases, the answers
+ * would come after their deadlines, and the renewals would be sent again, which would delay all of them further.
+ */
+
+import type { Clock } from '../util/clock.ts';
+import { type Registered, Registry } from '../util/registry.ts';
+
+/** By which part of the ttl a renewal may be sent early. */
+const EARLY = 1 / 12;
+/** How many renewals may be in flight. A slow server answers them in a tenth of a second. */
+const MOST_AT_ONCE = 2_000;
+/**
+ * If renewing all leases takes this part of the ttl, there is a warning: a renewal begins after the first third of the ttl, so only a third
+ * is left then.
+ */
+const TOO_SLOW = 1 / 3;
+
+export interface Renewing extends Registered {
+  readonly ttlMs: number;
+  /** When the next renewal is due; infinite while one is in flight, or if there will be none. */
+  renewAt: number;
+  /** Called when its renewal is about to be sent, so that it is no longer due. */
+  queued(): void;
+  /** Sends the renewal now; a lease that is not renewed is only verified. Never rejects. */
+  refresh(): Promise<unknown>;
+}
+
+export class Renewals {
+  private readonly registry = new Registry<Renewing>();
+  private due: Renewing[] = [];
+  private next = 0;
+  private underWay = 0;
+  private busySince = 0;
+
+  constructor(
+    private readonly clock: Clock,
+    /** Called if renewing all leases takes too much of their ttl. */
+    private readonly slow: (tookMs: number, ttlMs: number, leases: number) => void,
+  ) {}
+
+  add(one: Renewing): void {
+    this.registry.add(one);
+  }
+
+  delete(one: Renewing): void {
+    this.registry.delete(one);
+  }
+
+  /** Renews all leases that are due, or will be soon. */
+  takeAlong(now: number): void {
+    if (this.due.length === 0) this.busySince = now;
+    for (const one of this.registry.all()) {
+      if (one.renewAt - one.ttlMs * EARLY > now) continue;
+      one.queued();
+      this.due.push(one);
+    }
+    this.send();
+  }
+
+  /** Checks all leases now, because the server may have lost them. */
+  verifyAll(): void {
+    const now = this.clock.now();
+    for (const one of this.registry.all()) one.renewAt = now;
+    this.takeAlong(now);
+  }
+
+  shortestTtlMs(): number {
+    return this.registry.all().reduce((least, { ttlMs }) => Math.min(least, ttlMs), Number.POSITIVE_INFINITY);
+  }
+
+  private send(): void {
+    while (this.next < this.due.length && this.underWay < MOST_AT_ONCE) {
+      const one = this.due[this.next++];
+      // It was released or lost in the meantime.
+      if (one === undefined || one.place < 0) continue;
+      this.underWay++;
+      void one.refresh().then(() => this.answered(one));
+    }
+    if (this.next < this.due.length) return;
+    this.due = [];
+    this.next = 0;
+  }
+
+  private answered({ ttlMs }: Renewing): void {
+    this.underWay--;
+    if (this.due.length === 0 || this.underWay > MOST_AT_ONCE / 2) return;
+    const tookMs = this.clock.now() - this.busySince;
+    if (tookMs > ttlMs * TOO_SLOW) this.slow(tookMs, ttlMs, this.registry.size);
+    this.send();
+  }
+}

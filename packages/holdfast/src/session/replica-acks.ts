@@ -1,0 +1,62 @@
+/**
+ * Sends the `WAIT` commands of one instance. A `WAIT` blocks the connection, and with it the renewals. So only one is in flight, on behalf of
+ * all grants that need it, and it ends early enough for the shortest lease that is held.
+ */
+
+import type { Store } from '../store/store.ts';
+import type { Clock } from '../util/clock.ts';
+import type { Renewals } from './renewal-scheduler.ts';
+
+interface Pending {
+  /** How much longer the replicas may take. */
+  leftMs: number;
+  resolve(replicas: number): void;
+  reject(error: unknown): void;
+}
+
+export class ReplicaAcks {
+  private pending: Pending[] = [];
+  private inFlight = false;
+
+  constructor(
+    private readonly store: Store,
+    private readonly clock: Clock,
+    private readonly renewals: Renewals,
+    private readonly commandTimeoutMs: number,
+  ) {}
+
+  /** Resolves with the number of replicas that have all writes so far, as soon as there are enough, or after `timeoutMs` of `WAIT`. */
+  acknowledged(timeoutMs: number): Promise<number> {
+    return new Promise((resolve, reject) => {
+      this.pending.push({ leftMs: timeoutMs, resolve, reject });
+      if (!this.inFlight) void this.drain();
+    });
+  }
+
+  private async drain(): Promise<void> {
+    this.inFlight = true;
+    while (this.pending.length > 0) {
+      const batch = this.pending;
+      this.pending = [];
+      await this.wait(batch).catch((error: unknown) => {
+        for (const { reject } of batch) reject(error);
+      });
+    }
+    this.inFlight = false;
+  }
+
+  private async wait(batch: readonly Pending[]): Promise<void> {
+    const { store, clock } = this;
+    const ms = batch.reduce(
+      (least, { leftMs }) => Math.min(least, leftMs),
+      this.renewals.shortestTtlMs() / 4,
+    );
+    const sentAt = clock.now();
+    const replicas = await store.replicas(ms, { deadlineAt: sentAt + this.commandTimeoutMs });
+    for (const one of batch) {
+      one.leftMs -= Math.max(ms, clock.now() - sentAt);
+      if (replicas >= store.minReplicas || one.leftMs <= 0) one.resolve(replicas);
+      else this.pending.push(one);
+    }
+  }
+}

@@ -1,0 +1,94 @@
+/** Adopts a detached lease over a quorum: a majority of the nodes has to give it to the same process. */
+
+import type { QueueEntry } from '../../protocol/grant.ts';
+import { valueParts } from '../../protocol/holder-id.ts';
+import type { Ballot, Vote } from '../redis/redis-voter.ts';
+import type { AcquireReply, AcquireRequest, CallLimits, ReleaseReply } from '../store.ts';
+import { contest } from './contest.ts';
+import type { QuorumParts, Rules } from './rules.ts';
+import { proposed } from './slots.ts';
+import { type Answer, answered, isDecided, isYes, outcomeOf, spoken, verdict } from './votes.ts';
+
+/** A node's answer: `held` if it does not have the detached lease. A lock has a single slot, 0. */
+type AdoptVote = Vote & { readonly slots: readonly number[] };
+
+export interface Adoption {
+  readonly subject: Rules<Ballot, AdoptVote>['subject'];
+  readonly permits: number;
+  adopt(node: number, ballot: Ballot, limits: CallLimits): Promise<AdoptVote>;
+  undo(node: number, value: string, limits: CallLimits): Promise<ReleaseReply>;
+  /** Whether the result names the slots: true for a semaphore. */
+  readonly slotted: boolean;
+}
+
+/** Resolves with `busy` if no majority has the detached lease. */
+export function adoptAtAll(
+  parts: QuorumParts,
+  adoption: Adoption,
+  request: AcquireRequest,
+  limits: CallLimits,
+): Promise<AcquireReply> {
+  const { subject, permits, slotted } = adoption;
+  const slotsOf = (answers: readonly Answer<AdoptVote>[]) =>
+    proposed(answers, (vote) => (vote.kind === 'yes' ? vote.slots : []));
+  const isWon = (answers: readonly Answer<AdoptVote>[]) => slotsOf(answers).length >= permits;
+  const rules: Rules<Ballot, AdoptVote> = {
+    subject,
+    ballot: (ballot) => ballot,
+    vote: (node, ballot, its) => adoption.adopt(node, ballot, its),
+    refused: ({ kind }) => kind === 'held',
+    clockOf: ({ serverUs }) => serverUs,
+    decided: (answers) =>
+      isWon(answers) || (verdict(answers, isYes) !== true && spoken(answers) && isDecided(answers, isYes)),
+    outcome: (answers) => {
+      const outcome = outcomeOf(answers);
+      return outcome.kind === 'won' && !isWon(answers) ? { ...outcome, kind: 'held' } : outcome;
+    },
+    standing: () => ({ rank: 0, isNew: false }),
+    won: ({ stamp, ttlMs }, answers, startedAt) => {
+      const slots = slotted ? slotsOf(answers).slice(0, permits) : undefined;
+      return { status: 'granted', fencingToken: stamp, leaseMs: ttlMs, startedAt, slots };
+    },
+    said: ({ kind }) => (kind === 'held' ? 'no such lease' : kind),
+    release: (node, value, _stamp, its) => adoption.undo(node, value, its),
+    retract: async () => undefined,
+  };
+  return contest(parts, rules, request, limits);
+}
+
+/** Undoes an adoption whose caller has given up, so that the lease can be adopted again. */
+export async function unadoptAtAll(
+  { quorum, pendingCalls }: QuorumParts,
+  undo: Adoption['undo'],
+  value: string,
+): Promise<ReleaseReply> {
+  pendingCalls.end(value);
+  const limits = quorum.giveBackLimits();
+  const answers = await quorum.ask({
+    ask: (node) => undo(node, value, limits),
+    decided: () => false,
+    deadlineAt: limits.deadlineAt,
+  });
+  return answered(answers)[0] ?? 'expired';
+}
+
+/**
+ * Called when this process detaches the lease: it leaves the queues of all nodes, and renewals that are in flight no longer top up the
+ * lease.
+ */
+export async function partAtAll(
+  { quorum, pendingCalls, proposals }: QuorumParts,
+  release: Rules<Ballot, never>['release'],
+  value: string,
+  entry: QueueEntry | undefined,
+): Promise<void> {
+  pendingCalls.end(value);
+  if (entry === undefined) return;
+  const [holderId] = valueParts(value);
+  // No lease has the token 0. A node only releases what it keeps for this waiter, if anything.
+  const nothing = `${holderId}:0`;
+  const leave = (node: number) =>
+    release(node, nothing, quorum.stamps.next(0), quorum.giveBackLimits(), entry).catch(() => undefined);
+  proposals.ended(holderId, (node) => void leave(node));
+  await Promise.all(quorum.nodes.map(({ index }) => leave(index)));
+}

@@ -1,0 +1,47 @@
+/** `forceRelease` over a quorum: releases somebody else's lease at all nodes. */
+import type { Subject } from '../../errors.ts';
+import { tokenIn } from '../../protocol/holder-id.ts';
+import type { CallLimits, ReleaseReply } from '../store.ts';
+import type { Quorum } from './quorum.ts';
+import { answered, never, verdict } from './votes.ts';
+
+export interface Forced {
+  /** The lease's value at this node; `undefined` if it has none. The release compares it again. */
+  valueAt(node: number, limits: CallLimits): Promise<string | undefined>;
+  /** The lease to release; `undefined` = the one that most nodes have. */
+  readonly fencingToken: number | undefined;
+  release(node: number, value: string, stamp: number, limits: CallLimits): Promise<ReleaseReply>;
+}
+
+/** Takes two round trips. A majority has to answer. A lease that only a minority of the nodes has is released there, too. */
+export async function forceReleaseAtAll(
+  quorum: Quorum,
+  subject: Subject,
+  limits: CallLimits,
+  { valueAt, fencingToken, release }: Forced,
+): Promise<ReleaseReply> {
+  await quorum.ready(subject, limits);
+  const nodeLimits = quorum.nodeLimits(limits);
+  const found = await quorum.ask({ ask: (i) => valueAt(i, nodeLimits), decided: never });
+  const values = answered(found);
+  const shown = (value: string | undefined) => (value === undefined ? 'free' : 'held');
+  if (values.length < quorum.majority) throw quorum.error(subject, found, shown);
+  const value = chosen(values, fencingToken);
+  if (value === undefined) return values.some((other) => other !== undefined) ? 'lost' : 'expired';
+  const stamp = quorum.stamps.next(tokenIn(value) ?? 0);
+  const releaseLimits = quorum.nodeLimits(limits);
+  const answers = await quorum.ask({ ask: (i) => release(i, value, stamp, releaseLimits), decided: never });
+  if (verdict(answers, () => true) !== true) throw quorum.error(subject, answers, (reply) => reply);
+  const replies = answered(answers).filter((reply) => reply !== 'expired' && reply !== 'lost');
+  return replies.find((reply) => reply !== 'released') ?? replies[0] ?? 'expired';
+}
+
+function chosen(
+  values: readonly (string | undefined)[],
+  fencingToken: number | undefined,
+): string | undefined {
+  const there = values.filter((value) => value !== undefined);
+  if (fencingToken !== undefined) return there.find((value) => tokenIn(value) === fencingToken);
+  const votes = (value: string) => there.filter((other) => other === value).length;
+  return there.sort((a, b) => votes(b) - votes(a))[0];
+}

@@ -1,0 +1,54 @@
+/** Releases a lease, or ends a wait, at all nodes. */
+
+import type { QueueEntry } from '../../protocol/grant.ts';
+import { valueParts } from '../../protocol/holder-id.ts';
+import type { Ballot } from '../redis/redis-voter.ts';
+import type { CallLimits, ReleaseReply } from '../store.ts';
+import type { QuorumParts, Rules } from './rules.ts';
+import { answered, isDecided, verdict } from './votes.ts';
+
+/**
+ * Resolves as soon as a majority gives the same answer. With `entry`, the whole acquire is over, so everything that any node has granted to
+ * it is given back.
+ * @param value `holderId:fencingToken`, or the holderId alone of a waiter that gives up
+ * @param takenMs see `Acquirable.release`
+ */
+export async function releaseAtAll<B extends Ballot, V>(
+  { quorum, pendingCalls, proposals }: QuorumParts,
+  rules: Rules<B, V>,
+  value: string,
+  limits: CallLimits,
+  entry: QueueEntry | undefined,
+  takenMs: number | undefined,
+): Promise<ReleaseReply> {
+  const [holderId, token] = valueParts(value);
+  const over = entry !== undefined;
+  const giveBack = (node: number) =>
+    void rules.release(node, holderId, quorum.stamps.next(0), quorum.giveBackLimits(), entry).catch(() => {});
+  if (over) proposals.ended(holderId, giveBack);
+  else proposals.declined(holderId);
+  const named = over ? holderId : value;
+  pendingCalls.end(named);
+  const deadlineAt = quorum.nodeDeadline(limits);
+  const nodeLimits = { deadlineAt, untimed: true, resent: limits.resent };
+  const stamp = quorum.stamps.next(Number(token ?? 0));
+  const answers = await quorum.ask({
+    ask: (i) => rules.release(i, named, stamp, nodeLimits, entry, takenMs),
+    // A waiter that gives up has to leave the queue of every node, so it waits for all answers.
+    decided: (sofar) => token !== undefined && isDecided(sofar, wasOurs),
+    deadlineAt,
+    patient: token !== undefined,
+    subject: rules.subject,
+  });
+  const replies = answered(answers);
+  if (verdict(answers, wasOurs) === true)
+    return replies.find((reply) => reply !== 'released' && wasOurs(reply)) ?? 'released';
+  const gone = replies.filter((reply) => !wasOurs(reply));
+  if (gone.length <= quorum.nodes.length - quorum.majority)
+    throw quorum.error(rules.subject, answers, (reply) => reply);
+  return gone.includes('lost') ? 'lost' : 'expired';
+}
+
+function wasOurs(reply: ReleaseReply): boolean {
+  return reply !== 'expired' && reply !== 'lost';
+}

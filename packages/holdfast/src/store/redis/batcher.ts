@@ -1,0 +1,248 @@
+/**
+ * Sends the calls to one server, in order. A call is sent at once if no other is under way. Otherwise, the calls of the current turn of the event
+ * loop are collected and sent as one script call, which is one command to write, to run and to parse instead of many. Each call still gets its own
+ * answer or error. Nothing waits for a timer or a socket.
+ *
+ * In a Cluster, calls are not joined, because the keys of a script have to share a slot. The same applies as soon as a server turns out to be a proxy
+ * for several servers.
+ */
+
+import type { Client, Command } from '../../clients/client.ts';
+import { classify } from '../../failure.ts';
+import { crypto } from '../../util/crypto.ts';
+import { Deferred, type Limit } from '../../util/deadline.ts';
+
+export interface Script {
+  readonly sha: string;
+  readonly body: string;
+  /** True for scripts that may be sent only once, since a second try might come too late. Until the server is known to have the script, its text is sent. */
+  readonly once?: true;
+}
+
+/** How many renewals one call may join. The server does nothing else in that time, about a fifth of a millisecond. */
+const MOST_RENEWALS = 100;
+/** The same for other calls. These are fewer, so that the server runs some while the client prepares the next. */
+const MOST_OTHERS = 16;
+
+/** Writes the number of a script, of keys or of arguments as one character of the plan. */
+const digit = (n: number) => String.fromCharCode(48 + n);
+
+/** ARGV[1]: for each call which script, how many keys, how many arguments; then all arguments. Returns for each {1, reply} or {0, error}. */
+const joined = (scripts: readonly Script[]) => `local scripts = {}
+${scripts.map(({ body }, i) => `scripts[${i}] = function(KEYS, ARGV)\n${body}\nend`).join('\n')}
+local plan, replies, key, at = ARGV[1], {}, 0, 1
+for i = 1, #plan, 3 do
+local script, keys, args = string.byte(plan, i, i + 2)
+keys, args = key + keys - 48, at + args - 48
+local done, reply = pcall(scripts[script - 48], { unpack(KEYS, key + 1, keys) }, { unpack(ARGV, at + 1, args) })
+local why = type(reply) == 'table' and reply.err
+replies[#replies + 1] = (done and not why) and { 1, reply } or { 0, why or reply }
+key, at = keys, args
+end
+return replies`;
+
+/** The scripts whose calls may travel together, as one script. Made once for all instances. */
+export class Joinable {
+  readonly body: string;
+  private sha: string | undefined;
+  private readonly numbers: ReadonlyMap<Script, number>;
+  private readonly atOnce: ReadonlyMap<Script, number>;
+
+  /** @param renewals scripts that renew; a process with many leases calls them many times at once */
+  constructor(renewals: readonly Script[], others: readonly Script[]) {
+    const all = [...renewals, ...others];
+    this.numbers = new Map(all.map((script, i) => [script, i]));
+    this.atOnce = new Map(all.map((one) => [one, renewals.includes(one) ? MOST_RENEWALS : MOST_OTHERS]));
+    this.body = joined(all);
+  }
+
+  most(script: Script): number {
+    return this.atOnce.get(script) ?? 0;
+  }
+
+  numberOf(script: Script): number {
+    return this.numbers.get(script) ?? 0;
+  }
+
+  bySha(keys: readonly string[], args: readonly string[]): Command {
+    this.sha ??= crypto().createHash('sha1').update(this.body).digest('hex');
+    return bySha(this.sha, keys, args);
+  }
+}
+
+/** Sends a call alone, and calls one of the two functions with its outcome. */
+export type Alone = (resolve: (reply: unknown) => void, reject: (error: unknown) => void) => void;
+
+interface Waiting {
+  readonly script: Script;
+  readonly keys: readonly string[];
+  readonly args: readonly string[];
+  readonly alone: Alone;
+  readonly reply: Deferred;
+}
+
+/** The promises that it returns reject with a `DeadlineError` when their limit is over. */
+export class Outgoing {
+  private waiting: Waiting[] = [];
+  private unanswered = 0;
+  /** True if the server has the joined script, as far as we know. It forgets its scripts when it restarts. */
+  private known = false;
+  private apart: boolean;
+
+  constructor(
+    private readonly client: Client,
+    private readonly joinable: Joinable,
+  ) {
+    this.apart = client.cluster;
+  }
+
+  send(command: Command, limit?: Limit): Promise<unknown> {
+    this.flush();
+    const alone: Alone = (resolve, reject) => void this.client.send(command).then(resolve, reject);
+    return this.sendAlone(alone, new Deferred(limit));
+  }
+
+  /** Calls a script by its SHA. Rejects with NOSCRIPT if the server does not know it. */
+  call(script: Script, keys: readonly string[], args: readonly string[], limit?: Limit): Promise<unknown> {
+    if (limit === undefined && this.most(script) === 0)
+      return this.sendUntimed(bySha(script.sha, keys, args));
+    const alone: Alone = (resolve, reject) =>
+      void this.client.send(bySha(script.sha, keys, args)).then(resolve, reject);
+    return this.together(script, keys, args, alone, limit);
+  }
+
+  /** @param alone used if there is no other call to join; it sends commands that do the same as the script */
+  together(
+    script: Script,
+    keys: readonly string[],
+    args: readonly string[],
+    alone: Alone,
+    limit?: Limit,
+  ): Promise<unknown> {
+    const reply = new Deferred(limit);
+    const most = this.most(script);
+    if (most === 0) {
+      this.flush();
+      return this.sendAlone(alone, reply);
+    }
+    if (this.waiting.length === 0) process.nextTick(flush, this);
+    this.waiting.push({ script, keys, args, alone, reply });
+    if (this.waiting.length >= most) this.flush();
+    return reply.promise;
+  }
+
+  /** How many calls a joined script call may contain, if it has a call of this script; 0 if it has to be sent alone. */
+  private most(script: Script): number {
+    return this.apart || this.unanswered === 0 ? 0 : this.joinable.most(script);
+  }
+
+  /** @internal */
+  flush(): void {
+    if (this.waiting.length === 0) return;
+    const calls = this.waiting;
+    this.waiting = [];
+    if (calls.length === 1) this.sendApart(calls);
+    else this.sendJoined(calls);
+  }
+
+  /** Sends a command alone, for a caller that checks the deadline itself. */
+  private async sendUntimed(command: Command): Promise<unknown> {
+    this.flush();
+    this.unanswered++;
+    try {
+      const reply = await this.client.send(command);
+      if (isQueued(reply)) throw openTransaction();
+      return reply;
+    } finally {
+      this.unanswered--;
+    }
+  }
+
+  private sendApart(calls: readonly Waiting[]): void {
+    for (const { alone, reply } of calls) void this.sendAlone(alone, reply);
+  }
+
+  private sendAlone(alone: Alone, reply: Deferred): Promise<unknown> {
+    this.unanswered++;
+    const resolve = (value: unknown) => {
+      this.unanswered--;
+      if (isQueued(value)) reply.reject(openTransaction());
+      else reply.resolve(value);
+    };
+    const reject = (error: unknown) => {
+      this.unanswered--;
+      reply.reject(error);
+    };
+    try {
+      alone(resolve, reject);
+    } catch (error) {
+      reject(error);
+    }
+    return reply.promise;
+  }
+
+  private sendJoined(calls: readonly Waiting[]): void {
+    const keys: string[] = [];
+    const args = [''];
+    let plan = '';
+    for (const call of calls) {
+      plan += digit(this.joinable.numberOf(call.script)) + digit(call.keys.length) + digit(call.args.length);
+      keys.push(...call.keys);
+      args.push(...call.args);
+    }
+    args[0] = plan;
+    const command = this.known ? this.joinable.bySha(keys, args) : byBody(this.joinable.body, keys, args);
+    this.send(command)
+      .then((replies) => this.answered(replies as readonly [done: unknown, reply: unknown][], calls))
+      .catch((error) => this.failed(error, calls));
+  }
+
+  private answered(replies: readonly [done: unknown, reply: unknown][], calls: readonly Waiting[]): void {
+    this.known = true;
+    for (const [i, call] of calls.entries()) {
+      const [done, reply] = replies[i] ?? [];
+      if (Number(done) === 1) call.reply.resolve(reply ?? null);
+      else call.reply.reject(refusal(String(reply)));
+    }
+  }
+
+  private failed(error: unknown, calls: readonly Waiting[]): void {
+    const { kind, word } = classify(error);
+    if (kind === 'no script') this.known = false;
+    // The keys of the joined calls are on different servers.
+    if (word === 'CROSSSLOT') this.apart = true;
+    // The server refused the whole script because of one call, for example for its keys. The other calls are sent again, each alone.
+    if (kind === 'refused') this.sendApart(calls);
+    else for (const { reply } of calls) reply.reject(error);
+  }
+}
+
+/**
+ * The server answers a command with QUEUED if the program has opened a MULTI on its client. The command then runs with the program's EXEC, together
+ * with the command that takes it back.
+ */
+function isQueued(reply: unknown): boolean {
+  return reply === 'QUEUED' || (Array.isArray(reply) && reply[0] === 'QUEUED');
+}
+
+function openTransaction(): Error {
+  return new Error('QUEUED by an open MULTI');
+}
+
+/** One function for all turns of the event loop, so that none has to make a closure. */
+function flush(outgoing: Outgoing): void {
+  outgoing.flush();
+}
+
+function bySha(sha: string, keys: readonly string[], args: readonly string[]): Command {
+  return { name: 'EVALSHA', head: [sha, String(keys.length)], keys, tail: args };
+}
+
+export function byBody(body: string, keys: readonly string[], args: readonly string[]): Command {
+  return { name: 'EVAL', head: [body, String(keys.length)], keys, tail: args };
+}
+
+/** Makes the error that the client would have thrown if that call had been sent alone. */
+function refusal(text: string): Error {
+  return new Error(/^-?[A-Z]{3,} /.test(text) ? text.replace(/^-/, '') : `ERR ${text}`);
+}

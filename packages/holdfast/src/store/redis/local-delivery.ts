@@ -1,0 +1,92 @@
+/**
+ * If a release hands the lock to a waiter of the same process, the answer to the release tells that waiter. Nothing is published, and no second
+ * connection has to be read. See decision 9.
+ */
+
+import type { Client, Subscriber } from '../../clients/client.ts';
+import type { QueueEntry } from '../../protocol/grant.ts';
+import type { CallLimits, Listener, ReleaseReply } from '../store.ts';
+import { texts } from './replies.ts';
+
+export interface Served {
+  readonly status: string;
+  /** False if the queue was too long for one call. */
+  readonly isAll: boolean;
+  readonly handed: ReleaseReply;
+}
+
+export class Neighbours {
+  private events: Listener | undefined;
+
+  constructor(private readonly client: Client) {}
+
+  /** Called while this process has waiters. They hear of releases by this process even if no connection for messages can be made. */
+  async listen(events: Listener): Promise<Subscriber> {
+    this.events = events;
+    const subscriber = await this.client.openSubscriber(events);
+    return {
+      subscribe: (channel) => subscriber.subscribe(channel),
+      unsubscribe: (channel) => subscriber.unsubscribe(channel),
+      close: () => {
+        if (this.events === events) this.events = undefined;
+        return subscriber.close();
+      },
+    };
+  }
+
+  /** True while this process may have waiters. Then a release names their channel, and its answer contains what would have been published there. */
+  get wait(): boolean {
+    return this.events !== undefined;
+  }
+
+  next(key: string): QueueEntry | undefined {
+    return this.events?.next?.(key);
+  }
+
+  tell(channel: string, texts: readonly string[]): void {
+    for (const text of texts) this.events?.message(channel, text);
+  }
+
+  /** Runs a release whose answer may contain a grant. If the answer may have been lost, all waiters of this process ask, as after a lost message. */
+  async hear<T>(limits: CallLimits, release: (limits: CallLimits) => Promise<T>): Promise<T> {
+    const { drops } = this.client;
+    const { deadlineAt, unwanted, refused } = limits;
+    let sure = true;
+    const resent = () => {
+      sure = false;
+      limits.resent?.();
+    };
+    try {
+      return await release({ deadlineAt, unwanted, refused, resent });
+    } catch (error) {
+      sure = false;
+      throw error;
+    } finally {
+      if (!sure || this.client.drops !== drops) this.events?.resubscribed();
+    }
+  }
+
+  /**
+   * The same for a semaphore or read-write lock. Behind the first three fields of the answer come the messages to waiters of this process.
+   * @param release gets the channel that it has to name
+   */
+  async served(
+    channel: string,
+    limits: CallLimits,
+    release: (own: string, limits: CallLimits, late?: (raw: unknown) => void) => Promise<unknown>,
+  ): Promise<Served> {
+    // Usually this process has no waiters.
+    if (!this.wait) return servedAs(texts(await release('', limits)));
+    const heard = (raw: unknown): Served => {
+      const fields = texts(raw);
+      this.tell(channel, fields.slice(3));
+      return servedAs(fields);
+    };
+    return await this.hear(limits, async (its) => heard(await release(channel, its, heard)));
+  }
+}
+
+function servedAs([status = '', served, given]: readonly string[]): Served {
+  const handed = served === 'mute' ? 'mute' : Number(given) > 0 ? 'given' : 'released';
+  return { status, isAll: served !== 'more', handed };
+}

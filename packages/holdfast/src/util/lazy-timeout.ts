@@ -1,0 +1,78 @@
+/**
+ * A timeout for what is mostly over within milliseconds: a command that gets its answer, or a lease that is released. At first it has no
+ * timer of its own. One shared timer fires after 20 ms, and only timeouts that still exist then get a timer. Making and clearing a timer
+ * each time, three for each free lock, took a tenth of the time of acquire and release.
+ */
+import { type Registered, Registry } from './registry.ts';
+
+const SHARED_TIMER_MS = 20;
+/** Node's timers cannot wait for longer (24 days). The watchdog checks the time in `timeUp`, and waits on if it came too early. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+export interface Timed {
+  timeUp(): void;
+}
+
+const withoutTimer = new Registry<LazyTimeout>();
+/**
+ * The `setTimeout` that made the shared timer; `undefined` if there is none. If it is not the current one, a test has switched fake timers
+ * on or off, and the shared timer may never fire.
+ */
+let sharedMadeBy: typeof setTimeout | undefined;
+/** When the shared timer fires. */
+let sharedAt = 0;
+
+export class LazyTimeout implements Registered {
+  place = -1;
+  private timer: NodeJS.Timeout | undefined;
+
+  /**
+   * Calls `timed.timeUp()` at `dueAt` (by `performance.now()`) unless it is cleared before.
+   * @param keepsAlive whether the timer keeps the process alive
+   */
+  constructor(
+    private readonly timed: Timed,
+    private readonly dueAt: number,
+    private readonly keepsAlive: boolean,
+  ) {
+    if (sharedMadeBy !== setTimeout) startShared();
+    if (dueAt > sharedAt) withoutTimer.add(this);
+    else this.start(dueAt - performance.now());
+  }
+
+  clear(): void {
+    withoutTimer.delete(this);
+    clearTimeout(this.timer);
+  }
+
+  /** @internal Called by the shared timer: gives this timeout a timer of its own. */
+  startOwn(now: number): void {
+    withoutTimer.delete(this);
+    // The time may be up already if the process was busy or stopped.
+    if (this.dueAt <= now) this.timed.timeUp();
+    else this.start(this.dueAt - now);
+  }
+
+  private start(ms: number): void {
+    this.timer = setTimeout(timeUp, Math.min(MAX_TIMER_MS, Math.max(1, ms)), this.timed);
+    if (!this.keepsAlive) this.timer.unref();
+  }
+}
+
+function startShared(): void {
+  sharedMadeBy = setTimeout;
+  sharedAt = performance.now() + SHARED_TIMER_MS;
+  setTimeout(sharedTimeUp, SHARED_TIMER_MS);
+}
+
+function sharedTimeUp(): void {
+  sharedMadeBy = undefined;
+  const now = performance.now();
+  // A `timeUp` may clear other timeouts of this list.
+  for (const one of withoutTimer.all()) if (one.place >= 0) one.startOwn(now);
+}
+
+/** One function for all timers, instead of a closure for each. */
+function timeUp(timed: Timed): void {
+  timed.timeUp();
+}
