@@ -24,7 +24,7 @@ export interface Failure {
   readonly word: string;
 }
 
-const PASSING = new Set([
+const TRANSIENT = new Set([
   'LOADING',
   'READONLY',
   'CLUSTERDOWN',
@@ -35,7 +35,7 @@ const PASSING = new Set([
   'BUSY',
   'NOREPLICAS',
 ]);
-const LASTING = new Set([
+const PERMANENT = new Set([
   'OOM',
   'NOPERM',
   'NOAUTH',
@@ -54,8 +54,8 @@ export function classify(error: unknown): Failure {
   if (/^NOSCRIPT\b/.test(text)) return { kind: 'no script', word: 'NOSCRIPT' };
   const word = serverWord(text);
   if (word === 'WRONGTYPE') return { kind: 'wrong type', word };
-  if (PASSING.has(word)) return { kind: 'refused now', word };
-  if (LASTING.has(word)) return { kind: 'refused', word };
+  if (TRANSIENT.has(word)) return { kind: 'refused now', word };
+  if (PERMANENT.has(word)) return { kind: 'refused', word };
   return { kind: 'unreachable', word: '' };
 }
 
@@ -69,17 +69,17 @@ export class ClusterNeededError extends ServerRefusedError {
 }
 
 /** Whether the cause may pass, so that the call is worth another try within its deadline. */
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   if (error instanceof QuorumError) return couldAgree(error);
   if (error instanceof ClusterNeededError) return false;
   return (
-    error instanceof ConnectionError || (error instanceof ServerRefusedError && PASSING.has(error.reply))
+    error instanceof ConnectionError || (error instanceof ServerRefusedError && TRANSIENT.has(error.reply))
   );
 }
 
 /** Whether a majority is still possible once the passing failures are over. */
 function couldAgree({ votes, majority }: QuorumError): boolean {
-  return votes.filter(({ reason }) => reason === undefined || isPassing(reason)).length >= majority;
+  return votes.filter(({ reason }) => reason === undefined || isTransient(reason)).length >= majority;
 }
 
 function serverWord(text: string): string {

@@ -4,8 +4,8 @@
  */
 
 import { assertTurns } from './acquire/cohort/queue.ts';
-import type { Instance } from './acquire/context.ts';
-import { WaitingRoom } from './acquire/waiters.ts';
+import type { Context } from './acquire/context.ts';
+import { Waiters } from './acquire/waiters.ts';
 import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
 import { close } from './close.ts';
@@ -27,8 +27,8 @@ import {
 } from './options.ts';
 import { Lock } from './primitives/lock.ts';
 import { newClientId } from './protocol/holder-id.ts';
-import { Introduction } from './session/heartbeat.ts';
-import { Engine } from './session/session.ts';
+import { Heartbeat } from './session/heartbeat.ts';
+import { Session } from './session/session.ts';
 import { RedisStore } from './store/redis/redis-store.ts';
 import type { Store } from './store/store.ts';
 import { type Clock, monotonicClock } from './util/clock.ts';
@@ -43,7 +43,7 @@ export interface StoreSettings {
 }
 
 export interface Parts {
-  readonly instance: Instance;
+  readonly context: Context;
   readonly settings: LeaseSettings;
 }
 
@@ -79,10 +79,10 @@ export class HoldfastLocks implements AsyncDisposable {
     const clock = monotonicClock;
     const store = open(client, { clock, prefix, clientId, commandTimeoutMs, minReplicas });
     assertTurns(settings, store.lock('any'));
-    const engine = new Engine(store, clock, clientId, new Events(), commandTimeoutMs);
-    engine.template = options?.template;
-    const introduction = new Introduction(engine, options?.label);
-    this.#parts = { instance: { engine, room: new WaitingRoom(engine), introduction }, settings };
+    const session = new Session(store, clock, clientId, new Events(), commandTimeoutMs);
+    session.template = options?.template;
+    const heartbeat = new Heartbeat(session, options?.label);
+    this.#parts = { context: { session, waiters: new Waiters(session), heartbeat }, settings };
   }
 
   /**
@@ -92,21 +92,21 @@ export class HoldfastLocks implements AsyncDisposable {
   lock(name: string, options?: LockOptions): Lock {
     checkName(name);
     const rules = checkLockOptions(options);
-    const { instance, settings } = this.#parts;
-    const stored = instance.engine.store.lock(name);
+    const { context, settings } = this.#parts;
+    const stored = context.session.store.lock(name);
     const its = withLeaseOptions(settings, options, 'lock');
     assertTurns(its, stored);
-    return new Lock(instance, stored, its, rules);
+    return new Lock(context, stored, its, rules);
   }
 
   /** Calls `listener` for every event of that name. The same events are published on the `diagnostics_channel` `holdfast:<name>`. */
   on<K extends HoldfastEventName>(name: K, listener: (event: HoldfastEvents[K]) => void): this {
-    this.#parts.instance.engine.events.on(name, listener);
+    this.#parts.context.session.events.on(name, listener);
     return this;
   }
 
   off<K extends HoldfastEventName>(name: K, listener: (event: HoldfastEvents[K]) => void): this {
-    this.#parts.instance.engine.events.off(name, listener);
+    this.#parts.context.session.events.off(name, listener);
     return this;
   }
 
@@ -119,7 +119,7 @@ export class HoldfastLocks implements AsyncDisposable {
    * waiting at once.
    */
   async close(options?: CloseOptions): Promise<void> {
-    await close(this.#parts.instance, checkCloseOptions(options));
+    await close(this.#parts.context, checkCloseOptions(options));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,6 @@
 /** The class that users make: one instance for each Redis or Valkey server and process. */
 
-import type { Instance } from './acquire/context.ts';
+import type { Context } from './acquire/context.ts';
 import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
 import { argumentError } from './errors.ts';
@@ -35,7 +35,7 @@ export interface InMemoryOptions extends HoldfastOptions {
 }
 
 export class Holdfast extends HoldfastLocks {
-  readonly #instance: Instance;
+  readonly #context: Context;
   readonly #settings: LeaseSettings;
   readonly #holdTimes: HoldTimes;
 
@@ -47,10 +47,10 @@ export class Holdfast extends HoldfastLocks {
    */
   constructor(client: unknown, options?: HoldfastOptions) {
     super(client, options, storeOf);
-    const { instance, settings } = partsOf(this);
-    this.#instance = instance;
+    const { context, settings } = partsOf(this);
+    this.#context = context;
     this.#settings = settings;
-    this.#holdTimes = new HoldTimes(instance.engine);
+    this.#holdTimes = new HoldTimes(context.session);
   }
 
   /** Locks within this process, without a server: for your unit tests. Each instance has its own locks, unless you pass the same `server`. */
@@ -65,7 +65,7 @@ export class Holdfast extends HoldfastLocks {
    * @throws TypeError or RangeError for a bad name or option
    */
   semaphore(name: string, options?: SemaphoreOptions): Semaphore {
-    return new Semaphore(this.#instance, checkName(name), options, this.#settings);
+    return new Semaphore(this.#context, checkName(name), options, this.#settings);
   }
 
   /**
@@ -78,7 +78,7 @@ export class Holdfast extends HoldfastLocks {
     if (!Array.isArray(parts)) throw argumentError('all(): expected a list of names, locks or semaphores');
     checkLeaseOptions(options);
     const lockOf = (name: string) => this.lock(name);
-    return new LockSet(this.#instance, parts, lockOf, options, this.#settings);
+    return new LockSet(this.#context, parts, lockOf, options, this.#settings);
   }
 
   /**
@@ -89,8 +89,8 @@ export class Holdfast extends HoldfastLocks {
   readWrite(name: string, options?: LeaseOptions): ReadWrite {
     checkName(name);
     checkLeaseOptions(options);
-    const stored = this.#instance.engine.store.readWrite(name);
-    return new ReadWrite(this.#instance, stored, withLeaseOptions(this.#settings, options));
+    const stored = this.#context.session.store.readWrite(name);
+    return new ReadWrite(this.#context, stored, withLeaseOptions(this.#settings, options));
   }
 
   /**
@@ -104,7 +104,7 @@ export class Holdfast extends HoldfastLocks {
    */
   async adopt(text: string, options?: LeaseOptions): Promise<Lease> {
     checkLeaseOptions(options);
-    return await adopt(this.#instance, text, withLeaseOptions(this.#settings, options));
+    return await adopt(this.#context, text, withLeaseOptions(this.#settings, options));
   }
 
   /**
@@ -121,10 +121,10 @@ export class Holdfast extends HoldfastLocks {
    * `holdfast.semaphore(name).inspect()`; for a read-write lock, `holdfast.readWrite(name).inspect()`.
    */
   async inspect(name: string): Promise<Inspection> {
-    const { engine } = this.#instance;
-    const stored = engine.store.lock(checkName(name));
-    engine.assertOpen(stored);
-    return inspect(engine, stored);
+    const { session } = this.#context;
+    const stored = session.store.lock(checkName(name));
+    session.assertOpen(stored);
+    return inspect(session, stored);
   }
 }
 

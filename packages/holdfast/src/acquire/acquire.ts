@@ -7,19 +7,19 @@ import type { LeaseSettings } from '../options.ts';
 import type { Granted } from '../protocol/grant.ts';
 import { newHolderId } from '../protocol/holder-id.ts';
 import { leaseToCover } from '../protocol/validity.ts';
-import type { Engine } from '../session/session.ts';
+import type { Session } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
 import type { Line } from './cohort/queue.ts';
 import { Round } from './cohort/shared-lease.ts';
 import { confirmed } from './replication.ts';
 import { Waiter, type WaitRequest } from './waiter.ts';
-import type { WaitingRoom } from './waiters.ts';
+import type { Waiters } from './waiters.ts';
 
 type WaitOutcome = HoldfastEvents['waited']['outcome'];
 
 export interface Wanted<L> {
-  readonly engine: Engine;
-  readonly room: WaitingRoom;
+  readonly session: Session;
+  readonly waiters: Waiters;
   readonly target: Acquirable;
   readonly settings: LeaseSettings;
   readonly signal: AbortSignal | undefined;
@@ -37,33 +37,33 @@ export interface Wanted<L> {
 
 /** Resolves with the lease, or with `undefined` if others are in the way. */
 export async function tryOnce<L>(wanted: Wanted<L>): Promise<L | undefined> {
-  const { engine } = wanted;
-  const waiter = new Waiter(engine, requestOf(wanted, engine.commandTimeoutMs));
+  const { session } = wanted;
+  const waiter = new Waiter(session, requestOf(wanted, session.commandTimeoutMs));
   const grant = await waiter.begin(false, false);
   return grant && leaseOf(wanted, waiter, grant);
 }
 
 /** Resolves with the lease, after a wait of up to `waitMs` in arrival order. */
 export async function acquire<L>(wanted: Wanted<L>): Promise<L> {
-  const { settings, room, target } = wanted;
+  const { settings, waiters, target } = wanted;
   if (settings.waitMs === 0) return await withoutWait(wanted);
-  const crowded = room.expectsWaiting(target);
+  const contended = waiters.expectsWaiting(target);
   // A waiter of this process that is granted the lock in this turn goes first.
-  if (crowded) await nextTick();
-  const line = takesTurns(wanted) ? room.turns.lineOf(target) : undefined;
-  const waiter = room.enter(requestOf(wanted, settings.waitMs, line));
+  if (contended) await nextTick();
+  const line = takesTurns(wanted) ? waiters.turns.lineOf(target) : undefined;
+  const waiter = waiters.enter(requestOf(wanted, settings.waitMs, line));
   if (line?.asks(waiter) === false) return await waited(wanted, waiter);
   // With several servers, joining all their queues costs more than first asking whether the lock is free.
-  const begun = waiter.begin(crowded || !target.manyQueues, crowded);
+  const begun = waiter.begin(contended || !target.manyQueues, contended);
   // Behind other waiters of this process, this acquire counts as a wait from its beginning.
-  if (crowded) begun.catch((error) => tell(wanted, waiter, endedBy(error, wanted.signal)));
+  if (contended) begun.catch((error) => tell(wanted, waiter, endedBy(error, wanted.signal)));
   const grant = await begun;
-  if (crowded && grant !== undefined) tell(wanted, waiter, 'acquired');
+  if (contended && grant !== undefined) tell(wanted, waiter, 'acquired');
   return grant === undefined ? await waited(wanted, waiter) : await leaseOf(wanted, waiter, grant);
 }
 
 async function withoutWait<L>(wanted: Wanted<L>): Promise<L> {
-  const { clock } = wanted.engine;
+  const { clock } = wanted.session;
   const startedAt = clock.now();
   const lease = await tryOnce(wanted);
   if (lease === undefined) throw new AcquireTimeoutError(wanted.target, clock.now() - startedAt);
@@ -81,24 +81,24 @@ const { nextTick: onNextTick } = process;
 const nextTick = (): Promise<void> => new Promise((resolve) => onNextTick(resolve));
 
 function requestOf<L>(
-  { engine, target, settings, signal, within, identity }: Wanted<L>,
-  patienceMs: number,
+  { session, target, settings, signal, within, identity }: Wanted<L>,
+  timeoutMs: number,
   line?: Line,
 ): WaitRequest {
   // The ttl in the holderId tells others when a renewal is overdue. That would be wrong for a hold that ends by `maxHoldMs`, or has an interval of its own.
   const renewed = settings.renew && (settings.maxHoldMs ?? settings.renewEveryMs) === undefined;
-  const holderId = newHolderId(engine.clientId, renewed ? settings.ttlMs : undefined, identity);
+  const holderId = newHolderId(session.clientId, renewed ? settings.ttlMs : undefined, identity);
   // The server's side of the lease never outlives `maxHoldMs`.
   const ttlMs = Math.min(settings.ttlMs, leaseToCover(settings.maxHoldMs ?? settings.ttlMs));
   const passesOn = settings.localTurns && line === undefined;
-  return { target, holderId, ttlMs, patienceMs, signal, within, passesOn, line };
+  return { target, holderId, ttlMs, timeoutMs, signal, within, passesOn, line };
 }
 
 async function waited<L>(wanted: Wanted<L>, waiter: Waiter): Promise<L> {
-  const { room, signal } = wanted;
+  const { waiters, signal } = wanted;
   const watch = watchOf(wanted, waiter);
   try {
-    const grant = await room.wait(waiter, [signal, watch?.signal]);
+    const grant = await waiters.wait(waiter, [signal, watch?.signal]);
     tell(wanted, waiter, 'acquired');
     return await leaseOf(wanted, waiter, grant);
   } catch (error) {
@@ -109,16 +109,16 @@ async function waited<L>(wanted: Wanted<L>, waiter: Waiter): Promise<L> {
   }
 }
 
-function tell<L>({ engine, target }: Wanted<L>, { waitedMs }: Waiter, outcome: WaitOutcome): void {
-  engine.events.emit('waited', () => ({ name: target.name, waitedMs, outcome }));
+function tell<L>({ session, target }: Wanted<L>, { waitedMs }: Waiter, outcome: WaitOutcome): void {
+  session.events.emit('waited', () => ({ name: target.name, waitedMs, outcome }));
 }
 
 /** Only a caller that holds something can be part of a deadlock, since others may wait for it. */
 function watchOf<L>(
-  { engine, target: subject, within: holds, changes }: Wanted<L>,
+  { session, target: subject, within: holds, changes }: Wanted<L>,
   { holderId }: Waiter,
 ): DeadlockWatch | undefined {
-  return holds.length === 0 ? undefined : new DeadlockWatch({ engine, subject, holderId, holds, changes });
+  return holds.length === 0 ? undefined : new DeadlockWatch({ session, subject, holderId, holds, changes });
 }
 
 function endedBy(error: unknown, signal: AbortSignal | undefined): WaitOutcome {
@@ -129,11 +129,11 @@ function endedBy(error: unknown, signal: AbortSignal | undefined): WaitOutcome {
 
 /** Returns the lease without a promise if nothing has to confirm the grant, which saves a turn of the microtask queue. */
 function leaseOf<L>(wanted: Wanted<L>, waiter: Waiter, grant: Granted): L | Promise<L> {
-  const { engine, target, signal } = wanted;
-  const isConfirmed = engine.store.minReplicas === 0 && engine.store.doubt === undefined;
+  const { session, target, signal } = wanted;
+  const isConfirmed = session.store.minReplicas === 0 && session.store.doubt === undefined;
   if (isConfirmed || waiter.round !== undefined) return leaseNow(wanted, waiter, grant);
   const { ttlMs, line } = waiter.request;
-  return confirmed({ engine, target, signal, ttlMs }, grant).then(
+  return confirmed({ session, target, signal, ttlMs }, grant).then(
     (one) => leaseNow(wanted, waiter, one),
     (error) => {
       line?.ended();
@@ -143,26 +143,35 @@ function leaseOf<L>(wanted: Wanted<L>, waiter: Waiter, grant: Granted): L | Prom
 }
 
 function leaseNow<L>(wanted: Wanted<L>, waiter: Waiter, grant: Granted): L {
-  const { engine, target, settings, within } = wanted;
+  const { session, target, settings, within } = wanted;
   const { line, ttlMs: leaseMs } = waiter.request;
-  if (!engine.admits(within)) {
+  if (!session.admits(within)) {
     line?.ended();
     throw closedMeanwhile(wanted, grant);
   }
   grant.waitedMs = waiter.waitedMs;
-  const round = waiter.round ?? (line && new Round(engine, target, line, grant, leaseMs));
+  const round = waiter.round ?? (line && new Round(session, target, line, grant, leaseMs));
   const lease = wanted.lease(grant, round);
   if (waiter.round === undefined) round?.begun();
   const { fencingToken } = grant.turn ?? grant;
   const { handedOff } = grant;
   const { ttlMs } = settings;
   for (const name of target.names ?? [target.name])
-    engine.events.emit('acquired', () => ({ name, fencingToken, ttlMs, tookMs: waiter.waitedMs, handedOff }));
+    session.events.emit('acquired', () => ({
+      name,
+      fencingToken,
+      ttlMs,
+      tookMs: waiter.waitedMs,
+      handedOff,
+    }));
   return lease;
 }
 
 /** For a grant that came after `close()` had ended all leases. */
-function closedMeanwhile<L>({ engine, target }: Wanted<L>, { holderId, fencingToken }: Granted): ClosedError {
-  void engine.undo(target, `${holderId}:${fencingToken}`);
+function closedMeanwhile<L>(
+  { session, target }: Wanted<L>,
+  { holderId, fencingToken }: Granted,
+): ClosedError {
+  void session.undo(target, `${holderId}:${fencingToken}`);
   return new ClosedError('this Holdfast instance was closed meanwhile', target);
 }

@@ -1,9 +1,9 @@
-import type { Introduction } from '../session/heartbeat.ts';
-import type { Engine } from '../session/session.ts';
-import type { WaitingRoom } from './waiters.ts';
+import type { Heartbeat } from '../session/heartbeat.ts';
+import type { Session } from '../session/session.ts';
+import type { Waiters } from './waiters.ts';
 
-export interface Instance {
-  readonly engine: Engine;
-  readonly room: WaitingRoom;
-  readonly introduction: Introduction;
+export interface Context {
+  readonly session: Session;
+  readonly waiters: Waiters;
+  readonly heartbeat: Heartbeat;
 }

@@ -34,7 +34,7 @@ export interface Seen {
  * @param round how many asks in a row found a lock of another library or without an expiry, or had to do without messages
  * @param heard whether a message would reach this process
  */
-export function nextAskMs(seen: Seen, round: number, random: number, heard = true): number {
+export function nextPollMs(seen: Seen, round: number, random: number, heard = true): number {
   const { remainingMs, foreign, rank } = seen;
   if (remainingMs === FREE_MS || (rank === 0 && (foreign || remainingMs < 0)))
     return backoffMs(round, FOREIGN, random);
@@ -45,6 +45,6 @@ export function nextAskMs(seen: Seen, round: number, random: number, heard = tru
   return Math.min(endsMs, atLatestMs) + MIN_ASK_MS;
 }
 
-export function askAfterFailureMs(round: number, random: number): number {
+export function pollAfterFailureMs(round: number, random: number): number {
   return backoffMs(round, FAILED, random);
 }

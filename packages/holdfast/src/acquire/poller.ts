@@ -7,10 +7,10 @@ import type { QueueEntry } from '../protocol/grant.ts';
 import type { Acquirable } from '../store/store.ts';
 import type { Clock } from '../util/clock.ts';
 import { NextHere } from './next-here.ts';
-import { askAfterFailureMs, nextAskMs } from './poll-delay.ts';
-import type { Standing, Waiter } from './waiter.ts';
+import { nextPollMs, pollAfterFailureMs } from './poll-delay.ts';
+import type { QueuePosition, Waiter } from './waiter.ts';
 
-/** What a group needs to know about messages from the server. */
+/** What a poller needs to know about messages from the server. */
 export interface Messages {
   /** Whether a message would reach this process. If not, this tries to subscribe again. */
   hears(target: Acquirable): boolean;
@@ -18,14 +18,14 @@ export interface Messages {
   unheard(target: Acquirable): void;
   /** A waiter that could receive messages was in the queue at that time, and is not any more. */
   lostPlace(target: Acquirable, joinedAt: number): void;
-  /** A group that no message reaches asks now. Other such groups ask with it, so that their commands are sent together. */
+  /** A poller that no message reaches asks now. Other such pollers ask with it, so that their commands are sent together. */
   asksUnheard(): void;
 }
 
 /** A release may reserve a free lock for a waiter that joined less than half a second ago, for another half second. */
 const KEPT_MS = 1_000;
 
-export class Group {
+export class Poller {
   private readonly waiters = new Set<Waiter>();
   private readonly nextHere = new NextHere();
   private timer: NodeJS.Timeout | undefined;
@@ -47,8 +47,8 @@ export class Group {
   /** Adds a waiter whose first ask was answered. */
   add(waiter: Waiter): void {
     this.waiters.add(waiter);
-    if (!waiter.joined || waiter.standing === undefined) void this.ask(waiter);
-    else this.stands(waiter, waiter.standing);
+    if (!waiter.joined || waiter.position === undefined) void this.ask(waiter);
+    else this.stands(waiter, waiter.position);
   }
 
   remove(waiter: Waiter): void {
@@ -108,19 +108,19 @@ export class Group {
 
   private async ask(waiter: Waiter): Promise<void> {
     const { joined: hadJoined, seenAt } = waiter;
-    const standing = await waiter.ask();
+    const position = await waiter.ask();
     if (waiter.settled) return this.served(waiter);
-    if (standing === undefined) return this.scheduleRetry();
+    if (position === undefined) return this.scheduleRetry();
     // `doubt()` was called in the meantime, and this answer may be older than the reason for it.
     if (!waiter.joined) return this.ask(waiter);
-    this.stands(waiter, standing);
+    this.stands(waiter, position);
     // It had been dropped from the queue, so the queue was lost or a release passed it over. The other waiters may have been dropped, too.
-    if (hadJoined && standing.isNew) this.placeLost(waiter, seenAt);
+    if (hadJoined && position.isNew) this.placeLost(waiter, seenAt);
   }
 
-  private stands(waiter: Waiter, standing: Standing): void {
-    if (waiter === this.first) this.scheduleFrom(standing);
-    else this.schedule(nextAskMs(standing, 0, Math.random()));
+  private stands(waiter: Waiter, position: QueuePosition): void {
+    if (waiter === this.first) this.scheduleFrom(position);
+    else this.schedule(nextPollMs(position, 0, Math.random()));
   }
 
   /**
@@ -154,11 +154,11 @@ export class Group {
       if (waiter !== asked && waiter.startedAt > since && !waiter.asking) void this.ask(waiter);
   }
 
-  private scheduleFrom(standing: Standing): void {
+  private scheduleFrom(position: QueuePosition): void {
     const heard = this.messages.hears(this.target);
     if (!heard) this.messages.unheard(this.target);
-    const strange = standing.foreign || standing.remainingMs < 0 || !heard;
-    const delay = nextAskMs(standing, strange ? this.round++ : 0, Math.random(), heard);
+    const strange = position.foreign || position.remainingMs < 0 || !heard;
+    const delay = nextPollMs(position, strange ? this.round++ : 0, Math.random(), heard);
     if (!strange) this.round = 0;
     this.stop();
     this.schedule(delay);
@@ -166,15 +166,15 @@ export class Group {
 
   private scheduleRetry(): void {
     this.urgent = true;
-    this.schedule(askAfterFailureMs(this.round++, Math.random()));
+    this.schedule(pollAfterFailureMs(this.round++, Math.random()));
   }
 
-  /** A waiter of this group has just become the only holder, for that long. Before that time there is nothing to ask. */
+  /** A waiter of this poller has just become the only holder, for that long. Before that time there is nothing to ask. */
   private progressed(leaseMs: number): void {
     if (this.target.shared || this.timer === undefined || this.urgent) return;
     this.round = 0;
     const heard = this.messages.hears(this.target);
-    const next = nextAskMs({ remainingMs: leaseMs, foreign: false, rank: 0 }, 0, 0, heard);
+    const next = nextPollMs({ remainingMs: leaseMs, foreign: false, rank: 0 }, 0, 0, heard);
     this.dueAt = Math.max(this.dueAt, this.clock.now() + next);
   }
 
@@ -205,5 +205,5 @@ export class Group {
   }
 }
 
-/** Even if an ask neither succeeded nor failed, which its deadline should prevent, the group asks again after this. */
+/** Even if an ask neither succeeded nor failed, which its deadline should prevent, the poller asks again after this. */
 const GUARD_MS = 10_000;

@@ -6,12 +6,12 @@
 import { ServerRefusedError, type Subject } from '../errors.ts';
 import type { Granted } from '../protocol/grant.ts';
 import { validUntil } from '../protocol/validity.ts';
-import type { Engine } from '../session/session.ts';
+import type { Session } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
 import { unlessAborted } from '../util/abort.ts';
 
 export interface Replicated {
-  readonly engine: Engine;
+  readonly session: Session;
   readonly target: Acquirable;
   readonly signal: AbortSignal | undefined;
   readonly ttlMs: number;
@@ -22,23 +22,23 @@ export interface Replicated {
  * @returns the grant if it was confirmed; otherwise it is given back
  */
 export async function confirmed(replicated: Replicated, grant: Granted): Promise<Granted> {
-  const { engine, target, signal } = replicated;
+  const { session, target, signal } = replicated;
   try {
     await unlessAborted(signal, () => confirm(replicated));
-    if (validUntil(grant.startedAt, grant.leaseMs) > engine.clock.now()) return grant;
+    if (validUntil(grant.startedAt, grant.leaseMs) > session.clock.now()) return grant;
     throw notReplicated(target, 'the lease was over before it was known to be confirmed');
   } catch (error) {
-    void engine.undo(target, `${grant.holderId}:${grant.fencingToken}`);
+    void session.undo(target, `${grant.holderId}:${grant.fencingToken}`);
     throw error;
   }
 }
 
-async function confirm({ engine, target, ttlMs }: Replicated): Promise<void> {
-  const { store, commandTimeoutMs } = engine;
+async function confirm({ session, target, ttlMs }: Replicated): Promise<void> {
+  const { store, commandTimeoutMs } = session;
   // The same error, but with the name of this lock.
   await store.doubt?.catch(() => store.assertUsable(target));
   if (store.minReplicas === 0) return;
-  const replicas = await engine.replicas.acknowledged(Math.min(ttlMs, commandTimeoutMs) / 3);
+  const replicas = await session.replicas.acknowledged(Math.min(ttlMs, commandTimeoutMs) / 3);
   if (replicas < store.minReplicas)
     throw notReplicated(
       target,

@@ -5,9 +5,9 @@
  */
 
 import type { Subscriber } from '../clients/client.ts';
-import { isPassing } from '../failure.ts';
+import { isTransient } from '../failure.ts';
 import type { QueueEntry } from '../protocol/grant.ts';
-import type { Engine } from '../session/session.ts';
+import type { Session } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
 import { backoffMs } from '../util/backoff.ts';
 
@@ -17,7 +17,7 @@ const IDLE_MS = 5_000;
 const PAUSE_MS = 1_000;
 const RETRY = { firstMs: 100, maxMs: 5_000 };
 
-export interface MailboxEvents {
+export interface ConnectionEvents {
   message(text: string): void;
   /** The waiter of this process that gets the lock with that key at its release, instead of the first one in the queue. */
   next(key: string): QueueEntry | undefined;
@@ -25,7 +25,7 @@ export interface MailboxEvents {
   heard(channel: string): void;
   /** Messages on this channel may have been missed until now, so all who wait for one have to ask. */
   missed(channel: string): void;
-  /** Messages do not arrive, for this reason. The mailbox tries again. */
+  /** Messages do not arrive, for this reason. The connection tries again. */
   unheard(reason: unknown): void;
 }
 
@@ -52,7 +52,7 @@ const UNKNOWN: Channel = {
   silentUntil: Number.NEGATIVE_INFINITY,
 };
 
-export class Mailbox {
+export class SubscriberConnection {
   private subscriber: Promise<Subscriber> | undefined;
   private readonly channels = new Map<string, Channel>();
   private users = 0;
@@ -60,8 +60,8 @@ export class Mailbox {
   private idleTimer: NodeJS.Timeout | undefined;
 
   constructor(
-    private readonly engine: Engine,
-    private readonly events: MailboxEvents,
+    private readonly session: Session,
+    private readonly events: ConnectionEvents,
   ) {}
 
   hears(channel: string): boolean {
@@ -73,7 +73,7 @@ export class Mailbox {
   silentMs(channel: string): number {
     const its = this.channels.get(channel);
     if (its === undefined) return 0;
-    const now = this.engine.clock.now();
+    const now = this.session.clock.now();
     if (now - its.silentUntil > PAUSE_MS) its.silentSince = now;
     its.silentUntil = now;
     return now - its.silentSince;
@@ -83,7 +83,7 @@ export class Mailbox {
   listen(target: Acquirable): void {
     const known = this.channels.get(target.channel);
     if (known === undefined) void this.open(target, { ...UNKNOWN });
-    else if (known.state === 'unheard' && this.engine.clock.now() >= known.retryAt)
+    else if (known.state === 'unheard' && this.session.clock.now() >= known.retryAt)
       void this.open(target, known);
   }
 
@@ -137,19 +137,19 @@ export class Mailbox {
       this.subscriber ??= this.connect();
       const subscriber = await this.subscriber;
       await subscriber.subscribe(channel);
-      if (isCurrent()) await this.engine.store.probe(channel, key, this.engine.limits());
+      if (isCurrent()) await this.session.store.probe(channel, key, this.session.limits());
       if (!isCurrent()) return;
       its.state = 'heard';
-      its.heardAt = this.engine.clock.now();
+      its.heardAt = this.session.clock.now();
       its.failures = 0;
       its.silentUntil = Number.NEGATIVE_INFINITY;
       this.events.heard(channel);
     } catch (error) {
       if (!isCurrent()) return;
       // A busy process may only have read the answer too late. If it unsubscribed then, releases would pass its waiters over.
-      if (!isPassing(error)) await this.leave(channel);
+      if (!isTransient(error)) await this.leave(channel);
       its.state = 'unheard';
-      its.retryAt = this.engine.clock.now() + backoffMs(its.failures++, RETRY, Math.random());
+      its.retryAt = this.session.clock.now() + backoffMs(its.failures++, RETRY, Math.random());
       this.events.unheard(error);
     }
   }
@@ -159,14 +159,14 @@ export class Mailbox {
   }
 
   private connect(): Promise<Subscriber> {
-    const connecting = this.engine.store.listen({
+    const connecting = this.session.store.listen({
       message: (_channel, text) => this.events.message(text),
       next: (key) => this.events.next(key),
       resubscribed: () => {
         for (const [channel, its] of this.channels) {
           if (its.state === 'opening' || its.state === 'unheard') continue;
           its.state = 'heard';
-          its.heardAt = this.engine.clock.now();
+          its.heardAt = this.session.clock.now();
           this.events.missed(channel);
         }
       },

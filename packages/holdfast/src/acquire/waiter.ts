@@ -5,11 +5,11 @@
  */
 
 import { AcquireTimeoutError, ServerRefusedError } from '../errors.ts';
-import { failureOfAll, isPassing } from '../failure.ts';
+import { failureOfAll, isTransient } from '../failure.ts';
 import type { Granted, QueueEntry } from '../protocol/grant.ts';
 import { handedOffAt, validUntil } from '../protocol/validity.ts';
 import type { GrantMessage } from '../protocol/wire-format.ts';
-import type { Engine } from '../session/session.ts';
+import type { Session } from '../session/session.ts';
 import {
   type Acquirable,
   type AcquireReply,
@@ -19,7 +19,7 @@ import {
   isGrant,
 } from '../store/store.ts';
 import { onAbort, unlessAborted } from '../util/abort.ts';
-import { whatArrivedIsRead } from '../util/deadline.ts';
+import { afterPendingIo } from '../util/deadline.ts';
 import type { Line } from './cohort/queue.ts';
 import type { Round } from './cohort/shared-lease.ts';
 import { Obstacles } from './obstacles.ts';
@@ -40,7 +40,7 @@ export interface WaitRequest {
   readonly holderId: string;
   readonly ttlMs: number;
   /** How long the acquire may take. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   /** The leases that the caller holds already. */
   readonly within: readonly unknown[];
@@ -61,7 +61,7 @@ export interface Waits {
 }
 
 /** The answer to an ask that did not get the lock: where the waiter stands in the queue. */
-export type Standing = Exclude<AcquireReply, { status: 'granted' | 'yours' | 'busy' }>;
+export type QueuePosition = Exclude<AcquireReply, { status: 'granted' | 'yours' | 'busy' }>;
 
 /** Shared by all waiters, since most of them never wait. */
 const nothing = (): void => {};
@@ -86,7 +86,7 @@ export class Waiter {
   /** The token of the lease that it settled with. */
   acceptedToken: number | undefined;
   /** The answer to the last ask. */
-  standing: Standing | undefined;
+  position: QueuePosition | undefined;
   /** When the last ask was sent that told its place in the queue. */
   seenAt: number;
   private readonly deadlineAt: number;
@@ -96,7 +96,7 @@ export class Waiter {
   /** The offer that the next request confirms. */
   private offer: Granted | undefined;
   private ticket: string | undefined;
-  private namesakes = 0;
+  private keyCollisions = 0;
   private met: Obstacles | undefined;
   /** Accepts a grant that came before the wait began. */
   private early: (() => void) | undefined;
@@ -106,29 +106,29 @@ export class Waiter {
   private reject: (error: unknown) => void = nothing;
 
   constructor(
-    private readonly engine: Engine,
+    private readonly session: Session,
     readonly request: WaitRequest,
-    private readonly room?: Waits,
+    private readonly waiters?: Waits,
   ) {
     this.holderId = request.holderId;
-    this.startedAt = engine.clock.now();
+    this.startedAt = session.clock.now();
     this.seenAt = this.startedAt;
-    this.deadlineAt = this.startedAt + request.patienceMs;
-    this.begunUnheard = room?.isHeard(request.target.channel) !== true;
+    this.deadlineAt = this.startedAt + request.timeoutMs;
+    this.begunUnheard = waiters?.isHeard(request.target.channel) !== true;
   }
 
   /** False if the instance is closed, or is closing and this acquire does not belong to work that still runs. */
   get isAdmitted(): boolean {
-    return this.engine.admits(this.request.within);
+    return this.session.admits(this.request.within);
   }
 
   get waitedMs(): number {
-    return this.engine.clock.now() - this.startedAt;
+    return this.session.clock.now() - this.startedAt;
   }
 
   /** An answer may take until then, even if the wait is shorter. */
   private get answerBy(): number {
-    return this.startedAt + Math.min(ANSWER_GRACE_MS, this.engine.commandTimeoutMs);
+    return this.startedAt + Math.min(ANSWER_GRACE_MS, this.session.commandTimeoutMs);
   }
 
   /** Its entry in the server's queue. */
@@ -140,37 +140,39 @@ export class Waiter {
   /**
    * Asks for the first time. Resolves with the grant, or with `undefined` if others are in the way.
    * @param joins whether it joins the queue in that case
-   * @param crowded whether other callers of this process wait for the same lock
+   * @param contended whether other callers of this process wait for the same lock
    */
-  async begin(joins: boolean, crowded: boolean): Promise<Granted | undefined> {
-    const { engine, startedAt } = this;
+  async begin(joins: boolean, contended: boolean): Promise<Granted | undefined> {
+    const { session, startedAt } = this;
     const { target, ttlMs, signal, within } = this.request;
     const entry = joins ? this.entry : undefined;
     this.hasAsked = true;
-    if (crowded) this.isRefused();
-    const ask = { holderId: this.holderId, ttlMs, entry, crowded };
+    if (contended) this.isRefused();
+    const ask = { holderId: this.holderId, ttlMs, entry, contended };
     const asked = this.send(ask, startedAt, Math.max(this.deadlineAt, this.answerBy));
     try {
       const reply = await (signal === undefined ? asked : unlessAborted(signal, () => asked));
-      if (isGrant(reply)) return this.begun(reply, entry, crowded);
+      if (isGrant(reply)) return this.begun(reply, entry, contended);
       this.answered(reply, startedAt);
       if (this.doubts > 0) this.joined = false;
       return undefined;
     } catch (error) {
       // There is time to ask again. Over a quorum, the message of a grant can end an ask, too.
-      if (joins && isPassing(error) && !this.isOver(signal)) return this.failed(error);
+      if (joins && isTransient(error) && !this.isOver(signal)) return this.failed(error);
       this.settle();
       // It may be unknown whether it got the lease. So the lease is given back now, and again if the answer still comes.
       void this.giveBack(undefined, entry);
-      void engine.inBackground(asked.then((reply) => this.notWanted(reply)));
-      if (signal?.aborted !== true) engine.assertOpen(target, within);
+      void session.inBackground(asked.then((reply) => this.notWanted(reply)));
+      if (signal?.aborted !== true) session.assertOpen(target, within);
       if (signal?.aborted === true) throw error;
-      throw isPassing(error) && this.isHeld() ? this.timedOut() : failureOfAll(error, target, this.waitedMs);
+      throw isTransient(error) && this.isHeld()
+        ? this.timedOut()
+        : failureOfAll(error, target, this.waitedMs);
     }
   }
 
   private isOver(signal: AbortSignal | undefined): boolean {
-    return signal?.aborted === true || !this.isAdmitted || this.engine.clock.now() >= this.deadlineAt;
+    return signal?.aborted === true || !this.isAdmitted || this.session.clock.now() >= this.deadlineAt;
   }
 
   private get obstacles(): Obstacles {
@@ -179,12 +181,12 @@ export class Waiter {
   }
 
   private isRefused(): void {
-    this.obstacles.othersHoldIt(this.engine.clock.now());
+    this.obstacles.othersHoldIt(this.session.clock.now());
   }
 
   /** Whether the server has said so recently enough, within the time that a command may take. */
   private isHeld(): boolean {
-    return this.met?.isHeld(this.engine.clock.now(), this.engine.commandTimeoutMs) === true;
+    return this.met?.isHeld(this.session.clock.now(), this.session.commandTimeoutMs) === true;
   }
 
   /** Waits for the grant, after the first ask did not get it. */
@@ -193,8 +195,8 @@ export class Waiter {
     return new Promise((resolve, reject) => {
       this.resolve = resolve;
       this.reject = reject;
-      const delay = Math.min(MAX_TIMER_MS, Math.max(0, this.deadlineAt - this.engine.clock.now()));
-      this.timer = setTimeout(whatArrivedIsRead, delay, () => this.onTimeout());
+      const delay = Math.min(MAX_TIMER_MS, Math.max(0, this.deadlineAt - this.session.clock.now()));
+      this.timer = setTimeout(afterPendingIo, delay, () => this.onTimeout());
       this.forget = signals.map((signal) => onAbort(signal, () => this.giveUp(signal?.reason)));
       this.early?.();
     });
@@ -204,21 +206,21 @@ export class Waiter {
    * Asks again. It keeps its place in the queue, or joins anew. One round trip.
    * @returns its place in the queue; `undefined` if it has settled or is about to, was asking already, or got no answer
    */
-  async ask(): Promise<Standing | undefined> {
+  async ask(): Promise<QueuePosition | undefined> {
     if (this.asking || this.granting || this.settled) return undefined;
     this.asking = true;
     this.hasAsked = true;
-    const askedAt = this.engine.clock.now();
+    const askedAt = this.session.clock.now();
     const { doubts, holderId, entry, ticket, offer } = this;
     const { ttlMs } = this.request;
     try {
-      const ask = { holderId, ttlMs, entry, ticket, offer, crowded: true };
+      const ask = { holderId, ttlMs, entry, ticket, offer, contended: true };
       const until = Math.max(this.deadlineAt, this.answerBy);
-      const reply = await this.send(ask, askedAt, Math.min(until, askedAt + this.engine.commandTimeoutMs));
-      const standing = this.answered(reply, askedAt);
-      this.joined = standing !== undefined && doubts === this.doubts;
+      const reply = await this.send(ask, askedAt, Math.min(until, askedAt + this.session.commandTimeoutMs));
+      const position = this.answered(reply, askedAt);
+      this.joined = position !== undefined && doubts === this.doubts;
       if (this.joined) this.offer = undefined;
-      return standing;
+      return position;
     } catch (error) {
       return this.failed(error);
     } finally {
@@ -248,9 +250,9 @@ export class Waiter {
 
   /** Handles a grant or an offer that came as a message. */
   hear(grant: GrantMessage): void {
-    const now = this.engine.clock.now();
+    const now = this.session.clock.now();
     const { target } = this.request;
-    const pair = this.room?.clocks.of(target.channel);
+    const pair = this.waiters?.clocks.of(target.channel);
     const startedAt = handedOffAt(pair, grant.startedUs, now, this.startedAt);
     const leaseMs = this.usableMs(grant);
     const { holderId, fencingToken, slots } = grant;
@@ -265,7 +267,7 @@ export class Waiter {
   private needsConfirmation({ startedAt, leaseMs }: Granted, now: number): boolean {
     const { target, ttlMs } = this.request;
     // WAIT only covers what our own connection has written.
-    if (this.engine.store.minReplicas > 0) return true;
+    if (this.session.store.minReplicas > 0) return true;
     // An upgrade lasts as long as its lease.
     return target.goesFirst !== true && (leaseMs < ttlMs || now - startedAt > ttlMs * MAX_GRANT_AGE);
   }
@@ -274,7 +276,7 @@ export class Waiter {
   private confirm(offer: Granted): void {
     if (this.granting) return;
     this.offer = offer;
-    this.room?.askAgain(this);
+    this.waiters?.askAgain(this);
   }
 
   get wasOffered(): boolean {
@@ -314,7 +316,7 @@ export class Waiter {
   private giveBack(token: number | undefined, entry?: QueueEntry): Promise<void> {
     const { holderId } = this;
     const value = token === undefined ? holderId : `${holderId}:${token}`;
-    return this.engine.undo(this.request.target, value, entry);
+    return this.session.undo(this.request.target, value, entry);
   }
 
   private send(ask: AcquireRequest, askedAt: number, deadlineAt: number): Promise<AcquireReply> {
@@ -328,16 +330,16 @@ export class Waiter {
   }
 
   /** The first ask got the lock. If other callers of this process wait, a release of this process that is under way has to settle first. */
-  private begun(reply: GrantedReply, entry: QueueEntry | undefined, crowded: boolean): Granted | undefined {
+  private begun(reply: GrantedReply, entry: QueueEntry | undefined, contended: boolean): Granted | undefined {
     const grant = this.granted(reply, this.startedAt, entry && this.mayStand);
-    const afterRelease = crowded && this.engine.pendingRelease(this.request.target) !== undefined;
+    const afterRelease = contended && this.session.pendingRelease(this.request.target) !== undefined;
     if (afterRelease) {
       this.early = () => this.grant(grant);
       return undefined;
     }
     if (this.isTooLate(grant)) {
       // A caller that waits requests it again, which extends it.
-      if (this.room === undefined) void this.giveBack(grant.fencingToken);
+      if (this.waiters === undefined) void this.giveBack(grant.fencingToken);
       return undefined;
     }
     this.acceptedToken = grant.fencingToken;
@@ -352,13 +354,13 @@ export class Waiter {
     return { holderId: this.holderId, fencingToken, leaseMs, startedAt, handedOff, slots, entry };
   }
 
-  private answered(reply: AcquireReply, askedAt: number): Standing | undefined {
+  private answered(reply: AcquireReply, askedAt: number): QueuePosition | undefined {
     if (this.settled) {
       this.notWanted(reply);
       return undefined;
     }
     // Usually a release hands the lock over. If it was free, the holder has died or the key was deleted.
-    if (reply.status === 'granted' && this.ticket !== undefined && !this.wasOffered) this.engine.forgotten();
+    if (reply.status === 'granted' && this.ticket !== undefined && !this.wasOffered) this.session.forgotten();
     if (isGrant(reply)) {
       this.met?.overcome();
       this.grant(this.granted(reply, askedAt, this.mayStand));
@@ -368,14 +370,15 @@ export class Waiter {
     if (reply.status === 'busy') return undefined;
     this.seenAt = askedAt;
     const { serverUs } = reply;
-    const { drops } = this.engine.store;
-    this.room?.clocks.learn(this.request.target.channel, { ours: askedAt, serverUs, drops });
+    const { drops } = this.session.store;
+    this.waiters?.clocks.learn(this.request.target.channel, { ours: askedAt, serverUs, drops });
     this.ticket = reply.ticket;
     // Once may be chance, because the two commands that take a free lock are not one step.
-    if (reply.namesake && ++this.namesakes === 2) this.engine.warnOfNamesake(this.request.target);
-    this.standing = reply;
+    if (reply.keyCollision && ++this.keyCollisions === 2)
+      this.session.warnOfKeyCollision(this.request.target);
+    this.position = reply;
     this.joined = true;
-    if (this.waits && this.engine.clock.now() >= this.deadlineAt) this.onTimeout();
+    if (this.waits && this.session.clock.now() >= this.deadlineAt) this.onTimeout();
     return reply;
   }
 
@@ -390,8 +393,8 @@ export class Waiter {
   }
 
   private failed(error: unknown): undefined {
-    this.obstacles.failed(error, this.engine.clock.now());
-    if (!isPassing(error) && !this.canBeServed(error)) this.giveUp(error);
+    this.obstacles.failed(error, this.session.clock.now());
+    if (!isTransient(error) && !this.canBeServed(error)) this.giveUp(error);
     return undefined;
   }
 
@@ -401,7 +404,7 @@ export class Waiter {
   }
 
   private grant(grant: Granted): void {
-    const pending = this.engine.pendingRelease(this.request.target);
+    const pending = this.session.pendingRelease(this.request.target);
     if (pending === undefined) this.accept(grant);
     else void this.acceptAfter(pending, grant);
   }
@@ -427,14 +430,14 @@ export class Waiter {
 
   /** True if the grant arrived after its lease had ended. */
   private isTooLate({ startedAt, leaseMs }: Granted): boolean {
-    return validUntil(startedAt, leaseMs) <= this.engine.clock.now();
+    return validUntil(startedAt, leaseMs) <= this.session.clock.now();
   }
 
   private settle(): void {
     this.settled = true;
     clearTimeout(this.timer);
     for (const forget of this.forget ?? []) forget();
-    this.room?.left(this);
+    this.waiters?.left(this);
   }
 
   private onTimeout(): void {
@@ -443,7 +446,7 @@ export class Waiter {
 
   private timeoutError(): unknown {
     const { target, line } = this.request;
-    const now = this.engine.clock.now();
+    const now = this.session.clock.now();
     if (this.hasAsked) return this.obstacles.timeoutError(target, now, this.waitedMs);
     // It never asked the server. The waiter that asks for all knows whether the server answers.
     return line?.asker?.obstacles.timeoutError(target, now, this.waitedMs, true) ?? this.timedOut();

@@ -1,18 +1,18 @@
 /**
  * All acquires of this process that may have to wait. A grant comes as a message with the waiter's own holderId; any other message is ignored. No
- * wait depends on messages, because a timer for each name asks the server as well (`Group`).
+ * wait depends on messages, because a timer for each name asks the server as well (`Poller`).
  */
 
 import { ClosedError, rangeError, ServerRefusedError, withoutSecrets } from '../errors.ts';
 import { classify } from '../failure.ts';
 import type { Granted } from '../protocol/grant.ts';
 import { type GrantMessage, type Message, parseMessage } from '../protocol/wire-format.ts';
-import type { Engine } from '../session/session.ts';
+import type { Session } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
 import { LocalTurns } from './cohort/queue.ts';
-import { Group } from './poller.ts';
+import { Poller } from './poller.ts';
 import { ServerClocks } from './server-clocks.ts';
-import { Mailbox } from './subscriber-connection.ts';
+import { SubscriberConnection } from './subscriber-connection.ts';
 import { Waiter, type WaitRequest, type Waits } from './waiter.ts';
 
 /** A grant may arrive after its wait has ended, or because of an old entry in the queue. For this long after a wait, such a grant is given back. */
@@ -30,17 +30,17 @@ const UNHEARD_MS = 1_500;
 /** The same if no failure is known. */
 const SILENT_MS = 3_000;
 
-export class WaitingRoom implements Waits {
+export class Waiters implements Waits {
   readonly clocks = new ServerClocks();
-  readonly turns = new LocalTurns((waiter) => this.group(waiter.request.target).add(waiter));
+  readonly turns = new LocalTurns((waiter) => this.poller(waiter.request.target).add(waiter));
   /** The waiters, by holderId. */
   private readonly waiters = new Map<string, Waiter>();
   /** How many acquires are under way, including those whose first ask is not answered yet. */
   private entered = 0;
   /** Messages that arrived before the answer to the waiter's first ask, by holderId; the oldest first. */
   private readonly early = new Map<string, Message>();
-  private readonly groups = new Map<string, Group>();
-  private readonly mailbox: Mailbox;
+  private readonly pollers = new Map<string, Poller>();
+  private readonly connection: SubscriberConnection;
   /** When a wait for each key last ended; the oldest first. */
   private readonly lastWaits = new Map<string, number>();
   /** Acquires that have ended, by holderId; the oldest first. */
@@ -48,20 +48,20 @@ export class WaitingRoom implements Waits {
   /** Why messages did not arrive, the last time that happened. */
   private unheardReason: unknown;
 
-  constructor(private readonly engine: Engine) {
-    engine.waitingHere = (subject) =>
+  constructor(private readonly session: Session) {
+    session.waitingHere = (subject) =>
       this.turns
         .waitersOf(subject)
         .map(({ waitedMs, request }) => ({ waitedMs, permits: request.target.permits ?? 1 }));
-    this.mailbox = new Mailbox(engine, {
+    this.connection = new SubscriberConnection(session, {
       message: (text) => this.hear(text),
-      next: (key) => this.groups.get(key)?.next,
+      next: (key) => this.pollers.get(key)?.next,
       heard: (channel) => {
         this.unheardReason = undefined;
-        for (const group of this.groupsOn(channel)) group.askFront();
+        for (const poller of this.pollersOn(channel)) poller.askFront();
       },
       missed: (channel) => {
-        for (const group of this.groupsOn(channel)) group.askAll();
+        for (const poller of this.pollersOn(channel)) poller.askAll();
       },
       unheard: (reason) => this.unheard(reason),
     });
@@ -70,27 +70,29 @@ export class WaitingRoom implements Waits {
   /** Whether another caller of this process waits for the same lock, or did a moment ago. */
   expectsWaiting({ key }: Acquirable): boolean {
     const lastWait = this.lastWaits.get(key);
-    return this.groups.has(key) || (lastWait !== undefined && this.engine.clock.now() - lastWait < RECENT_MS);
+    return (
+      this.pollers.has(key) || (lastWait !== undefined && this.session.clock.now() - lastWait < RECENT_MS)
+    );
   }
 
   /** Begins an acquire that may have to wait. */
   enter(request: WaitRequest): Waiter {
     if (this.entered >= MAX_WAITERS) throw rangeError(TOO_MANY);
     this.entered++;
-    return new Waiter(this.engine, request, this);
+    return new Waiter(this.session, request, this);
   }
 
   /** Waits for the grant, after the first ask has found others in the way. Rejects with the error that ended the wait. */
   wait(waiter: Waiter, signals: readonly (AbortSignal | undefined)[]): Promise<Granted> {
     const { holderId, request } = waiter;
-    this.mailbox.entered();
+    this.connection.entered();
     this.waiters.set(holderId, waiter);
     // A release may have been unable to tell it.
     if (waiter.begunUnheard && this.isHeard(request.target.channel)) waiter.doubt();
     const granted = waiter.wait(signals);
     // `close()` was called in the meantime, and has ended only the waits that it found.
     if (!waiter.isAdmitted) this.end(waiter);
-    if (!waiter.settled && !request.line?.keeps(waiter)) this.group(request.target).add(waiter);
+    if (!waiter.settled && !request.line?.keeps(waiter)) this.poller(request.target).add(waiter);
     const early = this.early.get(holderId);
     if (early !== undefined) this.tell(waiter, early);
     return granted;
@@ -102,7 +104,7 @@ export class WaitingRoom implements Waits {
   }
 
   async close(): Promise<void> {
-    await this.mailbox.close();
+    await this.connection.close();
     for (const notes of [this.past, this.lastWaits, this.early]) notes.clear();
   }
 
@@ -111,44 +113,44 @@ export class WaitingRoom implements Waits {
     waiter.giveUp(new ClosedError('this Holdfast instance was closed during the wait', target));
   }
 
-  private group(target: Acquirable): Group {
-    const known = this.groups.get(target.key);
+  private poller(target: Acquirable): Poller {
+    const known = this.pollers.get(target.key);
     if (known !== undefined) return known;
-    const group = new Group(this.engine.clock, target, {
+    const poller = new Poller(this.session.clock, target, {
       hears: (its) => this.hears(its),
       unheard: (its) => this.askedUnheard(its),
-      lostPlace: (its, joinedAt) => this.mailbox.refresh(its, joinedAt),
+      lostPlace: (its, joinedAt) => this.connection.refresh(its, joinedAt),
       asksUnheard: () => {
-        for (const one of this.groups.values()) one.askIfDue(TOGETHER_MS);
+        for (const one of this.pollers.values()) one.askIfDue(TOGETHER_MS);
       },
     });
-    this.groups.set(target.key, group);
-    return group;
+    this.pollers.set(target.key, poller);
+    return poller;
   }
 
   isHeard(channel: string): boolean {
-    return this.mailbox.hears(channel);
+    return this.connection.hears(channel);
   }
 
   private hears(target: Acquirable): boolean {
-    this.mailbox.listen(target);
-    return this.mailbox.hears(target.channel);
+    this.connection.listen(target);
+    return this.connection.hears(target.channel);
   }
 
   /** Called when the server has answered a waiter that no message would reach. Warns if that lasts. */
   private askedUnheard({ channel }: Acquirable): void {
-    const patienceMs = this.unheardReason === undefined ? SILENT_MS : UNHEARD_MS;
-    if (this.mailbox.silentMs(channel) > patienceMs) this.warn();
+    const timeoutMs = this.unheardReason === undefined ? SILENT_MS : UNHEARD_MS;
+    if (this.connection.silentMs(channel) > timeoutMs) this.warn();
   }
 
   private unheard(reason: unknown): void {
     this.unheardReason = reason;
-    if (isRightMissing(reason)) this.warn();
+    if (isPermissionMissing(reason)) this.warn();
   }
 
   private warn(): void {
-    const { events } = this.engine;
-    if (isRightMissing(this.unheardReason)) events.warn('HOLDFAST_POLLING', POLLING);
+    const { events } = this.session;
+    if (isPermissionMissing(this.unheardReason)) events.warn('HOLDFAST_POLLING', POLLING);
     else events.warn('HOLDFAST_NO_MESSAGES', noMessages(this.unheardReason));
   }
 
@@ -172,16 +174,16 @@ export class WaitingRoom implements Waits {
   }
 
   askAgain(waiter: Waiter): void {
-    this.groups.get(waiter.request.target.key)?.askAnew(waiter);
+    this.pollers.get(waiter.request.target.key)?.askAnew(waiter);
   }
 
   /** Gives back a grant whose wait is over, unless it is the grant that ended the wait. */
   private giveBack({ target, token }: PastWait, { holderId, fencingToken }: GrantMessage): void {
-    if (token !== fencingToken) void this.engine.undo(target, `${holderId}:${fencingToken}`);
+    if (token !== fencingToken) void this.session.undo(target, `${holderId}:${fencingToken}`);
   }
 
-  private groupsOn(channel: string): Group[] {
-    return [...this.groups.values()].filter(({ target }) => target.channel === channel);
+  private pollersOn(channel: string): Poller[] {
+    return [...this.pollers.values()].filter(({ target }) => target.channel === channel);
   }
 
   left(waiter: Waiter): void {
@@ -192,21 +194,21 @@ export class WaitingRoom implements Waits {
     if (waiter.hasAsked) this.remember(waiter);
     if (!waiter.waits) return;
     this.waiters.delete(waiter.holderId);
-    this.mailbox.left();
+    this.connection.left();
     const { key } = waiter.request.target;
-    const group = this.groups.get(key);
-    group?.remove(waiter);
-    if (group?.size === 0) this.groups.delete(key);
+    const poller = this.pollers.get(key);
+    poller?.remove(waiter);
+    if (poller?.size === 0) this.pollers.delete(key);
     this.noteWait(key);
   }
 
   private noteWait(key: string): void {
     this.lastWaits.delete(key);
-    remember(this.lastWaits, key, this.engine.clock.now());
+    remember(this.lastWaits, key, this.session.clock.now());
   }
 
   private remember({ holderId, request, acceptedToken }: Waiter): void {
-    const now = this.engine.clock.now();
+    const now = this.session.clock.now();
     this.past.set(holderId, { target: request.target, token: acceptedToken, until: now + REMEMBER_MS });
     for (const [oldest, { until }] of this.past) {
       if (until > now && this.past.size <= MAX_REMEMBERED) break;
@@ -235,7 +237,7 @@ interface PastWait {
 const POLLING =
   'the user of this connection may not subscribe or publish, so waiting for a lock polls, and is neither fair nor cheap; grant +subscribe, +ssubscribe, +publish, +spublish and the channel pattern';
 
-function isRightMissing(reason: unknown): boolean {
+function isPermissionMissing(reason: unknown): boolean {
   return reason instanceof ServerRefusedError
     ? reason.reply === 'NOPERM'
     : classify(reason).word === 'NOPERM';

@@ -14,8 +14,8 @@
 
 import { DeadlockError, ServerRefusedError } from '../errors.ts';
 import type { Hold } from '../lease/hold.ts';
-import { cardOf } from '../session/process-info.ts';
-import type { Engine } from '../session/session.ts';
+import { processInfoOf } from '../session/process-info.ts';
+import type { Session } from '../session/session.ts';
 import type { Acquirable, CallLimits } from '../store/store.ts';
 import { pause } from '../util/deadline.ts';
 import { circleOf, type Graph, sameCircle, victimOf, wayRound } from './graph.ts';
@@ -27,7 +27,7 @@ const LOOK_MS = 150;
 const SECOND_LOOK_MS = 20;
 
 export interface Watched {
-  readonly engine: Engine;
+  readonly session: Session;
   readonly subject: Acquirable;
   /** The holderId of the waiting acquire. */
   readonly holderId: string;
@@ -42,9 +42,9 @@ export class DeadlockWatch {
   private readonly wait: Wait;
 
   constructor(private readonly watched: Watched) {
-    const { engine, subject, holderId, holds, changes } = watched;
+    const { session, subject, holderId, holds, changes } = watched;
     const { kind, name, permits = 1 } = subject;
-    const { clientId } = engine;
+    const { clientId } = session;
     const own = changes && { own: digestOf(changes.holderId, name) };
     const heldSince = performance.timeOrigin + Math.min(...holds.map(({ startedAt }) => startedAt));
     this.wait = {
@@ -57,7 +57,7 @@ export class DeadlockWatch {
       since: Date.now(),
       heldSince,
     };
-    void engine.inBackground(this.run());
+    void session.inBackground(this.run());
   }
 
   /** Aborts with a `DeadlockError` if this wait is the victim of a deadlock. */
@@ -72,8 +72,8 @@ export class DeadlockWatch {
   end(): void {
     if (this.isOver) return;
     this.over.abort();
-    const { engine } = this.watched;
-    void engine.inBackground(this.eachHold((hold) => unnote(hold, this.wait, engine.limits())));
+    const { session } = this.watched;
+    void session.inBackground(this.eachHold((hold) => unnote(hold, this.wait, session.limits())));
   }
 
   private get isOver(): boolean {
@@ -88,12 +88,12 @@ export class DeadlockWatch {
   }
 
   private async look(): Promise<void> {
-    const { engine } = this.watched;
+    const { session } = this.watched;
     await this.eachHold((hold) => note(hold, this.wait, this.limits()));
-    const first = await lookFrom(engine.store, this.wait, this.limits());
+    const first = await lookFrom(session.store, this.wait, this.limits());
     const circle = circleOf(first, this.wait.id);
     if (this.isOver || victimOf(circle)?.id !== this.wait.id) return;
-    const second = await lookFrom(engine.store, this.wait, this.limits());
+    const second = await lookFrom(session.store, this.wait, this.limits());
     const lasts = sameCircle(first, second, circle) && circleOf(second, this.wait.id).length > 0;
     if (this.isOver || !lasts) return;
     this.found.abort(await this.deadlock(second, circle));
@@ -101,12 +101,12 @@ export class DeadlockWatch {
   }
 
   private async deadlock(graph: Graph, circle: readonly Wait[]): Promise<DeadlockError> {
-    const { engine, subject } = this.watched;
+    const { session, subject } = this.watched;
     const now = Date.now();
     const waits = wayRound(graph, circle, this.wait.id);
     const links = waits.map(async ({ clientId, name, kind, since }, i) => {
       const { name: holds } = waits.at(i - 1) ?? this.wait;
-      const process = await cardOf(engine, clientId);
+      const process = await processInfoOf(session, clientId);
       return { process, holds, waitsFor: name, kind, waitedMs: Math.max(0, now - since) };
     });
     return new DeadlockError(subject, await Promise.all(links));
@@ -119,13 +119,13 @@ export class DeadlockWatch {
   /** The wait goes on if a check fails. Only a missing permission ends the checks, with a warning. */
   private failed(error: unknown): void {
     if (!(error instanceof ServerRefusedError) || error.reply !== 'NOPERM') return;
-    this.watched.engine.events.warn('HOLDFAST_NO_DEADLOCK_DETECTION', NO_RIGHTS);
+    this.watched.session.events.warn('HOLDFAST_NO_DEADLOCK_DETECTION', NO_RIGHTS);
     this.end();
   }
 
   private limits(): CallLimits {
     // Do not send a note again once the wait is over: it would say that the wait goes on.
-    return { ...this.watched.engine.limits(), unwanted: () => this.isOver };
+    return { ...this.watched.session.limits(), unwanted: () => this.isOver };
   }
 }
 

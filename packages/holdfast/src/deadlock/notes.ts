@@ -5,7 +5,7 @@
 
 import type { Subject } from '../errors.ts';
 import type { Hold } from '../lease/hold.ts';
-import type { Engine } from '../session/session.ts';
+import type { Session } from '../session/session.ts';
 import type { CallLimits, Store } from '../store/store.ts';
 import { crypto } from '../util/crypto.ts';
 
@@ -54,7 +54,7 @@ export function note(hold: Hold, wait: Wait, limits: CallLimits): Promise<void> 
   const digest = digestOf(hold.holderId, hold.target.name);
   const all = noted.get(digest) ?? new Set();
   noted.set(digest, all.add(wait));
-  return write(hold.engine, digest, all, limits);
+  return write(hold.session, digest, all, limits);
 }
 
 /** Removes the wait from the note, and the note with its last wait. */
@@ -63,11 +63,11 @@ export function unnote(hold: Hold, wait: Wait, limits: CallLimits): Promise<void
   const all = noted.get(digest);
   if (!all?.delete(wait)) return Promise.resolve();
   if (all.size === 0) noted.delete(digest);
-  return write(hold.engine, digest, all, limits);
+  return write(hold.session, digest, all, limits);
 }
 
 function write(
-  { store }: Engine,
+  { store }: Session,
   digest: string,
   waits: ReadonlySet<Wait>,
   limits: CallLimits,

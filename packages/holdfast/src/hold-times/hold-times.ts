@@ -5,9 +5,9 @@
  */
 
 import type { HoldfastEvents } from '../events.ts';
-import { isPassing } from '../failure.ts';
-import type { Followed, HoldEnd } from '../session/observer.ts';
-import type { Engine } from '../session/session.ts';
+import { isTransient } from '../failure.ts';
+import type { HoldEnd, ObservedHold } from '../session/observer.ts';
+import type { Session } from '../session/session.ts';
 import { Group, merged, summaryOf } from './group.ts';
 import { type Templates, templatesOf } from './templates.ts';
 
@@ -27,20 +27,20 @@ export class HoldTimes {
   private turnAt: number;
   private tellAt: number;
 
-  constructor(private readonly engine: Engine) {
-    this.templates = templatesOf(engine);
-    const now = engine.clock.now();
+  constructor(private readonly session: Session) {
+    this.templates = templatesOf(session);
+    const now = session.clock.now();
     this.turnAt = now + PERIOD_MS;
     this.tellAt = now + FIRST_TOLD_MS;
-    engine.measured = (hold, end) => this.ended(hold, end);
-    engine.events.on('waited', (event) => this.waited(event));
+    session.measured = (hold, end) => this.ended(hold, end);
+    session.events.on('waited', (event) => this.waited(event));
   }
 
   all(): Group[] {
     return merged([...this.earlier.values(), ...this.groups.values()]);
   }
 
-  private ended(hold: Followed, { how, heldMs, leftMs }: HoldEnd): void {
+  private ended(hold: ObservedHold, { how, heldMs, leftMs }: HoldEnd): void {
     const { target, ttlMs, isRenewed } = hold;
     const group = this.group(target.name);
     group.holds.add(heldMs);
@@ -61,7 +61,7 @@ export class HoldTimes {
   }
 
   private group(name: string): Group {
-    const now = this.engine.clock.now();
+    const now = this.session.clock.now();
     if (now >= this.turnAt) {
       this.earlier = this.groups;
       this.groups = new Map();
@@ -78,19 +78,19 @@ export class HoldTimes {
     this.close.set(template, times);
     if (times !== MANY_CLOSE) return;
     const message = `${JSON.stringify(template)}: leases that nobody renews were released just before their ttlMs of ${ttlMs} was over (the longest hold took ${Math.round(holds.longestMs)} ms); take a longer ttlMs, or leave out renew: false, before two work at the same time`;
-    this.engine.events.warn('HOLDFAST_CLOSE_TO_TTL', message, template);
+    this.session.events.warn('HOLDFAST_CLOSE_TO_TTL', message, template);
   }
 
   /** Writes the summary if it is due. If the user may not write that key, it is not tried again. */
   private tell(): void {
-    const { engine } = this;
-    const now = engine.clock.now();
-    if (now < this.tellAt || engine.closed) return;
+    const { session } = this;
+    const now = session.clock.now();
+    if (now < this.tellAt || session.closed) return;
     this.tellAt = now + TOLD_EVERY_MS;
-    const told = engine.store.announce(`${engine.clientId}:holds`, summaryOf(this.all()), engine.limits());
+    const told = session.store.announce(`${session.clientId}:holds`, summaryOf(this.all()), session.limits());
     const refused = (error: unknown) => {
-      if (!isPassing(error)) this.tellAt = Number.POSITIVE_INFINITY;
+      if (!isTransient(error)) this.tellAt = Number.POSITIVE_INFINITY;
     };
-    void engine.inBackground(told.catch(refused));
+    void session.inBackground(told.catch(refused));
   }
 }

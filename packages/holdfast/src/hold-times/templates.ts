@@ -57,8 +57,8 @@ export class Templates {
 const byInstance = new WeakMap<object, Templates>();
 
 /** The groups of an instance, shared so that `advice()` and telemetry group its names alike. */
-export function templatesOf(engine: { template: ((name: string) => string) | undefined }): Templates {
-  const templates = byInstance.get(engine) ?? new Templates(engine.template);
-  byInstance.set(engine, templates);
+export function templatesOf(session: { template: ((name: string) => string) | undefined }): Templates {
+  const templates = byInstance.get(session) ?? new Templates(session.template);
+  byInstance.set(session, templates);
   return templates;
 }

@@ -1,7 +1,7 @@
 /** `readWrite.inspect()`: who reads, who writes and who waits, for people and dashboards. It changes nothing, and never shows a holderId. */
 
-import { cardOf, type ProcessCard } from '../session/process-info.ts';
-import type { Engine } from '../session/session.ts';
+import { type ProcessCard, processInfoOf } from '../session/process-info.ts';
+import type { Session } from '../session/session.ts';
 import type { ReadWriteMode, StoredReadWrite } from '../store/store.ts';
 
 export interface ReadWriteInspection {
@@ -53,14 +53,14 @@ export interface ReadWriteWaiter {
 }
 
 export async function inspectReadWrite(
-  engine: Engine,
+  session: Session,
   readWrite: StoredReadWrite,
 ): Promise<ReadWriteInspection> {
-  const { leases: taken, waiters, queueLength, serverUs } = await readWrite.inspect(engine.limits());
+  const { leases: taken, waiters, queueLength, serverUs } = await readWrite.inspect(session.limits());
   const leases = taken.filter(({ clientId }) => clientId !== '');
   const cooling = taken.filter(({ clientId }) => clientId === '');
   const ids = [...new Set([...leases, ...waiters].map(({ clientId }) => clientId))];
-  const cards = await Promise.all(ids.map((id) => cardOf(engine, id)));
+  const cards = await Promise.all(ids.map((id) => processInfoOf(session, id)));
   const known = new Map(cards.map((card) => [card.clientId, card]));
   const cardFor = (clientId: string) => known.get(clientId) ?? { clientId };
   const writing = taken.some(({ mode }) => mode === 'write');

@@ -1,10 +1,10 @@
 /** `semaphore.inspect()`: who holds permits and who waits, for people and dashboards. It changes nothing, and never shows a holderId. */
 
 import type { WaitLink } from '../errors.ts';
-import { cardsOf, type ProcessCard } from '../session/process-info.ts';
-import type { Engine } from '../session/session.ts';
+import { type ProcessCard, processInfosOf } from '../session/process-info.ts';
+import type { Session } from '../session/session.ts';
 import type { StoredSemaphore } from '../store/store.ts';
-import { withWaitersHere } from './local-waiters.ts';
+import { withLocalWaiters } from './local-waiters.ts';
 import { waitsFor } from './waits-for.ts';
 
 export interface SemaphoreInspection {
@@ -66,18 +66,18 @@ export interface SemaphoreWaiter {
 }
 
 export async function inspectSemaphore(
-  engine: Engine,
+  session: Session,
   semaphore: StoredSemaphore,
 ): Promise<SemaphoreInspection> {
-  const { serverUs, limit, held, ...seen } = await semaphore.inspect(engine.limits());
-  const { waiters, queueLength } = withWaitersHere(engine, semaphore, seen);
+  const { serverUs, limit, held, ...seen } = await semaphore.inspect(session.limits());
+  const { waiters, queueLength } = withLocalWaiters(session, semaphore, seen);
   const leases = seen.leases.filter(({ clientId }) => clientId !== '');
   const cooling = seen.leases.filter(({ clientId }) => clientId === '');
-  const here = engine.passedOnOf(semaphore);
+  const here = session.passedOnOf(semaphore);
   const ids = [...leases, ...waiters].map(({ clientId }) => clientId);
   const [cardFor, waits] = await Promise.all([
-    cardsOf(engine, ids),
-    leases.length > 0 ? waitsFor(engine, semaphore) : [],
+    processInfosOf(session, ids),
+    leases.length > 0 ? waitsFor(session, semaphore) : [],
   ]);
   return {
     name: semaphore.name,
@@ -92,7 +92,7 @@ export async function inspectSemaphore(
         fencingToken: turn?.fencingToken ?? lease.fencingToken,
         // The fencing token is the time of the grant in µs, or slightly later if there were two grants in one µs.
         heldForMs: turn
-          ? engine.clock.now() - turn.startedAt
+          ? session.clock.now() - turn.startedAt
           : Math.max(0, (serverUs - lease.fencingToken) / 1000),
       };
     }),

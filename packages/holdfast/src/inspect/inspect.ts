@@ -1,10 +1,10 @@
 /** `holdfast.inspect()`: who holds a lock and who waits, for people and dashboards. It changes nothing, and never shows a holderId. */
 
 import type { WaitLink } from '../errors.ts';
-import { cardsOf, type ProcessCard } from '../session/process-info.ts';
-import type { Engine } from '../session/session.ts';
+import { type ProcessCard, processInfosOf } from '../session/process-info.ts';
+import type { Session } from '../session/session.ts';
 import type { LockState, StoredLock } from '../store/store.ts';
-import { withWaitersHere } from './local-waiters.ts';
+import { withLocalWaiters } from './local-waiters.ts';
 import { waitsFor } from './waits-for.ts';
 
 export interface Inspection {
@@ -46,24 +46,24 @@ export interface LockWaiter {
   readonly waitedMs: number;
 }
 
-export async function inspect(engine: Engine, lock: StoredLock): Promise<Inspection> {
-  const seen = await lock.inspect(engine.limits());
+export async function inspect(session: Session, lock: StoredLock): Promise<Inspection> {
+  const seen = await lock.inspect(session.limits());
   const held = seen.state !== 'free';
   const isCooling = seen.state === 'ours' && seen.clientId === '';
   const known = seen.state === 'ours' && !isCooling ? seen : undefined;
-  const turn = engine.passedOnOf(lock).find(({ firstToken }) => firstToken === known?.fencingToken);
-  const { waiters, queueLength } = withWaitersHere(engine, lock, seen);
+  const turn = session.passedOnOf(lock).find(({ firstToken }) => firstToken === known?.fencingToken);
+  const { waiters, queueLength } = withLocalWaiters(session, lock, seen);
   const ids = waiters.map(({ clientId }) => clientId);
   const [cards, waits] = await Promise.all([
-    cardsOf(engine, known === undefined ? ids : [known.clientId, ...ids]),
-    known ? waitsFor(engine, lock) : [],
+    processInfosOf(session, known === undefined ? ids : [known.clientId, ...ids]),
+    known ? waitsFor(session, lock) : [],
   ]);
   return {
     name: lock.name,
     state: held ? 'held' : 'free',
     foreign: seen.state === 'foreign',
     holder: known && cards(known.clientId),
-    heldForMs: turn ? engine.clock.now() - turn.startedAt : known && heldForMs(known),
+    heldForMs: turn ? session.clock.now() - turn.startedAt : known && heldForMs(known),
     remainingMs: held && seen.remainingMs >= 0 ? seen.remainingMs : undefined,
     ttlMs: known?.ttlMs,
     freeAgainInMs: isCooling ? seen.remainingMs : undefined,

@@ -1,6 +1,6 @@
 /** Callers of this process that wait for others of it (`localTurns`): the server does not know them. */
 import type { Subject } from '../errors.ts';
-import type { Engine } from '../session/session.ts';
+import type { Session } from '../session/session.ts';
 
 interface KnownWaiter {
   readonly clientId: string;
@@ -14,17 +14,17 @@ const MOST = 100;
  * The queue with those of this process. They come right behind the one that asks the server for all of them, or in front where this process has the lock.
  * @param waiters as the server tells them, the first 100
  */
-export function withWaitersHere<W extends KnownWaiter>(
-  engine: Engine,
+export function withLocalWaiters<W extends KnownWaiter>(
+  session: Session,
   subject: Subject,
   { waiters, queueLength }: { readonly waiters: readonly W[]; readonly queueLength: number },
 ): {
   readonly waiters: readonly (W | (KnownWaiter & { readonly permits: number }))[];
   readonly queueLength: number;
 } {
-  const here = engine.waitingHere(subject);
+  const here = session.waitingHere(subject);
   if (here.length === 0) return { waiters, queueLength };
-  const { clientId } = engine;
+  const { clientId } = session;
   const asker = waiters.findIndex((one) => one.clientId === clientId);
   const own = here.map((one) => ({ clientId, ...one }));
   const all = [...waiters.slice(0, asker + 1), ...own, ...waiters.slice(asker + 1)];

@@ -1,12 +1,12 @@
 /** Runs the `lease.guard()` calls of one hold, one after the other. */
 import { argumentError, ConnectionError, type LeaseLostError, longScriptText } from '../errors.ts';
 import { type Guarded, MANY_COMMANDS, repliesOf } from '../protocol/guard.ts';
-import type { Engine } from '../session/session.ts';
+import type { Session } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
 
 /** What the queue needs of its hold. */
 interface GuardingHold {
-  readonly engine: Engine;
+  readonly session: Session;
   readonly target: Acquirable;
   readonly value: string;
   readonly lost: LeaseLostError | undefined;
@@ -38,14 +38,14 @@ export class GuardQueue {
   }
 
   private async runNow(commands: readonly Guarded[], number: number): Promise<unknown[]> {
-    const { target, value, engine } = this.hold;
+    const { target, value, session } = this.hold;
     if (target.guard === undefined) throw argumentError(NO_GUARD);
     const { lost } = this.hold;
     if (lost !== undefined) throw lost;
     if (commands.length > MANY_COMMANDS)
-      engine.events.warn('HOLDFAST_LONG_SCRIPT', longScriptText(`guard() with ${commands.length} commands`));
+      session.events.warn('HOLDFAST_LONG_SCRIPT', longScriptText(`guard() with ${commands.length} commands`));
     const guarding = { value, number, cooldownMs: target.cooldownMs ?? 0 };
-    const limits = engine.trackResends(engine.limits().deadlineAt);
+    const limits = session.trackResends(session.limits().deadlineAt);
     const { status, replies } = await target.guard(guarding, commands, limits);
     if (status === 'done') return repliesOf(target, commands, replies);
     if (status === 'again') throw new ConnectionError(APPLIED, target);

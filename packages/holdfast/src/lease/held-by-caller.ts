@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { argumentError } from '../errors.ts';
 import type { HeldLease } from '../options.ts';
-import type { Engine } from '../session/session.ts';
+import type { Session } from '../session/session.ts';
 import type { Hold, HoldReference } from './hold.ts';
 import { Lease } from './lease.ts';
 
@@ -24,23 +24,23 @@ export function runAsHolder<T>(lease: HeldLease, fn: () => T): T {
  * @throws TypeError if `within` contains something else than leases of this instance
  */
 export function heldByCaller(
-  engine: Engine,
+  session: Session,
   within: HeldLease | readonly HeldLease[] | undefined,
 ): readonly Hold[] {
   const around = here.getStore();
   if (around === undefined && within === undefined) return NOTHING;
   const named = within === undefined ? NOTHING : [within].flat().flatMap(holdsOf);
-  if (named.some((hold) => hold.engine !== engine))
+  if (named.some((hold) => hold.session !== session))
     throw argumentError('within: expected a lease of this Holdfast instance, got one of another');
   const all = [...(around ?? NOTHING).flatMap(({ hold }) => hold ?? []), ...named];
-  return [...new Set(all)].filter((hold) => hold.engine === engine && hold.isHeld);
+  return [...new Set(all)].filter((hold) => hold.session === session && hold.isHeld);
 }
 
-/** The engine of the instance that made this lease. */
-export function engineOf(lease: HeldLease): Engine {
+/** The session of the instance that made this lease. */
+export function sessionOf(lease: HeldLease): Session {
   const [hold] = holdsOf(lease);
   if (hold === undefined) throw argumentError('expected a lease that acquire() gave, got none');
-  return hold.engine;
+  return hold.session;
 }
 
 /** The hold of a lease, or the holds of the leases of `holdfast.all()`. */

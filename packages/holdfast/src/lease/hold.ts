@@ -4,12 +4,12 @@
  */
 
 import { argumentError, LeaseLostError, type LeaseLostReason } from '../errors.ts';
-import { isPassing } from '../failure.ts';
+import { isTransient } from '../failure.ts';
 import type { LeaseSettings } from '../options.ts';
 import type { Granted, QueueEntry, ReleaseOutcome } from '../protocol/grant.ts';
 import type { Guarded } from '../protocol/guard.ts';
-import type { Followed, HoldEnd } from '../session/observer.ts';
-import type { Endable, Engine } from '../session/session.ts';
+import type { HoldEnd, ObservedHold } from '../session/observer.ts';
+import type { Endable, Session } from '../session/session.ts';
 import type { Acquirable, ReleaseReply } from '../store/store.ts';
 import { looksFirst } from '../util/abort.ts';
 import { GuardQueue } from './guard-queue.ts';
@@ -26,7 +26,7 @@ export interface HoldReference {
 /** Shared by all holds, since there may be very many. */
 const NOBODY: readonly never[] = [];
 
-export class Hold implements Endable, Followed {
+export class Hold implements Endable, ObservedHold {
   fencingToken: number;
   place = -1;
   /** The value on the server: `holderId:fencingToken`. With `localTurns`, the token in it is that of the first caller. */
@@ -51,7 +51,7 @@ export class Hold implements Endable, Followed {
   private followers: readonly ((end: HoldEnd) => void)[] | undefined;
 
   constructor(
-    readonly engine: Engine,
+    readonly session: Session,
     readonly target: Acquirable,
     granted: Granted,
     settings: LeaseSettings,
@@ -73,10 +73,10 @@ export class Hold implements Endable, Followed {
       endsAt,
     };
     target.began?.(this.value);
-    this.watchdog = new Watchdog(watch, engine.clock, engine.renewals, () => this.watched());
-    engine.leases.add(this);
-    this.followers = engine.followers.length > 0 ? engine.followers.map((follow) => follow(this)) : NOBODY;
-    engine.reconnects.start();
+    this.watchdog = new Watchdog(watch, session.clock, session.renewals, () => this.watched());
+    session.leases.add(this);
+    this.followers = session.followers.length > 0 ? session.followers.map((follow) => follow(this)) : NOBODY;
+    session.reconnects.start();
   }
 
   remainingMs(): number {
@@ -129,7 +129,7 @@ export class Hold implements Endable, Followed {
 
   /** Makes `close({ drainMs })` wait for the release of this hold, as it does for the functions of `use`. */
   isWork(): void {
-    const { running } = this.engine;
+    const { running } = this.session;
     running.begin();
     this.workEnds = () => running.end();
   }
@@ -163,13 +163,13 @@ export class Hold implements Endable, Followed {
       throw argumentError(
         `detach: ${this.leases} leases of a re-entrant lock share this hold; release the others first`,
       );
-    const { engine, target, value, entry } = this;
+    const { session, target, value, entry } = this;
     // This has to be sent before the text can reach another process.
-    void engine.inBackground(this.watchdog.handOver(ttlMs));
+    void session.inBackground(this.watchdog.handOver(ttlMs));
     this.ended();
-    if (target.part !== undefined) void engine.inBackground(target.part(value, entry));
+    if (target.part !== undefined) void session.inBackground(target.part(value, entry));
     this.releasing = Promise.resolve('handedOver');
-    engine.events.emit('detached', () => ({ ...this.nameAndToken(), heldMs: this.heldMs() }));
+    session.events.emit('detached', () => ({ ...this.nameAndToken(), heldMs: this.heldMs() }));
     this.over('detached', this.heldMs());
   }
 
@@ -177,7 +177,7 @@ export class Hold implements Endable, Followed {
   async quietly(release: Promise<ReleaseOutcome>): Promise<void> {
     await release.catch((error: Error) => {
       const next = this.isStuck ? 'it is tried again until its lease ends' : 'its lease expires by itself';
-      this.engine.events.warn(
+      this.session.events.warn(
         'HOLDFAST_RELEASE_FAILED',
         `a release failed, ${next}: ${error.message}`,
         `${this.target.key} ${this.fencingToken}`,
@@ -210,11 +210,11 @@ export class Hold implements Endable, Followed {
   }
 
   private watched(): Watched {
-    const { events, clock, commandTimeoutMs } = this.engine;
+    const { events, clock, commandTimeoutMs } = this.session;
     const nameAndToken = this.nameAndToken();
     return {
       limits: (until, unwanted) =>
-        this.engine.trackResends(Math.min(until, clock.now() + commandTimeoutMs), unwanted),
+        this.session.trackResends(Math.min(until, clock.now() + commandTimeoutMs), unwanted),
       renew: (ttlMs, limits, shortens) => this.target.renew(this.value, ttlMs, limits, shortens),
       renewed: (tookMs: number) =>
         events.emit('renewed', () => ({ ...nameAndToken, tookMs, remainingMs: this.remainingMs() })),
@@ -231,7 +231,7 @@ export class Hold implements Endable, Followed {
   /** Stops everything that belongs to the hold in this process: renewals, and the references by which `close()` and others find it. */
   private ended(): void {
     this.watchdog.stop();
-    this.engine.leases.delete(this);
+    this.session.leases.delete(this);
     this.target.ended?.();
     this.reference.hold = undefined;
     this.workEnds?.();
@@ -243,35 +243,35 @@ export class Hold implements Endable, Followed {
     this.whyLost = new LeaseLostError(this.target, reason);
     this.abort?.abort(this.whyLost);
     this.onLost?.();
-    if (reason === 'lost') this.engine.forgotten();
-    this.engine.events.emit('lost', () => ({ ...this.nameAndToken(), heldMs: this.heldMs(), reason }));
+    if (reason === 'lost') this.session.forgotten();
+    this.session.events.emit('lost', () => ({ ...this.nameAndToken(), heldMs: this.heldMs(), reason }));
     this.over(reason, this.heldMs());
   }
 
   /** Tells the observers once that the hold is over. Only the first call counts, since a lost lease is released as well. */
   private over(how: HoldEnd['how'], heldMs: number, leftMs = 0): void {
-    const { followers, engine } = this;
+    const { followers, session } = this;
     if (followers === undefined) return;
     this.followers = undefined;
     const end = { how, heldMs, leftMs };
-    engine.measured?.(this, end);
+    session.measured?.(this, end);
     for (const ended of followers) ended(end);
   }
 
   /** Earlier `guard()` calls finish first, unless the lease is lost: then the server refuses them anyway. */
   private releaseAfterGuards(): Promise<ReleaseOutcome> {
-    const { deadlineAt } = this.engine.limits();
+    const { deadlineAt } = this.session.limits();
     if (this.guards === undefined || this.whyLost !== undefined) return this.release(deadlineAt);
     return this.guards.finished().then(() => this.release(deadlineAt));
   }
 
   private async release(deadlineAt: number): Promise<ReleaseOutcome> {
-    const { clock, events } = this.engine;
+    const { clock, events } = this.session;
     const askedAt = clock.now();
     const { validUntil } = this.watchdog;
-    const limits = this.engine.trackResends(deadlineAt);
+    const limits = this.session.trackResends(deadlineAt);
     // Send the release before everything else: a waiter is waiting for it.
-    const replying = this.engine.release(this.target, this.value, this.entry, limits);
+    const replying = this.session.release(this.target, this.value, this.entry, limits);
     this.ended();
     const event = () => ({ ...this.nameAndToken(), heldMs: askedAt - this.startedAt });
     const ended = (outcome: ReleaseOutcome | 'unknown') => {
@@ -284,7 +284,7 @@ export class Hold implements Endable, Followed {
     } catch (error) {
       if (validUntil <= askedAt && this.whyLost === undefined) this.lose('expired');
       ended('unknown');
-      if (isPassing(error) && !this.engine.closed) this.tryFurther(askedAt, validUntil > askedAt);
+      if (isTransient(error) && !this.session.closed) this.tryFurther(askedAt, validUntil > askedAt);
       throw error;
     }
     let outcome: Released = 'released';
@@ -306,15 +306,15 @@ export class Hold implements Endable, Followed {
   }
 
   private tryFurther(since: number, wasValid: boolean): void {
-    const { target, value, entry, engine } = this;
-    this.stuck = new StuckRelease(engine, {
+    const { target, value, entry, session } = this;
+    this.stuck = new StuckRelease(session, {
       send: (limits) => target.release(value, limits, entry),
       wasValid,
       endsAt: since + this.watchdog.ttlMs,
       released: (outcome) =>
-        engine.events.emit('releasedLate', () => ({
+        session.events.emit('releasedLate', () => ({
           ...this.nameAndToken(),
-          lateMs: engine.clock.now() - since,
+          lateMs: session.clock.now() - since,
           outcome,
         })),
     });
@@ -330,7 +330,7 @@ export class Hold implements Endable, Followed {
   }
 
   private heldMs(): number {
-    return this.engine.clock.now() - this.startedAt;
+    return this.session.clock.now() - this.startedAt;
   }
 }
 

@@ -3,9 +3,9 @@
  * So the release is tried again in the background until the lease has ended by itself. The timer does not keep the process alive.
  */
 
-import { isPassing } from '../failure.ts';
+import { isTransient } from '../failure.ts';
 import type { ReleaseOutcome } from '../protocol/grant.ts';
-import type { Endable, Engine } from '../session/session.ts';
+import type { Endable, Session } from '../session/session.ts';
 import type { CallLimits, ReleaseReply } from '../store/store.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { goneOutcome } from './release-outcome.ts';
@@ -29,10 +29,10 @@ export class StuckRelease implements Endable {
   private isOver = false;
 
   constructor(
-    private readonly engine: Engine,
+    private readonly session: Session,
     private readonly stuck: Stuck,
   ) {
-    engine.leases.add(this);
+    session.leases.add(this);
     this.later(0);
   }
 
@@ -52,7 +52,7 @@ export class StuckRelease implements Endable {
   }
 
   private async ask(): Promise<ReleaseOutcome> {
-    const reply = await this.stuck.send(this.engine.limits());
+    const reply = await this.stuck.send(this.session.limits());
     const isGone = reply === 'expired' || reply === 'lost';
     const sent = { wasValid: this.stuck.wasValid, stillValid: false, sentTwice: true };
     this.outcome = isGone ? goneOutcome(reply, sent) : 'released';
@@ -63,17 +63,17 @@ export class StuckRelease implements Endable {
 
   private later(round: number): void {
     const ms = backoffMs(round, RETRY, Math.random());
-    if (this.engine.clock.now() + ms >= this.stuck.endsAt) this.over();
+    if (this.session.clock.now() + ms >= this.stuck.endsAt) this.over();
     if (!this.isOver) setTimeout(() => void this.retry(round), ms).unref();
   }
 
   private async retry(round: number): Promise<void> {
     if (this.isOver) return;
-    await this.again().catch((error: unknown) => (isPassing(error) ? this.later(round + 1) : this.over()));
+    await this.again().catch((error: unknown) => (isTransient(error) ? this.later(round + 1) : this.over()));
   }
 
   private over(): void {
     this.isOver = true;
-    this.engine.leases.delete(this);
+    this.session.leases.delete(this);
   }
 }

@@ -1,7 +1,7 @@
 /** Runs a function under a lease. Every `use` does this after its acquire. */
 import { argumentError, type LeaseLostError } from '../errors.ts';
 import type { HeldLease } from '../options.ts';
-import { engineOf, runAsHolder } from './held-by-caller.ts';
+import { runAsHolder, sessionOf } from './held-by-caller.ts';
 
 /** A lease, or the leases of `holdfast.all()`. */
 interface Usable extends HeldLease, AsyncDisposable {
@@ -21,7 +21,7 @@ export async function runUnder<L extends Usable, T>(
   lease: L,
   fn: (lease: L) => T | PromiseLike<T>,
 ): Promise<T> {
-  const { running } = engineOf(lease);
+  const { running } = sessionOf(lease);
   running.begin();
   try {
     const result = await released(lease, fn);

@@ -10,11 +10,11 @@
 import { type LeaseLostReason, WrongTypeError } from '../errors.ts';
 import type { RenewReply } from '../protocol/grant.ts';
 import { leaseToCover, validUntil } from '../protocol/validity.ts';
-import type { Renewals, Renewing } from '../session/renewal-scheduler.ts';
+import type { RenewalScheduler, Renewing } from '../session/renewal-scheduler.ts';
 import type { CallLimits, TrackedLimits } from '../store/store.ts';
 import { backoffMs } from '../util/backoff.ts';
 import type { Clock } from '../util/clock.ts';
-import { whatArrivedIsRead } from '../util/deadline.ts';
+import { afterPendingIo } from '../util/deadline.ts';
 import { LazyTimeout, type Timed } from '../util/lazy-timeout.ts';
 
 /** The pauses after renewals that got no answer. It is tried again until the validity ends. */
@@ -68,7 +68,7 @@ export class Watchdog implements Renewing, Timed {
   constructor(
     private readonly watch: Watch,
     private readonly clock: Clock,
-    private readonly renewals: Renewals,
+    private readonly renewals: RenewalScheduler,
     /** Makes the callbacks. It is called only when one is needed, since most leases end before that. */
     private readonly watched: () => Watched,
   ) {
@@ -264,11 +264,11 @@ export class Watchdog implements Renewing, Timed {
     if (this.stopped) return;
     const now = this.clock.now();
     if (now >= this.endAt) {
-      if (this.untilIfRenewed > now) whatArrivedIsRead(() => this.endIfOver());
+      if (this.untilIfRenewed > now) afterPendingIo(() => this.endIfOver());
       else this.end();
       return;
     }
-    if (now >= this.renewAt) this.renewals.takeAlong(now);
+    if (now >= this.renewAt) this.renewals.renewDue(now);
     else this.arm();
   }
 

@@ -3,7 +3,7 @@
  * a new one.
  */
 import { tryOnce, type Wanted } from '../acquire/acquire.ts';
-import type { Instance } from '../acquire/context.ts';
+import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import { NotAdoptedError } from '../errors.ts';
 import { assertSameKey, type Detached, parseDetached } from '../lease/detached.ts';
@@ -17,42 +17,42 @@ import { ReadWriteLease, UpgradeableLease, WriteLease } from './read-write-lease
 
 type Adopted = Pick<Wanted<Lease>, 'target' | 'lease'>;
 
-export async function adopt(instance: Instance, text: unknown, settings: LeaseSettings): Promise<Lease> {
+export async function adopt(context: Context, text: unknown, settings: LeaseSettings): Promise<Lease> {
   const detached = parseDetached(text);
-  const { engine, room, introduction } = instance;
-  const { target, lease } = adoptedBy(instance, detached, settings);
+  const { session, waiters, heartbeat } = context;
+  const { target, lease } = adoptedBy(context, detached, settings);
   assertSameKey(detached, target.key);
-  engine.assertOpen(target, []);
-  introduction.renew();
-  const wanted = { engine, room, target, settings, signal: undefined, within: [], lease };
+  session.assertOpen(target, []);
+  heartbeat.renew();
+  const wanted = { session, waiters, target, settings, signal: undefined, within: [], lease };
   const adopted = await tryOnce(wanted);
   if (adopted === undefined) throw new NotAdoptedError(target);
   Lease.holdOf(adopted).isWork();
   return adopted;
 }
 
-function adoptedBy(instance: Instance, detached: Detached, settings: LeaseSettings): Adopted {
-  const { engine } = instance;
+function adoptedBy(context: Context, detached: Detached, settings: LeaseSettings): Adopted {
+  const { session } = context;
   const { kind, name, mode, permits, slots, cooldownMs } = detached;
   const cooled = (target: Acquirable) =>
-    cooling(target, settings, engine.clock, kind === 'lock' ? cooldownMs : 0);
-  const hold = (target: Acquirable, granted: Granted) => new Hold(engine, cooled(target), granted, settings);
+    cooling(target, settings, session.clock, kind === 'lock' ? cooldownMs : 0);
+  const hold = (target: Acquirable, granted: Granted) => new Hold(session, cooled(target), granted, settings);
   if (kind === 'lock') {
-    const stored = engine.store.lock(name);
+    const stored = session.store.lock(name);
     const lease = (granted: Granted) => new Lease(hold(stored, granted));
     return { target: cooled(moving(stored, detached)), lease };
   }
   if (kind === 'semaphore') {
     const rules = { limit: undefined, slots: slots.length > 0, limitDiffers: () => {} };
-    const stored = engine.store.semaphore(name, rules).permits(permits);
+    const stored = session.store.semaphore(name, rules).permits(permits);
     const lease = (granted: Granted) => new SemaphoreLease(hold(stored, granted), permits, granted.slots);
     return { target: cooled(moving(stored, detached)), lease };
   }
-  const stored = engine.store.readWrite(name);
+  const stored = session.store.readWrite(name);
   const side = stored.side(mode);
   const Kind = { read: ReadWriteLease, upgradeable: UpgradeableLease, write: WriteLease }[mode];
   const lease = (granted: Granted) =>
-    new Kind({ instance, stored, side, target: cooled(side), granted, settings });
+    new Kind({ context, stored, side, target: cooled(side), granted, settings });
   return { target: cooled(moving(side, detached)), lease };
 }
 

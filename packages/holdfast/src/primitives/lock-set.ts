@@ -5,7 +5,7 @@
  */
 
 import { tryOnce } from '../acquire/acquire.ts';
-import type { Instance } from '../acquire/context.ts';
+import type { Context } from '../acquire/context.ts';
 import { ANSWER_GRACE_MS } from '../acquire/waiter.ts';
 import {
   AcquireTimeoutError,
@@ -61,7 +61,7 @@ interface Part {
 export class LockSet {
   /** In the order in which they are acquired. */
   readonly names: readonly string[];
-  readonly #instance: Instance;
+  readonly #context: Context;
   readonly #parts: readonly Part[];
   readonly #options: LeaseOptions;
   readonly #settings: LeaseSettings;
@@ -70,19 +70,19 @@ export class LockSet {
 
   /** @internal */
   constructor(
-    instance: Instance,
+    context: Context,
     given: readonly AllPart[],
     lockOf: (name: string) => Lock,
     options: LeaseOptions | undefined,
     defaults: LeaseSettings,
   ) {
     this.#options = options ?? {};
-    this.#instance = instance;
+    this.#context = context;
     if (given.length > MOST_PARTS)
       throw rangeError(
         `all(): expected at most ${MOST_PARTS} names, locks and semaphores, got ${given.length}; take one lock for the whole, or a part at a time`,
       );
-    this.#parts = inOrder(given.map((one) => partOf(one, instance, lockOf)));
+    this.#parts = inOrder(given.map((one) => partOf(one, context, lockOf)));
     this.#kind = this.#parts.every(({ lock }) => lock !== undefined) ? 'lock' : undefined;
     this.#settings = withLeaseOptions(defaults, options, this.#kind);
     this.names = this.#parts.map(({ name }) => name);
@@ -95,7 +95,7 @@ export class LockSet {
    */
   async acquire(options?: AcquireOptions): Promise<LeaseSet> {
     const all = this.#with(options);
-    const { clock } = this.#instance.engine;
+    const { clock } = this.#context.session;
     const startedAt = clock.now();
     const atOnce = await this.#atOnce(all);
     if (atOnce instanceof LeaseSet) return atOnce;
@@ -125,7 +125,7 @@ export class LockSet {
     checkAcquireOptions(options);
     withLeaseOptions(this.#settings, options, this.#kind);
     options?.signal?.throwIfAborted();
-    heldByCaller(this.#instance.engine, options?.within);
+    heldByCaller(this.#context.session, options?.within);
     for (const part of this.#parts) part.assertPossible?.();
     const said = Object.entries(options ?? {}).filter(([, value]) => value !== undefined);
     return { ...this.#options, ...Object.fromEntries(said) };
@@ -136,7 +136,7 @@ export class LockSet {
    * one by one.
    */
   async #atOnce(options: AcquireOptions, parts = this.#parts): Promise<LeaseSet | Taken | undefined> {
-    const { engine, room, introduction } = this.#instance;
+    const { session, waiters, heartbeat } = this.#context;
     const plain = parts.flatMap(({ lock }) => lock ?? []);
     const stored = plain.flatMap((one) => (one.plain ? one.stored : []));
     const each = plain.map(({ settings }) => withLeaseOptions(settings, options, 'lock'));
@@ -146,18 +146,18 @@ export class LockSet {
       ({ ttlMs, maxHoldMs, minHoldMs }) =>
         ttlMs === settings.ttlMs && maxHoldMs === settings.maxHoldMs && minHoldMs === 0,
     );
-    const target = alike ? engine.store.together?.(stored) : undefined;
+    const target = alike ? session.store.together?.(stored) : undefined;
     if (target === undefined) return undefined;
-    const within = heldByCaller(engine, options.within);
-    engine.assertOpen(target, within);
-    introduction.renew();
+    const within = heldByCaller(session, options.within);
+    session.assertOpen(target, within);
+    heartbeat.renew();
     if (stored.length > MANY_PARTS)
-      engine.events.warn('HOLDFAST_LONG_SCRIPT', longScriptText(`all() of ${stored.length} locks`));
+      session.events.warn('HOLDFAST_LONG_SCRIPT', longScriptText(`all() of ${stored.length} locks`));
     const lease = (granted: Granted) =>
       new LeaseSet(
-        plain.map((one, i) => new Lease(new Hold(engine, one.stored, granted, each[i] ?? settings))),
+        plain.map((one, i) => new Lease(new Hold(session, one.stored, granted, each[i] ?? settings))),
       );
-    const wanted = { engine, room, target, settings, signal: options.signal, within, lease };
+    const wanted = { session, waiters, target, settings, signal: options.signal, within, lease };
     const leases = await tryOnce(wanted).catch((error: unknown) => {
       // One of the keys is no lock. Acquiring them one by one finds out which, and rejects with its name.
       if (!(error instanceof WrongTypeError)) throw error;
@@ -166,7 +166,7 @@ export class LockSet {
   }
 
   async #oneByOne(options: AcquireOptions, startedAt: number, waitMs: number): Promise<LeaseSet> {
-    const { clock } = this.#instance.engine;
+    const { clock } = this.#context.session;
     const left = () => Math.max(0, Math.ceil(startedAt + waitMs - clock.now()));
     const next = (part: Part, more: NextPartOptions) => part.acquire({ ...options, ...more, waitMs: left() });
     return this.#allOrNone(options, next, startedAt + waitMs + ANSWER_GRACE_MS).catch((error: unknown) => {
@@ -194,18 +194,18 @@ export class LockSet {
   ): Promise<LeaseSet | undefined> {
     const held = [...first];
     const known = new Map(first.map((lease) => [lease.name, lease]));
-    const patienceMs = () => Math.min(ANSWER_GRACE_MS, endsAt - this.#instance.engine.clock.now());
+    const timeoutMs = () => Math.min(ANSWER_GRACE_MS, endsAt - this.#context.session.clock.now());
     try {
       for (const part of this.#parts) {
         if (known.has(part.name)) continue;
         const lease = await together(options, held, (more) => next(part, more));
-        if (lease === undefined) return void (await giveBack(held, patienceMs()));
+        if (lease === undefined) return void (await giveBack(held, timeoutMs()));
         held.push(lease);
         known.set(part.name, lease);
       }
       return new LeaseSet(this.names.flatMap((name) => known.get(name) ?? []));
     } catch (error) {
-      await giveBack(held, patienceMs());
+      await giveBack(held, timeoutMs());
       throw error;
     }
   }
@@ -231,14 +231,14 @@ async function together<T>(
 }
 
 /**
- * Releases all in one turn of the event loop, the last first. Waits for the answers up to `patienceMs`; after that the releases go on in
+ * Releases all in one turn of the event loop, the last first. Waits for the answers up to `timeoutMs`; after that the releases go on in
  * the background.
  */
-async function giveBack(held: readonly Lease[], patienceMs: number): Promise<void> {
+async function giveBack(held: readonly Lease[], timeoutMs: number): Promise<void> {
   for (const lease of held) Lease.holdOf(lease).unused();
   const given = new AbortController();
   const giving = Promise.all(held.toReversed().map((lease) => lease[Symbol.asyncDispose]()));
-  await Promise.race([giving.finally(() => given.abort()), pause(patienceMs, given.signal)]);
+  await Promise.race([giving.finally(() => given.abort()), pause(timeoutMs, given.signal)]);
 }
 
 /** One script acquires them all, and the server does nothing else in the meantime. */
@@ -261,22 +261,22 @@ function inOrder(parts: readonly Part[]): Part[] {
   return [...byKey.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
 }
 
-function partOf(one: AllPart, instance: Instance, lockOf: (name: string) => Lock): Part {
-  if (typeof one === 'string') return partOf(lockOf(one), instance, lockOf);
-  if (one instanceof Lock) return lockPart(one, instance);
-  if (one instanceof Semaphore) return semaphorePart(one, 1, instance);
+function partOf(one: AllPart, context: Context, lockOf: (name: string) => Lock): Part {
+  if (typeof one === 'string') return partOf(lockOf(one), context, lockOf);
+  if (one instanceof Lock) return lockPart(one, context);
+  if (one instanceof Semaphore) return semaphorePart(one, 1, context);
   if (typeof one === 'object' && one !== null && one.semaphore instanceof Semaphore) {
     checkPartOptions(one);
-    return semaphorePart(one.semaphore, one.permits ?? 1, instance);
+    return semaphorePart(one.semaphore, one.permits ?? 1, context);
   }
   throw argumentError(
     'all(): expected a list of names, locks, semaphores, or { semaphore, permits } of this Holdfast instance',
   );
 }
 
-function lockPart(lock: Lock, instance: Instance): Part {
+function lockPart(lock: Lock, context: Context): Part {
   const part = Lock.partOf(lock);
-  assertOurs(part.instance, instance, lock.name);
+  assertOurs(part.context, context, lock.name);
   return {
     name: lock.name,
     key: part.stored.key,
@@ -286,9 +286,9 @@ function lockPart(lock: Lock, instance: Instance): Part {
   };
 }
 
-function semaphorePart(semaphore: Semaphore, permits: number, instance: Instance): Part {
+function semaphorePart(semaphore: Semaphore, permits: number, context: Context): Part {
   const part = Semaphore.partOf(semaphore, permits);
-  assertOurs(part.instance, instance, semaphore.name);
+  assertOurs(part.context, context, semaphore.name);
   return {
     name: semaphore.name,
     key: part.key,
@@ -299,7 +299,7 @@ function semaphorePart(semaphore: Semaphore, permits: number, instance: Instance
   };
 }
 
-function assertOurs(theirs: Instance, ours: Instance, name: string): void {
+function assertOurs(theirs: Context, ours: Context, name: string): void {
   if (theirs !== ours)
-    throw argumentError(`all(): ${quote(name)} belongs to another Holdfast instance; make it with this one`);
+    throw argumentError(`all(): ${quote(name)} belongs to another Holdfast context; make it with this one`);
 }

@@ -1,6 +1,6 @@
 /** The exclusive lock: a name and its options. It has no state, so one object may be shared and called concurrently. */
 import { acquire, tryOnce, type Wanted } from '../acquire/acquire.ts';
-import type { Instance } from '../acquire/context.ts';
+import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import { takeHeld, takeOver } from '../acquire/take-over.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
@@ -21,7 +21,7 @@ import { identityOf } from '../protocol/holder-id.ts';
 import type { Acquirable, StoredLock } from '../store/store.ts';
 
 export interface LockPart {
-  readonly instance: Instance;
+  readonly context: Context;
   readonly stored: StoredLock;
   /** Whether one script may acquire it together with other locks. */
   readonly plain: boolean;
@@ -30,15 +30,15 @@ export interface LockPart {
 
 export class Lock {
   readonly name: string;
-  readonly #instance: Instance;
+  readonly #context: Context;
   readonly #stored: StoredLock;
   readonly #settings: LeaseSettings;
   readonly #rules: LockRules;
 
   /** @internal */
-  constructor(instance: Instance, stored: StoredLock, settings: LeaseSettings, rules: LockRules) {
+  constructor(context: Context, stored: StoredLock, settings: LeaseSettings, rules: LockRules) {
     this.name = stored.name;
-    this.#instance = instance;
+    this.#context = context;
     this.#stored = stored;
     this.#settings = settings;
     this.#rules = rules;
@@ -97,7 +97,7 @@ export class Lock {
   static partOf(lock: Lock): LockPart {
     const { reentrant, cooldownMs } = lock.#rules;
     const plain = !reentrant && cooldownMs === 0;
-    return { instance: lock.#instance, stored: lock.#stored, plain, settings: lock.#settings };
+    return { context: lock.#context, stored: lock.#stored, plain, settings: lock.#settings };
   }
 
   /**
@@ -108,22 +108,22 @@ export class Lock {
    */
   async forceRelease(fencingToken?: number): Promise<ForceReleaseOutcome> {
     if (fencingToken !== undefined) checkToken(fencingToken);
-    return await this.#instance.engine.forceRelease(this.#stored, fencingToken);
+    return await this.#context.session.forceRelease(this.#stored, fencingToken);
   }
 
   #wanted(options: LockAcquireOptions | undefined, ownLease = false): Wanted<Lease> {
     const identifier = checkLockAcquireOptions(options);
     const settings = withLeaseOptions(this.#settings, options, 'lock');
     options?.signal?.throwIfAborted();
-    const { engine, room, introduction } = this.#instance;
+    const { session, waiters, heartbeat } = this.#context;
     const identity = identifier && identityOf(identifier);
-    const within = heldByCaller(engine, options?.within);
-    engine.assertOpen(this.#stored, within);
-    introduction.renew();
+    const within = heldByCaller(session, options?.within);
+    session.assertOpen(this.#stored, within);
+    heartbeat.renew();
     const target = this.#cooled(this.#stored, settings);
-    const lease = (granted: Granted, on = target) => new Lease(new Hold(engine, on, granted, settings));
+    const lease = (granted: Granted, on = target) => new Lease(new Hold(session, on, granted, settings));
     const signal = options?.signal;
-    return { engine, room, target, settings, signal, within, identity, ownLease, lease };
+    return { session, waiters, target, settings, signal, within, identity, ownLease, lease };
   }
 
   #takeOver(wanted: Wanted<Lease>, identity: string): Promise<Lease | undefined> {
@@ -131,7 +131,7 @@ export class Lock {
   }
 
   #cooled(target: Acquirable, settings: LeaseSettings): Acquirable {
-    return cooling(target, settings, this.#instance.engine.clock, this.#rules.cooldownMs);
+    return cooling(target, settings, this.#context.session.clock, this.#rules.cooldownMs);
   }
 
   /** For a re-entrant lock that the caller holds already: another lease of the same hold. */

@@ -1,7 +1,7 @@
 /** The leases of a read-write lock: of a reader, of a writer, and of a reader that may become the writer. */
 
 import { acquire } from '../acquire/acquire.ts';
-import type { Instance } from '../acquire/context.ts';
+import type { Context } from '../acquire/context.ts';
 import { argumentError, LeaseLostError, prefixed } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import { Hold } from '../lease/hold.ts';
@@ -19,7 +19,7 @@ import { onAbort } from '../util/abort.ts';
 
 /** A grant of one side of a read-write lock, with what its lease needs to renew, upgrade and downgrade. */
 export interface ReadWriteGrant {
-  readonly instance: Instance;
+  readonly context: Context;
   readonly stored: StoredReadWrite;
   readonly side: StoredSide;
   /** `side`, wrapped for `minHoldMs` if that is set. */
@@ -33,8 +33,8 @@ export class ReadWriteLease extends Lease {
   readonly #side: StoredSide;
 
   /** @internal */
-  constructor({ instance, side, target, granted, settings }: ReadWriteGrant) {
-    super(new Hold(instance.engine, target, granted, settings));
+  constructor({ context, side, target, granted, settings }: ReadWriteGrant) {
+    super(new Hold(context.session, target, granted, settings));
     this.#side = side;
   }
 
@@ -108,9 +108,9 @@ export class WriteLease extends ReadWriteLease {
 
   async #downgrade(): Promise<void> {
     this.assertHeld('downgrade');
-    const { instance, stored } = this.#grant;
+    const { context, stored } = this.#grant;
     this.became('read');
-    const reply = await stored.downgrade(this.holderId, instance.engine.limits());
+    const reply = await stored.downgrade(this.holderId, context.session.limits());
     // If a release was faster, there is nothing left to downgrade, and that is fine.
     if (reply === 'gone' && !this.#released) throw await this.notKnown();
   }
@@ -163,25 +163,25 @@ export class UpgradeableLease extends WriteLease {
 
   async #upgrade(options: UpgradeOptions | undefined): Promise<void> {
     checkUpgradeOptions(options);
-    const { instance, stored, settings } = this.#grant;
+    const { context, stored, settings } = this.#grant;
     options?.signal?.throwIfAborted();
     this.assertHeld('upgrade');
     if (this.mode === 'write') return;
     if (this.mode === 'read')
       throw argumentError(prefixed(stored, 'upgrade: this lease has been downgraded'));
-    const { engine, room } = instance;
-    engine.assertOpen(stored);
+    const { session, waiters } = context;
+    session.assertOpen(stored);
     const stop = new AbortController();
     const forget = [this.signal, options?.signal].map((one) => onAbort(one, () => stop.abort(one?.reason)));
     this.#stop = stop;
     try {
       await acquire({
-        engine,
-        room,
+        session,
+        waiters,
         target: stored.upgrade(this.holderId, () => ++this.#attempts),
         settings: withLeaseOptions(settings, options),
         signal: stop.signal,
-        within: heldByCaller(engine, this),
+        within: heldByCaller(session, this),
         changes: Lease.holdOf(this),
         lease: (granted) => this.#writes(granted),
       });

@@ -3,7 +3,7 @@
  * may be shared and called concurrently.
  */
 import { acquire, tryOnce, type Wanted } from '../acquire/acquire.ts';
-import type { Instance } from '../acquire/context.ts';
+import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import { inspectReadWrite, type ReadWriteInspection } from '../inspect/inspect-read-write.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
@@ -27,15 +27,15 @@ export class ReadWrite {
   readonly write: ReadWriteSide<WriteLease>;
   /** A reader, one at a time beside ordinary readers, whose lease can become the writer: `lease.upgrade()`. */
   readonly upgradeable: ReadWriteSide<UpgradeableLease>;
-  readonly #instance: Instance;
+  readonly #context: Context;
   readonly #stored: StoredReadWrite;
 
   /** @internal */
-  constructor(instance: Instance, stored: StoredReadWrite, settings: LeaseSettings) {
+  constructor(context: Context, stored: StoredReadWrite, settings: LeaseSettings) {
     this.name = stored.name;
-    this.#instance = instance;
+    this.#context = context;
     this.#stored = stored;
-    const place = { instance, stored, settings };
+    const place = { context, stored, settings };
     this.read = new ReadWriteSide(place, 'read', (grant) => new ReadWriteLease(grant));
     this.write = new ReadWriteSide(place, 'write', (grant) => new WriteLease(grant));
     this.upgradeable = new ReadWriteSide(place, 'upgradeable', (grant) => new UpgradeableLease(grant));
@@ -46,9 +46,9 @@ export class ReadWrite {
    * leases.
    */
   async inspect(): Promise<ReadWriteInspection> {
-    const { engine } = this.#instance;
-    engine.assertOpen(this.#stored);
-    return await inspectReadWrite(engine, this.#stored);
+    const { session } = this.#context;
+    session.assertOpen(this.#stored);
+    return await inspectReadWrite(session, this.#stored);
   }
 
   /**
@@ -58,12 +58,12 @@ export class ReadWrite {
    */
   async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {
     checkToken(fencingToken);
-    return await this.#instance.engine.forceRelease(this.#stored, fencingToken);
+    return await this.#context.session.forceRelease(this.#stored, fencingToken);
   }
 }
 
 interface Place {
-  readonly instance: Instance;
+  readonly context: Context;
   readonly stored: StoredReadWrite;
   readonly settings: LeaseSettings;
 }
@@ -115,19 +115,19 @@ export class ReadWriteSide<L extends ReadWriteLease> {
 
   #wanted(options: AcquireOptions | undefined): Wanted<L> {
     checkAcquireOptions(options);
-    const { instance, stored } = this.#place;
+    const { context, stored } = this.#place;
     const side = stored.side(this.#mode);
     const settings = withLeaseOptions(this.#place.settings, options);
     options?.signal?.throwIfAborted();
-    const { engine, room, introduction } = instance;
-    const within = heldByCaller(engine, options?.within);
-    engine.assertOpen(stored, within);
-    introduction.renew();
-    const target = cooling(side, settings, engine.clock);
+    const { session, waiters, heartbeat } = context;
+    const within = heldByCaller(session, options?.within);
+    session.assertOpen(stored, within);
+    heartbeat.renew();
+    const target = cooling(side, settings, session.clock);
     // A later upgrade waits for the `waitMs` of the lock, not for that of this acquire.
     const { waitMs } = this.#place.settings;
     const lease = (granted: Granted) =>
-      this.#lease({ instance, stored, side, target, granted, settings: { ...settings, waitMs } });
-    return { engine, room, target, settings, signal: options?.signal, within, lease };
+      this.#lease({ context, stored, side, target, granted, settings: { ...settings, waitMs } });
+    return { session, waiters, target, settings, signal: options?.signal, within, lease };
   }
 }

@@ -1,7 +1,7 @@
 /** The counting semaphore: a name and its options. One object may be shared and called concurrently. */
 import { acquire, tryOnce, type Wanted } from '../acquire/acquire.ts';
 import { assertTurns } from '../acquire/cohort/queue.ts';
-import type { Instance } from '../acquire/context.ts';
+import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import { takeHeld } from '../acquire/take-over.ts';
 import { inspectSemaphore, type SemaphoreInspection } from '../inspect/inspect-semaphore.ts';
@@ -25,7 +25,7 @@ import { identityOf } from '../protocol/holder-id.ts';
 import type { Acquirable, StoredSemaphore } from '../store/store.ts';
 
 export interface SemaphorePart {
-  readonly instance: Instance;
+  readonly context: Context;
   readonly key: string;
   /** @throws RangeError for more permits than there are */
   assertPossible(): void;
@@ -33,7 +33,7 @@ export interface SemaphorePart {
 
 export class Semaphore {
   readonly name: string;
-  readonly #instance: Instance;
+  readonly #context: Context;
   readonly #stored: StoredSemaphore;
   readonly #limit: number | undefined;
   readonly #limitVersion: number | undefined;
@@ -44,7 +44,7 @@ export class Semaphore {
 
   /** @internal */
   constructor(
-    instance: Instance,
+    context: Context,
     name: string,
     options: SemaphoreOptions | undefined,
     defaults: LeaseSettings,
@@ -53,11 +53,11 @@ export class Semaphore {
     this.#limitVersion = limitVersion;
     this.#settings = withLeaseOptions(defaults, options);
     this.name = name;
-    this.#instance = instance;
+    this.#context = context;
     this.#limit = limit;
     this.#slots = slots;
     const limitDiffers = (stored: number) => this.#limitDiffers(stored);
-    this.#stored = instance.engine.store.semaphore(name, { limit, limitVersion, slots, limitDiffers });
+    this.#stored = context.session.store.semaphore(name, { limit, limitVersion, slots, limitDiffers });
     assertTurns(this.#settings, this.#stored.permits(1));
   }
 
@@ -103,10 +103,10 @@ export class Semaphore {
    */
   async setLimit(limit: number): Promise<void> {
     checkLimit(limit);
-    const { engine } = this.#instance;
-    engine.assertOpen(this.#stored);
+    const { session } = this.#context;
+    session.assertOpen(this.#stored);
     this.#overruled = true;
-    await this.#stored.setLimit(limit, engine.limits());
+    await this.#stored.setLimit(limit, session.limits());
   }
 
   /**
@@ -114,9 +114,9 @@ export class Semaphore {
    * if a holder waits for another lock, and one more for every 1,000 leases.
    */
   async inspect(): Promise<SemaphoreInspection> {
-    const { engine } = this.#instance;
-    engine.assertOpen(this.#stored);
-    return await inspectSemaphore(engine, this.#stored);
+    const { session } = this.#context;
+    session.assertOpen(this.#stored);
+    return await inspectSemaphore(session, this.#stored);
   }
 
   /** @internal Acquires under an identifier, with which `takeOver` can take over the lease. */
@@ -136,7 +136,7 @@ export class Semaphore {
   ): Promise<SemaphoreLease | undefined> {
     const identity = identityOf(identifier);
     const wanted = semaphore.#wanted(options, identity);
-    const cooled = (target: Acquirable) => cooling(target, wanted.settings, wanted.engine.clock);
+    const cooled = (target: Acquirable) => cooling(target, wanted.settings, wanted.session.clock);
     const permits = semaphore.#stored.permits(wanted.target.permits ?? 1);
     return await takeHeld(wanted, identity, permits, cooled);
   }
@@ -145,7 +145,7 @@ export class Semaphore {
   static partOf(semaphore: Semaphore, permits: number): SemaphorePart {
     checkPermits(permits, undefined, semaphore.#slots);
     const assertPossible = () => void semaphore.#checked(permits);
-    return { instance: semaphore.#instance, key: semaphore.#stored.permits(permits).key, assertPossible };
+    return { context: semaphore.#context, key: semaphore.#stored.permits(permits).key, assertPossible };
   }
 
   /**
@@ -155,7 +155,7 @@ export class Semaphore {
    */
   async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {
     checkToken(fencingToken);
-    return await this.#instance.engine.forceRelease(this.#stored, fencingToken);
+    return await this.#context.session.forceRelease(this.#stored, fencingToken);
   }
 
   #wanted(given: number | SemaphoreAcquireOptions | undefined, identity?: string): Wanted<SemaphoreLease> {
@@ -163,14 +163,14 @@ export class Semaphore {
     const settings = withLeaseOptions(this.#settings, options);
     const permits = this.#checked(asked);
     options.signal?.throwIfAborted();
-    const { engine, room, introduction } = this.#instance;
-    const within = heldByCaller(engine, options.within);
-    engine.assertOpen(this.#stored, within);
-    introduction.renew();
-    const target = cooling(this.#stored.permits(permits), settings, engine.clock);
+    const { session, waiters, heartbeat } = this.#context;
+    const within = heldByCaller(session, options.within);
+    session.assertOpen(this.#stored, within);
+    heartbeat.renew();
+    const target = cooling(this.#stored.permits(permits), settings, session.clock);
     const lease = (granted: Granted, on = target) =>
-      new SemaphoreLease(new Hold(engine, on, granted, settings), permits, granted.slots);
-    return { engine, room, target, settings, signal: options.signal, within, identity, lease };
+      new SemaphoreLease(new Hold(session, on, granted, settings), permits, granted.slots);
+    return { session, waiters, target, settings, signal: options.signal, within, identity, lease };
   }
 
   /** Refuses too many permits without asking the server, unless `#limit` is known to be out of date. */
@@ -187,6 +187,6 @@ export class Semaphore {
         ? `is stored and counts; change it for everybody with setLimit(), or with limitVersion`
         : `counts: a later version, or setLimit(), has set it since version ${this.#limitVersion}`;
     const message = `semaphore ${JSON.stringify(name)}: the limit ${this.#limit} was asked for, but ${stored} ${why}`;
-    this.#instance.engine.events.warn('HOLDFAST_LIMIT_DIFFERS', message, name);
+    this.#context.session.events.warn('HOLDFAST_LIMIT_DIFFERS', message, name);
   }
 }

@@ -1,7 +1,7 @@
 /** At its first use of a server, a process writes its card, and checks the server's settings for problems to warn of. */
 import { hostname } from 'node:os';
 import type { Renewing } from './renewal-scheduler.ts';
-import type { Engine } from './session.ts';
+import type { Session } from './session.ts';
 
 /** How often the card is written again. Its key lives for an hour, but a server may lose it earlier. */
 const CARD_AGE_MS = 60_000;
@@ -9,18 +9,18 @@ const CARD_AGE_MS = 60_000;
 const MIN_CARD_AGE_MS = 1_000;
 
 /** Renewed together with the leases, since a process that holds one lock for hours acquires nothing in that time. */
-export class Introduction implements Renewing {
+export class Heartbeat implements Renewing {
   readonly ttlMs = CARD_AGE_MS;
   renewAt = Number.NEGATIVE_INFINITY;
   place = -1;
   private writtenAt = Number.NEGATIVE_INFINITY;
 
   constructor(
-    private readonly engine: Engine,
+    private readonly session: Session,
     private readonly label: string | undefined,
   ) {
-    engine.renewals.add(this);
-    engine.forgotten = () => {
+    session.renewals.add(this);
+    session.forgotten = () => {
       this.renewAt = this.writtenAt + MIN_CARD_AGE_MS;
       this.renew();
     };
@@ -28,25 +28,25 @@ export class Introduction implements Renewing {
 
   /** Called before each acquire. At most once a minute, it writes the card in the background. */
   renew(): void {
-    if (this.engine.clock.now() < this.renewAt) return;
-    if (this.writtenAt === Number.NEGATIVE_INFINITY) void this.engine.inBackground(this.advise());
+    if (this.session.clock.now() < this.renewAt) return;
+    if (this.writtenAt === Number.NEGATIVE_INFINITY) void this.session.inBackground(this.advise());
     this.queued();
     void this.refresh();
   }
 
   queued(): void {
-    this.writtenAt = this.engine.clock.now();
+    this.writtenAt = this.session.clock.now();
     this.renewAt = this.writtenAt + CARD_AGE_MS;
   }
 
   refresh(): Promise<void> {
-    const { engine } = this;
+    const { session } = this;
     const card = JSON.stringify({ host: hostname(), pid: process.pid, label: this.label });
-    return engine.inBackground(engine.store.announce(engine.clientId, card, engine.limits()));
+    return session.inBackground(session.store.announce(session.clientId, card, session.limits()));
   }
 
   private async advise(): Promise<void> {
-    const { store, events } = this.engine;
-    for (const { code, message } of await store.advice(this.engine.limits())) events.warn(code, message);
+    const { store, events } = this.session;
+    for (const { code, message } of await store.advice(this.session.limits())) events.warn(code, message);
   }
 }

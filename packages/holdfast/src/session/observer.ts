@@ -2,7 +2,7 @@
 import type { LeaseLostReason, Subject } from '../errors.ts';
 
 /** What an observer sees of a hold. */
-export interface Followed {
+export interface ObservedHold {
   readonly target: Subject & { readonly key: string };
   /** An upgrade changes this. */
   readonly fencingToken: number;
@@ -23,4 +23,4 @@ export interface HoldEnd {
  * Called when a hold begins, in the async context of its `acquire`. The function that it returns is called once, when the hold is over. Neither
  * may throw.
  */
-export type Follow = (hold: Followed) => (end: HoldEnd) => void;
+export type Follow = (hold: ObservedHold) => (end: HoldEnd) => void;

@@ -2,7 +2,7 @@
  * Each process writes a card with its host, pid and label, by which `inspect` can show who is behind a client id. A card contains no
  * holderId.
  */
-import type { Engine } from './session.ts';
+import type { Session } from './session.ts';
 
 export interface ProcessCard {
   /** The random id of the Holdfast instance. Not a secret. */
@@ -13,18 +13,18 @@ export interface ProcessCard {
 }
 
 /** Reads the card of each of these clients once, and returns a function that looks them up. */
-export async function cardsOf(
-  engine: Engine,
+export async function processInfosOf(
+  session: Session,
   clientIds: readonly string[],
 ): Promise<(clientId: string) => ProcessCard> {
-  const all = await Promise.all([...new Set(clientIds)].map((id) => cardOf(engine, id)));
+  const all = await Promise.all([...new Set(clientIds)].map((id) => processInfoOf(session, id)));
   const known = new Map(all.map((card) => [card.clientId, card]));
   return (clientId) => known.get(clientId) ?? { clientId };
 }
 
 /** If the card cannot be read, the result has only the client id, so that `inspect` can still show the rest. */
-export async function cardOf(engine: Engine, clientId: string): Promise<ProcessCard> {
-  const card = await engine.store.card(clientId, engine.limits()).catch(() => undefined);
+export async function processInfoOf(session: Session, clientId: string): Promise<ProcessCard> {
+  const card = await session.store.card(clientId, session.limits()).catch(() => undefined);
   return processCard(clientId, card);
 }
 

@@ -4,7 +4,7 @@
  */
 
 import type { Store } from '../store/store.ts';
-import type { Renewals } from './renewal-scheduler.ts';
+import type { RenewalScheduler } from './renewal-scheduler.ts';
 
 const SAMPLE_MS = 100;
 
@@ -15,7 +15,7 @@ export class ReconnectWatch {
   constructor(
     private readonly store: Store,
     private readonly leases: { readonly size: number },
-    private readonly renewals: Renewals,
+    private readonly renewals: RenewalScheduler,
   ) {}
 
   /** Called when a hold begins. The timer stops by itself after the last hold, and never keeps the process alive. */

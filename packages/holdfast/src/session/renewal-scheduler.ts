@@ -29,11 +29,11 @@ export interface Renewing extends Registered {
   refresh(): Promise<unknown>;
 }
 
-export class Renewals {
+export class RenewalScheduler {
   private readonly registry = new Registry<Renewing>();
   private due: Renewing[] = [];
   private next = 0;
-  private underWay = 0;
+  private inFlight = 0;
   private busySince = 0;
 
   constructor(
@@ -51,7 +51,7 @@ export class Renewals {
   }
 
   /** Renews all leases that are due, or will be soon. */
-  takeAlong(now: number): void {
+  renewDue(now: number): void {
     if (this.due.length === 0) this.busySince = now;
     for (const one of this.registry.all()) {
       if (one.renewAt - one.ttlMs * EARLY > now) continue;
@@ -65,7 +65,7 @@ export class Renewals {
   verifyAll(): void {
     const now = this.clock.now();
     for (const one of this.registry.all()) one.renewAt = now;
-    this.takeAlong(now);
+    this.renewDue(now);
   }
 
   shortestTtlMs(): number {
@@ -73,11 +73,11 @@ export class Renewals {
   }
 
   private send(): void {
-    while (this.next < this.due.length && this.underWay < MOST_AT_ONCE) {
+    while (this.next < this.due.length && this.inFlight < MOST_AT_ONCE) {
       const one = this.due[this.next++];
       // It was released or lost in the meantime.
       if (one === undefined || one.place < 0) continue;
-      this.underWay++;
+      this.inFlight++;
       void one.refresh().then(() => this.answered(one));
     }
     if (this.next < this.due.length) return;
@@ -86,8 +86,8 @@ export class Renewals {
   }
 
   private answered({ ttlMs }: Renewing): void {
-    this.underWay--;
-    if (this.due.length === 0 || this.underWay > MOST_AT_ONCE / 2) return;
+    this.inFlight--;
+    if (this.due.length === 0 || this.inFlight > MOST_AT_ONCE / 2) return;
     const tookMs = this.clock.now() - this.busySince;
     if (tookMs > ttlMs * TOO_SLOW) this.slow(tookMs, ttlMs, this.registry.size);
     this.send();

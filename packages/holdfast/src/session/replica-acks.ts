@@ -5,7 +5,7 @@
 
 import type { Store } from '../store/store.ts';
 import type { Clock } from '../util/clock.ts';
-import type { Renewals } from './renewal-scheduler.ts';
+import type { RenewalScheduler } from './renewal-scheduler.ts';
 
 interface Pending {
   /** How much longer the replicas may take. */
@@ -21,7 +21,7 @@ export class ReplicaAcks {
   constructor(
     private readonly store: Store,
     private readonly clock: Clock,
-    private readonly renewals: Renewals,
+    private readonly renewals: RenewalScheduler,
     private readonly commandTimeoutMs: number,
   ) {}
 

@@ -6,9 +6,9 @@ import type { ForceReleaseOutcome, QueueEntry } from '../protocol/grant.ts';
 import type { Acquirable, CallLimits, ReleaseReply, Store, TrackedLimits } from '../store/store.ts';
 import type { Clock } from '../util/clock.ts';
 import { type Registered, Registry } from '../util/registry.ts';
-import type { Follow, Followed, HoldEnd } from './observer.ts';
+import type { Follow, HoldEnd, ObservedHold } from './observer.ts';
 import { ReconnectWatch } from './reconnect-watch.ts';
-import { Renewals } from './renewal-scheduler.ts';
+import { RenewalScheduler } from './renewal-scheduler.ts';
 import { ReplicaAcks } from './replica-acks.ts';
 import { Running } from './running.ts';
 
@@ -37,11 +37,11 @@ export interface WaitingHere {
   readonly permits: number;
 }
 
-export class Engine {
+export class Session {
   /** All current holds and unanswered releases. `close()` ends them. */
   readonly leases = new Registry<Endable>();
   readonly passedOn = new Registry<PassedOn>();
-  readonly renewals: Renewals;
+  readonly renewals: RenewalScheduler;
   readonly replicas: ReplicaAcks;
   readonly reconnects: ReconnectWatch;
   /** Callers of this process that wait for others of it, and are unknown to the server; the first to come first. */
@@ -49,7 +49,7 @@ export class Engine {
   /** Called when a hold begins. */
   followers: readonly Follow[] = [];
   /** Called when a hold is over. */
-  measured: ((hold: Followed, end: HoldEnd) => void) | undefined;
+  measured: ((hold: ObservedHold, end: HoldEnd) => void) | undefined;
   /** The user's function that groups names. */
   template: ((name: string) => string) | undefined;
   closed = false;
@@ -68,7 +68,7 @@ export class Engine {
     readonly events: Events,
     readonly commandTimeoutMs: number,
   ) {
-    this.renewals = new Renewals(clock, (tookMs, ttlMs, leases) =>
+    this.renewals = new RenewalScheduler(clock, (tookMs, ttlMs, leases) =>
       events.warn(
         'HOLDFAST_SLOW_RENEWALS',
         `renewing ${leases} leases takes ${Math.round(tookMs)} ms, and they last ${ttlMs} ms: with some more of them, or a slower server, they will be lost; take a longer ttlMs, or fewer leases for each process`,
@@ -89,7 +89,7 @@ export class Engine {
     this.store.assertUsable(subject);
   }
 
-  warnOfNamesake({ key, name }: Acquirable): void {
+  warnOfKeyCollision({ key, name }: Acquirable): void {
     const what = `the Redis key ${quote(key)} of lock ${quote(name)} is also locked by instances with another prefix`;
     const then = 'they exclude each other, but have two queues and two orders of fencing tokens';
     this.events.warn('HOLDFAST_SHARED_KEY', `${what}: ${then}; use the same prefix and name everywhere`, key);

@@ -7,7 +7,7 @@ import { scripts } from '../lua/generated-all.ts';
 import { keySlot } from '../protocol/hash-slot.ts';
 import { readWriteKeys, semaphoreKeys } from '../protocol/keys.ts';
 import { entryKind } from '../protocol/wire-format.ts';
-import { Joinable } from './redis/batcher.ts';
+import { Batchable } from './redis/batcher.ts';
 import { RedisLock } from './redis/redis-lock.ts';
 import { RedisLocks } from './redis/redis-locks.ts';
 import { RedisReadWrite } from './redis/redis-read-write.ts';
@@ -25,7 +25,7 @@ import type {
   StoredSemaphore,
 } from './store.ts';
 
-const JOINABLE = new Joinable(
+const BATCHABLE = new Batchable(
   [scripts.renew, scripts.semaphoreRenew, scripts.readWriteRenew],
   [
     ...[scripts.take, scripts.acquire, scripts.release],
@@ -36,7 +36,7 @@ const JOINABLE = new Joinable(
 
 export class CompleteStore extends RedisStore {
   constructor(options: RedisStoreOptions) {
-    super(options, JOINABLE);
+    super(options, BATCHABLE);
   }
 
   /** Not possible for locks in different slots of a Cluster, and with `minReplicas`, where each lock needs its own WAIT. */
@@ -72,7 +72,7 @@ export class CompleteStore extends RedisStore {
 
   override semaphore(name: string, rules: SemaphoreRules): StoredSemaphore {
     const keys = semaphoreKeys(name, this.rules);
-    return new RedisSemaphore(this.client, this.runner, keys, rules, this.channelOf, this.neighbours);
+    return new RedisSemaphore(this.client, this.runner, keys, rules, this.channelOf, this.localDelivery);
   }
 
   override readWrite(name: string): StoredReadWrite {
@@ -81,7 +81,7 @@ export class CompleteStore extends RedisStore {
       this.runner,
       readWriteKeys(name, this.rules),
       this.channelOf,
-      this.neighbours,
+      this.localDelivery,
     );
   }
 }

@@ -16,7 +16,7 @@ export interface AcquireRequest {
   /** Join the queue when the lock is taken. */
   readonly entry?: QueueEntry | undefined;
   /** The lock is probably taken, so trying the two plain commands for a free lock first would cost time. */
-  readonly crowded?: boolean | undefined;
+  readonly contended?: boolean | undefined;
   /** The place in the queue that an earlier answer told. The waiter gets it again if the queue was lost meanwhile. */
   readonly ticket?: string | undefined;
   /** The offer that this request confirms. */
@@ -30,7 +30,7 @@ interface InTheWay {
   /** Held by another library, whose release hands nothing over. */
   readonly foreign: boolean;
   /** Held, as it seems, by an instance with another prefix, for which this key has another name. Its release hands nothing over either. */
-  readonly namesake?: boolean;
+  readonly keyCollision?: boolean;
 }
 
 /** `granted` just now; `yours`: this holderId had it already (an offer, a resent command, a lost message). */

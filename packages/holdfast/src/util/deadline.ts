@@ -45,7 +45,7 @@ export class Deferred implements Timed {
 
   /** @internal */
   timeUp(): void {
-    whatArrivedIsRead(() => this.isSettled || this.giveUp());
+    afterPendingIo(() => this.isSettled || this.giveUp());
   }
 
   private giveUp(): void {
@@ -58,7 +58,7 @@ export class Deferred implements Timed {
  * Calls `then` after the process has read all that its sockets have received by now. Node runs timers before it reads sockets, so if the
  * process was busy at a deadline, the answer may have been there in time.
  */
-export function whatArrivedIsRead(then: () => unknown): void {
+export function afterPendingIo(then: () => unknown): void {
   setImmediate(then);
 }
 

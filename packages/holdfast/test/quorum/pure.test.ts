@@ -10,7 +10,7 @@ import {
   isYes,
   majorityOf,
   outcomeOf,
-  standingOf,
+  positionOf,
   verdict,
 } from '../../src/store/quorum/votes.ts';
 import type { Vote } from '../../src/store/redis/redis-voter.ts';
@@ -129,9 +129,9 @@ describe('a decision', () => {
 describe('a standing', () => {
   it('is the place at a majority', () => {
     const votes = (...ranks: number[]) => ranks.map((rank) => ({ rank, isNew: rank === 0 }));
-    expect(standingOf(votes(0, 3, 7), 3)).toEqual({ rank: 3, isNew: false });
-    expect(standingOf(votes(0, 0, 7), 3)).toEqual({ rank: 0, isNew: true });
-    expect(standingOf([], 3)).toEqual({ rank: 0, isNew: false });
+    expect(positionOf(votes(0, 3, 7), 3)).toEqual({ rank: 3, isNew: false });
+    expect(positionOf(votes(0, 0, 7), 3)).toEqual({ rank: 0, isNew: true });
+    expect(positionOf([], 3)).toEqual({ rank: 0, isNew: false });
   });
 });
 

@@ -1,7 +1,7 @@
 /** The pure decisions, at their edges. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nextAskMs } from '../../src/acquire/poll-delay.ts';
+import { nextPollMs } from '../../src/acquire/poll-delay.ts';
 import { driftMs, handedOffAt, leaseToCover, validUntil } from '../../src/protocol/validity.ts';
 import { parseMessage } from '../../src/protocol/wire-format.ts';
 import { backoffBefore, backoffMs } from '../../src/util/backoff.ts';
@@ -108,7 +108,7 @@ describe('asking again', () => {
     (remainingMs) => {
       for (const rank of [0, 1, 10_000]) {
         for (const foreign of [true, false]) {
-          const delay = nextAskMs({ remainingMs, foreign, rank }, 0, 0.5);
+          const delay = nextPollMs({ remainingMs, foreign, rank }, 0, 0.5);
           expect(delay).toBeGreaterThanOrEqual(2);
           expect(delay).toBeLessThanOrEqual(20_002);
         }
@@ -117,12 +117,12 @@ describe('asking again', () => {
   );
 
   it('the front asks right after the expiry', () => {
-    expect(nextAskMs({ remainingMs: 300, foreign: false, rank: 0 }, 0, 0.5)).toBe(302);
+    expect(nextPollMs({ remainingMs: 300, foreign: false, rank: 0 }, 0, 0.5)).toBe(302);
   });
 
   it('a foreign holder is looked at more and more seldom, four times a second at the least', () => {
     const delays = [0, 1, 2, 3, 20].map((round) =>
-      nextAskMs({ remainingMs: 9_000, foreign: true, rank: 0 }, round, 1),
+      nextPollMs({ remainingMs: 9_000, foreign: true, rank: 0 }, round, 1),
     );
     expect(delays).toEqual([5, 10, 20, 40, 250]);
   });

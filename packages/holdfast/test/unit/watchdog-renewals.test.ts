@@ -1,16 +1,16 @@
 /** Very many leases of one process. */
 import { expect, it } from 'vitest';
-import { Renewals, type Renewing } from '../../src/session/renewal-scheduler.ts';
+import { RenewalScheduler, type Renewing } from '../../src/session/renewal-scheduler.ts';
 
 const LEASES = 10_000;
 
 /** A server that answers so many at a time, and takes as long for each time. */
 async function renewAll(batchMs: number, ttlMs: number) {
   let now = 0;
-  let underWay = 0;
+  let inFlight = 0;
   let most = 0;
   const told: number[] = [];
-  const renewals = new Renewals({ now: () => now }, (tookMs) => told.push(tookMs));
+  const renewals = new RenewalScheduler({ now: () => now }, (tookMs) => told.push(tookMs));
   const renewed = new Set<Renewing>();
   const answers: (() => void)[] = [];
   for (let i = 0; i < LEASES; i++) {
@@ -20,18 +20,18 @@ async function renewAll(batchMs: number, ttlMs: number) {
       renewAt: 0,
       queued: () => void Object.assign(one, { renewAt: Number.POSITIVE_INFINITY }),
       refresh: () => {
-        most = Math.max(most, ++underWay);
+        most = Math.max(most, ++inFlight);
         renewed.add(one);
         return new Promise<void>((resolve) => answers.push(resolve));
       },
     };
     renewals.add(one);
   }
-  renewals.takeAlong(now);
+  renewals.renewDue(now);
   while (answers.length > 0) {
     now += batchMs;
     for (const answer of answers.splice(0, 100)) {
-      underWay--;
+      inFlight--;
       answer();
     }
     await new Promise(setImmediate);

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { LeaseLostReason } from '../../src/errors.ts';
 import { Watchdog } from '../../src/lease/watchdog.ts';
-import { Renewals } from '../../src/session/renewal-scheduler.ts';
+import { RenewalScheduler } from '../../src/session/renewal-scheduler.ts';
 
 function heldFor600Ms() {
   const clock = { ms: performance.now() + 1e9, now: () => clock.ms };
@@ -18,7 +18,7 @@ function heldFor600Ms() {
   return {
     clock,
     reasons,
-    watchdog: new Watchdog(watch, clock, new Renewals(clock, () => {}), () => watched),
+    watchdog: new Watchdog(watch, clock, new RenewalScheduler(clock, () => {}), () => watched),
   };
 }
 

@@ -9,7 +9,7 @@
 import { setImmediate } from 'node:timers';
 import { isWaiting } from '../../deadlock/notes.ts';
 import type { Granted, QueueEntry, RenewReply, Turn } from '../../protocol/grant.ts';
-import type { Engine, PassedOn } from '../../session/session.ts';
+import type { PassedOn, Session } from '../../session/session.ts';
 import type { Acquirable, CallLimits, Guarding, ReleaseReply } from '../../store/store.ts';
 import type { Waiter } from '../waiter.ts';
 import type { Line } from './queue.ts';
@@ -41,7 +41,7 @@ export class Round implements Acquirable, PassedOn {
 
   /** @param ttlMs how long a renewal extends the lease */
   constructor(
-    private readonly engine: Engine,
+    private readonly session: Session,
     private readonly target: Acquirable,
     private readonly line: Line,
     private readonly granted: Granted,
@@ -54,7 +54,7 @@ export class Round implements Acquirable, PassedOn {
     if (target.permits !== undefined) this.permits = target.permits;
     this.value = `${granted.holderId}:${granted.fencingToken}`;
     this.firstToken = granted.fencingToken;
-    this.begunAt = engine.clock.now();
+    this.begunAt = session.clock.now();
     this.lasts = granted;
     this.turn = granted;
   }
@@ -76,14 +76,14 @@ export class Round implements Acquirable, PassedOn {
   /** Called when the first hold has begun. Reserves the tokens of the further turns; a ttl of 1 ms leaves the expiry as it is. */
   begun(): void {
     if (this.next === undefined) return;
-    this.kept = this.target.reserve?.(this.value, 1, MAX_TURNS - 1, this.engine.limits()).then(
+    this.kept = this.target.reserve?.(this.value, 1, MAX_TURNS - 1, this.session.limits()).then(
       (first) => (typeof first === 'number' ? first : undefined),
       () => undefined,
     );
   }
 
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
-    const startedAt = this.engine.clock.now();
+    const startedAt = this.session.clock.now();
     // The next caller must not inherit another expiry than it has asked for.
     if (shortens || ttlMs > this.ttlMs) this.stop();
     const reply = await this.target.renew(value, ttlMs, limits, shortens);
@@ -97,7 +97,7 @@ export class Round implements Acquirable, PassedOn {
     const wasHeld = this.isHeld;
     this.isHeld = false;
     if (wasHeld && this.next !== undefined) {
-      void this.engine.inBackground(this.pass());
+      void this.session.inBackground(this.pass());
       return Promise.resolve('given');
     }
     const released = this.target.release(value, limits, entry, takenMs);
@@ -126,7 +126,7 @@ export class Round implements Acquirable, PassedOn {
   }
 
   private get isFresh(): boolean {
-    return this.engine.clock.now() - this.lasts.startedAt <= this.ttlMs / 10;
+    return this.session.clock.now() - this.lasts.startedAt <= this.ttlMs / 10;
   }
 
   /** The caller that has the next turn, if there is one. */
@@ -142,19 +142,19 @@ export class Round implements Acquirable, PassedOn {
     const kept = this.isBehindTheClock ? this.firstToken + 1 : await this.kept;
     await new Promise<void>((resolve) => setImmediate(resolve));
     if (!this.isFresh)
-      await this.renew(this.value, this.ttlMs, this.engine.limits()).catch(() => this.stop());
+      await this.renew(this.value, this.ttlMs, this.session.limits()).catch(() => this.stop());
     const { next } = this;
     if (next === undefined || !this.isFresh || kept === undefined) {
-      void this.engine.undo(this.target, this.value);
+      void this.session.undo(this.target, this.value);
       this.over();
       return;
     }
     // All turns use one range. If the reservation was sent twice, the answer is about the second one.
     this.range ??= kept;
-    this.turn = { fencingToken: this.range + this.turns - 1, startedAt: this.engine.clock.now() };
+    this.turn = { fencingToken: this.range + this.turns - 1, startedAt: this.session.clock.now() };
     this.turns++;
     this.isHeld = true;
-    if (this.place < 0) this.engine.passedOn.add(this);
+    if (this.place < 0) this.session.passedOn.add(this);
     next.take({ ...this.granted, ...this.lasts, handedOff: true, turn: this.turn }, this);
   }
 
@@ -162,11 +162,11 @@ export class Round implements Acquirable, PassedOn {
   private get isBehindTheClock(): boolean {
     // For a semaphore, others may have got these tokens in the meantime.
     const isTime = this.granted.isTime === true && !this.shared;
-    return isTime && (this.engine.clock.now() - this.begunAt) * 999 > this.turns;
+    return isTime && (this.session.clock.now() - this.begunAt) * 999 > this.turns;
   }
 
   private over(): void {
-    this.engine.passedOn.delete(this);
+    this.session.passedOn.delete(this);
     this.line.ended();
   }
 }

@@ -3,8 +3,8 @@
  * if holds end in quick succession, their spans are made together a moment later, with their real times.
  */
 import { type Context, context, type Span, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
-import type { Followed } from '../../session/observer.ts';
-import type { Engine } from '../../session/session.ts';
+import type { ObservedHold } from '../../session/observer.ts';
+import type { Session } from '../../session/session.ts';
 import type { Registered } from '../../util/registry.ts';
 import { ERROR_TYPE, NAME, TOKEN } from './attributes.ts';
 
@@ -27,10 +27,10 @@ export class HoldSpan implements Registered {
   private readonly startedAt: number = performance.now();
 
   constructor(
-    readonly engine: Engine,
+    readonly session: Session,
     private readonly tracer: Tracer,
     private readonly around: Context,
-    readonly hold: Followed,
+    readonly hold: ObservedHold,
     private readonly template: string,
   ) {}
 

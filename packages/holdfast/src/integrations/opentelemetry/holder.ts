@@ -1,6 +1,6 @@
 /** Asks the server who is in the way of a wait. If there are several holders, it is the one whose lease ends first. */
-import { cardOf } from '../../session/process-info.ts';
-import type { Engine } from '../../session/session.ts';
+import { processInfoOf } from '../../session/process-info.ts';
+import type { Session } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
 
 export interface Holder {
@@ -11,21 +11,21 @@ export interface Holder {
 }
 
 /** Takes two round trips. `undefined` if nobody holds it any more, or another library does. */
-export async function holderOf(engine: Engine, target: Acquirable): Promise<Holder | undefined> {
-  const { clientId, fencingToken } = (await leaseOf(engine, target)) ?? {};
+export async function holderOf(session: Session, target: Acquirable): Promise<Holder | undefined> {
+  const { clientId, fencingToken } = (await leaseOf(session, target)) ?? {};
   if (clientId === undefined || clientId === '' || fencingToken === undefined) return undefined;
-  const { label, host, pid } = await cardOf(engine, clientId);
+  const { label, host, pid } = await processInfoOf(session, clientId);
   const place = host === undefined ? clientId : `${host}:${pid}`;
   return { clientId, fencingToken, process: label === undefined ? place : `${label} ${place}` };
 }
 
-async function leaseOf(engine: Engine, { kind, name }: Acquirable) {
-  const { store } = engine;
+async function leaseOf(session: Session, { kind, name }: Acquirable) {
+  const { store } = session;
   if (kind === 'lock') {
-    const seen = await store.lock(name).inspect(engine.limits());
+    const seen = await store.lock(name).inspect(session.limits());
     return seen.state === 'ours' ? seen : undefined;
   }
-  if (kind === 'read-write lock') return (await store.readWrite(name).inspect(engine.limits())).leases[0];
+  if (kind === 'read-write lock') return (await store.readWrite(name).inspect(session.limits())).leases[0];
   const rules = { limit: undefined, slots: false, limitDiffers: () => {} };
-  return (await store.semaphore(name, rules).inspect(engine.limits())).leases[0];
+  return (await store.semaphore(name, rules).inspect(session.limits())).leases[0];
 }

@@ -1,6 +1,6 @@
 /** The entry `holdfast/opentelemetry`: metrics and spans of a Holdfast instance, for any OpenTelemetry SDK. */
 import { type MeterProvider, metrics, type TracerProvider, trace } from '@opentelemetry/api';
-import type { Instance } from '../../acquire/context.ts';
+import type { Context } from '../../acquire/context.ts';
 import { templatesOf } from '../../hold-times/templates.ts';
 import { type HoldfastLocks, partsOf } from '../../holdfast-locks.ts';
 import type { Follow } from '../../session/observer.ts';
@@ -16,7 +16,7 @@ export interface InstrumentOptions {
 }
 
 const SCOPE = 'holdfast';
-const instrumented = new WeakMap<Instance, () => void>();
+const instrumented = new WeakMap<Context, () => void>();
 
 /**
  * Measures and traces what this instance does, until the function that it returns is called. Call it after the SDK has been started. A
@@ -26,17 +26,17 @@ const instrumented = new WeakMap<Instance, () => void>();
  * Sends no commands, with one exception: if a traced wait lasts more than 10 ms, it asks the server once who holds the lock.
  */
 export function instrument(holdfast: HoldfastLocks, options: InstrumentOptions = {}): () => void {
-  const { instance } = partsOf(holdfast);
-  const stop = instrumented.get(instance) ?? begin(instance, options);
-  instrumented.set(instance, stop);
+  const { context } = partsOf(holdfast);
+  const stop = instrumented.get(context) ?? begin(context, options);
+  instrumented.set(context, stop);
   return stop;
 }
 
-function begin(instance: Instance, { meterProvider, tracerProvider }: InstrumentOptions): () => void {
-  const { engine, room } = instance;
+function begin(context: Context, { meterProvider, tracerProvider }: InstrumentOptions): () => void {
+  const { session, waiters } = context;
   const measured = metricsOf((meterProvider ?? metrics).getMeter(SCOPE));
-  const spans = new Spans(engine, (tracerProvider ?? trace).getTracer(SCOPE));
-  const templates = templatesOf(engine);
+  const spans = new Spans(session, (tracerProvider ?? trace).getTracer(SCOPE));
+  const templates = templatesOf(session);
   const follow: Follow = (hold) => {
     const template = templates.of(hold.target.name);
     const held = measured.holding(template);
@@ -46,10 +46,10 @@ function begin(instance: Instance, { meterProvider, tracerProvider }: Instrument
       traced?.(end);
     };
   };
-  engine.followers = [...engine.followers, follow];
+  session.followers = [...session.followers, follow];
   const stops = [
-    measured.listen(engine.events, templates),
-    followWaits(room, (target) => {
+    measured.listen(session.events, templates),
+    followWaits(waiters, (target) => {
       const template = templates.of(target.name);
       const left = measured.waiting(template);
       const ended = spans.wait(target, template);
@@ -60,9 +60,9 @@ function begin(instance: Instance, { meterProvider, tracerProvider }: Instrument
     }),
   ];
   return () => {
-    engine.followers = engine.followers.filter((one) => one !== follow);
+    session.followers = session.followers.filter((one) => one !== follow);
     for (const stop of stops) stop();
     spans.flush();
-    instrumented.delete(instance);
+    instrumented.delete(context);
   };
 }

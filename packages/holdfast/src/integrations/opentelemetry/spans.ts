@@ -4,8 +4,8 @@
  */
 import type { Span, SpanContext, Tracer } from '@opentelemetry/api';
 import { AcquireTimeoutError, DeadlockError, HoldfastError } from '../../errors.ts';
-import type { Followed, HoldEnd } from '../../session/observer.ts';
-import type { Engine } from '../../session/session.ts';
+import type { HoldEnd, ObservedHold } from '../../session/observer.ts';
+import type { Session } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
 import { Registry } from '../../util/registry.ts';
 import { isLoss, NAME, TOKEN } from './attributes.ts';
@@ -23,14 +23,14 @@ export class Spans {
   private readonly late: LateSpans = new LateSpans();
 
   constructor(
-    private readonly engine: Engine,
+    private readonly session: Session,
     private readonly tracer: Tracer,
   ) {}
 
-  hold(hold: Followed, template: string): ((end: HoldEnd) => void) | undefined {
+  hold(hold: ObservedHold, template: string): ((end: HoldEnd) => void) | undefined {
     const around = recordedContext();
     if (around === undefined) return undefined;
-    const one = new HoldSpan(this.engine, this.tracer, around, hold, template);
+    const one = new HoldSpan(this.session, this.tracer, around, hold, template);
     traced.add(one);
     return ({ how }) => {
       traced.delete(one);
@@ -58,7 +58,7 @@ export class Spans {
   }
 
   private async nameHolder(span: Span, target: Acquirable): Promise<void> {
-    const holder = await holderOf(this.engine, target).catch(() => undefined);
+    const holder = await holderOf(this.session, target).catch(() => undefined);
     if (holder === undefined || !span.isRecording()) return;
     span.setAttributes({
       'holdfast.holder.process': holder.process,
@@ -70,8 +70,8 @@ export class Spans {
 }
 
 function linkTo({ clientId, fencingToken }: Holder, { key }: Acquirable): SpanContext | undefined {
-  const isIt = ({ engine, hold }: HoldSpan) =>
-    engine.clientId === clientId && hold.fencingToken === fencingToken && hold.target.key === key;
+  const isIt = ({ session, hold }: HoldSpan) =>
+    session.clientId === clientId && hold.fencingToken === fencingToken && hold.target.key === key;
   return traced.all().find(isIt)?.span.spanContext();
 }
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { AcquireTimeoutError, argumentError, QuorumError } from '../../errors.ts';
-import { isPassing } from '../../failure.ts';
+import { isTransient } from '../../failure.ts';
 import type { Patience } from '../patience.ts';
 import type { LostLockError } from './errors.ts';
 import type { Lock } from './lock.ts';
@@ -70,7 +70,7 @@ export function identifierOf(options: LockOptions): string {
 /** Whether trying again may help: others hold the lock, or (with several servers) too few have answered. */
 export function mayPass(error: unknown, isRedlock: boolean): error is Error {
   if (error instanceof AcquireTimeoutError) return true;
-  return isRedlock && (error instanceof QuorumError || isPassing(error));
+  return isRedlock && (error instanceof QuorumError || isTransient(error));
 }
 
 /** How long an acquire that begins now may try. */

@@ -1,6 +1,6 @@
 /** How long an acquire tries, and which errors its `attempts` list. */
 import { AcquireTimeoutError, ClosedError, HoldfastError, QuorumError } from '../../errors.ts';
-import { isPassing } from '../../failure.ts';
+import { isTransient } from '../../failure.ts';
 import type { Patience } from '../patience.ts';
 import type { FullSettings } from './settings.ts';
 
@@ -41,6 +41,7 @@ export function patienceOf(
 /** Whether trying again may help. That includes a closed client, which its owner may connect again. */
 function mayPass(error: unknown): boolean {
   return (
-    [AcquireTimeoutError, ClosedError, QuorumError].some((kind) => error instanceof kind) || isPassing(error)
+    [AcquireTimeoutError, ClosedError, QuorumError].some((kind) => error instanceof kind) ||
+    isTransient(error)
   );
 }

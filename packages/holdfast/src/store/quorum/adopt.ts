@@ -22,7 +22,7 @@ export interface Adoption {
 }
 
 /** Resolves with `busy` if no majority has the detached lease. */
-export function adoptAtAll(
+export function adoptOnAllNodes(
   parts: QuorumParts,
   adoption: Adoption,
   request: AcquireRequest,
@@ -44,7 +44,7 @@ export function adoptAtAll(
       const outcome = outcomeOf(answers);
       return outcome.kind === 'won' && !isWon(answers) ? { ...outcome, kind: 'held' } : outcome;
     },
-    standing: () => ({ rank: 0, isNew: false }),
+    position: () => ({ rank: 0, isNew: false }),
     won: ({ stamp, ttlMs }, answers, startedAt) => {
       const slots = slotted ? slotsOf(answers).slice(0, permits) : undefined;
       return { status: 'granted', fencingToken: stamp, leaseMs: ttlMs, startedAt, slots };
@@ -57,7 +57,7 @@ export function adoptAtAll(
 }
 
 /** Undoes an adoption whose caller has given up, so that the lease can be adopted again. */
-export async function unadoptAtAll(
+export async function unadoptOnAllNodes(
   { quorum, pendingCalls }: QuorumParts,
   undo: Adoption['undo'],
   value: string,
@@ -76,7 +76,7 @@ export async function unadoptAtAll(
  * Called when this process detaches the lease: it leaves the queues of all nodes, and renewals that are in flight no longer top up the
  * lease.
  */
-export async function partAtAll(
+export async function detachOnAllNodes(
   { quorum, pendingCalls, proposals }: QuorumParts,
   release: Rules<Ballot, never>['release'],
   value: string,

@@ -3,7 +3,7 @@
 import { ConnectionError, GivenUpError, type Subject } from '../../errors.ts';
 import { failureError } from '../../failure.ts';
 import type { Clock } from '../../util/clock.ts';
-import { DeadlineError, whatArrivedIsRead } from '../../util/deadline.ts';
+import { afterPendingIo, DeadlineError } from '../../util/deadline.ts';
 import { LazyTimeout, type Timed } from '../../util/lazy-timeout.ts';
 import type { QuorumNode } from './node.ts';
 import { type Answer, spoken } from './votes.ts';
@@ -61,7 +61,7 @@ export class Question<T> implements Timed {
 
   /** @internal */
   timeUp(): void {
-    whatArrivedIsRead(() => this.giveUp());
+    afterPendingIo(() => this.giveUp());
   }
 
   private giveUp(): void {

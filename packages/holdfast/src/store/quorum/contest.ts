@@ -86,14 +86,14 @@ export async function contest<B extends Ballot, V>(
       const { foreign } = outcome;
       if (entry === undefined) return { status: 'busy', remainingMs: outcome.remainingMs, foreign };
       const remainingMs = outcome.kind === 'held' ? outcome.remainingMs : FREE_MS;
-      const standing = rules.standing(answers);
+      const position = rules.position(answers);
       return {
         status: 'queued',
         remainingMs,
         foreign,
         ticket: ticket ?? '',
         serverUs: toUs(calledAt),
-        ...standing,
+        ...position,
       };
     }
     await pause(delay);

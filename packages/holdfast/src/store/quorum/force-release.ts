@@ -14,7 +14,7 @@ export interface Forced {
 }
 
 /** Takes two round trips. A majority has to answer. A lease that only a minority of the nodes has is released there, too. */
-export async function forceReleaseAtAll(
+export async function forceReleaseOnAllNodes(
   quorum: Quorum,
   subject: Subject,
   limits: CallLimits,

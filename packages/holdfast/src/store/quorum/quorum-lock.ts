@@ -16,14 +16,14 @@ import type {
   ReleaseReply,
   StoredLock,
 } from '../store.ts';
-import { adoptAtAll, partAtAll, unadoptAtAll } from './adopt.ts';
+import { adoptOnAllNodes, detachOnAllNodes, unadoptOnAllNodes } from './adopt.ts';
 import { at } from './at.ts';
 import { contest } from './contest.ts';
-import { forceReleaseAtAll } from './force-release.ts';
+import { forceReleaseOnAllNodes } from './force-release.ts';
 import { majorityState } from './majority-state.ts';
 import type { Quorum } from './quorum.ts';
-import { releaseAtAll } from './release.ts';
-import { renewAtAll } from './renew.ts';
+import { releaseOnAllNodes } from './release.ts';
+import { renewOnAllNodes } from './renew.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import {
   type Answer,
@@ -33,7 +33,7 @@ import {
   isYes,
   never,
   outcomeOf,
-  standingOf,
+  positionOf,
   verdict,
 } from './votes.ts';
 
@@ -56,7 +56,7 @@ export class QuorumLock implements StoredLock {
       clockOf: ({ serverUs }) => serverUs,
       decided: (answers) => isDecided(answers, isYes),
       outcome: outcomeOf,
-      standing: (answers) => standingOf(heldVotes(answered(answers)), answers.length),
+      position: (answers) => positionOf(heldVotes(answered(answers)), answers.length),
       won: grantOf,
       said: ({ kind }) => kind,
       release: (i, ...given) => this.voter(i).release(...given),
@@ -82,7 +82,7 @@ export class QuorumLock implements StoredLock {
   }
 
   release(value: string, limits: CallLimits, entry?: QueueEntry, takenMs?: number): Promise<ReleaseReply> {
-    return releaseAtAll(this.parts, this.rules, value, limits, entry, takenMs);
+    return releaseOnAllNodes(this.parts, this.rules, value, limits, entry, takenMs);
   }
 
   adopt(from: HandedOver, request: AcquireRequest, limits: CallLimits): Promise<AcquireReply> {
@@ -91,15 +91,15 @@ export class QuorumLock implements StoredLock {
       slots: [0],
     });
     const adoption = { subject: this, permits: 1, slotted: false, adopt, undo: this.undoes(from) };
-    return adoptAtAll(this.parts, adoption, request, limits);
+    return adoptOnAllNodes(this.parts, adoption, request, limits);
   }
 
   unadopt(from: HandedOver, value: string): Promise<ReleaseReply> {
-    return unadoptAtAll(this.parts, this.undoes(from), value);
+    return unadoptOnAllNodes(this.parts, this.undoes(from), value);
   }
 
   part(value: string, entry: QueueEntry | undefined): Promise<void> {
-    return partAtAll(this.parts, this.rules.release, value, entry);
+    return detachOnAllNodes(this.parts, this.rules.release, value, entry);
   }
 
   /** Undoes an adoption. If the lease was taken over by its identifier, its old value is not known, so it is released instead. */
@@ -115,7 +115,7 @@ export class QuorumLock implements StoredLock {
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const nodeLimits = this.quorum.nodeLimits(limits);
     const renewed = (reply: RenewReply) => reply === 'renewed';
-    const { confirmed, answers } = await renewAtAll(this.parts, value, {
+    const { confirmed, answers } = await renewOnAllNodes(this.parts, value, {
       renew: (i) => this.voter(i).lock.renew(value, ttlMs, nodeLimits, shortens),
       confirmed: (sofar) => verdict(sofar, renewed) || undefined,
       decided: (sofar) => isDecided(sofar, renewed),
@@ -141,7 +141,7 @@ export class QuorumLock implements StoredLock {
   }
 
   async forceRelease(fencingToken: number | undefined, limits: CallLimits): Promise<ReleaseReply> {
-    return await forceReleaseAtAll(this.quorum, this, limits, {
+    return await forceReleaseOnAllNodes(this.quorum, this, limits, {
       valueAt: (i, nodeLimits) => this.voter(i).lock.value(nodeLimits),
       fencingToken,
       release: (i, value, stamp, nodeLimits) => this.voter(i).release(value, stamp, nodeLimits),

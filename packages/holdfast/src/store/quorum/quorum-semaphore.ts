@@ -20,12 +20,12 @@ import type {
   SemaphoreState,
   StoredSemaphore,
 } from '../store.ts';
-import { adoptAtAll, partAtAll, unadoptAtAll } from './adopt.ts';
+import { adoptOnAllNodes, detachOnAllNodes, unadoptOnAllNodes } from './adopt.ts';
 import { at } from './at.ts';
 import { contest } from './contest.ts';
-import { forceReleaseAtAll } from './force-release.ts';
-import { releaseAtAll } from './release.ts';
-import { type Renewal, renewAtAll } from './renew.ts';
+import { forceReleaseOnAllNodes } from './force-release.ts';
+import { releaseOnAllNodes } from './release.ts';
+import { type Renewal, renewOnAllNodes } from './renew.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import {
   chosenSlots,
@@ -40,7 +40,7 @@ import {
   wonSlots,
 } from './slots.ts';
 import { StoredLimits } from './stored-limits.ts';
-import { type Answer, answered, isClear, never, standingOf, verdict } from './votes.ts';
+import { type Answer, answered, isClear, never, positionOf, verdict } from './votes.ts';
 
 export class QuorumSemaphore implements StoredSemaphore {
   readonly kind = 'semaphore';
@@ -82,7 +82,7 @@ export class QuorumSemaphore implements StoredSemaphore {
   }
 
   async forceRelease(fencingToken: number, limits: CallLimits): Promise<ReleaseReply> {
-    return await forceReleaseAtAll(this.parts.quorum, this, limits, {
+    return await forceReleaseOnAllNodes(this.parts.quorum, this, limits, {
       valueAt: (i, nodeLimits) => this.node(i).valueOf(fencingToken, nodeLimits),
       fencingToken,
       release: (i, value, stamp, nodeLimits) => this.node(i).release(value, stamp, 1, nodeLimits),
@@ -132,7 +132,7 @@ class QuorumPermits implements Acquirable {
       clockOf: ({ serverUs }) => serverUs,
       decided: slotsDecided,
       outcome: slotsOutcome,
-      standing: (answers) => standingOf(answered(answers).filter(notAll(permits)), answers.length),
+      position: (answers) => positionOf(answered(answers).filter(notAll(permits)), answers.length),
       won: (ballot, answers, startedAt) => this.won(ballot, answers, startedAt),
       corrected: ({ storedLimits }) => storedLimits.corrected(),
       impossible: (answers) => this.impossible(answers),
@@ -159,22 +159,22 @@ class QuorumPermits implements Acquirable {
   }
 
   release(value: string, limits: CallLimits, entry?: QueueEntry, takenMs?: number): Promise<ReleaseReply> {
-    return releaseAtAll(this.semaphore.parts, this.rules, value, limits, entry, takenMs);
+    return releaseOnAllNodes(this.semaphore.parts, this.rules, value, limits, entry, takenMs);
   }
 
   adopt(from: HandedOver, request: AcquireRequest, limits: CallLimits): Promise<AcquireReply> {
     const { permits, semaphore } = this;
     const adopt = (i: number, ballot: Ballot, its: CallLimits) => semaphore.node(i).adopt(from, ballot, its);
     const adoption = { subject: this, permits, slotted: true, adopt, undo: this.undoes(from) };
-    return adoptAtAll(semaphore.parts, adoption, request, limits);
+    return adoptOnAllNodes(semaphore.parts, adoption, request, limits);
   }
 
   unadopt(from: HandedOver, value: string): Promise<ReleaseReply> {
-    return unadoptAtAll(this.semaphore.parts, this.undoes(from), value);
+    return unadoptOnAllNodes(this.semaphore.parts, this.undoes(from), value);
   }
 
   part(value: string, entry: QueueEntry | undefined): Promise<void> {
-    return partAtAll(this.semaphore.parts, this.rules.release, value, entry);
+    return detachOnAllNodes(this.semaphore.parts, this.rules.release, value, entry);
   }
 
   private undoes(from: HandedOver) {
@@ -197,7 +197,7 @@ class QuorumPermits implements Acquirable {
       topUp: (i, slots) => node(i).topUp(value, ttlMs, slots, quorum.nodeLimits()),
       giveBack: (i) => node(i).release(value, quorum.stamps.next(0), this.permits, quorum.giveBackLimits()),
     };
-    const { confirmed, answers } = await renewAtAll(this.semaphore.parts, value, renewal);
+    const { confirmed, answers } = await renewOnAllNodes(this.semaphore.parts, value, renewal);
     if (confirmed !== undefined) return 'renewed';
     if (answered(answers).length < quorum.majority)
       throw quorum.error(this, answers, (its) => `${its.length} permits`);

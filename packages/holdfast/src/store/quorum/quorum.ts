@@ -1,7 +1,7 @@
 /** The nodes of one instance, which are asked in parallel until a majority has decided. */
 
 import { argumentError, NO_ANSWER, QuorumError, type Subject, WrongTypeError } from '../../errors.ts';
-import { isPassing } from '../../failure.ts';
+import { isTransient } from '../../failure.ts';
 import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';
 import { pause } from '../../util/deadline.ts';
@@ -62,7 +62,7 @@ export class Quorum {
   /** Why there was no majority: the error of a node that will not pass, if there is one; else a `QuorumError` with all reasons. */
   reason<T>(answers: readonly Answer<T>[]): unknown {
     const errors = answers.flatMap((answer) => (answer.state === 'failed' ? [answer.error] : []));
-    return errors.find((error) => !isPassing(error)) ?? this.error(undefined, answers, String);
+    return errors.find((error) => !isTransient(error)) ?? this.error(undefined, answers, String);
   }
 
   /** Before the first call, every node is asked for its `run_id`, and a majority has to answer. Returns `undefined` if that is done. */
@@ -98,7 +98,7 @@ export class Quorum {
   /** Waits before the next try. Throws the error if it will not pass, or the caller's deadline leaves no time for another try. */
   async pauseOrThrow(error: unknown, failures: number, limits: CallLimits): Promise<void> {
     const delay = backoffBefore(limits.deadlineAt - this.clock.now(), failures, RETRY, Math.random());
-    if (!isPassing(error) || delay === undefined) throw error;
+    if (!isTransient(error) || delay === undefined) throw error;
     await pause(delay);
     if (limits.unwanted?.()) throw error;
   }

@@ -13,7 +13,7 @@ import { answered, isDecided, verdict } from './votes.ts';
  * @param value `holderId:fencingToken`, or the holderId alone of a waiter that gives up
  * @param takenMs see `Acquirable.release`
  */
-export async function releaseAtAll<B extends Ballot, V>(
+export async function releaseOnAllNodes<B extends Ballot, V>(
   { quorum, pendingCalls, proposals }: QuorumParts,
   rules: Rules<B, V>,
   value: string,

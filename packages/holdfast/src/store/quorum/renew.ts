@@ -20,7 +20,7 @@ export interface Renewal<T, C> {
  * Resolves when the outcome is certain. Top-ups run in the background, only after a majority has renewed the lease, and not after its
  * release.
  */
-export async function renewAtAll<T, C>(
+export async function renewOnAllNodes<T, C>(
   { quorum, pendingCalls }: QuorumParts,
   value: string,
   renewal: Renewal<T, C>,

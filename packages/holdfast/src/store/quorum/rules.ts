@@ -1,4 +1,4 @@
-/** What `contest` and `releaseAtAll` need to know about a lock, or about the slots of a semaphore. */
+/** What `contest` and `releaseOnAllNodes` need to know about a lock, or about the slots of a semaphore. */
 
 import type { Subject } from '../../errors.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
@@ -7,7 +7,7 @@ import type { AcquireReply, CallLimits, ReleaseReply } from '../store.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import type { Proposals } from './proposals.ts';
 import type { Quorum } from './quorum.ts';
-import type { Answer, Outcome, Standing } from './votes.ts';
+import type { Answer, Outcome, QueuePosition } from './votes.ts';
 
 /** What all locks and semaphores of one instance share. */
 export interface QuorumParts {
@@ -30,7 +30,7 @@ export interface Rules<B extends Ballot, V> {
   clockOf(vote: V): number | undefined;
   decided(answers: readonly Answer<V>[], ballot: B): boolean;
   outcome(answers: readonly Answer<V>[], ballot: B): Outcome;
-  standing(answers: readonly Answer<V>[]): Standing;
+  position(answers: readonly Answer<V>[]): QueuePosition;
   /** The reply for an attempt that won. */
   won(ballot: B, answers: readonly Answer<V>[], startedAt: number): AcquireReply;
   said(vote: V): string;

@@ -105,13 +105,13 @@ function heldByMajority(votes: readonly Vote[], majority: number) {
   return undefined;
 }
 
-export interface Standing {
+export interface QueuePosition {
   readonly rank: number;
   readonly isNew: boolean;
 }
 
 /** The waiter's rank: the smallest number such that at a majority of the nodes, no more waiters than that stand in front of it. */
-export function standingOf(places: readonly Standing[], nodes: number): Standing {
+export function positionOf(places: readonly QueuePosition[], nodes: number): QueuePosition {
   const majority = majorityOf(nodes);
   const ranks = places.map(({ rank }) => rank).sort((a, b) => a - b);
   const rank = ranks[Math.min(majority, ranks.length) - 1] ?? 0;

@@ -42,7 +42,7 @@ end
 return replies`;
 
 /** The scripts whose calls may travel together, as one script. Made once for all instances. */
-export class Joinable {
+export class Batchable {
   readonly body: string;
   private sha: string | undefined;
   private readonly numbers: ReadonlyMap<Script, number>;
@@ -82,7 +82,7 @@ interface Waiting {
 }
 
 /** The promises that it returns reject with a `DeadlineError` when their limit is over. */
-export class Outgoing {
+export class Batcher {
   private waiting: Waiting[] = [];
   private unanswered = 0;
   /** True if the server has the joined script, as far as we know. It forgets its scripts when it restarts. */
@@ -91,7 +91,7 @@ export class Outgoing {
 
   constructor(
     private readonly client: Client,
-    private readonly joinable: Joinable,
+    private readonly batchable: Batchable,
   ) {
     this.apart = client.cluster;
   }
@@ -133,7 +133,7 @@ export class Outgoing {
 
   /** How many calls a joined script call may contain, if it has a call of this script; 0 if it has to be sent alone. */
   private most(script: Script): number {
-    return this.apart || this.unanswered === 0 ? 0 : this.joinable.most(script);
+    return this.apart || this.unanswered === 0 ? 0 : this.batchable.most(script);
   }
 
   /** @internal */
@@ -186,12 +186,12 @@ export class Outgoing {
     const args = [''];
     let plan = '';
     for (const call of calls) {
-      plan += digit(this.joinable.numberOf(call.script)) + digit(call.keys.length) + digit(call.args.length);
+      plan += digit(this.batchable.numberOf(call.script)) + digit(call.keys.length) + digit(call.args.length);
       keys.push(...call.keys);
       args.push(...call.args);
     }
     args[0] = plan;
-    const command = this.known ? this.joinable.bySha(keys, args) : byBody(this.joinable.body, keys, args);
+    const command = this.known ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
     this.send(command)
       .then((replies) => this.answered(replies as readonly [done: unknown, reply: unknown][], calls))
       .catch((error) => this.failed(error, calls));
@@ -230,8 +230,8 @@ function openTransaction(): Error {
 }
 
 /** One function for all turns of the event loop, so that none has to make a closure. */
-function flush(outgoing: Outgoing): void {
-  outgoing.flush();
+function flush(batcher: Batcher): void {
+  batcher.flush();
 }
 
 function bySha(sha: string, keys: readonly string[], args: readonly string[]): Command {

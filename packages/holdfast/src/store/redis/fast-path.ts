@@ -23,7 +23,7 @@ import type { LockKeys } from '../../protocol/keys.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { Limit } from '../../util/deadline.ts';
 import type { AcquireReply, AcquireRequest, CallLimits, GrantedReply } from '../store.ts';
-import type { Alone, Outgoing } from './batcher.ts';
+import type { Alone, Batcher } from './batcher.ts';
 
 /** The two clocks may drift apart by this much without the stamp overtaking the server. */
 const DRIFT = 1 / 1000;
@@ -54,7 +54,7 @@ const KNOWN_MS = 5 * 60_000;
 /** How many names one map remembers; there are two maps. */
 const MAX_KNOWN = 10_000;
 
-export class PlainPair {
+export class FastPath {
   /** Names whose fence exists. For other names the two commands would fail, and cost a round trip before the script. */
   private known = new Map<string, number>();
   /** The names of earlier grants. When `known` is full, it replaces this map: to remove names one by one would cost more than everything else here. */
@@ -69,7 +69,7 @@ export class PlainPair {
 
   constructor(
     private readonly client: Client,
-    private readonly outgoing: Outgoing,
+    private readonly batcher: Batcher,
     private readonly clock: Clock,
     private readonly commandTimeoutMs: number,
   ) {
@@ -139,7 +139,7 @@ export class PlainPair {
       const pair = client.sendPair?.(...pairOf(keys, offer));
       if (pair !== undefined) whenBoth(pair, resolve, reject);
     };
-    return this.outgoing.together(scripts.take, [keys.lock, keys.fence], offered(offer), alone, limit);
+    return this.batcher.together(scripts.take, [keys.lock, keys.fence], offered(offer), alone, limit);
   }
 
   /** @returns `TAKEN`; or the value of the lock, if somebody holds it; or `undefined` if a script has to decide */

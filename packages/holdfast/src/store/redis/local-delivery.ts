@@ -15,7 +15,7 @@ export interface Served {
   readonly handed: ReleaseReply;
 }
 
-export class Neighbours {
+export class LocalDelivery {
   private events: Listener | undefined;
 
   constructor(private readonly client: Client) {}

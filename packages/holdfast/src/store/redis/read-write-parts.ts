@@ -63,8 +63,8 @@ export class Side extends Part implements StoredSide {
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
-    const standing = [this.whole.member(entry, this.letter), ticket, String(QUEUE_TTL_MS)];
-    const args = [holderId, this.letter, String(ttlMs), ...standing];
+    const position = [this.whole.member(entry, this.letter), ticket, String(QUEUE_TTL_MS)];
+    const args = [holderId, this.letter, String(ttlMs), ...position];
     const reply = await this.whole.asked(scripts.readWriteAcquire, args, limits, late);
     return reply as AcquireReply;
   }
@@ -115,8 +115,8 @@ export class Upgrade extends Part {
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
-    const standing = [String(this.numberOf(holderId)), this.member(entry), String(QUEUE_TTL_MS)];
-    const args = [...halves(this.value), ...standing];
+    const position = [String(this.numberOf(holderId)), this.member(entry), String(QUEUE_TTL_MS)];
+    const args = [...halves(this.value), ...position];
     const reply = await this.whole.asked(scripts.readWriteUpgrade, args, limits, late);
     if (reply !== undefined) return reply;
     if (entry !== undefined) await this.whole.serve(limits);

@@ -21,8 +21,8 @@ import {
   type Reserved,
   type StoredLock,
 } from '../store.ts';
-import type { PlainPair } from './fast-path.ts';
-import type { Neighbours } from './local-delivery.ts';
+import type { FastPath } from './fast-path.ts';
+import type { LocalDelivery } from './local-delivery.ts';
 import type { RedisGuard } from './redis-guard.ts';
 import { grantedReply, QUEUE_TTL_MS, queuedReply, reservedReply, rows, texts } from './replies.ts';
 import type { Call, ScriptRunner } from './script-runner.ts';
@@ -36,12 +36,12 @@ export class RedisLock implements StoredLock {
 
   constructor(
     readonly runner: ScriptRunner,
-    readonly pair: PlainPair,
+    readonly fastPath: FastPath,
     readonly keys: LockKeys,
     private readonly channelOf: (mainKey: string) => string,
     private readonly kindInQueue: EntryKind,
     private readonly guarded: RedisGuard,
-    private readonly neighbours: Neighbours,
+    private readonly localDelivery: LocalDelivery,
   ) {
     this.name = keys.name;
     this.key = keys.lock;
@@ -58,7 +58,7 @@ export class RedisLock implements StoredLock {
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
-    const taking = request.crowded ? undefined : this.pair.take(this.keys, request, limits, late);
+    const taking = request.contended ? undefined : this.fastPath.take(this.keys, request, limits, late);
     if (taking === undefined) return await this.acquireByScript(request, limits, late);
     // If only the first command succeeded, the lock is set with a token that does not count. A script call that does not join the queue corrects
     // that. One that joins would find its own holderId, and take it for a hand-off.
@@ -80,7 +80,7 @@ export class RedisLock implements StoredLock {
       request.holderId,
       String(request.ttlMs),
       member,
-      request.ticket ?? (request.crowded || this.pair.isKnown(this.keys) ? '' : 'new'),
+      request.ticket ?? (request.contended || this.fastPath.isKnown(this.keys) ? '' : 'new'),
       String(QUEUE_TTL_MS),
     ];
     const lateGrant = (raw: unknown) => {
@@ -101,20 +101,20 @@ export class RedisLock implements StoredLock {
     takenMs = 0,
     stamp?: string,
   ): Promise<ReleaseReply> {
-    const { neighbours } = this;
+    const { localDelivery } = this;
     const args = [value];
-    if (neighbours.wait || entry !== undefined || stamp !== undefined || takenMs > 0)
-      args.push(neighbours.wait ? this.channel : '', entry === undefined ? '' : this.member(entry));
+    if (localDelivery.wait || entry !== undefined || stamp !== undefined || takenMs > 0)
+      args.push(localDelivery.wait ? this.channel : '', entry === undefined ? '' : this.member(entry));
     if (stamp !== undefined || takenMs > 0) args.push(stamp ?? '');
     if (takenMs > 0) args.push(String(takenMs));
     const isPlain = entry === undefined && stamp === undefined && takenMs === 0;
-    const next = isPlain ? neighbours.next(this.key) : undefined;
+    const next = isPlain ? localDelivery.next(this.key) : undefined;
     if (next !== undefined) args.push('', '', this.member(next));
-    if (!neighbours.wait) return this.handOver(args, { limits, subject: this });
+    if (!localDelivery.wait) return this.handOver(args, { limits, subject: this });
     const late = (reply: unknown) => void this.heard(String(reply));
     const handOver = (its: CallLimits) => this.handOver(args, { limits: its, subject: this, late });
     // Over a quorum, the other nodes answer even if this answer is lost.
-    return stamp === undefined ? neighbours.hear(limits, handOver) : handOver(limits);
+    return stamp === undefined ? localDelivery.hear(limits, handOver) : handOver(limits);
   }
 
   private async handOver(args: readonly string[], call: Call): Promise<ReleaseReply> {
@@ -130,7 +130,7 @@ export class RedisLock implements StoredLock {
   /** An answer of several words is a grant to a waiter of this process. */
   private heard(reply: string): ReleaseReply | 'more' {
     if (!reply.includes(' ')) return reply as ReleaseReply | 'more';
-    this.neighbours.tell(this.channel, [reply]);
+    this.localDelivery.tell(this.channel, [reply]);
     return 'given';
   }
 
@@ -231,9 +231,9 @@ export class RedisLock implements StoredLock {
 
   /** Learns the server's clock from a token: a new token is the time of its grant, unless the clock has been set back. */
   learn(reply: AcquireReply): void {
-    if (isGrant(reply)) this.pair.knows(this.key);
-    if (reply.status === 'granted') this.pair.learn(reply.fencingToken);
-    if (reply.status === 'queued') this.pair.learn(reply.serverUs);
+    if (isGrant(reply)) this.fastPath.knows(this.key);
+    if (reply.status === 'granted') this.fastPath.learn(reply.fencingToken);
+    if (reply.status === 'queued') this.fastPath.learn(reply.serverUs);
   }
 }
 
@@ -245,11 +245,11 @@ function adoptReply([status = '', ...rest]: readonly string[]): AcquireReply {
 export function acquireReply(reply: unknown): AcquireReply {
   const [status = '', ...rest] = texts(reply);
   if (status === 'granted' || status === 'yours') return grantedReply(status, rest);
-  const [remainingMs, foreign, ...standing] = rest;
+  const [remainingMs, foreign, ...position] = rest;
   const inTheWay = {
     remainingMs: Number(remainingMs),
     foreign: foreign !== '0',
-    namesake: foreign === '2',
+    keyCollision: foreign === '2',
   };
-  return status === 'queued' ? queuedReply(inTheWay, standing) : { status: 'busy', ...inTheWay };
+  return status === 'queued' ? queuedReply(inTheWay, position) : { status: 'busy', ...inTheWay };
 }

@@ -21,7 +21,7 @@ import {
   type StoredSide,
 } from '../store.ts';
 import type { Script } from './batcher.ts';
-import type { Neighbours, Served } from './local-delivery.ts';
+import type { LocalDelivery, Served } from './local-delivery.ts';
 import { halves, Side, Upgrade } from './read-write-parts.ts';
 import { behind, PAGE, rows, sharedReply, texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';
@@ -44,7 +44,7 @@ export class RedisReadWrite implements StoredReadWrite {
     private readonly runner: ScriptRunner,
     private readonly keys: ReadWriteKeys,
     private readonly channelOf: (mainKey: string) => string,
-    private readonly neighbours: Neighbours,
+    private readonly localDelivery: LocalDelivery,
   ) {
     this.name = keys.name;
   }
@@ -132,7 +132,7 @@ export class RedisReadWrite implements StoredReadWrite {
 
   /** Runs a script that gives a lease back and serves the queue. If the queue is too long for one call, the rest is served afterwards. */
   async serving(script: Script, args: readonly string[], limits: CallLimits): Promise<Served> {
-    const served = await this.neighbours.served(this.channel, limits, (own, its, late) =>
+    const served = await this.localDelivery.served(this.channel, limits, (own, its, late) =>
       this.run(script, [...args, own], its, late),
     );
     if (!served.isAll) await this.serve(limits);

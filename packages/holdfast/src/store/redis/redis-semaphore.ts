@@ -24,7 +24,7 @@ import {
   type StoredSemaphore,
 } from '../store.ts';
 import type { Script } from './batcher.ts';
-import type { Neighbours } from './local-delivery.ts';
+import type { LocalDelivery } from './local-delivery.ts';
 import { behind, PAGE, QUEUE_TTL_MS, reservedReply, rows, sharedReply, texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';
 import { adoptShared, type Run, unadoptShared } from './shared-adoption.ts';
@@ -39,7 +39,7 @@ export class RedisSemaphore implements StoredSemaphore {
     private readonly keys: SemaphoreKeys,
     readonly rules: SemaphoreRules,
     private readonly channelOf: (mainKey: string) => string,
-    private readonly neighbours: Neighbours,
+    private readonly localDelivery: LocalDelivery,
   ) {
     this.name = keys.name;
   }
@@ -95,8 +95,10 @@ export class RedisSemaphore implements StoredSemaphore {
   }
 
   async giveBack(args: readonly string[], limits: CallLimits): Promise<ReleaseReply> {
-    const { status, isAll, handed } = await this.neighbours.served(this.channel, limits, (own, its, late) =>
-      this.run(scripts.semaphoreRelease, [...args, own], its, late),
+    const { status, isAll, handed } = await this.localDelivery.served(
+      this.channel,
+      limits,
+      (own, its, late) => this.run(scripts.semaphoreRelease, [...args, own], its, late),
     );
     if (!isAll) await this.serve(limits);
     return status === 'expired' ? 'expired' : handed;

@@ -15,9 +15,9 @@ import type {
   StoredReadWrite,
   StoredSemaphore,
 } from '../store.ts';
-import { Joinable, Outgoing } from './batcher.ts';
-import { PlainPair } from './fast-path.ts';
-import { Neighbours } from './local-delivery.ts';
+import { Batchable, Batcher } from './batcher.ts';
+import { FastPath } from './fast-path.ts';
+import { LocalDelivery } from './local-delivery.ts';
 import { RedisGuard } from './redis-guard.ts';
 import { RedisLock } from './redis-lock.ts';
 import { RedisWaits } from './redis-waits.ts';
@@ -26,7 +26,7 @@ import { ScriptRunner } from './script-runner.ts';
 /** A process's card outlives its last lease by at most this. */
 const CARD_TTL_MS = 3_600_000;
 
-const JOINABLE = new Joinable([scripts.renew], [scripts.take, scripts.acquire, scripts.release]);
+const BATCHABLE = new Batchable([scripts.renew], [scripts.take, scripts.acquire, scripts.release]);
 
 export interface RedisStoreOptions {
   readonly client: Client;
@@ -40,7 +40,7 @@ export interface RedisStoreOptions {
 export class RedisStore implements Store {
   protected readonly client: Client;
   protected readonly runner: ScriptRunner;
-  private readonly pair: PlainPair;
+  private readonly fastPath: FastPath;
   protected readonly rules: KeyRules;
   private readonly clientId: string;
 
@@ -48,21 +48,21 @@ export class RedisStore implements Store {
   doubt: Promise<void> | undefined;
   readonly waits: RedisWaits;
   private readonly guarded: RedisGuard;
-  protected readonly neighbours: Neighbours;
+  protected readonly localDelivery: LocalDelivery;
 
   constructor(
     { client, clock, prefix, clientId, commandTimeoutMs, minReplicas }: RedisStoreOptions,
-    joinable = JOINABLE,
+    batchable = BATCHABLE,
   ) {
     if (minReplicas > 0 && (client.cluster || client.sendPair === undefined)) throw notWithReplicas();
     this.minReplicas = minReplicas;
     this.client = client;
     this.clientId = clientId;
     this.rules = { prefix, clientPrefix: client.keyPrefix };
-    const outgoing = new Outgoing(client, joinable);
-    this.neighbours = new Neighbours(client);
-    this.runner = new ScriptRunner(client, outgoing, clock, commandTimeoutMs);
-    this.pair = new PlainPair(client, outgoing, clock, commandTimeoutMs);
+    const batcher = new Batcher(client, batchable);
+    this.localDelivery = new LocalDelivery(client);
+    this.runner = new ScriptRunner(client, batcher, clock, commandTimeoutMs);
+    this.fastPath = new FastPath(client, batcher, clock, commandTimeoutMs);
     this.waits = new RedisWaits(this.runner, this.rules);
     this.guarded = new RedisGuard(this.runner, this.rules, client.cluster);
   }
@@ -112,7 +112,7 @@ export class RedisStore implements Store {
   }
 
   listen(events: Listener): Promise<Subscriber> {
-    return this.neighbours.listen(events);
+    return this.localDelivery.listen(events);
   }
 
   /** Does what a hand-off does, from within a script, because some services refuse just that. */
@@ -158,12 +158,12 @@ export class RedisStore implements Store {
     const kind = entryKind(this.client.cluster, quorum);
     return new RedisLock(
       this.runner,
-      this.pair,
+      this.fastPath,
       lockKeys(name, this.rules),
       this.channelOf,
       kind,
       this.guarded,
-      this.neighbours,
+      this.localDelivery,
     );
   }
 

@@ -54,8 +54,8 @@ export class RedisVoter {
 
   async vote(ballot: Ballot, limits: CallLimits): Promise<Vote> {
     const { lock } = this;
-    if (ballot.plain && ballot.entry === undefined && lock.pair.canTake(lock.keys)) {
-      const found = await lock.pair.read(this.take(ballot, limits), ballot.holderId);
+    if (ballot.plain && ballot.entry === undefined && lock.fastPath.canTake(lock.keys)) {
+      const found = await lock.fastPath.read(this.take(ballot, limits), ballot.holderId);
       if (found !== undefined) return found === TAKEN ? YES : heldBy(found);
       if (limits.unwanted?.()) throw new GivenUpError(lock);
     }
@@ -64,7 +64,7 @@ export class RedisVoter {
     const args = [holderId, String(ttlMs), String(stamp), member, ticket, String(QUEUE_TTL_MS)];
     const call = { limits, subject: lock };
     const vote = voteOf(texts(await lock.runner.script(scripts.vote, lock.scriptKeys, args, call)));
-    if (vote.kind === 'yes') lock.pair.knows(lock.key);
+    if (vote.kind === 'yes') lock.fastPath.knows(lock.key);
     return vote;
   }
 

@@ -23,17 +23,17 @@ export function queuedReply(
   inTheWay: { readonly remainingMs: number; readonly foreign: boolean },
   [ticket = '', rank, isNew, serverUs]: readonly string[],
 ): AcquireReply {
-  const standing = { ticket, rank: Number(rank), isNew: isNew === '1', serverUs: Number(serverUs) };
-  return { status: 'queued', ...inTheWay, ...standing };
+  const position = { ticket, rank: Number(rank), isNew: isNew === '1', serverUs: Number(serverUs) };
+  return { status: 'queued', ...inTheWay, ...position };
 }
 
 /** For semaphores and read-write locks: a grant, or the waiter's place in the queue; `undefined` if the answer is neither. */
 export function sharedReply(status: string, rest: readonly string[]): AcquireReply | undefined {
   if (status === 'granted' || status === 'yours') return grantedReply(status, rest);
-  const [remainingMs, ...standing] = rest;
+  const [remainingMs, ...position] = rest;
   const inTheWay = { remainingMs: Number(remainingMs), foreign: false };
   if (status === 'busy') return { status, ...inTheWay };
-  return status === 'queued' ? queuedReply(inTheWay, standing) : undefined;
+  return status === 'queued' ? queuedReply(inTheWay, position) : undefined;
 }
 
 export function reservedReply(reply: unknown): Reserved {

@@ -9,7 +9,7 @@ import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';
 import { type Limit, pause } from '../../util/deadline.ts';
 import type { CallLimits } from '../store.ts';
-import { byBody, type Outgoing, type Script } from './batcher.ts';
+import { type Batcher, byBody, type Script } from './batcher.ts';
 
 /** Every command gets at least this long for its answer, even if the process was busy or the wait is nearly over. */
 const LEAST_MS = 20;
@@ -44,16 +44,16 @@ export class ScriptRunner {
 
   constructor(
     private readonly client: Client,
-    private readonly outgoing: Outgoing,
+    private readonly batcher: Batcher,
     private readonly clock: Clock,
     private readonly commandTimeoutMs: number,
   ) {}
 
   /** One round trip if the server knows the script. Otherwise two, or one for scripts with `once`. */
   script(script: Script, keys: readonly string[], args: readonly string[], call: Call): Promise<unknown> {
-    const { outgoing } = this;
-    const bySha: Send = (limit) => outgoing.call(script, keys, args, limit);
-    const withBody: Send = (limit) => outgoing.send(byBody(script.body, keys, args), limit);
+    const { batcher } = this;
+    const bySha: Send = (limit) => batcher.call(script, keys, args, limit);
+    const withBody: Send = (limit) => batcher.send(byBody(script.body, keys, args), limit);
     const known = script.once && this.loadedAt(keys[0] ?? '');
     if (known === undefined || known.has(script)) return this.untilAnswered(bySha, call, keys, withBody);
     // If the client keeps the order, the next calls on this connection reach the server after this one.
@@ -76,7 +76,7 @@ export class ScriptRunner {
   }
 
   command(command: Command, call: Call): Promise<unknown> {
-    return this.untilAnswered((limit) => this.outgoing.send(command, limit), call, command.keys);
+    return this.untilAnswered((limit) => this.batcher.send(command, limit), call, command.keys);
   }
 
   /** Limits for one of several calls, each of which may take as long as a command. */
