@@ -159,6 +159,8 @@ export interface HandedOver {
   readonly value: string;
   /** Of a semaphore that has them. */
   readonly slots: readonly number[];
+  /** The lease has expired if no more than this is left of it on the server. Default 0. */
+  readonly cooldownMs?: number | undefined;
 }
 
 /** A guarded call: the lease's value, the call's number among those of the lease, and how long the server keeps the lease beyond its end. */
