@@ -9,9 +9,8 @@ const GRACE_MS = 50;
 export async function close(context: Context, drainMs: number): Promise<void> {
   const { session, waiters } = context;
   if (drainMs > 0 && !session.closed) await drain(context, drainMs);
-  session.closed = true;
+  session.shutDown('closed');
   session.running.giveUp();
-  waiters.evacuate();
   const ending = Promise.all(session.leases.all().map((lease) => lease.end('closed'))).then(() =>
     session.idle(),
   );
@@ -22,9 +21,8 @@ export async function close(context: Context, drainMs: number): Promise<void> {
 }
 
 /** From now on only callers that hold something may acquire more, since a running function may need that to finish. */
-async function drain({ session, waiters }: Context, drainMs: number): Promise<void> {
-  session.draining = true;
-  waiters.evacuate(({ within }) => within.length === 0);
+async function drain({ session }: Context, drainMs: number): Promise<void> {
+  session.shutDown('draining');
   // The function of a `use` whose lease has just arrived begins in this turn, and counts as running.
   await new Promise(setImmediate);
   await atMost(drainMs, session.running.none());

@@ -3,9 +3,8 @@
  * adds the rest.
  */
 
-import { assertTurns } from './acquire/cohort/queue.ts';
-import type { Context } from './acquire/context.ts';
-import { Waiters } from './acquire/waiters.ts';
+import { assertTurns } from './acquire/cohort/cohorts.ts';
+import { Context } from './acquire/context.ts';
 import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
 import { close } from './close.ts';
@@ -27,7 +26,6 @@ import {
 } from './options.ts';
 import { Lock } from './primitives/lock.ts';
 import { newClientId } from './protocol/holder-id.ts';
-import { Heartbeat } from './session/heartbeat.ts';
 import { Session } from './session/session.ts';
 import { RedisStore } from './store/redis/redis-store.ts';
 import type { Store } from './store/store.ts';
@@ -79,10 +77,8 @@ export class HoldfastLocks implements AsyncDisposable {
     const clock = monotonicClock;
     const store = open(client, { clock, prefix, clientId, commandTimeoutMs, minReplicas });
     assertTurns(settings, store.lock('any'));
-    const session = new Session(store, clock, clientId, new Events(), commandTimeoutMs);
-    session.template = options?.template;
-    const heartbeat = new Heartbeat(session, options?.label);
-    this.#parts = { context: { session, waiters: new Waiters(session), heartbeat }, settings };
+    const session = new Session(store, clock, clientId, new Events(), commandTimeoutMs, options?.template);
+    this.#parts = { context: new Context(session, options?.label), settings };
   }
 
   /**

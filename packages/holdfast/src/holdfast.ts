@@ -19,7 +19,8 @@ import {
   withLeaseOptions,
 } from './options.ts';
 import { adopt } from './primitives/adoption.ts';
-import { type AllPart, LockSet } from './primitives/lock-set.ts';
+import { LockSet } from './primitives/lock-set.ts';
+import type { AllPart } from './primitives/lock-set-parts.ts';
 import { ReadWrite } from './primitives/read-write.ts';
 import { Semaphore } from './primitives/semaphore.ts';
 import { CompleteStore } from './store/complete-store.ts';
@@ -95,16 +96,17 @@ export class Holdfast extends HoldfastLocks {
 
   /**
    * Takes over a lease that another process has detached (`lease.detach()`). This process renews and releases it from now on. The result is
-   * of the kind that was detached (`Lease`, `SemaphoreLease`, `WriteLease`, …). One round trip.
+   * of the kind that was detached (`Lease`, `SemaphoreLease`, `WriteLease`, …). One round trip, or two if it was detached for longer than `ttlMs`.
    * @param text what `detach()` returned. It works once: the server replaces the holderId and raises the fencing token in one step.
-   * @param options default: those of this instance
+   * @param options default: those of this instance. `minHoldMs` and `cooldownMs` of the detached lease still apply. With an explicit `waitMs`, it
+   *   outlasts an outage for that long instead of `commandTimeoutMs`.
    *
    * Rejects with a `NotAdoptedError` if there is no such lease any more, and with a `TypeError` if the text is not from `detach()` or this
    * instance has another prefix. Otherwise it rejects as `acquire` does, and the text can be used again.
    */
   async adopt(text: string, options?: LeaseOptions): Promise<Lease> {
     checkLeaseOptions(options);
-    return await adopt(this.#context, text, withLeaseOptions(this.#settings, options));
+    return await adopt(this.#context, text, this.#settings, options);
   }
 
   /**
@@ -124,7 +126,7 @@ export class Holdfast extends HoldfastLocks {
     const { session } = this.#context;
     const stored = session.store.lock(checkName(name));
     session.assertOpen(stored);
-    return inspect(session, stored);
+    return inspect(this.#context, stored);
   }
 }
 

@@ -62,7 +62,8 @@ export type {
   UpgradeOptions,
 } from './options.ts';
 export type { Lock } from './primitives/lock.ts';
-export type { AllPart, LockSet } from './primitives/lock-set.ts';
+export type { LockSet } from './primitives/lock-set.ts';
+export type { AllPart } from './primitives/lock-set-parts.ts';
 export type { ReadWrite, ReadWriteSide } from './primitives/read-write.ts';
 export type { ReadWriteLease, UpgradeableLease, WriteLease } from './primitives/read-write-lease.ts';
 export type { Semaphore } from './primitives/semaphore.ts';

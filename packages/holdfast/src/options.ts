@@ -61,7 +61,7 @@ export interface LockOptions extends LeaseOptions, TurnOptions {
   /**
    * With `true`, a caller that holds the lock already (it runs inside of its `use`, or names the lease in `within`) gets another lease at
    * once, without a round trip. Both have the same fencing token, and the lock is released with the last of them. Default false: such a caller
-   * would wait for itself, and gets a `DeadlockError`.
+   * would wait for itself, and gets a `DeadlockError`. Inner calls that run in parallel do not exclude each other.
    */
   readonly reentrant?: boolean | undefined;
 }

@@ -61,6 +61,17 @@ function forbiddenImports({ module, imports }: File): string[] {
   return imports.filter((target) => isForbidden(layerOf(target))).map((target) => `${module} → ${target}`);
 }
 
+function cyclesIn(files: readonly File[]): string[] {
+  const unvisited = new Map(files.map(({ module, imports }) => [module, imports]));
+  const visit = (module: string, path: readonly string[]): string[] => {
+    if (path.includes(module)) return [[...path.slice(path.indexOf(module)), module].join(' → ')];
+    const imports = unvisited.get(module) ?? [];
+    unvisited.delete(module);
+    return imports.flatMap((target) => visit(target, [...path, module]));
+  };
+  return files.flatMap(({ module }) => visit(module, []));
+}
+
 describe('layers', () => {
   const files = sources(SRC).map(read);
 
@@ -74,6 +85,16 @@ describe('layers', () => {
     ['clients/ioredis', 'holdfast'],
   ])('rejects an import from %s to %s', (module, target) => {
     expect(forbiddenImports({ module, imports: [target] })).toEqual([`${module} → ${target}`]);
+  });
+
+  it('there is no import cycle, not even of types', () => {
+    expect(cyclesIn(files)).toEqual([]);
+    expect(
+      cyclesIn([
+        { module: 'a', imports: ['b'] },
+        { module: 'b', imports: ['a'] },
+      ]),
+    ).toEqual(['a → b → a']);
   });
 
   it('the library imports nothing but itself and node, its integrations also what they are for', () => {

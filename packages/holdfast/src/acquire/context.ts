@@ -1,9 +1,20 @@
-import type { Heartbeat } from '../session/heartbeat.ts';
+/** The parts of one Holdfast instance that every primitive needs. */
+import { Heartbeat } from '../session/heartbeat.ts';
 import type { Session } from '../session/session.ts';
-import type { Waiters } from './waiters.ts';
+import { Cohorts } from './cohort/cohorts.ts';
+import { Waiters } from './waiters.ts';
 
-export interface Context {
-  readonly session: Session;
+export class Context {
   readonly waiters: Waiters;
+  readonly cohorts: Cohorts;
   readonly heartbeat: Heartbeat;
+
+  constructor(
+    readonly session: Session,
+    label: string | undefined,
+  ) {
+    this.waiters = new Waiters(session, (key) => this.cohorts.successors.next(key));
+    this.cohorts = new Cohorts(session, this.waiters);
+    this.heartbeat = new Heartbeat(session, label);
+  }
 }

@@ -1,4 +1,4 @@
-/** Remembers what has kept an acquire from its lease: other holders, or failures. The error at its end says which. Most acquires never need this. */
+/** Remembers what has kept an acquire from its lease: other holders, or failures. The error at its end says which. */
 import { AcquireTimeoutError, type Subject } from '../errors.ts';
 import { failureOfAll } from '../failure.ts';
 
@@ -36,10 +36,10 @@ export class Obstacles {
 
   /**
    * The error is an `AcquireTimeoutError` if the last answer was that others hold the lock, even if there were failures in the last moments.
-   * @param held whether others are known to be in the way
    */
-  timeoutError(subject: Subject, now: number, waitedMs: number, held = this.refused): unknown {
-    if (held && now - this.failingSince <= FAILING_MS) return new AcquireTimeoutError(subject, waitedMs);
+  timeoutError(subject: Subject, now: number, waitedMs: number): unknown {
+    if (this.refused && now - this.failingSince <= FAILING_MS)
+      return new AcquireTimeoutError(subject, waitedMs);
     return failureOfAll(this.lastError, subject, waitedMs);
   }
 }

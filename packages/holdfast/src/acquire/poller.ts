@@ -3,10 +3,8 @@
  * waiter asks: if the lock is free, the server then serves the whole queue, and each ask keeps the queue from expiring.
  */
 
-import type { QueueEntry } from '../protocol/grant.ts';
 import type { Acquirable } from '../store/store.ts';
 import type { Clock } from '../util/clock.ts';
-import { NextHere } from './next-here.ts';
 import { nextPollMs, pollAfterFailureMs } from './poll-delay.ts';
 import type { QueuePosition, Waiter } from './waiter.ts';
 
@@ -27,7 +25,6 @@ const KEPT_MS = 1_000;
 
 export class Poller {
   private readonly waiters = new Set<Waiter>();
-  private readonly nextHere = new NextHere();
   private timer: NodeJS.Timeout | undefined;
   private dueAt = Number.POSITIVE_INFINITY;
   private round = 0;
@@ -47,29 +44,23 @@ export class Poller {
   /** Adds a waiter whose first ask was answered. */
   add(waiter: Waiter): void {
     this.waiters.add(waiter);
-    if (!waiter.joined || waiter.position === undefined) void this.ask(waiter);
-    else this.stands(waiter, waiter.position);
+    if (!waiter.joined || waiter.seen === undefined) void this.ask(waiter);
+    else this.stands(waiter, waiter.seen.position);
   }
 
   remove(waiter: Waiter): void {
-    const askedForAll = waiter.asking && waiter === this.first;
+    const askedForAll = waiter.inFlight && waiter === this.first;
     this.waiters.delete(waiter);
-    if (waiter.leaseMs !== undefined) this.nextHere.got(waiter, this.clock.now());
     if (this.waiters.size === 0) this.stop();
-    else if (waiter.leaseMs !== undefined) this.progressed(waiter.leaseMs);
+    else if (waiter.grant !== undefined) this.progressed(waiter.grant.leaseMs);
     // It gave up while it was asking, and the answer would have set the next timer.
     else if (askedForAll) this.schedule(0);
   }
 
-  /** The waiter that gets the lock when this process releases it, instead of the first one in the server's queue. */
-  get next(): QueueEntry | undefined {
-    return this.nextHere.choose(this.first);
-  }
-
   /** Asks for this waiter now, or as soon as its current ask is answered. */
   askAnew(waiter: Waiter): void {
-    waiter.doubt();
-    if (!waiter.asking) void this.ask(waiter);
+    waiter.invalidate();
+    if (!waiter.inFlight) void this.ask(waiter);
   }
 
   /** For when messages may have been missed, or the queue may have been lost. */
@@ -84,7 +75,7 @@ export class Poller {
   askFront(): void {
     const [, second] = this.waiters;
     for (const waiter of this.waiters)
-      if ((waiter === second || this.isInFront(waiter)) && !waiter.asking) void this.ask(waiter);
+      if ((waiter === second || this.isInFront(waiter)) && !waiter.inFlight) void this.ask(waiter);
   }
 
   /** Asks now if the next ask is due within `ms` and no message can reach this process. */
@@ -98,24 +89,25 @@ export class Poller {
     this.dueAt = Number.POSITIVE_INFINITY;
   }
 
-  private get first(): Waiter | undefined {
+  get first(): Waiter | undefined {
     return this.waiters.values().next().value;
   }
 
   private isInFront(waiter: Waiter): boolean {
-    return waiter === this.first || waiter.request.target.goesFirst === true;
+    return waiter === this.first || waiter.target.goesFirst === true;
   }
 
   private async ask(waiter: Waiter): Promise<void> {
-    const { joined: hadJoined, seenAt } = waiter;
-    const position = await waiter.ask();
-    if (waiter.settled) return this.served(waiter);
-    if (position === undefined) return this.scheduleRetry();
-    // `doubt()` was called in the meantime, and this answer may be older than the reason for it.
+    const before = waiter.joined ? waiter.seen : undefined;
+    const hasPosition = await waiter.poll();
+    if (waiter.state === 'settled') return this.served(waiter);
+    if (!hasPosition || waiter.seen === undefined) return this.scheduleRetry();
+    // It was invalidated in the meantime, and this reply may be older than the reason.
     if (!waiter.joined) return this.ask(waiter);
+    const { position } = waiter.seen;
     this.stands(waiter, position);
-    // It had been dropped from the queue, so the queue was lost or a release passed it over. The other waiters may have been dropped, too.
-    if (hadJoined && position.isNew) this.placeLost(waiter, seenAt);
+    // The queue was lost, or a release has skipped it. The other waiters may have been dropped, too.
+    if (before !== undefined && position.isNew) this.placeLost(waiter, before.at);
   }
 
   private stands(waiter: Waiter, position: QueuePosition): void {
@@ -127,11 +119,11 @@ export class Poller {
    * The waiter got its lease by asking, not by a message. The queue may have been lost together with those behind it, which would then wait in
    * vain. So the next waiter asks.
    */
-  private served({ leaseMs, wasOffered }: Waiter): void {
+  private served({ grant, offer }: Waiter): void {
     const { first } = this;
-    if (leaseMs === undefined || wasOffered || first === undefined) return;
+    if (grant === undefined || offer !== undefined || first === undefined) return;
     this.round = 0;
-    if (!first.asking) void this.ask(first);
+    if (!first.inFlight) void this.ask(first);
   }
 
   private placeLost(asked: Waiter, seenAt: number): void {
@@ -151,7 +143,7 @@ export class Poller {
     if (asked !== this.first) return;
     const since = this.clock.now() - KEPT_MS;
     for (const waiter of this.waiters)
-      if (waiter !== asked && waiter.startedAt > since && !waiter.asking) void this.ask(waiter);
+      if (waiter !== asked && waiter.startedAt > since && !waiter.inFlight) void this.ask(waiter);
   }
 
   private scheduleFrom(position: QueuePosition): void {

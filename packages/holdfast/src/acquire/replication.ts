@@ -7,43 +7,35 @@ import { ServerRefusedError, type Subject } from '../errors.ts';
 import type { Granted } from '../protocol/grant.ts';
 import { validUntil } from '../protocol/validity.ts';
 import type { Session } from '../session/session.ts';
-import type { Acquirable } from '../store/store.ts';
-import { unlessAborted } from '../util/abort.ts';
+import type { Request } from './request.ts';
 
-export interface Replicated {
-  readonly session: Session;
-  readonly target: Acquirable;
-  readonly signal: AbortSignal | undefined;
-  readonly ttlMs: number;
+export function needsConfirmation({ store }: Session, { turn }: Granted): boolean {
+  // A further local turn uses a lease that has been confirmed.
+  return (store.minReplicas > 0 || store.doubt !== undefined) && turn === undefined;
 }
 
-/**
- * The replicas get a third of the ttl or of the command timeout, whichever is less.
- * @returns the grant if it was confirmed; otherwise it is given back
- */
-export async function confirmed(replicated: Replicated, grant: Granted): Promise<Granted> {
-  const { session, target, signal } = replicated;
-  try {
-    await unlessAborted(signal, () => confirm(replicated));
-    if (validUntil(grant.startedAt, grant.leaseMs) > session.clock.now()) return grant;
-    throw notReplicated(target, 'the lease was over before it was known to be confirmed');
-  } catch (error) {
-    void session.undo(target, `${grant.holderId}:${grant.fencingToken}`);
-    throw error;
-  }
+/** Rejects if the grant must not be used, or the request is cancelled. */
+export function confirm(session: Session, request: Request, grant: Granted): Promise<void> {
+  return new Promise((resolve, reject) => {
+    request.onCancel(reject);
+    check(session, request, grant).then(resolve, reject);
+  });
 }
 
-async function confirm({ session, target, ttlMs }: Replicated): Promise<void> {
-  const { store, commandTimeoutMs } = session;
+async function check(session: Session, { target, ttlMs }: Request, grant: Granted): Promise<void> {
+  const { store, commandTimeoutMs, clock } = session;
+  const { minReplicas } = store;
   // The same error, but with the name of this lock.
   await store.doubt?.catch(() => store.assertUsable(target));
-  if (store.minReplicas === 0) return;
-  const replicas = await session.replicas.acknowledged(Math.min(ttlMs, commandTimeoutMs) / 3);
-  if (replicas < store.minReplicas)
+  const replicas =
+    minReplicas === 0 ? 0 : await session.replicas.acknowledged(Math.min(ttlMs, commandTimeoutMs) / 3);
+  if (replicas < minReplicas)
     throw notReplicated(
       target,
-      `${replicas} of ${store.minReplicas} replicas confirmed the lease in time, so it was given back`,
+      `${replicas} of ${minReplicas} replicas confirmed the lease in time, so it was given back`,
     );
+  if (validUntil(grant.startedAt, grant.leaseMs) <= clock.now())
+    throw notReplicated(target, 'the lease was over before it was known to be confirmed');
 }
 
 function notReplicated(subject: Subject, what: string): ServerRefusedError {

@@ -1,37 +1,35 @@
-/** Takes over a lock or permits that are held under the same `identifier`, for work that starts again after a crash. */
+/** Acquiring by replacing an existing lease: a detached one, or one that is held under the same `identifier`. */
+import type { Acquirable, HandedOver } from '../store/store.ts';
+import { type Obtain, obtainGrant } from './acquire.ts';
+import { cooling } from './cooldown.ts';
+import { waiterFor } from './waiter.ts';
 
-import type { Lease } from '../lease/lease.ts';
-import type { Acquirable } from '../store/store.ts';
-import { tryOnce, type Wanted } from './acquire.ts';
+const NO_LEASE = { status: 'busy', remainingMs: -1, foreign: false } as const;
 
-/**
- * Acquires the lock if it is free or held under this identity. Resolves with `undefined` if somebody else holds it. One round trip if it is
- * free, else two.
- * @param cooled adds the lock's `minHoldMs` and `cooldownMs` to a target
- */
-export async function takeOver(
-  wanted: Wanted<Lease>,
-  identity: string,
-  stored: Acquirable,
-  cooled: (target: Acquirable) => Acquirable,
-): Promise<Lease | undefined> {
-  return (await tryOnce(wanted)) ?? (await takeHeld(wanted, identity, stored, cooled));
+/** The same target, but its `acquire` replaces the lease `from`. */
+export function replacing(stored: Acquirable, from: HandedOver): Acquirable {
+  const acquire: Acquirable['acquire'] = async (request, limits, late) =>
+    (await stored.adopt?.(from, request, limits, late)) ?? NO_LEASE;
+  return Object.create(stored, { acquire: { value: acquire } });
 }
 
-/** The same, but only if it is held under this identity. One round trip. */
-export async function takeHeld<L>(
-  wanted: Wanted<L>,
-  identity: string,
-  stored: Acquirable,
-  cooled: (target: Acquirable) => Acquirable,
-): Promise<L | undefined> {
-  const from = { value: identity, slots: [] };
-  const acquire: Acquirable['acquire'] = async (request, limits, late) =>
-    (await stored.adopt?.(from, request, limits, late)) ?? {
-      status: 'busy',
-      remainingMs: -1,
-      foreign: false,
+/** Takes over the lease that is held under the request's identity, unless it has expired and is cooling down. One round trip. */
+export function takeHeld(stored: Acquirable, cooldownMs = 0): Obtain {
+  return ({ session }, request) => {
+    const from = {
+      value: request.details.identity as string,
+      slots: [],
+      cooldownMs: request.target.cooldownMs,
     };
-  const target = cooled(Object.create(stored, { acquire: { value: acquire } }));
-  return await tryOnce({ ...wanted, target });
+    const target = cooling(replacing(stored, from), request.settings, session.clock, cooldownMs);
+    return waiterFor(session, request, undefined, target).start();
+  };
+}
+
+/** Takes the lock if it is free, else takes it over, else waits for it, all within one deadline. */
+export function takeFreeOrHeld(stored: Acquirable, cooldownMs: number): Obtain {
+  return async (context, request) =>
+    (await waiterFor(context.session, request).start()) ??
+    (await takeHeld(stored, cooldownMs)(context, request)) ??
+    (request.queues ? await obtainGrant(context, request) : undefined);
 }

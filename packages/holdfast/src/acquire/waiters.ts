@@ -3,24 +3,20 @@
  * wait depends on messages, because a timer for each name asks the server as well (`Poller`).
  */
 
-import { ClosedError, rangeError, ServerRefusedError, withoutSecrets } from '../errors.ts';
+import { ServerRefusedError, withoutSecrets } from '../errors.ts';
 import { classify } from '../failure.ts';
-import type { Granted } from '../protocol/grant.ts';
+import type { QueueEntry } from '../protocol/grant.ts';
 import { type GrantMessage, type Message, parseMessage } from '../protocol/wire-format.ts';
 import type { Session } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
-import { LocalTurns } from './cohort/queue.ts';
 import { Poller } from './poller.ts';
 import { ServerClocks } from './server-clocks.ts';
 import { SubscriberConnection } from './subscriber-connection.ts';
-import { Waiter, type WaitRequest, type Waits } from './waiter.ts';
+import type { Waiter, WaiterHost } from './waiter.ts';
 
 /** A grant may arrive after its wait has ended, or because of an old entry in the queue. For this long after a wait, such a grant is given back. */
 const REMEMBER_MS = 60_000;
 const MAX_REMEMBERED = 10_000;
-/** A program with more waits than this at once has a fault. */
-const MAX_WAITERS = 100_000;
-const TOO_MANY = `more than ${MAX_WAITERS} waits at once in one process; bound them, or use tryAcquire`;
 /** A lock that somebody waited for this recently is probably taken again. */
 const RECENT_MS = 1_000;
 /** Groups that no message reaches ask together if they are due within so many ms of each other. */
@@ -30,13 +26,10 @@ const UNHEARD_MS = 1_500;
 /** The same if no failure is known. */
 const SILENT_MS = 3_000;
 
-export class Waiters implements Waits {
+export class Waiters implements WaiterHost {
   readonly clocks = new ServerClocks();
-  readonly turns = new LocalTurns((waiter) => this.poller(waiter.request.target).add(waiter));
   /** The waiters, by holderId. */
   private readonly waiters = new Map<string, Waiter>();
-  /** How many acquires are under way, including those whose first ask is not answered yet. */
-  private entered = 0;
   /** Messages that arrived before the answer to the waiter's first ask, by holderId; the oldest first. */
   private readonly early = new Map<string, Message>();
   private readonly pollers = new Map<string, Poller>();
@@ -48,14 +41,14 @@ export class Waiters implements Waits {
   /** Why messages did not arrive, the last time that happened. */
   private unheardReason: unknown;
 
-  constructor(private readonly session: Session) {
-    session.waitingHere = (subject) =>
-      this.turns
-        .waitersOf(subject)
-        .map(({ waitedMs, request }) => ({ waitedMs, permits: request.target.permits ?? 1 }));
+  /** @param next the waiter of this process that a release by this process should prefer */
+  constructor(
+    private readonly session: Session,
+    next: (key: string) => QueueEntry | undefined,
+  ) {
     this.connection = new SubscriberConnection(session, {
       message: (text) => this.hear(text),
-      next: (key) => this.pollers.get(key)?.next,
+      next,
       heard: (channel) => {
         this.unheardReason = undefined;
         for (const poller of this.pollersOn(channel)) poller.askFront();
@@ -68,49 +61,32 @@ export class Waiters implements Waits {
   }
 
   /** Whether another caller of this process waits for the same lock, or did a moment ago. */
-  expectsWaiting({ key }: Acquirable): boolean {
+  isContended({ key }: Acquirable): boolean {
     const lastWait = this.lastWaits.get(key);
     return (
       this.pollers.has(key) || (lastWait !== undefined && this.session.clock.now() - lastWait < RECENT_MS)
     );
   }
 
-  /** Begins an acquire that may have to wait. */
-  enter(request: WaitRequest): Waiter {
-    if (this.entered >= MAX_WAITERS) throw rangeError(TOO_MANY);
-    this.entered++;
-    return new Waiter(this.session, request, this);
-  }
-
-  /** Waits for the grant, after the first ask has found others in the way. Rejects with the error that ended the wait. */
-  wait(waiter: Waiter, signals: readonly (AbortSignal | undefined)[]): Promise<Granted> {
-    const { holderId, request } = waiter;
+  /** Adds a waiter whose first request has not got the lease. */
+  add(waiter: Waiter): void {
+    const { holderId, target } = waiter;
     this.connection.entered();
     this.waiters.set(holderId, waiter);
-    // A release may have been unable to tell it.
-    if (waiter.begunUnheard && this.isHeard(request.target.channel)) waiter.doubt();
-    const granted = waiter.wait(signals);
-    // `close()` was called in the meantime, and has ended only the waits that it found.
-    if (!waiter.isAdmitted) this.end(waiter);
-    if (!waiter.settled && !request.line?.keeps(waiter)) this.poller(request.target).add(waiter);
+    // A release may have been unable to notify it.
+    if (waiter.beganUnsubscribed && this.isSubscribed(target.channel)) waiter.invalidate();
+    this.poller(target).add(waiter);
     const early = this.early.get(holderId);
     if (early !== undefined) this.tell(waiter, early);
-    return granted;
   }
 
-  /** Ends the waits that `which` selects; all by default. */
-  evacuate(which: (request: WaitRequest) => boolean = () => true): void {
-    for (const waiter of [...this.waiters.values()]) if (which(waiter.request)) this.end(waiter);
+  pollerOf(key: string): Poller | undefined {
+    return this.pollers.get(key);
   }
 
   async close(): Promise<void> {
     await this.connection.close();
     for (const notes of [this.past, this.lastWaits, this.early]) notes.clear();
-  }
-
-  private end(waiter: Waiter): void {
-    const { target } = waiter.request;
-    waiter.giveUp(new ClosedError('this Holdfast instance was closed during the wait', target));
   }
 
   private poller(target: Acquirable): Poller {
@@ -128,7 +104,7 @@ export class Waiters implements Waits {
     return poller;
   }
 
-  isHeard(channel: string): boolean {
+  isSubscribed(channel: string): boolean {
     return this.connection.hears(channel);
   }
 
@@ -169,12 +145,12 @@ export class Waiters implements Waits {
 
   private tell(waiter: Waiter, message: Message): void {
     this.early.delete(waiter.holderId);
-    if (message.kind === 'grant') waiter.hear(message.grant);
-    else this.askAgain(waiter);
+    if (message.kind === 'grant') waiter.receive(message.grant);
+    else this.pollAgain(waiter);
   }
 
-  askAgain(waiter: Waiter): void {
-    this.pollers.get(waiter.request.target.key)?.askAnew(waiter);
+  pollAgain(waiter: Waiter): void {
+    this.pollers.get(waiter.target.key)?.askAnew(waiter);
   }
 
   /** Gives back a grant whose wait is over, unless it is the grant that ended the wait. */
@@ -186,16 +162,13 @@ export class Waiters implements Waits {
     return [...this.pollers.values()].filter(({ target }) => target.channel === channel);
   }
 
-  left(waiter: Waiter): void {
-    this.entered--;
-    waiter.request.line?.left(waiter);
+  remove(waiter: Waiter, wasQueued: boolean): void {
     // An acquire that got its lease at once has left nothing behind.
-    if (!waiter.waits && waiter.acceptedToken !== undefined) return;
-    if (waiter.hasAsked) this.remember(waiter);
-    if (!waiter.waits) return;
+    if (wasQueued || waiter.grant === undefined) this.remember(waiter);
+    if (!wasQueued) return;
     this.waiters.delete(waiter.holderId);
     this.connection.left();
-    const { key } = waiter.request.target;
+    const { key } = waiter.target;
     const poller = this.pollers.get(key);
     poller?.remove(waiter);
     if (poller?.size === 0) this.pollers.delete(key);
@@ -207,9 +180,9 @@ export class Waiters implements Waits {
     remember(this.lastWaits, key, this.session.clock.now());
   }
 
-  private remember({ holderId, request, acceptedToken }: Waiter): void {
+  private remember({ holderId, target, grant }: Waiter): void {
     const now = this.session.clock.now();
-    this.past.set(holderId, { target: request.target, token: acceptedToken, until: now + REMEMBER_MS });
+    this.past.set(holderId, { target, token: grant?.fencingToken, until: now + REMEMBER_MS });
     for (const [oldest, { until }] of this.past) {
       if (until > now && this.past.size <= MAX_REMEMBERED) break;
       this.past.delete(oldest);

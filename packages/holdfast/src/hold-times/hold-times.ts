@@ -32,7 +32,8 @@ export class HoldTimes {
     const now = session.clock.now();
     this.turnAt = now + PERIOD_MS;
     this.tellAt = now + FIRST_TOLD_MS;
-    session.measured = (hold, end) => this.ended(hold, end);
+    const ended = (end: HoldEnd, hold: ObservedHold) => this.ended(hold, end);
+    session.observe({ holdBegan: () => ended });
     session.events.on('waited', (event) => this.waited(event));
   }
 

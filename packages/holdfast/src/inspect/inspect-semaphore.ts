@@ -2,9 +2,8 @@
 
 import type { WaitLink } from '../errors.ts';
 import { type ProcessCard, processInfosOf } from '../session/process-info.ts';
-import type { Session } from '../session/session.ts';
 import type { StoredSemaphore } from '../store/store.ts';
-import { withLocalWaiters } from './local-waiters.ts';
+import { type Inspector, withLocalWaiters } from './local-waiters.ts';
 import { waitsFor } from './waits-for.ts';
 
 export interface SemaphoreInspection {
@@ -66,14 +65,15 @@ export interface SemaphoreWaiter {
 }
 
 export async function inspectSemaphore(
-  session: Session,
+  inspector: Inspector,
   semaphore: StoredSemaphore,
 ): Promise<SemaphoreInspection> {
+  const { session, cohorts } = inspector;
   const { serverUs, limit, held, ...seen } = await semaphore.inspect(session.limits());
-  const { waiters, queueLength } = withLocalWaiters(session, semaphore, seen);
+  const { waiters, queueLength } = withLocalWaiters(inspector, semaphore, seen);
   const leases = seen.leases.filter(({ clientId }) => clientId !== '');
   const cooling = seen.leases.filter(({ clientId }) => clientId === '');
-  const here = session.passedOnOf(semaphore);
+  const here = cohorts.turnsOf(semaphore);
   const ids = [...leases, ...waiters].map(({ clientId }) => clientId);
   const [cardFor, waits] = await Promise.all([
     processInfosOf(session, ids),

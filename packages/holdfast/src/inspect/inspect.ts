@@ -2,9 +2,8 @@
 
 import type { WaitLink } from '../errors.ts';
 import { type ProcessCard, processInfosOf } from '../session/process-info.ts';
-import type { Session } from '../session/session.ts';
 import type { LockState, StoredLock } from '../store/store.ts';
-import { withLocalWaiters } from './local-waiters.ts';
+import { type Inspector, withLocalWaiters } from './local-waiters.ts';
 import { waitsFor } from './waits-for.ts';
 
 export interface Inspection {
@@ -46,13 +45,14 @@ export interface LockWaiter {
   readonly waitedMs: number;
 }
 
-export async function inspect(session: Session, lock: StoredLock): Promise<Inspection> {
+export async function inspect(inspector: Inspector, lock: StoredLock): Promise<Inspection> {
+  const { session, cohorts } = inspector;
   const seen = await lock.inspect(session.limits());
   const held = seen.state !== 'free';
   const isCooling = seen.state === 'ours' && seen.clientId === '';
   const known = seen.state === 'ours' && !isCooling ? seen : undefined;
-  const turn = session.passedOnOf(lock).find(({ firstToken }) => firstToken === known?.fencingToken);
-  const { waiters, queueLength } = withLocalWaiters(session, lock, seen);
+  const turn = cohorts.turnsOf(lock).find(({ firstToken }) => firstToken === known?.fencingToken);
+  const { waiters, queueLength } = withLocalWaiters(inspector, lock, seen);
   const ids = waiters.map(({ clientId }) => clientId);
   const [cards, waits] = await Promise.all([
     processInfosOf(session, known === undefined ? ids : [known.clientId, ...ids]),

@@ -1,6 +1,8 @@
 /** The text of a detached lease, with all that another process needs to adopt it. Format 1. */
+
 import { argumentError, quote, type Subject } from '../errors.ts';
 import { checkName } from '../options.ts';
+import type { Hold } from './hold.ts';
 
 export interface Detached extends Subject {
   /** Its main key on the server. An instance with another prefix would look for another key, so `adopt` refuses the text there. */
@@ -8,12 +10,22 @@ export interface Detached extends Subject {
   /** `holderId:fencingToken`. A secret: whoever knows it can take over the lease. */
   readonly lease: string;
   readonly cooldownMs: number;
+  /** For how long it was detached. Texts of 1.0.0 have neither this nor `minHold`. */
+  readonly ttlMs?: number | undefined;
+  readonly minHold?: MinHold | undefined;
   /** For a semaphore. */
   readonly permits: number;
   /** For a semaphore with `slots`; else empty. */
   readonly slots: readonly number[];
   /** For a read-write lock. */
   readonly mode: 'read' | 'upgradeable' | 'write';
+}
+
+interface MinHold {
+  readonly ms: number;
+  readonly from: 'grant' | 'release';
+  /** How long the lease had been held when it was detached. */
+  readonly heldMs: number;
 }
 
 const FORMAT = 1;
@@ -25,6 +37,21 @@ const NO_TEXT = 'adopt: expected the text that lease.detach() gave';
 
 /** `parseDetached` has defaults for the other fields. */
 type Told = Pick<Detached, 'kind' | 'name' | 'key' | 'lease'> & { readonly cooldownMs: number | undefined };
+
+/** What the adopter has to know of the hold's options. Warns of those that do not carry over as one might expect. */
+export function termsOf(hold: Hold, ttlMs: number | undefined): Pick<Detached, 'ttlMs' | 'minHold'> {
+  const { session, target, settings } = hold;
+  const { minHoldMs: ms, minHoldFrom: from } = settings;
+  const heldMs = Math.floor(session.clock.now() - hold.receivedAt);
+  if (settings.maxHoldMs !== undefined)
+    session.warnIgnored(target, 'maxHoldMs does not carry over to an adopted lease; pass it to adopt()');
+  if (ttlMs !== undefined && from === 'grant' && ms - heldMs > ttlMs)
+    session.warnIgnored(
+      target,
+      'the ttlMs of detach() is less than the rest of minHoldMs, so the lease can be adopted until that is over',
+    );
+  return { ttlMs: ttlMs ?? hold.ttlMs, minHold: ms > 0 ? { ms, from, heldMs } : undefined };
+}
 
 export function detachedText(lease: Told): string {
   return JSON.stringify({ holdfast: FORMAT, ...lease });
@@ -45,7 +72,8 @@ export function parseDetached(text: unknown): Detached {
     typeof key === 'string' &&
     typeof lease === 'string' &&
     /^hf1-[\w-]+\.[\w-]+:\d{1,16}$/.test(lease) &&
-    [cooldownMs, permits].every(isWhole) &&
+    [cooldownMs, permits, fields.ttlMs ?? 0].every(isWhole) &&
+    (fields.minHold === undefined || isMinHold(fields.minHold)) &&
     Array.isArray(slots) &&
     slots.every(isWhole) &&
     MODES.includes(mode);
@@ -68,6 +96,11 @@ function fieldsOf(text: string): Record<string, unknown> | undefined {
   } catch {
     return undefined;
   }
+}
+
+function isMinHold(value: unknown): boolean {
+  const { ms, from, heldMs } = Object(value) as Partial<MinHold>;
+  return isWhole(ms) && isWhole(heldMs) && (from === 'grant' || from === 'release');
 }
 
 function isWhole(value: unknown): boolean {

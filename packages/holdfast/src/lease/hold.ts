@@ -8,7 +8,7 @@ import { isTransient } from '../failure.ts';
 import type { LeaseSettings } from '../options.ts';
 import type { Granted, QueueEntry, ReleaseOutcome } from '../protocol/grant.ts';
 import type { Guarded } from '../protocol/guard.ts';
-import type { HoldEnd, ObservedHold } from '../session/observer.ts';
+import type { HoldEnd, HoldEnded, ObservedHold } from '../session/observer.ts';
 import type { Endable, Session } from '../session/session.ts';
 import type { Acquirable, ReleaseReply } from '../store/store.ts';
 import { looksFirst } from '../util/abort.ts';
@@ -23,12 +23,13 @@ export interface HoldReference {
   hold: Hold | undefined;
 }
 
-/** Shared by all holds, since there may be very many. */
-const NOBODY: readonly never[] = [];
-
 export class Hold implements Endable, ObservedHold {
   fencingToken: number;
   place = -1;
+  /** True while `all()` waits for its other parts. Nobody has worked under it, so `minHoldMs` does not apply, and a drain does not admit it. */
+  isProvisional = false;
+  /** When this process learned of the grant. */
+  readonly receivedAt: number;
   /** The value on the server: `holderId:fencingToken`. With `localTurns`, the token in it is that of the first caller. */
   readonly value: string;
   readonly holderId: string;
@@ -48,13 +49,13 @@ export class Hold implements Endable, ObservedHold {
   /** Made with the first call of `guard()`. */
   private guards: GuardQueue | undefined;
   /** `undefined` once they have been called. */
-  private followers: readonly ((end: HoldEnd) => void)[] | undefined;
+  private observers: readonly (HoldEnded | undefined)[] | undefined;
 
   constructor(
     readonly session: Session,
     readonly target: Acquirable,
     granted: Granted,
-    settings: LeaseSettings,
+    readonly settings: LeaseSettings,
   ) {
     const { fencingToken, startedAt } = granted.turn ?? granted;
     this.fencingToken = fencingToken;
@@ -62,6 +63,7 @@ export class Hold implements Endable, ObservedHold {
     this.value = `${granted.holderId}:${granted.fencingToken}`;
     this.entry = granted.entry;
     this.startedAt = startedAt;
+    this.receivedAt = session.clock.now();
     this.waitedMs = granted.waitedMs ?? 0;
     const endsAt = startedAt + (settings.maxHoldMs ?? Number.POSITIVE_INFINITY);
     const watch = {
@@ -75,7 +77,7 @@ export class Hold implements Endable, ObservedHold {
     target.began?.(this.value);
     this.watchdog = new Watchdog(watch, session.clock, session.renewals, () => this.watched());
     session.leases.add(this);
-    this.followers = session.followers.length > 0 ? session.followers.map((follow) => follow(this)) : NOBODY;
+    this.observers = session.observers.map((observer) => observer.holdBegan?.(this));
     session.reconnects.start();
   }
 
@@ -122,9 +124,9 @@ export class Hold implements Endable, ObservedHold {
     return this.guards.run(commands);
   }
 
-  /** Called if nobody has worked under this hold: then `minHoldMs` need not keep the lock taken after its release. */
-  unused(): void {
-    this.target.began?.(undefined);
+  /** For an adopted lease, which may last longer on the server than its ttl. */
+  shortenToTtl(): Promise<RenewOutcome> {
+    return this.watchdog.shortenToTtl();
   }
 
   /** Makes `close({ drainMs })` wait for the release of this hold, as it does for the functions of `use`. */
@@ -243,19 +245,18 @@ export class Hold implements Endable, ObservedHold {
     this.whyLost = new LeaseLostError(this.target, reason);
     this.abort?.abort(this.whyLost);
     this.onLost?.();
-    if (reason === 'lost') this.session.forgotten();
+    if (reason === 'lost') this.session.suspectDataLoss();
     this.session.events.emit('lost', () => ({ ...this.nameAndToken(), heldMs: this.heldMs(), reason }));
     this.over(reason, this.heldMs());
   }
 
   /** Tells the observers once that the hold is over. Only the first call counts, since a lost lease is released as well. */
   private over(how: HoldEnd['how'], heldMs: number, leftMs = 0): void {
-    const { followers, session } = this;
-    if (followers === undefined) return;
-    this.followers = undefined;
+    const { observers } = this;
+    if (observers === undefined) return;
+    this.observers = undefined;
     const end = { how, heldMs, leftMs };
-    session.measured?.(this, end);
-    for (const ended of followers) ended(end);
+    for (const ended of observers) ended?.(end, this);
   }
 
   /** Earlier `guard()` calls finish first, unless the lease is lost: then the server refuses them anyway. */
@@ -270,6 +271,7 @@ export class Hold implements Endable, ObservedHold {
     const askedAt = clock.now();
     const { validUntil } = this.watchdog;
     const limits = this.session.trackResends(deadlineAt);
+    if (this.isProvisional) this.target.began?.(undefined);
     // Send the release before everything else: a waiter is waiting for it.
     const replying = this.session.release(this.target, this.value, this.entry, limits);
     this.ended();

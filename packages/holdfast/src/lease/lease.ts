@@ -4,7 +4,7 @@ import { argumentError, type LeaseLostError } from '../errors.ts';
 import { checkDetachOptions, checkTtlMs, type DetachOptions } from '../options.ts';
 import type { ReleaseOutcome } from '../protocol/grant.ts';
 import { checkGuarded, type GuardedCommand } from '../protocol/guard.ts';
-import { detachedText } from './detached.ts';
+import { detachedText, termsOf } from './detached.ts';
 import type { Hold } from './hold.ts';
 import type { RenewOutcome } from './watchdog.ts';
 
@@ -135,11 +135,19 @@ export class Lease implements AsyncDisposable {
     const ttlMs = checkDetachOptions(options, this.#hold.target.kind);
     if (this.#released !== undefined)
       throw argumentError('detach: this lease has been released or handed over');
-    const { target, value } = this.#hold;
-    const { kind, name, key, cooldownMs } = target;
-    this.#hold.detach(ttlMs);
-    this.#released = this.#hold.leave();
-    return detachedText({ kind, name, key, lease: value, cooldownMs, ...this.shown() });
+    const hold = this.#hold;
+    const { kind, name, key, cooldownMs } = hold.target;
+    hold.detach(ttlMs);
+    this.#released = hold.leave();
+    return detachedText({
+      kind,
+      name,
+      key,
+      lease: hold.value,
+      cooldownMs,
+      ...termsOf(hold, ttlMs),
+      ...this.shown(),
+    });
   }
 
   toJSON(): object {

@@ -128,6 +128,11 @@ export class Watchdog implements Renewing, Timed {
     return this.renews ? this.renewNow() : this.verify();
   }
 
+  shortenToTtl(): Promise<RenewOutcome> {
+    this.mustShorten = true;
+    return this.renewNow();
+  }
+
   /** Sets the expiry for the process that adopts the lease. This is the last renewal. */
   handOver(ttlMs = this.ttlMs): Promise<RenewReply> {
     const watched = this.watched();

@@ -73,8 +73,8 @@ export const scripts = {
     once: true,
   },
   semaphoreTurnsRenew: {
-    sha: '65a8fcc769f3d6026f8770423677214d73af2575',
-    body: "local time = redis.call('time')\nlocal nowUs = time[1] * 1000000 + time[2]\nlocal member = ARGV[1] .. ' ' .. ARGV[2]\nlocal lease = redis.call('zmscore', KEYS[1], member, '=' .. ARGV[1], '#token')\nif not lease[1] or tonumber(lease[1]) <= nowUs or tonumber(lease[2]) ~= -ARGV[3] then return 'expired' end\nlocal first = 1 - (lease[3] or lease[2])\nlocal last = string.format('%.0f', first + ARGV[5] - 1)\nredis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))\nredis.call('zadd', KEYS[1], math.max(nowUs + ARGV[4] * 1000, lease[1]), member, '-' .. last, '#token')\nreturn string.format('%.0f', first)",
+    sha: '398a53b64ccc988a09b498b956868d7294356bd5',
+    body: "local time = redis.call('time')\nlocal nowUs = time[1] * 1000000 + time[2]\nlocal member = ARGV[1] .. ' ' .. ARGV[2]\nlocal lease = redis.call('zmscore', KEYS[1], member, '=' .. ARGV[1], '#token', '#held', '#limit')\nif not lease[1] or tonumber(lease[1]) <= nowUs or tonumber(lease[2]) ~= -ARGV[3] then return 'expired' end\nif tonumber(lease[4]) > tonumber(lease[5]) then return 'lost' end\nlocal first = 1 - (lease[3] or lease[2])\nlocal last = string.format('%.0f', first + ARGV[5] - 1)\nredis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))\nredis.call('zadd', KEYS[1], math.max(nowUs + ARGV[4] * 1000, lease[1]), member, '-' .. last, '#token')\nreturn string.format('%.0f', first)",
     once: true,
   },
   slotsAdopt: {

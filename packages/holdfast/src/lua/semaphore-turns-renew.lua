@@ -5,12 +5,13 @@
 -- ARGV[3] token
 -- ARGV[4] ttlMs
 -- ARGV[5] tokens    how many
--- Returns the first of them, or 'expired' (nobody's)
+-- Returns the first of them, 'expired' (nobody's), or 'lost' (the limit has been lowered, so no further turn may begin)
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 local member = ARGV[1] .. ' ' .. ARGV[2]
-local lease = redis.call('zmscore', KEYS[1], member, '=' .. ARGV[1], '#token')
+local lease = redis.call('zmscore', KEYS[1], member, '=' .. ARGV[1], '#token', '#held', '#limit')
 if not lease[1] or tonumber(lease[1]) <= nowUs or tonumber(lease[2]) ~= -ARGV[3] then return 'expired' end
+if tonumber(lease[4]) > tonumber(lease[5]) then return 'lost' end
 local first = 1 - (lease[3] or lease[2])
 local last = string.format('%.0f', first + ARGV[5] - 1)
 -- In this order: a server without memory refuses a ZADD, but not behind another write of the same script.

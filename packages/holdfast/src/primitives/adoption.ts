@@ -1,72 +1,97 @@
-/**
- * Takes over a lease that another process has detached. It works like an acquire that replaces the detached lease's value on the server by
- * a new one.
- */
-import { tryOnce, type Wanted } from '../acquire/acquire.ts';
+/** Adopts a lease that another process has detached: an acquire that replaces the lease's value on the server. */
+import { acquire, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
+import { replacing } from '../acquire/take-over.ts';
 import { NotAdoptedError } from '../errors.ts';
 import { assertSameKey, type Detached, parseDetached } from '../lease/detached.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import { SemaphoreLease } from '../lease/semaphore-lease.ts';
-import type { LeaseSettings } from '../options.ts';
+import { type LeaseOptions, type LeaseSettings, withLeaseOptions } from '../options.ts';
 import type { Granted } from '../protocol/grant.ts';
+import { tokenIn } from '../protocol/holder-id.ts';
 import type { Acquirable } from '../store/store.ts';
 import { ReadWriteLease, UpgradeableLease, WriteLease } from './read-write-lease.ts';
 
-type Adopted = Pick<Wanted<Lease>, 'target' | 'lease'>;
+/** A token may lag behind the server's time of its grant by this much. */
+const TOKEN_LAG_MS = 100;
 
-export async function adopt(context: Context, text: unknown, settings: LeaseSettings): Promise<Lease> {
-  const detached = parseDetached(text);
-  const { session, waiters, heartbeat } = context;
-  const { target, lease } = adoptedBy(context, detached, settings);
-  assertSameKey(detached, target.key);
-  session.assertOpen(target, []);
-  heartbeat.renew();
-  const wanted = { session, waiters, target, settings, signal: undefined, within: [], lease };
-  const adopted = await tryOnce(wanted);
-  if (adopted === undefined) throw new NotAdoptedError(target);
-  Lease.holdOf(adopted).isWork();
-  return adopted;
+interface Kind {
+  readonly stored: Acquirable;
+  toLease(target: Acquirable, granted: Granted, settings: LeaseSettings): Lease;
 }
 
-function adoptedBy(context: Context, detached: Detached, settings: LeaseSettings): Adopted {
+export async function adopt(
+  context: Context,
+  text: unknown,
+  defaults: LeaseSettings,
+  options: LeaseOptions | undefined,
+): Promise<Lease> {
+  const own = withLeaseOptions(defaults, options);
+  const detached = parseDetached(text);
+  const { stored, toLease } = kindOf(context, detached);
+  assertSameKey(detached, stored.key);
+  const cooled = (target: Acquirable, settings: LeaseSettings) =>
+    cooling(target, settings, context.session.clock, detached.cooldownMs);
+  const mode = options?.waitMs === undefined ? 'try' : 'retry';
+  const request = prepare(context, cooled(adopting(stored, detached), own), own, undefined, { mode });
+  const lease = await acquire(context, request, (granted) => {
+    const settings = withMinHold(own, detached, granted);
+    const adopted = toLease(cooled(stored, settings), granted, settings);
+    Lease.holdOf(adopted).isWork();
+    return adopted;
+  });
+  if (lease === undefined) throw new NotAdoptedError(stored);
+  // An adoption may fail after the server has run it, so it never shortens the lease itself.
+  if ((detached.ttlMs ?? Number.POSITIVE_INFINITY) > request.ttlMs) await Lease.holdOf(lease).shortenToTtl();
+  return lease;
+}
+
+/** The adopter inherits what is left of the minimum hold time. Tokens are times in µs, so they tell how long the lease was detached. */
+function withMinHold(
+  own: LeaseSettings,
+  { minHold, lease }: Detached,
+  { fencingToken }: Granted,
+): LeaseSettings {
+  if (minHold === undefined) return own;
+  const sinceGrantMs = (fencingToken - (tokenIn(lease) ?? fencingToken)) / 1000 - TOKEN_LAG_MS;
+  const leftMs =
+    minHold.from === 'release' ? minHold.ms : Math.ceil(minHold.ms - Math.max(minHold.heldMs, sinceGrantMs));
+  // Of two minimums, the one that ends later applies.
+  const fromRelease = minHold.from === 'release' || (own.minHoldFrom === 'release' && own.minHoldMs > 0);
+  return {
+    ...own,
+    minHoldMs: Math.max(own.minHoldMs, leftMs),
+    minHoldFrom: fromRelease ? 'release' : 'grant',
+  };
+}
+
+function kindOf(context: Context, { kind, name, mode, permits, slots }: Detached): Kind {
   const { session } = context;
-  const { kind, name, mode, permits, slots, cooldownMs } = detached;
-  const cooled = (target: Acquirable) =>
-    cooling(target, settings, session.clock, kind === 'lock' ? cooldownMs : 0);
-  const hold = (target: Acquirable, granted: Granted) => new Hold(session, cooled(target), granted, settings);
-  if (kind === 'lock') {
-    const stored = session.store.lock(name);
-    const lease = (granted: Granted) => new Lease(hold(stored, granted));
-    return { target: cooled(moving(stored, detached)), lease };
-  }
+  if (kind === 'lock')
+    return { stored: session.store.lock(name), toLease: (...args) => new Lease(new Hold(session, ...args)) };
   if (kind === 'semaphore') {
     const rules = { limit: undefined, slots: slots.length > 0, limitDiffers: () => {} };
-    const stored = session.store.semaphore(name, rules).permits(permits);
-    const lease = (granted: Granted) => new SemaphoreLease(hold(stored, granted), permits, granted.slots);
-    return { target: cooled(moving(stored, detached)), lease };
+    return {
+      stored: session.store.semaphore(name, rules).permits(permits),
+      toLease: (target, granted, settings) =>
+        new SemaphoreLease(new Hold(session, target, granted, settings), permits, granted.slots),
+    };
   }
   const stored = session.store.readWrite(name);
   const side = stored.side(mode);
-  const Kind = { read: ReadWriteLease, upgradeable: UpgradeableLease, write: WriteLease }[mode];
-  const lease = (granted: Granted) =>
-    new Kind({ context, stored, side, target: cooled(side), granted, settings });
-  return { target: cooled(moving(side, detached)), lease };
+  const Side = { read: ReadWriteLease, upgradeable: UpgradeableLease, write: WriteLease }[mode];
+  return {
+    stored: side,
+    toLease: (target, granted, settings) => new Side({ context, stored, side, target, granted, settings }),
+  };
 }
 
-/**
- * The same target, but its `acquire` adopts the detached lease. Its `release` undoes that if the caller has given up in the meantime, so
- * the lease can be adopted again.
- */
-function moving(target: Acquirable, { lease, slots }: Detached): Acquirable {
-  const from = { value: lease, slots };
-  const acquire: Acquirable['acquire'] = async (request, limits, late) =>
-    (await target.adopt?.(from, request, limits, late)) ?? NO_LEASE;
+/** A target whose `release` undoes the adoption, so that the text can be used again. */
+function adopting(stored: Acquirable, { lease, slots, cooldownMs }: Detached): Acquirable {
+  const from = { value: lease, slots, cooldownMs };
   const release: Acquirable['release'] = async (value, limits) =>
-    (await target.unadopt?.(from, value, limits)) ?? 'expired';
-  return Object.create(target, { acquire: { value: acquire }, release: { value: release } });
+    (await stored.unadopt?.(from, value, limits)) ?? 'expired';
+  return Object.create(replacing(stored, from), { release: { value: release } });
 }
-
-const NO_LEASE = { status: 'busy', remainingMs: -1, foreign: false } as const;

@@ -4,17 +4,10 @@
  * so two that want the same parts cannot block each other. If one part cannot be had, those already acquired are released, the last first.
  */
 
-import { tryOnce } from '../acquire/acquire.ts';
+import { acquire, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
-import { ANSWER_GRACE_MS } from '../acquire/waiter.ts';
-import {
-  AcquireTimeoutError,
-  argumentError,
-  longScriptText,
-  quote,
-  rangeError,
-  WrongTypeError,
-} from '../errors.ts';
+import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
+import { AcquireTimeoutError, longScriptText, rangeError, WrongTypeError } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
@@ -23,7 +16,6 @@ import { checkFunction, runUnder } from '../lease/use.ts';
 import {
   type AcquireOptions,
   checkAcquireOptions,
-  checkPartOptions,
   type HeldLease,
   type LeaseOptions,
   type LeaseSettings,
@@ -32,30 +24,12 @@ import {
 import type { Granted } from '../protocol/grant.ts';
 import { firstOf } from '../util/abort.ts';
 import { pause } from '../util/deadline.ts';
-import { Lock, type LockPart } from './lock.ts';
-import { Semaphore } from './semaphore.ts';
-
-/** What `holdfast.all()` takes: a lock, its name, or a semaphore with how many permits (default 1). */
-export type AllPart =
-  | string
-  | Lock
-  | Semaphore
-  | { readonly semaphore: Semaphore; readonly permits?: number | undefined };
+import type { Lock } from './lock.ts';
+import { type AllPart, inOrder, type Part, partOf } from './lock-set-parts.ts';
 
 /** The name of a lock that somebody else holds. */
 interface Taken {
   readonly taken: string;
-}
-
-interface Part {
-  readonly name: string;
-  /** Its main key on the server. Unique, and what the parts are sorted by. */
-  readonly key: string;
-  readonly lock: LockPart | undefined;
-  /** @throws RangeError if it wants more permits than the semaphore has */
-  assertPossible?(): void;
-  acquire(options: AcquireOptions): Promise<Lease>;
-  tryAcquire(options: AcquireOptions): Promise<Lease | undefined>;
 }
 
 export class LockSet {
@@ -97,17 +71,18 @@ export class LockSet {
     const all = this.#with(options);
     const { clock } = this.#context.session;
     const startedAt = clock.now();
-    const atOnce = await this.#atOnce(all);
+    const waitMs = all.waitMs ?? this.#defaultWaitMs();
+    const atOnce = await this.#atOnce(all, waitMs);
     if (atOnce instanceof LeaseSet) return atOnce;
-    const waitMs = all.waitMs ?? this.#settings.waitMs;
-    if (atOnce === undefined || waitMs > 0) return await this.#oneByOne(all, startedAt, waitMs);
+    if (atOnce === undefined || clock.now() < startedAt + waitMs)
+      return await this.#oneByOne(all, startedAt, waitMs);
     throw new AcquireTimeoutError({ kind: 'lock', name: atOnce.taken }, clock.now() - startedAt);
   }
 
   /** Does not wait: resolves with all of them, or with `undefined` if one is taken; then it holds none. Round trips as for `acquire`. */
   async tryAcquire(options?: AcquireOptions): Promise<LeaseSet | undefined> {
     const all = this.#with(options);
-    const atOnce = await this.#atOnce(all);
+    const atOnce = await this.#atOnce(all, 0);
     if (atOnce instanceof LeaseSet) return atOnce;
     return atOnce === undefined ? await this.#tryEach(all) : undefined;
   }
@@ -119,6 +94,17 @@ export class LockSet {
   async use<T>(fn: (leases: LeaseSet) => T | PromiseLike<T>, options?: AcquireOptions): Promise<T> {
     checkFunction(fn);
     return await runUnder(await this.acquire(options), fn);
+  }
+
+  #defaultWaitMs(): number {
+    const { waitMs } = this.#settings;
+    const other = this.#parts.find(({ settings }) => settings.waitMs !== waitMs);
+    if (other !== undefined)
+      this.#context.session.warnIgnored(
+        other,
+        'the waitMs of a part has no effect in all(); pass waitMs to all()',
+      );
+    return waitMs;
   }
 
   #with(options: AcquireOptions | undefined): AcquireOptions {
@@ -135,8 +121,12 @@ export class LockSet {
    * Tries to acquire all with one script. Resolves with the leases, or with one lock that is taken; `undefined` if they have to be acquired
    * one by one.
    */
-  async #atOnce(options: AcquireOptions, parts = this.#parts): Promise<LeaseSet | Taken | undefined> {
-    const { session, waiters, heartbeat } = this.#context;
+  async #atOnce(
+    options: AcquireOptions,
+    waitMs: number,
+    parts = this.#parts,
+  ): Promise<LeaseSet | Taken | undefined> {
+    const { session } = this.#context;
     const plain = parts.flatMap(({ lock }) => lock ?? []);
     const stored = plain.flatMap((one) => (one.plain ? one.stored : []));
     const each = plain.map(({ settings }) => withLeaseOptions(settings, options, 'lock'));
@@ -148,17 +138,14 @@ export class LockSet {
     );
     const target = alike ? session.store.together?.(stored) : undefined;
     if (target === undefined) return undefined;
-    const within = heldByCaller(session, options.within);
-    session.assertOpen(target, within);
-    heartbeat.renew();
+    const request = prepare(this.#context, target, { ...settings, waitMs }, options, { mode: 'retry' });
     if (stored.length > MANY_PARTS)
       session.events.warn('HOLDFAST_LONG_SCRIPT', longScriptText(`all() of ${stored.length} locks`));
     const lease = (granted: Granted) =>
       new LeaseSet(
         plain.map((one, i) => new Lease(new Hold(session, one.stored, granted, each[i] ?? settings))),
       );
-    const wanted = { session, waiters, target, settings, signal: options.signal, within, lease };
-    const leases = await tryOnce(wanted).catch((error: unknown) => {
+    const leases = await acquire(this.#context, request, lease).catch((error: unknown) => {
       // One of the keys is no lock. Acquiring them one by one finds out which, and rejects with its name.
       if (!(error instanceof WrongTypeError)) throw error;
     });
@@ -167,9 +154,10 @@ export class LockSet {
 
   async #oneByOne(options: AcquireOptions, startedAt: number, waitMs: number): Promise<LeaseSet> {
     const { clock } = this.#context.session;
-    const left = () => Math.max(0, Math.ceil(startedAt + waitMs - clock.now()));
+    // Not 0 for a call that waits, since that would give the server all of `commandTimeoutMs`.
+    const left = () => Math.max(Math.min(1, waitMs), Math.ceil(startedAt + waitMs - clock.now()));
     const next = (part: Part, more: NextPartOptions) => part.acquire({ ...options, ...more, waitMs: left() });
-    return this.#allOrNone(options, next, startedAt + waitMs + ANSWER_GRACE_MS).catch((error: unknown) => {
+    return this.#allOrNone(options, next, startedAt + waitMs + REPLY_GRACE_MS).catch((error: unknown) => {
       if (!(error instanceof AcquireTimeoutError) || error === options.signal?.reason) throw error;
       const busy = this.#parts.find(({ name }) => name === error.lockName);
       const kind = busy?.lock === undefined ? 'semaphore' : 'lock';
@@ -180,7 +168,7 @@ export class LockSet {
   /** First tries all plain locks in one step, then the other parts. Nobody waits here, so the common order is not needed. */
   async #tryEach(options: AcquireOptions): Promise<LeaseSet | undefined> {
     const plain = this.#parts.filter(({ lock }) => lock?.plain);
-    const first = plain.length < this.#parts.length ? await this.#atOnce(options, plain) : undefined;
+    const first = plain.length < this.#parts.length ? await this.#atOnce(options, 0, plain) : undefined;
     if (first !== undefined && !(first instanceof LeaseSet)) return undefined;
     const next = (part: Part, more: NextPartOptions) => part.tryAcquire({ ...options, ...more });
     return await this.#allOrNone(options, next, Number.POSITIVE_INFINITY, first?.leases);
@@ -193,16 +181,25 @@ export class LockSet {
     first: readonly Lease[] = [],
   ): Promise<LeaseSet | undefined> {
     const held = [...first];
+    const outer = heldByCaller(this.#context.session, options.within);
+    // A reentrant part may share the hold of the work around this call.
+    const mark = (lease: Lease, isProvisional: boolean) => {
+      const hold = Lease.holdOf(lease);
+      if (!outer.includes(hold)) hold.isProvisional = isProvisional;
+    };
+    for (const lease of held) mark(lease, true);
     const known = new Map(first.map((lease) => [lease.name, lease]));
-    const timeoutMs = () => Math.min(ANSWER_GRACE_MS, endsAt - this.#context.session.clock.now());
+    const timeoutMs = () => Math.min(REPLY_GRACE_MS, endsAt - this.#context.session.clock.now());
     try {
       for (const part of this.#parts) {
         if (known.has(part.name)) continue;
         const lease = await together(options, held, (more) => next(part, more));
         if (lease === undefined) return void (await giveBack(held, timeoutMs()));
+        mark(lease, true);
         held.push(lease);
         known.set(part.name, lease);
       }
+      for (const lease of held) mark(lease, false);
       return new LeaseSet(this.names.flatMap((name) => known.get(name) ?? []));
     } catch (error) {
       await giveBack(held, timeoutMs());
@@ -235,7 +232,6 @@ async function together<T>(
  * the background.
  */
 async function giveBack(held: readonly Lease[], timeoutMs: number): Promise<void> {
-  for (const lease of held) Lease.holdOf(lease).unused();
   const given = new AbortController();
   const giving = Promise.all(held.toReversed().map((lease) => lease[Symbol.asyncDispose]()));
   await Promise.race([giving.finally(() => given.abort()), pause(timeoutMs, given.signal)]);
@@ -245,61 +241,3 @@ async function giveBack(held: readonly Lease[], timeoutMs: number): Promise<void
 const MOST_PARTS = 60_000;
 /** Acquiring so many takes the server about 20 ms. */
 const MANY_PARTS = 10_000;
-
-function inOrder(parts: readonly Part[]): Part[] {
-  if (parts.length === 0)
-    throw argumentError('all(): expected at least one lock, name or semaphore, got an empty list');
-  const byKey = new Map<string, Part>();
-  for (const part of parts) {
-    const twin = byKey.get(part.key);
-    if (twin !== undefined && (twin.lock === undefined || part.lock === undefined))
-      throw argumentError(
-        `all(): ${quote(part.name)} is there twice; say how many permits of it with { semaphore, permits }`,
-      );
-    byKey.set(part.key, twin ?? part);
-  }
-  return [...byKey.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-}
-
-function partOf(one: AllPart, context: Context, lockOf: (name: string) => Lock): Part {
-  if (typeof one === 'string') return partOf(lockOf(one), context, lockOf);
-  if (one instanceof Lock) return lockPart(one, context);
-  if (one instanceof Semaphore) return semaphorePart(one, 1, context);
-  if (typeof one === 'object' && one !== null && one.semaphore instanceof Semaphore) {
-    checkPartOptions(one);
-    return semaphorePart(one.semaphore, one.permits ?? 1, context);
-  }
-  throw argumentError(
-    'all(): expected a list of names, locks, semaphores, or { semaphore, permits } of this Holdfast instance',
-  );
-}
-
-function lockPart(lock: Lock, context: Context): Part {
-  const part = Lock.partOf(lock);
-  assertOurs(part.context, context, lock.name);
-  return {
-    name: lock.name,
-    key: part.stored.key,
-    lock: part,
-    acquire: (options) => lock.acquire(options),
-    tryAcquire: (options) => lock.tryAcquire(options),
-  };
-}
-
-function semaphorePart(semaphore: Semaphore, permits: number, context: Context): Part {
-  const part = Semaphore.partOf(semaphore, permits);
-  assertOurs(part.context, context, semaphore.name);
-  return {
-    name: semaphore.name,
-    key: part.key,
-    lock: undefined,
-    assertPossible: part.assertPossible,
-    acquire: (options) => semaphore.acquire({ ...options, permits }),
-    tryAcquire: (options) => semaphore.tryAcquire({ ...options, permits }),
-  };
-}
-
-function assertOurs(theirs: Context, ours: Context, name: string): void {
-  if (theirs !== ours)
-    throw argumentError(`all(): ${quote(name)} belongs to another Holdfast context; make it with this one`);
-}

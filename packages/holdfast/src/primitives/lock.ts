@@ -1,9 +1,9 @@
 /** The exclusive lock: a name and its options. It has no state, so one object may be shared and called concurrently. */
-import { acquire, tryOnce, type Wanted } from '../acquire/acquire.ts';
+import { acquire, type Obtain, prepare, timedOut } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
-import { takeHeld, takeOver } from '../acquire/take-over.ts';
-import { heldByCaller } from '../lease/held-by-caller.ts';
+import type { Mode, Request } from '../acquire/request.ts';
+import { takeFreeOrHeld, takeHeld } from '../acquire/take-over.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import { checkFunction, runUnder } from '../lease/use.ts';
@@ -19,12 +19,14 @@ import {
 import type { ForceReleaseOutcome, Granted } from '../protocol/grant.ts';
 import { identityOf } from '../protocol/holder-id.ts';
 import type { Acquirable, StoredLock } from '../store/store.ts';
+import { forceRelease } from './force-release.ts';
 
 export interface LockPart {
   readonly context: Context;
   readonly stored: StoredLock;
   /** Whether one script may acquire it together with other locks. */
   readonly plain: boolean;
+  readonly rules: LockRules;
   readonly settings: LeaseSettings;
 }
 
@@ -54,9 +56,12 @@ export class Lock {
    * Nothing is left on the server then: no key, and no place in the queue.
    */
   async acquire(options?: LockAcquireOptions): Promise<Lease> {
-    const wanted = this.#wanted(options);
-    const own = this.#again(wanted) ?? (wanted.identity && (await this.#takeOver(wanted, wanted.identity)));
-    return own || (await acquire(wanted));
+    const request = this.#prepare(options, 'wait');
+    return (
+      this.#reenter(request) ??
+      (await acquire(this.#context, request, toLease, this.#obtain(request))) ??
+      timedOut(request)
+    );
   }
 
   /**
@@ -64,12 +69,8 @@ export class Lock {
    * an `identifier` if the lock is taken. Rejects as `acquire` does, but never for contention. `waitMs` has no effect.
    */
   async tryAcquire(options?: LockAcquireOptions): Promise<Lease | undefined> {
-    const wanted = this.#wanted(options);
-    const { identity } = wanted;
-    return (
-      this.#again(wanted) ??
-      (await (identity === undefined ? tryOnce(wanted) : this.#takeOver(wanted, identity)))
-    );
+    const request = this.#prepare(options, 'try');
+    return this.#reenter(request) ?? (await acquire(this.#context, request, toLease, this.#obtain(request)));
   }
 
   /**
@@ -82,22 +83,28 @@ export class Lock {
   }
 
   /** @internal Waits like any other caller, even if the lock is held under the same identifier. */
-  static acquireAs(lock: Lock, options: LockAcquireOptions): Promise<Lease> {
-    return acquire(lock.#wanted(options, true));
+  static async acquireAs(lock: Lock, options: LockAcquireOptions): Promise<Lease> {
+    const request = lock.#prepare(options, 'wait', true);
+    return (await acquire(lock.#context, request, toLease)) ?? timedOut(request);
   }
 
   /** @internal Takes over the lease that was acquired with that identifier; `undefined` if there is none. */
   static async takeOver(lock: Lock, identifier: string, options: AcquireOptions): Promise<Lease | undefined> {
-    const wanted = lock.#wanted({ ...options, identifier });
-    const cooled = (target: Acquirable) => lock.#cooled(target, wanted.settings);
-    return await takeHeld(wanted, identityOf(identifier), lock.#stored, cooled);
+    const request = lock.#prepare({ ...options, identifier }, 'try');
+    return await acquire(lock.#context, request, toLease, takeHeld(lock.#stored, lock.#rules.cooldownMs));
   }
 
   /** @internal What `holdfast.all()` needs to know. */
   static partOf(lock: Lock): LockPart {
     const { reentrant, cooldownMs } = lock.#rules;
     const plain = !reentrant && cooldownMs === 0;
-    return { context: lock.#context, stored: lock.#stored, plain, settings: lock.#settings };
+    return {
+      context: lock.#context,
+      stored: lock.#stored,
+      plain,
+      rules: lock.#rules,
+      settings: lock.#settings,
+    };
   }
 
   /**
@@ -108,36 +115,36 @@ export class Lock {
    */
   async forceRelease(fencingToken?: number): Promise<ForceReleaseOutcome> {
     if (fencingToken !== undefined) checkToken(fencingToken);
-    return await this.#context.session.forceRelease(this.#stored, fencingToken);
+    return await forceRelease(this.#context, this.#stored, fencingToken);
   }
 
-  #wanted(options: LockAcquireOptions | undefined, ownLease = false): Wanted<Lease> {
+  #prepare(options: LockAcquireOptions | undefined, mode: Mode, ownLease = false): Request {
     const identifier = checkLockAcquireOptions(options);
     const settings = withLeaseOptions(this.#settings, options, 'lock');
-    options?.signal?.throwIfAborted();
-    const { session, waiters, heartbeat } = this.#context;
+    const target = cooling(this.#stored, settings, this.#context.session.clock, this.#rules.cooldownMs);
     const identity = identifier && identityOf(identifier);
-    const within = heldByCaller(session, options?.within);
-    session.assertOpen(this.#stored, within);
-    heartbeat.renew();
-    const target = this.#cooled(this.#stored, settings);
-    const lease = (granted: Granted, on = target) => new Lease(new Hold(session, on, granted, settings));
-    const signal = options?.signal;
-    return { session, waiters, target, settings, signal, within, identity, ownLease, lease };
+    return prepare(this.#context, target, settings, options, { mode, identity, ownLease });
   }
 
-  #takeOver(wanted: Wanted<Lease>, identity: string): Promise<Lease | undefined> {
-    return takeOver(wanted, identity, this.#stored, (target) => this.#cooled(target, wanted.settings));
+  #obtain({ details }: Request): Obtain | undefined {
+    return details.identity === undefined ? undefined : takeFreeOrHeld(this.#stored, this.#rules.cooldownMs);
   }
 
-  #cooled(target: Acquirable, settings: LeaseSettings): Acquirable {
-    return cooling(target, settings, this.#context.session.clock, this.#rules.cooldownMs);
-  }
-
-  /** For a re-entrant lock that the caller holds already: another lease of the same hold. */
-  #again({ within, target }: Wanted<Lease>): Lease | undefined {
+  /** For a reentrant lock that the caller already holds: another lease of the same hold. */
+  #reenter({ session, within, target, settings }: Request): Lease | undefined {
     if (!this.#rules.reentrant) return undefined;
     const hold = within.find((one) => one.target.key === target.key && one.target.kind === 'lock');
-    return hold && new Lease(hold.enter(), 0);
+    if (hold === undefined) return undefined;
+    const { minHoldMs, maxHoldMs } = hold.settings;
+    if (settings.minHoldMs > minHoldMs || (settings.maxHoldMs ?? maxHoldMs) !== maxHoldMs)
+      session.warnIgnored(
+        target,
+        'minHoldMs and maxHoldMs of an inner reentrant call have no effect; set them on the outer call',
+      );
+    return new Lease(hold.enter(), 0);
   }
+}
+
+function toLease(granted: Granted, target: Acquirable, { session, settings }: Request): Lease {
+  return new Lease(new Hold(session, target, granted, settings));
 }

@@ -1,9 +1,8 @@
 /** The leases of a read-write lock: of a reader, of a writer, and of a reader that may become the writer. */
 
-import { acquire } from '../acquire/acquire.ts';
+import { acquire, prepare, timedOut } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { argumentError, LeaseLostError, prefixed } from '../errors.ts';
-import { heldByCaller } from '../lease/held-by-caller.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import {
@@ -169,22 +168,20 @@ export class UpgradeableLease extends WriteLease {
     if (this.mode === 'write') return;
     if (this.mode === 'read')
       throw argumentError(prefixed(stored, 'upgrade: this lease has been downgraded'));
-    const { session, waiters } = context;
-    session.assertOpen(stored);
     const stop = new AbortController();
     const forget = [this.signal, options?.signal].map((one) => onAbort(one, () => stop.abort(one?.reason)));
     this.#stop = stop;
     try {
-      await acquire({
-        session,
-        waiters,
-        target: stored.upgrade(this.holderId, () => ++this.#attempts),
-        settings: withLeaseOptions(settings, options),
-        signal: stop.signal,
-        within: heldByCaller(session, this),
-        changes: Lease.holdOf(this),
-        lease: (granted) => this.#writes(granted),
-      });
+      const target = stored.upgrade(this.holderId, () => ++this.#attempts);
+      const request = prepare(
+        context,
+        target,
+        withLeaseOptions(settings, options),
+        { signal: stop.signal, within: this },
+        { mode: 'wait', upgrades: Lease.holdOf(this) },
+      );
+      if ((await acquire(context, request, (granted) => this.#writes(granted))) === undefined)
+        timedOut(request);
     } catch (error) {
       // A LeaseLostError that does not come from `stop` is the server's answer that it does not have this lease.
       throw error instanceof LeaseLostError && error !== stop.signal.reason ? await this.notKnown() : error;

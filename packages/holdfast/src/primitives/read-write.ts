@@ -2,11 +2,11 @@
  * The read-write lock: a name with three sides (`read`, `write`, `upgradeable`), each acquired like a lock. It has no state, so one object
  * may be shared and called concurrently.
  */
-import { acquire, tryOnce, type Wanted } from '../acquire/acquire.ts';
+import { acquire, prepare, timedOut } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
+import type { Mode, Request } from '../acquire/request.ts';
 import { inspectReadWrite, type ReadWriteInspection } from '../inspect/inspect-read-write.ts';
-import { heldByCaller } from '../lease/held-by-caller.ts';
 import { checkFunction, runUnder } from '../lease/use.ts';
 import {
   type AcquireOptions,
@@ -17,6 +17,7 @@ import {
 } from '../options.ts';
 import type { ForceReleaseOutcome, Granted } from '../protocol/grant.ts';
 import type { ReadWriteMode, StoredReadWrite } from '../store/store.ts';
+import { forceRelease } from './force-release.ts';
 import { type ReadWriteGrant, ReadWriteLease, UpgradeableLease, WriteLease } from './read-write-lease.ts';
 
 export class ReadWrite {
@@ -58,7 +59,7 @@ export class ReadWrite {
    */
   async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {
     checkToken(fencingToken);
-    return await this.#context.session.forceRelease(this.#stored, fencingToken);
+    return await forceRelease(this.#context, this.#stored, fencingToken);
   }
 }
 
@@ -93,7 +94,7 @@ export class ReadWriteSide<L extends ReadWriteLease> {
    * Nothing is left on the server then: no lease, and no place in the queue.
    */
   async acquire(options?: AcquireOptions): Promise<L> {
-    return await acquire(this.#wanted(options));
+    return await this.#acquire(options, 'wait', timedOut);
   }
 
   /**
@@ -101,7 +102,7 @@ export class ReadWriteSide<L extends ReadWriteLease> {
    * Rejects as `acquire` does, but never for contention. `waitMs` has no effect.
    */
   async tryAcquire(options?: AcquireOptions): Promise<L | undefined> {
-    return await tryOnce(this.#wanted(options));
+    return await this.#acquire(options, 'try', () => undefined);
   }
 
   /**
@@ -113,21 +114,21 @@ export class ReadWriteSide<L extends ReadWriteLease> {
     return await runUnder(await this.acquire(options), fn);
   }
 
-  #wanted(options: AcquireOptions | undefined): Wanted<L> {
+  async #acquire<T>(
+    options: AcquireOptions | undefined,
+    mode: Mode,
+    ifTaken: (request: Request) => T,
+  ): Promise<L | T> {
     checkAcquireOptions(options);
     const { context, stored } = this.#place;
     const side = stored.side(this.#mode);
     const settings = withLeaseOptions(this.#place.settings, options);
-    options?.signal?.throwIfAborted();
-    const { session, waiters, heartbeat } = context;
-    const within = heldByCaller(session, options?.within);
-    session.assertOpen(stored, within);
-    heartbeat.renew();
-    const target = cooling(side, settings, session.clock);
+    const target = cooling(side, settings, context.session.clock);
+    const request = prepare(context, target, settings, options, { mode });
     // A later upgrade waits for the `waitMs` of the lock, not for that of this acquire.
     const { waitMs } = this.#place.settings;
-    const lease = (granted: Granted) =>
+    const toLease = (granted: Granted) =>
       this.#lease({ context, stored, side, target, granted, settings: { ...settings, waitMs } });
-    return { session, waiters, target, settings, signal: options?.signal, within, lease };
+    return (await acquire(context, request, toLease)) ?? ifTaken(request);
   }
 }

@@ -1,11 +1,11 @@
 /** The counting semaphore: a name and its options. One object may be shared and called concurrently. */
-import { acquire, tryOnce, type Wanted } from '../acquire/acquire.ts';
-import { assertTurns } from '../acquire/cohort/queue.ts';
+import { acquire, prepare, timedOut } from '../acquire/acquire.ts';
+import { assertTurns } from '../acquire/cohort/cohorts.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
+import type { Mode, Request } from '../acquire/request.ts';
 import { takeHeld } from '../acquire/take-over.ts';
 import { inspectSemaphore, type SemaphoreInspection } from '../inspect/inspect-semaphore.ts';
-import { heldByCaller } from '../lease/held-by-caller.ts';
 import { Hold } from '../lease/hold.ts';
 import { SemaphoreLease } from '../lease/semaphore-lease.ts';
 import { checkFunction, runUnder } from '../lease/use.ts';
@@ -23,10 +23,12 @@ import {
 import type { ForceReleaseOutcome, Granted } from '../protocol/grant.ts';
 import { identityOf } from '../protocol/holder-id.ts';
 import type { Acquirable, StoredSemaphore } from '../store/store.ts';
+import { forceRelease } from './force-release.ts';
 
 export interface SemaphorePart {
   readonly context: Context;
   readonly key: string;
+  readonly settings: LeaseSettings;
   /** @throws RangeError for more permits than there are */
   assertPossible(): void;
 }
@@ -66,7 +68,7 @@ export class Semaphore {
    * round trip. Rejects as `acquire` does, but never for contention.
    */
   async tryAcquire(permits: number | SemaphoreAcquireOptions = 1): Promise<SemaphoreLease | undefined> {
-    return await tryOnce(this.#wanted(permits));
+    return await acquire(this.#context, this.#prepare(permits, 'try'), toLease);
   }
 
   /**
@@ -80,7 +82,8 @@ export class Semaphore {
    * `WrongTypeError`, `ServerRefusedError`, `ConnectionError` or `ClosedError`. Nothing is left on the server then.
    */
   async acquire(options?: number | SemaphoreAcquireOptions): Promise<SemaphoreLease> {
-    return await acquire(this.#wanted(options));
+    const request = this.#prepare(options, 'wait');
+    return (await acquire(this.#context, request, toLease)) ?? timedOut(request);
   }
 
   /**
@@ -116,16 +119,17 @@ export class Semaphore {
   async inspect(): Promise<SemaphoreInspection> {
     const { session } = this.#context;
     session.assertOpen(this.#stored);
-    return await inspectSemaphore(session, this.#stored);
+    return await inspectSemaphore(this.#context, this.#stored);
   }
 
   /** @internal Acquires under an identifier, with which `takeOver` can take over the lease. */
-  static acquireAs(
+  static async acquireAs(
     semaphore: Semaphore,
     identifier: string,
     options: SemaphoreAcquireOptions,
   ): Promise<SemaphoreLease> {
-    return acquire(semaphore.#wanted(options, identityOf(identifier)));
+    const request = semaphore.#prepare(options, 'wait', identityOf(identifier));
+    return (await acquire(semaphore.#context, request, toLease)) ?? timedOut(request);
   }
 
   /** @internal Takes over a lease of as many permits that was acquired with that identifier; `undefined` if there is none. */
@@ -134,18 +138,21 @@ export class Semaphore {
     identifier: string,
     options: SemaphoreAcquireOptions,
   ): Promise<SemaphoreLease | undefined> {
-    const identity = identityOf(identifier);
-    const wanted = semaphore.#wanted(options, identity);
-    const cooled = (target: Acquirable) => cooling(target, wanted.settings, wanted.session.clock);
-    const permits = semaphore.#stored.permits(wanted.target.permits ?? 1);
-    return await takeHeld(wanted, identity, permits, cooled);
+    const request = semaphore.#prepare(options, 'try', identityOf(identifier));
+    const permits = semaphore.#stored.permits(request.target.permits ?? 1);
+    return await acquire(semaphore.#context, request, toLease, takeHeld(permits));
   }
 
   /** @internal What `holdfast.all()` needs to know. */
   static partOf(semaphore: Semaphore, permits: number): SemaphorePart {
     checkPermits(permits, undefined, semaphore.#slots);
     const assertPossible = () => void semaphore.#checked(permits);
-    return { context: semaphore.#context, key: semaphore.#stored.permits(permits).key, assertPossible };
+    return {
+      context: semaphore.#context,
+      key: semaphore.#stored.permits(permits).key,
+      settings: semaphore.#settings,
+      assertPossible,
+    };
   }
 
   /**
@@ -155,22 +162,15 @@ export class Semaphore {
    */
   async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {
     checkToken(fencingToken);
-    return await this.#context.session.forceRelease(this.#stored, fencingToken);
+    return await forceRelease(this.#context, this.#stored, fencingToken);
   }
 
-  #wanted(given: number | SemaphoreAcquireOptions | undefined, identity?: string): Wanted<SemaphoreLease> {
-    const { permits: asked, ...options } = checkPermitOptions(given);
+  #prepare(given: number | SemaphoreAcquireOptions | undefined, mode: Mode, identity?: string): Request {
+    const options = checkPermitOptions(given);
     const settings = withLeaseOptions(this.#settings, options);
-    const permits = this.#checked(asked);
-    options.signal?.throwIfAborted();
-    const { session, waiters, heartbeat } = this.#context;
-    const within = heldByCaller(session, options.within);
-    session.assertOpen(this.#stored, within);
-    heartbeat.renew();
-    const target = cooling(this.#stored.permits(permits), settings, session.clock);
-    const lease = (granted: Granted, on = target) =>
-      new SemaphoreLease(new Hold(session, on, granted, settings), permits, granted.slots);
-    return { session, waiters, target, settings, signal: options.signal, within, identity, lease };
+    const permits = this.#stored.permits(this.#checked(options.permits));
+    const target = cooling(permits, settings, this.#context.session.clock);
+    return prepare(this.#context, target, settings, options, { mode, identity, slots: this.#slots });
   }
 
   /** Refuses too many permits without asking the server, unless `#limit` is known to be out of date. */
@@ -189,4 +189,8 @@ export class Semaphore {
     const message = `semaphore ${JSON.stringify(name)}: the limit ${this.#limit} was asked for, but ${stored} ${why}`;
     this.#context.session.events.warn('HOLDFAST_LIMIT_DIFFERS', message, name);
   }
+}
+
+function toLease(granted: Granted, target: Acquirable, { session, settings }: Request): SemaphoreLease {
+  return new SemaphoreLease(new Hold(session, target, granted, settings), target.permits ?? 1, granted.slots);
 }

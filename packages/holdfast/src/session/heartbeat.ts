@@ -20,10 +20,12 @@ export class Heartbeat implements Renewing {
     private readonly label: string | undefined,
   ) {
     session.renewals.add(this);
-    session.forgotten = () => {
-      this.renewAt = this.writtenAt + MIN_CARD_AGE_MS;
-      this.renew();
-    };
+    session.observe(this);
+  }
+
+  dataLost(): void {
+    this.renewAt = this.writtenAt + MIN_CARD_AGE_MS;
+    this.renew();
   }
 
   /** Called before each acquire. At most once a minute, it writes the card in the background. */

@@ -1,5 +1,8 @@
-/** Lets the hold times and OpenTelemetry observe every hold of an instance. Users have the events instead. */
+/** How the hold times, the heartbeat and OpenTelemetry observe an instance. Users have the events instead. */
+
 import type { LeaseLostReason, Subject } from '../errors.ts';
+import type { Granted } from '../protocol/grant.ts';
+import type { Acquirable } from '../store/store.ts';
 
 /** What an observer sees of a hold. */
 export interface ObservedHold {
@@ -19,8 +22,14 @@ export interface HoldEnd {
   readonly leftMs: number;
 }
 
-/**
- * Called when a hold begins, in the async context of its `acquire`. The function that it returns is called once, when the hold is over. Neither
- * may throw.
- */
-export type Follow = (hold: ObservedHold) => (end: HoldEnd) => void;
+export type WaitEnd = { readonly grant: Granted } | { readonly error: unknown };
+
+export type HoldEnded = (end: HoldEnd, hold: ObservedHold) => void;
+
+/** The `…Began` methods are called in the async context of the acquire, and what they return is called once, at the end. None may throw. */
+export interface Observer {
+  holdBegan?(hold: ObservedHold): HoldEnded;
+  waitBegan?(target: Acquirable): (end: WaitEnd) => void;
+  /** The server may have lost all its data. */
+  dataLost?(): void;
+}

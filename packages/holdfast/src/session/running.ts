@@ -1,4 +1,4 @@
-/** Counts the functions of `use` that are running, for `close({ drainMs })`, which waits for them. */
+/** Counts work in progress, so that `close()` can wait for it. */
 export class Running {
   private count = 0;
   private readonly waiting = new Set<() => void>();
@@ -9,15 +9,15 @@ export class Running {
 
   end(): void {
     this.count--;
-    if (this.count === 0) this.giveUp();
+    if (this.count === 0 && this.waiting.size > 0) this.giveUp();
   }
 
-  /** Resolves when no function is running, or at a call of `giveUp`. */
+  /** Resolves when nothing is running, or at a call of `giveUp`. */
   none(): Promise<void> {
     return this.count === 0 ? Promise.resolve() : new Promise((resolve) => this.waiting.add(resolve));
   }
 
-  /** Ends the waits of `none`, although functions may still be running. */
+  /** Ends the waits of `none`, although work may still be running. */
   giveUp(): void {
     for (const resolve of this.waiting) resolve();
     this.waiting.clear();

@@ -1,12 +1,12 @@
 /** What the parts of one Holdfast instance share. */
 
-import { ClosedError, type LeaseLostReason, quote, type Subject } from '../errors.ts';
+import { ClosedError, type LeaseLostReason, prefixed, quote, type Subject } from '../errors.ts';
 import type { Events } from '../events.ts';
-import type { ForceReleaseOutcome, QueueEntry } from '../protocol/grant.ts';
+import type { QueueEntry } from '../protocol/grant.ts';
 import type { Acquirable, CallLimits, ReleaseReply, Store, TrackedLimits } from '../store/store.ts';
 import type { Clock } from '../util/clock.ts';
 import { type Registered, Registry } from '../util/registry.ts';
-import type { Follow, HoldEnd, ObservedHold } from './observer.ts';
+import type { Observer } from './observer.ts';
 import { ReconnectWatch } from './reconnect-watch.ts';
 import { RenewalScheduler } from './renewal-scheduler.ts';
 import { ReplicaAcks } from './replica-acks.ts';
@@ -17,47 +17,31 @@ export interface Endable extends Registered {
   end(reason: LeaseLostReason): Promise<void>;
 }
 
-/**
- * A lease that several callers of this process use one after the other (`localTurns`). The server knows only the fencing token of the first
- * one.
- */
-export interface PassedOn extends Registered, Subject {
-  readonly firstToken: number;
-  /** The fencing token of the caller that holds it now. */
-  readonly fencingToken: number;
-  /** When that caller got it, by the monotonic clock. */
-  readonly startedAt: number;
-  /** Passes it on to no further caller. */
-  stop(): void;
+/** A lease that the caller of an acquire already holds. */
+interface Enclosing {
+  readonly isProvisional: boolean;
 }
 
-export interface WaitingHere {
-  readonly waitedMs: number;
-  /** Of a semaphore. */
-  readonly permits: number;
+/** An acquire that has not settled. */
+export interface PendingAcquire extends Registered {
+  readonly within: readonly Enclosing[];
+  /** Cancels it with a `ClosedError`. */
+  close(): void;
 }
 
 export class Session {
   /** All current holds and unanswered releases. `close()` ends them. */
   readonly leases = new Registry<Endable>();
-  readonly passedOn = new Registry<PassedOn>();
+  readonly acquires = new Registry<PendingAcquire>();
   readonly renewals: RenewalScheduler;
   readonly replicas: ReplicaAcks;
   readonly reconnects: ReconnectWatch;
-  /** Callers of this process that wait for others of it, and are unknown to the server; the first to come first. */
-  waitingHere: (subject: Subject) => readonly WaitingHere[] = () => [];
-  /** Called when a hold begins. */
-  followers: readonly Follow[] = [];
-  /** Called when a hold is over. */
-  measured: ((hold: ObservedHold, end: HoldEnd) => void) | undefined;
-  /** The user's function that groups names. */
-  template: ((name: string) => string) | undefined;
-  closed = false;
-  /** True while `close({ drainMs })` waits for running functions. Then only callers that hold something may acquire more. */
-  draining = false;
+  /** The functions of `use` that are running, and adopted leases. */
   readonly running = new Running();
-  /** Called when the server has lost a lease of this process, since it may have lost all its data. */
-  forgotten: () => void = () => {};
+  private readonly acquiring = new Running();
+  /** While `draining`, only callers that hold something may acquire more. */
+  private state: 'open' | 'draining' | 'closed' = 'open';
+  private observing: readonly Observer[] = [];
   private readonly background = new Set<Promise<unknown>>();
   private readonly releasing = new Map<string, Promise<unknown>>();
 
@@ -67,6 +51,8 @@ export class Session {
     readonly clientId: string,
     readonly events: Events,
     readonly commandTimeoutMs: number,
+    /** The user's function that groups names. */
+    readonly template: ((name: string) => string) | undefined,
   ) {
     this.renewals = new RenewalScheduler(clock, (tookMs, ttlMs, leases) =>
       events.warn(
@@ -78,15 +64,58 @@ export class Session {
     this.reconnects = new ReconnectWatch(store, this.leases, this.renewals);
   }
 
-  /** @param within what the caller holds already; `undefined` for a call that acquires nothing */
-  admits(within?: readonly unknown[]): boolean {
-    return !this.closed && !(this.draining && within?.length === 0);
+  get closed(): boolean {
+    return this.state === 'closed';
   }
 
-  assertOpen(subject?: Subject, within?: readonly unknown[]): void {
+  get observers(): readonly Observer[] {
+    return this.observing;
+  }
+
+  /** Returns a function that removes the observer. */
+  observe(observer: Observer): () => void {
+    this.observing = [...this.observing, observer];
+    return () => {
+      this.observing = this.observing.filter((one) => one !== observer);
+    };
+  }
+
+  /** A lease has vanished from the server, which may have lost all its data. */
+  suspectDataLoss(): void {
+    for (const observer of this.observing) observer.dataLost?.();
+  }
+
+  acquireBegan(acquire: PendingAcquire): void {
+    this.acquires.add(acquire);
+    this.acquiring.begin();
+  }
+
+  acquireEnded(acquire: PendingAcquire): void {
+    this.acquires.delete(acquire);
+    this.acquiring.end();
+  }
+
+  /** Cancels every acquire that the new state does not admit. */
+  shutDown(state: 'draining' | 'closed'): void {
+    this.state = state;
+    for (const acquire of this.acquires.all()) if (!this.admits(acquire.within)) acquire.close();
+  }
+
+  /** @param within what the caller holds already; `undefined` for a call that acquires nothing */
+  admits(within?: readonly Enclosing[]): boolean {
+    if (this.state !== 'draining') return this.state === 'open';
+    return within?.some((hold) => !hold.isProvisional) ?? true;
+  }
+
+  assertOpen(subject?: Subject, within?: readonly Enclosing[]): void {
     if (!this.admits(within))
       throw new ClosedError('this Holdfast instance is closed; make a new one', subject);
     this.store.assertUsable(subject);
+  }
+
+  /** Warns once for each `rule`, with the first name that it has applied to. */
+  warnIgnored(subject: Subject, rule: string): void {
+    this.events.warn('HOLDFAST_OPTION_IGNORED', prefixed(subject, rule), rule);
   }
 
   warnOfKeyCollision({ key, name }: Acquirable): void {
@@ -140,27 +169,6 @@ export class Session {
     );
   }
 
-  passedOnOf({ kind, name }: Subject): readonly PassedOn[] {
-    return this.passedOn.all().filter((one) => one.kind === kind && one.name === name);
-  }
-
-  /** Releases somebody else's lease, and emits `forceReleased`. */
-  async forceRelease<Token extends number | undefined>(
-    target: Subject & { forceRelease(fencingToken: Token, limits: CallLimits): Promise<ReleaseReply> },
-    fencingToken: Token,
-  ): Promise<ForceReleaseOutcome> {
-    this.assertOpen(target);
-    const here = this.passedOnOf(target);
-    const its = here.find((one) => one.fencingToken === fencingToken)?.firstToken ?? fencingToken;
-    const isPast = its === fencingToken && here.some(({ firstToken }) => firstToken === its);
-    // Stop passing the lease on before the server is asked; otherwise a further caller would get it, and lose it.
-    for (const one of here) if (!isPast && (its ?? one.firstToken) === one.firstToken) one.stop();
-    const reply = isPast ? 'lost' : await target.forceRelease(its as Token, this.limits());
-    const outcome = reply === 'given' ? 'handedOff' : reply === 'mute' ? 'released' : reply;
-    this.events.emit('forceReleased', () => ({ name: target.name, fencingToken, outcome }));
-    return outcome;
-  }
-
   /** Gives back what a cancelled acquire may have on the server: its place in the queue, the lease, or both. Never rejects. */
   undo(target: Acquirable, holderId: string, entry?: QueueEntry): Promise<void> {
     return this.inBackground(this.release(target, holderId, entry));
@@ -177,8 +185,9 @@ export class Session {
     return settled;
   }
 
-  /** Resolves when all background work and all releases have settled. */
+  /** Resolves when all acquires, releases and background work have settled. */
   async idle(): Promise<void> {
+    await this.acquiring.none();
     while (this.background.size + this.releasing.size > 0)
       await Promise.allSettled([...this.background, ...this.releasing.values()]);
   }

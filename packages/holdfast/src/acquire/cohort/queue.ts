@@ -1,108 +1,168 @@
 /**
- * `localTurns`: one caller of this process asks the server for all of them. The lease that it gets is passed on to the callers that were waiting at that moment
- * (`Round`), and then the next process gets the lock. A caller that has not asked the server costs it nothing, not even when it gives up.
+ * The callers of this process that want the same lease, in FIFO order. One ordinary waiter stands in the server's queue for all of them. Its
+ * grant, like every further turn, goes to whoever is first at that moment. So a caller that gives up costs the server nothing.
  */
-import { argumentError, type Subject } from '../../errors.ts';
-import type { LeaseSettings } from '../../options.ts';
+import { AcquireTimeoutError } from '../../errors.ts';
+import type { Granted } from '../../protocol/grant.ts';
+import type { Session } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
-import type { Waiter } from '../waiter.ts';
+import { type Resolvers, withResolvers } from '../../util/resolvers.ts';
+import { Obstacles } from '../obstacles.ts';
+import type { Request } from '../request.ts';
+import { type Claim, Waiter } from '../waiter.ts';
+import type { Waiters } from '../waiters.ts';
+import { type Cohort, type CohortGrant, SharedLease } from './shared-lease.ts';
 
-/** The callers of one lock in this process, or those that want the same number of permits of a semaphore. */
-export class Line {
-  /** In the order in which they came. */
-  private readonly waiting = new Set<Waiter>();
-  /** The waiter that asks the server for all; `undefined` while the process has the lease. */
-  asker: Waiter | undefined;
-  /** How many leases on the server are passed on here. */
-  private leases = 0;
+/** Callers behind a local holder of a lock join the server's queue after this long, since an operator may free the lock. */
+const LOCAL_WAIT_MS = 1_000;
+
+export class CohortQueue implements Cohort, Claim {
+  readonly leases = new Set<SharedLease>();
+  readonly ttlMs: number;
+  readonly obstacles = new Obstacles();
+  private readonly callers = new Map<Request, Resolvers<CohortGrant>>();
+  private pending: { readonly waiter: Waiter; readonly settled: Promise<void> } | undefined;
+  private timer: NodeJS.Timeout | undefined;
 
   constructor(
-    /** True for a semaphore: several leases may be held at once, so the next caller asks as soon as the one before it has its lease. */
-    private readonly shared: boolean,
-    private readonly ask: (waiter: Waiter) => void,
-    private readonly isOver: () => void,
-  ) {}
-
-  get all(): Iterable<Waiter> {
-    return this.waiting;
+    private readonly session: Session,
+    private readonly waiters: Waiters,
+    /** The first caller, or the most recent one to be first. The waiter acts on its behalf. */
+    private head: Request,
+    private readonly onIdle: () => void,
+  ) {
+    this.ttlMs = head.ttlMs;
   }
 
-  get first(): Waiter | undefined {
-    return this.waiting.values().next().value;
+  get first(): Request | undefined {
+    return this.callers.keys().next().value;
   }
 
-  /** Whether this new caller asks the server. If not, it waits for other callers of this process. */
-  asks(waiter: Waiter): boolean {
-    if (this.asker === undefined && (this.leases === 0 || this.shared)) this.asker = waiter;
-    return this.asker === waiter;
+  get localWaiters(): Request[] {
+    return [...this.callers.keys()].slice(this.pending === undefined ? 0 : 1);
   }
 
-  /** Adds a waiter that does not ask the server; returns false for the one that does. */
-  keeps(waiter: Waiter): boolean {
-    if (waiter === this.asker) return false;
-    this.waiting.add(waiter);
-    return true;
+  get target(): Acquirable {
+    return this.head.target;
   }
 
-  /** Called when a wait has ended, with or without a lease. */
-  left(waiter: Waiter): void {
-    if (waiter !== this.asker) {
-      this.waiting.delete(waiter);
-      return;
-    }
-    this.asker = undefined;
-    const isGranted = waiter.acceptedToken !== undefined;
-    if (isGranted) this.leases++;
-    if (!isGranted || this.shared) this.askNext(waiter);
+  get deadlineAt(): number {
+    return this.head.deadlineAt;
   }
 
-  /** Called when one of the leases has ended, or could not be used. */
-  ended(): void {
-    this.leases--;
-    this.askNext();
+  get waitedMs(): number {
+    return this.head.waitedMs;
   }
 
-  /** @param before the waiter that gave up; the next one takes its place in the server's queue */
-  private askNext(before?: Waiter): void {
-    if (this.asker !== undefined) return;
-    const { first } = this;
+  countAsWait(): void {
+    this.head.countAsWait();
+  }
+
+  newHolderId(): string {
+    return this.head.newHolderId();
+  }
+
+  beginWait(): void {
+    this.first?.beginWait();
+  }
+
+  join(request: Request): Promise<CohortGrant> {
+    const outcome = withResolvers<CohortGrant>();
+    // It never talks to the server, so its timeout blames other holders, unless `leave` knows better.
+    request.obstacles.othersHoldIt(request.startedAt);
+    if (this.callers.size > 0 || this.isHeldHere) request.beginWait();
+    this.callers.set(request, outcome);
+    this.update();
+    request.onCancel((error) => this.leave(request, error));
+    return outcome.promise;
+  }
+
+  serve(request: Request, grant: CohortGrant): void {
+    this.callers.get(request)?.resolve(grant);
+    this.callers.delete(request);
+    this.update();
+  }
+
+  leaseEnded(lease: SharedLease): void {
+    if (this.leases.delete(lease)) this.update();
+  }
+
+  private get isHeldHere(): boolean {
+    return this.leases.size > 0 && !this.target.shared;
+  }
+
+  private leave(request: Request, reason: unknown): void {
+    const outcome = this.callers.get(request);
+    if (outcome === undefined) return;
+    const { pending, session } = this;
+    const timedOut = reason instanceof AcquireTimeoutError && reason !== request.signal?.reason;
+    const error =
+      timedOut && pending
+        ? this.obstacles.timeoutError(request.target, session.clock.now(), request.waitedMs)
+        : reason;
+    this.callers.delete(request);
+    this.update();
+    // The last caller settles once the waiter has left the server's queue.
+    if (pending !== undefined && this.callers.size === 0)
+      void pending.settled.then(() => outcome.reject(error));
+    else outcome.reject(error);
+  }
+
+  /** Makes sure that there is a waiter exactly while one is needed. */
+  private update(): void {
+    const { first, pending } = this;
     if (first === undefined) {
-      if (this.leases === 0) this.isOver();
+      this.stopTimer();
+      this.pending = undefined;
+      pending?.waiter.cancel(undefined);
+      if (this.leases.size === 0) this.onIdle();
       return;
     }
-    this.waiting.delete(first);
-    this.asker = first;
-    if (before?.acceptedToken === undefined) first.follow(before);
-    this.ask(first);
+    this.head = first;
+    if (pending !== undefined) return;
+    if (this.isHeldHere) this.timer ??= setTimeout(() => this.request(), LOCAL_WAIT_MS);
+    else this.request();
   }
-}
 
-/** @throws TypeError if the option could have no effect */
-export function assertTurns({ localTurns }: LeaseSettings, { reserve }: Acquirable): void {
-  if (localTurns && reserve === undefined)
-    throw argumentError(
-      'localTurns: expected one server; over a quorum of several each grant needs its votes, so leave it out',
+  private request(): void {
+    this.stopTimer();
+    const { session, target } = this;
+    const waiter = new Waiter(session, this, this.waiters, target);
+    const settled = waiter.start().then(
+      (grant) => this.granted(waiter, grant as Granted),
+      (error: unknown) => this.failed(waiter, error),
     );
-}
-
-export class LocalTurns {
-  private readonly lines = new Map<string, Line>();
-
-  /** @param ask makes a waiter ask the server */
-  constructor(private readonly ask: (waiter: Waiter) => void) {}
-
-  /** The callers of a lock or semaphore that wait for other callers of this process. */
-  waitersOf({ kind, name }: Subject): Waiter[] {
-    const all = [...this.lines.values()].flatMap((line) => [...line.all]);
-    return all.filter(({ request: { target } }) => target.kind === kind && target.name === name);
+    this.pending = { waiter, settled };
   }
 
-  lineOf({ key, permits = 0, shared }: Acquirable): Line {
-    const id = `${permits} ${key}`;
-    const known = this.lines.get(id);
-    if (known !== undefined) return known;
-    const line = new Line(shared, this.ask, () => this.lines.delete(id));
-    this.lines.set(id, line);
-    return line;
+  private granted(waiter: Waiter, grant: Granted): void {
+    const { session, head } = this;
+    if (this.pending?.waiter !== waiter) {
+      void session.undo(waiter.target, `${grant.holderId}:${grant.fencingToken}`);
+      return;
+    }
+    this.pending = undefined;
+    this.obstacles.othersHoldIt(session.clock.now());
+    // A new grant of a lock proves that the earlier lease is gone.
+    if (this.isHeldHere) {
+      for (const lease of this.leases) lease.stop();
+      this.leases.clear();
+    }
+    const lease = new SharedLease(session, waiter.target, this, grant);
+    this.leases.add(lease);
+    this.serve(head, lease.grant);
+  }
+
+  /** The first caller gets the error, and the next one tries for itself. */
+  private failed(waiter: Waiter, error: unknown): void {
+    if (this.pending?.waiter !== waiter) return;
+    this.pending = undefined;
+    if (!(error instanceof AcquireTimeoutError)) this.obstacles.failed(error, waiter.startedAt);
+    this.leave(this.head, error);
+  }
+
+  private stopTimer(): void {
+    clearTimeout(this.timer);
+    this.timer = undefined;
   }
 }

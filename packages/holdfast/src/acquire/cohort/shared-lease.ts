@@ -1,51 +1,71 @@
 /**
- * One lease on the server that callers of this process use one after the other. Each caller that was waiting when the lease was granted has one turn. Every turn is
- * a hold of its own, and this class is what it holds. The server knows only the first turn.
+ * One lease on the server that callers of this process use one after the other. Every turn is a hold of its own, and this is its target. The
+ * server knows only the first turn. A further one begins only if the server has just confirmed the lease and set it to the full ttl, so a
+ * forced release or a lower limit ends the round.
  *
- * Tokens: during the first turn, the server reserves a range of fencing tokens for this lease. So the next holder in any process has a higher token, even if this
- * process crashes. The second turn often need not wait for that reservation: a lease from the queue has the time of its grant, in µs, as its token. While the
- * fence is marked `queued`, the next grant is made by a script, with the time of that moment as its token. So a turn may use any token below the present time.
+ * Tokens: during the first turn, the server reserves a range of fencing tokens. So the next holder in any process has a higher token, even if
+ * this process crashes. The second turn often need not wait for that: a lease from the queue has the time of its grant, in µs, as its token,
+ * and while the fence is marked `queued`, so does the next one. A turn may therefore use any token below the present time.
  */
 import { setImmediate } from 'node:timers';
 import { isWaiting } from '../../deadlock/notes.ts';
 import type { Granted, QueueEntry, RenewReply, Turn } from '../../protocol/grant.ts';
-import type { PassedOn, Session } from '../../session/session.ts';
+import type { Session } from '../../session/session.ts';
 import type { Acquirable, CallLimits, Guarding, ReleaseReply } from '../../store/store.ts';
-import type { Waiter } from '../waiter.ts';
-import type { Line } from './queue.ts';
+import type { Request } from '../request.ts';
+import { MAX_GRANT_AGE } from '../waiter.ts';
 
-export const MAX_TURNS = 64;
+const MAX_TURNS = 64;
+/** How recent the server's confirmation has to be when a turn begins. */
+const CONFIRMED_MS = 20;
 
-/** How long the lease on the server lasts, by its last renewal. */
-type Lasts = Pick<Granted, 'startedAt' | 'leaseMs'>;
+export interface CohortGrant extends Granted {
+  /** The lease is renewed and released through this, instead of the request's target. */
+  readonly shared?: Acquirable;
+}
 
-export class Round implements Acquirable, PassedOn {
+/** The turns that a process has had since it got the lock. */
+export interface Round {
+  readonly beganAt: number;
+  turns: number;
+}
+
+export function hasTurn({ startedAt }: Request, { beganAt, turns }: Round): boolean {
+  return startedAt <= beganAt && turns < MAX_TURNS;
+}
+
+export interface Cohort {
+  readonly ttlMs: number;
+  readonly first: Request | undefined;
+  serve(request: Request, grant: CohortGrant): void;
+  leaseEnded(lease: SharedLease): void;
+}
+
+export class SharedLease implements Acquirable, Round {
   readonly kind: Acquirable['kind'];
   readonly shared: boolean;
   readonly name: string;
   readonly key: string;
   readonly permits?: number;
   readonly firstToken: number;
-  place = -1;
+  readonly beganAt: number;
+  turns = 1;
+  /** `granted`: the caller has not made its hold yet. */
+  private state: 'granted' | 'held' | 'passing' | 'over' = 'granted';
   private readonly value: string;
-  private readonly begunAt: number;
-  private lasts: Lasts;
-  private turn: Turn;
-  private turns = 1;
-  private isHeld = true;
+  /** When the last confirmation was sent and received. */
+  private confirmed: { readonly sentAt: number; readonly at: number };
+  /** `undefined` during the first turn. */
+  private turn: Turn | undefined;
   /** The first token of the reserved range. */
-  private kept: Promise<number | undefined> | undefined;
-  /** The token of the second turn; later turns count on from it. */
-  private range: number | undefined;
+  private reserved: Promise<number | undefined> | undefined;
   private guarded = 0;
 
-  /** @param ttlMs how long a renewal extends the lease */
   constructor(
     private readonly session: Session,
     private readonly target: Acquirable,
-    private readonly line: Line,
+    private readonly cohort: Cohort,
     private readonly granted: Granted,
-    private readonly ttlMs: number,
   ) {
     this.kind = target.kind;
     this.shared = target.shared;
@@ -54,67 +74,37 @@ export class Round implements Acquirable, PassedOn {
     if (target.permits !== undefined) this.permits = target.permits;
     this.value = `${granted.holderId}:${granted.fencingToken}`;
     this.firstToken = granted.fencingToken;
-    this.begunAt = session.clock.now();
-    this.lasts = granted;
-    this.turn = granted;
+    this.beganAt = session.clock.now();
+    this.confirmed = { sentAt: granted.startedAt, at: this.beganAt };
   }
 
   get channel(): string {
     return this.target.channel;
   }
 
+  /** Of the current turn. */
   get fencingToken(): number {
-    return this.turn.fencingToken;
+    return (this.turn ?? this.granted).fencingToken;
   }
 
   get startedAt(): number {
-    return this.turn.startedAt;
+    return (this.turn ?? this.granted).startedAt;
   }
 
-  acquire: Acquirable['acquire'] = (request, limits, late) => this.target.acquire(request, limits, late);
-
-  /** Called when the first hold has begun. Reserves the tokens of the further turns; a ttl of 1 ms leaves the expiry as it is. */
-  begun(): void {
-    if (this.next === undefined) return;
-    this.kept = this.target.reserve?.(this.value, 1, MAX_TURNS - 1, this.session.limits()).then(
-      (first) => (typeof first === 'number' ? first : undefined),
-      () => undefined,
-    );
-  }
-
-  async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
-    const startedAt = this.session.clock.now();
-    // The next caller must not inherit another expiry than it has asked for.
-    if (shortens || ttlMs > this.ttlMs) this.stop();
-    const reply = await this.target.renew(value, ttlMs, limits, shortens);
-    if (reply !== 'renewed') this.stop();
-    else if (ttlMs === this.ttlMs) this.lasts = { startedAt, leaseMs: ttlMs };
-    return reply;
-  }
-
-  /** Passes the lease to the next caller of this process. The last turn releases it on the server. */
-  release(value: string, limits: CallLimits, entry?: QueueEntry, takenMs?: number): Promise<ReleaseReply> {
-    const wasHeld = this.isHeld;
-    this.isHeld = false;
-    if (wasHeld && this.next !== undefined) {
-      void this.session.inBackground(this.pass());
-      return Promise.resolve('given');
-    }
-    const released = this.target.release(value, limits, entry, takenMs);
-    // The next caller of this process then waits behind the other processes.
-    if (wasHeld) this.over();
-    return released;
-  }
-
-  /** Called when a hold ends without a release, because it was lost or given to another process. */
-  ended(): void {
-    if (!this.isHeld) return;
-    this.isHeld = false;
-    this.over();
-  }
-
-  stop(): void {
-    this.turns = MAX_TURNS;
+  get grant(): CohortGrant {
+    const { granted, turn, confirmed } = this;
+    const { holderId, fencingToken, leaseMs, slots } = granted;
+    const handedOff = granted.handedOff || turn !== undefined;
+    return {
+      holderId,
+      fencingToken,
+      leaseMs,
+      slots,
+      startedAt: confirmed.sentAt,
+      handedOff,
+      turn,
+      shared: this,
+    };
   }
 
   /** The guarded calls of all turns are numbered together, since the server sees one lease. */
@@ -125,48 +115,101 @@ export class Round implements Acquirable, PassedOn {
     );
   }
 
-  private get isFresh(): boolean {
-    return this.session.clock.now() - this.lasts.startedAt <= this.ttlMs / 10;
+  acquire: Acquirable['acquire'] = (request, limits, late) => this.target.acquire(request, limits, late);
+
+  began(): void {
+    if (this.state !== 'granted') return;
+    this.state = 'held';
+    // The hold's watchdog owns the expiry, and a ttl of 1 ms leaves it as it is.
+    if (this.next !== undefined) this.reserved ??= this.renewAndReserve(1, MAX_TURNS - 1);
   }
 
-  /** The caller that has the next turn, if there is one. */
-  private get next(): Waiter | undefined {
-    const { first } = this.line;
-    if (first === undefined || first.startedAt > this.begunAt || this.turns >= MAX_TURNS) return undefined;
-    const fits = first.request.ttlMs === this.ttlMs;
-    // The server has a note of what this holder waits for, which would be wrong for the next one.
-    return fits && !isWaiting(this.granted.holderId, this.name) ? first : undefined;
+  renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
+    // The next caller must not inherit another expiry than it has asked for.
+    if (shortens || ttlMs > this.cohort.ttlMs) this.stop();
+    return this.target.renew(value, ttlMs, limits, shortens);
+  }
+
+  /** Passes the lease to the next caller. The last turn releases it on the server. */
+  async release(value: string, limits: CallLimits, entry?: QueueEntry): Promise<ReleaseReply> {
+    if (this.state === 'held' && this.next !== undefined) {
+      this.state = 'passing';
+      if (this.isConfirmed || (await this.confirm())) {
+        void this.session.inBackground(this.pass());
+        return 'given';
+      }
+    }
+    const released = this.target.release(value, limits, entry);
+    this.end();
+    return await released;
+  }
+
+  /** A hold has ended. Unless it was released, it is lost or detached. */
+  ended(): void {
+    if (this.state === 'held') this.end();
+  }
+
+  /** Starts no further turn. */
+  stop(): void {
+    this.turns = MAX_TURNS;
+  }
+
+  private get next(): Request | undefined {
+    const { first } = this.cohort;
+    if (first === undefined || !hasTurn(first, this)) return undefined;
+    // The server has a record of what this holder waits for, which would be wrong for the next one.
+    return isWaiting(this.granted.holderId, this.name) ? undefined : first;
+  }
+
+  private get isConfirmed(): boolean {
+    const { sentAt, at } = this.confirmed;
+    const now = this.session.clock.now();
+    return now - at <= CONFIRMED_MS && now - sentAt <= this.cohort.ttlMs * MAX_GRANT_AGE;
+  }
+
+  /** Only between two turns, when no hold owns the lease. */
+  private async confirm(): Promise<boolean> {
+    const { clock } = this.session;
+    const sentAt = clock.now();
+    if ((await this.renewAndReserve(this.cohort.ttlMs, 0)) !== undefined)
+      this.confirmed = { sentAt, at: clock.now() };
+    return this.isConfirmed;
+  }
+
+  private async renewAndReserve(ttlMs: number, tokens: number): Promise<number | undefined> {
+    const reply = await this.target
+      .reserve?.(this.value, ttlMs, tokens, this.session.limits())
+      .catch(() => undefined);
+    if (typeof reply === 'number') return reply;
+    this.stop();
+    return undefined;
   }
 
   private async pass(): Promise<void> {
-    const kept = this.isBehindTheClock ? this.firstToken + 1 : await this.kept;
+    const reserved = this.isBehindTheClock ? this.firstToken + 1 : await this.reserved;
     await new Promise<void>((resolve) => setImmediate(resolve));
-    if (!this.isFresh)
-      await this.renew(this.value, this.ttlMs, this.session.limits()).catch(() => this.stop());
-    const { next } = this;
-    if (next === undefined || !this.isFresh || kept === undefined) {
-      void this.session.undo(this.target, this.value);
-      this.over();
+    const next = this.isConfirmed || (await this.confirm()) ? this.next : undefined;
+    if (next === undefined || reserved === undefined) {
+      void this.session.undo(this, this.value);
       return;
     }
-    // All turns use one range. If the reservation was sent twice, the answer is about the second one.
-    this.range ??= kept;
-    this.turn = { fencingToken: this.range + this.turns - 1, startedAt: this.session.clock.now() };
+    // All turns use one range. If the reservation was sent twice, its reply is about the second range.
+    const fencingToken = this.turn === undefined ? reserved : this.turn.fencingToken + 1;
+    this.turn = { fencingToken, startedAt: this.session.clock.now() };
     this.turns++;
-    this.isHeld = true;
-    if (this.place < 0) this.session.passedOn.add(this);
-    next.take({ ...this.granted, ...this.lasts, handedOff: true, turn: this.turn }, this);
+    this.state = 'granted';
+    this.cohort.serve(next, this.grant);
   }
 
   /** True if the token of the next turn is below the server's time, and so below all tokens that are granted later. */
   private get isBehindTheClock(): boolean {
-    // For a semaphore, others may have got these tokens in the meantime.
+    // Other leases of a semaphore may have got these tokens in the meantime.
     const isTime = this.granted.isTime === true && !this.shared;
-    return isTime && (this.session.clock.now() - this.begunAt) * 999 > this.turns;
+    return isTime && (this.session.clock.now() - this.beganAt) * 999 > this.turns;
   }
 
-  private over(): void {
-    this.session.passedOn.delete(this);
-    this.line.ended();
+  private end(): void {
+    this.state = 'over';
+    this.cohort.leaseEnded(this);
   }
 }

@@ -3,10 +3,8 @@ import { type MeterProvider, metrics, type TracerProvider, trace } from '@opente
 import type { Context } from '../../acquire/context.ts';
 import { templatesOf } from '../../hold-times/templates.ts';
 import { type HoldfastLocks, partsOf } from '../../holdfast-locks.ts';
-import type { Follow } from '../../session/observer.ts';
 import { metricsOf } from './metrics.ts';
 import { Spans } from './spans.ts';
-import { followWaits } from './waits.ts';
 
 export interface InstrumentOptions {
   /** Default: the program's global meter provider. */
@@ -33,23 +31,21 @@ export function instrument(holdfast: HoldfastLocks, options: InstrumentOptions =
 }
 
 function begin(context: Context, { meterProvider, tracerProvider }: InstrumentOptions): () => void {
-  const { session, waiters } = context;
+  const { session } = context;
   const measured = metricsOf((meterProvider ?? metrics).getMeter(SCOPE));
   const spans = new Spans(session, (tracerProvider ?? trace).getTracer(SCOPE));
   const templates = templatesOf(session);
-  const follow: Follow = (hold) => {
-    const template = templates.of(hold.target.name);
-    const held = measured.holding(template);
-    const traced = spans.hold(hold, template);
-    return (end) => {
-      held(end);
-      traced?.(end);
-    };
-  };
-  session.followers = [...session.followers, follow];
-  const stops = [
-    measured.listen(session.events, templates),
-    followWaits(waiters, (target) => {
+  const stopObserving = session.observe({
+    holdBegan(hold) {
+      const template = templates.of(hold.target.name);
+      const held = measured.holding(template);
+      const traced = spans.hold(hold, template);
+      return (end) => {
+        held(end);
+        traced?.(end);
+      };
+    },
+    waitBegan(target) {
       const template = templates.of(target.name);
       const left = measured.waiting(template);
       const ended = spans.wait(target, template);
@@ -57,10 +53,10 @@ function begin(context: Context, { meterProvider, tracerProvider }: InstrumentOp
         left();
         ended?.(end);
       };
-    }),
-  ];
+    },
+  });
+  const stops = [stopObserving, measured.listen(session.events, templates)];
   return () => {
-    session.followers = session.followers.filter((one) => one !== follow);
     for (const stop of stops) stop();
     spans.flush();
     instrumented.delete(context);

@@ -4,14 +4,13 @@
  */
 import type { Span, SpanContext, Tracer } from '@opentelemetry/api';
 import { AcquireTimeoutError, DeadlockError, HoldfastError } from '../../errors.ts';
-import type { HoldEnd, ObservedHold } from '../../session/observer.ts';
+import type { HoldEnd, ObservedHold, WaitEnd } from '../../session/observer.ts';
 import type { Session } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
 import { Registry } from '../../util/registry.ts';
 import { isLoss, NAME, TOKEN } from './attributes.ts';
 import { end, HoldSpan, LateSpans, recordedContext } from './hold-span.ts';
 import { type Holder, holderOf } from './holder.ts';
-import type { WaitEnd } from './waits.ts';
 
 /** Only longer waits ask who holds the lock. A busy lock has many short waits, and each question costs the server time. */
 const ASK_AFTER_MS = 10;

@@ -107,6 +107,8 @@ export class MemoryAcquirable implements Acquirable {
   /** The `reserve` of locks and semaphores. A read-write lock must not have it, since its leases are not passed on within a process. */
   protected async renewAndReserve(value: string, ttlMs: number, tokens: number): Promise<Reserved> {
     const { state } = this;
+    // The limit has been lowered, so no further turn may begin.
+    if (!state.hasRoomFor(0)) return 'lost';
     const first = state.lastToken + 1;
     if (state.find(value) !== undefined) state.lastToken += tokens;
     const reply = await this.renew(value, ttlMs);

@@ -78,14 +78,15 @@ describe('a lock with local turns', () => {
     expectGrowing(notes.tokens);
   });
 
-  test('costs three commands for each process that gets it, however many have their turn', async () => {
+  test('costs three commands for each round and a confirmation every 20 ms, however many have their turn', async () => {
     const name = freshName();
+    const startedAt = performance.now();
     const { first, others } = await crowded(name, 50);
     const scripts = await callsDuring(server, ['evalsha', 'eval'], async () => {
       await first.release();
       for (const other of others) await (await other).release();
     });
-    expect(scripts).toBeLessThanOrEqual(2);
+    expect(scripts).toBeLessThanOrEqual(2 + (performance.now() - startedAt) / 20);
   });
 
   test('never makes another process wait for more than 64 turns', async () => {

@@ -12,6 +12,15 @@ export function intercepted(port: number, options?: HoldfastOptions) {
     forward: real.send,
     /** Sends a command straight to the server. */
     deliver: real.send,
+    /** Holds all commands back until the returned function is called. */
+    pause(): () => void {
+      let resume = () => {};
+      const resumed = new Promise<void>((resolve) => {
+        resume = resolve;
+      });
+      wire.forward = (command) => resumed.then(() => real.send(command));
+      return resume;
+    },
   };
   const send = (command: Command) => {
     wire.sent.push(command);

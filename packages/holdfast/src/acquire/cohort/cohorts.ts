@@ -1,0 +1,89 @@
+/**
+ * `localTurns`, a layer above the ordinary acquire. When a process gets the lock, each of its callers that is waiting at that moment has one
+ * turn. They share one lease if they can (`CohortQueue`); otherwise each release names the next of them (`Successors`).
+ */
+import { argumentError, type Subject } from '../../errors.ts';
+import type { LeaseSettings } from '../../options.ts';
+import type { Session } from '../../session/session.ts';
+import type { Acquirable } from '../../store/store.ts';
+import type { Request } from '../request.ts';
+import { waiterFor } from '../waiter.ts';
+import type { Waiters } from '../waiters.ts';
+import { CohortQueue } from './queue.ts';
+import type { CohortGrant, SharedLease } from './shared-lease.ts';
+import { Successors } from './successors.ts';
+
+/** @throws TypeError if the store does not support the option */
+export function assertTurns({ localTurns }: LeaseSettings, { reserve }: Acquirable): void {
+  if (localTurns && reserve === undefined)
+    throw argumentError(
+      'localTurns: expected one server; over a quorum of several each grant needs its votes, so leave it out',
+    );
+}
+
+export class Cohorts {
+  readonly successors: Successors;
+  private readonly queues = new Map<string, CohortQueue>();
+
+  constructor(
+    private readonly session: Session,
+    private readonly waiters: Waiters,
+  ) {
+    this.successors = new Successors(session, waiters);
+  }
+
+  acquire(request: Request): Promise<CohortGrant | undefined> {
+    const { target, settings, details } = request;
+    const needsOwnValue = details.identity !== undefined || details.ownLease === true;
+    if (target.reserve !== undefined && settings.renew && !needsOwnValue)
+      return this.queueOf(request).join(request);
+    if (target.reserve !== undefined && !target.shared) return this.successors.acquire(request);
+    if (target.kind !== 'read-write lock' && !needsOwnValue)
+      this.session.warnIgnored(
+        target,
+        'localTurns has no effect with minHoldMs or cooldownMs, or on a semaphore with renew: false',
+      );
+    return waiterFor(this.session, request, this.waiters).start();
+  }
+
+  /** The callers that wait in this process without a place in the server's queue. */
+  waitersOf(subject: Subject): Request[] {
+    return this.queuesOf(subject).flatMap((queue) => queue.localWaiters);
+  }
+
+  /** The shared leases that are past their first turn, the only one that the server knows. */
+  turnsOf(subject: Subject): SharedLease[] {
+    return this.leasesOf(subject).filter(({ fencingToken, firstToken }) => fencingToken !== firstToken);
+  }
+
+  /**
+   * Before a forced release: starts no further turn on the lease with this token, or without a token on any.
+   * @returns the token under which the server knows that lease; `past` if it names a turn that is over
+   */
+  revoke<Token extends number | undefined>(subject: Subject, token: Token): Token | number | 'past' {
+    const leases = this.leasesOf(subject);
+    const current = leases.find(({ fencingToken }) => fencingToken === token);
+    if (current === undefined && leases.some(({ firstToken }) => firstToken === token)) return 'past';
+    for (const lease of leases) if (token === undefined || lease === current) lease.stop();
+    return current?.firstToken ?? token;
+  }
+
+  private leasesOf(subject: Subject): SharedLease[] {
+    return this.queuesOf(subject).flatMap((queue) => [...queue.leases]);
+  }
+
+  private queuesOf({ kind, name }: Subject): CohortQueue[] {
+    return [...this.queues.values()].filter(({ target }) => target.kind === kind && target.name === name);
+  }
+
+  /** Only callers that want the same lease can share one. The others meet in the server's queue. */
+  private queueOf(request: Request): CohortQueue {
+    const { target, ttlMs, details } = request;
+    const id = `${target.permits} ${details.slots} ${ttlMs} ${target.key}`;
+    const known = this.queues.get(id);
+    if (known !== undefined) return known;
+    const queue = new CohortQueue(this.session, this.waiters, request, () => this.queues.delete(id));
+    this.queues.set(id, queue);
+    return queue;
+  }
+}

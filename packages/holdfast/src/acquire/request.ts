@@ -1,0 +1,165 @@
+/**
+ * One call of `acquire`, `tryAcquire`, `upgrade` or `adopt`. Its deadline, its signal, a deadlock and `close()` all end it in the same way:
+ * they cancel whichever stage is running (a waiter, a place in a cohort, the wait for replicas).
+ */
+import { DeadlockWatch } from '../deadlock/deadlock-watch.ts';
+import { AcquireTimeoutError, ClosedError, DeadlockError, rangeError } from '../errors.ts';
+import type { HoldfastEvents } from '../events.ts';
+import type { Hold } from '../lease/hold.ts';
+import type { LeaseSettings } from '../options.ts';
+import { newHolderId } from '../protocol/holder-id.ts';
+import { leaseToCover } from '../protocol/validity.ts';
+import type { WaitEnd } from '../session/observer.ts';
+import type { PendingAcquire, Session } from '../session/session.ts';
+import type { Acquirable } from '../store/store.ts';
+import { onAbort } from '../util/abort.ts';
+import { afterPendingIo } from '../util/deadline.ts';
+import { Obstacles } from './obstacles.ts';
+import type { Claim } from './waiter.ts';
+
+const MAX_WAITERS = 100_000;
+const TOO_MANY = `more than ${MAX_WAITERS} waits at once in one process; bound them, or use tryAcquire`;
+
+/**
+ * - `wait`: joins the queue, for up to `waitMs`
+ * - `try`: does not join it; the server has `commandTimeoutMs` to reply
+ * - `retry`: does not join it, but outlasts an outage for up to `waitMs`
+ */
+export type Mode = 'wait' | 'try' | 'retry';
+
+export interface RequestDetails {
+  readonly mode: Mode;
+  /** For an upgrade: the hold that it would change. */
+  readonly upgrades?: Hold | undefined;
+  /** The prefix of the holderId, if the caller has chosen an identifier. */
+  readonly identity?: string | undefined;
+  /** The lease needs a value of its own on the server, so callers of this process cannot share it. */
+  readonly ownLease?: boolean | undefined;
+  /** Whether the permits of a semaphore are numbered. */
+  readonly slots?: boolean | undefined;
+}
+
+export class Request implements Claim, PendingAcquire {
+  place = -1;
+  readonly startedAt: number;
+  readonly deadlineAt: number;
+  readonly ttlMs: number;
+  readonly queues: boolean;
+  readonly obstacles = new Obstacles();
+  /** Whether it ends with a `waited` event. */
+  private hasWaited = false;
+  private cancelled: { readonly error: unknown } | undefined;
+  private cancelStage: ((error: unknown) => void) | undefined;
+  /** Set while it waits. */
+  private stopWaiting: ((end: WaitEnd) => void) | undefined;
+  private forgetSignal: (() => void) | undefined;
+
+  constructor(
+    readonly session: Session,
+    readonly target: Acquirable,
+    readonly settings: LeaseSettings,
+    readonly signal: AbortSignal | undefined,
+    /** The leases that the caller already holds. */
+    readonly within: readonly Hold[],
+    readonly details: RequestDetails,
+  ) {
+    const { waitMs, ttlMs, maxHoldMs } = settings;
+    const mode = waitMs === 0 ? 'try' : details.mode;
+    this.queues = mode === 'wait';
+    this.startedAt = session.clock.now();
+    this.deadlineAt = this.startedAt + (mode === 'try' ? session.commandTimeoutMs : waitMs);
+    // The server's side of the lease never outlives `maxHoldMs`.
+    this.ttlMs = Math.min(ttlMs, leaseToCover(maxHoldMs ?? ttlMs));
+  }
+
+  get waitedMs(): number {
+    return this.session.clock.now() - this.startedAt;
+  }
+
+  newHolderId(): string {
+    const { renew, maxHoldMs, renewEveryMs, ttlMs } = this.settings;
+    // The ttl in the holderId tells others when a renewal is overdue, which only holds for the default schedule.
+    const isRegular = renew && (maxHoldMs ?? renewEveryMs) === undefined;
+    return newHolderId(this.session.clientId, isRegular ? ttlMs : undefined, this.details.identity);
+  }
+
+  begin(): void {
+    const { session, signal } = this;
+    if (this.queues && session.acquires.size >= MAX_WAITERS) throw rangeError(TOO_MANY);
+    session.acquireBegan(this);
+    if (signal !== undefined) this.forgetSignal = onAbort(signal, () => this.cancel(signal.reason));
+  }
+
+  end(): void {
+    this.forgetSignal?.();
+    this.session.acquireEnded(this);
+  }
+
+  /** Sets how the stage that begins now is cancelled. Calls it at once if the request has been cancelled between two stages. */
+  onCancel(cancelStage: (error: unknown) => void): void {
+    this.cancelStage = cancelStage;
+    if (this.cancelled !== undefined) cancelStage(this.cancelled.error);
+  }
+
+  close(): void {
+    this.cancel(new ClosedError('this Holdfast instance was closed during the acquire', this.target));
+  }
+
+  countAsWait(): void {
+    this.hasWaited = true;
+  }
+
+  beginWait(): void {
+    if (this.stopWaiting !== undefined) return;
+    const { session, target, within: holds } = this;
+    this.hasWaited = true;
+    const leftMs = Math.min(this.settings.waitMs, Math.max(0, this.deadlineAt - session.clock.now()));
+    const timer = setTimeout(afterPendingIo, leftMs, () => this.timeOut());
+    // Only a caller that holds something can be part of a deadlock.
+    const watch =
+      holds.length === 0
+        ? undefined
+        : new DeadlockWatch({
+            session,
+            subject: target,
+            holderId: this.newHolderId(),
+            holds,
+            changes: this.details.upgrades,
+          });
+    if (watch !== undefined) onAbort(watch.signal, () => this.cancel(watch.signal.reason));
+    const observers = session.observers.map((observer) => observer.waitBegan?.(target));
+    this.stopWaiting = (end) => {
+      clearTimeout(timer);
+      watch?.end();
+      for (const ended of observers) ended?.(end);
+    };
+  }
+
+  /** Only the first call counts. */
+  endWait(end: WaitEnd): void {
+    if (!this.hasWaited) return;
+    this.hasWaited = false;
+    this.stopWaiting?.(end);
+    this.stopWaiting = undefined;
+    const { target, waitedMs } = this;
+    this.session.events.emit('waited', () => ({ name: target.name, waitedMs, outcome: this.outcomeOf(end) }));
+  }
+
+  private timeOut(): void {
+    if (this.stopWaiting === undefined) return;
+    this.cancel(this.obstacles.timeoutError(this.target, this.session.clock.now(), this.waitedMs));
+  }
+
+  private cancel(error: unknown): void {
+    if (this.cancelled !== undefined) return;
+    this.cancelled = { error };
+    this.cancelStage?.(error);
+  }
+
+  private outcomeOf(end: WaitEnd): HoldfastEvents['waited']['outcome'] {
+    if ('grant' in end) return 'acquired';
+    if (end.error instanceof AcquireTimeoutError) return 'timeout';
+    if (end.error instanceof DeadlockError) return 'deadlock';
+    return this.signal?.aborted ? 'aborted' : 'failed';
+  }
+}

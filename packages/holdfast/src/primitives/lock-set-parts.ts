@@ -1,0 +1,94 @@
+import type { Context } from '../acquire/context.ts';
+import { argumentError, quote, type Subject } from '../errors.ts';
+import type { Lease } from '../lease/lease.ts';
+import { type AcquireOptions, checkPartOptions, type LeaseSettings } from '../options.ts';
+import { Lock, type LockPart } from './lock.ts';
+import { Semaphore } from './semaphore.ts';
+
+/** What `holdfast.all()` takes: a lock, its name, or a semaphore with how many permits (default 1). */
+export type AllPart =
+  | string
+  | Lock
+  | Semaphore
+  | { readonly semaphore: Semaphore; readonly permits?: number | undefined };
+
+export interface Part extends Subject {
+  readonly settings: LeaseSettings;
+  /** Its main key on the server. Unique, and what the parts are sorted by. */
+  readonly key: string;
+  readonly lock: LockPart | undefined;
+  /** @throws RangeError if it wants more permits than the semaphore has */
+  assertPossible?(): void;
+  acquire(options: AcquireOptions): Promise<Lease>;
+  tryAcquire(options: AcquireOptions): Promise<Lease | undefined>;
+}
+
+export function inOrder(parts: readonly Part[]): Part[] {
+  if (parts.length === 0)
+    throw argumentError('all(): expected at least one lock, name or semaphore, got an empty list');
+  const byKey = new Map<string, Part>();
+  for (const part of parts) {
+    const twin = byKey.get(part.key);
+    if (twin !== undefined && (twin.lock === undefined || part.lock === undefined))
+      throw argumentError(
+        `all(): ${quote(part.name)} is there twice; say how many permits of it with { semaphore, permits }`,
+      );
+    if (
+      twin !== undefined &&
+      JSON.stringify([twin.settings, twin.lock?.rules]) !== JSON.stringify([part.settings, part.lock?.rules])
+    )
+      twin.lock?.context.session.warnIgnored(
+        part,
+        'all() lists it twice with different options, and uses those of the first',
+      );
+    byKey.set(part.key, twin ?? part);
+  }
+  return [...byKey.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+}
+
+export function partOf(one: AllPart, context: Context, lockOf: (name: string) => Lock): Part {
+  if (typeof one === 'string') return partOf(lockOf(one), context, lockOf);
+  if (one instanceof Lock) return lockPart(one, context);
+  if (one instanceof Semaphore) return semaphorePart(one, 1, context);
+  if (typeof one === 'object' && one !== null && one.semaphore instanceof Semaphore) {
+    checkPartOptions(one);
+    return semaphorePart(one.semaphore, one.permits ?? 1, context);
+  }
+  throw argumentError(
+    'all(): expected a list of names, locks, semaphores, or { semaphore, permits } of this Holdfast instance',
+  );
+}
+
+function lockPart(lock: Lock, context: Context): Part {
+  const part = Lock.partOf(lock);
+  assertOurs(part.context, context, lock.name);
+  return {
+    kind: 'lock',
+    name: lock.name,
+    settings: part.settings,
+    key: part.stored.key,
+    lock: part,
+    acquire: (options) => lock.acquire(options),
+    tryAcquire: (options) => lock.tryAcquire(options),
+  };
+}
+
+function semaphorePart(semaphore: Semaphore, permits: number, context: Context): Part {
+  const part = Semaphore.partOf(semaphore, permits);
+  assertOurs(part.context, context, semaphore.name);
+  return {
+    kind: 'semaphore',
+    name: semaphore.name,
+    settings: part.settings,
+    key: part.key,
+    lock: undefined,
+    assertPossible: part.assertPossible,
+    acquire: (options) => semaphore.acquire({ ...options, permits }),
+    tryAcquire: (options) => semaphore.tryAcquire({ ...options, permits }),
+  };
+}
+
+function assertOurs(theirs: Context, ours: Context, name: string): void {
+  if (theirs !== ours)
+    throw argumentError(`all(): ${quote(name)} belongs to another Holdfast context; make it with this one`);
+}
