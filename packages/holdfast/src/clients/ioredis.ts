@@ -1,4 +1,4 @@
-import type { Client, Command } from './client.ts';
+import type { Client } from './client.ts';
 import { wireArguments } from './client.ts';
 import { checkedPrefix } from './client-error.ts';
 import { type Emitter, watchDrops } from './drops.ts';
@@ -30,8 +30,6 @@ export interface IoredisOptions {
 export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
   const keyPrefix = checkedPrefix(client.options.keyPrefix); // may throw, so it comes before the listeners
   const drops = watchDrops(client);
-  const call = (command: Command) =>
-    callIoredis(client, client.options, command.name, wireArguments(command));
   return {
     kind,
     keyPrefix,
@@ -43,24 +41,26 @@ export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
     get drops() {
       return drops.count();
     },
-    send: call,
-    sendPair: (first, second) => inOneWrite(client, () => [call(first), call(second)]),
+    send: (command) => callIoredis(client, client.options, command.name, wireArguments(command)),
+    sendPair(first, second) {
+      const { stream, options } = client;
+      // ioredis writes each command separately. Two writes would wake the server, and then this process, twice.
+      stream?.cork?.();
+      try {
+        return [
+          callIoredis(client, options, first.name, wireArguments(first)),
+          callIoredis(client, options, second.name, wireArguments(second)),
+        ];
+      } finally {
+        stream?.uncork?.();
+      }
+    },
     async openSubscriber(events) {
       const open = openIoredisLink((override) => client.duplicate(override));
       return new Subscriptions({ open: (_, link) => open(link) }, events);
     },
     detach: () => drops.detach(),
   };
-}
-
-/** ioredis writes each command separately. Two writes would wake the server, and then this process, twice. */
-function inOneWrite<T>({ stream }: IoredisLike, write: () => T): T {
-  stream?.cork?.();
-  try {
-    return write();
-  } finally {
-    stream?.uncork?.();
-  }
 }
 
 /** The client adds its `keyPrefix` to the keys itself. It finds them by the command's name, which iovalkey knows only in lower case. */

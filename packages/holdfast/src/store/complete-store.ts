@@ -8,6 +8,7 @@ import { keySlot } from '../protocol/hash-slot.ts';
 import { readWriteKeys, semaphoreKeys } from '../protocol/keys.ts';
 import { entryKind } from '../protocol/wire-format.ts';
 import { Batchable } from './redis/batcher.ts';
+import type { TableServer } from './redis/lease-table.ts';
 import { RedisLock } from './redis/redis-lock.ts';
 import { RedisLocks } from './redis/redis-locks.ts';
 import { RedisReadWrite } from './redis/redis-read-write.ts';
@@ -35,6 +36,13 @@ const BATCHABLE = new Batchable(
 );
 
 export class CompleteStore extends RedisStore {
+  private readonly tableServer: TableServer = {
+    runner: this.runner,
+    localDelivery: this.localDelivery,
+    kindInQueue: entryKind(this.client.cluster, false),
+    channelOf: this.channelOf,
+  };
+
   constructor(options: RedisStoreOptions) {
     super(options, BATCHABLE);
   }
@@ -72,17 +80,11 @@ export class CompleteStore extends RedisStore {
 
   override semaphore(name: string, rules: SemaphoreRules): StoredSemaphore {
     const keys = semaphoreKeys(name, this.rules);
-    return new RedisSemaphore(this.client, this.runner, keys, rules, this.channelOf, this.localDelivery);
+    return new RedisSemaphore(this.tableServer, keys, rules);
   }
 
   override readWrite(name: string): StoredReadWrite {
-    return new RedisReadWrite(
-      this.client,
-      this.runner,
-      readWriteKeys(name, this.rules),
-      this.channelOf,
-      this.localDelivery,
-    );
+    return new RedisReadWrite(this.tableServer, readWriteKeys(name, this.rules));
   }
 }
 

@@ -16,8 +16,8 @@ export interface Limit {
 /** A promise that is settled from outside. It rejects with a `DeadlineError` at its deadline. */
 export class Deferred implements Timed {
   readonly promise: Promise<unknown>;
-  private settle: (value: unknown) => void = () => {};
-  private refuse: (error: unknown) => void = () => {};
+  private settle!: (value: unknown) => void;
+  private refuse!: (error: unknown) => void;
   private readonly timeout: LazyTimeout | undefined;
   private isSettled = false;
   private isOver = false;

@@ -1,8 +1,7 @@
 /** What several `Holdfast.inMemory({ server })` share, as clients share a server. */
 // Not the global one: a user's test may have fake timers, and a hand-off takes no time.
 import { setImmediate } from 'node:timers';
-import { WrongTypeError } from '../../errors.ts';
-import type { MemoryName } from './memory-acquirable.ts';
+import { type Subject, WrongTypeError } from '../../errors.ts';
 import { WeightedSemaphore } from './weighted-semaphore.ts';
 
 export class MemoryServer {
@@ -19,7 +18,7 @@ export class MemoryServer {
    * What stands at that key, without the leases that have ended; made where nothing does. @internal
    * @throws WrongTypeError when it is of another kind
    */
-  at(its: MemoryName): WeightedSemaphore {
+  at(its: Subject & { readonly key: string }): WeightedSemaphore {
     const known = this.names.get(its.key);
     known?.dropEnded();
     if (known?.kind === its.kind) return known;

@@ -8,7 +8,12 @@ import type { QueueEntry } from '../../protocol/grant.ts';
 import { publicHolderOf, valueParts } from '../../protocol/holder-id.ts';
 import { monotonicClock } from '../../util/clock.ts';
 import type { GrantedReply } from '../store.ts';
-import type { MemoryServer } from './memory-server.ts';
+
+/** The pub/sub side of the in-memory server. */
+interface Publisher {
+  readonly listeners: ReadonlyMap<string, unknown>;
+  tell(channel: string, text: string): void;
+}
 
 export interface Lease {
   weight: number;
@@ -51,7 +56,7 @@ export class WeightedSemaphore {
   readonly queue: Waiter[] = [];
 
   constructor(
-    private readonly server: MemoryServer,
+    private readonly server: Publisher,
     readonly kind: Subject['kind'],
   ) {}
 

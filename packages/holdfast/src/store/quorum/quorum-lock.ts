@@ -87,7 +87,7 @@ export class QuorumLock implements StoredLock {
 
   adopt(from: HandedOver, request: AcquireRequest, limits: CallLimits): Promise<AcquireReply> {
     const adopt = async (i: number, ballot: Ballot, its: CallLimits) => ({
-      ...(await this.voter(i).adopt(from.value, ballot, its)),
+      ...(await this.voter(i).adopt(from, ballot, its)),
       slots: [0],
     });
     const adoption = { subject: this, permits: 1, slotted: false, adopt, undo: this.undoes(from) };

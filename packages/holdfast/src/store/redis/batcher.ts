@@ -10,7 +10,7 @@
 import type { Client, Command } from '../../clients/client.ts';
 import { classify } from '../../failure.ts';
 import { crypto } from '../../util/crypto.ts';
-import { Deferred, type Limit } from '../../util/deadline.ts';
+import { Deferred } from '../../util/deadline.ts';
 
 export interface Script {
   readonly sha: string;
@@ -70,18 +70,19 @@ export class Batchable {
   }
 }
 
-/** Sends a call alone, and calls one of the two functions with its outcome. */
-export type Alone = (resolve: (reply: unknown) => void, reject: (error: unknown) => void) => void;
-
-interface Waiting {
+export interface ScriptCall {
   readonly script: Script;
   readonly keys: readonly string[];
   readonly args: readonly string[];
-  readonly alone: Alone;
+  /** Builds two plain commands that replace the script unless the call is batched. */
+  readonly asPair?: (call: ScriptCall) => [Command, Command];
+}
+
+interface Waiting {
+  readonly call: ScriptCall;
   readonly reply: Deferred;
 }
 
-/** The promises that it returns reject with a `DeadlineError` when their limit is over. */
 export class Batcher {
   private waiting: Waiting[] = [];
   private unanswered = 0;
@@ -96,44 +97,42 @@ export class Batcher {
     this.apart = client.cluster;
   }
 
-  send(command: Command, limit?: Limit): Promise<unknown> {
-    this.flush();
-    const alone: Alone = (resolve, reject) => void this.client.send(command).then(resolve, reject);
-    return this.sendAlone(alone, new Deferred(limit));
-  }
-
-  /** Calls a script by its SHA. Rejects with NOSCRIPT if the server does not know it. */
-  call(script: Script, keys: readonly string[], args: readonly string[], limit?: Limit): Promise<unknown> {
-    if (limit === undefined && this.most(script) === 0)
-      return this.sendUntimed(bySha(script.sha, keys, args));
-    const alone: Alone = (resolve, reject) =>
-      void this.client.send(bySha(script.sha, keys, args)).then(resolve, reject);
-    return this.together(script, keys, args, alone, limit);
-  }
-
-  /** @param alone used if there is no other call to join; it sends commands that do the same as the script */
-  together(
-    script: Script,
-    keys: readonly string[],
-    args: readonly string[],
-    alone: Alone,
-    limit?: Limit,
-  ): Promise<unknown> {
-    const reply = new Deferred(limit);
-    const most = this.most(script);
-    if (most === 0) {
+  /** Sends a command, or calls a script by its SHA. Settles `reply` with the outcome, and returns its promise. */
+  send(call: ScriptCall | Command, reply: Deferred, dequeued = false): Promise<unknown> {
+    if (!dequeued) {
+      if ('script' in call && this.enqueue(call, reply)) return reply.promise;
       this.flush();
-      return this.sendAlone(alone, reply);
     }
-    if (this.waiting.length === 0) process.nextTick(flush, this);
-    this.waiting.push({ script, keys, args, alone, reply });
-    if (this.waiting.length >= most) this.flush();
+    this.unanswered++;
+    const resolve = (value: unknown) => {
+      this.unanswered--;
+      if (isQueued(value)) reply.reject(openTransaction());
+      else reply.resolve(value);
+    };
+    const reject = (error: unknown) => {
+      this.unanswered--;
+      reply.reject(error);
+    };
+    const { client } = this;
+    try {
+      if (!('script' in call)) client.send(call).then(resolve, reject);
+      else if (call.asPair && client.sendPair)
+        whenBoth(client.sendPair(...call.asPair(call)), resolve, reject);
+      else client.send(bySha(call.script.sha, call.keys, call.args)).then(resolve, reject);
+    } catch (error) {
+      reject(error);
+    }
     return reply.promise;
   }
 
-  /** How many calls a joined script call may contain, if it has a call of this script; 0 if it has to be sent alone. */
-  private most(script: Script): number {
-    return this.apart || this.unanswered === 0 ? 0 : this.batchable.most(script);
+  /** Adds the call to the next batch. Returns false if it has to be sent on its own. */
+  private enqueue(call: ScriptCall, reply: Deferred): boolean {
+    const most = this.apart || this.unanswered === 0 ? 0 : this.batchable.most(call.script);
+    if (most === 0) return false;
+    if (this.waiting.length === 0) process.nextTick(flush, this);
+    this.waiting.push({ call, reply });
+    if (this.waiting.length >= most) this.flush();
+    return true;
   }
 
   /** @internal */
@@ -145,54 +144,22 @@ export class Batcher {
     else this.sendJoined(calls);
   }
 
-  /** Sends a command alone, for a caller that checks the deadline itself. */
-  private async sendUntimed(command: Command): Promise<unknown> {
-    this.flush();
-    this.unanswered++;
-    try {
-      const reply = await this.client.send(command);
-      if (isQueued(reply)) throw openTransaction();
-      return reply;
-    } finally {
-      this.unanswered--;
-    }
-  }
-
   private sendApart(calls: readonly Waiting[]): void {
-    for (const { alone, reply } of calls) void this.sendAlone(alone, reply);
-  }
-
-  private sendAlone(alone: Alone, reply: Deferred): Promise<unknown> {
-    this.unanswered++;
-    const resolve = (value: unknown) => {
-      this.unanswered--;
-      if (isQueued(value)) reply.reject(openTransaction());
-      else reply.resolve(value);
-    };
-    const reject = (error: unknown) => {
-      this.unanswered--;
-      reply.reject(error);
-    };
-    try {
-      alone(resolve, reject);
-    } catch (error) {
-      reject(error);
-    }
-    return reply.promise;
+    for (const { call, reply } of calls) void this.send(call, reply, true);
   }
 
   private sendJoined(calls: readonly Waiting[]): void {
     const keys: string[] = [];
     const args = [''];
     let plan = '';
-    for (const call of calls) {
+    for (const { call } of calls) {
       plan += digit(this.batchable.numberOf(call.script)) + digit(call.keys.length) + digit(call.args.length);
       keys.push(...call.keys);
       args.push(...call.args);
     }
     args[0] = plan;
     const command = this.known ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
-    this.send(command)
+    this.send(command, new Deferred(undefined))
       .then((replies) => this.answered(replies as readonly [done: unknown, reply: unknown][], calls))
       .catch((error) => this.failed(error, calls));
   }
@@ -223,6 +190,35 @@ export class Batcher {
  */
 function isQueued(reply: unknown): boolean {
   return reply === 'QUEUED' || (Array.isArray(reply) && reply[0] === 'QUEUED');
+}
+
+/** Like `Promise.all` for two promises, but makes two promises fewer. It runs for each free lock. */
+function whenBoth(
+  [first, second]: [Promise<unknown>, Promise<unknown>],
+  resolve: (replies: unknown) => void,
+  reject: (error: unknown) => void,
+): void {
+  const replies: unknown[] = [undefined, undefined];
+  let left = 2;
+  let failure: unknown;
+  const settled = () => {
+    left--;
+    if (left > 0) return;
+    if (failure === undefined) resolve(replies);
+    else reject(failure);
+  };
+  const failed = (error: unknown) => {
+    failure ??= error;
+    settled();
+  };
+  first.then((before) => {
+    replies[0] = before;
+    settled();
+  }, failed);
+  second.then((raised) => {
+    replies[1] = raised;
+    settled();
+  }, failed);
 }
 
 function openTransaction(): Error {

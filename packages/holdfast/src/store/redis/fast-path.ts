@@ -21,9 +21,9 @@ import { scripts } from '../../lua/generated.ts';
 import { HOLDER_MARK } from '../../protocol/holder-id.ts';
 import type { LockKeys } from '../../protocol/keys.ts';
 import type { Clock } from '../../util/clock.ts';
-import type { Limit } from '../../util/deadline.ts';
+import { Deferred } from '../../util/deadline.ts';
 import type { AcquireReply, AcquireRequest, CallLimits, GrantedReply } from '../store.ts';
-import type { Alone, Batcher } from './batcher.ts';
+import type { Batcher, ScriptCall } from './batcher.ts';
 
 /** The two clocks may drift apart by this much without the stamp overtaking the server. */
 const DRIFT = 1 / 1000;
@@ -112,8 +112,9 @@ export class FastPath {
       deadlineAt: Math.min(sentAt + this.commandTimeoutMs, limits.deadlineAt),
       late: (both: unknown) => (both as Both)[0] === null && late(granted),
     };
-    const sent = this.send(keys, { value: `${holderId}:${stamp}`, ttlMs, stamp }, limit);
-    return this.read(sent, holderId).then((found) => {
+    const args = offered({ value: `${holderId}:${stamp}`, ttlMs, stamp });
+    const call = { script: scripts.take, keys: [keys.lock, keys.fence], args, asPair };
+    return this.read(this.batcher.send(call, new Deferred(limit)), holderId).then((found) => {
       const prompt = this.isPrompt(this.clock.now() - sentAt) && this.client.drops === drops;
       if (found === undefined || (found === TAKEN && !prompt)) return undefined;
       if (found === TAKEN) return granted;
@@ -130,16 +131,6 @@ export class FastPath {
   isKnown({ lock }: LockKeys, now = this.clock.now()): boolean {
     const knownAt = this.known.get(lock) ?? this.knownBefore.get(lock) ?? Number.NEGATIVE_INFINITY;
     return now - knownAt <= KNOWN_MS;
-  }
-
-  /** Sends the two commands with this stamp. `read` understands the answer. */
-  private send(keys: LockKeys, offer: Offer, limit: Limit): Promise<unknown> {
-    const { client } = this;
-    const alone: Alone = (resolve, reject) => {
-      const pair = client.sendPair?.(...pairOf(keys, offer));
-      if (pair !== undefined) whenBoth(pair, resolve, reject);
-    };
-    return this.batcher.together(scripts.take, [keys.lock, keys.fence], offered(offer), alone, limit);
   }
 
   /** @returns `TAKEN`; or the value of the lock, if somebody holds it; or `undefined` if a script has to decide */
@@ -171,39 +162,14 @@ export function offered({ value, ttlMs, stamp }: Offer): string[] {
   return [value, String(ttlMs), String(stamp)];
 }
 
-function pairOf(keys: LockKeys, { value, ttlMs, stamp }: Offer): [Command, Command] {
+function asPair({
+  keys: [lock = '', fence = ''],
+  args: [value = '', ttlMs = '', stamp = ''],
+}: ScriptCall): [Command, Command] {
   return [
-    { name: 'SET', keys: [keys.lock], tail: [value, 'NX', 'PX', String(ttlMs), 'GET'] },
-    { name: 'ZADD', keys: [keys.fence], tail: ['XX', 'GT', 'CH', String(stamp), 'alone'] },
+    { name: 'SET', keys: [lock], tail: [value, 'NX', 'PX', ttlMs, 'GET'] },
+    { name: 'ZADD', keys: [fence], tail: ['XX', 'GT', 'CH', stamp, 'alone'] },
   ];
-}
-
-/** Like `Promise.all` for two promises, but makes two promises fewer. It runs for each free lock. */
-function whenBoth(
-  [first, second]: [Promise<unknown>, Promise<unknown>],
-  ...[resolve, reject]: Parameters<Alone>
-): void {
-  const replies: Both = [undefined, undefined];
-  let left = 2;
-  let failure: unknown;
-  const settled = () => {
-    left--;
-    if (left > 0) return;
-    if (failure === undefined) resolve(replies);
-    else reject(failure);
-  };
-  const failed = (error: unknown) => {
-    failure ??= error;
-    settled();
-  };
-  first.then((before) => {
-    replies[0] = before;
-    settled();
-  }, failed);
-  second.then((raised) => {
-    replies[1] = raised;
-    settled();
-  }, failed);
 }
 
 function answer([before, raised]: Both, holderId: string): typeof TAKEN | string | undefined {

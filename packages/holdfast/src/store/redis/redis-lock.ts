@@ -21,6 +21,7 @@ import {
   type Reserved,
   type StoredLock,
 } from '../store.ts';
+import type { ScriptCall } from './batcher.ts';
 import type { FastPath } from './fast-path.ts';
 import type { LocalDelivery } from './local-delivery.ts';
 import type { RedisGuard } from './redis-guard.ts';
@@ -83,12 +84,16 @@ export class RedisLock implements StoredLock {
       request.ticket ?? (request.contended || this.fastPath.isKnown(this.keys) ? '' : 'new'),
       String(QUEUE_TTL_MS),
     ];
-    const lateGrant = (raw: unknown) => {
-      const reply = acquireReply(raw);
-      if (isGrant(reply)) late(reply);
-    };
-    const call = { limits, subject: this, late: lateGrant };
-    const reply = acquireReply(await this.runner.script(scripts.acquire, this.scriptKeys, args, call));
+    const raw = await this.runner.run({
+      script: scripts.acquire,
+      keys: this.scriptKeys,
+      args,
+      limits,
+      subject: this,
+      parse: acquireReply,
+      lateGrant: late,
+    });
+    const reply = acquireReply(raw);
     this.learn(reply);
     return reply;
   }
@@ -135,30 +140,23 @@ export class RedisLock implements StoredLock {
   }
 
   async adopt(
-    { value }: HandedOver,
+    from: HandedOver,
     { holderId, ttlMs }: AcquireRequest,
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
-    const lateGrant = (raw: unknown) => {
-      const reply = adoptReply(texts(raw));
-      if (isGrant(reply)) late(reply);
-    };
-    const call = { limits, subject: this, late: lateGrant };
-    const reply = adoptReply(await this.adoptNow(value, { holderId, ttlMs, stamp: '' }, call));
+    const call = this.adoption(from, holderId, ttlMs);
+    const reply = adoptReply(
+      await this.runner.run({ ...call, limits, subject: this, parse: adoptReply, lateGrant: late }),
+    );
     this.learn(reply);
     return reply;
   }
 
   /** @param stamp the token that a quorum proposes */
-  async adoptNow(
-    from: string,
-    { holderId, ttlMs, stamp }: { readonly holderId: string; readonly ttlMs: number; readonly stamp: string },
-    call: Call,
-  ): Promise<string[]> {
-    const keys = [this.keys.lock, this.keys.fence];
-    const args = [from, holderId, String(ttlMs), stamp];
-    return texts(await this.runner.script(scripts.adopt, keys, args, call));
+  adoption(from: HandedOver, holderId: string, ttlMs: number, stamp = ''): ScriptCall {
+    const args = [from.value, holderId, String(ttlMs), stamp];
+    return { script: scripts.adopt, keys: [this.keys.lock, this.keys.fence], args };
   }
 
   async unadopt(from: HandedOver, value: string, limits: CallLimits): Promise<ReleaseReply> {
@@ -214,7 +212,7 @@ export class RedisLock implements StoredLock {
     };
   }
 
-  /** Releases the current lock, whoever holds it. */
+  /** The lock's current value, whoever holds it. */
   async value(limits: CallLimits): Promise<string | undefined> {
     const call = { limits, subject: this };
     const value = await this.runner.command({ name: 'GET', keys: [this.key] }, call);
@@ -237,7 +235,8 @@ export class RedisLock implements StoredLock {
   }
 }
 
-function adoptReply([status = '', ...rest]: readonly string[]): AcquireReply {
+function adoptReply(raw: unknown): AcquireReply {
+  const [status = '', ...rest] = texts(raw);
   if (status === 'granted' || status === 'yours') return grantedReply(status, rest.slice(0, 2));
   return { status: 'busy', remainingMs: -1, foreign: false };
 }

@@ -40,13 +40,16 @@ export class RedisLocks implements StoredLocks {
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
     const keys = this.locks.flatMap(({ scriptKeys }) => scriptKeys);
-    const lateGrant = (raw: unknown) => {
-      const reply = acquireReply(raw);
-      if (isGrant(reply)) late(reply);
-    };
-    const call = { limits, subject: this, late: lateGrant };
     const args = [holderId, String(ttlMs)];
-    const raw = await this.runner.script(scripts.acquireAll, keys, args, call);
+    const raw = await this.runner.run({
+      script: scripts.acquireAll,
+      keys,
+      args,
+      limits,
+      subject: this,
+      parse: acquireReply,
+      lateGrant: late,
+    });
     const reply = acquireReply(raw);
     if (isGrant(reply)) for (const lock of this.locks) lock.learn(reply);
     // A lock that is free but has waiters is not held by anybody.

@@ -1,31 +1,36 @@
 /** The read-write lock on a real server: one script per operation. */
 
-import type { Client } from '../../clients/client.ts';
+import { LeaseLostError } from '../../errors.ts';
 import { scripts } from '../../lua/generated-all.ts';
 import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import { publicHolder } from '../../protocol/holder-id.ts';
 import type { ReadWriteKeys } from '../../protocol/keys.ts';
-import { entryKind, entryText } from '../../protocol/wire-format.ts';
 import {
   type Acquirable,
   type AcquireReply,
+  type AcquireRequest,
   attemptNumbers,
   type CallLimits,
   type GrantedReply,
-  isGrant,
+  type HandedOver,
   type ReadWriteLeaseState,
   type ReadWriteMode,
   type ReadWriteState,
   type ReleaseReply,
   type StoredReadWrite,
   type StoredSide,
+  UPGRADE_WEIGHT,
+  WEIGHTS,
 } from '../store.ts';
-import type { Script } from './batcher.ts';
-import type { LocalDelivery, Served } from './local-delivery.ts';
-import { halves, Side, Upgrade } from './read-write-parts.ts';
-import { behind, PAGE, rows, sharedReply, texts } from './replies.ts';
-import type { ScriptRunner } from './script-runner.ts';
-import type { Run } from './shared-adoption.ts';
+import {
+  LeaseTable,
+  parseReply,
+  splitValue,
+  type TableDriver,
+  TablePart,
+  type TableServer,
+} from './lease-table.ts';
+import { QUEUE_TTL_MS, rows } from './replies.ts';
 
 /** Scores from here on are the ends of leases. See `parts/read-write-state.lua`. */
 const NO_TOKENS = '1000000000000';
@@ -35,26 +40,32 @@ const UPGRADES_US = 1e15;
 const LETTERS = { read: 'r', upgradeable: 'u', write: 'w' } as const;
 const WANTS = { r: 'read', u: 'upgradeable', w: 'write', '^': 'upgrade' } as const;
 
-export class RedisReadWrite implements StoredReadWrite {
-  readonly kind = 'read-write lock';
-  readonly name: string;
+/** The arguments of `read-write-release.lua`. */
+function releaseArgs({ holderId = '', token = '0', member = '', takenMs = 0 }): string[] {
+  return [holderId, token, member, String(takenMs)];
+}
 
-  constructor(
-    readonly client: Client,
-    private readonly runner: ScriptRunner,
-    private readonly keys: ReadWriteKeys,
-    private readonly channelOf: (mainKey: string) => string,
-    private readonly localDelivery: LocalDelivery,
-  ) {
-    this.name = keys.name;
-  }
+/** The arguments of `read-write-step-down.lua`. Without the number of an upgrade to undo, the lease becomes a reader. */
+function stepDownArgs(value: string, { number = '', upgraded = '', member = '' } = {}): string[] {
+  return [...splitValue(value), number, upgraded, member];
+}
 
-  get key(): string {
-    return this.keys.leases;
-  }
+const DRIVER: TableDriver = {
+  kind: 'read-write lock',
+  scripts: {
+    release: scripts.readWriteRelease,
+    inspect: scripts.readWriteInspect,
+    find: scripts.readWriteLease,
+  },
+  serveArgs: releaseArgs({}),
+  firstPage: NO_TOKENS,
+  forceArgs: ([holderId = '', token = '']) => releaseArgs({ holderId, token }),
+  parse: parseReply,
+};
 
-  get channel(): string {
-    return this.channelOf(this.key);
+export class RedisReadWrite extends LeaseTable implements StoredReadWrite {
+  constructor(server: TableServer, keys: ReadWriteKeys) {
+    super(server, DRIVER, keys.name, [keys.leases, keys.turns, keys.offers]);
   }
 
   side(mode: ReadWriteMode): StoredSide {
@@ -66,85 +77,19 @@ export class RedisReadWrite implements StoredReadWrite {
   }
 
   async downgrade(value: string, limits: CallLimits): Promise<'done' | 'gone'> {
-    const { status } = await this.serving(scripts.readWriteStepDown, [...halves(value), '', '', ''], limits);
-    return status as 'done' | 'gone';
+    const reply = await this.release(stepDownArgs(value), limits, scripts.readWriteStepDown);
+    return reply === 'expired' ? 'gone' : 'done';
   }
 
   async inspect(limits: CallLimits): Promise<ReadWriteState> {
-    const found = new Map<string, ReadWriteLeaseState>();
-    for (let from = NO_TOKENS, its = limits; ; its = this.runner.limits()) {
-      const reply = await this.run(scripts.readWriteInspect, [from, String(PAGE)], its);
-      const [nowUs, queueLength, waiters, leases] = reply as unknown[];
-      const serverUs = Number(nowUs);
-      const page = rows(leases, 5);
-      for (const one of page.map((row) => hold(row, serverUs)))
-        found.set(`${one.clientId} ${one.sinceUs}`, one);
-      if (page.length < PAGE) {
-        return {
-          leases: [...found.values()].filter(({ remainingMs }) => remainingMs > 0),
-          queueLength: Number(queueLength),
-          waiters: rows(waiters, 3).map((row) => waiter(row, serverUs)),
-          serverUs,
-        };
-      }
-      from = behind(page, from);
-    }
-  }
-
-  async forceRelease(fencingToken: number, limits: CallLimits): Promise<ReleaseReply> {
-    const call = { limits, subject: this };
-    const asked = this.runner.script(scripts.readWriteLease, [this.key], [String(fencingToken)], call);
-    const [holderId, token = ''] = texts(await asked);
-    return holderId === undefined ? 'expired' : await this.release([holderId, token, '', '0'], limits);
-  }
-
-  async release(args: readonly string[], limits: CallLimits): Promise<ReleaseReply> {
-    const { status, handed } = await this.serving(scripts.readWriteRelease, args, limits);
-    return status === 'expired' ? 'expired' : handed;
-  }
-
-  run(
-    script: Script,
-    args: readonly string[],
-    limits: CallLimits,
-    late?: (raw: unknown) => void,
-  ): Promise<unknown> {
-    const call = { limits, subject: this, late };
-    return this.runner.script(script, [this.keys.leases, this.keys.turns, this.keys.offers], args, call);
-  }
-
-  /** Each call that answers 'more' has dropped 500 ended leases or served 500 waiters, so this ends. */
-  async asked(
-    script: Script,
-    args: readonly string[],
-    limits: CallLimits,
-    late: (grant: GrantedReply) => void,
-  ): Promise<AcquireReply | undefined> {
-    const lateGrant = (raw: unknown) => {
-      const reply = acquireReply(texts(raw));
-      if (reply !== undefined && isGrant(reply)) late(reply);
+    const { leases, serverUs, fields } = await this.readPages(hold, limits);
+    const [queueLength, waiters] = fields;
+    return {
+      leases: leases.filter(({ remainingMs }) => remainingMs > 0),
+      queueLength: Number(queueLength),
+      waiters: rows(waiters, 3).map((row) => waiter(row, serverUs)),
+      serverUs,
     };
-    for (;;) {
-      const raw = texts(await this.run(script, args, limits, lateGrant));
-      if (raw[0] !== 'more') return acquireReply(raw);
-    }
-  }
-
-  /** Runs a script that gives a lease back and serves the queue. If the queue is too long for one call, the rest is served afterwards. */
-  async serving(script: Script, args: readonly string[], limits: CallLimits): Promise<Served> {
-    const served = await this.localDelivery.served(this.channel, limits, (own, its, late) =>
-      this.run(script, [...args, own], its, late),
-    );
-    if (!served.isAll) await this.serve(limits);
-    return served;
-  }
-
-  /** Each call serves 500 waiters, so this ends. */
-  async serve(limits: CallLimits): Promise<void> {
-    for (;;) {
-      const [, served] = texts(await this.run(scripts.readWriteRelease, ['', '0', '', '0', ''], limits));
-      if (served !== 'more') return;
-    }
   }
 
   async renew(
@@ -154,21 +99,107 @@ export class RedisReadWrite implements StoredReadWrite {
     limits: CallLimits,
     shortens?: boolean,
   ): Promise<RenewReply> {
-    const args = [...halves(value), String(ttlMs), writes ? '1' : '0', ...(shortens ? ['1'] : [])];
+    const args = [...splitValue(value), String(ttlMs), writes ? '1' : '0', ...(shortens ? ['1'] : [])];
     return String(await this.onLeases(scripts.readWriteRenew, args, limits)) as RenewReply;
-  }
-
-  /** Runs a script that needs only the key of the leases. */
-  readonly onLeases: Run = (script, args, limits, late) =>
-    this.runner.script(script, [this.key], args, { limits, subject: this, late });
-
-  member(entry: QueueEntry | undefined, wants: string): string {
-    return entry === undefined ? '' : entryText(entry, entryKind(this.client.cluster, false), `${wants} `);
   }
 }
 
-const acquireReply = ([status = '', ...rest]: readonly string[]): AcquireReply | undefined =>
-  sharedReply(status, rest);
+/** One of the three sides: `read`, `upgradeable` or `write`. */
+class Side extends TablePart<RedisReadWrite> implements StoredSide {
+  readonly permits: number;
+
+  constructor(
+    table: RedisReadWrite,
+    public mode: ReadWriteMode,
+    private readonly letter: string,
+  ) {
+    super(table);
+    this.permits = WEIGHTS[mode];
+  }
+
+  async acquire(
+    { holderId, ttlMs, entry, ticket = '' }: AcquireRequest,
+    limits: CallLimits,
+    late: (grant: GrantedReply) => void,
+  ): Promise<AcquireReply> {
+    const member = this.table.member(entry, this.letter);
+    const args = [holderId, this.letter, String(ttlMs), member, ticket, String(QUEUE_TTL_MS)];
+    return parseReply(await this.table.acquire(scripts.readWriteAcquire, args, limits, late)) as AcquireReply;
+  }
+
+  release(value: string, limits: CallLimits, entry?: QueueEntry, takenMs = 0): Promise<ReleaseReply> {
+    const [holderId, token] = splitValue(value);
+    const args = releaseArgs({ holderId, token, member: this.table.member(entry, this.letter), takenMs });
+    return this.table.release(args, limits);
+  }
+
+  async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
+    const writes = this.mode === 'write';
+    const reply = await this.table.renew(value, ttlMs, writes, limits, shortens);
+    // A downgrade may have changed the mode in the meantime.
+    const downgraded = writes && this.mode !== 'write';
+    return reply === 'expired' && downgraded ? this.renew(value, ttlMs, limits, shortens) : reply;
+  }
+
+  adopt(
+    from: HandedOver,
+    request: AcquireRequest,
+    limits: CallLimits,
+    late: (grant: GrantedReply) => void,
+  ): Promise<AcquireReply> {
+    return this.table.adopt(this.letter, from, request, limits, late);
+  }
+
+  unadopt(from: HandedOver, value: string, limits: CallLimits): Promise<ReleaseReply> {
+    return this.table.unadopt(this.letter, from, value, limits);
+  }
+}
+
+/** The upgrade of one lease. */
+class Upgrade extends TablePart<RedisReadWrite> implements Acquirable {
+  readonly goesFirst = true;
+  readonly permits = UPGRADE_WEIGHT;
+
+  constructor(
+    table: RedisReadWrite,
+    /** The value of the lease that is upgraded. */
+    private readonly value: string,
+    private readonly numberOf: (holderId: string) => number,
+  ) {
+    super(table);
+  }
+
+  async acquire(
+    { holderId, entry }: AcquireRequest,
+    limits: CallLimits,
+    late: (grant: GrantedReply) => void,
+  ): Promise<AcquireReply> {
+    const position = [String(this.numberOf(holderId)), this.member(entry), String(QUEUE_TTL_MS)];
+    const args = [...splitValue(this.value), ...position];
+    const reply = parseReply(await this.table.acquire(scripts.readWriteUpgrade, args, limits, late));
+    if (reply !== undefined) return reply;
+    if (entry !== undefined) await this.table.serve(limits);
+    throw new LeaseLostError(this, 'lost');
+  }
+
+  /** @param given the waiter's holderId, with the token of the upgrade if it is known */
+  async release(given: string, limits: CallLimits, entry?: QueueEntry): Promise<ReleaseReply> {
+    const [holderId, upgraded] = splitValue(given);
+    const number = String(this.numberOf(holderId));
+    const args = stepDownArgs(this.value, { number, upgraded, member: this.member(entry) });
+    return await this.table.release(args, limits, scripts.readWriteStepDown);
+  }
+
+  /** An upgrade lasts as long as its lease. */
+  renew(_given: string, ttlMs: number, limits: CallLimits): Promise<RenewReply> {
+    return this.table.renew(this.value, ttlMs, true, limits);
+  }
+
+  private member(entry: QueueEntry | undefined): string {
+    const number = entry === undefined ? 0 : this.numberOf(entry.holderId);
+    return this.table.member(entry, `${this.value}/${number}`);
+  }
+}
 
 function hold(
   [holder = '', mode, token, upgraded, endsUs]: readonly string[],

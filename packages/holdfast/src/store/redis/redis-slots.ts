@@ -114,7 +114,7 @@ export class RedisSlots implements Subject {
     entry?: QueueEntry,
     takenMs = 0,
   ): Promise<ReleaseReply> {
-    const args = [value, String(stamp), this.member(entry, permits), '', ''];
+    const args = releaseArgs(value, { stamp: String(stamp), member: this.member(entry, permits) });
     if (takenMs > 0) args.push(String(takenMs));
     return String(await this.run(scripts.slotsRelease, args, limits)) as ReleaseReply;
   }
@@ -127,7 +127,7 @@ export class RedisSlots implements Subject {
     ticket: string,
     limits: CallLimits,
   ): Promise<void> {
-    const args = [value, '', this.member(entry, permits), ticket, String(QUEUE_TTL_MS)];
+    const args = releaseArgs(value, { member: this.member(entry, permits), ticket });
     await this.run(scripts.slotsRelease, args, limits);
   }
 
@@ -214,6 +214,11 @@ export class RedisSlots implements Subject {
     const { permits, waiters, offers } = this.keys;
     return this.runner.script(script, [permits, waiters, offers], args, { limits, subject: this });
   }
+}
+
+/** The required arguments of `slots-release.lua`. */
+function releaseArgs(value: string, { stamp = '', member = '', ticket = '' }): string[] {
+  return [value, stamp, member, ticket, ticket && String(QUEUE_TTL_MS)];
 }
 
 function parseSetting(text = ''): LimitSetting | undefined {

@@ -5,7 +5,7 @@ import { scripts } from '../../lua/generated-all.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
 import { HOLDER_MARK, valueParts } from '../../protocol/holder-id.ts';
 import { crypto } from '../../util/crypto.ts';
-import type { CallLimits, ReleaseReply } from '../store.ts';
+import type { CallLimits, HandedOver, ReleaseReply } from '../store.ts';
 import { offered, TAKEN } from './fast-path.ts';
 import type { RedisLock } from './redis-lock.ts';
 import { QUEUE_TTL_MS, texts } from './replies.ts';
@@ -76,10 +76,10 @@ export class RedisVoter {
   }
 
   /** The node's vote on an adoption; `held` if it does not have the lease. */
-  async adopt(from: string, { holderId, ttlMs, stamp }: Ballot, limits: CallLimits): Promise<Vote> {
-    const wanted = { holderId, ttlMs, stamp: String(stamp) };
-    const call = { limits, subject: this.lock };
-    return adoptVote(await this.lock.adoptNow(from, wanted, call));
+  async adopt(from: HandedOver, { holderId, ttlMs, stamp }: Ballot, limits: CallLimits): Promise<Vote> {
+    const { lock } = this;
+    const call = lock.adoption(from, holderId, ttlMs, String(stamp));
+    return adoptVote(texts(await lock.runner.run({ ...call, limits, subject: lock })));
   }
 
   /** Releases the lock. The next waiter gets it with the token `stamp`. */

@@ -46,15 +46,3 @@ export function rows(flat: unknown, width: number): string[][] {
   const fields = texts(flat);
   return Array.from({ length: fields.length / width }, (_, i) => fields.slice(i * width, (i + 1) * width));
 }
-
-/** How many leases one script call returns. */
-export const PAGE = 1_000;
-
-/**
- * Where the next page of leases begins. Pages go by the ends of the leases (the last field of each row), not by their places: a lease that is renewed
- * in the meantime moves behind all others, and the rest would move up.
- */
-export function behind(page: readonly (readonly string[])[], from: string): string {
-  const last = page.at(-1)?.at(-1) ?? '';
-  return last === from ? `(${last}` : last;
-}

@@ -7,9 +7,9 @@ import { scripts } from '../../lua/generated.ts';
 import { keySlot } from '../../protocol/hash-slot.ts';
 import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';
-import { type Limit, pause } from '../../util/deadline.ts';
-import type { CallLimits } from '../store.ts';
-import { type Batcher, byBody, type Script } from './batcher.ts';
+import { Deferred, pause } from '../../util/deadline.ts';
+import { type AcquireReply, type CallLimits, type GrantedReply, isGrant } from '../store.ts';
+import { type Batcher, byBody, type Script, type ScriptCall } from './batcher.ts';
 
 /** Every command gets at least this long for its answer, even if the process was busy or the wait is nearly over. */
 const LEAST_MS = 20;
@@ -23,14 +23,16 @@ export interface Call {
   readonly late?: ((reply: unknown) => void) | undefined;
 }
 
-type Send = (limit: Limit | undefined) => Promise<unknown>;
+export interface ScriptRequest extends ScriptCall, Call {
+  /** For scripts that grant leases: parses a late reply, which goes to `lateGrant` if it is a grant. */
+  readonly parse?: (raw: unknown) => AcquireReply | undefined;
+  readonly lateGrant?: (grant: GrantedReply) => void;
+}
 
 /** One call whose first attempt has failed. */
 interface Trial {
-  readonly first: Send;
-  readonly withBody: Send | undefined;
+  readonly first: ScriptCall | Command;
   readonly call: Call;
-  readonly mainKey: string | undefined;
   readonly startedAt: number;
   readonly late: LateReplies | undefined;
 }
@@ -50,18 +52,33 @@ export class ScriptRunner {
   ) {}
 
   /** One round trip if the server knows the script. Otherwise two, or one for scripts with `once`. */
-  script(script: Script, keys: readonly string[], args: readonly string[], call: Call): Promise<unknown> {
-    const { batcher } = this;
-    const bySha: Send = (limit) => batcher.call(script, keys, args, limit);
-    const withBody: Send = (limit) => batcher.send(byBody(script.body, keys, args), limit);
+  run(request: ScriptRequest): Promise<unknown> {
+    const { script, keys, args } = request;
     const known = script.once && this.loadedAt(keys[0] ?? '');
-    if (known === undefined || known.has(script)) return this.untilAnswered(bySha, call, keys, withBody);
+    const loads = known !== undefined && !known.has(script);
     // If the client keeps the order, the next calls on this connection reach the server after this one.
-    if (this.client.sendPair !== undefined) known.add(script);
-    return this.untilAnswered(withBody, call, keys).then((reply) => {
+    if (loads && this.client.sendPair !== undefined) known.add(script);
+    const first = loads ? byBody(script.body, keys, args) : request;
+    const startedAt = this.clock.now();
+    const late = (request.late ?? request.lateGrant) && new LateReplies(request);
+    const sent = this.batcher
+      .send(first, this.pendingReply(request, late, startedAt))
+      .catch((error: unknown) => this.retry(error, { first, call: request, startedAt, late }));
+    if (!loads) return sent;
+    return sent.then((reply) => {
       known.add(script);
       return reply;
     });
+  }
+
+  /** Shorthand for `run`. */
+  script(
+    script: Script,
+    keys: readonly string[],
+    args: readonly string[],
+    { limits, subject, late }: Call,
+  ): Promise<unknown> {
+    return this.run({ script, keys, args, limits, subject, late });
   }
 
   /** The scripts that the node of this key has loaded, as far as we know. A server that restarts has forgotten them. */
@@ -75,8 +92,11 @@ export class ScriptRunner {
     return loaded;
   }
 
-  command(command: Command, call: Call): Promise<unknown> {
-    return this.untilAnswered((limit) => this.batcher.send(command, limit), call, command.keys);
+  command(command: Command, call: Omit<Call, 'late'>): Promise<unknown> {
+    const startedAt = this.clock.now();
+    return this.batcher
+      .send(command, this.pendingReply(call, undefined, startedAt))
+      .catch((error: unknown) => this.retry(error, { first: command, call, startedAt, late: undefined }));
   }
 
   /** Limits for one of several calls, each of which may take as long as a command. */
@@ -92,29 +112,16 @@ export class ScriptRunner {
     throw new ClosedError(`the ${kind} client is ${state}; ${advice}`, subject);
   }
 
-  private once(send: Send, call: Call, late: LateReplies | undefined, now: number): Promise<unknown> {
-    if (call.limits.untimed) return send(undefined);
-    const until = Math.max(now + LEAST_MS, call.limits.deadlineAt);
-    return send({ deadlineAt: Math.min(now + this.commandTimeoutMs, until), late: late?.put });
+  /** The reply to an attempt that starts at `now`, with its deadline. */
+  private pendingReply({ limits }: Call, late: LateReplies | undefined, now: number): Deferred {
+    if (limits.untimed) return new Deferred(undefined);
+    const until = Math.max(now + LEAST_MS, limits.deadlineAt);
+    return new Deferred({ deadlineAt: Math.min(now + this.commandTimeoutMs, until), late: late?.put });
   }
 
-  /** @param withBody sends the script's text, for a server that does not know it */
-  private untilAnswered(
-    first: Send,
-    call: Call,
-    [mainKey]: readonly string[],
-    withBody?: Send,
-  ): Promise<unknown> {
-    const startedAt = this.clock.now();
-    const late = call.late && new LateReplies(call.late);
-    // Nearly always, the first attempt succeeds.
-    return this.once(first, call, late, startedAt).catch((error: unknown) =>
-      this.again(error, { first, withBody, call, mainKey, startedAt, late }),
-    );
-  }
-
-  private async again(failure: unknown, trial: Trial): Promise<unknown> {
-    const { first, withBody, call, late } = trial;
+  private async retry(failure: unknown, trial: Trial): Promise<unknown> {
+    const { first, call, late } = trial;
+    const withBody = 'script' in first ? byBody(first.script.body, first.keys, first.args) : undefined;
     let error = failure;
     let send = first;
     for (let attempt = 0; ; ) {
@@ -123,7 +130,7 @@ export class ScriptRunner {
       // If the caller has given up, another attempt would arrive after what the caller has sent since.
       if (!unknown || call.limits.unwanted?.()) await this.pauseOrGiveUp(error, attempt++, trial);
       try {
-        const answer = await this.once(send, call, late, this.clock.now());
+        const answer = await this.batcher.send(send, this.pendingReply(call, late, this.clock.now()));
         late?.answered();
         return answer;
       } catch (next) {
@@ -133,12 +140,12 @@ export class ScriptRunner {
   }
 
   private async pauseOrGiveUp(error: unknown, attempt: number, trial: Trial): Promise<void> {
-    const { call, startedAt, late, mainKey } = trial;
+    const { call, startedAt, late, first } = trial;
     try {
       await this.pauseOrThrow(error, attempt, startedAt, call);
     } catch (final) {
       late?.failed();
-      throw final instanceof WrongTypeError ? await this.wrongType(final, call, mainKey) : final;
+      throw final instanceof WrongTypeError ? await this.wrongType(final, call, first.keys[0]) : final;
     }
   }
 
@@ -178,10 +185,10 @@ class LateReplies {
   private state: 'under way' | 'answered' | 'failed' = 'under way';
   private readonly replies: unknown[] = [];
 
-  constructor(private readonly late: (reply: unknown) => void) {}
+  constructor(private readonly request: ScriptRequest) {}
 
   readonly put = (reply: unknown): void => {
-    if (this.state === 'failed') this.late(reply);
+    if (this.state === 'failed') this.deliver(reply);
     else if (this.state === 'under way') this.replies.push(reply);
   };
 
@@ -191,6 +198,13 @@ class LateReplies {
 
   failed(): void {
     this.state = 'failed';
-    for (const reply of this.replies) this.late(reply);
+    for (const reply of this.replies) this.deliver(reply);
+  }
+
+  private deliver(raw: unknown): void {
+    const { late, parse, lateGrant } = this.request;
+    late?.(raw);
+    const reply = parse?.(raw);
+    if (reply !== undefined && isGrant(reply)) lateGrant?.(reply);
   }
 }

@@ -1,0 +1,223 @@
+/** What semaphores and read-write locks share on a server: a sorted set of leases, and a queue. Each kind supplies its scripts and parsers. */
+
+import type { Subject } from '../../errors.ts';
+import { scripts } from '../../lua/generated-all.ts';
+import type { QueueEntry } from '../../protocol/grant.ts';
+import { valueParts } from '../../protocol/holder-id.ts';
+import { type EntryKind, entryText } from '../../protocol/wire-format.ts';
+import type {
+  AcquireReply,
+  AcquireRequest,
+  CallLimits,
+  GrantedReply,
+  HandedOver,
+  ReleaseReply,
+} from '../store.ts';
+import type { Script } from './batcher.ts';
+import type { LocalDelivery } from './local-delivery.ts';
+import { rows, sharedReply, texts } from './replies.ts';
+import type { ScriptRunner } from './script-runner.ts';
+
+export interface TableServer {
+  readonly runner: ScriptRunner;
+  readonly localDelivery: LocalDelivery;
+  readonly kindInQueue: EntryKind;
+  readonly channelOf: (mainKey: string) => string;
+}
+
+export interface TableDriver {
+  readonly kind: Subject['kind'];
+  readonly scripts: Readonly<Record<'release' | 'inspect' | 'find', Script>>;
+  /** Arguments with which the release script only serves the queue. */
+  readonly serveArgs: readonly string[];
+  /** The cursor of the first page of leases. */
+  readonly firstPage: string;
+  /** Arguments that release the lease which the `find` script has returned. */
+  forceArgs(found: readonly string[], token: string): readonly string[];
+  readonly parse: (raw: unknown) => AcquireReply | undefined;
+}
+
+export class LeaseTable implements Subject {
+  readonly kind: Subject['kind'];
+  readonly key: string;
+
+  constructor(
+    private readonly server: TableServer,
+    private readonly driver: TableDriver,
+    readonly name: string,
+    private readonly keys: readonly [leases: string, queue: string, offers: string],
+  ) {
+    this.kind = driver.kind;
+    this.key = keys[0];
+  }
+
+  get channel(): string {
+    return this.server.channelOf(this.key);
+  }
+
+  /** The waiter's entry in the queue; `''` for a caller that does not wait. */
+  member(entry: QueueEntry | undefined, wants: string): string {
+    return entry === undefined ? '' : entryText(entry, this.server.kindInQueue, `${wants} `);
+  }
+
+  run(
+    script: Script,
+    args: readonly string[],
+    limits: CallLimits,
+    late?: (raw: unknown) => void,
+  ): Promise<unknown> {
+    return this.server.runner.run({ script, keys: this.keys, args, limits, subject: this, late });
+  }
+
+  /** Runs a script that needs only the key of the leases. */
+  onLeases(script: Script, args: readonly string[], limits: CallLimits): Promise<unknown> {
+    return this.server.runner.script(script, [this.key], args, { limits, subject: this });
+  }
+
+  /** Returns the raw reply. Each call that replies 'more' has dropped 500 expired leases or served 500 waiters, so the loop ends. */
+  async acquire(
+    script: Script,
+    args: readonly string[],
+    limits: CallLimits,
+    lateGrant: (grant: GrantedReply) => void,
+  ): Promise<readonly unknown[]> {
+    const request = {
+      script,
+      keys: this.keys,
+      args,
+      limits,
+      subject: this,
+      parse: this.driver.parse,
+      lateGrant,
+    };
+    for (;;) {
+      const raw = (await this.server.runner.run(request)) as unknown[];
+      if (String(raw[0]) !== 'more') return raw;
+    }
+  }
+
+  /** Runs a script that frees capacity, and serves the queue. Appends the script's last argument, the caller's own channel. */
+  async release(
+    args: readonly string[],
+    limits: CallLimits,
+    script = this.driver.scripts.release,
+  ): Promise<ReleaseReply> {
+    const { status, isAll, handed } = await this.server.localDelivery.served(
+      this.channel,
+      limits,
+      (own, its, late) => this.run(script, [...args, own], its, late),
+    );
+    if (!isAll) await this.serve(limits);
+    return status === 'expired' || status === 'gone' ? 'expired' : handed;
+  }
+
+  /** Serves the rest of a queue that was too long for one call. Each call serves 500 waiters, so the loop ends. */
+  async serve(limits: CallLimits): Promise<void> {
+    const args = [...this.driver.serveArgs, NO_CHANNEL];
+    for (;;) {
+      const [, served] = texts(await this.run(this.driver.scripts.release, args, limits));
+      if (served !== 'more') return;
+    }
+  }
+
+  async forceRelease(fencingToken: number, limits: CallLimits): Promise<ReleaseReply> {
+    const token = String(fencingToken);
+    const found = texts(await this.onLeases(this.driver.scripts.find, [token], limits));
+    return found.length === 0 ? 'expired' : await this.release(this.driver.forceArgs(found, token), limits);
+  }
+
+  /** Reads all leases, page by page. `fields` are the other fields of the last reply. */
+  protected async readPages<L>(
+    parseRow: (row: readonly string[], serverUs: number) => L,
+    limits: CallLimits,
+  ): Promise<{ leases: L[]; serverUs: number; fields: unknown[] }> {
+    const found = new Map<string, L>();
+    for (let from = this.driver.firstPage, its = limits; ; its = this.server.runner.limits()) {
+      const [nowUs, ...fields] = (await this.run(
+        this.driver.scripts.inspect,
+        [from, String(PAGE)],
+        its,
+      )) as unknown[];
+      const serverUs = Number(nowUs);
+      const page = rows(fields.pop(), 5);
+      for (const row of page) {
+        const [holder, , token] = row;
+        found.set(`${holder} ${token}`, parseRow(row, serverUs));
+      }
+      if (page.length < PAGE) return { leases: [...found.values()], serverUs, fields };
+      from = nextPage(page, from);
+    }
+  }
+
+  /** @param what the number of permits, or the letter of the mode */
+  async adopt(
+    what: string,
+    from: HandedOver,
+    { holderId, ttlMs }: AcquireRequest,
+    limits: CallLimits,
+    lateGrant: (grant: GrantedReply) => void,
+  ): Promise<AcquireReply> {
+    const args = [...splitValue(from.value), what, holderId, NEW_TOKEN, String(ttlMs)];
+    const raw = await this.server.runner.run({
+      script: scripts.adoptShared,
+      keys: [this.key],
+      args,
+      limits,
+      subject: this,
+      parse: parseReply,
+      lateGrant,
+    });
+    return parseReply(raw) ?? { status: 'busy', remainingMs: -1, foreign: false };
+  }
+
+  async unadopt(what: string, from: HandedOver, value: string, limits: CallLimits): Promise<ReleaseReply> {
+    const args = [...splitValue(value), what, ...splitValue(from.value), KEEP_EXPIRY];
+    const [status] = texts(await this.onLeases(scripts.adoptShared, args, limits));
+    return status === 'gone' ? 'expired' : 'released';
+  }
+}
+
+const NO_CHANNEL = '';
+const NEW_TOKEN = '';
+const KEEP_EXPIRY = '';
+
+/** The base of everything that can be acquired from a table. */
+export abstract class TablePart<T extends LeaseTable = LeaseTable> {
+  readonly shared = true;
+  readonly kind: Subject['kind'];
+  readonly name: string;
+  readonly key: string;
+
+  constructor(protected readonly table: T) {
+    this.kind = table.kind;
+    this.name = table.name;
+    this.key = table.key;
+  }
+
+  get channel(): string {
+    return this.table.channel;
+  }
+}
+
+export function parseReply(raw: unknown): AcquireReply | undefined {
+  const [status = '', ...rest] = texts(raw);
+  return sharedReply(status, rest);
+}
+
+/** Splits `holderId:token`. The token is `''` if it is not known. */
+export function splitValue(value: string): [holderId: string, token: string] {
+  const [holderId, token = ''] = valueParts(value);
+  return [holderId, token];
+}
+
+/** How many leases one script call returns. */
+const PAGE = 1_000;
+
+/**
+ * Where the next page of leases begins. Pages go by the ends of the leases (the last field of each row), not by their places: a lease that is renewed
+ * in the meantime moves behind all others, and the rest would move up.
+ */
+function nextPage(page: readonly (readonly string[])[], from: string): string {
+  const last = page.at(-1)?.at(-1) ?? '';
+  return last === from ? `(${last}` : last;
+}
