@@ -10,6 +10,7 @@ local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 local limit
 --! slots
+--! used-tokens
 local now = string.format('%.0f', nowUs)
 local from, itsToken = string.match(ARGV[1], '^([^:]+):?(%d*)$')
 -- An earlier attempt of this holder may not have been taken back yet.
@@ -26,7 +27,7 @@ for _, holder in ipairs(holders) do
     local _, its, ends = slotAt(slot)
     if ends > nowUs and (holder == ARGV[2] or itsToken == '' or its == itsToken) then
       found[#found + 1] = { slot, ends }
-      if its ~= ARGV[3] then fence = math.max(fence, fenceOf(slot)) end
+      if holder ~= ARGV[2] or its ~= ARGV[3] then fence = math.max(fence, isUsed(tonumber(ARGV[3])) and topFence() or 0, fenceOf(slot)) end
     end
   end
 end

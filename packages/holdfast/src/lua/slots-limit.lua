@@ -3,7 +3,7 @@
 -- KEYS[2] waiters
 -- KEYS[3] offers
 -- ARGV[1] limit
--- ARGV[2] stamp     orders the limits; the waiters' token
+-- ARGV[2] stamp     orders the limits; the first waiter's token
 -- ARGV[3] version   optional; this is what other nodes have, with that version ('' = none), and nobody is served
 -- Returns 'set' or 'older'
 local time = redis.call('time')
@@ -18,7 +18,8 @@ redis.call('pexpire', KEYS[1], 2592000000)
 if version > 0 then redis.call('hset', KEYS[1], 'version', ARGV[3]) end
 if ARGV[3] then return 'set' end
 --! slots
+--! used-tokens
 --! offers
 --! serve-slots
-serve('', ARGV[2])
+serve('', tonumber(ARGV[2]))
 return 'set'

@@ -3,7 +3,7 @@
 -- KEYS[2] waiters
 -- KEYS[3] offers
 -- ARGV[1] value       holderId:token, or the holderId alone for all slots of one acquire
--- ARGV[2] stamp       what a waiter gets as its token; '' = nobody is served (see retract.lua)
+-- ARGV[2] stamp       the first waiter's token; '' = nobody is served (see retract.lua)
 -- ARGV[3] member      leaves the queue; '' = none
 -- ARGV[4] ticket      puts it back at its place instead; '' = no
 -- ARGV[5] queueTtlMs
@@ -13,6 +13,7 @@ local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 local limit = tonumber(string.match(redis.call('hget', KEYS[1], 'limit') or '', '^%d+')) or 0
 --! slots
+--! used-tokens
 --! offers
 --! serve-slots
 --! nobody
@@ -32,7 +33,7 @@ for slot in slotsOf(holder) do
   end
 end
 if ARGV[2] ~= '' and limit > 0 then
-  local served, given = serve('', ARGV[2])
+  local served, given = serve('', tonumber(ARGV[2]))
   if outcome == 'released' and given > 0 then outcome = 'given' end
   if outcome == 'released' and served == 'mute' then outcome = 'mute' end
 end

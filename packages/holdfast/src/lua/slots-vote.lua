@@ -36,6 +36,7 @@ if not limit or permits > limit then
   return answer
 end
 --! slots
+--! used-tokens
 --! offers
 --! serve-slots
 -- What an earlier attempt or a release gave it here has found no majority, or it would not ask any more.
@@ -49,7 +50,7 @@ if waits then markAlive(KEYS[3], ARGV[7]) end
 local served = 'empty'
 if redis.call('exists', KEYS[2]) == 1 then
   if waits then redis.call('zadd', KEYS[2], 'nx', ARGV[8], ARGV[7]) end
-  served = serve(ARGV[1], ARGV[3])
+  served = serve(ARGV[1], ARGV[3] + 1)
 end
 
 if not stored then
@@ -59,11 +60,13 @@ end
 local high = tonumber(redis.call('hget', KEYS[1], 'high'))
 local mayVote = served ~= 'full' and served ~= 'more'
 if mayVote and high > limit then mayVote = #freeFor(ARGV[1]) > 0 end
+local isDuplicate = mayVote and isUsed(tonumber(ARGV[3]))
 local accepted, fence = {}, 0
 for slot in string.gmatch(mayVote and ARGV[6] or '', '%d+') do
   local holder, _, ends = slotAt(slot)
   if tonumber(slot) < limit and (not holder or holder == ARGV[1] or ends <= nowUs) then
-    local last = fenceOf(slot)
+    -- Adding the slot keeps voters that have collided from all retrying with the same stamp.
+    local last = isDuplicate and topFence() + slot or fenceOf(slot)
     if tonumber(ARGV[3]) > last then
       take(slot, ARGV[1], ARGV[3], ARGV[2])
       accepted[#accepted + 1] = slot

@@ -2,11 +2,11 @@
 -- majority gave them the same. Who listens is asked before the message is sent, and the lease is written before it: see hand-off.lua. Whoever joined
 -- a moment ago need not listen yet, but asks by itself: its turn is kept.
 -- 'empty'; 'full' (the first waiter's slots are not free); 'self' (the caller is first); 'mute' (no right to ask or publish); 'more'.
--- Then how many were served.
+-- Then how many were served. They get the unused tokens from `stamp` upwards, so nodes with the same state agree on them.
 local function choose(free, permits, stamp)
   local chosen = {}
   for _, slot in ipairs(free) do
-    if #chosen < permits and tonumber(stamp) > fenceOf(slot) then chosen[#chosen + 1] = slot end
+    if #chosen < permits and stamp > fenceOf(slot) then chosen[#chosen + 1] = slot end
   end
   return #chosen == permits and chosen
 end
@@ -35,12 +35,15 @@ local function serve(self, stamp)
     local terms = waits and termsFor(KEYS[3], channel, first[2], leaseMs, nowUs)
     local free = waits and terms ~= 'skip' and permits <= limit and freeFor(holder)
     if free and #free < permits then return 'full', given end
+    while free and isUsed(stamp) do stamp = stamp + 1 end
     local chosen = free and choose(free, permits, stamp)
     local message = holder .. ' ask'
     if chosen then
+      local token = string.format('%.0f', stamp)
+      stamp = stamp + 1
       if terms == 'offer' then leaseMs = offer(KEYS[3], channel, leaseMs, nowUs) end
-      for _, slot in ipairs(chosen) do take(slot, holder, stamp, leaseMs) end
-      message = table.concat({ holder, stamp, string.format('%.0f', nowUs), terms == 'offer' and '0' or leaseMs, table.concat(chosen, ',') }, ' ')
+      for _, slot in ipairs(chosen) do take(slot, holder, token, leaseMs) end
+      message = table.concat({ holder, token, string.format('%.0f', nowUs), terms == 'offer' and '0' or leaseMs, table.concat(chosen, ',') }, ' ')
     end
     redis.call('zrem', KEYS[2], first[1])
     local sent = not waits or redis.pcall(kind == 'r' and 'spublish' or 'publish', channel, message)

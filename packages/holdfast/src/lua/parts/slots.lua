@@ -2,6 +2,7 @@
 --   slot        holderId:token endsUs       (a number below the limit; ends by this server's clock)
 --   f slot      its fence: the greatest stamp that was accepted for it
 --   =holderId   the slots it has here: ,3,7,
+--   top         the greatest fence; earlier versions do not write it
 --   limit       limit stamp;  high: no slot from there on is held
 -- Needs `nowUs`, and `limit` (a number or nil).
 local function parsed(text)
@@ -38,11 +39,16 @@ local function keep()
   if redis.call('pttl', KEYS[1]) < 90000000 then redis.call('pexpire', KEYS[1], 93600000) end
 end
 
+local function topFence()
+  return tonumber(redis.call('hget', KEYS[1], 'top') or 0)
+end
+
 local function take(slot, holder, token, leaseMs)
   local before = slotAt(slot)
   if before and before ~= holder then index(before, slot, false) end
   redis.call('hset', KEYS[1], slot, string.format('%s:%s %.0f', holder, token, nowUs + leaseMs * 1000))
   if tonumber(token) > fenceOf(slot) then redis.call('hset', KEYS[1], 'f' .. slot, token) end
+  if tonumber(token) > topFence() then redis.call('hset', KEYS[1], 'top', token) end
   index(holder, slot, true)
   keep()
 end
