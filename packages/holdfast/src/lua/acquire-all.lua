@@ -24,7 +24,7 @@ for i = 1, #KEYS, 4 do
   end
   local isMine = value and string.sub(value, 1, #ARGV[1]) == ARGV[1]
   if isMine then
-    mine, all = mine + 4, { 'yours', string.sub(value, #ARGV[1] + 2), tostring(redis.call('pttl', KEYS[i])) }
+    mine, all = mine + 4, { 'yours', string.sub(value, #ARGV[1] + 2), ARGV[2] }
   elseif value or redis.call('exists', KEYS[i + 2]) == 1 then
     local foreign = (value and string.sub(value, 1, 4) ~= 'hf1-') and '1' or '0'
     return { 'busy', tostring(redis.call('pttl', KEYS[i])), foreign, tostring((i + 3) / 4) }
@@ -32,7 +32,13 @@ for i = 1, #KEYS, 4 do
   local last = redis.call('zrange', KEYS[i + 1], 0, 0, 'withscores')[2]
   token = math.max(token, (tonumber(last) or 0) + 1)
 end
-if mine == #KEYS then return all end
+if mine == #KEYS then
+  -- A resent command. As in acquire.lua, this never shortens a lease.
+  for i = 1, #KEYS, 4 do
+    if redis.call('pttl', KEYS[i]) < tonumber(ARGV[2]) then redis.call('pexpire', KEYS[i], ARGV[2]) end
+  end
+  return all
+end
 token = string.format('%.0f', token)
 for i = 1, #KEYS, 4 do
   if redis.call('zadd', KEYS[i + 1], token, 'alone') == 1 then redis.call('zrem', KEYS[i + 1], 'queued') end

@@ -5,15 +5,17 @@
 -- ARGV[3] what      how many permits, or the mode's letter
 -- ARGV[4] to        holderId
 -- ARGV[5] token     '' = a new one; else the one that it had before: an adoption is taken back
--- ARGV[6] ttlMs     '' = its end stays
+-- ARGV[6] ttlMs     a later expiry stays if `its` is given; '0' undoes an adoption, and keeps the expiry
+-- ARGV[7] cooldownMs  optional; the lease counts as expired if no more than this is left
 -- Returns {'granted', token, leaseMs, slots}, {'yours', …} (the command came twice) or {'gone'}; all strings
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 local from = ARGV[1]
+local expiredUs, endsUs = nowUs + (ARGV[7] or 0) * 1000, nowUs + ARGV[6] * 1000
 
 -- Of a front the whole holderId, if it has as many permits, or that mode, and has not ended. No 500 leases end in the same µs.
 local function wholeOf(front)
-  local first, found = string.format('(%.0f', nowUs), nil
+  local first, found = string.format('(%.0f', expiredUs), nil
   repeat
     found = redis.call('zrange', KEYS[1], first, '+inf', 'byscore', 'limit', 0, 1000, 'withscores')
     for i = 1, #found, 2 do
@@ -44,14 +46,12 @@ local function slotsOf(holder, heir)
   return table.concat(slots, ',')
 end
 
-local function leftMs(endsUs)
-  return string.format('%.0f', math.ceil((endsUs - nowUs) / 1000))
-end
-
 if meta[3] and tonumber(meta[3]) > nowUs then
-  return { 'yours', string.sub(meta[4], 2), leftMs(meta[3]), slotsOf(ARGV[4]) }
+  redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
+  redis.call('zadd', KEYS[1], 'xx', 'gt', endsUs, new)
+  return { 'yours', string.sub(meta[4], 2), ARGV[6], slotsOf(ARGV[4]) }
 end
-if not meta[1] or tonumber(meta[1]) <= nowUs then return { 'gone' } end
+if not meta[1] or tonumber(meta[1]) <= expiredUs then return { 'gone' } end
 if ARGV[2] ~= '' and tonumber(meta[2]) ~= -ARGV[2] then return { 'gone' } end
 local token = ARGV[5]
 -- The removal first: it is what a server without memory allows, and opens the way for the rest.
@@ -60,7 +60,7 @@ if token == '' then
   token = string.format('%.0f', math.max(nowUs, 1 - tonumber(meta[5])))
   redis.call('zadd', KEYS[1], '-' .. token, '#token')
 end
-local endsUs = ARGV[6] == '' and tonumber(meta[1]) or nowUs + ARGV[6] * 1000
+if ARGV[2] ~= '' or ARGV[6] == '0' then endsUs = math.max(endsUs, tonumber(meta[1])) end
 redis.call('zadd', KEYS[1], endsUs, new, '-' .. token, '=' .. ARGV[4])
 redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
-return { 'granted', token, leftMs(endsUs), slotsOf(from, ARGV[4]) }
+return { 'granted', token, ARGV[6], slotsOf(from, ARGV[4]) }

@@ -136,14 +136,17 @@ export interface Acquirable extends Subject {
   reserve?(value: string, ttlMs: number, tokens: number, limits: CallLimits): Promise<Reserved>;
   /** Told when a lease that began is over: released, lost or handed over. */
   ended?(): void;
-  /** Makes a lease that another process has handed over the caller's, in one step. `busy`: there is no such lease (any more). */
+  /**
+   * Transfers another process's lease to the caller; `busy` if there is no such lease. If `from.value` has a token, a later expiry stays.
+   * The grant reports the requested ttl either way.
+   */
   adopt?(
     from: HandedOver,
     request: AcquireRequest,
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply>;
-  /** Takes that back: it may be adopted again until it ends. */
+  /** Undoes an adoption, so that the lease can be adopted again. Does not change its expiry. */
   unadopt?(from: HandedOver, value: string, limits: CallLimits): Promise<ReleaseReply>;
   /** The lease goes on without this process. */
   part?(value: string, entry: QueueEntry | undefined): Promise<void>;

@@ -115,15 +115,25 @@ export class MemoryAcquirable implements Acquirable {
     return reply === 'renewed' ? first : reply;
   }
 
-  async adopt({ value }: HandedOver, { holderId, ttlMs }: AcquireRequest): Promise<AcquireReply> {
+  async adopt(
+    { value, cooldownMs = 0 }: HandedOver,
+    { holderId, ttlMs }: AcquireRequest,
+  ): Promise<AcquireReply> {
     const { state, weight } = this;
+    const known = this.grantedTo(holderId, ttlMs);
+    if (known !== undefined) return { status: 'yours', ...known };
     const [front, token] = valueParts(value);
-    // Somebody who takes over his own work knows only the front of the holderId.
-    const before = [...state.leases.keys()].find((one) => one.startsWith(front)) ?? front;
-    const lease = state.find(token === undefined ? before : `${before}:${token}`);
-    if (lease?.weight !== weight) return { status: 'busy', remainingMs: -1, foreign: false };
-    state.leases.delete(before);
-    return { status: 'granted', ...state.take(holderId, weight, ttlMs, lease.slots) };
+    const now = monotonicClock.now();
+    // A take-over by identifier knows only a prefix of the holderId.
+    for (const [before, lease] of state.leases) {
+      const matches = before.startsWith(front) && (token === undefined || lease.token === Number(token));
+      const leftMs = lease.expiresAt - now;
+      if (!matches || lease.weight !== weight || leftMs <= cooldownMs) continue;
+      state.leases.delete(before);
+      const keptMs = token === undefined ? ttlMs : Math.max(ttlMs, leftMs);
+      return { status: 'granted', ...state.take(holderId, weight, keptMs, lease.slots), leaseMs: ttlMs };
+    }
+    return { status: 'busy', remainingMs: -1, foreign: false };
   }
 
   async unadopt(from: HandedOver, value: string): Promise<ReleaseReply> {

@@ -157,7 +157,14 @@ export class LeaseTable implements Subject {
     limits: CallLimits,
     lateGrant: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
-    const args = [...splitValue(from.value), what, holderId, NEW_TOKEN, String(ttlMs)];
+    const args = [
+      ...splitValue(from.value),
+      what,
+      holderId,
+      NEW_TOKEN,
+      String(ttlMs),
+      String(from.cooldownMs ?? 0),
+    ];
     const raw = await this.server.runner.run({
       script: scripts.adoptShared,
       keys: [this.key],
@@ -179,7 +186,7 @@ export class LeaseTable implements Subject {
 
 const NO_CHANNEL = '';
 const NEW_TOKEN = '';
-const KEEP_EXPIRY = '';
+const KEEP_EXPIRY = '0';
 
 /** The base of everything that can be acquired from a table. */
 export abstract class TablePart<T extends LeaseTable = LeaseTable> {

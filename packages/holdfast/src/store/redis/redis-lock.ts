@@ -155,7 +155,7 @@ export class RedisLock implements StoredLock {
 
   /** @param stamp the token that a quorum proposes */
   adoption(from: HandedOver, holderId: string, ttlMs: number, stamp = ''): ScriptCall {
-    const args = [from.value, holderId, String(ttlMs), stamp];
+    const args = [from.value, holderId, String(ttlMs), stamp, String(from.cooldownMs ?? 0)];
     return { script: scripts.adopt, keys: [this.keys.lock, this.keys.fence], args };
   }
 

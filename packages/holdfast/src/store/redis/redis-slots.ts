@@ -148,7 +148,14 @@ export class RedisSlots implements Subject {
     { holderId, ttlMs, stamp }: Ballot,
     limits: CallLimits,
   ): Promise<Vote & { readonly slots: readonly number[] }> {
-    const args = [from.value, holderId, String(stamp), String(ttlMs), String(from.slots[0] ?? 0)];
+    const args = [
+      from.value,
+      holderId,
+      String(stamp),
+      String(ttlMs),
+      String(from.slots[0] ?? 0),
+      String(from.cooldownMs ?? 0),
+    ];
     const [status, nowUs, told = '', fence] = texts(await this.run(scripts.slotsAdopt, args, limits));
     const serverUs = Number(nowUs);
     if (status === 'gone') return { ...notThere(serverUs, told), slots: [] };
@@ -158,7 +165,10 @@ export class RedisSlots implements Subject {
   }
 
   async unadopt(from: HandedOver, value: string, limits: CallLimits): Promise<ReleaseReply> {
-    const [before, token = ''] = valueParts(from.value);
+    const [before, token] = valueParts(from.value);
+    // After a take-over by identifier the previous value is unknown, so the slots are released.
+    if (token === undefined)
+      return String(await this.run(scripts.slotsRelease, releaseArgs(value, {}), limits)) as ReleaseReply;
     const [status] = texts(await this.run(scripts.slotsAdopt, [value, before, token, '', '0'], limits));
     return status === 'gone' ? 'expired' : 'released';
   }
