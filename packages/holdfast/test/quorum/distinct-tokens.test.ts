@@ -12,7 +12,8 @@ afterAll(() => nodes[Symbol.asyncDispose]());
 
 it.each(['release', 'setLimit'])('one %s gives each waiter its own token', async (operation) => {
   await using peer = await nodes.open();
-  const semaphore = peer.holdfast.semaphore(freshName('served'), { limit: 3, ttlMs: 60_000 });
+  // A longer ttl would turn the grants into offers, which each waiter confirms with its own stamp.
+  const semaphore = peer.holdfast.semaphore(freshName('served'), { limit: 3, ttlMs: 30_000 });
   const first = await semaphore.acquire(3);
   const waiting = [1, 2, 3].map(() => semaphore.acquire({ waitMs: 60_000 }));
   await eventually(async () => (await semaphore.inspect()).queueLength === 3);
