@@ -12,7 +12,7 @@ export interface ChannelState {
   droppedBy: string | undefined;
   /** True once the server has confirmed the subscription for the first time. */
   confirmed: boolean;
-  /** What `subscribe` returned: settles with the first answer of the server. */
+  /** What `subscribe` returned: settles with the first reply of the server. */
   readonly first: Promise<void>;
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;

@@ -53,7 +53,7 @@ export interface Client {
   /** Sends a command without any delay, in the order of the calls. Rejects with the client's own error. */
   send(command: Command): Promise<unknown>;
   /**
-   * Optional: sends two commands on one connection, the second right behind the first. An adapter leaves it out if its client may change
+   * Optional: sends two commands on one connection, the second right after the first. An adapter leaves it out if its client may change
    * their order; Holdfast then acquires a free lock by a script.
    */
   sendPair?(first: Command, second: Command): [Promise<unknown>, Promise<unknown>];
@@ -61,7 +61,7 @@ export interface Client {
   nodeOf?(key: string): string | undefined;
   /** @deprecated Has no effect. */
   readonly writesLate?: true;
-  /** Opens a separate connection for messages, with the client's own address, TLS options and credentials. */
+  /** Opens a separate subscriber connection, with the client's own address, TLS options and credentials. */
   openSubscriber(events: SubscriberEvents): Promise<Subscriber>;
   /** The server's address, for error messages; `undefined` if unknown. */
   readonly endpoint?:

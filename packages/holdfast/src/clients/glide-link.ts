@@ -28,7 +28,7 @@ interface Message {
 }
 
 /**
- * Overrides the options that could disturb a connection for messages. All others, such as addresses and credentials, stay as the user has
+ * Overrides the options that could disturb a subscriber connection. All others, such as addresses and credentials, stay as the user has
  * set them.
  */
 const FOR_MESSAGES = {
@@ -46,7 +46,7 @@ const FOR_MESSAGES = {
 /** A subscription that is not confirmed by then fails, and `Subscriptions` tries it again. */
 const CONFIRMED_WITHIN_MS = 500;
 
-/** Time to unsubscribe before closing. It is long because GLIDE answers late while a node of the cluster is down. */
+/** Time to unsubscribe before closing. It is long because GLIDE replies late while a node of the cluster is down. */
 const FAREWELL_MS = 10_000;
 
 /**
@@ -173,7 +173,7 @@ export class GlideLink implements Link {
     if (may !== 1) throw new Error(`NOPERM this user may not ${command} to the channel of this process`);
   }
 
-  /** Whether the node of this channel answers, even if with a refusal. While the node is down, a new connection would not help. */
+  /** Whether the node of this channel replies, even if with a refusal. While the node is down, a new connection would not help. */
   private isServed(channel: string): Promise<boolean> {
     return this.checkRight(channel).then(() => true, isRefusal);
   }

@@ -69,7 +69,7 @@ function adapterOf(client: GlideLike, { kind, cluster }: Pick<Client, 'kind' | '
 
 /**
  * Names the master, since the client may be set to read from replicas. A command without a key goes to one node: by default GLIDE sends it
- * to all and merges the answers.
+ * to all and merges the replies.
  */
 function routeOf({ keys: [key] }: Command): object | string {
   return key === undefined ? 'randomNode' : { type: 'primarySlotKey', key };

@@ -1,7 +1,7 @@
 import type { Emitter } from './drops.ts';
 import { type Link, type LinkEvents, movedTo } from './link.ts';
 
-/** The part of an ioredis or iovalkey client that a connection for messages uses. */
+/** The part of an ioredis or iovalkey client that a subscriber connection uses. */
 export interface IoredisConnection extends Emitter {
   connect(): Promise<unknown>;
   disconnect(reconnect?: boolean): void;
@@ -36,7 +36,7 @@ const ONE_SHOT = {
   enableReadyCheck: false,
   commandTimeout: undefined,
   socketTimeout: undefined,
-  // Ask each Sentinel once; the next link tries again. Without a timeout, ioredis would wait for ever for a Sentinel that stands still.
+  // Ask each Sentinel once; the next link tries again. Without a timeout, ioredis would wait for ever for a Sentinel that hangs.
   sentinelRetryStrategy: null,
   sentinelCommandTimeout: 4000,
   failoverDetector: false,

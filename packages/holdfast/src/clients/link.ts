@@ -1,5 +1,5 @@
 /**
- * A connection for messages that is used until it breaks, and then thrown away. The client library never reconnects it, resends on it or
+ * A subscriber connection that is used until it breaks, and then thrown away. The client library never reconnects it, resends on it or
  * queues for it, so all libraries behave alike. `subscriptions.ts` opens the next one.
  */
 export interface Link {

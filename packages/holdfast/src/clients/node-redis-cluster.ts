@@ -64,7 +64,7 @@ export function fromNodeRedisCluster<Node extends ClusterNode>(client: NodeRedis
       const send = async (options: object) => {
         if (firstKey !== undefined)
           return client.sendCommand(routeOf(keyPrefix + firstKey), false, args, options);
-        // Without a key, version 6 may send the command to every node and merge the answers, so it is sent to one node.
+        // Without a key, version 6 may send the command to every node and merge the replies, so it is sent to one node.
         const [node] = client.masters;
         if (!node) return client.sendCommand(undefined, false, args, options);
         return (await client.nodeClient(node)).sendCommand(args, options);
@@ -76,7 +76,7 @@ export function fromNodeRedisCluster<Node extends ClusterNode>(client: NodeRedis
         {
           homeOf(channel, tried) {
             if (tried === undefined) return client.slots[keySlot(channel)]?.master.address;
-            // Any other master knows the slot's owner, and answers with MOVED.
+            // Any other master knows the slot's owner, and replies with MOVED.
             const others = client.masters.filter((node) => node.address !== tried);
             return others[Math.floor(Math.random() * others.length)]?.address ?? tried;
           },

@@ -1,7 +1,7 @@
 import type { Emitter } from './drops.ts';
 import type { Link, LinkEvents } from './link.ts';
 
-/** The part of a node-redis 5 or 6 client that a connection for messages uses. */
+/** The part of a node-redis 5 or 6 client that a subscriber connection uses. */
 export interface NodeRedisConnection extends Emitter {
   connect(): Promise<unknown>;
   destroy(): void;

@@ -1,5 +1,5 @@
 /**
- * All Holdfast instances on one client share one connection for messages, since some programs make an instance for each request. Each
+ * All Holdfast instances on one client share one subscriber connection, since some programs make an instance for each request. Each
  * instance has its own channel, and the last one to close closes the connection.
  */
 import type { Client, Subscriber, SubscriberEvents } from './client.ts';

@@ -23,7 +23,7 @@ const MAX_HOPS = 5;
 const FIRST_PAUSE = { single: 1, cluster: 3 };
 /**
  * After a fail-over, the node that ended the subscription may be a replica of the new master. It would accept the channel again, but is the
- * wrong node, and other nodes may still name it for a moment. If they still do after so many failures (about a second), it is the master again.
+ * wrong node, and other nodes may still name it for a moment. If they still do after this many failures (about a second), it is the master again.
  */
 const BELIEVED_AFTER = 6;
 
@@ -110,7 +110,7 @@ export class Subscriptions implements Subscriber {
       if (address !== undefined && address === state.droppedBy && failed < BELIEVED_AFTER)
         throw new Error('the node that dropped the channel is not its home');
       const link = this.#linkTo(address);
-      // Set before the answer arrives: the same packet may also contain the end of the subscription or of the connection.
+      // Set before the reply arrives: the same packet may also contain the end of the subscription or of the connection.
       state.link = link;
       try {
         await link.subscribe(channel);

@@ -3,11 +3,11 @@ import type { Link, LinkEvents } from './link.ts';
 export interface Pulse {
   /** How often a PING checks the connection. */
   readonly pingEveryMs: number;
-  /** How long connecting, and each answer, may take. A connection that is slower counts as broken. */
+  /** How long connecting, and each reply, may take. A connection that is slower counts as broken. */
   readonly answerWithinMs: number;
 }
 
-/** Watches a link. If it does not connect or answer in time, it is lost: `onLost` is called once, and no event comes after that. */
+/** Watches a link. If it does not connect or reply in time, it is lost: `onLost` is called once, and no event comes after that. */
 export class WatchedLink {
   #lostBy: Error | undefined;
   #fail: (error: Error) => void = () => {};
@@ -71,7 +71,7 @@ export class WatchedLink {
   }
 
   async #beat(): Promise<void> {
-    // A ping without an answer has ended this link already. A refused one (NOPERM) shows that the connection works.
+    // A ping without a reply has ended this link already. A refused one (NOPERM) shows that the connection works.
     await this.#ask(() => this.#link.ping()).catch(() => {});
   }
 

@@ -44,6 +44,6 @@ for i = 1, #KEYS, 4 do
   if redis.call('zadd', KEYS[i + 1], token, 'alone') == 1 then redis.call('zrem', KEYS[i + 1], 'queued') end
   redis.call('pexpire', KEYS[i + 1], 1200000)
 end
--- The locks are written last, so that a script that the server refuses half-way (memory, rights) leaves nobody holding one.
+-- The locks are written last, so that a script that the server refuses half-way (memory, permissions) leaves nobody holding one.
 for i = 1, #KEYS, 4 do redis.call('set', KEYS[i], ARGV[1] .. ':' .. token, 'px', ARGV[2]) end
 return { 'granted', token, ARGV[2] }

@@ -6,7 +6,7 @@
 -- KEYS[4] offers
 -- ARGV[1] holderId      the lock's value is holderId:token
 -- ARGV[2] ttlMs
--- ARGV[3] member        how this waiter stands in the queue; '' = does not wait
+-- ARGV[3] member        the waiter's queue entry; '' = does not wait
 -- ARGV[4] ticket        its place; '' = behind all others; 'new' = the same, and probably nobody has used this name for a while
 -- ARGV[5] queueTtlMs
 -- Returns {'granted' or 'yours', token, leaseMs} or {'busy', remainingMs, foreign}
@@ -52,7 +52,7 @@ if not value or mine then
     if served == 'mute' and waits then redis.call('zrem', KEYS[3], ARGV[3]) end
     local last, member = lastToken()
     local token = nextToken(now, last)
-    -- The lock is written last, so that a script that the server refuses half-way (memory, rights) leaves nobody holding it.
+    -- The lock is written last, so that a script that the server refuses half-way (memory, permissions) leaves nobody holding it.
     keepToken(token, served == 'empty' and 'alone' or 'queued', member)
     redis.call('set', KEYS[1], ARGV[1] .. ':' .. token, 'px', ARGV[2])
     return { 'granted', token, ARGV[2] }

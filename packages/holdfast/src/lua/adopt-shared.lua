@@ -1,19 +1,19 @@
 -- Gives a lease of a semaphore or a read-write lock to another holder in one step, with its permits and slots, or its mode.
 -- KEYS[1] leases
--- ARGV[1] from      holderId, or its front
--- ARGV[2] its       its token; '' = it was never heard
+-- ARGV[1] from      holderId, or a prefix of it
+-- ARGV[2] its       its token; '' = it is unknown
 -- ARGV[3] what      how many permits, or the mode's letter
 -- ARGV[4] to        holderId
 -- ARGV[5] token     '' = a new one; else the one that it had before: an adoption is taken back
 -- ARGV[6] ttlMs     a later expiry stays if `its` is given; '0' undoes an adoption, and keeps the expiry
 -- ARGV[7] cooldownMs  optional; the lease counts as expired if no more than this is left
--- Returns {'granted', token, leaseMs, slots}, {'yours', …} (the command came twice) or {'gone'}; all strings
+-- Returns {'granted', token, leaseMs, slots}, {'yours', …} (a resent command) or {'gone'}; all strings
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 local from = ARGV[1]
 local expiredUs, endsUs = nowUs + (ARGV[7] or 0) * 1000, nowUs + ARGV[6] * 1000
 
--- Of a front the whole holderId, if it has as many permits, or that mode, and has not ended. No 500 leases end in the same µs.
+-- Finds the holderId with this prefix among the live leases with the same permits or mode. No 500 leases end in the same µs.
 local function wholeOf(front)
   local first, found = string.format('(%.0f', expiredUs), nil
   repeat
@@ -54,7 +54,7 @@ end
 if not meta[1] or tonumber(meta[1]) <= expiredUs then return { 'gone' } end
 if ARGV[2] ~= '' and tonumber(meta[2]) ~= -ARGV[2] then return { 'gone' } end
 local token = ARGV[5]
--- The removal first: it is what a server without memory allows, and opens the way for the rest.
+-- The removal first: it is what a server that is out of memory allows, and opens the way for the rest.
 redis.call('zrem', KEYS[1], old, '=' .. from, '^' .. from, '+' .. from)
 if token == '' then
   token = string.format('%.0f', math.max(nowUs, 1 - tonumber(meta[5])))

@@ -1,6 +1,6 @@
--- Gives a lease back that was adopted in vain: it may be adopted again until it ends.
+-- Undoes an adoption: the lease may be adopted again until it ends.
 -- KEYS[1] lock
--- ARGV[1] value     of whoever adopted it: holderId:token, or the holderId alone
+-- ARGV[1] value     of the adopter: holderId:token, or the holderId alone
 -- ARGV[2] before    the value that it had
 -- Returns 'released', 'lost' (another's) or 'expired' (nobody's)
 local value = redis.call('get', KEYS[1])

@@ -1,12 +1,12 @@
 -- Gives a lease to another holder in one step, with a new token. The waiters keep their places.
 -- KEYS[1] lock
 -- KEYS[2] fence
--- ARGV[1] from      the front of the value that has to be there, e.g. holderId:token
+-- ARGV[1] from      the prefix of the value that has to be there, e.g. holderId:token
 -- ARGV[2] holderId  who gets it
 -- ARGV[3] ttlMs     a later expiry stays if `from` has a token
 -- ARGV[4] stamp     what a quorum proposes as the token; '' = this server makes it
 -- ARGV[5] cooldownMs  the lease counts as expired if no more than this is left
--- Returns {'granted', token, leaseMs, nowUs}, {'yours', …} (the command came twice), {'stale', fence, '', nowUs} or {'gone', who, '', nowUs}; all strings
+-- Returns {'granted', token, leaseMs, nowUs}, {'yours', …} (a resent command), {'stale', fence, '', nowUs} or {'gone', who, '', nowUs}; all strings
 --! fence
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)

@@ -1,8 +1,8 @@
 -- Returns who holds a lock, permits or a read-write lock that somebody wants, for finding deadlocks. These are whole holderIds, which are never shown. Reads only.
 -- KEYS[1] main
 -- KEYS[2] queue
--- ARGV[1] most       with more holders than this nobody is told of
--- ARGV[2] permits    wanted, or the weight of a read-write lock's mode: when so many are free and nobody waits for them, nobody is in the way; '' = all holders
+-- ARGV[1] most       with more holders than this none are returned
+-- ARGV[2] permits    wanted, or the weight of a read-write lock's mode: when enough are free and nobody waits for them, nobody is in the way; '' = all holders
 -- Returns {holderId, …} of leases that have not ended, or 'unknown' (too many, or another library's lock)
 local kind = redis.call('type', KEYS[1]).ok
 local most = tonumber(ARGV[1])

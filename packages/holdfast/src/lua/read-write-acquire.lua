@@ -1,11 +1,11 @@
--- Takes a lease when it fits and nobody was there before; else joins the queue, or says how it stands.
+-- Takes a lease when it fits and nobody was there before; else joins the queue, or reports that it is busy.
 -- KEYS[1] leases
 -- KEYS[2] turns
 -- KEYS[3] offers
 -- ARGV[1] holderId
 -- ARGV[2] mode       'r' = reads, 'u' = may upgrade, 'w' = writes
 -- ARGV[3] ttlMs
--- ARGV[4] member     how this waiter stands in the queue; '' = does not wait
+-- ARGV[4] member     the waiter's queue entry; '' = does not wait
 -- ARGV[5] ticket     its place; '' = a new one, behind all others
 -- ARGV[6] queueTtlMs
 -- Returns {'granted' or 'yours', token, leaseMs}, {'busy', remainingMs}, {'more'} (call again) or
@@ -59,7 +59,7 @@ if more then return { 'more' } end
 if not waits then return { 'busy', '-1' } end
 
 local remainingMs = nextEndMs()
--- Whoever is in front may die meanwhile without a sign.
+-- The first waiter may die meanwhile silently.
 if free then remainingMs = math.min(remainingMs, 1000) end
 local rank = redis.call('zrank', KEYS[2], ARGV[4])
 return { 'queued', tostring(remainingMs), ticket, rank, isNew, now }

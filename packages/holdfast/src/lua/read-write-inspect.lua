@@ -1,10 +1,10 @@
--- Returns who reads, writes and waits, for people: only what comes behind the secret part of a holderId. Reads only.
+-- Returns who reads, writes and waits, for `inspect`: only what follows the secret part of a holderId. Reads only.
 -- KEYS[1] leases
 -- KEYS[2] turns
 -- ARGV[1] from       only leases that end then or later, in µs, the first to end first; '(' before it: later
--- ARGV[2] count      how many to tell of
+-- ARGV[2] count      page size
 -- Returns {nowUs, queueLength, {clientId, wants, ticket, …}, {holder, mode, token, upgraded or '', endsUs, …}}; all strings. Leases
--- that have ended are told of, until somebody drops them. An upgrade wants '^'.
+-- that have ended are included until they are dropped. An upgrade wants '^'.
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 if redis.call('exists', KEYS[1]) == 1 and not redis.call('zscore', KEYS[1], '#weight') then

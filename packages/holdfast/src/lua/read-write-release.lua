@@ -4,12 +4,12 @@
 -- KEYS[2] turns
 -- KEYS[3] offers
 -- ARGV[1] holderId   '' = nobody: only serves the queue
--- ARGV[2] token      '' when a waiter that gives up never heard it
+-- ARGV[2] token      '' when a waiter that gives up never received it
 -- ARGV[3] member     '' = was not in the queue
--- ARGV[4] takenMs    its place stays taken for so long, by nobody; '0' = it does not
--- ARGV[5] own        the caller's channel, if waiters there hear by the answer; '' = none
--- Returns {'released' or 'expired'} when nobody waits; else also how the queue was served, how many got theirs, and what
--- waiters on the caller's own channel would have been told
+-- ARGV[4] takenMs    its place stays taken for this long, without a holder; '0' = it does not
+-- ARGV[5] own        the caller's channel, if waiters there are notified through the reply; '' = none
+-- Returns {'released' or 'expired'} when nobody waits; else also how the queue was served, how many were served, and what
+-- waiters on the caller's own channel would have received
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 if ARGV[3] ~= '' then

@@ -13,7 +13,7 @@ local mode = of[1] and 'r' or of[2] and 'u' or of[3] and 'w'
 local endsUs = of[1] or of[2] or of[3]
 if ARGV[4] == '1' and mode ~= 'w' then return 'expired' end
 if not mode or tonumber(endsUs) <= nowUs or tonumber(of[4]) ~= -ARGV[2] then return 'expired' end
--- In this order: a server without memory refuses a ZADD, but not behind another write of the same script.
+-- In this order: a server that is out of memory refuses a ZADD, but not after another write of the same script.
 redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
 redis.call('zadd', KEYS[1], 'xx', math.max(nowUs + ARGV[3] * 1000, ARGV[5] and 0 or endsUs), ARGV[1] .. ' ' .. mode)
 return 'renewed'

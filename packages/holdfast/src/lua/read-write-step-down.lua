@@ -5,11 +5,11 @@
 -- ARGV[1] holderId
 -- ARGV[2] token      of the lease
 -- ARGV[3] number     of the attempt to upgrade that is taken back; '' = becomes a reader
--- ARGV[4] upgraded   the token of that upgrade; '' when it was never heard: then that attempt is over
+-- ARGV[4] upgraded   the token of that upgrade; '' when it is unknown: then that attempt is over
 -- ARGV[5] member     '' = was not in the queue
--- ARGV[6] own        the caller's channel, if waiters there hear by the answer; '' = none
--- Returns {'done' or 'gone'} when nobody waits; else also how the queue was served, how many got theirs, and what
--- waiters on the caller's own channel would have been told
+-- ARGV[6] own        the caller's channel, if waiters there are notified through the reply; '' = none
+-- Returns {'done' or 'gone'} when nobody waits; else also how the queue was served, how many were served, and what
+-- waiters on the caller's own channel would have received
 local holder, number = ARGV[1], tonumber(ARGV[3])
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]

@@ -4,7 +4,7 @@
 -- ARGV[1] holderId   of the lease
 -- ARGV[2] token      of the lease
 -- ARGV[3] number     of this attempt; one that is over, or had another after it, gets nothing
--- ARGV[4] member     how this waiter stands in the queue; '' = does not wait
+-- ARGV[4] member     the waiter's queue entry; '' = does not wait
 -- ARGV[5] queueTtlMs
 -- Returns {'granted' or 'yours', token, leaseMs}, {'gone'} (the queue should be served), {'more'} (call again), {'busy', remainingMs} or
 -- {'queued', remainingMs, ticket, rank, isNew, nowUs}; all strings

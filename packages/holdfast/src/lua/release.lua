@@ -4,11 +4,11 @@
 -- KEYS[2] fence
 -- KEYS[3] queue
 -- KEYS[4] offers
--- ARGV[1] value    holderId:token, or the holderId alone when a waiter that gives up never heard its token
--- ARGV[2] own      optional; the caller's channel, if it waits for the answer there; '' = none
+-- ARGV[1] value    holderId:token, or the holderId alone when a waiter that gives up never received its token
+-- ARGV[2] own      optional; the caller's channel, if it waits for the reply there; '' = none
 -- ARGV[3] member   optional; '' = none
 -- ARGV[4] stamp    optional; what a waiter of a quorum gets as its token
--- ARGV[5] takenMs  optional; it stays taken for so long, by nobody
+-- ARGV[5] takenMs  optional; it stays taken for this long, without a holder
 -- ARGV[6] next     optional; a waiter of the caller's process, who gets it before the first one
 -- Returns 'released', 'given', 'mute', 'more' (still held: call again), 'lost' (somebody else holds it) or 'expired' (nobody holds it). If it was
 -- handed to a waiter on the caller's own channel, returns the message that would have been published
@@ -46,6 +46,6 @@ end
 --! hand-off
 local time = redis.call('time')
 local served, told = handOff(first, time[1] .. string.sub('00000' .. time[2], -6), nil, ARGV[4], ARGV[2])
--- After a pop, the script may write even if the server is out of memory. The DEL comes last, so that the lock stays held if the answer is 'more'.
+-- After a pop, the script may write even if the server is out of memory. The DEL comes last, so that the lock stays held if the reply is 'more'.
 if served == 'empty' or served == 'mute' then redis.call('del', KEYS[1]) end
 return told or (served == 'empty' and 'released' or served)

@@ -1,4 +1,4 @@
--- Takes permits when so many are free and nobody was there before; else joins the queue, or says how it stands.
+-- Takes permits when enough are free and nobody was there before; else joins the queue, or reports that it is busy.
 -- KEYS[1] permits
 -- KEYS[2] waiters
 -- KEYS[3] offers
@@ -7,7 +7,7 @@
 -- ARGV[3] ttlMs
 -- ARGV[4] limit      what the caller believes; the stored one wins; '' = it does not know
 -- ARGV[5] slotted    '1' = each permit gets a slot
--- ARGV[6] member     how this waiter stands in the queue; '' = does not wait
+-- ARGV[6] member     the waiter's queue entry; '' = does not wait
 -- ARGV[7] ticket     its place; '' = a new one, behind all others
 -- ARGV[8] queueTtlMs
 -- ARGV[9] version    optional; of the caller's limit
@@ -81,7 +81,7 @@ if not waits then return { 'busy', limit, '-1' } end
 
 local first = redis.call('zrange', KEYS[1], '1000000000000', '+inf', 'byscore', 'limit', '0', '1', 'withscores')
 local remainingMs = first[2] and math.ceil((first[2] - nowUs) / 1000) or -1
--- Whoever is in front wants more than is free, and may die meanwhile without a sign.
+-- The first waiter wants more than is free, and may die meanwhile silently.
 if free then remainingMs = math.min(remainingMs, 1000) end
 if served then rank = redis.call('zrank', KEYS[2], ARGV[6]) end
 return { 'queued', limit, remainingMs, ticket, rank, isNew, now }

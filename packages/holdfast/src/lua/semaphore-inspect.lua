@@ -1,8 +1,8 @@
--- Returns who holds permits and who waits, for people: only what comes behind the secret part of a holderId. Reads only.
+-- Returns who holds permits and who waits, for `inspect`: only what follows the secret part of a holderId. Reads only.
 -- KEYS[1] permits
 -- KEYS[2] waiters
 -- ARGV[1] from       only leases that end then or later, in µs, the first to end first; '(' before it: later; '' = those that have not ended
--- ARGV[2] count      how many to tell of
+-- ARGV[2] count      page size
 -- Returns {nowUs, limit or '', queueLength, {clientId, permits, ticket, …}, {holder, permits, token, slots, endsUs, …}}; all strings
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]

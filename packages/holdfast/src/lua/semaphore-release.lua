@@ -5,13 +5,13 @@
 -- KEYS[3] offers
 -- ARGV[1] holderId   '' = nobody: only serves the queue
 -- ARGV[2] permits
--- ARGV[3] token      '' when a waiter that gives up never heard it
+-- ARGV[3] token      '' when a waiter that gives up never received it
 -- ARGV[4] slotted    '1' = each permit has a slot
 -- ARGV[5] member     '' = was not in the queue
--- ARGV[6] takenMs    they stay taken for so long, by nobody; '0' = they do not
--- ARGV[7] own        the caller's channel, if waiters there hear by the answer; '' = none
+-- ARGV[6] takenMs    they stay taken for this long, without a holder; '0' = they do not
+-- ARGV[7] own        the caller's channel, if waiters there are notified through the reply; '' = none
 -- Returns {'released' or 'expired'} when nobody waits; else also how the queue was served, how many got permits, and what waiters
--- on the caller's own channel would have been told
+-- on the caller's own channel would have received
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 local nowUs = tonumber(now)
@@ -37,7 +37,7 @@ end
 if mine then leave(ARGV[1], ARGV[2], ARGV[4] == '1') end
 if redis.call('exists', KEYS[2]) == 0 then return { status } end
 
--- Only here somebody waits; without a limit (the key is gone) they have to ask.
+-- Only here somebody waits; without a limit (the key is gone) they have to poll.
 meta = redis.call('zmscore', KEYS[1], '#limit', '#token')
 local limit, lastToken, fresh = tonumber(meta[1]), -(tonumber(meta[2]) or 0), false
 if not limit then return { status } end

@@ -11,7 +11,7 @@ local nowUs = time[1] * 1000000 + time[2]
 local member = ARGV[1] .. ' ' .. ARGV[2]
 local lease = redis.call('zmscore', KEYS[1], member, '=' .. ARGV[1])
 if not lease[1] or tonumber(lease[1]) <= nowUs or tonumber(lease[2]) ~= -ARGV[3] then return 'expired' end
--- In this order: a server without memory refuses a ZADD, but not behind another write of the same script.
+-- In this order: a server that is out of memory refuses a ZADD, but not after another write of the same script.
 redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
 redis.call('zadd', KEYS[1], 'xx', math.max(nowUs + ARGV[4] * 1000, ARGV[5] and 0 or lease[1]), member)
 return 'renewed'

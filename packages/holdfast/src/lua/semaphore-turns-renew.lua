@@ -14,7 +14,7 @@ if not lease[1] or tonumber(lease[1]) <= nowUs or tonumber(lease[2]) ~= -ARGV[3]
 if tonumber(lease[4]) > tonumber(lease[5]) then return 'lost' end
 local first = 1 - (lease[3] or lease[2])
 local last = string.format('%.0f', first + ARGV[5] - 1)
--- In this order: a server without memory refuses a ZADD, but not behind another write of the same script.
+-- In this order: a server that is out of memory refuses a ZADD, but not after another write of the same script.
 redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
 redis.call('zadd', KEYS[1], math.max(nowUs + ARGV[4] * 1000, lease[1]), member, '-' .. last, '#token')
 return string.format('%.0f', first)

@@ -1,6 +1,6 @@
 -- Gives what a lease has at this node to another holder. See adopt.lua.
 -- KEYS[1] permits
--- ARGV[1] from      holderId:token; or the holderId alone, or its front
+-- ARGV[1] from      holderId:token; or the holderId alone, or a prefix of it
 -- ARGV[2] holderId  who gets it
 -- ARGV[3] stamp     its new token; where an adoption is taken back, the one before
 -- ARGV[4] ttlMs     a later expiry stays if `from` has a token; '' undoes an adoption, and keeps the expiry

@@ -7,7 +7,7 @@
 -- ARGV[3] member      leaves the queue; '' = none
 -- ARGV[4] ticket      puts it back at its place instead; '' = no
 -- ARGV[5] queueTtlMs
--- ARGV[6] takenMs     optional; they stay taken for so long, by nobody
+-- ARGV[6] takenMs     optional; they stay taken for this long, without a holder
 -- Returns 'released', 'given', 'mute' or 'expired'
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]

@@ -1,5 +1,5 @@
 -- The vote of one node of a quorum on one attempt to take slots of a semaphore, one vote per slot, and the place in this node's
--- queue when not all are accepted. Whoever stands in the queue comes first.
+-- queue when not all are accepted. Queued waiters come first.
 -- KEYS[1] permits
 -- KEYS[2] waiters
 -- KEYS[3] offers
@@ -9,7 +9,7 @@
 -- ARGV[4] limit         the caller's, for a node that has none stored; '' = it knows none
 -- ARGV[5] permits       how many are wanted
 -- ARGV[6] slots         which are proposed: '3,7'
--- ARGV[7] member        how this waiter stands in the queue; '' = does not wait
+-- ARGV[7] member        the waiter's queue entry; '' = does not wait
 -- ARGV[8] ticket
 -- ARGV[9] queueTtlMs
 -- ARGV[10] version      optional; of the caller's limit, as in parts/limit-version.lua

@@ -1,4 +1,4 @@
--- The two plain commands that take a free lock (see store/redis/fast-path.ts), for calls that are joined with others.
+-- The two plain commands that take a free lock (see store/redis/fast-path.ts), for calls that are batched with others.
 -- KEYS[1] lock
 -- KEYS[2] fence
 -- ARGV[1] value   holderId:stamp

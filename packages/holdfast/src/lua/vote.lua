@@ -7,7 +7,7 @@
 -- ARGV[1] holderId
 -- ARGV[2] ttlMs
 -- ARGV[3] stamp         becomes the fencing token when a majority accepts it; the lock's value is holderId:stamp
--- ARGV[4] member        how this waiter stands in the queue; '' = does not wait
+-- ARGV[4] member        the waiter's queue entry; '' = does not wait
 -- ARGV[5] ticket        its place, the same on all nodes
 -- ARGV[6] queueTtlMs
 -- Returns {'yes', nowUs, kept} (kept for it until now), {'stale', nowUs, fence} or {'held', nowUs, who, remainingMs, foreign, rank, isNew}; all strings

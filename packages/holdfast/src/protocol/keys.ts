@@ -94,7 +94,7 @@ export function guardKey(name: string, rules: KeyRules): string {
   return helperKeys(mainKey(name, rules), rules)('guard');
 }
 
-/** The key of a process's card: its host, pid and label. */
+/** The key of the process info: its host, pid and label. */
 export function processKey(clientId: string, prefix: string): string {
   return `${prefix}${RESERVED}process:${clientId}`;
 }

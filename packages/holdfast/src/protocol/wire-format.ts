@@ -1,4 +1,4 @@
-/** The texts that travel through the server: how a waiter stands in the queue, and what its process is told over its channel. */
+/** The texts that travel through the server: queue entries, and the messages on a process's channel. */
 
 import type { QueueEntry } from './grant.ts';
 
@@ -11,8 +11,8 @@ export function entryKind(sharded: boolean, quorum: boolean): EntryKind {
 }
 
 /**
- * The entry as it stands in the queue: `holderId leaseMs kind channel`; in the queue of a semaphore or a read-write lock the kind stands
- * behind what is wanted: `permits slots`, or the mode. An odd `leaseMs` marks one that no message could reach when it joined: so a release can
+ * The entry as it is stored in the queue: `holderId leaseMs kind channel`; in the queue of a semaphore or a read-write lock the kind comes
+ * after the request: `permits slots`, or the mode. An odd `leaseMs` marks one that no message could reach when it joined: so a release can
  * tell it from one whose process has died (see lua/parts/hand-off.lua).
  */
 export function entryText(entry: QueueEntry, kind: EntryKind, wants = ''): string {
@@ -38,7 +38,7 @@ export interface GrantMessage {
 /** What a process is told about one of its waiters. */
 export type Message =
   | { readonly kind: 'grant'; readonly grant: GrantMessage }
-  /** The waiter has to ask the server, whose answer says what has changed. */
+  /** The waiter has to poll the server, whose reply says what has changed. */
   | { readonly kind: 'ask'; readonly holderId: string };
 
 /** `undefined` for anything else that came over the channel. */

@@ -17,14 +17,14 @@ export interface AcquireRequest {
   readonly entry?: QueueEntry | undefined;
   /** The lock is probably taken, so trying the two plain commands for a free lock first would cost time. */
   readonly contended?: boolean | undefined;
-  /** The place in the queue that an earlier answer told. The waiter gets it again if the queue was lost meanwhile. */
+  /** The place in the queue that an earlier reply reported. The waiter gets it again if the queue was lost meanwhile. */
   readonly ticket?: string | undefined;
   /** The offer that this request confirms. */
   readonly offer?: Pick<GrantedReply, 'fencingToken' | 'slots'> | undefined;
 }
 
 /** What a refused acquire learns about the lease in its way (of a semaphore: the one that ends first). */
-interface InTheWay {
+interface Blocker {
   /** Remaining time of the lease; below 0 when there is none, it has no expiry, or it was not asked for. */
   readonly remainingMs: number;
   /** Held by another library, whose release hands nothing over. */
@@ -46,21 +46,21 @@ export interface GrantedReply {
 
 export type AcquireReply =
   | GrantedReply
-  | ({ readonly status: 'busy' } & InTheWay)
+  | ({ readonly status: 'busy' } & Blocker)
   | ({
       readonly status: 'queued';
       readonly ticket: string;
-      /** How many waiters stand in front. */
+      /** How many waiters are ahead. */
       readonly rank: number;
       /** Whether the waiter was not in the queue before this call. */
       readonly isNew: boolean;
       /** The server's clock at this reply, in µs. */
       readonly serverUs: number;
-    } & InTheWay);
+    } & Blocker);
 
 /**
- * `given`: released, and the next waiter is the holder now; `mute`: released, but a waiter could not be told, for want of the
- * right to publish; `expired`: nobody holds it; `lost`: another does.
+ * `given`: released, and the next waiter is the holder now; `mute`: released, but a waiter could not be notified, for lack of
+ * permission to publish; `expired`: nobody holds it; `lost`: another does.
  */
 export type ReleaseReply = 'released' | 'given' | 'mute' | 'expired' | 'lost';
 /** The first of the tokens that are kept. */
@@ -71,21 +71,21 @@ export interface LockState extends PublicHolder {
   readonly remainingMs: number;
   readonly fencingToken: number | undefined;
   readonly queueLength: number;
-  /** The first of the queue. */
+  /** The first waiters in the queue. */
   readonly waiters: readonly { readonly clientId: string; readonly waitedMs: number }[];
   readonly serverUs: number;
 }
 
 export interface CallLimits {
-  /** Passing failures are retried until then, in ms of the monotonic clock. */
+  /** Transient errors are retried until then, in ms of the monotonic clock. */
   readonly deadlineAt: number;
   /** The caller keeps the deadline: the call settles with whatever comes, however late. */
   readonly untimed?: boolean | undefined;
-  /** Asked before a retry: whether nobody wants the answer any more. */
+  /** Checked before a retry: whether nobody wants the reply any more. */
   readonly unwanted?: (() => boolean) | undefined;
   /** Called when the server has refused the lease, and the call goes on trying. */
   readonly refused?: (() => void) | undefined;
-  /** Called before a command that got no answer is sent again. The server may have run it already. */
+  /** Called before a command that got no reply is sent again. The server may have run it already. */
   readonly resent?: (() => void) | undefined;
 }
 
@@ -98,23 +98,23 @@ export interface TrackedLimits extends CallLimits {
  * an upgrade, or several locks in one step.
  */
 export interface Acquirable extends Subject {
-  /** Its main key: tells it from all others. */
+  /** Its main key, which identifies it. */
   readonly key: string;
   /** Several may hold it at once. */
   readonly shared: boolean;
-  /** The channel on which this process hears of its grants. */
+  /** The channel on which this process receives its grants. */
   readonly channel: string;
-  /** Of several that are taken together. */
+  /** The names of locks that are acquired together. */
   readonly names?: readonly string[];
-  /** So many of a semaphore's; of a read-write lock the weight that is wanted. */
+  /** Number of permits; for a read-write lock, the requested weight. */
   readonly permits?: number;
-  /** The server keeps a lease for so long beyond what its holder is told. */
+  /** The server keeps a lease for this long beyond what its holder is told. */
   readonly cooldownMs?: number;
-  /** Its waiters stand in front of all others in the queue. */
+  /** Its waiters are ahead of all others in the queue. */
   readonly goesFirst?: true;
   /** On several servers, each with a queue of its own: whoever waited leaves all of them with its release. */
   readonly manyQueues?: true;
-  /** Told when a lease of this value begins; `undefined`: it ends, and nobody worked under it. */
+  /** Called when a lease of this value begins; `undefined`: it ends, and was never used. */
   began?(value: string | undefined): void;
   /** `late` is called when it was granted after the deadline had passed. */
   acquire(
@@ -125,16 +125,16 @@ export interface Acquirable extends Subject {
   /**
    * With an entry also leaves the queue.
    * @param value `holderId:fencingToken`, or the holderId alone when its token is not known
-   * @param takenMs its place stays taken for so long, by nobody, and those who wait are told to ask again
+   * @param takenMs its place stays taken for this long, without a holder, and those who wait are told to poll again
    */
   release(value: string, limits: CallLimits, entry?: QueueEntry, takenMs?: number): Promise<ReleaseReply>;
   /** Makes the lease last for at least `ttlMs` from now, so renewals may be applied in any order. With `shortens`, for exactly `ttlMs`. */
   renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply>;
   /**
-   * Renews, and keeps so many tokens for the holder, above all that were given out so far. Where it is missing, a lease cannot be passed on within a process.
+   * Renews, and reserves `tokens` tokens for the holder, above all that were given out so far. Without this method, a lease cannot be passed on within a process.
    */
   reserve?(value: string, ttlMs: number, tokens: number, limits: CallLimits): Promise<Reserved>;
-  /** Told when a lease that began is over: released, lost or handed over. */
+  /** Called when a lease that began is over: released, lost or handed over. */
   ended?(): void;
   /**
    * Transfers another process's lease to the caller; `busy` if there is no such lease. If `from.value` has a token, a later expiry stays.
@@ -160,7 +160,7 @@ export interface Acquirable extends Subject {
 export interface HandedOver {
   /** `holderId:fencingToken` */
   readonly value: string;
-  /** Of a semaphore that has them. */
+  /** Empty unless the semaphore has slots. */
   readonly slots: readonly number[];
   /** The lease has expired if no more than this is left of it on the server. Default 0. */
   readonly cooldownMs?: number | undefined;
@@ -197,10 +197,10 @@ export interface SemaphoreState {
   readonly limit: number | undefined;
   /** Permits of all leases that have not ended, and of those that cool down. */
   readonly held: number;
-  /** Those that have not ended, the first to end first. */
+  /** The live leases, ordered by expiry. */
   readonly leases: readonly SemaphoreLeaseState[];
   readonly queueLength: number;
-  /** The first of the queue. */
+  /** The first waiters in the queue. */
   readonly waiters: readonly {
     readonly clientId: string;
     readonly permits: number;
@@ -230,7 +230,7 @@ export interface SemaphoreRules {
 }
 
 export interface StoredSemaphore extends Subject {
-  /** So many permits of it. Rejects with a `RangeError` when the stored limit is lower. */
+  /** `count` permits of this semaphore. Rejects with a `RangeError` when the stored limit is lower. */
   permits(count: number): Acquirable;
   inspect(limits: CallLimits): Promise<SemaphoreState>;
   setLimit(limit: number, limits: CallLimits): Promise<void>;
@@ -247,7 +247,7 @@ export interface WantedBy extends Subject {
 export interface Waits {
   /** The holderIds of all who are in the way; `undefined` when not all can be known (another library's, too many). */
   holders(wanted: WantedBy, limits: CallLimits): Promise<readonly string[] | undefined>;
-  /** `text` is there for so long; `undefined` takes it away. */
+  /** Stores `text` for `ttlMs`; `undefined` deletes it. */
   note(digest: string, text: string | undefined, ttlMs: number, limits: CallLimits): Promise<void>;
   noted(digest: string, limits: CallLimits): Promise<string | undefined>;
 }
@@ -266,10 +266,10 @@ export const UPGRADE_WEIGHT = WEIGHTS.write - WEIGHTS.upgradeable;
 
 /** A read-write lock, as one script saw it. */
 export interface ReadWriteState {
-  /** Those that have not ended, the first to end first. */
+  /** The live leases, ordered by expiry. */
   readonly leases: readonly ReadWriteLeaseState[];
   readonly queueLength: number;
-  /** The first of the queue. */
+  /** The first waiters in the queue. */
   readonly waiters: readonly {
     readonly clientId: string;
     readonly wants: ReadWriteMode | 'upgrade';
@@ -320,7 +320,7 @@ export function attemptNumbers(next: () => number): (holderId: string) => number
   };
 }
 
-/** Who hears what is published, and says who else may get a lock at its release. */
+/** Receives published messages, and may choose who gets a lock when it is released. */
 export interface Listener extends SubscriberEvents {
   /** The entry of a waiter of this process that gets the lock with that key instead of the first in the queue. */
   next?(key: string): QueueEntry | undefined;
@@ -335,11 +335,11 @@ export interface Store {
   together?(locks: readonly StoredLock[]): StoredLocks | undefined;
   /** @throws TypeError over a quorum */
   readWrite(name: string): StoredReadWrite;
-  /** Writes this process's card, for `inspect`. */
+  /** Writes this process's info, for `inspect`. */
   announce(clientId: string, card: string, limits: CallLimits): Promise<void>;
   card(clientId: string, limits: CallLimits): Promise<string | undefined>;
   listen(events: Listener): Promise<Subscriber>;
-  /** Proves that a release reaches whoever listens on `channel` for a grant of `key`; rejects with what the server says against it. */
+  /** Proves that a release reaches whoever listens on `channel` for a grant of `key`; rejects with the server's error. */
   probe(channel: string, key: string, limits: CallLimits): Promise<void>;
   /** In this process, without a connection. */
   readonly isLocal?: true;
@@ -351,7 +351,7 @@ export interface Store {
   advice(limits: CallLimits): Promise<readonly Advice[]>;
   /** While it may turn out that this client reaches only some of the names: no grant counts before; rejects when it is so. */
   readonly doubt?: Promise<void> | undefined;
-  /** So many replicas have to confirm each grant. */
+  /** How many replicas have to confirm each grant. */
   readonly minReplicas: number;
   /** How many have all that was written so far; resolves after `ms` at the latest. */
   replicas(ms: number, limits: CallLimits): Promise<number>;

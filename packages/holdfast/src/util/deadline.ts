@@ -56,7 +56,7 @@ export class Deferred implements Timed {
 
 /**
  * Calls `then` after the process has read all that its sockets have received by now. Node runs timers before it reads sockets, so if the
- * process was busy at a deadline, the answer may have been there in time.
+ * process was busy at a deadline, the reply may have been there in time.
  */
 export function afterPendingIo(then: () => unknown): void {
   setImmediate(then);

@@ -1,5 +1,5 @@
 /**
- * A timeout for what is mostly over within milliseconds: a command that gets its answer, or a lease that is released. At first it has no
+ * A timeout for what is mostly over within milliseconds: a command that gets its reply, or a lease that is released. At first it has no
  * timer of its own. One shared timer fires after 20 ms, and only timeouts that still exist then get a timer. Making and clearing a timer
  * each time, three for each free lock, took a tenth of the time of acquire and release.
  */

@@ -4,11 +4,11 @@ import { describe, expect, it } from 'vitest';
 import { majorityState } from '../../src/store/quorum/majority-state.ts';
 import { Stamps } from '../../src/store/quorum/stamps.ts';
 import {
-  type Answer,
   holdersByMajority,
   isDecided,
   isYes,
   majorityOf,
+  type NodeReply,
   outcomeOf,
   positionOf,
   verdict,
@@ -18,7 +18,7 @@ import type { LockState } from '../../src/store/store.ts';
 
 const PENDING = { state: 'pending' } as const;
 const FAILED = { state: 'failed', error: new Error('gone') } as const;
-const said = (value: Vote): Answer<Vote> => ({ state: 'answered', value });
+const said = (value: Vote): NodeReply<Vote> => ({ state: 'answered', value });
 const YES = said({ kind: 'yes', kept: false });
 const stale = (fence: number) => said({ kind: 'stale', fence });
 const held = (who: string, remainingMs = 1_000, rank = 0) =>
@@ -26,13 +26,13 @@ const held = (who: string, remainingMs = 1_000, rank = 0) =>
 const foreign = (who: string, remainingMs = -1) =>
   said({ kind: 'held', who, remainingMs, foreign: true, rank: 0, isNew: false });
 
-const anAnswer: fc.Arbitrary<Answer<Vote>> = fc.oneof(
-  fc.constantFrom<Answer<Vote>>(PENDING, FAILED, YES),
+const anAnswer: fc.Arbitrary<NodeReply<Vote>> = fc.oneof(
+  fc.constantFrom<NodeReply<Vote>>(PENDING, FAILED, YES),
   fc.integer({ min: 1, max: 9 }).map(stale),
   fc.tuple(fc.constantFrom('a', 'b'), fc.integer({ min: -2, max: 99 })).map(([who, ms]) => held(who, ms)),
 );
 const someAnswers = fc.array(anAnswer, { minLength: 1, maxLength: 7 });
-const count = (answers: readonly Answer<Vote>[], ...kinds: string[]) =>
+const count = (answers: readonly NodeReply<Vote>[], ...kinds: string[]) =>
   answers.filter((one) => kinds.includes(one.state === 'answered' ? one.value.kind : one.state)).length;
 
 describe('a majority', () => {
@@ -43,7 +43,7 @@ describe('a majority', () => {
 });
 
 describe('an outcome', () => {
-  it.each<[string, string, Answer<Vote>[]]>([
+  it.each<[string, string, NodeReply<Vote>[]]>([
     ['won', 'two of three', [YES, PENDING, YES]],
     ['won', 'whatever the third says', [YES, stale(5), YES]],
     ['split', 'two of four', [YES, YES, held('a'), held('a')]],
@@ -105,17 +105,17 @@ describe('a decision', () => {
     fc.assert(
       fc.property(someAnswers, (answers) => {
         const open = count(answers, 'pending');
-        const spoken = count(answers, 'yes', 'stale', 'held');
+        const replied = count(answers, 'yes', 'stale', 'held');
         const majority = majorityOf(answers.length);
         const certain = verdict(answers, isYes);
-        const final = spoken >= majority || spoken + open < majority;
+        const final = replied >= majority || replied + open < majority;
         expect(isDecided(answers, isYes)).toBe(certain === true || (certain === false && final));
         if (open === 0) expect(isDecided(answers, isYes)).toBe(true);
       }),
     );
   });
 
-  it.each<[string, boolean, Answer<Vote>[]]>([
+  it.each<[string, boolean, NodeReply<Vote>[]]>([
     ['a node that fails at once does not end it', false, [FAILED, held('a'), PENDING]],
     ['nor does the first answer of two', false, [held('a'), PENDING]],
     ['nor do two of four', false, [held('a'), held('a'), PENDING, PENDING]],

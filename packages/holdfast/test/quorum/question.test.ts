@@ -1,9 +1,9 @@
-/** When a question to all nodes ends, and what becomes of what comes later. No server: the nodes answer by hand. */
+/** When a question to all nodes ends, and what becomes of what comes later. No server: the nodes reply by hand. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ConnectionError } from '../../src/index.ts';
-import { type Asked, Question } from '../../src/store/quorum/broadcast.ts';
+import { Broadcast, type BroadcastRequest } from '../../src/store/quorum/broadcast.ts';
 import type { QuorumNode } from '../../src/store/quorum/node.ts';
-import { type Answer, isClear } from '../../src/store/quorum/votes.ts';
+import { isClear, type NodeReply } from '../../src/store/quorum/votes.ts';
 import { monotonicClock } from '../../src/util/clock.ts';
 
 interface Reply {
@@ -19,7 +19,7 @@ const LONG_MS = 50;
 
 let nodes: QuorumNode[];
 let replies: Reply[];
-let decision: readonly Answer<boolean>[] | undefined;
+let decision: readonly NodeReply<boolean>[] | undefined;
 beforeEach(() => {
   vi.useFakeTimers();
   nodes = [0, 1, 2].map((index) => ({ index, silent: false }) as QuorumNode);
@@ -29,13 +29,13 @@ beforeEach(() => {
 afterEach(() => void vi.useRealTimers());
 
 /** Decided when a majority has said yes or no majority can. */
-function ask(more: Partial<Asked<boolean>> = {}): void {
+function ask(more: Partial<BroadcastRequest<boolean>> = {}): void {
   const wait = (node: number) =>
     new Promise<boolean>((resolve, reject) => {
       replies[node] = { resolve, reject };
     });
   const asked = { ask: wait, decided: isClear, ...more };
-  void new Question(nodes, monotonicClock, asked).decision.then((answers) => {
+  void new Broadcast(nodes, monotonicClock, asked).decision.then((answers) => {
     decision = answers;
   });
 }
@@ -74,7 +74,7 @@ describe('silent nodes', () => {
 
   it('are waited for when they are needed for a majority, though they fell silent only meanwhile', async () => {
     ask();
-    // Another call had no answer from these two; this one may well get its own.
+    // Another call had no reply from these two; this one may well get its own.
     silent(1, 2);
     await says(0, true);
     await pass(LONG_MS);

@@ -1,4 +1,4 @@
--- A lock or permit that is only kept taken (`minHoldMs`) is free sooner than its waiters know. Tells the first waiter of up to three processes to ask
+-- A lock or permit that is only kept taken (`minHoldMs`) is free sooner than its waiters know. Tells the first waiter of up to three processes to poll
 -- again, since one of them may die in the meantime. All keep their places.
 local function askAnew(queue)
   local told, heard = {}, 0

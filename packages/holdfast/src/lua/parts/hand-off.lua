@@ -1,13 +1,13 @@
 -- Makes the first waiter the holder whose process is subscribed on this server, and drops the waiters before it. That is checked before the message is
 -- sent, because PUBLISH also reaches subscribers of replicas without counting them, and these would believe that they hold the lock.
--- A waiter on `own`, the caller's own channel, is told by the script's answer: the second result is its message.
+-- A waiter on `own`, the caller's own channel, is told by the script's reply: the second result is its message.
 -- A waiter of a quorum (kind q, or r for a sharded channel) gets this node's vote with the caller's `stamp`. It holds the lock if a majority gave it
--- the same stamp. If the stamp is not above the fence, the lock is only reserved for it for a moment, with token 0, and it is told to ask all nodes.
--- A waiter whose process was not subscribed when it joined has an odd `leaseMs`, and asks at intervals until it is. In its first half second it does not
--- count as dead: it gets the lock for half a second without a message, and finds that out when it asks.
+-- the same stamp. If the stamp is not above the fence, the lock is only reserved for it for a moment, with token 0, and it is told to poll all nodes.
+-- A waiter whose process was not subscribed when it joined has an odd `leaseMs`, and polls until it is. In its first half second it does not
+-- count as dead: it gets the lock for half a second without a message, and finds that out when it polls.
 -- Other waiters get their full lease or an offer, or are skipped: see offers.lua.
 -- `first` is the waiter that was popped already, if there is one.
--- Returns 'given', 'self' (the caller was first), 'empty', 'more' (limit reached, call again) or 'mute' (no right to use PUBSUB or PUBLISH; the caller
+-- Returns 'given', 'self' (the caller was first), 'empty', 'more' (limit reached, call again) or 'mute' (no permission to use PUBSUB or PUBLISH; the caller
 -- then frees or takes the lock).
 
 -- Returns the token of the next holder. For a quorum that is the stamp, or nothing if the stamp is not above the fence.

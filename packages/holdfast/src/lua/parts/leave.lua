@@ -16,7 +16,7 @@ local function freeSlots(holder)
   end
 end
 
--- The removal first: it is what a server without memory allows, and opens the way for the rest.
+-- The removal first: it is what a server that is out of memory allows, and opens the way for the rest.
 local function leave(holder, permits, slotted)
   redis.call('zrem', KEYS[1], holder .. ' ' .. permits, '=' .. holder)
   held = held - permits

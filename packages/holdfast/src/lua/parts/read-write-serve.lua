@@ -19,10 +19,10 @@ local function possible(wants)
   if mode then return mode == 'w' or alone() end
 end
 
--- Grants to the first waiters, in strict order, as long as they fit; an upgrade stands before all others: its ticket is 1e15 less. Who listens is
+-- Grants to the first waiters, in strict order, as long as they fit; an upgrade goes before all others: its ticket is 1e15 less. Who listens is
 -- asked before the message is sent, the lease is written before it, and who joined a moment ago need not listen yet: see hand-off.lua.
--- What waiters on the caller's own channel, `near.channel`, are to be told is put into `near`. Returns how many got theirs, and:
--- 'empty'; 'full' (the first waiter does not fit); 'self' (the caller is first, and fits); 'mute' (no right to ask or publish);
+-- What waiters on the caller's own channel, `near.channel`, should receive is put into `near`. Returns how many were served, and:
+-- 'empty'; 'full' (the first waiter does not fit); 'self' (the caller is first, and fits); 'mute' (no permission to use PUBSUB or publish);
 -- 'more' (bound reached, call again).
 local function serve(self, near)
   local given = 0

@@ -36,7 +36,7 @@ local function take(holder, mode, leaseMs)
   return token
 end
 
--- The removal first, here and below: it is what a server without memory allows, and opens the way for the rest.
+-- The removal first, here and below: it is what a server that is out of memory allows, and opens the way for the rest.
 local function leave(holder, mode)
   redis.call('zrem', KEYS[1], holder .. ' ' .. mode, '=' .. holder, '^' .. holder, '+' .. holder)
   weight = weight - weights[mode]

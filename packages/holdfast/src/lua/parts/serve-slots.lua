@@ -1,7 +1,7 @@
--- Gives the first waiters this node's vote for the lowest free slots, in strict order, as long as so many are free. They hold when a
+-- Gives the first waiters this node's vote for the lowest free slots, in strict order, as long as enough are free. They hold when a
 -- majority gave them the same. Who listens is asked before the message is sent, and the lease is written before it: see hand-off.lua. Whoever joined
--- a moment ago need not listen yet, but asks by itself: its turn is kept.
--- 'empty'; 'full' (the first waiter's slots are not free); 'self' (the caller is first); 'mute' (no right to ask or publish); 'more'.
+-- a moment ago need not listen yet, but polls: its turn is kept.
+-- 'empty'; 'full' (the first waiter's slots are not free); 'self' (the caller is first); 'mute' (no permission to use PUBSUB or publish); 'more'.
 -- Then how many were served. They get the unused tokens from `stamp` upwards, so nodes with the same state agree on them.
 local function choose(free, permits, stamp)
   local chosen = {}
@@ -11,7 +11,7 @@ local function choose(free, permits, stamp)
   return #chosen == permits and chosen
 end
 
--- Whoever has a slot here is no waiter of this node: its own attempt is under way or has won, or a late message has put it back into the queue. What
+-- Whoever has a slot here is no waiter of this node: its own attempt is in flight or has won, or a late message has put it back into the queue. What
 -- a majority gave it must not get another token; an attempt that fails comes back to its place.
 local function holds(holder)
   for slot in slotsOf(holder) do

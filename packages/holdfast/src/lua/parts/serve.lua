@@ -17,8 +17,8 @@ end
 
 -- Grants to the first waiters, in strict order, as long as their permits are free. Who listens is asked before the message is sent, the lease is
 -- written before it, and who joined a moment ago need not listen yet: see hand-off.lua. What waiters on the caller's own channel,
--- `near.channel`, are to be told is put into `near`. Returns how many got theirs, and:
--- 'empty'; 'full' (the first waiter's permits are not free); 'self' (the caller is first, and they are); 'mute' (no right to ask or
+-- `near.channel`, should receive is put into `near`. Returns how many were served, and:
+-- 'empty'; 'full' (the first waiter's permits are not free); 'self' (the caller is first, and they are); 'mute' (no permission to use PUBSUB or
 -- publish); 'more' (bound reached, call again).
 local function serve(self, near)
   local given, work = 0, 0

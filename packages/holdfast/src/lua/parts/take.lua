@@ -1,5 +1,5 @@
 -- Writes a lease. Needs `now` (µs, as a text), `nowUs`, `limit`, `held`, `lastToken`, and `fresh`: there was no key.
--- The lowest free slots: while so many permits are free, so many slots below the limit are.
+-- The lowest free slots: if N permits are free, so are N slots below the limit.
 local function takeSlots(holder, permits)
   local taken, slots = {}, tonumber(redis.call('zscore', KEYS[1], '#slots')) or 0
   for i = 1, permits do

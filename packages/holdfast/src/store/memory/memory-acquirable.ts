@@ -15,7 +15,7 @@ import type {
 import type { MemoryServer } from './memory-server.ts';
 import { type Claim, type Grant, serverUs, type WeightedSemaphore } from './weighted-semaphore.ts';
 
-/** A name, and the channel on which one client hears of its grants. */
+/** A name, and the channel on which one client receives its grants. */
 export interface MemoryName extends Subject {
   readonly key: string;
   readonly channel: string;
@@ -62,13 +62,13 @@ export class MemoryAcquirable implements Acquirable {
     const others = [...state.leases.values()].filter((lease) => lease !== claim.upgrades);
     const nextEndAt = Math.min(...others.map(({ expiresAt }) => expiresAt));
     const nextEndMs = Math.ceil(nextEndAt - monotonicClock.now());
-    // Where this fits, a waiter in front wants more than is free. It may go away without a sign, so the caller has to ask soon.
-    const inTheWay = { foreign: false, remainingMs: fits ? Math.min(nextEndMs, 1_000) : nextEndMs };
+    // Where this fits, a waiter in front wants more than is free. It may go away silently, so the caller has to poll soon.
+    const blocker = { foreign: false, remainingMs: fits ? Math.min(nextEndMs, 1_000) : nextEndMs };
     const place = state.queue[state.rankOf(holderId)];
-    if (place === undefined) return { status: 'busy', ...inTheWay };
-    // Only upgrades of leases that have ended can stand in front of an upgrade.
+    if (place === undefined) return { status: 'busy', ...blocker };
+    // Only upgrades of leases that have ended can be ahead of an upgrade.
     const rank = claim.upgrades === undefined ? state.rankOf(holderId) : 0;
-    return { status: 'queued', ...inTheWay, rank, isNew, ticket: String(place.ticket), serverUs: serverUs() };
+    return { status: 'queued', ...blocker, rank, isNew, ticket: String(place.ticket), serverUs: serverUs() };
   }
 
   async release(value: string, _limits?: unknown, entry?: QueueEntry, takenMs = 0): Promise<ReleaseReply> {

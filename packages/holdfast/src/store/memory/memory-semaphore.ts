@@ -1,4 +1,4 @@
-/** A semaphore in memory: its limit, and so many permits of it. */
+/** A semaphore in memory: its limit and its permits. */
 
 import { argumentError, noLimitText, prefixed } from '../../errors.ts';
 import { tooManyPermits } from '../../options.ts';

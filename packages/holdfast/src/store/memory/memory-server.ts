@@ -15,7 +15,7 @@ export class MemoryServer {
   readonly notes = new Map<string, { readonly text: string; readonly until: number }>();
 
   /**
-   * What stands at that key, without the leases that have ended; made where nothing does. @internal
+   * The state at that key, without expired leases; created if it is missing. @internal
    * @throws WrongTypeError when it is of another kind
    */
   at(its: Subject & { readonly key: string }): WeightedSemaphore {
@@ -28,7 +28,7 @@ export class MemoryServer {
     return made;
   }
 
-  /** Tells whoever listens, as a message does: not within this turn. @internal */
+  /** Notifies the subscriber asynchronously, like a real message. @internal */
   tell(channel: string, text: string): void {
     const listener = this.listeners.get(channel);
     setImmediate(() => listener?.(text));

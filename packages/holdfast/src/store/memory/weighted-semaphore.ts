@@ -33,7 +33,7 @@ export type Grant = Omit<GrantedReply, 'status'>;
 /** What somebody wants, and may wait for. */
 export interface Claim {
   readonly weight: number;
-  /** The lease that an upgrade makes heavier. Its waiter stands in front of all others, so that no new reader gets in. */
+  /** The lease that an upgrade makes heavier. Its waiter is ahead of all others, so that no new reader gets in. */
   readonly upgrades?: Lease | undefined;
   /** `false` means not now, and `undefined` means never. */
   fits(): boolean | undefined;
@@ -124,9 +124,9 @@ export class WeightedSemaphore {
 
   /**
    * Grants to the first waiters, in strict order, as long as they fit. A waiter whose process does not listen (yet) is dropped, and gets its old place
-   * when it asks again. The queue of a held lock stays as it is.
-   * @param self the waiter that asks just now; it needs no message
-   * @returns whether nobody stands in front of `self` any more
+   * when it polls again. The queue of a held lock stays as it is.
+   * @param self the waiter that is polling; it needs no message
+   * @returns whether nobody is ahead of `self` any more
    */
   serve(self?: string): boolean {
     for (let [first] = this.queue; first !== undefined; [first] = this.queue) {
@@ -150,7 +150,7 @@ export class WeightedSemaphore {
     return this.lastToken > before ? 'given' : 'released';
   }
 
-  /** Waiters expect a lease to end later than it does now. So the first waiter of each process is told to ask. */
+  /** Waiters expect a lease to end later than it does now. So the first waiter of each process is told to poll. */
   askAnew(): void {
     const first = new Map(this.queue.map(({ entry }) => [entry.channel, entry.holderId] as const).reverse());
     for (const [channel, holderId] of first) this.server.tell(channel, `${holderId} ask`);
@@ -166,7 +166,7 @@ export class WeightedSemaphore {
     return holders.sort((a, b) => a.remainingMs - b.remainingMs);
   }
 
-  /** The first of the queue. `more` adds what else is shown of a claim. */
+  /** The first waiters in the queue. `more` adds what else is shown of a claim. */
   waiters<T>(more: (claim: Claim) => T) {
     const nowUs = serverUs();
     const waiters = this.queue.slice(0, 100).map(({ entry, ticket, claim }) => {
@@ -181,7 +181,7 @@ export function leftMs({ expiresAt }: Lease): number {
   return Math.floor(expiresAt - monotonicClock.now());
 }
 
-/** The clock of the pretended server, in µs since the epoch. */
+/** The clock of the simulated server, in µs since the epoch. */
 export function serverUs(): number {
   return Math.floor((performance.timeOrigin + monotonicClock.now()) * 1000);
 }

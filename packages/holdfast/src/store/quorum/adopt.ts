@@ -7,9 +7,9 @@ import type { AcquireReply, AcquireRequest, CallLimits, ReleaseReply } from '../
 import { contest } from './contest.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import { proposed } from './slots.ts';
-import { type Answer, answered, isDecided, isYes, outcomeOf, spoken, verdict } from './votes.ts';
+import { answered, isDecided, isYes, majoritySettled, type NodeReply, outcomeOf, verdict } from './votes.ts';
 
-/** A node's answer: `held` if it does not have the detached lease. A lock has a single slot, 0. */
+/** A node's reply: `held` if it does not have the detached lease. A lock has a single slot, 0. */
 type AdoptVote = Vote & { readonly slots: readonly number[] };
 
 export interface Adoption {
@@ -29,27 +29,28 @@ export function adoptOnAllNodes(
   limits: CallLimits,
 ): Promise<AcquireReply> {
   const { subject, permits, slotted } = adoption;
-  const slotsOf = (answers: readonly Answer<AdoptVote>[]) =>
-    proposed(answers, (vote) => (vote.kind === 'yes' ? vote.slots : []));
-  const isWon = (answers: readonly Answer<AdoptVote>[]) => slotsOf(answers).length >= permits;
+  const slotsOf = (replies: readonly NodeReply<AdoptVote>[]) =>
+    proposed(replies, (vote) => (vote.kind === 'yes' ? vote.slots : []));
+  const isWon = (replies: readonly NodeReply<AdoptVote>[]) => slotsOf(replies).length >= permits;
   const rules: Rules<Ballot, AdoptVote> = {
     subject,
     ballot: (ballot) => ballot,
     vote: (node, ballot, its) => adoption.adopt(node, ballot, its),
     refused: ({ kind }) => kind === 'held',
     clockOf: ({ serverUs }) => serverUs,
-    decided: (answers) =>
-      isWon(answers) || (verdict(answers, isYes) !== true && spoken(answers) && isDecided(answers, isYes)),
-    outcome: (answers) => {
-      const outcome = outcomeOf(answers);
-      return outcome.kind === 'won' && !isWon(answers) ? { ...outcome, kind: 'held' } : outcome;
+    decided: (replies) =>
+      isWon(replies) ||
+      (verdict(replies, isYes) !== true && majoritySettled(replies) && isDecided(replies, isYes)),
+    outcome: (replies) => {
+      const outcome = outcomeOf(replies);
+      return outcome.kind === 'won' && !isWon(replies) ? { ...outcome, kind: 'held' } : outcome;
     },
     position: () => ({ rank: 0, isNew: false }),
-    won: ({ stamp, ttlMs }, answers, startedAt) => {
-      const slots = slotted ? slotsOf(answers).slice(0, permits) : undefined;
+    won: ({ stamp, ttlMs }, replies, startedAt) => {
+      const slots = slotted ? slotsOf(replies).slice(0, permits) : undefined;
       return { status: 'granted', fencingToken: stamp, leaseMs: ttlMs, startedAt, slots };
     },
-    said: ({ kind }) => (kind === 'held' ? 'no such lease' : kind),
+    describe: ({ kind }) => (kind === 'held' ? 'no such lease' : kind),
     release: (node, value, _stamp, its) => adoption.undo(node, value, its),
     retract: async () => undefined,
   };
@@ -64,12 +65,12 @@ export async function unadoptOnAllNodes(
 ): Promise<ReleaseReply> {
   pendingCalls.end(value);
   const limits = quorum.giveBackLimits();
-  const answers = await quorum.ask({
+  const replies = await quorum.broadcast({
     ask: (node) => undo(node, value, limits),
     decided: () => false,
     deadlineAt: limits.deadlineAt,
   });
-  return answered(answers)[0] ?? 'expired';
+  return answered(replies)[0] ?? 'expired';
 }
 
 /**

@@ -4,13 +4,13 @@ import { GivenUpError } from '../../errors.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
 import type { CallLimits } from '../store.ts';
-import type { Asked } from './broadcast.ts';
+import type { BroadcastRequest } from './broadcast.ts';
 import type { PendingCall } from './pending-calls.ts';
 import type { Quorum } from './quorum.ts';
 import type { QuorumParts, Rules } from './rules.ts';
-import type { Answer } from './votes.ts';
+import type { NodeReply } from './votes.ts';
 
-export class Attempt<B extends Ballot, V> implements Asked<V> {
+export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   readonly deadlineAt: number;
   private readonly call: PendingCall;
   private readonly limits: CallLimits;
@@ -21,7 +21,7 @@ export class Attempt<B extends Ballot, V> implements Asked<V> {
     { quorum, pendingCalls }: QuorumParts,
     private readonly rules: Rules<B, V>,
     private readonly ballot: B,
-    private readonly askedAt: number,
+    private readonly sentAt: number,
     limits: CallLimits,
   ) {
     const deadlineAt = quorum.nodeDeadline(limits, ballot.ttlMs);
@@ -42,13 +42,13 @@ export class Attempt<B extends Ballot, V> implements Asked<V> {
     return unknown === undefined ? this.vote(node) : this.voteAfter(unknown, node);
   }
 
-  decided(answers: readonly Answer<V>[]): boolean {
-    return this.rules.decided(answers, this.ballot);
+  decided(replies: readonly NodeReply<V>[]): boolean {
+    return this.rules.decided(replies, this.ballot);
   }
 
-  heard(node: number, vote: V): void {
+  onReply(node: number, vote: V): void {
     const serverUs = this.rules.clockOf(vote);
-    if (serverUs !== undefined) this.quorum.stamps.learn(node, serverUs, this.askedAt);
+    if (serverUs !== undefined) this.quorum.stamps.learn(node, serverUs, this.sentAt);
   }
 
   settled(): void {

@@ -1,5 +1,5 @@
 /**
- * One acquire over a quorum. It makes attempts until one wins a majority, somebody else holds the lock, or too few nodes answer. `Rules`
+ * One acquire over a quorum. It makes attempts until one wins a majority, somebody else holds the lock, or too few nodes reply. `Rules`
  * has what differs between a lock and the slots of a semaphore. The algorithm is Redlock (S. Sanfilippo, "Distributed Locks with Redis"):
  * each attempt asks all nodes in parallel, with a deadline for each; a failed attempt gives back at every node what it may have got there;
  * the next attempt comes after a random time.
@@ -13,20 +13,20 @@ import type { AcquireReply, AcquireRequest, CallLimits } from '../store.ts';
 import { Attempt, giveBackAt, placeOnly } from './attempt.ts';
 import { toUs } from './quorum-subscriber.ts';
 import type { QuorumParts, Rules } from './rules.ts';
-import type { Answer } from './votes.ts';
+import type { NodeReply } from './votes.ts';
 
 /**
  * How many attempts one call makes. `stale`: again at once, since a greater stamp could win. `splits`: after a random time, since nobody
- * had a majority. A caller that waits in the queues makes fewer, because it learns its rank and asks again later.
+ * had a majority. A caller that waits in the queues makes fewer, because it learns its rank and polls again later.
  */
 const REPEATS = { once: { stale: 5, splits: 5 }, waiting: { stale: 1, splits: 0 } };
-const MOST_CORRECTIONS = 3;
+const MAX_CORRECTIONS = 3;
 /**
  * The range of the random time after a split. It makes it likely that one caller is first at a majority next time. It doubles with each
  * split.
  */
 const SPLIT = { leastMs: 2, mostMs: 50 };
-/** PTTL's answer for a missing key: nobody holds the lock, so the waiter asks again soon. */
+/** PTTL's reply for a missing key: nobody holds the lock, so the waiter polls again soon. */
 const FREE_MS = -2;
 
 export async function contest<B extends Ballot, V>(
@@ -48,7 +48,7 @@ export async function contest<B extends Ballot, V>(
   let splits = 0;
   let stale = 0;
   let corrections = 0;
-  let last: readonly Answer<V>[] | undefined;
+  let last: readonly NodeReply<V>[] | undefined;
   const most = entry === undefined ? REPEATS.once : REPEATS.waiting;
   for (let failures = 0; ; ) {
     const startedAt = clock.now();
@@ -61,24 +61,24 @@ export async function contest<B extends Ballot, V>(
     const offered = last === undefined ? offer?.slots : undefined;
     const ballot = rules.ballot({ holderId, value, ttlMs, stamp, entry, ticket, plain }, last, offered);
     const attempt = new Attempt(parts, rules, ballot, startedAt, limits);
-    const answers = await quorum.ask(attempt);
-    const outcome = rules.outcome(answers, ballot);
+    const replies = await quorum.broadcast(attempt);
+    const outcome = rules.outcome(replies, ballot);
     if (outcome.kind === 'won') {
       // Else the next acquire could win a majority of nodes that do not know the limit yet.
       await rules.corrected?.(ballot);
-      return rules.won(ballot, answers, startedAt);
+      return rules.won(ballot, replies, startedAt);
     }
     attempt.failed();
-    takeBack(parts, rules, ballot, answers, limits.unwanted?.() === true);
-    last = answers;
+    takeBack(parts, rules, ballot, replies, limits.unwanted?.() === true);
+    last = replies;
     if (outcome.kind !== 'unreachable') limits.refused?.();
     above = Math.max(above, outcome.above);
-    if ((await rules.corrected?.(ballot)) && corrections++ < MOST_CORRECTIONS) continue;
-    const impossible = rules.impossible?.(answers);
+    if ((await rules.corrected?.(ballot)) && corrections++ < MAX_CORRECTIONS) continue;
+    const impossible = rules.impossible?.(replies);
     if (impossible !== undefined) throw impossible;
     if (outcome.kind === 'stale' && stale++ < most.stale && clock.now() < limits.deadlineAt) continue;
     if (outcome.kind === 'unreachable') {
-      await quorum.pauseOrThrow(quorum.error(rules.subject, answers, rules.said), failures++, limits);
+      await quorum.pauseOrThrow(quorum.error(rules.subject, replies, rules.describe), failures++, limits);
       continue;
     }
     const delay = splitDelayMs(splits, clock.now() - startedAt);
@@ -86,7 +86,7 @@ export async function contest<B extends Ballot, V>(
       const { foreign } = outcome;
       if (entry === undefined) return { status: 'busy', remainingMs: outcome.remainingMs, foreign };
       const remainingMs = outcome.kind === 'held' ? outcome.remainingMs : FREE_MS;
-      const position = rules.position(answers);
+      const position = rules.position(replies);
       return {
         status: 'queued',
         remainingMs,
@@ -105,12 +105,12 @@ function takeBack<B extends Ballot, V>(
   parts: QuorumParts,
   rules: Rules<B, V>,
   ballot: B,
-  answers: readonly Answer<V>[],
+  replies: readonly NodeReply<V>[],
   over: boolean,
 ): void {
   const { value, entry, ticket } = ballot;
-  answers.forEach((answer, node) => {
-    if (answer.state === 'answered' && rules.refused(answer.value)) return;
+  replies.forEach((reply, node) => {
+    if (reply.state === 'answered' && rules.refused(reply.value)) return;
     if (entry === undefined || ticket === undefined || over)
       giveBackAt(parts.quorum, rules, ballot, node, value, entry);
     else void retract(parts, rules, ballot, node, entry, ticket);

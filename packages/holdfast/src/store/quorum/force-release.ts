@@ -13,7 +13,7 @@ export interface Forced {
   release(node: number, value: string, stamp: number, limits: CallLimits): Promise<ReleaseReply>;
 }
 
-/** Takes two round trips. A majority has to answer. A lease that only a minority of the nodes has is released there, too. */
+/** Takes two round trips. A majority has to reply. A lease that only a minority of the nodes has is released there, too. */
 export async function forceReleaseOnAllNodes(
   quorum: Quorum,
   subject: Subject,
@@ -22,7 +22,7 @@ export async function forceReleaseOnAllNodes(
 ): Promise<ReleaseReply> {
   await quorum.ready(subject, limits);
   const nodeLimits = quorum.nodeLimits(limits);
-  const found = await quorum.ask({ ask: (i) => valueAt(i, nodeLimits), decided: never });
+  const found = await quorum.broadcast({ ask: (i) => valueAt(i, nodeLimits), decided: never });
   const values = answered(found);
   const shown = (value: string | undefined) => (value === undefined ? 'free' : 'held');
   if (values.length < quorum.majority) throw quorum.error(subject, found, shown);
@@ -30,10 +30,13 @@ export async function forceReleaseOnAllNodes(
   if (value === undefined) return values.some((other) => other !== undefined) ? 'lost' : 'expired';
   const stamp = quorum.stamps.next(tokenIn(value) ?? 0);
   const releaseLimits = quorum.nodeLimits(limits);
-  const answers = await quorum.ask({ ask: (i) => release(i, value, stamp, releaseLimits), decided: never });
-  if (verdict(answers, () => true) !== true) throw quorum.error(subject, answers, (reply) => reply);
-  const replies = answered(answers).filter((reply) => reply !== 'expired' && reply !== 'lost');
-  return replies.find((reply) => reply !== 'released') ?? replies[0] ?? 'expired';
+  const replies = await quorum.broadcast({
+    ask: (i) => release(i, value, stamp, releaseLimits),
+    decided: never,
+  });
+  if (verdict(replies, () => true) !== true) throw quorum.error(subject, replies, (reply) => reply);
+  const results = answered(replies).filter((reply) => reply !== 'expired' && reply !== 'lost');
+  return results.find((reply) => reply !== 'released') ?? results[0] ?? 'expired';
 }
 
 function chosen(

@@ -1,4 +1,4 @@
-/** Combines the nodes' answers to `inspect` into the state of a lock. Pure functions. */
+/** Combines the nodes' replies to `inspect` into the state of a lock. Pure functions. */
 import type { LockState } from '../store.ts';
 
 /** The lock is held if a majority has the same lease. `remainingMs` is how long a majority will have it. */

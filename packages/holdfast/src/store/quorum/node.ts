@@ -5,7 +5,7 @@ import type { CompleteStore } from '../complete-store.ts';
 import type { CallLimits } from '../store.ts';
 
 export class QuorumNode {
-  /** True if it did not answer the last time. Then calls wait for it only if they need its answer. */
+  /** True if it did not reply the last time. Then calls wait for it only if they need its reply. */
   silent = false;
   /**
    * The server's `run_id`, by which a server that was passed twice is found. `undefined` until it is known, or if the user may not ask for
@@ -19,7 +19,7 @@ export class QuorumNode {
     readonly index: number,
     readonly store: CompleteStore,
     private readonly clock: Clock,
-    private readonly identified: (node: QuorumNode, serverUs: number, askedAt: number) => void,
+    private readonly identified: (node: QuorumNode, serverUs: number, sentAt: number) => void,
   ) {}
 
   /** For error messages: `node 2 (ioredis, 10.0.0.2:6379)`. */
@@ -30,18 +30,18 @@ export class QuorumNode {
   /** Asks for the `run_id` once, and again if that failed. Returns `undefined` if it is already known. */
   identify(limits: CallLimits): Promise<void> | undefined {
     if (this.known) return undefined;
-    this.identifying ??= this.askWho(limits).finally(() => {
+    this.identifying ??= this.fetchIdentity(limits).finally(() => {
       this.identifying = undefined;
     });
     return this.identifying;
   }
 
-  private async askWho(limits: CallLimits): Promise<void> {
-    const askedAt = this.clock.now();
-    // With a deadline, even if this caller needs none: other callers may wait for the same answer.
+  private async fetchIdentity(limits: CallLimits): Promise<void> {
+    const sentAt = this.clock.now();
+    // With a deadline, even if this caller needs none: other callers may wait for the same reply.
     const { runId, serverUs } = await this.store.identify({ ...limits, untimed: false });
     this.runId = runId;
     this.known = true;
-    this.identified(this, serverUs, askedAt);
+    this.identified(this, serverUs, sentAt);
   }
 }

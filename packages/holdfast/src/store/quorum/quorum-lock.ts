@@ -26,11 +26,11 @@ import { releaseOnAllNodes } from './release.ts';
 import { renewOnAllNodes } from './renew.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import {
-  type Answer,
   answered,
   heldVotes,
   isDecided,
   isYes,
+  type NodeReply,
   never,
   outcomeOf,
   positionOf,
@@ -54,11 +54,11 @@ export class QuorumLock implements StoredLock {
       vote: (i, ballot, limits) => this.voter(i).vote(ballot, limits),
       refused: ({ kind }) => kind === 'held',
       clockOf: ({ serverUs }) => serverUs,
-      decided: (answers) => isDecided(answers, isYes),
+      decided: (replies) => isDecided(replies, isYes),
       outcome: outcomeOf,
-      position: (answers) => positionOf(heldVotes(answered(answers)), answers.length),
+      position: (replies) => positionOf(heldVotes(answered(replies)), replies.length),
       won: grantOf,
-      said: ({ kind }) => kind,
+      describe: ({ kind }) => kind,
       release: (i, ...given) => this.voter(i).release(...given),
       retract: (i, value, entry, ticket, limits) => this.voter(i).retract(value, entry, ticket, limits),
     };
@@ -115,7 +115,7 @@ export class QuorumLock implements StoredLock {
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const nodeLimits = this.quorum.nodeLimits(limits);
     const renewed = (reply: RenewReply) => reply === 'renewed';
-    const { confirmed, answers } = await renewOnAllNodes(this.parts, value, {
+    const { confirmed, replies } = await renewOnAllNodes(this.parts, value, {
       renew: (i) => this.voter(i).lock.renew(value, ttlMs, nodeLimits, shortens),
       confirmed: (sofar) => verdict(sofar, renewed) || undefined,
       decided: (sofar) => isDecided(sofar, renewed),
@@ -124,9 +124,9 @@ export class QuorumLock implements StoredLock {
       giveBack: (i) => this.voter(i).lock.release(value, this.quorum.giveBackLimits()),
     });
     if (confirmed) return 'renewed';
-    const gone = answered(answers).filter((reply) => reply !== 'renewed');
+    const gone = answered(replies).filter((reply) => reply !== 'renewed');
     if (gone.length <= this.quorum.nodes.length - this.quorum.majority)
-      throw this.quorum.error(this, answers, (reply) => reply);
+      throw this.quorum.error(this, replies, (reply) => reply);
     return gone.includes('lost') ? 'lost' : 'expired';
   }
 
@@ -134,9 +134,9 @@ export class QuorumLock implements StoredLock {
     await this.quorum.ready(this, limits);
     const nodeLimits = this.quorum.nodeLimits(limits);
     const inspected = (i: number) => this.voter(i).lock.inspect(nodeLimits);
-    const answers = await this.quorum.ask({ ask: inspected, decided: never });
-    const states = answered(answers);
-    if (states.length < this.quorum.majority) throw this.quorum.error(this, answers, ({ state }) => state);
+    const replies = await this.quorum.broadcast({ ask: inspected, decided: never });
+    const states = answered(replies);
+    if (states.length < this.quorum.majority) throw this.quorum.error(this, replies, ({ state }) => state);
     return majorityState(states, this.quorum.majority);
   }
 
@@ -156,9 +156,9 @@ export class QuorumLock implements StoredLock {
 /** `yours` if a release had already kept the lock for this waiter at some node. */
 function grantOf(
   { stamp, ttlMs }: Ballot,
-  answers: readonly Answer<Vote>[],
+  replies: readonly NodeReply<Vote>[],
   startedAt: number,
 ): GrantedReply {
-  const kept = answered(answers).some((vote) => vote.kind === 'yes' && vote.kept);
+  const kept = answered(replies).some((vote) => vote.kind === 'yes' && vote.kept);
   return { status: kept ? 'yours' : 'granted', fencingToken: stamp, leaseMs: ttlMs, startedAt };
 }

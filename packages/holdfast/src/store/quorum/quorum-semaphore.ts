@@ -40,7 +40,7 @@ import {
   wonSlots,
 } from './slots.ts';
 import { StoredLimits } from './stored-limits.ts';
-import { type Answer, answered, isClear, never, positionOf, verdict } from './votes.ts';
+import { answered, isClear, type NodeReply, never, positionOf, verdict } from './votes.ts';
 
 export class QuorumSemaphore implements StoredSemaphore {
   readonly kind = 'semaphore';
@@ -67,17 +67,17 @@ export class QuorumSemaphore implements StoredSemaphore {
       await this.node(i).setLimit(limit, stamp, nodeLimits);
       return true;
     };
-    const answers = await quorum.ask({ ask: set, decided: isClear });
-    if (verdict(answers, Boolean) !== true) throw quorum.error(this, answers, () => 'set');
+    const replies = await quorum.broadcast({ ask: set, decided: isClear });
+    if (verdict(replies, Boolean) !== true) throw quorum.error(this, replies, () => 'set');
   }
 
   async inspect(limits: CallLimits): Promise<SemaphoreState> {
     const { quorum } = this.parts;
     await quorum.ready(this, limits);
     const nodeLimits = quorum.nodeLimits(limits);
-    const answers = await quorum.ask({ ask: (i) => this.node(i).inspect(nodeLimits), decided: never });
-    const states = answered(answers);
-    if (states.length < quorum.majority) throw quorum.error(this, answers, () => 'answered');
+    const replies = await quorum.broadcast({ ask: (i) => this.node(i).inspect(nodeLimits), decided: never });
+    const states = answered(replies);
+    if (states.length < quorum.majority) throw quorum.error(this, replies, () => 'answered');
     return slotsState(states, quorum.majority);
   }
 
@@ -132,11 +132,11 @@ class QuorumPermits implements Acquirable {
       clockOf: ({ serverUs }) => serverUs,
       decided: slotsDecided,
       outcome: slotsOutcome,
-      position: (answers) => positionOf(answered(answers).filter(notAll(permits)), answers.length),
-      won: (ballot, answers, startedAt) => this.won(ballot, answers, startedAt),
+      position: (replies) => positionOf(answered(replies).filter(notAll(permits)), replies.length),
+      won: (ballot, replies, startedAt) => this.won(ballot, replies, startedAt),
       corrected: ({ storedLimits }) => storedLimits.corrected(),
-      impossible: (answers) => this.impossible(answers),
-      said: ({ accepted }) => `${accepted.length} of ${permits} permits`,
+      impossible: (replies) => this.impossible(replies),
+      describe: ({ accepted }) => `${accepted.length} of ${permits} permits`,
       release: (i, value, stamp, ...given) => node(i).release(value, stamp, permits, ...given),
       retract: (i, value, entry, ticket, limits) => node(i).retract(value, permits, entry, ticket, limits),
     };
@@ -188,8 +188,8 @@ class QuorumPermits implements Acquirable {
     const node = (i: number) => this.semaphore.node(i);
     const renewal: Renewal<readonly number[], readonly number[]> = {
       renew: (i) => node(i).renew(value, ttlMs, nodeLimits, shortens),
-      confirmed: (answers) => {
-        const slots = proposed(answers, (kept) => kept);
+      confirmed: (replies) => {
+        const slots = proposed(replies, (kept) => kept);
         return slots.length >= this.permits ? slots : undefined;
       },
       decided: () => false,
@@ -197,33 +197,37 @@ class QuorumPermits implements Acquirable {
       topUp: (i, slots) => node(i).topUp(value, ttlMs, slots, quorum.nodeLimits()),
       giveBack: (i) => node(i).release(value, quorum.stamps.next(0), this.permits, quorum.giveBackLimits()),
     };
-    const { confirmed, answers } = await renewOnAllNodes(this.semaphore.parts, value, renewal);
+    const { confirmed, replies } = await renewOnAllNodes(this.semaphore.parts, value, renewal);
     if (confirmed !== undefined) return 'renewed';
-    if (answered(answers).length < quorum.majority)
-      throw quorum.error(this, answers, (its) => `${its.length} permits`);
+    if (answered(replies).length < quorum.majority)
+      throw quorum.error(this, replies, (its) => `${its.length} permits`);
     // If the silent nodes could still make a majority for enough slots, the outcome is unknown.
-    const open = answers.length - answered(answers).length;
-    if (couldStill(answers, this.permits, open))
-      throw quorum.error(this, answers, (its) => `${its.length} permits`);
+    const open = replies.length - answered(replies).length;
+    if (couldStill(replies, this.permits, open))
+      throw quorum.error(this, replies, (its) => `${its.length} permits`);
     return 'expired';
   }
 
-  private choose(last: readonly Answer<SlotsVote>[] | undefined): readonly number[] {
+  private choose(last: readonly NodeReply<SlotsVote>[] | undefined): readonly number[] {
     return chosenSlots(this.permits, this.semaphore.limits.limit, last);
   }
 
-  private impossible(answers: readonly Answer<SlotsVote>[]): Error | undefined {
-    if (answered(answers).length < this.semaphore.parts.quorum.majority) return undefined;
-    const limit = limitOf(answers);
+  private impossible(replies: readonly NodeReply<SlotsVote>[]): Error | undefined {
+    if (answered(replies).length < this.semaphore.parts.quorum.majority) return undefined;
+    const limit = limitOf(replies);
     if (limit === undefined) return argumentError(prefixed(this, noLimitText()));
     return this.permits > limit ? tooManyPermits(this.permits, limit) : undefined;
   }
 
-  private won(ballot: SlotsBallot, answers: readonly Answer<SlotsVote>[], startedAt: number): AcquireReply {
+  private won(
+    ballot: SlotsBallot,
+    replies: readonly NodeReply<SlotsVote>[],
+    startedAt: number,
+  ): AcquireReply {
     const { limit, limitDiffers } = this.semaphore.limits;
-    const stored = limitOf(answers);
+    const stored = limitOf(replies);
     if (stored !== undefined && limit !== undefined && stored !== limit) limitDiffers(stored);
-    const slots = wonSlots(answers).slice(0, this.permits);
+    const slots = wonSlots(replies).slice(0, this.permits);
     return { status: 'granted', fencingToken: ballot.stamp, leaseMs: ballot.ttlMs, startedAt, slots };
   }
 }

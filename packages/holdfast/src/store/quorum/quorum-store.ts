@@ -63,17 +63,20 @@ export class QuorumStore implements Store {
   }
 
   async announce(clientId: string, card: string, limits: CallLimits): Promise<void> {
-    await this.quorum.ask({ ask: (i) => this.node(i).announce(clientId, card, limits), decided: never });
+    await this.quorum.broadcast({
+      ask: (i) => this.node(i).announce(clientId, card, limits),
+      decided: never,
+    });
   }
 
-  /** The card as the first node returns it that has it. */
+  /** The process info from the first node that has it. */
   async card(clientId: string, limits: CallLimits): Promise<string | undefined> {
     const found = (card: string | undefined) => card !== undefined;
-    const answers = await this.quorum.ask({
+    const replies = await this.quorum.broadcast({
       ask: (i) => this.node(i).card(clientId, limits),
-      decided: (sofar) => sofar.some((answer) => answer.state === 'answered' && found(answer.value)),
+      decided: (sofar) => sofar.some((reply) => reply.state === 'answered' && found(reply.value)),
     });
-    return answered(answers).find(found);
+    return answered(replies).find(found);
   }
 
   async listen(events: SubscriberEvents): Promise<Subscriber> {
@@ -86,8 +89,8 @@ export class QuorumStore implements Store {
       await this.node(i).probe(parts[i] ?? '', key, this.quorum.nodeLimits(limits));
       return true;
     };
-    const answers = await this.quorum.ask({ ask: probed, decided: isClear });
-    if (verdict(answers, Boolean) !== true) throw this.quorum.reason(answers);
+    const replies = await this.quorum.broadcast({ ask: probed, decided: isClear });
+    if (verdict(replies, Boolean) !== true) throw this.quorum.reason(replies);
   }
 
   assertUsable(subject?: Subject): void {
@@ -105,10 +108,10 @@ export class QuorumStore implements Store {
 
   async advice(limits: CallLimits): Promise<readonly Advice[]> {
     const { quorum } = this;
-    const answers = await quorum.ask({ ask: (i) => this.node(i).advice(limits), decided: never });
-    const each = answers.flatMap((answer, i) => {
+    const replies = await quorum.broadcast({ ask: (i) => this.node(i).advice(limits), decided: never });
+    const each = replies.flatMap((reply, i) => {
       const node = quorum.nodes[i]?.label;
-      const found = answer.state === 'answered' ? answer.value : [];
+      const found = reply.state === 'answered' ? reply.value : [];
       return found.map(({ code, message }) => ({ code, message: `${node}: ${message}` }));
     });
     return [...sizeAdvice(this.stores.length), ...each];

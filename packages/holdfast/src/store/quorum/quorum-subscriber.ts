@@ -1,6 +1,6 @@
 /**
  * Subscribes at each node, and combines the nodes' messages. A waiter has the lock when a majority has granted it with the same token. If
- * fewer have, or some nodes only keep the lock for it, the waiter is told to ask. That comes a little after the first message, since the
+ * fewer have, or some nodes only keep the lock for it, the waiter is told to poll. That comes a little after the first message, since the
  * other messages are mostly still on their way.
  */
 import type { Subscriber, SubscriberEvents } from '../../clients/client.ts';
@@ -18,7 +18,7 @@ interface Collected {
   readonly nodes: Set<number>;
   readonly grants: Map<number, Grants>;
   granted: boolean;
-  /** Ends the collection, and tells the waiter to ask if it was not granted the lock. */
+  /** Ends the collection, and tells the waiter to poll if it was not granted the lock. */
   forget(): void;
 }
 
@@ -59,8 +59,8 @@ export class QuorumSubscriber implements Subscriber {
       await (await this.subscribers[i])?.subscribe(parts[i] ?? '');
       return true;
     };
-    const answers = await this.quorum.ask({ ask: confirm, decided: isClear });
-    if (verdict(answers, Boolean) !== true) throw this.quorum.reason(answers);
+    const replies = await this.quorum.broadcast({ ask: confirm, decided: isClear });
+    if (verdict(replies, Boolean) !== true) throw this.quorum.reason(replies);
   }
 
   async unsubscribe(channel: string): Promise<void> {

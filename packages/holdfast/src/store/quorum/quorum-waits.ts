@@ -1,4 +1,4 @@
-/** Finds out who holds what over a quorum, and what the holders wait for. An answer counts only if a majority gives it. */
+/** Finds out who holds what over a quorum, and what the holders wait for. A reply counts only if a majority gives it. */
 import type { CompleteStore } from '../complete-store.ts';
 import type { CallLimits, Waits, WantedBy } from '../store.ts';
 import { at } from './at.ts';
@@ -12,9 +12,9 @@ export class QuorumWaits implements Waits {
   ) {}
 
   async holders(wanted: WantedBy, limits: CallLimits): Promise<readonly string[] | undefined> {
-    const said = await this.each((waits, own) => waits.holders(wanted, own), limits);
+    const reported = await this.each((waits, own) => waits.holders(wanted, own), limits);
     return holdersByMajority(
-      said.filter((holders) => holders !== undefined),
+      reported.filter((holders) => holders !== undefined),
       this.stores.length,
     );
   }
@@ -24,16 +24,16 @@ export class QuorumWaits implements Waits {
   }
 
   async noted(digest: string, limits: CallLimits): Promise<string | undefined> {
-    const said = await this.each((waits, own) => waits.noted(digest, own), limits);
-    return said.find((text) => text !== undefined && this.isMajority(said, text));
+    const reported = await this.each((waits, own) => waits.noted(digest, own), limits);
+    return reported.find((text) => text !== undefined && this.isMajority(reported, text));
   }
 
   private get majority(): number {
     return majorityOf(this.stores.length);
   }
 
-  private isMajority<T>(said: readonly T[], value: T): boolean {
-    return said.filter((one) => one === value).length >= this.majority;
+  private isMajority<T>(reported: readonly T[], value: T): boolean {
+    return reported.filter((one) => one === value).length >= this.majority;
   }
 
   private async each<T>(
@@ -42,7 +42,7 @@ export class QuorumWaits implements Waits {
   ): Promise<T[]> {
     const own = this.quorum.nodeLimits(limits);
     return answered(
-      await this.quorum.ask({ ask: (i) => ask(at(this.stores, i).waits, own), decided: never }),
+      await this.quorum.broadcast({ ask: (i) => ask(at(this.stores, i).waits, own), decided: never }),
     );
   }
 }

@@ -1,4 +1,4 @@
-/** The nodes of one instance, which are asked in parallel until a majority has decided. */
+/** The nodes of one instance, which are queried in parallel until a majority has decided. */
 
 import { argumentError, NO_ANSWER, QuorumError, type Subject, WrongTypeError } from '../../errors.ts';
 import { isTransient } from '../../failure.ts';
@@ -7,12 +7,12 @@ import type { Clock } from '../../util/clock.ts';
 import { pause } from '../../util/deadline.ts';
 import type { CompleteStore } from '../complete-store.ts';
 import type { CallLimits } from '../store.ts';
-import { type Asked, Question } from './broadcast.ts';
+import { Broadcast, type BroadcastRequest } from './broadcast.ts';
 import { QuorumNode } from './node.ts';
 import { Stamps } from './stamps.ts';
-import { type Answer, majorityOf, verdict } from './votes.ts';
+import { majorityOf, type NodeReply, verdict } from './votes.ts';
 
-/** How long one node may take for an answer, at most. Long for a server, but short compared to a ttl. */
+/** How long one node may take for a reply, at most. Long for a server, but short compared to a ttl. */
 const NODE_MS = 1_000;
 const MIN_NODE_MS = 50;
 /** For commands that give things back after the caller's deadline: only the node's own deadline counts. */
@@ -38,7 +38,7 @@ export class Quorum {
     this.nodes = stores.map((store, i) => new QuorumNode(i, store, clock, this.identified));
   }
 
-  /** The deadline for one node's answer to a call that starts now: a tenth of the ttl, but 50 ms to 1 s. */
+  /** The deadline for one node's reply to a call that starts now: a tenth of the ttl, but 50 ms to 1 s. */
   nodeDeadline({ deadlineAt }: CallLimits, ttlMs = Number.POSITIVE_INFINITY): number {
     const ms = Math.min(this.commandTimeoutMs, NODE_MS, Math.max(MIN_NODE_MS, ttlMs / 10));
     return Math.min(deadlineAt, this.clock.now() + ms);
@@ -54,25 +54,25 @@ export class Quorum {
     return { deadlineAt: this.nodeDeadline(FOR_EVER), untimed: true };
   }
 
-  /** Asks all nodes at once. Resolves as soon as the outcome is decided, or when no node can answer any more. Never rejects. */
-  ask<T>(asked: Asked<T>): Promise<readonly Answer<T>[]> {
-    return new Question(this.nodes, this.clock, asked).decision;
+  /** Asks all nodes at once. Resolves as soon as the outcome is decided, or when no node ca reply any more. Never rejects. */
+  broadcast<T>(request: BroadcastRequest<T>): Promise<readonly NodeReply<T>[]> {
+    return new Broadcast(this.nodes, this.clock, request).decision;
   }
 
-  /** Why there was no majority: the error of a node that will not pass, if there is one; else a `QuorumError` with all reasons. */
-  reason<T>(answers: readonly Answer<T>[]): unknown {
-    const errors = answers.flatMap((answer) => (answer.state === 'failed' ? [answer.error] : []));
-    return errors.find((error) => !isTransient(error)) ?? this.error(undefined, answers, String);
+  /** Why there was no majority: a node's permanent error, if there is one; else a `QuorumError` with all reasons. */
+  reason<T>(replies: readonly NodeReply<T>[]): unknown {
+    const errors = replies.flatMap((reply) => (reply.state === 'failed' ? [reply.error] : []));
+    return errors.find((error) => !isTransient(error)) ?? this.error(undefined, replies, String);
   }
 
-  /** Before the first call, every node is asked for its `run_id`, and a majority has to answer. Returns `undefined` if that is done. */
+  /** Before the first call, every node is asked for its `run_id`, and a majority has to reply. Returns `undefined` if that is done. */
   ready(subject: Subject | undefined, limits: CallLimits): Promise<void> | undefined {
     return this.isReady && this.fault === undefined ? undefined : this.getReady(subject, limits);
   }
 
   private async getReady(subject: Subject | undefined, limits: CallLimits): Promise<void> {
     for (let failures = 0; !this.isReady; failures++) {
-      const error = await this.meet(subject, limits);
+      const error = await this.identifyNodes(subject, limits);
       if (error !== undefined) await this.pauseOrThrow(error, failures, limits);
     }
     if (this.fault !== undefined) throw this.fault;
@@ -82,20 +82,24 @@ export class Quorum {
    * The error for a call without a majority: a `QuorumError` with the reason of each node. If so many nodes reject with a `WrongTypeError`,
    * `TypeError` or `RangeError` that no majority is possible, that error is returned, as one server would give it.
    */
-  error<T>(subject: Subject | undefined, answers: readonly Answer<T>[], said: (value: T) => string): Error {
-    const failures = answers.flatMap((answer) => (answer.state === 'failed' ? [asError(answer.error)] : []));
+  error<T>(
+    subject: Subject | undefined,
+    replies: readonly NodeReply<T>[],
+    describe: (value: T) => string,
+  ): Error {
+    const failures = replies.flatMap((reply) => (reply.state === 'failed' ? [asError(reply.error)] : []));
     const plain = failures.filter(isPlain);
-    if (plain[0] !== undefined && plain.length > answers.length - this.majority) return plain[0];
-    const votes = answers.map((answer, i) => {
+    if (plain[0] !== undefined && plain.length > replies.length - this.majority) return plain[0];
+    const votes = replies.map((reply, i) => {
       const node = this.nodes[i]?.label ?? '';
-      if (answer.state === 'answered') return { node, vote: said(answer.value), reason: undefined };
-      const reason = answer.state === 'failed' ? asError(answer.error) : undefined;
+      if (reply.state === 'answered') return { node, vote: describe(reply.value), reason: undefined };
+      const reason = reply.state === 'failed' ? asError(reply.error) : undefined;
       return { node, vote: reason === undefined ? NO_ANSWER : 'none', reason };
     });
     return new QuorumError(subject, this.majority, votes);
   }
 
-  /** Waits before the next try. Throws the error if it will not pass, or the caller's deadline leaves no time for another try. */
+  /** Waits before the next try. Throws the error if it is permanent, or the caller's deadline leaves no time for another try. */
   async pauseOrThrow(error: unknown, failures: number, limits: CallLimits): Promise<void> {
     const delay = backoffBefore(limits.deadlineAt - this.clock.now(), failures, RETRY, Math.random());
     if (!isTransient(error) || delay === undefined) throw error;
@@ -103,19 +107,19 @@ export class Quorum {
     if (limits.unwanted?.()) throw error;
   }
 
-  private async meet(subject: Subject | undefined, limits: CallLimits): Promise<Error | undefined> {
+  private async identifyNodes(subject: Subject | undefined, limits: CallLimits): Promise<Error | undefined> {
     const nodeLimits = this.nodeLimits(limits);
     const all = this.nodes.map(async (node) => node.identify(nodeLimits));
-    const enough = (answers: readonly Answer<void>[]) => verdict(answers, () => true) === true;
-    const answers = await this.ask({ ask: async (i) => all[i], decided: enough });
-    if (!enough(answers)) return this.error(subject, answers, () => 'reached');
+    const enough = (replies: readonly NodeReply<void>[]) => verdict(replies, () => true) === true;
+    const replies = await this.broadcast({ ask: async (i) => all[i], decided: enough });
+    if (!enough(replies)) return this.error(subject, replies, () => 'reached');
     await Promise.race([Promise.allSettled(all), pause(IDENTIFY_GRACE_MS)]);
     this.isReady = true;
     return undefined;
   }
 
-  private readonly identified = (node: QuorumNode, serverUs: number, askedAt: number): void => {
-    this.stamps.learn(node.index, serverUs, askedAt);
+  private readonly identified = (node: QuorumNode, serverUs: number, sentAt: number): void => {
+    this.stamps.learn(node.index, serverUs, sentAt);
     const twin = this.nodes.find(({ runId, index }) => runId === node.runId && index !== node.index);
     if (node.runId === undefined || twin === undefined) return;
     this.fault ??= argumentError(

@@ -8,7 +8,7 @@ import type { QuorumParts, Rules } from './rules.ts';
 import { answered, isDecided, verdict } from './votes.ts';
 
 /**
- * Resolves as soon as a majority gives the same answer. With `entry`, the whole acquire is over, so everything that any node has granted to
+ * Resolves as soon as a majority gives the same reply. With `entry`, the whole acquire is over, so everything that any node has granted to
  * it is given back.
  * @param value `holderId:fencingToken`, or the holderId alone of a waiter that gives up
  * @param takenMs see `Acquirable.release`
@@ -32,20 +32,20 @@ export async function releaseOnAllNodes<B extends Ballot, V>(
   const deadlineAt = quorum.nodeDeadline(limits);
   const nodeLimits = { deadlineAt, untimed: true, resent: limits.resent };
   const stamp = quorum.stamps.next(Number(token ?? 0));
-  const answers = await quorum.ask({
+  const replies = await quorum.broadcast({
     ask: (i) => rules.release(i, named, stamp, nodeLimits, entry, takenMs),
-    // A waiter that gives up has to leave the queue of every node, so it waits for all answers.
+    // A waiter that gives up has to leave the queue of every node, so it waits for all replies.
     decided: (sofar) => token !== undefined && isDecided(sofar, wasOurs),
     deadlineAt,
     patient: token !== undefined,
     subject: rules.subject,
   });
-  const replies = answered(answers);
-  if (verdict(answers, wasOurs) === true)
-    return replies.find((reply) => reply !== 'released' && wasOurs(reply)) ?? 'released';
-  const gone = replies.filter((reply) => !wasOurs(reply));
+  const results = answered(replies);
+  if (verdict(replies, wasOurs) === true)
+    return results.find((reply) => reply !== 'released' && wasOurs(reply)) ?? 'released';
+  const gone = results.filter((reply) => !wasOurs(reply));
   if (gone.length <= quorum.nodes.length - quorum.majority)
-    throw quorum.error(rules.subject, answers, (reply) => reply);
+    throw quorum.error(rules.subject, replies, (reply) => reply);
   return gone.includes('lost') ? 'lost' : 'expired';
 }
 

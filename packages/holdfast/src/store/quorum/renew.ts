@@ -2,14 +2,14 @@
 
 import type { PendingCall } from './pending-calls.ts';
 import type { QuorumParts } from './rules.ts';
-import type { Answer } from './votes.ts';
+import type { NodeReply } from './votes.ts';
 
 export interface Renewal<T, C> {
   renew(node: number): Promise<T>;
   /** What a majority has renewed, e.g. the slots; `undefined` while there is no majority. */
-  confirmed(answers: readonly Answer<T>[]): C | undefined;
-  /** True if further answers cannot change the outcome. */
-  decided(answers: readonly Answer<T>[]): boolean;
+  confirmed(replies: readonly NodeReply<T>[]): C | undefined;
+  /** True if further replies cannot change the outcome. */
+  decided(replies: readonly NodeReply<T>[]): boolean;
   /** True if this node lacks a part of what a majority has renewed, and nobody else holds that part there. */
   lacks(reply: T, confirmed: C): boolean;
   topUp(node: number, confirmed: C): Promise<unknown>;
@@ -24,7 +24,7 @@ export async function renewOnAllNodes<T, C>(
   { quorum, pendingCalls }: QuorumParts,
   value: string,
   renewal: Renewal<T, C>,
-): Promise<{ readonly confirmed: C | undefined; readonly answers: readonly Answer<T>[] }> {
+): Promise<{ readonly confirmed: C | undefined; readonly replies: readonly NodeReply<T>[] }> {
   const call = pendingCalls.begin(value, quorum.nodes.length);
   let certain: (confirmed: C) => void = () => {};
   const byMajority = new Promise<C>((resolve) => {
@@ -45,12 +45,12 @@ export async function renewOnAllNodes<T, C>(
       .then(() => (own.ended ? renewal.giveBack(node) : undefined))
       .catch(() => {});
   };
-  const answers = await quorum.ask({
+  const replies = await quorum.broadcast({
     ask: one,
     decided: (sofar) => renewal.confirmed(sofar) !== undefined || renewal.decided(sofar),
     patient: true,
   });
-  const confirmed = renewal.confirmed(answers);
+  const confirmed = renewal.confirmed(replies);
   if (confirmed !== undefined) certain(confirmed);
-  return { confirmed, answers };
+  return { confirmed, replies };
 }

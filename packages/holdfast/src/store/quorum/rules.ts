@@ -7,7 +7,7 @@ import type { AcquireReply, CallLimits, ReleaseReply } from '../store.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import type { Proposals } from './proposals.ts';
 import type { Quorum } from './quorum.ts';
-import type { Answer, Outcome, QueuePosition } from './votes.ts';
+import type { NodeReply, Outcome, QueuePosition } from './votes.ts';
 
 /** What all locks and semaphores of one instance share. */
 export interface QuorumParts {
@@ -20,24 +20,24 @@ export interface Rules<B extends Ballot, V> {
   readonly subject: Subject;
   /**
    * Completes the ballot of the next attempt.
-   * @param last the answers to the attempt before it
+   * @param last the replies to the attempt before it
    * @param offered the slots of the offer that this attempt confirms
    */
-  ballot(ballot: Ballot, last: readonly Answer<V>[] | undefined, offered?: readonly number[]): B;
+  ballot(ballot: Ballot, last: readonly NodeReply<V>[] | undefined, offered?: readonly number[]): B;
   vote(node: number, ballot: B, limits: CallLimits): Promise<V>;
   /** True if a node that votes like this has granted nothing. */
   refused(vote: V): boolean;
   clockOf(vote: V): number | undefined;
-  decided(answers: readonly Answer<V>[], ballot: B): boolean;
-  outcome(answers: readonly Answer<V>[], ballot: B): Outcome;
-  position(answers: readonly Answer<V>[]): QueuePosition;
+  decided(replies: readonly NodeReply<V>[], ballot: B): boolean;
+  outcome(replies: readonly NodeReply<V>[], ballot: B): Outcome;
+  position(replies: readonly NodeReply<V>[]): QueuePosition;
   /** The reply for an attempt that won. */
-  won(ballot: B, answers: readonly Answer<V>[], startedAt: number): AcquireReply;
-  said(vote: V): string;
+  won(ballot: B, replies: readonly NodeReply<V>[], startedAt: number): AcquireReply;
+  describe(vote: V): string;
   /** Resolves with true if nodes have voted by an outdated limit. They have been corrected by then, so another attempt makes sense. */
   corrected?(ballot: B): Promise<boolean>;
   /** An error if no further attempt can succeed. */
-  impossible?(answers: readonly Answer<V>[]): Error | undefined;
+  impossible?(replies: readonly NodeReply<V>[]): Error | undefined;
   release(
     node: number,
     value: string,

@@ -1,10 +1,10 @@
-/** Combines the nodes' answers about the slots of a semaphore. Pure functions. */
+/** Combines the nodes' replies about the slots of a semaphore. Pure functions. */
 import { rangeError } from '../../errors.ts';
 import type { PublicHolder } from '../../protocol/holder-id.ts';
 import type { SlotsBallot, SlotsState, SlotsVote } from '../redis/redis-slots.ts';
 import type { SemaphoreLeaseState, SemaphoreState } from '../store.ts';
 import { countingLimit } from './stored-limits.ts';
-import { type Answer, answered, majorityOf, type Outcome, spoken } from './votes.ts';
+import { answered, majorityOf, majoritySettled, type NodeReply, type Outcome } from './votes.ts';
 
 /** The highest limit over a quorum, where each slot is a lock of its own. */
 export const MAX_SLOTS = 1_000;
@@ -17,88 +17,88 @@ export function tooManySlots(limit: number): RangeError {
 
 /** The slots that at least `least` nodes name (default: a majority), the lowest first. */
 export function proposed<V>(
-  answers: readonly Answer<V>[],
+  replies: readonly NodeReply<V>[],
   slotsOf: (vote: V) => readonly number[],
-  least = majorityOf(answers.length),
+  least = majorityOf(replies.length),
 ): number[] {
   const counts = new Map<number, number>();
-  for (const vote of answered(answers))
+  for (const vote of answered(replies))
     for (const slot of slotsOf(vote)) counts.set(slot, (counts.get(slot) ?? 0) + 1);
   const enough = [...counts].filter(([, count]) => count >= least).map(([slot]) => slot);
   return enough.sort((a, b) => a - b);
 }
 
 /** The limit that counts for this attempt. If the semaphore is new to all nodes, it is the caller's limit. */
-export function limitOf(answers: readonly Answer<SlotsVote>[]): number | undefined {
-  const votes = answered(answers);
+export function limitOf(replies: readonly NodeReply<SlotsVote>[]): number | undefined {
+  const votes = answered(replies);
   const counts = countingLimit(
     votes.map(({ setting }) => setting),
-    majorityOf(answers.length),
+    majorityOf(replies.length),
   );
   return counts?.limit ?? commonLimit(votes);
 }
 
-export function wonSlots(answers: readonly Answer<SlotsVote>[]): number[] {
+export function wonSlots(replies: readonly NodeReply<SlotsVote>[]): number[] {
   return belowLimit(
-    answers,
-    proposed(answers, ({ accepted }) => accepted),
+    replies,
+    proposed(replies, ({ accepted }) => accepted),
   );
 }
 
 /** The slots that a majority has accepted or calls free. */
-function possible(answers: readonly Answer<SlotsVote>[]): number[] {
-  return belowLimit(answers, proposed(answers, couldBeHad));
+function possible(replies: readonly NodeReply<SlotsVote>[]): number[] {
+  return belowLimit(replies, proposed(replies, availableSlots));
 }
 
 /** Only slots below the limit count: a node that does not know the limit may have accepted others. */
-function belowLimit(answers: readonly Answer<SlotsVote>[], slots: number[]): number[] {
-  const limit = slots.length > 0 ? (limitOf(answers) ?? 0) : 0;
+function belowLimit(replies: readonly NodeReply<SlotsVote>[], slots: number[]): number[] {
+  const limit = slots.length > 0 ? (limitOf(replies) ?? 0) : 0;
   return slots.filter((slot) => slot < limit);
 }
 
-/** True if a node has voted by another limit: then its answer does not show which slots are free. */
-function misled(answers: readonly Answer<SlotsVote>[]): boolean {
-  const limit = limitOf(answers);
-  return answered(answers).some((vote) => vote.limit !== limit);
+/** True if a node has voted by another limit: then its reply does not show which slots are free. */
+function misled(replies: readonly NodeReply<SlotsVote>[]): boolean {
+  const limit = limitOf(replies);
+  return answered(replies).some((vote) => vote.limit !== limit);
 }
 
 /** True if no node that has answered knows the limit, but one that is still silent may. */
-function mayLearnMore(answers: readonly Answer<SlotsVote>[]): boolean {
-  const votes = answered(answers);
-  const open = votes.length > 0 && answers.some(({ state }) => state === 'pending');
+function mayLearnMore(replies: readonly NodeReply<SlotsVote>[]): boolean {
+  const votes = answered(replies);
+  const open = votes.length > 0 && replies.some(({ state }) => state === 'pending');
   return open && votes.every(({ setting }) => setting === undefined);
 }
 
-function couldBeHad({ accepted, free }: SlotsVote): readonly number[] {
+function availableSlots({ accepted, free }: SlotsVote): readonly number[] {
   return [...new Set([...accepted, ...free])];
 }
 
 /** Whether `permits` slots could have a majority if `open` more nodes accepted them. */
 export function couldStill(
-  answers: readonly Answer<readonly number[]>[],
+  replies: readonly NodeReply<readonly number[]>[],
   permits: number,
   open: number,
 ): boolean {
-  const majority = majorityOf(answers.length);
+  const majority = majorityOf(replies.length);
   if (open >= majority) return true;
-  return proposed(answers, (slots) => slots, majority - open).length >= permits;
+  return proposed(replies, (slots) => slots, majority - open).length >= permits;
 }
 
 /** True if the attempt is won; or if it is lost, and it is certain whether other slots are free. */
-export function slotsDecided(answers: readonly Answer<SlotsVote>[], ballot: SlotsBallot): boolean {
-  if (mayLearnMore(answers)) return false;
-  if (wonSlots(answers).length >= ballot.permits) return true;
-  const open = answers.filter(({ state }) => state === 'pending').length;
+export function slotsDecided(replies: readonly NodeReply<SlotsVote>[], ballot: SlotsBallot): boolean {
+  if (mayLearnMore(replies)) return false;
+  if (wonSlots(replies).length >= ballot.permits) return true;
+  const open = replies.filter(({ state }) => state === 'pending').length;
   const couldBe = (slotsOf: (vote: SlotsVote) => readonly number[]) =>
     couldStill(
-      answers.map((answer) =>
-        answer.state === 'answered' ? { ...answer, value: slotsOf(answer.value) } : answer,
+      replies.map((reply) =>
+        reply.state === 'answered' ? { ...reply, value: slotsOf(reply.value) } : reply,
       ),
       ballot.permits,
       open,
     );
-  if (couldBe(({ accepted }) => accepted) || !spoken(answers)) return false;
-  return possible(answers).length >= ballot.permits || !couldBe(couldBeHad);
+  if (couldBe(({ accepted }) => accepted) || !majoritySettled(replies)) return false;
+  return possible(replies).length >= ballot.permits || !couldBe(availableSlots);
 }
 
 /** The (lower) median of the nodes' limits, which is that of the majority if there is one. */
@@ -107,14 +107,14 @@ function commonLimit(votes: readonly { readonly limit: number | undefined }[]): 
   return limits.sort((a, b) => a - b)[Math.floor((limits.length - 1) / 2)];
 }
 
-export function slotsOutcome(answers: readonly Answer<SlotsVote>[], ballot: SlotsBallot): Outcome {
-  const votes = answered(answers);
-  const majority = majorityOf(answers.length);
+export function slotsOutcome(replies: readonly NodeReply<SlotsVote>[], ballot: SlotsBallot): Outcome {
+  const votes = answered(replies);
+  const majority = majorityOf(replies.length);
   const above = Math.max(0, ...votes.map(({ fence }) => fence));
   const outcome = (kind: Outcome['kind'], remainingMs = -1) => ({ kind, above, remainingMs, foreign: false });
-  if (wonSlots(answers).length >= ballot.permits) return outcome('won');
+  if (wonSlots(replies).length >= ballot.permits) return outcome('won');
   if (votes.length < majority) return outcome('unreachable');
-  if (possible(answers).length >= ballot.permits) return outcome('stale');
+  if (possible(replies).length >= ballot.permits) return outcome('stale');
   return outcome('held', firstEnd(votes, majority));
 }
 
@@ -126,13 +126,13 @@ function firstEnd(votes: readonly SlotsVote[], majority: number): number {
 
 /**
  * The slots to ask for. The first attempt takes random ones, so that callers at the same time mostly ask for different slots. Later
- * attempts take slots that the last answers call free. If the caller does not know the limit, the first attempt asks for none, and learns
+ * attempts take slots that the last replies call free. If the caller does not know the limit, the first attempt asks for none, and learns
  * which are free.
  */
 export function chosenSlots(
   permits: number,
   limit: number | undefined,
-  last: readonly Answer<SlotsVote>[] | undefined,
+  last: readonly NodeReply<SlotsVote>[] | undefined,
 ): readonly number[] {
   const all = (count = 0) => Array.from({ length: count }, (_, slot) => slot);
   const from = last === undefined ? all(limit) : misled(last) ? all(limitOf(last)) : possible(last);

@@ -1,5 +1,5 @@
 /**
- * The stamps that attempts propose as their fencing tokens. A stamp is the median of the nodes' clocks, estimated from their last answers,
+ * The stamps that attempts propose as their fencing tokens. A stamp is the median of the nodes' clocks, estimated from their last replies,
  * or greater if an earlier stamp was. While the nodes keep their data, any greater number would do, since a node accepts no other. The
  * clock makes sure that tokens also grow after the nodes have lost their data. The median is not affected by a minority of wrong clocks.
  */
@@ -15,9 +15,9 @@ const MAX_AGE_MS = 1_000;
 interface Reading {
   readonly serverUs: number;
   readonly readAt: number;
-  readonly askedAt: number;
+  readonly sentAt: number;
   /**
-   * The node's clock minus our own: the greatest difference of the last second. Every answer makes it look smaller by the time that it was
+   * The node's clock minus our own: the greatest difference of the last second. Every reply makes it look smaller by the time that it was
    * on its way or waited to be read, so the greatest is the closest.
    */
   readonly aheadUs: number;
@@ -36,14 +36,14 @@ export class Stamps {
   ) {}
 
   /** Notes a reading of a node's clock that has just arrived. Its request was sent at `askedAt`. */
-  learn(node: number, serverUs: number, askedAt: number): void {
+  learn(node: number, serverUs: number, sentAt: number): void {
     const readAt = this.clock.now();
     const aheadUs = serverUs - oursInUs(readAt);
     const before = this.readings.get(node);
     const better =
       before !== undefined && before.aheadUs > aheadUs && readAt - before.aheadSince < MAX_AGE_MS;
     const [most, since] = better ? [before.aheadUs, before.aheadSince] : [aheadUs, readAt];
-    this.readings.set(node, { serverUs, readAt, askedAt, aheadUs: most, aheadSince: since });
+    this.readings.set(node, { serverUs, readAt, sentAt, aheadUs: most, aheadSince: since });
     const ahead = [...this.readings.values()].map((one) => one.aheadUs);
     ahead.sort((a, b) => a - b);
     this.aheadUs = ahead[(ahead.length - 1) >> 1] ?? this.aheadUs;
@@ -56,7 +56,7 @@ export class Stamps {
   oursAt(node: number, serverUs: number): number | undefined {
     const reading = this.readings.get(node);
     if (reading === undefined) return undefined;
-    const pair = { ours: reading.askedAt, serverUs: reading.serverUs };
+    const pair = { ours: reading.sentAt, serverUs: reading.serverUs };
     return handedOffAt(pair, serverUs, this.clock.now(), Number.NEGATIVE_INFINITY);
   }
 

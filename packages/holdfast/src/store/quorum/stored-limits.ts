@@ -27,7 +27,7 @@ function byOrder(a: LimitSetting, b: LimitSetting): number {
 
 type Correct = (node: number, setting: LimitSetting) => Promise<void>;
 
-/** Collects the nodes' limits in one attempt, including late answers. */
+/** Collects the nodes' limits in one attempt, including late replies. */
 export class StoredLimits {
   private readonly votes = new Map<number, SlotsVote>();
   private readonly corrections = new Map<number, Promise<void>>();

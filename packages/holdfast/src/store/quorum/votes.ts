@@ -1,7 +1,7 @@
-/** Combines the answers of the nodes of a quorum. Pure functions. */
+/** Combines the replies of the nodes of a quorum. Pure functions. */
 import type { Vote } from '../redis/redis-voter.ts';
 
-export type Answer<T> =
+export type NodeReply<T> =
   | { readonly state: 'pending' }
   | { readonly state: 'answered'; readonly value: T }
   | { readonly state: 'failed'; readonly error: unknown };
@@ -10,44 +10,47 @@ export function majorityOf(nodes: number): number {
   return Math.floor(nodes / 2) + 1;
 }
 
-export function answered<T>(answers: readonly Answer<T>[]): T[] {
+export function answered<T>(replies: readonly NodeReply<T>[]): T[] {
   const values: T[] = [];
-  for (const answer of answers) if (answer.state === 'answered') values.push(answer.value);
+  for (const reply of replies) if (reply.state === 'answered') values.push(reply.value);
   return values;
 }
 
 /** True if a majority of the nodes `says` yes, false if that is no longer possible, `undefined` while it is open. */
-export function verdict<T>(answers: readonly Answer<T>[], says: (value: T) => boolean): boolean | undefined {
-  const majority = majorityOf(answers.length);
+export function verdict<T>(
+  replies: readonly NodeReply<T>[],
+  says: (value: T) => boolean,
+): boolean | undefined {
+  const majority = majorityOf(replies.length);
   let yes = 0;
   let open = 0;
-  for (const answer of answers) {
-    if (answer.state === 'pending') open++;
-    else if (answer.state === 'answered' && says(answer.value)) yes++;
+  for (const reply of replies) {
+    if (reply.state === 'pending') open++;
+    else if (reply.state === 'answered' && says(reply.value)) yes++;
   }
   if (yes >= majority) return true;
   return yes + open < majority ? false : undefined;
 }
 
-/** Whether the other answers need not be waited for: a majority says yes; or none can any more, and a majority has answered. */
-export function isDecided<T>(answers: readonly Answer<T>[], says: (value: T) => boolean): boolean {
-  const said = verdict(answers, says);
-  return said === true || (said === false && spoken(answers));
+/** Whether the other replies need not be waited for: a majority says yes; or none can any more, and a majority has answered. */
+export function isDecided<T>(replies: readonly NodeReply<T>[], says: (value: T) => boolean): boolean {
+  const reported = verdict(replies, says);
+  return reported === true || (reported === false && majoritySettled(replies));
 }
 
 /** Whether a majority has succeeded, or can no longer succeed. */
-export function isClear(answers: readonly Answer<boolean>[]): boolean {
-  return verdict(answers, Boolean) !== undefined;
+export function isClear(replies: readonly NodeReply<boolean>[]): boolean {
+  return verdict(replies, Boolean) !== undefined;
 }
 
-/** A `decided` for requests that need the answer of every node. */
+/** A `decided` for requests that need the reply of every node. */
 export function never(): boolean {
   return false;
 }
 
-/** Whether a majority has answered, or can no longer answer. */
-export function spoken<T>(answers: readonly Answer<T>[]): boolean {
-  return verdict(answers, () => true) !== undefined;
+/** Whether a majority has answered, or can no longer reply. */
+export function majoritySettled<T>(replies: readonly NodeReply<T>[]): boolean {
+  return verdict(replies, () => true) !== undefined;
 }
 
 /**
@@ -71,10 +74,10 @@ export function isYes(vote: Vote): boolean {
 
 const WON: Outcome = { kind: 'won', above: 0, remainingMs: -1, foreign: false };
 
-export function outcomeOf(answers: readonly Answer<Vote>[]): Outcome {
-  if (verdict(answers, isYes) === true) return WON;
-  const majority = majorityOf(answers.length);
-  const votes = answered(answers);
+export function outcomeOf(replies: readonly NodeReply<Vote>[]): Outcome {
+  if (verdict(replies, isYes) === true) return WON;
+  const majority = majorityOf(replies.length);
+  const votes = answered(replies);
   const above = Math.max(0, ...votes.map((vote) => (vote.kind === 'stale' ? vote.fence : 0)));
   const outcome = (kind: Outcome['kind']) => ({ kind, above, remainingMs: -1, foreign: false });
   const yes = votes.filter(isYes).length;
@@ -110,7 +113,7 @@ export interface QueuePosition {
   readonly isNew: boolean;
 }
 
-/** The waiter's rank: the smallest number such that at a majority of the nodes, no more waiters than that stand in front of it. */
+/** The waiter's rank: the smallest number such that at a majority of the nodes, no more waiters than that are ahead of it. */
 export function positionOf(places: readonly QueuePosition[], nodes: number): QueuePosition {
   const majority = majorityOf(nodes);
   const ranks = places.map(({ rank }) => rank).sort((a, b) => a - b);
@@ -120,19 +123,19 @@ export function positionOf(places: readonly QueuePosition[], nodes: number): Que
 
 /**
  * The holders that have a majority of the nodes. `undefined` if that is not certain: a holder may have the missing votes at nodes that did
- * not answer, or several holders have some nodes each, and none a majority.
- * @param said the holders at each node that answered
+ * not reply, or several holders have some nodes each, and none a majority.
+ * @param reported the holders at each node that answered
  */
 export function holdersByMajority(
-  said: readonly (readonly string[])[],
+  reported: readonly (readonly string[])[],
   nodes: number,
 ): readonly string[] | undefined {
   const majority = majorityOf(nodes);
-  const all = said.flat();
-  const silent = nodes - said.length;
+  const all = reported.flat();
+  const silent = nodes - reported.length;
   const each = [...new Set(all)].map((who) => ({ who, at: all.filter((one) => one === who).length }));
   const sure = each.filter(({ at }) => at >= majority);
   const open = each.some(({ at }) => at < majority && at + silent >= majority);
-  const known = said.length >= majority && !open && (sure.length > 0 || each.length === 0);
+  const known = reported.length >= majority && !open && (sure.length > 0 || each.length === 0);
   return known ? sure.map(({ who }) => who) : undefined;
 }

@@ -1,9 +1,9 @@
 /**
- * Sends the calls to one server, in order. A call is sent at once if no other is under way. Otherwise, the calls of the current turn of the event
+ * Sends the calls to one server, in order. A call is sent at once if no other is in flight. Otherwise, the calls of the current turn of the event
  * loop are collected and sent as one script call, which is one command to write, to run and to parse instead of many. Each call still gets its own
- * answer or error. Nothing waits for a timer or a socket.
+ * reply or error. Nothing waits for a timer or a socket.
  *
- * In a Cluster, calls are not joined, because the keys of a script have to share a slot. The same applies as soon as a server turns out to be a proxy
+ * In a Cluster, calls are not batched, because the keys of a script have to share a slot. The same applies as soon as a server turns out to be a proxy
  * for several servers.
  */
 
@@ -19,16 +19,16 @@ export interface Script {
   readonly once?: true;
 }
 
-/** How many renewals one call may join. The server does nothing else in that time, about a fifth of a millisecond. */
-const MOST_RENEWALS = 100;
+/** How many renewals one batch may contain. The server does nothing else in that time, about a fifth of a millisecond. */
+const MAX_RENEWALS = 100;
 /** The same for other calls. These are fewer, so that the server runs some while the client prepares the next. */
-const MOST_OTHERS = 16;
+const MAX_OTHERS = 16;
 
 /** Writes the number of a script, of keys or of arguments as one character of the plan. */
 const digit = (n: number) => String.fromCharCode(48 + n);
 
 /** ARGV[1]: for each call which script, how many keys, how many arguments; then all arguments. Returns for each {1, reply} or {0, error}. */
-const joined = (scripts: readonly Script[]) => `local scripts = {}
+const batchScript = (scripts: readonly Script[]) => `local scripts = {}
 ${scripts.map(({ body }, i) => `scripts[${i}] = function(KEYS, ARGV)\n${body}\nend`).join('\n')}
 local plan, replies, key, at = ARGV[1], {}, 0, 1
 for i = 1, #plan, 3 do
@@ -41,7 +41,7 @@ key, at = keys, args
 end
 return replies`;
 
-/** The scripts whose calls may travel together, as one script. Made once for all instances. */
+/** The scripts whose calls can be batched, as one script. Made once for all instances. */
 export class Batchable {
   readonly body: string;
   private sha: string | undefined;
@@ -52,8 +52,8 @@ export class Batchable {
   constructor(renewals: readonly Script[], others: readonly Script[]) {
     const all = [...renewals, ...others];
     this.numbers = new Map(all.map((script, i) => [script, i]));
-    this.atOnce = new Map(all.map((one) => [one, renewals.includes(one) ? MOST_RENEWALS : MOST_OTHERS]));
-    this.body = joined(all);
+    this.atOnce = new Map(all.map((one) => [one, renewals.includes(one) ? MAX_RENEWALS : MAX_OTHERS]));
+    this.body = batchScript(all);
   }
 
   most(script: Script): number {
@@ -85,16 +85,16 @@ interface Waiting {
 
 export class Batcher {
   private waiting: Waiting[] = [];
-  private unanswered = 0;
-  /** True if the server has the joined script, as far as we know. It forgets its scripts when it restarts. */
+  private inFlight = 0;
+  /** True if the server has the batch script, as far as we know. It forgets its scripts when it restarts. */
   private known = false;
-  private apart: boolean;
+  private disabled: boolean;
 
   constructor(
     private readonly client: Client,
     private readonly batchable: Batchable,
   ) {
-    this.apart = client.cluster;
+    this.disabled = client.cluster;
   }
 
   /** Sends a command, or calls a script by its SHA. Settles `reply` with the outcome, and returns its promise. */
@@ -103,14 +103,14 @@ export class Batcher {
       if ('script' in call && this.enqueue(call, reply)) return reply.promise;
       this.flush();
     }
-    this.unanswered++;
+    this.inFlight++;
     const resolve = (value: unknown) => {
-      this.unanswered--;
+      this.inFlight--;
       if (isQueued(value)) reply.reject(openTransaction());
       else reply.resolve(value);
     };
     const reject = (error: unknown) => {
-      this.unanswered--;
+      this.inFlight--;
       reply.reject(error);
     };
     const { client } = this;
@@ -127,7 +127,7 @@ export class Batcher {
 
   /** Adds the call to the next batch. Returns false if it has to be sent on its own. */
   private enqueue(call: ScriptCall, reply: Deferred): boolean {
-    const most = this.apart || this.unanswered === 0 ? 0 : this.batchable.most(call.script);
+    const most = this.disabled || this.inFlight === 0 ? 0 : this.batchable.most(call.script);
     if (most === 0) return false;
     if (this.waiting.length === 0) process.nextTick(flush, this);
     this.waiting.push({ call, reply });
@@ -140,15 +140,15 @@ export class Batcher {
     if (this.waiting.length === 0) return;
     const calls = this.waiting;
     this.waiting = [];
-    if (calls.length === 1) this.sendApart(calls);
-    else this.sendJoined(calls);
+    if (calls.length === 1) this.sendSeparately(calls);
+    else this.sendBatch(calls);
   }
 
-  private sendApart(calls: readonly Waiting[]): void {
+  private sendSeparately(calls: readonly Waiting[]): void {
     for (const { call, reply } of calls) void this.send(call, reply, true);
   }
 
-  private sendJoined(calls: readonly Waiting[]): void {
+  private sendBatch(calls: readonly Waiting[]): void {
     const keys: string[] = [];
     const args = [''];
     let plan = '';
@@ -160,11 +160,11 @@ export class Batcher {
     args[0] = plan;
     const command = this.known ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
     this.send(command, new Deferred(undefined))
-      .then((replies) => this.answered(replies as readonly [done: unknown, reply: unknown][], calls))
+      .then((replies) => this.settleBatch(replies as readonly [done: unknown, reply: unknown][], calls))
       .catch((error) => this.failed(error, calls));
   }
 
-  private answered(replies: readonly [done: unknown, reply: unknown][], calls: readonly Waiting[]): void {
+  private settleBatch(replies: readonly [done: unknown, reply: unknown][], calls: readonly Waiting[]): void {
     this.known = true;
     for (const [i, call] of calls.entries()) {
       const [done, reply] = replies[i] ?? [];
@@ -176,16 +176,16 @@ export class Batcher {
   private failed(error: unknown, calls: readonly Waiting[]): void {
     const { kind, word } = classify(error);
     if (kind === 'no script') this.known = false;
-    // The keys of the joined calls are on different servers.
-    if (word === 'CROSSSLOT') this.apart = true;
+    // The keys of the batched calls are on different servers.
+    if (word === 'CROSSSLOT') this.disabled = true;
     // The server refused the whole script because of one call, for example for its keys. The other calls are sent again, each alone.
-    if (kind === 'refused') this.sendApart(calls);
+    if (kind === 'refused') this.sendSeparately(calls);
     else for (const { reply } of calls) reply.reject(error);
   }
 }
 
 /**
- * The server answers a command with QUEUED if the program has opened a MULTI on its client. The command then runs with the program's EXEC, together
+ * The server replies to a command with QUEUED if the program has opened a MULTI on its client. The command then runs with the program's EXEC, together
  * with the command that takes it back.
  */
 function isQueued(reply: unknown): boolean {

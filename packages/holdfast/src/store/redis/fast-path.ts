@@ -1,5 +1,5 @@
 /**
- * The short way to a free lock: two plain commands, sent one right after the other. They take about half the server's time of a script.
+ * The fast path to a free lock: two plain commands, sent one right after the other. They take about half the server's time of a script.
  *
  *     SET lock holderId:stamp NX PX ttl GET      takes the lock if it is free
  *     ZADD fence XX GT CH stamp alone            raises the fence, if the stamp is newer and nobody waits
@@ -10,11 +10,11 @@
  * moment between its request and its reply. And if other commands came in between for longer than the ttl, our own clock says that
  * the lease is over.
  *
- * The stamp is a lower bound of the server's clock, computed from its last answer. So no token is ever ahead of the server's clock.
+ * The stamp is a lower bound of the server's clock, computed from its last reply. So no token is ever ahead of the server's clock.
  * If the fence is lost with all data, the script reads the clock, which makes later tokens greater.
  *
  * A server that restarts with *older* data has an older fence, and would accept an older stamp. But no server restarts within the time
- * of a prompt answer. So the stamp is not used if the answer was slow, or if a connection was lost in the meantime.
+ * of a prompt reply. So the stamp is not used if the reply was slow, or if a connection was lost in the meantime.
  */
 import type { Client, Command } from '../../clients/client.ts';
 import { scripts } from '../../lua/generated.ts';
@@ -32,7 +32,7 @@ const MAX_AGE_MS = 1_000;
 
 /** No server that died has restarted, with a client connected to it again, in less time. */
 const PROMPT_MS = 50;
-/** After so many slow answers in a row, the script is used at once for a while: over a slow network, one round trip is better than two. */
+/** After this many slow replies in a row, the script is used at once for a while: over a slow network, one round trip is better than two. */
 const SLOW_IN_A_ROW = 3;
 const SLOW_FOR_MS = 30_000;
 
@@ -122,7 +122,7 @@ export class FastPath {
     });
   }
 
-  /** Whether the two commands can take that lock, either as they are or joined in `take.lua`. */
+  /** Whether the two commands can take that lock, either as they are or batched in `take.lua`. */
   canTake(keys: LockKeys, now = this.clock.now()): boolean {
     return this.supported && this.isKnown(keys, now);
   }
@@ -135,7 +135,7 @@ export class FastPath {
 
   /** @returns `TAKEN`; or the value of the lock, if somebody holds it; or `undefined` if a script has to decide */
   read(both: Promise<unknown>, holderId: string): Promise<typeof TAKEN | string | undefined> {
-    return both.then((replies) => answer(replies as Both, holderId), this.refused);
+    return both.then((replies) => parsePair(replies as Both, holderId), this.refused);
   }
 
   private readonly refused = (error: unknown): undefined => {
@@ -172,7 +172,7 @@ function asPair({
   ];
 }
 
-function answer([before, raised]: Both, holderId: string): typeof TAKEN | string | undefined {
+function parsePair([before, raised]: Both, holderId: string): typeof TAKEN | string | undefined {
   if (before === null) return Number(raised) === 1 ? TAKEN : undefined;
   const value = String(before);
   return value.startsWith(holderId) ? undefined : value;

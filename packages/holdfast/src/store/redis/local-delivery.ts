@@ -1,5 +1,5 @@
 /**
- * If a release hands the lock to a waiter of the same process, the answer to the release tells that waiter. Nothing is published, and no second
+ * If a release hands the lock to a waiter of the same process, the reply to the release tells that waiter. Nothing is published, and no second
  * connection has to be read. See decision 9.
  */
 
@@ -20,7 +20,7 @@ export class LocalDelivery {
 
   constructor(private readonly client: Client) {}
 
-  /** Called while this process has waiters. They hear of releases by this process even if no connection for messages can be made. */
+  /** Called while this process has waiters. They learn of this process's releases even without a subscriber connection. */
   async listen(events: Listener): Promise<Subscriber> {
     this.events = events;
     const subscriber = await this.client.openSubscriber(events);
@@ -34,7 +34,7 @@ export class LocalDelivery {
     };
   }
 
-  /** True while this process may have waiters. Then a release names their channel, and its answer contains what would have been published there. */
+  /** True while this process may have waiters. Then a release names their channel, and its reply contains what would have been published there. */
   get wait(): boolean {
     return this.events !== undefined;
   }
@@ -47,8 +47,8 @@ export class LocalDelivery {
     for (const text of texts) this.events?.message(channel, text);
   }
 
-  /** Runs a release whose answer may contain a grant. If the answer may have been lost, all waiters of this process ask, as after a lost message. */
-  async hear<T>(limits: CallLimits, release: (limits: CallLimits) => Promise<T>): Promise<T> {
+  /** Runs a release whose reply may contain a grant. If the reply may have been lost, all waiters of this process poll, as after a lost message. */
+  async watchRelease<T>(limits: CallLimits, release: (limits: CallLimits) => Promise<T>): Promise<T> {
     const { drops } = this.client;
     const { deadlineAt, unwanted, refused } = limits;
     let sure = true;
@@ -67,7 +67,7 @@ export class LocalDelivery {
   }
 
   /**
-   * The same for a semaphore or read-write lock. Behind the first three fields of the answer come the messages to waiters of this process.
+   * The same for a semaphore or read-write lock. After the first three fields of the reply come the messages to waiters of this process.
    * @param release gets the channel that it has to name
    */
   async served(
@@ -77,12 +77,12 @@ export class LocalDelivery {
   ): Promise<Served> {
     // Usually this process has no waiters.
     if (!this.wait) return servedAs(texts(await release('', limits)));
-    const heard = (raw: unknown): Served => {
+    const deliver = (raw: unknown): Served => {
       const fields = texts(raw);
       this.tell(channel, fields.slice(3));
       return servedAs(fields);
     };
-    return await this.hear(limits, async (its) => heard(await release(channel, its, heard)));
+    return await this.watchRelease(limits, async (its) => deliver(await release(channel, its, deliver)));
   }
 }
 

@@ -116,24 +116,24 @@ export class RedisLock implements StoredLock {
     const next = isPlain ? localDelivery.next(this.key) : undefined;
     if (next !== undefined) args.push('', '', this.member(next));
     if (!localDelivery.wait) return this.handOver(args, { limits, subject: this });
-    const late = (reply: unknown) => void this.heard(String(reply));
+    const late = (reply: unknown) => void this.deliver(String(reply));
     const handOver = (its: CallLimits) => this.handOver(args, { limits: its, subject: this, late });
-    // Over a quorum, the other nodes answer even if this answer is lost.
-    return stamp === undefined ? localDelivery.hear(limits, handOver) : handOver(limits);
+    // Over a quorum, the other nodes reply even if this reply is lost.
+    return stamp === undefined ? localDelivery.watchRelease(limits, handOver) : handOver(limits);
   }
 
   private async handOver(args: readonly string[], call: Call): Promise<ReleaseReply> {
-    // Each call that answers 'more' has dropped 500 dead waiters, so this loop ends.
+    // Each call that replies 'more' has dropped 500 dead waiters, so this loop ends.
     for (;;) {
-      const reply = this.heard(
+      const reply = this.deliver(
         String(await this.runner.script(scripts.release, this.scriptKeys, args, call)),
       );
       if (reply !== 'more') return reply;
     }
   }
 
-  /** An answer of several words is a grant to a waiter of this process. */
-  private heard(reply: string): ReleaseReply | 'more' {
+  /** A reply of several words is a grant to a waiter of this process. */
+  private deliver(reply: string): ReleaseReply | 'more' {
     if (!reply.includes(' ')) return reply as ReleaseReply | 'more';
     this.localDelivery.tell(this.channel, [reply]);
     return 'given';
@@ -245,10 +245,10 @@ export function acquireReply(reply: unknown): AcquireReply {
   const [status = '', ...rest] = texts(reply);
   if (status === 'granted' || status === 'yours') return grantedReply(status, rest);
   const [remainingMs, foreign, ...position] = rest;
-  const inTheWay = {
+  const blocker = {
     remainingMs: Number(remainingMs),
     foreign: foreign !== '0',
     keyCollision: foreign === '2',
   };
-  return status === 'queued' ? queuedReply(inTheWay, position) : { status: 'busy', ...inTheWay };
+  return status === 'queued' ? queuedReply(blocker, position) : { status: 'busy', ...blocker };
 }

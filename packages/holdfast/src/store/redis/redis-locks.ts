@@ -69,7 +69,7 @@ export class RedisLocks implements StoredLocks {
   }
 }
 
-/** The answer of PTTL if there is no key. */
+/** The reply of PTTL if there is no key. */
 const FREE_MS = -2;
 
 /** Possible outcomes, the worst first. */

@@ -23,8 +23,8 @@ import { RedisLock } from './redis-lock.ts';
 import { RedisWaits } from './redis-waits.ts';
 import { ScriptRunner } from './script-runner.ts';
 
-/** A process's card outlives its last lease by at most this. */
-const CARD_TTL_MS = 3_600_000;
+/** The process info outlives its last lease by at most this. */
+const PROCESS_INFO_TTL_MS = 3_600_000;
 
 const BATCHABLE = new Batchable([scripts.renew], [scripts.take, scripts.acquire, scripts.release]);
 
@@ -96,7 +96,7 @@ export class RedisStore implements Store {
   }
 
   async announce(clientId: string, card: string, limits: CallLimits): Promise<void> {
-    const tail = [card, 'PX', String(CARD_TTL_MS)];
+    const tail = [card, 'PX', String(PROCESS_INFO_TTL_MS)];
     await this.runner.command(
       { name: 'SET', keys: [processKey(clientId, this.rules.prefix)], tail },
       { limits },
@@ -126,14 +126,14 @@ export class RedisStore implements Store {
 
   async advice(limits: CallLimits): Promise<readonly Advice[]> {
     const asked = this.runner.command({ name: 'INFO', keys: [] }, { limits }).then(String);
-    if (!this.client.cluster) this.doubt = this.lookAround(asked, limits);
+    if (!this.client.cluster) this.doubt = this.detectCluster(asked, limits);
     this.doubt?.catch(() => {});
     const info = await asked;
     return [...evictionAdvice(info), ...plainTextAdvice(this.client.endpoint)];
   }
 
-  /** A Cluster with one node has all names. If the user has no right to ask, the first name on another node tells. */
-  private async lookAround(info: Promise<string>, limits: CallLimits): Promise<void> {
+  /** A Cluster with one node has all names. If the user has no permission to check, the first MOVED error reveals the Cluster. */
+  private async detectCluster(info: Promise<string>, limits: CallLimits): Promise<void> {
     const size = async () => {
       if (!/^cluster_enabled:1/m.test(await info)) return 1;
       const told = await this.runner.command({ name: 'CLUSTER', head: ['INFO'], keys: [] }, { limits });

@@ -46,7 +46,7 @@ export type Vote = { readonly serverUs?: number | undefined } & (
     }
 );
 
-/** The answer for a lock that was free, without a reservation. */
+/** The reply for a lock that was free, without a reservation. */
 const YES: Vote = { kind: 'yes', kept: false };
 
 export class RedisVoter {
@@ -120,7 +120,7 @@ function adoptVote([status, told = '', , nowUs]: readonly string[]): Vote {
   return notThere(serverUs, told);
 }
 
-/** The answer if the node does not have the lease: who holds the lock instead. */
+/** The reply if the node does not have the lease: who holds the lock instead. */
 export function notThere(serverUs: number, who: string): Vote {
   return { kind: 'held', serverUs, who, remainingMs: -1, foreign: false, rank: 0, isNew: false };
 }
@@ -141,7 +141,7 @@ function voteOf([kind, nowUs, ...rest]: readonly string[]): Vote {
   };
 }
 
-/** Makes the answer of `vote.lua` from what `take.lua` has found. How long the other lease lasts is not known. */
+/** Makes the reply of `vote.lua` from what `take.lua` has found. How long the other lease lasts is not known. */
 function heldBy(value: string): Vote {
   const who = crypto().createHash('sha1').update(value).digest('hex').slice(0, 12);
   const foreign = !value.startsWith(HOLDER_MARK);

@@ -1,9 +1,9 @@
-/** Parses the answers that the scripts of locks and semaphores have in common. */
+/** Parses the replies that the scripts of locks and semaphores have in common. */
 
 import { parseSlots } from '../../protocol/wire-format.ts';
 import type { AcquireReply, GrantedReply, Reserved } from '../store.ts';
 
-/** A queue expires after this time without an ask. Waiters ask far more often. */
+/** A queue expires after this time without a poll. Waiters poll far more often. */
 export const QUEUE_TTL_MS = 300_000;
 
 export function texts(reply: unknown): string[] {
@@ -20,20 +20,20 @@ export function grantedReply(
 
 /** `ticket, rank, isNew, nowUs` */
 export function queuedReply(
-  inTheWay: { readonly remainingMs: number; readonly foreign: boolean },
+  blocker: { readonly remainingMs: number; readonly foreign: boolean },
   [ticket = '', rank, isNew, serverUs]: readonly string[],
 ): AcquireReply {
   const position = { ticket, rank: Number(rank), isNew: isNew === '1', serverUs: Number(serverUs) };
-  return { status: 'queued', ...inTheWay, ...position };
+  return { status: 'queued', ...blocker, ...position };
 }
 
-/** For semaphores and read-write locks: a grant, or the waiter's place in the queue; `undefined` if the answer is neither. */
+/** For semaphores and read-write locks: a grant, or the waiter's place in the queue; `undefined` if the reply is neither. */
 export function sharedReply(status: string, rest: readonly string[]): AcquireReply | undefined {
   if (status === 'granted' || status === 'yours') return grantedReply(status, rest);
   const [remainingMs, ...position] = rest;
-  const inTheWay = { remainingMs: Number(remainingMs), foreign: false };
-  if (status === 'busy') return { status, ...inTheWay };
-  return status === 'queued' ? queuedReply(inTheWay, position) : undefined;
+  const blocker = { remainingMs: Number(remainingMs), foreign: false };
+  if (status === 'busy') return { status, ...blocker };
+  return status === 'queued' ? queuedReply(blocker, position) : undefined;
 }
 
 export function reservedReply(reply: unknown): Reserved {
@@ -41,7 +41,7 @@ export function reservedReply(reply: unknown): Reserved {
   return text === 'lost' || text === 'expired' ? text : Number(text);
 }
 
-/** Splits a flat list into rows with so many fields. */
+/** Splits a flat list into rows of `width` fields. */
 export function rows(flat: unknown, width: number): string[][] {
   const fields = texts(flat);
   return Array.from({ length: fields.length / width }, (_, i) => fields.slice(i * width, (i + 1) * width));

@@ -1,4 +1,4 @@
-/** Sends a script or command until it is answered. Handles NOSCRIPT, refusals that pass, and deadlines. */
+/** Sends a script or command until it is answered. Handles NOSCRIPT, transient errors, and deadlines. */
 
 import type { Client, Command } from '../../clients/client.ts';
 import { ClosedError, GivenUpError, type Subject, WrongTypeError } from '../../errors.ts';
@@ -11,15 +11,15 @@ import { Deferred, pause } from '../../util/deadline.ts';
 import { type AcquireReply, type CallLimits, type GrantedReply, isGrant } from '../store.ts';
 import { type Batcher, byBody, type Script, type ScriptCall } from './batcher.ts';
 
-/** Every command gets at least this long for its answer, even if the process was busy or the wait is nearly over. */
-const LEAST_MS = 20;
-/** After a failure that may pass, the next attempt comes after the first time, and later ones more slowly. */
+/** Every command gets at least this long for its reply, even if the process was busy or the wait is nearly over. */
+const MIN_TIMEOUT_MS = 20;
+/** The backoff after a transient error. */
 const RETRY = { firstMs: 10, maxMs: 250 };
 
 export interface Call {
   readonly limits: CallLimits;
   readonly subject?: Subject | undefined;
-  /** Is called with an answer that came after the call had failed. */
+  /** Is called with a reply that came after the call had failed. */
   readonly late?: ((reply: unknown) => void) | undefined;
 }
 
@@ -115,7 +115,7 @@ export class ScriptRunner {
   /** The reply to an attempt that starts at `now`, with its deadline. */
   private pendingReply({ limits }: Call, late: LateReplies | undefined, now: number): Deferred {
     if (limits.untimed) return new Deferred(undefined);
-    const until = Math.max(now + LEAST_MS, limits.deadlineAt);
+    const until = Math.max(now + MIN_TIMEOUT_MS, limits.deadlineAt);
     return new Deferred({ deadlineAt: Math.min(now + this.commandTimeoutMs, until), late: late?.put });
   }
 
@@ -130,9 +130,9 @@ export class ScriptRunner {
       // If the caller has given up, another attempt would arrive after what the caller has sent since.
       if (!unknown || call.limits.unwanted?.()) await this.pauseOrGiveUp(error, attempt++, trial);
       try {
-        const answer = await this.batcher.send(send, this.pendingReply(call, late, this.clock.now()));
+        const reply = await this.batcher.send(send, this.pendingReply(call, late, this.clock.now()));
         late?.answered();
-        return answer;
+        return reply;
       } catch (next) {
         error = next;
       }
@@ -156,8 +156,8 @@ export class ScriptRunner {
     if (kind === 'no script' && call.limits.unwanted?.()) throw new GivenUpError(call.subject, error);
     const now = this.clock.now();
     const delay = backoffBefore(call.limits.deadlineAt - now, attempt, RETRY, Math.random());
-    const passing = kind === 'refused now' || kind === 'unreachable';
-    if (!passing || delay === undefined) throw failureError(error, call.subject, now - startedAt);
+    const transient = kind === 'refused now' || kind === 'unreachable';
+    if (!transient || delay === undefined) throw failureError(error, call.subject, now - startedAt);
     await pause(delay);
     if (call.limits.unwanted?.()) throw new GivenUpError(call.subject, error);
     if (kind === 'unreachable') call.limits.resent?.();
@@ -170,26 +170,26 @@ export class ScriptRunner {
     mainKey: string | undefined,
   ): Promise<WrongTypeError> {
     if (call.subject === undefined || mainKey === undefined) return error;
-    const asked = this.script(scripts.whatIs, [mainKey], [], {
+    const query = this.script(scripts.whatIs, [mainKey], [], {
       limits: { deadlineAt: call.limits.deadlineAt },
     });
-    return new WrongTypeError(call.subject, String(await asked.catch(() => '')), error.cause);
+    return new WrongTypeError(call.subject, String(await query.catch(() => '')), error.cause);
   }
 }
 
 /**
- * Collects replies to attempts that were given up. While a further attempt is under way, they are ignored: that attempt finds what the earlier ones have
- * done, and to take it back would take it from a caller that is told that it has it.
+ * Collects replies to attempts that were given up. While a further attempt is in flight, they are ignored: that attempt finds what the earlier ones have
+ * done, and undoing that would revoke a lease that its caller is about to receive.
  */
 class LateReplies {
-  private state: 'under way' | 'answered' | 'failed' = 'under way';
+  private state: 'in flight' | 'answered' | 'failed' = 'in flight';
   private readonly replies: unknown[] = [];
 
   constructor(private readonly request: ScriptRequest) {}
 
   readonly put = (reply: unknown): void => {
     if (this.state === 'failed') this.deliver(reply);
-    else if (this.state === 'under way') this.replies.push(reply);
+    else if (this.state === 'in flight') this.replies.push(reply);
   };
 
   answered(): void {
