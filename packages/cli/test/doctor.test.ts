@@ -244,3 +244,18 @@ test('for people: a line for each check, with what it means, and the ACL line', 
   expect(stdout).toMatch(/warn {2}persistence +none\n +a restart forgets the locks/);
   expect(stdout).toMatch(/ACL SETUSER default on ~\* &holdfast:\* \+eval/);
 });
+
+test('reports each key collision once, whichever helper keys reveal it', async () => {
+  const { url } = await started();
+  const redis = new Redis(url);
+  for (const prefix of ['', 'app:'])
+    for (const helper of ['{app:a}:offers:', '{app:b}:fence:', '{app:b}:queue:'])
+      await redis.zadd(`${prefix}holdfast:${helper}`, 1, 'member');
+  redis.disconnect();
+  const { checks } = await doctor(url);
+  expect(
+    JSON.stringify(checks.names)
+      .match(/app:\w(?= is used)/g)
+      ?.sort(),
+  ).toEqual(['app:a', 'app:b']);
+});

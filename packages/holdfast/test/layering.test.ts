@@ -10,8 +10,8 @@ const EXAMPLES = fileURLToPath(new URL('../../../examples/', import.meta.url));
 
 /** The top layer first. A module may import from its own entry, and from the rows below. */
 const LAYERS = [
-  ['index', 'lock-entry', 'integrations'],
-  ['holdfast'],
+  ['index', 'lock-entry', 'cli-entry', 'integrations'],
+  ['holdfast', 'admin'],
   ['holdfast-locks'],
   ['primitives', 'close'],
   ['acquire', 'inspect'],
@@ -104,7 +104,7 @@ describe('layers', () => {
     expect(foreign.filter((one) => !known.has(one))).toEqual([]);
   });
 
-  it('the apps use the public entry point only', () => {
+  it('the apps use the public entry points only, except for the internal entry of the CLI', () => {
     const apps = [
       ...sources(join(PACKAGES, 'bench')).map((f) => join(PACKAGES, 'bench', f)),
       ...sources(join(PACKAGES, 'cli')).map((f) => join(PACKAGES, 'cli', f)),
@@ -113,6 +113,6 @@ describe('layers', () => {
     const deep = apps.flatMap((file) =>
       specifiers(readFileSync(file, 'utf8')).filter((s) => /holdfast\/(src|dist)/.test(s)),
     );
-    expect(deep).toEqual([]);
+    expect(deep).toEqual(['../../holdfast/dist/cli-entry.js']);
   });
 });

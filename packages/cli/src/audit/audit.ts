@@ -1,6 +1,7 @@
 /** `holdfast audit`. */
 import type { Redis } from 'ioredis';
 import { type ConnectionOptions, openConnections, servers } from '../connect/session.ts';
+import { escapeGlob } from '../internal.ts';
 import { scanKeys } from '../look/scan.ts';
 import { shortly } from '../say/duration.ts';
 import { EXIT } from '../say/exit.ts';
@@ -70,7 +71,7 @@ async function auditServer(redis: Redis, options: AuditOptions, result: Audited)
     return found;
   };
   for (const prefix of options.prefix ?? ['']) {
-    const found = await look(`${escaped(prefix)}*`);
+    const found = await look(`${escapeGlob(prefix)}*`);
     // For `--prefix 'lock:*'`: take it as a pattern if no key begins with these characters literally.
     if (found === 0 && /[*?[]/.test(prefix)) await look(prefix);
   }
@@ -95,10 +96,6 @@ async function auditKeys(
 async function serverNowMs(redis: Redis): Promise<number> {
   const [seconds] = await redis.time();
   return Number(seconds) * 1_000;
-}
-
-function escaped(text: string): string {
-  return text.replace(/[*?[\]\\^]/g, '\\$&');
 }
 
 const SURE = { certain: 0, likely: 1, possible: 2 } as const;

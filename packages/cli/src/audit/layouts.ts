@@ -1,4 +1,5 @@
 /** The key names by which the locks of known libraries are recognised. */
+import { RESERVED_KEY } from '../internal.ts';
 
 interface NameLayout {
   readonly library: string;
@@ -8,7 +9,7 @@ interface NameLayout {
 }
 
 const BY_NAME: readonly NameLayout[] = [
-  { library: 'Holdfast', name: /(?:^|:)holdfast:(?:\{|process:|waits:|trace$|name:)/, certain: true },
+  { library: 'Holdfast', name: RESERVED_KEY, certain: true },
   { library: 'sidekiq-unique-jobs', name: /(?:^|:)uniquejobs:/, certain: true },
   { library: 'Laravel (unique job)', name: /laravel_unique_job:/, certain: true },
   { library: 'Laravel (withoutOverlapping)', name: /framework[/\\]schedule-[\da-f]{40}/, certain: true },

@@ -3,6 +3,7 @@
  * the same key on the server, but have different helper keys. Such helper keys differ only in the part before `holdfast:`.
  */
 import type { Redis } from 'ioredis';
+import { parseHelperKey } from '../internal.ts';
 import { scanKeys } from '../look/scan.ts';
 
 export interface Meeting {
@@ -12,25 +13,19 @@ export interface Meeting {
 }
 
 const BOUNDS = { pattern: '*holdfast:{*', maxKeys: 100_000, withinMs: 2_000 };
-const HELPER = /^(.*?)holdfast:(\{(.+)\}:(?:fence|queue|waiters|turns):(.*))$/s;
 
 /** The first ten such keys. Empty if the user may not read them. */
 export async function meetingsOn(redis: Redis): Promise<Meeting[]> {
-  const seen = new Map<string, { readonly key: string; readonly prefixes: Set<string> }>();
+  const prefixesByKey = new Map<string, Set<string>>();
   const visit = async (keys: readonly string[]) => {
-    for (const helper of keys) {
-      const [, prefix = '', rest = '', tag = '', key] = HELPER.exec(helper) ?? [];
-      if (rest === '') continue;
-      const one = seen.get(rest) ?? { key: key || tag, prefixes: new Set() };
-      one.prefixes.add(prefix);
-      seen.set(rest, one);
-    }
+    for (const { mainKey, prefix } of keys.flatMap((key) => parseHelperKey(key) ?? []))
+      prefixesByKey.set(mainKey, (prefixesByKey.get(mainKey) ?? new Set<string>()).add(prefix));
   };
   await scanKeys(redis, BOUNDS, visit).catch((error: Error) => {
     if (error.name !== 'ReplyError') throw error;
   });
-  return [...seen.values()]
-    .filter(({ prefixes }) => prefixes.size > 1)
+  return [...prefixesByKey]
+    .filter(([, prefixes]) => prefixes.size > 1)
     .slice(0, 10)
-    .map(({ key, prefixes }) => ({ key, prefixes: [...prefixes].sort() }));
+    .map(([key, prefixes]) => ({ key, prefixes: [...prefixes].sort() }));
 }

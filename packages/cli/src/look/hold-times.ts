@@ -1,21 +1,23 @@
 /** Shows how long locks are held, from the summaries that processes have written to the server. If they cannot be read, it shows nothing. */
 import { adviceFrom, type HoldAdvice } from 'holdfast';
+import { sender } from '../connect/sender.ts';
 import { type Session, servers } from '../connect/session.ts';
+import { escapeGlob, readSummary, summaryKey } from '../internal.ts';
 import { shortly } from '../say/duration.ts';
 import { bold } from '../say/paint.ts';
 import { printable } from '../say/printable.ts';
 import { table } from '../say/table.ts';
-import { each, escaped, scanKeys } from './scan.ts';
+import { scanKeys } from './scan.ts';
 
 /** Limits the search to a fraction of a second, since a server may have very many other keys. */
 const BOUNDS = { maxKeys: 50_000, withinMs: 1_000 };
 
 export async function readHoldTimes({ connections, prefix }: Session): Promise<readonly unknown[]> {
-  const pattern = `${escaped(prefix)}holdfast:process:*:holds`;
+  const pattern = summaryKey('*', escapeGlob(prefix));
   const told = new Map<string, unknown>();
   const readings = servers(connections).map(({ redis }) =>
     scanKeys(redis, { pattern, ...BOUNDS }, async (keys) => {
-      const texts = await each(redis, keys, (key) => ['GET', key]);
+      const texts = await Promise.all(keys.map((key) => readSummary(sender(redis), key)));
       for (const [i, key] of keys.entries()) told.set(key, texts[i]);
     }),
   );

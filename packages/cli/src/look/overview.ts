@@ -8,8 +8,9 @@ import type {
   WaitLink,
 } from 'holdfast';
 import { type Session, servers } from '../connect/session.ts';
+import type { Kind } from '../internal.ts';
 import { missedRenewalMs } from './renewal.ts';
-import { type Bounds, type Cut, type Found, type Kind, scanLocks } from './scan.ts';
+import { type Bounds, type Cut, type Found, scanLocks } from './scan.ts';
 
 export interface Entry {
   readonly name: string;

@@ -1,5 +1,6 @@
 /** Finds the locks and semaphores on a server, by SCAN with a limit, and never by KEYS, which would block the server. */
 import type { Redis } from 'ioredis';
+import { isHelperKey, type Kind, keyPattern, nameOfKey } from '../internal.ts';
 
 /** How many keys the server examines in one call. That takes a few hundred microseconds. */
 const BATCH = 1_000;
@@ -11,8 +12,6 @@ export interface Bounds {
 
 /** Which limit ended a scan before its end. */
 export type Cut = 'keys' | 'time';
-
-export type Kind = 'lock' | 'semaphore' | 'read-write lock';
 
 export interface Found {
   readonly name: string;
@@ -61,23 +60,12 @@ export async function scanLocks(
   bounds: Bounds,
 ): Promise<Scan> {
   const found = new Map<string, Found>();
-  const keyPattern = `${escaped(prefix)}${pattern.startsWith('holdfast:') ? 'holdfast:name:' : ''}${pattern}`;
-  const { looked, cut } = await scanKeys(redis, { pattern: keyPattern, ...bounds }, async (keys) => {
-    const mains = [...new Set(keys)].filter((key) => isMain(key, prefix));
+  const search = { pattern: keyPattern(pattern, prefix), ...bounds };
+  const { looked, cut } = await scanKeys(redis, search, async (keys) => {
+    const mains = [...new Set(keys)].filter((key) => !isHelperKey(key, prefix));
     for (const one of await lookAt(redis, mains, prefix)) found.set(one.name, one);
   });
   return { found: [...found.values()], looked, cut };
-}
-
-/** False for helper keys of Holdfast, also those of instances with another prefix. */
-function isMain(key: string, prefix: string): boolean {
-  const name = key.slice(prefix.length);
-  return !/^(?:[^\s]{1,100}:)?holdfast:(?:\{|process:|waits:|trace$)/.test(name);
-}
-
-/** Escapes a text for a pattern, so that it only matches itself. */
-export function escaped(text: string): string {
-  return text.replace(/[*?[\]\\^]/g, '\\$&');
 }
 
 /**
@@ -93,7 +81,7 @@ async function lookAt(redis: Redis, keys: readonly string[], prefix: string): Pr
     return question === undefined ? [] : [{ key, ...question }];
   });
   const answers = await each(redis, asked, ({ key, ask }) => ask(key));
-  const found = (key: string, kind: Found['kind']) => ({ kind, name: nameOf(key.slice(prefix.length)) });
+  const found = (key: string, kind: Found['kind']) => ({ kind, name: nameOfKey(key, prefix) });
   return [
     ...keys.filter((_, i) => beginnings[i] === 'hf1-').map((key) => found(key, 'lock')),
     ...asked.flatMap(({ key, kindOf }, i) => {
@@ -123,11 +111,6 @@ const QUESTIONS: Record<string, Question | undefined> = {
     kindOf: (answer) => (/^\d+ \d+$/.test(String(answer)) ? 'slots' : undefined),
   },
 };
-
-/** The name of the lock at a key. A name that begins like a helper key is stored with a prefix of its own. */
-function nameOf(key: string): string {
-  return key.startsWith('holdfast:name:') ? key.slice('holdfast:name:'.length) : key;
-}
 
 /** Sends one command for each item, all in one write. An error (for a key that has just changed its type) counts as no answer. */
 export async function each<T>(

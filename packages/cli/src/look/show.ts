@@ -1,6 +1,7 @@
 /** `holdfast show`. */
 import { adviceFrom } from 'holdfast';
 import { type ConnectionOptions, openSession, type Session } from '../connect/session.ts';
+import type { Kind } from '../internal.ts';
 import { coolingText, person } from '../run/busy.ts';
 import { shortly } from '../say/duration.ts';
 import { EXIT } from '../say/exit.ts';
@@ -10,7 +11,6 @@ import { note } from '../say/report.ts';
 import { jsonDocument, table } from '../say/table.ts';
 import { adviceText, readHoldTimes } from './hold-times.ts';
 import { type Entry, type Holder, heldText, INSPECT } from './overview.ts';
-import type { Kind } from './scan.ts';
 import { readTrace, type Trace } from './trace.ts';
 
 export async function show(name: string, options: ConnectionOptions): Promise<number> {

@@ -183,3 +183,14 @@ test('what cannot be shown is refused at once', () => {
   expect(() => dashboard([redis, redis])).toThrow(/of a quorum pass the client of one of its nodes/);
   expect(() => dashboard(redis, { token: 'short' })).toThrow(/at least 16 characters/);
 });
+
+test('reads the audit log of a lock that is named like one of its fields', async () => {
+  const { port, page } = await open({ release: true });
+  const lease = await holdfast.lock('token').acquire();
+  const headers = { 'x-holdfast-token': page.token, origin: `http://127.0.0.1:${port}` };
+  await ask(port, `/release?name=token&fencingToken=${lease.fencingToken}`, headers, 'POST');
+  const { text } = await ask(port, '/events?name=token');
+  expect(JSON.parse(text.slice(text.indexOf('{'))).trace).toMatchObject([
+    { name: 'token', outcome: 'released', token: String(lease.fencingToken) },
+  ]);
+});

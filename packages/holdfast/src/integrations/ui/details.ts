@@ -1,5 +1,7 @@
 /** The details of one lock, and its release by a button. */
 import { hostname } from 'node:os';
+import { type AuditEntry, appendAuditLog, readAuditLog } from '../../admin/audit-log.ts';
+import type { Kind } from '../../admin/keyspace.ts';
 import type { Client } from '../../clients/client.ts';
 import type { WaitLink } from '../../errors.ts';
 import type { HoldAdvice } from '../../hold-times/advice.ts';
@@ -9,8 +11,6 @@ import type { ProcessCard } from '../../session/process-info.ts';
 import type { Asked } from './access.ts';
 import type { History, Stretch } from './history.ts';
 import { HoldTimesReader } from './hold-times-reader.ts';
-import type { Kind } from './questions.ts';
-import { leaveTrace, readTrace, type Trace } from './trace.ts';
 
 interface Holder {
   readonly holder: ProcessCard;
@@ -35,7 +35,7 @@ export interface Detail {
   readonly waits: readonly WaitLink[];
   readonly foreign?: boolean;
   readonly history: readonly Stretch[];
-  readonly trace: readonly Trace[];
+  readonly trace: readonly AuditEntry[];
   readonly holdTimes: HoldAdvice | undefined;
 }
 
@@ -68,7 +68,7 @@ export class Details {
 
   async of(name: string): Promise<Detail> {
     const { client, prefix, history } = this.place;
-    const [seen, trace] = await Promise.all([this.inspect(name), readTrace(client, prefix, name)]);
+    const [seen, trace] = await Promise.all([this.inspect(name), readAuditLog(client, prefix, name)]);
     const past = history.of(name);
     const people = [
       ...seen.holders.map(({ holder }) => holder),
@@ -114,7 +114,7 @@ export class Details {
       token: String(fencingToken),
       by: `${by(asked)}, by the page of ${hostname()}`,
     };
-    await leaveTrace(client, prefix, told);
+    await appendAuditLog(client, prefix, told);
     return { outcome };
   }
 

@@ -2,9 +2,10 @@
  * How long a lock is held, from the summaries that its holders and waiters have written to the server. Each summary is read at most once a
  * minute.
  */
+
+import { readSummary, summaryKey } from '../../admin/hold-summaries.ts';
 import type { Client } from '../../clients/client.ts';
 import { adviceFrom, type HoldAdvice } from '../../hold-times/advice.ts';
-import { processKey } from '../../protocol/keys.ts';
 
 const KEPT_MS = 60_000;
 const MOST = 100;
@@ -27,8 +28,7 @@ export class HoldTimesReader {
     const now = performance.now();
     const known = this.told.get(clientId);
     if (known !== undefined && now - known.readAt < KEPT_MS) return known.text;
-    const keys = [processKey(`${clientId}:holds`, this.prefix)];
-    const text = await this.client.send({ name: 'GET', keys }).catch(() => undefined);
+    const text = await readSummary(this.client, summaryKey(clientId, this.prefix));
     for (const [id, { readAt }] of this.told) if (now - readAt > KEPT_MS) this.told.delete(id);
     this.told.set(clientId, { text, readAt: now });
     return text;

@@ -3,9 +3,11 @@
  * locks, a thousand for each MGET; it continues SCAN where the last look has stopped; and a script reads the details of locks that are new,
  * have changed, have waiters, or have their turn for a check.
  */
+
+import { isHelperKey, isQueueKey, type Kind, keyPattern, nameOfKey } from '../../admin/keyspace.ts';
 import type { Client } from '../../clients/client.ts';
 import { type KeyRules, lockKeys, readWriteKeys, semaphoreKeys } from '../../protocol/keys.ts';
-import { askAbout, type Kind, type LockSummary } from './questions.ts';
+import { askAbout, type LockSummary } from './questions.ts';
 
 export interface Seen extends LockSummary {
   readonly name: string;
@@ -32,10 +34,6 @@ const CLOSER = 300;
 const AT_ONCE = 1_000;
 
 const KEYS_OF = { lock: lockKeys, semaphore: semaphoreKeys, 'read-write lock': readWriteKeys } as const;
-const QUEUE = /^holdfast:\{.*\}:(?:queue|waiters|turns):/s;
-/** Matches Holdfast's helper keys, also those of instances with another prefix. */
-const HELPER = /^(?:\S{1,100}:)?holdfast:(?:\{|process:|waits:|trace$)/;
-const MOVED_ASIDE = 'holdfast:name:';
 
 export class NodeWatch {
   readonly seen = new Map<string, Seen>();
@@ -81,7 +79,7 @@ export class NodeWatch {
       this.cut = true;
       return;
     }
-    const name = this.nameOf(key);
+    const name = nameOfKey(key, this.rules.prefix);
     this.seen.set(key, { ...summary, name, waiting: this.queues.get(this.queueOf(summary.kind, name)) ?? 0 });
   }
 
@@ -103,7 +101,7 @@ export class NodeWatch {
   private async found(): Promise<string[]> {
     const { prefix, clientPrefix } = this.rules;
     const front = clientPrefix + prefix;
-    const match = front === '' ? [] : ['MATCH', `${front.replace(/[*?[\]\\^]/g, '\\$&')}*`];
+    const match = front === '' ? [] : ['MATCH', keyPattern('*', front)];
     const found: string[] = [];
     const later = this.others.size >= MAX_OTHERS ? FEW_SCANS : SCANS;
     const scans = this.complete ? later : FIRST_SCANS;
@@ -123,7 +121,7 @@ export class NodeWatch {
   }
 
   private isNew(key: string): boolean {
-    return !this.seen.has(key) && !this.others.has(key) && !HELPER.test(key.slice(this.rules.prefix.length));
+    return !this.seen.has(key) && !this.others.has(key) && !isHelperKey(key, this.rules.prefix);
   }
 
   /** The queues, semaphores, read-write locks and locks with waiters, and some of the other locks in turn. */
@@ -136,17 +134,11 @@ export class NodeWatch {
   }
 
   private isQueue(key: string): boolean {
-    return QUEUE.test(key.slice(this.rules.prefix.length));
+    return isQueueKey(key, this.rules.prefix);
   }
 
   private queueOf(kind: Kind, name: string): string {
     const keys = KEYS_OF[kind](name, this.rules);
     return 'queue' in keys ? keys.queue : 'waiters' in keys ? keys.waiters : keys.turns;
-  }
-
-  /** The name of the lock at this key. A name that begins like a helper key is stored with a prefix of its own. */
-  private nameOf(key: string): string {
-    const name = key.slice(this.rules.prefix.length);
-    return name.startsWith(MOVED_ASIDE) ? name.slice(MOVED_ASIDE.length) : name;
   }
 }

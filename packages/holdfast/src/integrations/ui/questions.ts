@@ -1,8 +1,8 @@
 /** Reads the state of several hundred keys in one step. It changes nothing, and the secret part of a holderId never leaves the server. */
+
+import type { Kind } from '../../admin/keyspace.ts';
 import type { Client } from '../../clients/client.ts';
 import { type PublicHolder, publicHolder } from '../../protocol/holder-id.ts';
-
-export type Kind = 'lock' | 'semaphore' | 'read-write lock';
 
 /**
  * The state of a lock, semaphore or read-write lock. If it has several leases, the holder and the end are those of the lease that ends

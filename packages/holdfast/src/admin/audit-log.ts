@@ -1,0 +1,52 @@
+/** The audit log of forced releases: a stream on the server with about the last 1,000 entries. It expires 30 days after the last one. */
+import type { Client } from '../clients/client.ts';
+
+export interface AuditEntry {
+  /** By the server's clock, in ms since the epoch. */
+  readonly atMs: number;
+  readonly name: string;
+  readonly outcome: string;
+  /** `''` if unknown. */
+  readonly holder: string;
+  /** The fencing token; `''` if unknown. */
+  readonly token: string;
+  /** For example `user@host, pid 123`. */
+  readonly by: string;
+}
+
+const MAX_ENTRIES = '1000';
+const TTL_MS = String(30 * 86_400_000);
+const SEARCHED_ENTRIES = '200';
+
+const auditKey = (prefix: string): string => `${prefix}holdfast:trace`;
+
+export async function appendAuditLog(
+  client: Pick<Client, 'send'>,
+  prefix: string,
+  entry: Omit<AuditEntry, 'atMs'>,
+): Promise<void> {
+  const keys = [auditKey(prefix)];
+  const fields = Object.entries({ event: 'forceReleased', ...entry }).flat();
+  await client.send({ name: 'XADD', keys, tail: ['MAXLEN', '~', MAX_ENTRIES, '*', ...fields] });
+  await client.send({ name: 'PEXPIRE', keys, tail: [TTL_MS] });
+}
+
+/** The last ten forced releases of a lock, newest first. Empty if the log cannot be read, so that the lock itself can still be shown. */
+export async function readAuditLog(
+  client: Pick<Client, 'send'>,
+  prefix: string,
+  name: string,
+): Promise<AuditEntry[]> {
+  const tail = ['+', '-', 'COUNT', SEARCHED_ENTRIES];
+  const reply = await client.send({ name: 'XREVRANGE', keys: [auditKey(prefix)], tail }).catch(() => []);
+  const entries = Array.isArray(reply) ? reply.map(parseEntry) : [];
+  return entries.filter((entry) => entry.name === name).slice(0, 10);
+}
+
+function parseEntry([id, pairs]: readonly [unknown, unknown]): AuditEntry {
+  const flat = Array.isArray(pairs) ? pairs : [];
+  const fields: Record<string, string> = {};
+  for (let i = 0; i + 1 < flat.length; i += 2) fields[String(flat[i])] = String(flat[i + 1]);
+  const { name = '', outcome = 'released', holder = '', token = '', by = '?' } = fields;
+  return { atMs: Number(String(id).split('-')[0]), name, outcome, holder, token, by };
+}
