@@ -4,7 +4,7 @@
  */
 import type { Command } from 'commander';
 import { EXIT } from '../say/exit.ts';
-import type { Shell } from '../verbs/rest.ts';
+import type { Shell } from './shells.ts';
 
 /**
  * Lists the lock names for a completion. It has to be quick, so a distant or busy server gives none. `sh` enforces the time limit, because

@@ -1,7 +1,10 @@
 /** Finds out whether a holder still renews its lease. If not, its process is dead, paused or stuck. Pure functions. */
-import type { Holder } from './overview.ts';
 
-type Renewed = Pick<Holder, 'ttlMs' | 'remainingMs' | 'heldForMs'>;
+interface Renewed {
+  readonly ttlMs?: number | undefined;
+  readonly remainingMs?: number | undefined;
+  readonly heldForMs?: number | undefined;
+}
 
 /** How late a renewal may be before it counts as missed. */
 const LATE_MS = 1_000;

@@ -5,13 +5,12 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../say/exit.ts';
 import { cannotRun } from './hint.ts';
-import type { SignalTarget } from './signals.ts';
 
 const LOOK_MS = 20;
 /** How long to wait after SIGKILL. Processes end at once then, unless they hang in the kernel. */
 const BURIED_MS = 2_000;
 
-export class Command implements SignalTarget {
+export class Command {
   /** Its exit code, or 128 and the number of the signal that ended it. */
   readonly ended: Promise<number>;
   readonly pid: number;

@@ -1,7 +1,6 @@
 /** `holdfast run`. */
 import { basename } from 'node:path';
 import type { Lease } from 'holdfast';
-import type { ConnectionOptions } from '../connect/session.ts';
 import { shortly } from '../say/duration.ts';
 import { usage } from '../say/failure.ts';
 import { visible } from '../say/printable.ts';
@@ -9,27 +8,10 @@ import { note, report } from '../say/report.ts';
 import { Command } from './command.ts';
 import { Guard } from './guard.ts';
 import { hintAfter } from './hint.ts';
+import type { RunOptions } from './options.ts';
 import { Signals } from './signals.ts';
 import { Wait } from './wait.ts';
 import { watched } from './watch.ts';
-
-export interface RunOptions extends ConnectionOptions {
-  readonly ttl: number;
-  /** In ms; `Infinity` = for ever; `false` = do not wait. */
-  readonly wait: number | false;
-  /** How long the lock stays taken at least, in ms, even if the command ends earlier. */
-  readonly atLeast?: number;
-  readonly limit?: number;
-  readonly permits?: number;
-  readonly busyExit: number;
-  readonly killAfter: number;
-  readonly shell?: true;
-  readonly quiet?: true;
-  readonly verbose?: true;
-  readonly label?: string;
-  /** Whether to start a guard, which ends the command if this process is killed. */
-  readonly guard: boolean;
-}
 
 export async function run(name: string, words: readonly string[], options: RunOptions): Promise<number> {
   const command = commandWords(words, options);

@@ -8,7 +8,7 @@ const ENDING = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'] as const;
 /** These are passed on to the command itself only, since other processes of its group may not handle them, and would end. */
 const TELLING = ['SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
 
-export interface SignalTarget {
+interface SignalTarget {
   toGroup(signal: NodeJS.Signals): void;
   toCommand(signal: NodeJS.Signals): void;
 }

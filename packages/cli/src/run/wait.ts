@@ -6,7 +6,7 @@ import { Failure } from '../say/failure.ts';
 import { visible } from '../say/printable.ts';
 import { note } from '../say/report.ts';
 import { sayWhatWeWaitFor, whoHolds } from './busy.ts';
-import type { RunOptions } from './run.ts';
+import type { RunOptions } from './options.ts';
 import type { Signals } from './signals.ts';
 
 /** The longest `waitMs` of Holdfast: 24 days. */

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { ConnectionOptions } from '../connect/session.ts';
 import type { LsOptions } from '../look/ls.ts';
 import type { ReleaseOptions } from '../release/release.ts';
-import type { RunOptions } from '../run/run.ts';
+import type { RunOptions } from '../run/options.ts';
 import { duration, upToADay } from '../say/duration.ts';
 import { EXIT } from '../say/exit.ts';
 import { wholeFrom } from '../say/numbers.ts';

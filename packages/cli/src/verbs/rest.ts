@@ -1,9 +1,7 @@
 /** Defines the verbs bench, lab and review, which are separate programs, and completion. */
 import { Argument, type Command } from 'commander';
+import { SHELLS, type Shell } from '../completion/shells.ts';
 import type { Ended } from './options.ts';
-
-const SHELLS = ['bash', 'zsh', 'fish'] as const;
-export type Shell = (typeof SHELLS)[number];
 
 export function addBenchAndLab(program: Command, ended: Ended): void {
   for (const [verb, what] of [

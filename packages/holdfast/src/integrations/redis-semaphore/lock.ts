@@ -3,13 +3,23 @@ import { Lease } from '../../lease/lease.ts';
 import { acquirePatiently } from '../patience.ts';
 import { LostLockError, TimeoutError } from './errors.ts';
 import {
+  type AcquireOptions,
   checkIdentifiers,
   defaultTimeoutOptions,
   identifierOf,
-  type LockOptions,
   mayPass,
   patienceOf,
 } from './options.ts';
+
+export type LockLostCallback = (this: Lock, error: LostLockError) => void;
+
+export interface LockOptions extends AcquireOptions {
+  /**
+   * Called if the lock is lost: a renewal found it gone, or no renewal succeeded in time. Default: the error becomes an unhandled
+   * rejection.
+   */
+  onLockLost?: LockLostCallback;
+}
 
 /** The lease options that follow from the user's options. */
 export interface Rules {

@@ -2,8 +2,7 @@
 import type { Lease } from '../../lease/lease.ts';
 import { Lock as HoldfastLock } from '../../primitives/lock.ts';
 import { checkKey, holdfastOf } from './instances.ts';
-import { Lock, type Rules } from './lock.ts';
-import type { LockOptions } from './options.ts';
+import { Lock, type LockOptions, type Rules } from './lock.ts';
 
 /** A mutex that is held at a majority of independent servers. */
 export class RedlockMutex extends Lock {

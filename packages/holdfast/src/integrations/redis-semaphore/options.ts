@@ -2,10 +2,6 @@ import { randomUUID } from 'node:crypto';
 import { AcquireTimeoutError, argumentError, QuorumError } from '../../errors.ts';
 import { isTransient } from '../../failure.ts';
 import type { Patience } from '../patience.ts';
-import type { LostLockError } from './errors.ts';
-import type { Lock } from './lock.ts';
-
-export type LockLostCallback = (this: Lock, error: LostLockError) => void;
 
 export interface TimeoutOptions {
   /** How long the server keeps the lock without a renewal, in ms. Default 10,000. */
@@ -20,7 +16,7 @@ export interface TimeoutOptions {
   refreshInterval?: number;
 }
 
-export interface LockOptions extends TimeoutOptions {
+export interface AcquireOptions extends TimeoutOptions {
   /** A secret name for what is acquired, with which another process can take it over. Default: a random one. */
   identifier?: string;
   /** With `identifier`: takes over what was acquired under it, instead of acquiring. */
@@ -29,11 +25,6 @@ export interface LockOptions extends TimeoutOptions {
   externallyAcquiredIdentifier?: string;
   /** Appended to the random identifier. */
   identifierSuffix?: string;
-  /**
-   * Called if the lock is lost: a renewal found it gone, or no renewal succeeded in time. Default: the error becomes an unhandled
-   * rejection.
-   */
-  onLockLost?: LockLostCallback;
   /**
    * `false` tries again after each `retryInterval`, as redis-semaphore does, instead of waiting in Holdfast's queue. Use it while processes
    * with the original library use the same mutex: Holdfast hands a mutex from one waiter to the next, so it would never be free for them.
@@ -50,7 +41,7 @@ export const defaultTimeoutOptions = {
 };
 
 /** @throws TypeError for options that contradict each other */
-export function checkIdentifiers(options: LockOptions): void {
+export function checkIdentifiers(options: AcquireOptions): void {
   const { identifier, acquiredExternally, externallyAcquiredIdentifier } = options;
   if (identifier !== undefined && (typeof identifier !== 'string' || identifier === ''))
     throw argumentError(`identifier: expected a string that is not empty, got ${JSON.stringify(identifier)}`);
@@ -61,7 +52,7 @@ export function checkIdentifiers(options: LockOptions): void {
 }
 
 /** The identifier that the user has set, or a random one. */
-export function identifierOf(options: LockOptions): string {
+export function identifierOf(options: AcquireOptions): string {
   const { identifier, externallyAcquiredIdentifier, identifierSuffix } = options;
   const random = () => [randomUUID(), identifierSuffix].filter(Boolean).join('-');
   return identifier ?? externallyAcquiredIdentifier ?? random();
@@ -74,7 +65,7 @@ export function mayPass(error: unknown, isRedlock: boolean): error is Error {
 }
 
 /** How long an acquire that begins now may try. */
-export function patienceOf(options: LockOptions, isRedlock: boolean): Patience {
+export function patienceOf(options: AcquireOptions, isRedlock: boolean): Patience {
   const {
     acquireTimeout = defaultTimeoutOptions.acquireTimeout,
     acquireAttemptsLimit = defaultTimeoutOptions.acquireAttemptsLimit,

@@ -8,8 +8,7 @@ import type { Lease } from '../../lease/lease.ts';
 import { checkPermits } from '../../options.ts';
 import { Semaphore as HoldfastSemaphore } from '../../primitives/semaphore.ts';
 import { checkKey, holdfastOf } from './instances.ts';
-import { Lock, type Rules } from './lock.ts';
-import type { LockOptions } from './options.ts';
+import { Lock, type LockOptions, type Rules } from './lock.ts';
 
 interface Limit {
   readonly limit: number;

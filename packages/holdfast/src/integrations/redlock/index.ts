@@ -1,5 +1,10 @@
 /** The entry `holdfast/redlock`: the interface of redlock 5 and its fork `@sesamecare-oss/redlock`, on locks of Holdfast. */
 export { ExecutionError, type ExecutionResult, type ExecutionStats, ResourceLockedError } from './errors.ts';
-export { Lock } from './lock.ts';
-export { Redlock, Redlock as default, type RedlockAbortSignal, type RedlockUsingContext } from './redlock.ts';
+export {
+  Lock,
+  Redlock,
+  Redlock as default,
+  type RedlockAbortSignal,
+  type RedlockUsingContext,
+} from './redlock.ts';
 export type { Client, Settings } from './settings.ts';

@@ -1,4 +1,4 @@
-/** The class `Redlock`, which passes its calls to one Holdfast instance. */
+/** `Redlock`, which passes its calls to one Holdfast instance, and its `Lock`. Their public types refer to each other. */
 import { EventEmitter } from 'node:events';
 import { argumentError, HoldfastError } from '../../errors.ts';
 import type { HoldfastEvents } from '../../events.ts';
@@ -15,7 +15,6 @@ import {
   votesOf,
 } from './errors.ts';
 import { jointValue, type LockLeases, take, takeOver } from './leases.ts';
-import { Lock } from './lock.ts';
 import { type Client, type FullSettings, inDatabase, type Settings, withDefaults } from './settings.ts';
 
 /** Aborts when the lock is lost; `error` says why. */
@@ -28,6 +27,48 @@ export interface RedlockUsingContext {
 }
 
 type Routine<T> = (signal: RedlockAbortSignal, context: RedlockUsingContext) => Promise<T>;
+
+/** The lock that `acquire` resolves with. */
+export class Lock {
+  /** Its leases, if this process has acquired it. */
+  #held: LockLeases | undefined;
+
+  /**
+   * Another process may construct a `Lock` from the `resources` and the `value` of this one, and extend or release it. The value is a
+   * secret, and changes when another process extends the lock.
+   */
+  constructor(
+    readonly redlock: Redlock,
+    readonly resources: string[],
+    readonly value: string,
+    readonly attempts: ReadonlyArray<Promise<ExecutionStats>>,
+    /** Until when the lock is valid, by `Date.now()`. */
+    public expiration: number,
+    readonly settings?: Partial<Settings>,
+  ) {}
+
+  /** @internal */
+  static heldBy(lock: Lock): LockLeases | undefined {
+    // A program may pass an object that only looks like a `Lock`.
+    return #held in lock ? lock.#held : undefined;
+  }
+
+  /** @internal */
+  static standsFor(lock: Lock, held: LockLeases): Lock {
+    lock.#held = held;
+    return lock;
+  }
+
+  /** Releases the lock. Rejects with an `ExecutionError` if it was over already. */
+  release(): Promise<ExecutionResult> {
+    return this.redlock.release(this, this.settings);
+  }
+
+  /** Extends the lock to `duration` ms from now. Use the `Lock` that it resolves with in place of this one. */
+  extend(duration: number): Promise<Lock> {
+    return this.redlock.extend(this, duration, this.settings);
+  }
+}
 
 export class Redlock extends EventEmitter {
   readonly clients: Set<Client>;

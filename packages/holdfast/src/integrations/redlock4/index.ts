@@ -2,6 +2,6 @@
 import { Redlock } from './redlock.ts';
 
 export { LockError } from './errors.ts';
-export { Lock } from './lock.ts';
+export { Lock } from './redlock.ts';
 // With the export 'module.exports', `require('holdfast/redlock4')` returns the class itself.
 export { Redlock, Redlock as default, Redlock as 'module.exports' };

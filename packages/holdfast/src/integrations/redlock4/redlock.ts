@@ -1,13 +1,12 @@
-/** The class `Redlock` of version 4. It uses that of version 5, and adds callbacks and disposers. */
+/** `Redlock` and `Lock` of version 4, whose public types refer to each other. They add callbacks and disposers to those of version 5. */
 import { EventEmitter } from 'node:events';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { ExecutionError, ResourceLockedError } from '../redlock/errors.ts';
-import { Redlock as Inner } from '../redlock/redlock.ts';
+import { Redlock as Inner, type Lock as InnerLock } from '../redlock/redlock.ts';
 import type { Client, Settings } from '../redlock/settings.ts';
 import { answered, type Callback } from './callback.ts';
 import { LockError } from './errors.ts';
-import { Lock } from './lock.ts';
 
 /** A lock that comes faster than this was free at the first try, however short `retryDelay` is. */
 const SLOW_ANSWER_MS = 50;
@@ -17,6 +16,51 @@ export type Options = Pick<Settings, 'driftFactor' | 'retryCount' | 'retryDelay'
 /** The part of bluebird that makes disposers for its `using`. */
 interface Bluebird {
   resolve<T>(value: PromiseLike<T>): { disposer(end: (value: T) => PromiseLike<unknown>): unknown };
+}
+
+/** The lock that `lock()` resolves with. `extend` changes this object, and resolves with it. */
+export class Lock {
+  value: string;
+  /** Until when the lock is valid, by `Date.now()`. */
+  expiration: number;
+  /** The `Lock` of `holdfast/redlock` that does the work. */
+  #inner: InnerLock;
+
+  /** @internal */
+  constructor(
+    readonly redlock: Redlock,
+    readonly resource: string[],
+    lock: InnerLock,
+    /** How many tries it would have taken by polling. */
+    readonly attempts: number,
+    /** How many retries were left. */
+    readonly attemptsRemaining: number,
+  ) {
+    this.value = lock.value;
+    this.expiration = lock.expiration;
+    this.#inner = lock;
+  }
+
+  /** @internal */
+  static innerOf(lock: Lock): InnerLock | undefined {
+    return #inner in lock ? lock.#inner : undefined;
+  }
+
+  /** @internal */
+  static extended(lock: Lock, inner: InnerLock): Lock {
+    lock.#inner = inner;
+    return Object.assign(lock, { value: inner.value, expiration: inner.expiration });
+  }
+
+  /** Releases the lock. Rejects with a `LockError` if it was over already. */
+  unlock(callback?: Callback): Promise<void> {
+    return this.redlock.unlock(this, callback);
+  }
+
+  /** Extends the lock to `ttl` ms from now. Rejects with a `LockError` if it was over already. */
+  extend(ttl: number, callback?: Callback<Lock>): Promise<Lock> {
+    return this.redlock.extend(this, ttl, callback);
+  }
 }
 
 export class Redlock extends EventEmitter {
