@@ -46,7 +46,7 @@ export function Limited(name: NameOf, options: LimitedOptions = {}): MethodDecor
 
 /**
  * For methods that `@nestjs/schedule` calls on every instance of the application: one instance runs the method, and the others resolve with
- * `undefined`. It may stand above or below `@Cron`. While a run lasts longer than the interval, the next ones do not start. One round trip
+ * `undefined`. It may be placed above or below `@Cron`. While a run lasts longer than the interval, the next ones do not start. One round trip
  * for each instance and tick.
  */
 export function OncePerTick(name: NameOf, options: TickOptions): MethodDecorator {

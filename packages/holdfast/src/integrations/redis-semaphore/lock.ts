@@ -1,14 +1,14 @@
 /** The base class of all mutexes and semaphores. */
 import { Lease } from '../../lease/lease.ts';
-import { acquirePatiently } from '../patience.ts';
+import { acquireWithRetries } from '../retry.ts';
 import { LostLockError, TimeoutError } from './errors.ts';
 import {
   type AcquireOptions,
   checkIdentifiers,
   defaultTimeoutOptions,
   identifierOf,
-  mayPass,
-  patienceOf,
+  isRetryable,
+  retryPolicyOf,
 } from './options.ts';
 
 export type LockLostCallback = (this: Lock, error: LostLockError) => void;
@@ -39,7 +39,7 @@ export abstract class Lock {
   readonly identifier: string;
   /** The name of the class in error messages. */
   protected abstract readonly kind: string;
-  /** If true, a server that does not answer is asked again, as long as the options allow. */
+  /** If true, a request that gets no reply is retried, as long as the options allow. */
   protected readonly isRedlock: boolean = true;
   readonly #options: LockOptions;
   readonly #isExternal: boolean;
@@ -117,19 +117,19 @@ export abstract class Lock {
 
   async #acquire(signal: AbortSignal | undefined): Promise<Lease | Error> {
     const rules = this.#rules;
-    const patience = patienceOf(this.#options, this.isRedlock);
+    const policy = retryPolicyOf(this.#options, this.isRedlock);
     try {
-      return await acquirePatiently((waitMs) => this.take(rules, waitMs, signal), patience, signal);
+      return await acquireWithRetries((waitMs) => this.take(rules, waitMs, signal), policy, signal);
     } catch (error) {
-      if (mayPass(error, this.isRedlock)) return error;
+      if (isRetryable(error, this.isRedlock)) return error;
       throw error;
     }
   }
 
   async #lost(held: AcquiredLease): Promise<void> {
-    const place = this.#held.indexOf(held);
-    if (place < 0 || !held.isRefreshed) return;
-    this.#held.splice(place, 1);
+    const index = this.#held.indexOf(held);
+    if (index < 0 || !held.isRefreshed) return;
+    this.#held.splice(index, 1);
     const error = new LostLockError(`Lost ${this.kind} for key ${this.key}`, { cause: held.lease.lost });
     const { onLockLost } = this.#options;
     if (onLockLost === undefined) throw error;

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { AcquireTimeoutError, argumentError, QuorumError } from '../../errors.ts';
 import { isTransient } from '../../failure.ts';
-import type { Patience } from '../patience.ts';
+import type { RetryPolicy } from '../retry.ts';
 
 export interface TimeoutOptions {
   /** How long the server keeps the lock without a renewal, in ms. Default 10,000. */
@@ -58,14 +58,14 @@ export function identifierOf(options: AcquireOptions): string {
   return identifier ?? externallyAcquiredIdentifier ?? random();
 }
 
-/** Whether trying again may help: others hold the lock, or (with several servers) too few have answered. */
-export function mayPass(error: unknown, isRedlock: boolean): error is Error {
+/** Whether trying again may help: others hold the lock, or (with several servers) too few have replied. */
+export function isRetryable(error: unknown, isRedlock: boolean): error is Error {
   if (error instanceof AcquireTimeoutError) return true;
   return isRedlock && (error instanceof QuorumError || isTransient(error));
 }
 
 /** How long an acquire that begins now may try. */
-export function patienceOf(options: AcquireOptions, isRedlock: boolean): Patience {
+export function retryPolicyOf(options: AcquireOptions, isRedlock: boolean): RetryPolicy {
   const {
     acquireTimeout = defaultTimeoutOptions.acquireTimeout,
     acquireAttemptsLimit = defaultTimeoutOptions.acquireAttemptsLimit,
@@ -77,8 +77,8 @@ export function patienceOf(options: AcquireOptions, isRedlock: boolean): Patienc
     waitMs: Math.min(acquireTimeout, (acquireAttemptsLimit - 1) * Math.max(1, retryInterval)),
     pauseMs: (tries, error) => {
       const hasWaited = options.queue !== false && error instanceof AcquireTimeoutError;
-      const asksAgain = !hasWaited && mayPass(error, isRedlock);
-      return asksAgain && tries < acquireAttemptsLimit && performance.now() < endsAt
+      const shouldRetry = !hasWaited && isRetryable(error, isRedlock);
+      return shouldRetry && tries < acquireAttemptsLimit && performance.now() < endsAt
         ? retryInterval
         : undefined;
     },

@@ -42,7 +42,7 @@ export class RedlockMultiSemaphore extends Lock {
   readonly #semaphore: HoldfastSemaphore;
   readonly #permits: number;
 
-  /** @throws TypeError or RangeError for what is no client, no key, or no number of permits */
+  /** @throws TypeError or RangeError for an invalid client, key or number of permits */
   constructor(
     clients: readonly object[],
     key: string,
@@ -86,7 +86,7 @@ export class RedlockMultiSemaphore extends Lock {
 export class RedlockSemaphore extends RedlockMultiSemaphore {
   protected override readonly kind = 'redlock-semaphore';
 
-  /** @throws TypeError or RangeError for what is no client, no key, or no number of permits */
+  /** @throws TypeError or RangeError for an invalid client, key or number of permits */
   constructor(clients: readonly object[], key: string, maxCount: number, options?: LockOptions) {
     super(clients, key, maxCount, 1, options);
   }
@@ -97,7 +97,7 @@ export class MultiSemaphore extends RedlockMultiSemaphore {
   protected override readonly kind: string = 'multi-semaphore';
   protected override readonly isRedlock = false;
 
-  /** @throws TypeError or RangeError for what is no client, no key, or no number of permits */
+  /** @throws TypeError or RangeError for an invalid client, key or number of permits */
   constructor(client: object, key: string, maxCount: number, permits: number, options?: LockOptions) {
     super([client], key, maxCount, permits, options);
   }
@@ -106,7 +106,7 @@ export class MultiSemaphore extends RedlockMultiSemaphore {
 export class Semaphore extends MultiSemaphore {
   protected override readonly kind = 'semaphore';
 
-  /** @throws TypeError or RangeError for what is no client, no key, or no number of permits */
+  /** @throws TypeError or RangeError for an invalid client, key or number of permits */
   constructor(client: object, key: string, maxCount: number, options?: LockOptions) {
     super(client, key, maxCount, 1, options);
   }

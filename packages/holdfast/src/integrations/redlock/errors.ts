@@ -1,4 +1,4 @@
-/** The errors of redlock, with the answer of each server. */
+/** The errors of redlock, with the reply of each server. */
 import { AcquireTimeoutError, ClosedError, NotAdoptedError, QuorumError } from '../../errors.ts';
 import type { Client } from './settings.ts';
 
@@ -49,7 +49,7 @@ export function executionError(
   return new ExecutionError(FAILED, attempts, { cause });
 }
 
-/** @param votes the error of each server, `undefined` where its answer is not known; empty after a success */
+/** @param votes the error of each server, `undefined` where its reply is not known; empty after a success */
 export function statsOf(clients: ReadonlySet<Client>, votes: readonly (Error | undefined)[]): ExecutionStats {
   const all = [...clients];
   const stats = {

@@ -6,7 +6,7 @@ import { detachedText } from '../../lease/detached.ts';
 import { LeaseSet } from '../../lease/lease-set.ts';
 import { Lock } from '../../primitives/lock.ts';
 import { tokenIn } from '../../protocol/holder-id.ts';
-import { acquirePatiently, type Patience } from '../patience.ts';
+import { acquireWithRetries, type RetryPolicy } from '../retry.ts';
 
 /** `leases` is `undefined` once they are released. */
 export interface LockLeases {
@@ -23,17 +23,17 @@ export async function take(
   holdfast: Holdfast,
   resources: readonly string[],
   { ttlMs, renew }: Rules,
-  patience: Patience,
+  policy: RetryPolicy,
 ): Promise<LeaseSet> {
   const [only] = resources;
   if (only === undefined || resources.length > 1) {
     const all = holdfast.all(resources);
-    return await acquirePatiently((waitMs) => all.acquire({ ttlMs, renew, waitMs }), patience);
+    return await acquireWithRetries((waitMs) => all.acquire({ ttlMs, renew, waitMs }), policy);
   }
   const lock = holdfast.lock(only);
   // Its value may be given to another process, so it is no other lease's.
   const take = (waitMs: number) => Lock.acquireAs(lock, { ttlMs, renew, waitMs });
-  return new LeaseSet([await acquirePatiently(take, patience)]);
+  return new LeaseSet([await acquireWithRetries(take, policy)]);
 }
 
 /**

@@ -4,7 +4,7 @@ import { argumentError, HoldfastError } from '../../errors.ts';
 import type { HoldfastEvents } from '../../events.ts';
 import { Holdfast } from '../../holdfast.ts';
 import type { LeaseSet } from '../../lease/lease-set.ts';
-import { patienceOf } from './attempts.ts';
+import { retryPolicyOf } from './attempts.ts';
 import {
   type ExecutionResult,
   type ExecutionStats,
@@ -54,12 +54,12 @@ export class Lock {
   }
 
   /** @internal */
-  static standsFor(lock: Lock, held: LockLeases): Lock {
+  static attach(lock: Lock, held: LockLeases): Lock {
     lock.#held = held;
     return lock;
   }
 
-  /** Releases the lock. Rejects with an `ExecutionError` if it was over already. */
+  /** Releases the lock. Rejects with an `ExecutionError` if it has already ended. */
   release(): Promise<ExecutionResult> {
     return this.redlock.release(this, this.settings);
   }
@@ -79,7 +79,7 @@ export class Redlock extends EventEmitter {
 
   /**
    * @param clients one client for each independent server or cluster
-   * @throws TypeError for a value that is no client
+   * @throws TypeError for a value that is not a client
    */
   constructor(clients: Iterable<Client>, settings?: Partial<Settings>, scripts?: undefined) {
     super();
@@ -98,12 +98,12 @@ export class Redlock extends EventEmitter {
     return this.#acquire(resources, duration, settings, false);
   }
 
-  /** Releases the lock. Rejects with an `ExecutionError` if it was over already. */
+  /** Releases the lock. Rejects with an `ExecutionError` if it has already ended. */
   async release(lock: Lock, _settings?: Partial<Settings>): Promise<ExecutionResult> {
     const start = Date.now();
     const held = Lock.heldBy(lock);
     lock.expiration = 0;
-    return await this.#told(lock.resources, async () => {
+    return await this.#execute(lock.resources, async () => {
       const leases = held ? held.leases : await this.#takeOver(lock, 10_000);
       const outcome = await leases?.release();
       if (held) held.leases = undefined;
@@ -119,7 +119,7 @@ export class Redlock extends EventEmitter {
   async extend(existing: Lock, duration: number, settings?: Partial<Settings>): Promise<Lock> {
     checkDuration(duration);
     const held = Lock.heldBy(existing);
-    return await this.#told(existing.resources, async () => {
+    return await this.#execute(existing.resources, async () => {
       const leases = held ? held.leases : await this.#takeOver(existing, duration);
       if (leases === undefined || (held && (await leases.renew(duration)) !== 'renewed'))
         throw over(existing, 'extended');
@@ -184,11 +184,11 @@ export class Redlock extends EventEmitter {
     const settings = given === undefined ? this.settings : { ...this.settings, ...given };
     const failures: Error[] = [];
     const work = async () => {
-      const patience = patienceOf(settings, failures, (failure) => this.#emit(failure, resources.length));
-      const leases = await take(this.#holdfast, resources, { ttlMs: duration, renew }, patience);
+      const policy = retryPolicyOf(settings, failures, (failure) => this.#emit(failure, resources.length));
+      const leases = await take(this.#holdfast, resources, { ttlMs: duration, renew }, policy);
       return this.#lock(resources, { leases }, leases, given);
     };
-    return await this.#told(resources, work, failures);
+    return await this.#execute(resources, work, failures);
   }
 
   #lock(
@@ -199,14 +199,14 @@ export class Redlock extends EventEmitter {
   ): Lock {
     const expiration = Date.now() + Math.floor(leases.remainingMs());
     const lock = new Lock(this, resources, jointValue(leases), this.#attempts, expiration, settings);
-    return Lock.standsFor(lock, held);
+    return Lock.attach(lock, held);
   }
 
   #takeOver({ resources, value }: Lock, ttlMs: number): Promise<LeaseSet> {
     return takeOver(this.#holdfast, resources, value, { ttlMs, renew: false });
   }
 
-  /** Emits an `error` event for each server that answered with an error. */
+  /** Emits an `error` event for each server that replied with an error. */
   #emit(failure: Error, resources: number): void {
     // An EventEmitter throws an `error` event that has no listener.
     if (this.listenerCount('error') === 0) return;
@@ -214,10 +214,10 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Runs `work`. If it fails, emits an `error` event for each server that answered with an error, and rejects with an `ExecutionError`.
+   * Runs `work`. If it fails, emits an `error` event for each server that replied with an error, and rejects with an `ExecutionError`.
    * @param failures the errors of all tries, if there can be more than one; their events have been emitted already
    */
-  async #told<T>(
+  async #execute<T>(
     { length }: readonly string[],
     work: () => Promise<T>,
     failures: readonly Error[] = [],
@@ -228,12 +228,12 @@ export class Redlock extends EventEmitter {
       if (!(error instanceof HoldfastError || error instanceof OverError)) throw error;
       if (failures.length === 0) this.#emit(error, length);
       const tries = failures.length > 0 ? failures : [error];
-      const said = new Map<Error, Promise<ExecutionStats>>();
+      const statsByError = new Map<Error, Promise<ExecutionStats>>();
       for (const one of new Set(tries))
-        said.set(one, Promise.resolve(statsOf(this.clients, votesOf(one, length))));
+        statsByError.set(one, Promise.resolve(statsOf(this.clients, votesOf(one, length))));
       throw executionError(
         error,
-        tries.flatMap((one) => said.get(one) ?? []),
+        tries.flatMap((one) => statsByError.get(one) ?? []),
       );
     }
   }

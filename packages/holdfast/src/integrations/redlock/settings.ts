@@ -5,7 +5,7 @@ export type Client = Redis | Cluster;
 export interface Settings {
   /** Has no effect: Holdfast has its own allowance for the drift of clocks. */
   readonly driftFactor?: number;
-  /** An acquire waits in the queue for this many times `retryDelay`; -1 waits for ever. Default 10. */
+  /** An acquire waits in the queue for this many times `retryDelay`; -1 waits forever. Default 10. */
   readonly retryCount?: number;
   /** The pause between two tries, in ms. Default 200. */
   readonly retryDelay?: number;

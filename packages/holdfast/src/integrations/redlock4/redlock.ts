@@ -5,11 +5,11 @@ import { dirname } from 'node:path';
 import { ExecutionError, ResourceLockedError } from '../redlock/errors.ts';
 import { Redlock as Inner, type Lock as InnerLock } from '../redlock/redlock.ts';
 import type { Client, Settings } from '../redlock/settings.ts';
-import { answered, type Callback } from './callback.ts';
+import { type Callback, withCallback } from './callback.ts';
 import { LockError } from './errors.ts';
 
 /** A lock that comes faster than this was free at the first try, however short `retryDelay` is. */
-const SLOW_ANSWER_MS = 50;
+const SLOW_REPLY_MS = 50;
 
 export type Options = Pick<Settings, 'driftFactor' | 'retryCount' | 'retryDelay' | 'retryJitter' | 'queue'>;
 
@@ -52,12 +52,12 @@ export class Lock {
     return Object.assign(lock, { value: inner.value, expiration: inner.expiration });
   }
 
-  /** Releases the lock. Rejects with a `LockError` if it was over already. */
+  /** Releases the lock. Rejects with a `LockError` if it has already ended. */
   unlock(callback?: Callback): Promise<void> {
     return this.redlock.unlock(this, callback);
   }
 
-  /** Extends the lock to `ttl` ms from now. Rejects with a `LockError` if it was over already. */
+  /** Extends the lock to `ttl` ms from now. Rejects with a `LockError` if it has already ended. */
   extend(ttl: number, callback?: Callback<Lock>): Promise<Lock> {
     return this.redlock.extend(this, ttl, callback);
   }
@@ -72,7 +72,7 @@ export class Redlock extends EventEmitter {
 
   /**
    * @param clients one client for each independent server or cluster
-   * @throws TypeError for a value that is no client
+   * @throws TypeError for a value that is not a client
    */
   constructor(clients: readonly object[], options?: Options) {
     super();
@@ -96,17 +96,17 @@ export class Redlock extends EventEmitter {
     callback?: Callback<Lock>,
   ): Promise<Lock> {
     const resources = typeof resource === 'string' ? [resource] : resource;
-    return answered(this.#lock(resources, ttl, options), callback);
+    return withCallback(this.#lock(resources, ttl, options), callback);
   }
 
-  /** Releases the lock. Rejects with a `LockError` if it was over already. */
+  /** Releases the lock. Rejects with a `LockError` if it has already ended. */
   unlock(lock: Lock, callback?: Callback): Promise<void> {
-    return answered(this.#unlock(lock), callback);
+    return withCallback(this.#unlock(lock), callback);
   }
 
-  /** Extends the lock to `ttl` ms from now. Rejects with a `LockError` if it was over already. */
+  /** Extends the lock to `ttl` ms from now. Rejects with a `LockError` if it has already ended. */
   extend(lock: Lock, ttl: number, callback?: Callback<Lock>): Promise<Lock> {
-    return answered(this.#extend(lock, ttl), callback);
+    return withCallback(this.#extend(lock, ttl), callback);
   }
 
   /**
@@ -122,7 +122,7 @@ export class Redlock extends EventEmitter {
   /** Calls `quit` of every client. Locks are not released, and end after their `ttl`. */
   quit(callback?: Callback<unknown[]>): Promise<unknown[]> {
     const quits = [...this.#redlock.clients].map((client) => client.quit());
-    return answered(Promise.all(quits), callback);
+    return withCallback(Promise.all(quits), callback);
   }
 
   async #lock(resources: string[], ttl: number, options: Options | undefined): Promise<Lock> {
@@ -132,7 +132,7 @@ export class Redlock extends EventEmitter {
     try {
       const lock = await this.#redlock.acquire(resources, ttl, options);
       const waitedMs = performance.now() - startedAt;
-      const retries = waitedMs < SLOW_ANSWER_MS ? 0 : Math.floor(waitedMs / Math.max(1, retryDelay));
+      const retries = waitedMs < SLOW_REPLY_MS ? 0 : Math.floor(waitedMs / Math.max(1, retryDelay));
       const attempts = 1 + (retryCount < 0 ? retries : Math.min(retries, retryCount));
       return new Lock(this, [...resources], lock, attempts, retryCount - attempts);
     } catch (error) {

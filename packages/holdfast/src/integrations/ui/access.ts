@@ -1,16 +1,16 @@
-/** Decides which requests may read the page, and which may release a lock. Pure functions. */
+/** Decides which requests may read the dashboard, and which may release a lock. Pure functions. */
 import { timingSafeEqual } from 'node:crypto';
 
-export interface Asked {
+export interface HttpRequest {
   readonly method: string;
-  /** The path of the request; it may include the prefix under which the page is mounted. */
+  /** The path of the request; it may include the prefix under which the dashboard is mounted. */
   readonly path: string;
   readonly query: URLSearchParams;
   header(name: string): string | undefined;
 }
 
 export interface Rules {
-  /** The host names of the page, without a port. */
+  /** The host names of the dashboard, without a port. */
   readonly hosts: readonly string[];
   readonly token: string;
   readonly tokenFor: 'changes' | 'everything';
@@ -26,7 +26,7 @@ const TOKEN_HEADER = 'x-holdfast-token';
 export const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];
 
 /** Protects against DNS rebinding: another website can point its own name to this server, but then the browser sends that name as the host. */
-export function refuseHost({ header }: Asked, { hosts }: Rules): Refusal | undefined {
+export function refuseHost({ header }: HttpRequest, { hosts }: Rules): Refusal | undefined {
   const host = header('host') ?? '';
   if (hosts.includes(host.replace(/:\d+$/, '').toLowerCase())) return undefined;
   return {
@@ -35,17 +35,17 @@ export function refuseHost({ header }: Asked, { hosts }: Rules): Refusal | undef
   };
 }
 
-export function refuseLook(asked: Asked, rules: Rules): Refusal | undefined {
-  return rules.tokenFor === 'everything' ? refuseToken(asked, rules) : undefined;
+export function refuseRead(request: HttpRequest, rules: Rules): Refusal | undefined {
+  return rules.tokenFor === 'everything' ? refuseToken(request, rules) : undefined;
 }
 
-export function refuseChange(asked: Asked, rules: Rules): Refusal | undefined {
+export function refuseChange(request: HttpRequest, rules: Rules): Refusal | undefined {
   if (!rules.release) return { status: 403, why: 'this page only shows: it was started without "release"' };
-  if (asked.method !== 'POST') return { status: 405, why: 'a change is a POST' };
-  const host = asked.header('host') ?? '';
-  if (hostOf(asked.header('origin')) !== host.toLowerCase())
+  if (request.method !== 'POST') return { status: 405, why: 'a change is a POST' };
+  const host = request.header('host') ?? '';
+  if (hostOf(request.header('origin')) !== host.toLowerCase())
     return { status: 403, why: 'this was asked for by another page' };
-  return refuseToken(asked, rules);
+  return refuseToken(request, rules);
 }
 
 function hostOf(origin: string | undefined): string | undefined {
@@ -53,10 +53,10 @@ function hostOf(origin: string | undefined): string | undefined {
   return /^https?:\/\/([^/]+)$/i.exec(origin ?? '')?.[1]?.toLowerCase();
 }
 
-function refuseToken({ header }: Asked, { token }: Rules): Refusal | undefined {
+function refuseToken({ header }: HttpRequest, { token }: Rules): Refusal | undefined {
   const given = Buffer.from(header(TOKEN_HEADER) ?? '');
-  const wanted = Buffer.from(token);
-  if (given.length === wanted.length && timingSafeEqual(given, wanted)) return undefined;
+  const expected = Buffer.from(token);
+  if (given.length === expected.length && timingSafeEqual(given, expected)) return undefined;
   return {
     status: 401,
     why: 'the token is missing or wrong: open the address that was printed at the start',

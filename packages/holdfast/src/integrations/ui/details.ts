@@ -8,8 +8,8 @@ import type { HoldAdvice } from '../../hold-times/advice.ts';
 import type { Holdfast } from '../../holdfast.ts';
 import type { ForceReleaseOutcome } from '../../protocol/grant.ts';
 import type { ProcessCard } from '../../session/process-info.ts';
-import type { Asked } from './access.ts';
-import type { History, Stretch } from './history.ts';
+import type { HttpRequest } from './access.ts';
+import type { History, Interval } from './history.ts';
 import { HoldTimesReader } from './hold-times-reader.ts';
 
 interface Holder {
@@ -34,68 +34,74 @@ export interface Detail {
   /** What its holders wait for themselves. */
   readonly waits: readonly WaitLink[];
   readonly foreign?: boolean;
-  readonly history: readonly Stretch[];
+  readonly history: readonly Interval[];
   readonly trace: readonly AuditEntry[];
   readonly holdTimes: HoldAdvice | undefined;
 }
 
-export interface Knot {
+export interface ContendedLock {
   readonly name: string;
   readonly holders: readonly ProcessCard[];
   readonly waiters: readonly ProcessCard[];
   readonly queueLength: number;
 }
 
-export interface Place {
+export interface DetailsContext {
   readonly holdfast: Holdfast;
   readonly client: Client;
   readonly prefix: string;
   readonly history: History;
-  /** Names the user of a request, for the list of forced releases. */
-  readonly by: (asked: Asked) => string;
+  /** Names the user of a request, for the audit log of forced releases. */
+  readonly by: (request: HttpRequest) => string;
 }
 
-const MANY = 100;
+const MAX_HOLDERS = 100;
 /** How many holders and waiters of each lock the drawing of who waits for whom shows. */
-const FEW = 8;
+const MAX_DRAWN = 8;
 
 export class Details {
   private readonly holdTimes: HoldTimesReader;
 
-  constructor(private readonly place: Place) {
-    this.holdTimes = new HoldTimesReader(place.client, place.prefix);
+  constructor(private readonly context: DetailsContext) {
+    this.holdTimes = new HoldTimesReader(context.client, context.prefix);
   }
 
   async of(name: string): Promise<Detail> {
-    const { client, prefix, history } = this.place;
+    const { client, prefix, history } = this.context;
     const [seen, trace] = await Promise.all([this.inspect(name), readAuditLog(client, prefix, name)]);
     const past = history.of(name);
-    const people = [
+    const processes = [
       ...seen.holders.map(({ holder }) => holder),
       ...seen.queue.map(({ waiter }) => waiter),
       ...past,
     ];
     const holdTimes = await this.holdTimes.about(
       name,
-      people.map(({ clientId }) => clientId),
+      processes.map(({ clientId }) => clientId),
     );
     return { ...seen, history: past, trace, holdTimes };
   }
 
   /** The holders and waiters of each of these locks, without those that nobody waits for. */
-  async knots(names: readonly string[]): Promise<Knot[]> {
+  async contendedLocks(names: readonly string[]): Promise<ContendedLock[]> {
     const seen = await Promise.all(names.map((name) => this.inspect(name).catch(() => undefined)));
     return seen.flatMap((one) => {
       if (one === undefined || one.queueLength === 0) return [];
       const { name, queueLength } = one;
-      const holders = one.holders.slice(0, FEW).map(({ holder }) => holder);
-      return [{ name, holders, waiters: one.queue.slice(0, FEW).map(({ waiter }) => waiter), queueLength }];
+      const holders = one.holders.slice(0, MAX_DRAWN).map(({ holder }) => holder);
+      return [
+        { name, holders, waiters: one.queue.slice(0, MAX_DRAWN).map(({ waiter }) => waiter), queueLength },
+      ];
     });
   }
 
   /** Releases the lease with this fencing token. If somebody else has got the lock in the meantime, that lease stays. */
-  async release(name: string, fencingToken: number, asked: Asked): Promise<{ outcome: ForceReleaseOutcome }> {
-    const { holdfast, client, prefix, history, by } = this.place;
+  async release(
+    name: string,
+    fencingToken: number,
+    request: HttpRequest,
+  ): Promise<{ outcome: ForceReleaseOutcome }> {
+    const { holdfast, client, prefix, history, by } = this.context;
     const { kind, holders } = await this.inspect(name);
     const held = {
       lock: holdfast.lock(name),
@@ -107,19 +113,19 @@ export class Details {
     if (released) history.forced(name, fencingToken);
     const one = holders.find((holder) => holder.fencingToken === fencingToken)?.holder;
     const holder = one === undefined ? '' : `${one.host ?? one.clientId}/${one.pid ?? '?'}`;
-    const told = {
+    const entry = {
       name,
       outcome,
       holder,
       token: String(fencingToken),
-      by: `${by(asked)}, by the page of ${hostname()}`,
+      by: `${by(request)}, by the page of ${hostname()}`,
     };
-    await appendAuditLog(client, prefix, told);
+    await appendAuditLog(client, prefix, entry);
     return { outcome };
   }
 
   private async inspect(name: string): Promise<Omit<Detail, 'history' | 'trace' | 'holdTimes'>> {
-    const { holdfast } = this.place;
+    const { holdfast } = this.context;
     try {
       const { holder, state, queue, queueLength, waits, foreign, ...lease } = await holdfast.inspect(name);
       const holders = holder === undefined ? [] : [{ holder, ...lease }];
@@ -129,11 +135,20 @@ export class Details {
       const { found } = error as { found?: unknown };
       if (found === 'semaphore') {
         const { limit, held, leases, queue, queueLength, waits } = await holdfast.semaphore(name).inspect();
-        return { name, kind: found, limit, held, holders: leases.slice(0, MANY), queue, queueLength, waits };
+        return {
+          name,
+          kind: found,
+          limit,
+          held,
+          holders: leases.slice(0, MAX_HOLDERS),
+          queue,
+          queueLength,
+          waits,
+        };
       }
       if (found !== 'read-write lock') throw error;
       const { leases, queue, queueLength } = await holdfast.readWrite(name).inspect();
-      const holders = leases.slice(0, MANY);
+      const holders = leases.slice(0, MAX_HOLDERS);
       return { name, kind: found, held: leases.length, holders, queue, queueLength, waits: [] };
     }
   }

@@ -1,12 +1,12 @@
-/** The history of each lock since the page was started: who held it from when to when, and how each hold ended. */
+/** The history of each lock since the dashboard was started: who held it from when to when, and how each hold ended. */
 
-export interface Stretch {
+export interface Interval {
   /** By the server's clock, in ms since the epoch. For a lock it is exact, since its fencing token contains the time of the grant. */
   readonly from: number;
   /** `undefined` = until now. */
   to?: number;
   /**
-   * The holder of a lock. `''` for semaphores and read-write locks, which may have several holders; they have a stretch for each number of
+   * The holder of a lock. `''` for semaphores and read-write locks, which may have several holders; they have an interval for each number of
    * them.
    */
   readonly clientId: string;
@@ -19,12 +19,12 @@ export interface Stretch {
   silent?: true;
   /**
    * `lost`: the holder had missed a renewal, and then the lock was free or held by somebody else. `forced`: released by the button of this
-   * page.
+   * dashboard.
    */
   end?: 'released' | 'lost' | 'forced';
 }
 
-const MAX_STRETCHES = 100;
+const MAX_INTERVALS = 100;
 const MAX_NAMES = 20_000;
 
 export interface Now {
@@ -37,9 +37,9 @@ export interface Now {
 }
 
 export class History {
-  private readonly names = new Map<string, Stretch[]>();
+  private readonly names = new Map<string, Interval[]>();
 
-  of(name: string): readonly Stretch[] {
+  of(name: string): readonly Interval[] {
     return this.names.get(name) ?? [];
   }
 
@@ -59,10 +59,10 @@ export class History {
     }
     const { clientId, fencingToken, held, waiting, silent } = now;
     const from = Math.min(nowMs, grantedMs(now) ?? nowMs);
-    const stretch: Stretch = { from, clientId, fencingToken, held, waiting, ...(silent && { silent }) };
+    const interval: Interval = { from, clientId, fencingToken, held, waiting, ...(silent && { silent }) };
     const all = known ?? [];
-    all.push(stretch);
-    if (all.length > MAX_STRETCHES) all.shift();
+    all.push(interval);
+    if (all.length > MAX_INTERVALS) all.shift();
     // Move the name to the end of the map, so that the oldest change is the first entry.
     this.names.delete(name);
     this.names.set(name, all);
@@ -81,8 +81,8 @@ function grantedMs(now: Now | undefined): number | undefined {
   return now === undefined || now.fencingToken === 0 ? undefined : now.fencingToken / 1000;
 }
 
-/** Ends a stretch. If there is a next holder, the time of its grant is when the last one ended. */
-function end(last: Stretch, now: Now | undefined, nowMs: number): void {
+/** Ends an interval. If there is a next holder, the time of its grant is when the last one ended. */
+function end(last: Interval, now: Now | undefined, nowMs: number): void {
   const next = grantedMs(now) ?? nowMs;
   last.to = Math.max(last.from, Math.min(next, nowMs));
   last.end ??= last.silent ? 'lost' : 'released';

@@ -7,11 +7,11 @@ import { readSummary, summaryKey } from '../../admin/hold-summaries.ts';
 import type { Client } from '../../clients/client.ts';
 import { adviceFrom, type HoldAdvice } from '../../hold-times/advice.ts';
 
-const KEPT_MS = 60_000;
-const MOST = 100;
+const CACHE_MS = 60_000;
+const MAX_PROCESSES = 100;
 
 export class HoldTimesReader {
-  private readonly told = new Map<string, { readonly text: unknown; readonly readAt: number }>();
+  private readonly cache = new Map<string, { readonly text: unknown; readonly readAt: number }>();
 
   constructor(
     private readonly client: Client,
@@ -19,18 +19,18 @@ export class HoldTimesReader {
   ) {}
 
   async about(name: string, clientIds: Iterable<string>): Promise<HoldAdvice | undefined> {
-    const ids = [...new Set(clientIds)].filter((id) => id !== '').slice(0, MOST);
+    const ids = [...new Set(clientIds)].filter((id) => id !== '').slice(0, MAX_PROCESSES);
     const [advice] = adviceFrom(await Promise.all(ids.map((id) => this.of(id))), name);
     return advice;
   }
 
   private async of(clientId: string): Promise<unknown> {
     const now = performance.now();
-    const known = this.told.get(clientId);
-    if (known !== undefined && now - known.readAt < KEPT_MS) return known.text;
+    const known = this.cache.get(clientId);
+    if (known !== undefined && now - known.readAt < CACHE_MS) return known.text;
     const text = await readSummary(this.client, summaryKey(clientId, this.prefix));
-    for (const [id, { readAt }] of this.told) if (now - readAt > KEPT_MS) this.told.delete(id);
-    this.told.set(clientId, { text, readAt: now });
+    for (const [id, { readAt }] of this.cache) if (now - readAt > CACHE_MS) this.cache.delete(id);
+    this.cache.set(clientId, { text, readAt: now });
     return text;
   }
 }

@@ -1,33 +1,33 @@
 /** Connects `respond` to the two interfaces of HTTP servers: that of `node:http`, and `Request` and `Response`. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Asked } from './access.ts';
-import type { Answer } from './respond.ts';
+import type { HttpRequest } from './access.ts';
+import type { HttpResponse } from './respond.ts';
 
-/** A connection that has so many unread bytes is closed. The page connects again. */
-const MAX_BEHIND = 32 * 1024 * 1024;
+/** A connection that has this many unread bytes is closed. The dashboard connects again. */
+const MAX_BUFFERED_BYTES = 32 * 1024 * 1024;
 
-export function askedByNode({ method = 'GET', url = '/', headers }: IncomingMessage): Asked {
+export function fromNode({ method = 'GET', url = '/', headers }: IncomingMessage): HttpRequest {
   const header = (name: string) => {
     const value = headers[name];
     return Array.isArray(value) ? value[0] : value;
   };
-  return asked(method, url, header);
+  return parseRequest(method, url, header);
 }
 
-export function askedByFetch({ method, url, headers }: Request): Asked {
+export function fromFetch({ method, url, headers }: Request): HttpRequest {
   const { host, pathname, search } = new URL(url);
   // Some frameworks do not pass the Host header on.
   const header = (name: string) => headers.get(name) ?? (name === 'host' ? host : undefined);
-  return asked(method, pathname + search, header);
+  return parseRequest(method, pathname + search, header);
 }
 
-function asked(method: string, url: string, header: Asked['header']): Asked {
+function parseRequest(method: string, url: string, header: HttpRequest['header']): HttpRequest {
   const [path = '', ...query] = url.split('?');
   return { method, path, query: new URLSearchParams(query.join('?')), header };
 }
 
 export function toNode(
-  { status, headers, body }: Answer,
+  { status, headers, body }: HttpResponse,
   request: IncomingMessage,
   response: ServerResponse,
 ): void {
@@ -38,14 +38,14 @@ export function toNode(
   }
   response.flushHeaders();
   const end = body((text) => {
-    if (response.writableLength > MAX_BEHIND) response.destroy();
+    if (response.writableLength > MAX_BUFFERED_BYTES) response.destroy();
     else response.write(text);
   });
   response.on('close', end);
   response.on('error', () => {});
 }
 
-export function toFetch({ status, headers, body }: Answer, request: Request): Response {
+export function toFetch({ status, headers, body }: HttpResponse, request: Request): Response {
   if (typeof body === 'string')
     return new Response(request.method === 'HEAD' ? null : body, { status, headers });
   let end = () => {};

@@ -1,2 +1,2 @@
-/** The entry `holdfast/ui`: a page that shows who holds which lock. Mount it in your own program, behind its login. */
+/** The entry `holdfast/ui`: a dashboard that shows who holds which lock. Mount it in your own program, behind its login. */
 export { Dashboard, type DashboardOptions, dashboard } from './dashboard.ts';

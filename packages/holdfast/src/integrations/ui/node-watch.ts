@@ -1,46 +1,46 @@
 /**
- * Follows all locks of one server with as little work for it as possible. Each look does three things: it compares the values of known
- * locks, a thousand for each MGET; it continues SCAN where the last look has stopped; and a script reads the details of locks that are new,
+ * Watches all locks of one server with as little work for it as possible. Each poll does three things: it compares the values of known
+ * locks, a thousand for each MGET; it continues SCAN where the last poll has stopped; and a script reads the details of locks that are new,
  * have changed, have waiters, or have their turn for a check.
  */
 
 import { isHelperKey, isQueueKey, type Kind, keyPattern, nameOfKey } from '../../admin/keyspace.ts';
 import type { Client } from '../../clients/client.ts';
 import { type KeyRules, lockKeys, readWriteKeys, semaphoreKeys } from '../../protocol/keys.ts';
-import { askAbout, type LockSummary } from './questions.ts';
+import { type LockSummary, readSnapshot } from './snapshot.ts';
 
-export interface Seen extends LockSummary {
+export interface WatchedLock extends LockSummary {
   readonly name: string;
   readonly waiting: number;
 }
 
 export interface WatchBounds {
   readonly prefix: string;
-  /** No more locks than this are followed. */
+  /** No more locks than this are watched. */
   readonly maxLocks: number;
 }
 
 const SCAN_COUNT = 1_000;
 /**
- * How many SCAN calls one look makes: until all keys have been seen once; after that; and if the server has more other keys than `others`
+ * How many SCAN calls one poll makes: until all keys have been seen once; after that; and if the server has more other keys than `others`
  * can remember, since those are read again each time.
  */
 const FIRST_SCANS = 20;
 const SCANS = 8;
 const FEW_SCANS = 2;
 const MAX_OTHERS = 200_000;
-/** How many unchanged locks each look checks in turn, to see whether they are renewed. */
-const CLOSER = 300;
-const AT_ONCE = 1_000;
+/** How many unchanged locks each poll checks in turn, to see whether they are renewed. */
+const CHECKS_PER_POLL = 300;
+const BATCH_SIZE = 1_000;
 
 const KEYS_OF = { lock: lockKeys, semaphore: semaphoreKeys, 'read-write lock': readWriteKeys } as const;
 
 export class NodeWatch {
-  readonly seen = new Map<string, Seen>();
+  readonly seen = new Map<string, WatchedLock>();
   nowMs = 0;
   /** True once SCAN has returned all keys. */
   complete = false;
-  /** True if the server has more locks than are followed. */
+  /** True if the server has more locks than are watched. */
   cut = false;
   private readonly queues = new Map<string, number>();
   private readonly others = new Set<string>();
@@ -56,13 +56,13 @@ export class NodeWatch {
     this.rules = { prefix: bounds.prefix, clientPrefix: node.keyPrefix };
   }
 
-  async look(): Promise<void> {
-    const close = new Set([...(await this.changed()), ...(await this.found()), ...this.due()]);
-    const { nowMs, locks, queues } = await askAbout(this.node, this.cluster, [...close]);
+  async poll(): Promise<void> {
+    const toRead = new Set([...(await this.changed()), ...(await this.found()), ...this.due()]);
+    const { nowMs, locks, queues } = await readSnapshot(this.node, this.cluster, [...toRead]);
     this.nowMs = nowMs || this.nowMs;
-    for (const key of close) if (this.isQueue(key)) this.queues.delete(key);
+    for (const key of toRead) if (this.isQueue(key)) this.queues.delete(key);
     for (const [key, waiting] of queues) this.queues.set(key, waiting);
-    for (const key of close) {
+    for (const key of toRead) {
       const held = locks.get(key);
       if (held !== undefined) this.keep(key, held);
       else if (!this.seen.delete(key) && !this.isQueue(key) && this.others.size < MAX_OTHERS)
@@ -88,8 +88,8 @@ export class NodeWatch {
     if (this.cluster) return [];
     const locks = [...this.seen].filter(([, { kind }]) => kind === 'lock');
     const changed: string[] = [];
-    for (let from = 0; from < locks.length; from += AT_ONCE) {
-      const part = locks.slice(from, from + AT_ONCE);
+    for (let from = 0; from < locks.length; from += BATCH_SIZE) {
+      const part = locks.slice(from, from + BATCH_SIZE);
       const values = (await this.node.send({ name: 'MGET', keys: part.map(([key]) => key) })) as unknown[];
       for (const [i, [key, { fencingToken }]] of part.entries())
         if (!String(values[i] ?? '').endsWith(`:${fencingToken}`)) changed.push(key);
@@ -97,7 +97,7 @@ export class NodeWatch {
     return changed;
   }
 
-  /** New keys among those that SCAN returns in this look. */
+  /** New keys among those that SCAN returns in this poll. */
   private async found(): Promise<string[]> {
     const { prefix, clientPrefix } = this.rules;
     const front = clientPrefix + prefix;
@@ -127,9 +127,11 @@ export class NodeWatch {
   /** The queues, semaphores, read-write locks and locks with waiters, and some of the other locks in turn. */
   private due(): string[] {
     const all = [...this.seen];
-    const inTurn = all.slice(this.turn, this.turn + CLOSER);
-    this.turn = this.turn + CLOSER >= all.length ? 0 : this.turn + CLOSER;
-    const special = all.filter(([, { kind, waiting }]) => kind !== 'lock' || waiting > 0).slice(0, CLOSER);
+    const inTurn = all.slice(this.turn, this.turn + CHECKS_PER_POLL);
+    this.turn = this.turn + CHECKS_PER_POLL >= all.length ? 0 : this.turn + CHECKS_PER_POLL;
+    const special = all
+      .filter(([, { kind, waiting }]) => kind !== 'lock' || waiting > 0)
+      .slice(0, CHECKS_PER_POLL);
     return [...[...inTurn, ...special].map(([key]) => key), ...this.queues.keys()];
   }
 

@@ -1,4 +1,4 @@
-/** The servers to follow: a single one, or each master of a Cluster. */
+/** The servers to watch: a single one, or each master of a Cluster. */
 
 import type { Client } from '../../clients/client.ts';
 import { fromIoredis, type IoredisLike } from '../../clients/ioredis.ts';
@@ -13,7 +13,7 @@ interface Cluster {
   nodeClient?(node: unknown): NodeRedisLike | Promise<NodeRedisLike>;
 }
 
-/** Called before each look, since the masters of a Cluster may change. The caller has to detach the clients. */
+/** Called before each poll, since the masters of a Cluster may change. The caller has to detach the clients. */
 export async function nodesOf(client: unknown): Promise<readonly Client[]> {
   const { nodes, masters, nodeClient } = client as Cluster;
   if (nodes !== undefined)

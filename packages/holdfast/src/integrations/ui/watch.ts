@@ -1,14 +1,14 @@
-/** Follows all locks while the page is open anywhere, and sends the changes to every open page. */
+/** Watches all locks while the dashboard is open anywhere, and sends the changes to every viewer. */
 
 import type { Client } from '../../clients/client.ts';
 import type { ProcessCard } from '../../session/process-info.ts';
 import { History } from './history.ts';
-import { NodeWatch, type Seen, type WatchBounds } from './node-watch.ts';
+import { NodeWatch, type WatchBounds, type WatchedLock } from './node-watch.ts';
 import { nodesOf } from './nodes.ts';
-import { People } from './people.ts';
+import { ProcessCache } from './process-cache.ts';
 
-/** A row of the page's table. Times are by the server's clock, in ms since the epoch. */
-export interface Row extends Omit<Seen, 'endsMs' | 'ttlMs'> {
+/** A row of the dashboard's table. Times are by the server's clock, in ms since the epoch. */
+export interface Row extends Omit<WatchedLock, 'endsMs' | 'ttlMs'> {
   /** Set only if the lease is not renewed, or its holder has missed a renewal. */
   readonly endsMs?: number;
   readonly silent?: true;
@@ -37,17 +37,17 @@ export interface Change {
 
 /** How late a renewal may be before it counts as missed. */
 const LATE_MS = 1_000;
-/** The pause between two looks: a second, and more for each lock, so that it takes at most a hundredth of the server's time. */
+/** The pause between two polls: a second, and more for each lock, so that it takes at most a hundredth of the server's time. */
 const PAUSE_MS = 1_000;
 const PAUSE_FOR_EACH_MS = 0.2;
 /** How long it goes on after the last page was closed, so that a page that is loaded again still has its history. */
-const AFTER_MS = 60_000;
+const LINGER_MS = 60_000;
 const MAX_LOST = 100;
 
 export class Watch {
   readonly history = new History();
   readonly startedAt = Date.now();
-  readonly people: People;
+  readonly processes: ProcessCache;
   private rows = new Map<string, Row>();
   private nodes: readonly { readonly node: Client; readonly watch: NodeWatch }[] = [];
   private readonly viewers = new Set<(change: Change) => void>();
@@ -62,8 +62,8 @@ export class Watch {
     everyMs: PAUSE_MS,
   };
   private timer: NodeJS.Timeout | undefined;
-  private looking = false;
-  private lookedAt = 0;
+  private polling = false;
+  private viewedAt = 0;
   private closed = false;
 
   constructor(
@@ -71,27 +71,33 @@ export class Watch {
     private readonly client: Client,
     private readonly bounds: WatchBounds & { readonly always: boolean },
   ) {
-    this.people = new People(client, bounds.prefix);
+    this.processes = new ProcessCache(client, bounds.prefix);
     if (bounds.always) this.next(0);
   }
 
   /** Calls `viewer` with the whole current state, and then with each change. Returns a function that ends this. */
   view(viewer: (change: Change) => void): () => void {
     this.viewers.add(viewer);
-    this.lookedAt = performance.now();
-    viewer({ ...this.last, all: true, rows: [...this.rows.values()], gone: [], people: this.people.all() });
-    if (this.timer === undefined && !this.looking) this.next(0);
+    this.viewedAt = performance.now();
+    viewer({
+      ...this.last,
+      all: true,
+      rows: [...this.rows.values()],
+      gone: [],
+      people: this.processes.all(),
+    });
+    if (this.timer === undefined && !this.polling) this.next(0);
     return () => {
       this.viewers.delete(viewer);
-      this.lookedAt = performance.now();
+      this.viewedAt = performance.now();
     };
   }
 
   /** The names of locks that have waiters, those with the most waiters first. */
-  wanted(most: number): string[] {
+  mostContended(limit: number): string[] {
     const waited = [...this.rows.values()].filter(({ waiting }) => waiting > 0);
     waited.sort((a, b) => b.waiting - a.waiting || (a.name < b.name ? -1 : 1));
-    return waited.slice(0, most).map(({ name }) => name);
+    return waited.slice(0, limit).map(({ name }) => name);
   }
 
   close(): void {
@@ -102,12 +108,12 @@ export class Watch {
   }
 
   private next(ms: number): void {
-    this.timer = setTimeout(() => void this.look(), ms);
+    this.timer = setTimeout(() => void this.poll(), ms);
     this.timer.unref();
   }
 
-  private async look(): Promise<void> {
-    this.looking = true;
+  private async poll(): Promise<void> {
+    this.polling = true;
     this.timer = undefined;
     const change = await this.changes().catch((error: Error) => ({
       ...this.last,
@@ -116,18 +122,18 @@ export class Watch {
       people: [],
       problem: error.message,
     }));
-    this.looking = false;
+    this.polling = false;
     if (this.closed) return;
     this.last = change;
     for (const viewer of this.viewers) viewer(change);
-    const isWanted =
-      this.bounds.always || this.viewers.size > 0 || performance.now() - this.lookedAt < AFTER_MS;
-    if (isWanted) this.next(change.complete ? change.everyMs : PAUSE_MS);
+    const keepPolling =
+      this.bounds.always || this.viewers.size > 0 || performance.now() - this.viewedAt < LINGER_MS;
+    if (keepPolling) this.next(change.complete ? change.everyMs : PAUSE_MS);
   }
 
   private async changes(): Promise<Change> {
-    await this.meetNodes();
-    await Promise.all(this.nodes.map(({ watch }) => watch.look()));
+    await this.refreshNodes();
+    await Promise.all(this.nodes.map(({ watch }) => watch.poll()));
     const nowMs = Math.max(...this.nodes.map(({ watch }) => watch.nowMs)) || Date.now();
     const rows = new Map<string, Row>();
     for (const { watch } of this.nodes)
@@ -144,7 +150,7 @@ export class Watch {
       rows: changed,
       lost: lost.slice(0, MAX_LOST),
       gone,
-      people: await this.people.meet([...rows.values()].map(({ clientId }) => clientId)),
+      people: await this.processes.refresh([...rows.values()].map(({ clientId }) => clientId)),
       complete: this.nodes.every(({ watch }) => watch.complete),
       cut: this.nodes.some(({ watch }) => watch.cut),
       everyMs: PAUSE_MS + rows.size * PAUSE_FOR_EACH_MS,
@@ -160,12 +166,12 @@ export class Watch {
   }
 
   /** Finds the masters of a Cluster again, since they may change. */
-  private async meetNodes(): Promise<void> {
+  private async refreshNodes(): Promise<void> {
     if (this.nodes.length > 0 && !this.client.cluster) return;
     const nodes = await nodesOf(this.raw);
     const same =
       nodes.length === this.nodes.length &&
-      nodes.every((node, i) => place(node) === place(this.nodes[i]?.node));
+      nodes.every((node, i) => address(node) === address(this.nodes[i]?.node));
     const dropped = same ? nodes : this.nodes.map(({ node }) => node);
     for (const node of dropped) node.detach();
     if (same) return;
@@ -176,11 +182,11 @@ export class Watch {
   }
 }
 
-function place(node: Client | undefined): string {
+function address(node: Client | undefined): string {
   return `${node?.endpoint?.host}:${node?.endpoint?.port}`;
 }
 
-function rowOf({ endsMs, ttlMs, ...one }: Seen, nowMs: number): Row {
+function rowOf({ endsMs, ttlMs, ...one }: WatchedLock, nowMs: number): Row {
   const { held, fencingToken } = one;
   if (held === 0) return one;
   const heldForMs = nowMs - fencingToken / 1000;
@@ -190,7 +196,7 @@ function rowOf({ endsMs, ttlMs, ...one }: Seen, nowMs: number): Row {
   return { ...one, endsMs: Math.round(endsMs), ...(silent ? { silent: true as const } : {}) };
 }
 
-/** Whether two rows look the same on the page. `endsMs` may vary slightly with the clocks. */
+/** Whether two rows look the same on the dashboard. `endsMs` may vary slightly with the clocks. */
 function isSame(a: Row, b: Row | undefined): boolean {
   return (
     b !== undefined &&

@@ -2,9 +2,9 @@
 import { pause } from '../util/deadline.ts';
 
 /** Node's timers cannot wait for longer. */
-const FOR_EVER_MS = 2 ** 31 - 1;
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
-export interface Patience {
+export interface RetryPolicy {
   /** Whether to wait in the queue; `false` polls. */
   readonly queue: boolean;
   /** How long to wait in the queue. */
@@ -14,21 +14,21 @@ export interface Patience {
 }
 
 /** @param take acquires the lock, and may wait in the queue for `waitMs` */
-export async function acquirePatiently<T>(
+export async function acquireWithRetries<T>(
   take: (waitMs: number) => Promise<T>,
-  patience: Patience,
+  policy: RetryPolicy,
   signal?: AbortSignal,
 ): Promise<T> {
-  const endsAt = performance.now() + patience.waitMs;
-  let waitMs = patience.queue ? patience.waitMs : 0;
+  const endsAt = performance.now() + policy.waitMs;
+  let waitMs = policy.queue ? policy.waitMs : 0;
   for (let tries = 1; ; tries++) {
     try {
-      return await take(Math.min(FOR_EVER_MS, Math.ceil(waitMs)));
+      return await take(Math.min(MAX_TIMEOUT_MS, Math.ceil(waitMs)));
     } catch (error) {
-      const pauseMs = patience.pauseMs(tries, error);
+      const pauseMs = policy.pauseMs(tries, error);
       if (pauseMs === undefined) throw error;
       await pause(pauseMs, signal);
-      if (patience.queue) waitMs = Math.max(0, endsAt - performance.now());
+      if (policy.queue) waitMs = Math.max(0, endsAt - performance.now());
     }
   }
 }

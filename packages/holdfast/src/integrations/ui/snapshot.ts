@@ -18,7 +18,7 @@ export interface LockSummary extends PublicHolder {
   readonly endsMs: number;
 }
 
-export interface Told {
+export interface Snapshot {
   /** The server's clock, in ms since the epoch. */
   readonly nowMs: number;
   readonly locks: ReadonlyMap<string, LockSummary>;
@@ -30,10 +30,11 @@ export interface Told {
  * How many keys one call of the script reads. That takes a fraction of a millisecond. In a Cluster it is one key, since all keys of a call
  * must have the same slot.
  */
-const AT_ONCE = 200;
+const BATCH_SIZE = 200;
 
 /*
- * KEYS     main keys, and keys of queues Returns  {nowUs, {index, kind, holder, token, endsUs, held, limit, …}}, all strings; kind: l(ock),
+ * KEYS     main keys, and keys of queues
+ * Returns  {nowUs, {index, kind, holder, token, endsUs, held, limit, …}}, all strings; kind: l(ock),
  * s(emaphore), r(ead-write lock), q(ueue of `held` waiters)
  */
 const SCRIPT = [
@@ -65,16 +66,20 @@ const SCRIPT = [
 const FIELDS = 7;
 const KINDS: Readonly<Record<string, Kind>> = { l: 'lock', s: 'semaphore', r: 'read-write lock' };
 
-export async function askAbout(node: Client, cluster: boolean, keys: readonly string[]): Promise<Told> {
+export async function readSnapshot(
+  node: Client,
+  cluster: boolean,
+  keys: readonly string[],
+): Promise<Snapshot> {
   const locks = new Map<string, LockSummary>();
   const queues = new Map<string, number>();
   let nowMs = 0;
-  const size = cluster ? 1 : AT_ONCE;
-  const asked: Promise<void>[] = [];
+  const size = cluster ? 1 : BATCH_SIZE;
+  const requests: Promise<void>[] = [];
   for (let from = 0; from < keys.length; from += size) {
     const part = keys.slice(from, from + size);
     const head = [SCRIPT, String(part.length)];
-    const told = node.send({ name: 'EVAL', head, keys: part }).then((reply) => {
+    const request = node.send({ name: 'EVAL', head, keys: part }).then((reply) => {
       const [nowUs, rows] = reply as [unknown, readonly unknown[]];
       nowMs = Math.max(nowMs, Number(nowUs) / 1000);
       for (let at = 0; at < rows.length; at += FIELDS) {
@@ -85,9 +90,9 @@ export async function askAbout(node: Client, cluster: boolean, keys: readonly st
         else locks.set(key, summaryFrom(kind, rest));
       }
     });
-    asked.push(told);
+    requests.push(request);
   }
-  await Promise.all(asked);
+  await Promise.all(requests);
   return { nowMs, locks, queues };
 }
 
