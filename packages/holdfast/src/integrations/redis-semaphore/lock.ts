@@ -1,24 +1,33 @@
 /** The base class of all mutexes and semaphores. */
+import { randomUUID } from 'node:crypto';
+import { argumentError } from '../../errors.ts';
 import { Lease } from '../../lease/lease.ts';
 import { acquireWithRetries } from '../retry.ts';
 import { LostLockError, TimeoutError } from './errors.ts';
-import {
-  type AcquireOptions,
-  checkIdentifiers,
-  defaultTimeoutOptions,
-  identifierOf,
-  isRetryable,
-  retryPolicyOf,
-} from './options.ts';
+import { defaultTimeoutOptions, isRetryable, retryPolicyOf, type TimeoutOptions } from './options.ts';
 
 export type LockLostCallback = (this: Lock, error: LostLockError) => void;
 
-export interface LockOptions extends AcquireOptions {
+export interface LockOptions extends TimeoutOptions {
+  /** A secret name for what is acquired, with which another process can take it over. Default: a random one. */
+  identifier?: string;
+  /** With `identifier`: takes over what was acquired under it, instead of acquiring. */
+  acquiredExternally?: true;
+  /** Short for `identifier` and `acquiredExternally: true`. */
+  externallyAcquiredIdentifier?: string;
+  /** Appended to the random identifier. */
+  identifierSuffix?: string;
   /**
    * Called if the lock is lost: a renewal found it gone, or no renewal succeeded in time. Default: the error becomes an unhandled
    * rejection.
    */
   onLockLost?: LockLostCallback;
+  /**
+   * `false` tries again after each `retryInterval`, as redis-semaphore does, instead of waiting in Holdfast's queue. Use it while processes
+   * with the original library use the same mutex: Holdfast hands a mutex from one waiter to the next, so it would never be free for them.
+   * Default true.
+   */
+  queue?: boolean;
 }
 
 /** The lease options that follow from the user's options. */
@@ -135,4 +144,22 @@ export abstract class Lock {
     if (onLockLost === undefined) throw error;
     onLockLost.call(this, error);
   }
+}
+
+/** @throws TypeError for options that contradict each other */
+function checkIdentifiers(options: LockOptions): void {
+  const { identifier, acquiredExternally, externallyAcquiredIdentifier } = options;
+  if (identifier !== undefined && (typeof identifier !== 'string' || identifier === ''))
+    throw argumentError(`identifier: expected a string that is not empty, got ${JSON.stringify(identifier)}`);
+  if (externallyAcquiredIdentifier ? identifier || acquiredExternally : acquiredExternally && !identifier)
+    throw argumentError(
+      'acquiredExternally: expected it together with `identifier`, and without `externallyAcquiredIdentifier`',
+    );
+}
+
+/** The identifier that the user has set, or a random one. */
+function identifierOf(options: LockOptions): string {
+  const { identifier, externallyAcquiredIdentifier, identifierSuffix } = options;
+  const random = () => [randomUUID(), identifierSuffix].filter(Boolean).join('-');
+  return identifier ?? externallyAcquiredIdentifier ?? random();
 }
