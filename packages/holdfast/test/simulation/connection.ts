@@ -1,11 +1,5 @@
 /** A connection of one process to the model of a server, with a network between them: slow, silent and broken by turns. */
-import {
-  type Client,
-  type Command,
-  type Subscriber,
-  type SubscriberEvents,
-  wireArguments,
-} from '../../src/clients/client.ts';
+import type { Client, Command, Subscriber, SubscriberEvents } from '../../src/index.ts';
 import { scripts } from '../../src/lua/generated-all.ts';
 import type { ModelServer, Reply } from './server/model-server.ts';
 import type { Owner, VirtualTime } from './virtual-time.ts';
@@ -139,9 +133,9 @@ export class Connection implements Client {
   }
 
   private write(sent: Sent): void {
-    const { name } = sent.command;
+    const { name, head = [], keys, tail = [] } = sent.command;
     this.line.toServer(() => {
-      const args = wireArguments(sent.command);
+      const args = [...head, ...keys, ...tail];
       const answer = this.answer(name, args);
       this.network.log(() => `${told(name, args)} -> ${'error' in answer ? answer.error : answer.reply}`);
       this.line.toClient(() =>

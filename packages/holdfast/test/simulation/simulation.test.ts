@@ -5,7 +5,7 @@
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { scripts } from '../../src/lua/generated-all.ts';
 import { extendedUnless } from '../suites/tiers.ts';
-import { CONTESTS, type Kind } from './contest.ts';
+import { CONTESTS, type Contest, type Kind } from './contest.ts';
 import { type Library, simulate } from './world.ts';
 
 // The library takes the real one, whatever is in its place; here that is the virtual one.
@@ -15,6 +15,10 @@ const PROCESSES = 3;
 const { HOLDFAST_SEED, HOLDFAST_SEEDS } = process.env;
 const SEEDS = HOLDFAST_SEEDS === undefined ? undefined : Number(HOLDFAST_SEEDS);
 const CONTROL_SEEDS = 30;
+const SHORT_START = 'started on a lease of';
+const LATE_DEADLINE = "later than the server's";
+/** These have their own controls, and must not stand in for the other checks. */
+const EXPIRY = new RegExp(`${SHORT_START}|${LATE_DEADLINE}`);
 
 const libraries: Library[] = [];
 beforeAll(async () => {
@@ -43,17 +47,50 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
     });
 
     test.skipIf(HOLDFAST_SEED !== undefined)('with a wrong script does not', async () => {
-      const [script, right, wrong] = CONTESTS[kind].control;
-      expect(scripts[script].body, `the text to replace in ${script}`).toContain(right);
-      let replaced = false;
-      const edit = (body: string) => {
-        replaced ||= body.includes(right);
-        return body.replaceAll(right, wrong);
-      };
-      const found: string[] = [];
-      for (let seed = 1; seed <= CONTROL_SEEDS && found.length === 0; seed++)
-        found.push(...(await simulate(seed, kind, libraries, edit)).violations);
-      expect(replaced, 'a wrong script ran').toBe(true);
-      expect(found).not.toEqual([]);
+      expect(await violationsWith(kind, CONTESTS[kind].control, (text) => !EXPIRY.test(text))).not.toEqual(
+        [],
+      );
     });
   });
+
+describe.skipIf(HOLDFAST_SEED !== undefined)('the check of expiries finds', () => {
+  const EXTENDS = "math.max(ARGV[2], redis.call('pttl', KEYS[1]))";
+
+  test('a confirmation that does not extend its offer', async () => {
+    const control = ['acquire', EXTENDS, "redis.call('pttl', KEYS[1])"] as const;
+    expect(await violationsWith('lock', control, (text) => text.includes(SHORT_START))).not.toEqual([]);
+  });
+
+  test('a reservation of tokens that shortens the lease', async () => {
+    const control = ['turnsRenew', EXTENDS, 'ARGV[2]'] as const;
+    expect(
+      await violationsWith('lock with local turns', control, (text) => text.includes(LATE_DEADLINE)),
+    ).not.toEqual([]);
+  });
+
+  test('a renewal that is 5 % too short', async () => {
+    const control = ['semaphoreRenew', 'nowUs + ARGV[4] * 1000', 'nowUs + ARGV[4] * 950'] as const;
+    expect(await violationsWith('semaphore', control, (text) => text.includes(LATE_DEADLINE))).not.toEqual(
+      [],
+    );
+  });
+});
+
+/** Runs with a wrong script until there is a violation that `counts`. */
+async function violationsWith(
+  kind: Kind,
+  [script, right, wrong]: Contest['control'],
+  counts: (violation: string) => boolean,
+): Promise<string[]> {
+  expect(scripts[script].body, `the text to replace in ${script}`).toContain(right);
+  let replaced = false;
+  const edit = (body: string) => {
+    replaced ||= body.includes(right);
+    return body.replaceAll(right, wrong);
+  };
+  const found: string[] = [];
+  for (let seed = 1; seed <= CONTROL_SEEDS && found.length === 0; seed++)
+    found.push(...(await simulate(seed, kind, libraries, edit)).violations.filter(counts));
+  expect(replaced, 'a wrong script ran').toBe(true);
+  return found;
+}

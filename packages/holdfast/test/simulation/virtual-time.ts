@@ -46,8 +46,10 @@ export class VirtualTime {
   }
 
   /** Until `isOver`, or nothing is left to come. */
-  async run(isOver: () => boolean): Promise<void> {
-    for (let due = this.dues.pop(); due !== undefined && !isOver(); due = this.dues.pop()) {
+  async run(isOver: () => boolean, afterStep?: () => void): Promise<void> {
+    while (!isOver()) {
+      const due = this.dues.pop();
+      if (due === undefined) return;
       const { owner } = due;
       if (due.isOff) continue;
       if (owner?.isDead) {
@@ -64,6 +66,7 @@ export class VirtualTime {
       else this.as(owner, due.run);
       // All microtasks and ticks that follow from it.
       await new Promise((resolve) => real.setImmediate(resolve));
+      afterStep?.();
     }
   }
 

@@ -1,10 +1,11 @@
 /** One run: some processes contend for one name, their network and they themselves are broken, and everybody is checked at every grant. */
 
-import type { Holdfast as HoldfastClass } from '../../src/index.ts';
-import { crypto } from '../../src/util/crypto.ts';
+import crypto from 'node:crypto';
+import type { Holdfast as HoldfastClass, Lease } from '../../src/index.ts';
 import { Believed, type Hold } from './believed.ts';
 import { Connection } from './connection.ts';
 import { type AnyLease, CONTESTS, type Contest, type Kind, type Stage, type Way } from './contest.ts';
+import { ExpiryCheck } from './expiry-check.ts';
 import { seeded } from './random.ts';
 import { ModelServer } from './server/model-server.ts';
 import { type Owner, VirtualTime } from './virtual-time.ts';
@@ -20,6 +21,8 @@ const IDLE_MS = 1_100;
 const CALM_IDLE_MS = 150;
 /** Whoever still waits then never gets it. */
 const STUCK_MS = 60_000;
+/** How long an offer lasts. */
+const OFFER_MS = 1_500;
 
 export interface Run {
   readonly grants: number;
@@ -43,12 +46,12 @@ export async function simulate(
 ): Promise<Run> {
   const random = seeded(seed);
   const time = new VirtualTime();
-  const real = { random: Math.random, fill: crypto().randomFillSync };
+  const real = { random: Math.random, fill: crypto.randomFillSync };
   const uninstall = time.install();
   Math.random = random;
   // Drawn apart: each copy of the library has a pool that outlives a run.
   const noise = seeded(~seed);
-  crypto().randomFillSync = ((bytes: Buffer) => {
+  crypto.randomFillSync = ((bytes: Buffer) => {
     for (let i = 0; i < bytes.length; i++) bytes[i] = noise() * 256;
     return bytes;
   }) as typeof real.fill;
@@ -56,7 +59,7 @@ export async function simulate(
     return await new World(CONTESTS[kind], libraries, time, random, edit).run();
   } finally {
     Math.random = real.random;
-    crypto().randomFillSync = real.fill;
+    crypto.randomFillSync = real.fill;
     uninstall();
   }
 }
@@ -65,6 +68,7 @@ class World {
   private readonly servers: readonly ModelServer[];
   private readonly processes: Process[];
   private readonly believed: Believed;
+  private readonly expiries: ExpiryCheck;
   private readonly ttlMs: number;
   private readonly faults: number;
   private readonly unfinished = new Set<Process>();
@@ -73,6 +77,8 @@ class World {
   /** Tokens of leases that were taken away. */
   private readonly forced = new Set<number | undefined>();
   private grants = 0;
+  /** For how long a process with long leases was stopped. It may have been granted one just before. */
+  private stoppedMs = 0;
   /** What happened, for whoever looks at one seed. */
   private readonly story: string[] = [];
 
@@ -84,11 +90,16 @@ class World {
     edit?: (body: string) => string,
   ) {
     const clocks = contest.servers === 3 ? [0, random() * 2_000, -random() * 2_000] : [0];
-    this.servers = clocks.map(
-      (ahead) => new ModelServer(() => EPOCH_MS + time.now + ahead, edit, contest.clockStepMs),
-    );
-    // With a long lease nothing comes right by its end. Then only the network breaks: who dies keeps the others waiting.
-    this.ttlMs = random() < 0.3 ? 20_000 : 60 + Math.floor(random() * 140);
+    const nodes = clocks.map((ahead) => ({
+      epochMs: EPOCH_MS + ahead,
+      server: new ModelServer(() => EPOCH_MS + time.now + ahead, edit, contest.clockStepMs),
+    }));
+    this.servers = nodes.map(({ server }) => server);
+    this.expiries = new ExpiryCheck(time, nodes);
+    // With a long lease nothing comes right by its end. Then no process is killed, since it would keep the others waiting.
+    // Above 30 s, every hand-off to another process is an offer.
+    const longMs = random() < 0.4 ? 20_000 : 40_000;
+    this.ttlMs = random() < 0.4 ? longMs : 60 + Math.floor(random() * 140);
     this.faults = random() < 0.15 ? 0 : 1 + Math.floor(random() * 10);
     this.believed = new Believed(time, contest.capacities ?? {});
     this.processes = libraries.map(({ Holdfast }) => {
@@ -118,15 +129,19 @@ class World {
     }
     for (let i = 0; i < this.faults; i++)
       time.at(random() * BUSY_MS, 'check', undefined, () => this.strike());
-    await time.run(() => this.isOver || time.now > STUCK_MS);
-    if (!this.isOver) believed.violations.push(`somebody still waits after ${STUCK_MS} ms`);
-    else await this.tidy();
+    // A run that has broken a promise may never finish.
+    await time.run(
+      () => this.isOver || believed.violations.length > 0 || time.now > STUCK_MS,
+      () => this.expiries.afterStep(),
+    );
+    if (this.isOver) await this.tidy();
+    else if (time.now > STUCK_MS) believed.violations.push(`somebody still waits after ${STUCK_MS} ms`);
     // Whoever has a part of what it wants keeps others waiting, until a deadlock is found.
     const isCalm = this.faults === 0 && this.contest.endings?.includes('DeadlockError') !== true;
-    if (believed.longestIdleMs > (isCalm ? CALM_IDLE_MS : IDLE_MS))
+    if (believed.longestIdleMs > (isCalm ? CALM_IDLE_MS : IDLE_MS + this.stoppedMs))
       believed.violations.push(`nobody had it for ${believed.longestIdleMs} ms, and somebody waited`);
     if (this.story.length > 0) console.log(this.story.join('\n'));
-    const run = { grants: this.grants, violations: [...believed.violations] };
+    const run = { grants: this.grants, violations: [...believed.violations, ...this.expiries.violations] };
     await this.bury();
     return run;
   }
@@ -134,8 +149,9 @@ class World {
   /** What a copy of the library still waits for would come up in the next run. */
   private async bury(): Promise<void> {
     const dead = this.processes.filter(({ isDead }) => isDead);
+    const open = this.isOver ? dead : this.processes;
     this.time.revive(dead);
-    await this.close(dead);
+    await this.close(open);
     await this.time.run(() => false);
   }
 
@@ -188,6 +204,10 @@ class World {
     const hold: Hold = { owner: process, claims: way.claims(lease), remainingMs: () => lease.remainingMs() };
     believed.begin(hold, asked);
     this.trustAll(lease);
+    const unwatch = partsOf(lease).map((part) => {
+      const isForced = () => hold.isForced === true || this.forced.has(part.fencingToken);
+      return this.expiries.watch({ lease: part, owner: process, isForced }, this.ttlMs);
+    });
     this.log(
       () => `  process ${this.processes.indexOf(process)} has ${told(hold)} for ${lease.remainingMs()}`,
     );
@@ -195,15 +215,32 @@ class World {
       believed.end(hold);
       this.log(() => `  ${told(hold)} is over: ${lease.signal.reason}`);
     });
+    if (this.random() < 0.25) for (const part of partsOf(lease)) await this.changeTtl(process, part);
     if (way.play === undefined) await this.rest();
     else await this.unlessLost(lease, way.play(lease, this.stage(process, lease, hold)));
     believed.end(hold);
     this.log(() => `  ${told(hold)} is released`);
+    for (const stop of unwatch) stop();
     const released = lease.release();
     const { cutsAtRelease } = process;
     delete process.cutsAtRelease;
     if (cutsAtRelease) time.at(time.now + this.random(), 'check', undefined, cutsAtRelease);
     await released;
+  }
+
+  /** Renews with longer and shorter ttls. Some renewals overlap, and some meet a flushed script cache or a cut connection. */
+  private async changeTtl({ connections }: Process, lease: Lease): Promise<void> {
+    const { random } = this;
+    do {
+      const ttlMs = Math.ceil(this.ttlMs * (0.3 + 1.7 * random()));
+      this.log(() => `  ${lease.name} ${lease.fencingToken} is renewed for ${ttlMs}`);
+      const renewal = lease.renew(ttlMs);
+      this.trust(lease, lease.remainingMs());
+      const node = Math.floor(random() * connections.length);
+      if (this.faults > 0 && random() < 0.15) this.servers[node]?.flushScripts();
+      if (this.faults > 0 && random() < 0.1) connections[node]?.cut();
+      if (random() < 0.5) await renewal;
+    } while (random() < 0.5);
   }
 
   private stage(process: Process, lease: AnyLease, hold: Hold): Stage {
@@ -243,7 +280,7 @@ class World {
   }
 
   private trustAll(lease: AnyLease): void {
-    for (const one of 'leases' in lease ? lease.leases : [lease]) this.trust(one, one.remainingMs());
+    for (const one of partsOf(lease)) this.trust(one, one.remainingMs());
   }
 
   private trust({ name, fencingToken }: Told, ms: number): void {
@@ -338,9 +375,10 @@ class World {
       },
       'flush scripts': () => this.servers[0]?.flushScripts(),
       stop: () => {
-        if (ttlMs > IDLE_MS) return;
+        if (this.stoppedMs > 0) return;
+        if (ttlMs > IDLE_MS) this.stoppedMs = (1 + random()) * OFFER_MS;
         this.believed.pause(process);
-        process.pausedUntil = time.now + random() * 3 * ttlMs;
+        process.pausedUntil = time.now + (this.stoppedMs || random() * 3 * ttlMs);
       },
       kill: () => {
         if (ttlMs > IDLE_MS || processes.some(({ isDead }) => isDead)) return;
@@ -355,6 +393,8 @@ class World {
     faults[name]?.();
   }
 }
+
+const partsOf = (lease: AnyLease): readonly Lease[] => ('leases' in lease ? lease.leases : [lease]);
 
 const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 

@@ -5,7 +5,7 @@ import { SortedSet } from './sorted-set.ts';
 export type Hash = Map<string, string>;
 type Value = string | SortedSet | Hash;
 
-interface Kept {
+export interface Kept {
   readonly value: Value;
   /** The last millisecond in which the key exists. */
   endsMs: number;

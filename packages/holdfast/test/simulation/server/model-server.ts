@@ -5,7 +5,7 @@
 import { Channels } from './channels.ts';
 import { hashCommands } from './hash-commands.ts';
 import { type Command, keyCommands } from './key-commands.ts';
-import { Keyspace } from './keyspace.ts';
+import { type Kept, Keyspace } from './keyspace.ts';
 import { integer } from './numbers.ts';
 import { type Answer, OK, type Reply, ReplyError, Status, syntaxError } from './reply.ts';
 import { compile, runScript, sha1 } from './scripts.ts';
@@ -60,6 +60,12 @@ export class ModelServer {
   keys(): string[] {
     this.readClock();
     return this.keyspace.keys();
+  }
+
+  /** For checks: the value and the expiry of a key. */
+  peek(key: string): Readonly<Kept> | undefined {
+    this.readClock();
+    return this.keyspace.find(key);
   }
 
   /** Forgets all scripts. */

@@ -1,17 +1,12 @@
 /** The library's script calls with the arguments that `src/store/` passes, made by a few holders who heard what the servers said. */
 
 import { scripts } from '../../../src/lua/generated-all.ts';
-import { lockKeys, readWriteKeys, semaphoreKeys } from '../../../src/protocol/keys.ts';
-import { type EntryKind, entryText } from '../../../src/protocol/wire-format.ts';
 
 /** Nobody listens on the last one. */
 export const CHANNELS = ['ears:0', 'ears:1', 'ears:2'] as const;
 const TTL_MS = '7200000';
 const QUEUE_TTL_MS = '3600000';
-const rules = { prefix: '', clientPrefix: '' };
-const lock = lockKeys('name', rules);
-const permits = semaphoreKeys('name', rules);
-const leases = readWriteKeys('name', rules);
+const NAME = 'name';
 
 /** Random choices; each call takes what it needs. */
 interface Choice {
@@ -49,7 +44,7 @@ interface Me {
   readonly channel: string;
   readonly stamp: string;
   /** Its entry in a queue, or `''` for nobody who waits. */
-  member(waits: boolean, wants?: string, kind?: EntryKind): string;
+  member(waits: boolean, wants?: string, kind?: 'p' | 'q'): string;
   /** Another one, by whose name it upgrades. */
   upgrade(): Me;
 }
@@ -63,7 +58,7 @@ function meet(holder: string, who: number, memory: Memory): Me {
     token: memory.tokens.get(holder) ?? '',
     ticket: memory.tickets.get(holder) ?? '',
     member: (waits, wants = '', kind = 'p') =>
-      waits ? entryText({ holderId: holder, leaseMs: Number(TTL_MS), channel }, kind, wants) : '',
+      waits ? `${holder} ${TTL_MS} ${wants}${kind} ${channel}` : '',
     upgrade: () => meet(`hf1-upgrade${who}.client`, who, memory),
   };
 }
@@ -83,35 +78,35 @@ const permitsOf = ({ who }: Choice) => String(1 + (who % 3));
 const permitsWanted = (choice: Choice) => `${permitsOf(choice)} ${slotted(choice)} `;
 const ownOf = (me: Me, { own }: Choice) => (own ? me.channel : '');
 
-const threeKeys = [lock.lock, lock.fence, lock.queue];
+const lockKeys = [NAME, 'fence', 'queue', 'offers'];
 export const lockCalls: readonly Make[] = [
-  call(scripts.acquire, threeKeys, (me, { waits }) => [
+  call(scripts.acquire, lockKeys, (me, { waits }) => [
     ...[me.holder, TTL_MS, me.member(waits), waits ? me.ticket : '', QUEUE_TTL_MS],
   ]),
-  call(scripts.take, threeKeys.slice(0, 2), (me) => [`${me.holder}:${me.stamp}`, TTL_MS, me.stamp]),
-  call(scripts.release, threeKeys, (me, { knows }) => [value(me, knows)]),
-  call(scripts.release, threeKeys, (me, choice) => [
+  call(scripts.take, lockKeys.slice(0, 2), (me) => [`${me.holder}:${me.stamp}`, TTL_MS, me.stamp]),
+  call(scripts.release, lockKeys, (me, { knows }) => [value(me, knows)]),
+  call(scripts.release, lockKeys, (me, choice) => [
     ...[value(me, choice.knows), ownOf(me, choice), me.member(choice.waits)],
   ]),
-  call(scripts.renew, [lock.lock], (me) => [value(me, true), TTL_MS]),
-  call(scripts.inspect, threeKeys, () => []),
+  call(scripts.renew, [NAME], (me) => [value(me, true), TTL_MS]),
+  call(scripts.inspect, lockKeys, () => []),
 ];
 
-const twoKeys = [permits.permits, permits.waiters];
+const semaphoreKeys = [NAME, 'waiters', 'offers'];
 export const semaphoreCalls: readonly Make[] = [
-  call(scripts.semaphoreAcquire, twoKeys, (me, choice) => [
+  call(scripts.semaphoreAcquire, semaphoreKeys, (me, choice) => [
     ...[me.holder, permitsOf(choice), TTL_MS, choice.knows ? '3' : '', slotted(choice)],
     ...[me.member(choice.waits, permitsWanted(choice)), choice.waits ? me.ticket : '', QUEUE_TTL_MS],
   ]),
-  call(scripts.semaphoreRelease, twoKeys, (me, choice) => [
+  call(scripts.semaphoreRelease, semaphoreKeys, (me, choice) => [
     ...[me.holder, permitsOf(choice), choice.knows ? me.token : '', slotted(choice)],
     ...[me.member(choice.waits, permitsWanted(choice)), ownOf(me, choice)],
   ]),
-  call(scripts.semaphoreRenew, [permits.permits], (me, choice) => [
+  call(scripts.semaphoreRenew, [NAME], (me, choice) => [
     ...[me.holder, permitsOf(choice), me.token || '0', TTL_MS],
   ]),
-  call(scripts.semaphoreLimit, twoKeys, (_, { count }) => [String(count)]),
-  call(scripts.semaphoreInspect, twoKeys, () => ['0', '1000']),
+  call(scripts.semaphoreLimit, semaphoreKeys, (_, { count }) => [String(count)]),
+  call(scripts.semaphoreInspect, semaphoreKeys, () => ['0', '1000']),
 ];
 
 const slotsWanted = (choice: Choice) =>
@@ -121,35 +116,35 @@ const slotsTicket = (me: Me, { waits }: Choice) => (waits ? me.ticket || me.stam
 const slotsValue = ({ holder, token }: Me) => `${holder}:${token || '0'}`;
 
 export const slotsCalls: readonly Make[] = [
-  call(scripts.slotsVote, twoKeys, (me, choice) => [
+  call(scripts.slotsVote, semaphoreKeys, (me, choice) => [
     ...[me.holder, TTL_MS, me.stamp, choice.knows ? '3' : '', permitsOf(choice), slotsWanted(choice)],
     ...[slotsMember(me, choice), slotsTicket(me, choice), QUEUE_TTL_MS],
   ]),
-  call(scripts.slotsRelease, twoKeys, (me, choice) => [
+  call(scripts.slotsRelease, semaphoreKeys, (me, choice) => [
     ...[value(me, choice.knows), me.stamp, slotsMember(me, choice), '', ''],
   ]),
-  call(scripts.slotsRelease, twoKeys, (me, choice) => {
+  call(scripts.slotsRelease, semaphoreKeys, (me, choice) => {
     const entry = { ...choice, waits: true };
     return [value(me, choice.knows), '', slotsMember(me, entry), slotsTicket(me, entry), QUEUE_TTL_MS];
   }),
-  call(scripts.slotsRenew, [permits.permits], (me) => [slotsValue(me), TTL_MS]),
-  call(scripts.slotsTopUp, [permits.permits], (me, choice) => [slotsValue(me), TTL_MS, slotsWanted(choice)]),
-  call(scripts.slotsLimit, twoKeys, (me, { count }) => [String(count), me.stamp]),
-  call(scripts.slotsLease, [permits.permits], (me) => [me.token]),
-  call(scripts.slotsInspect, twoKeys, () => []),
+  call(scripts.slotsRenew, [NAME], (me) => [slotsValue(me), TTL_MS]),
+  call(scripts.slotsTopUp, [NAME], (me, choice) => [slotsValue(me), TTL_MS, slotsWanted(choice)]),
+  call(scripts.slotsLimit, semaphoreKeys, (me, { count }) => [String(count), me.stamp]),
+  call(scripts.slotsLease, [NAME], (me) => [me.token]),
+  call(scripts.slotsInspect, semaphoreKeys, () => []),
 ];
 
 const upgradeWanted = (me: Me, { count }: Choice) => `${me.holder}:${me.token}/${count} `;
 const upgradeMember = (me: Me, choice: Choice) =>
   me.upgrade().member(choice.waits, upgradeWanted(me, choice));
 
-const bothKeys = [leases.leases, leases.turns];
+const readWriteKeys = [NAME, 'turns', 'offers'];
 export const readWriteCalls: readonly Make[] = [
-  call(scripts.readWriteAcquire, bothKeys, (me, choice) => [
+  call(scripts.readWriteAcquire, readWriteKeys, (me, choice) => [
     ...[me.holder, modeOf(choice), TTL_MS, me.member(choice.waits, `${modeOf(choice)} `)],
     ...[choice.waits ? me.ticket : '', QUEUE_TTL_MS],
   ]),
-  call(scripts.readWriteRelease, bothKeys, (me, choice) => [
+  call(scripts.readWriteRelease, readWriteKeys, (me, choice) => [
     ...[
       me.holder,
       choice.knows ? me.token : '',
@@ -157,20 +152,20 @@ export const readWriteCalls: readonly Make[] = [
       ownOf(me, choice),
     ],
   ]),
-  call(scripts.readWriteRenew, [leases.leases], (me, { waits }) => [
+  call(scripts.readWriteRenew, [NAME], (me, { waits }) => [
     ...[me.holder, me.token || '0', TTL_MS, waits ? '1' : '0'],
   ]),
   call(
     scripts.readWriteUpgrade,
-    bothKeys,
+    readWriteKeys,
     (me, choice) => [me.holder, me.token, String(choice.count), upgradeMember(me, choice), QUEUE_TTL_MS],
     true,
   ),
-  call(scripts.readWriteStepDown, bothKeys, (me, choice) => [
+  call(scripts.readWriteStepDown, readWriteKeys, (me, choice) => [
     ...[me.holder, me.token, String(choice.count), choice.knows ? me.upgrade().token : ''],
     ...[upgradeMember(me, choice), ownOf(me, choice)],
   ]),
-  call(scripts.readWriteStepDown, bothKeys, (me, choice) => [
+  call(scripts.readWriteStepDown, readWriteKeys, (me, choice) => [
     me.holder,
     me.token,
     '',
@@ -178,5 +173,5 @@ export const readWriteCalls: readonly Make[] = [
     '',
     ownOf(me, choice),
   ]),
-  call(scripts.readWriteInspect, bothKeys, () => ['1000000000000', '1000']),
+  call(scripts.readWriteInspect, readWriteKeys, () => ['1000000000000', '1000']),
 ];

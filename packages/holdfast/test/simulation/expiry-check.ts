@@ -1,0 +1,114 @@
+/**
+ * Compares each holder's deadline with the expiry on the servers, after every step of a run. Two invariants: the deadline is never later
+ * than the expiry, and user code starts on a lease that was set to its full ttl. Over a quorum, a majority counts, for each slot.
+ */
+import type { Lease, SemaphoreLease } from '../../src/index.ts';
+import type { ModelServer } from './server/model-server.ts';
+import type { Owner, VirtualTime } from './virtual-time.ts';
+
+/** Keys expire by whole milliseconds. */
+const ROUNDING_MS = 1;
+
+export interface Node {
+  readonly server: ModelServer;
+  /** The server's clock at virtual time 0. */
+  readonly epochMs: number;
+}
+
+interface Expiry {
+  /** In virtual time. */
+  readonly at: number;
+  /** How far away it was when it was set. */
+  readonly ttlMs: number;
+}
+
+interface Watched {
+  readonly lease: Lease | SemaphoreLease;
+  readonly owner: Owner;
+  /** True once an operator has taken the lease away. */
+  readonly isForced: () => boolean;
+}
+
+export class ExpiryCheck {
+  readonly violations: string[] = [];
+  private readonly deadlines = new Map<Watched, number>();
+  /** For each node, by `name holderId` or `name holderId slot`. */
+  private expiries: ReadonlyMap<string, Expiry>[] = [];
+
+  constructor(
+    private readonly time: VirtualTime,
+    private readonly nodes: readonly Node[],
+  ) {}
+
+  /** Called when user code starts. Returns the function to call before the release. */
+  watch(watched: Watched, ttlMs: number): () => void {
+    const { lease } = watched;
+    const remainingMs = lease.remainingMs();
+    const setMs = this.atMajority(lease, 'ttlMs');
+    if (remainingMs > 0 && setMs < ttlMs - ROUNDING_MS && !watched.isForced())
+      this.report(lease, `started on a lease of ${setMs} ms instead of ${ttlMs}`);
+    this.deadlines.set(watched, this.time.now + remainingMs);
+    return () => this.deadlines.delete(watched);
+  }
+
+  afterStep(): void {
+    const { time } = this;
+    this.expiries = this.nodes.map((node, i) => this.read(node, this.expiries[i]));
+    for (const [watched, before] of this.deadlines) {
+      const { lease, owner } = watched;
+      const runs = !owner.isDead && owner.pausedUntil < time.now;
+      const deadline = runs ? time.now + time.as(owner, () => lease.remainingMs()) : before;
+      this.deadlines.set(watched, deadline);
+      const expiry = this.atMajority(lease, 'at');
+      if (deadline <= Math.max(time.now, expiry) || watched.isForced()) continue;
+      this.report(lease, `has the deadline ${deadline}, later than the server's ${expiry}`);
+      this.deadlines.delete(watched);
+    }
+  }
+
+  private report({ name, fencingToken }: Lease, what: string): void {
+    this.violations.push(`at ${this.time.now}, ${name} ${fencingToken} ${what}`);
+  }
+
+  /** The greatest value that a majority of the nodes reaches; 0 if no majority has the lease. */
+  private atMajority(lease: Watched['lease'], field: keyof Expiry): number {
+    const id = `${lease.name} ${withoutToken(lease.holderId)}`;
+    const ids =
+      this.nodes.length > 1 && 'slots' in lease ? lease.slots.map(({ slot }) => `${id} ${slot}`) : [id];
+    const medians = ids.map((one) => {
+      const values = this.expiries.map((node) => node.get(one)?.[field] ?? 0).sort((a, b) => b - a);
+      return values[Math.floor(values.length / 2)] ?? 0;
+    });
+    return Math.min(...medians);
+  }
+
+  private read({ server, epochMs }: Node, before?: ReadonlyMap<string, Expiry>): Map<string, Expiry> {
+    const expiries = new Map<string, Expiry>();
+    for (const name of server.keys().filter((key) => !/^(holdfast:|data)/.test(key)))
+      for (const [holder, endsMs] of leasesIn(server, name)) {
+        const id = `${name} ${holder}`;
+        const at = endsMs - epochMs;
+        const known = before?.get(id);
+        expiries.set(id, known?.at === at ? known : { at, ttlMs: at - this.time.now });
+      }
+    return expiries;
+  }
+}
+
+const withoutToken = (value: string): string => value.replace(/:\d+$/, '');
+
+/** Decodes the key of a lock (string), of slots at a quorum node (hash), or of a semaphore or read-write lock (sorted set). */
+function* leasesIn(server: ModelServer, name: string): Iterable<[holder: string, endsMs: number]> {
+  const { value, endsMs = 0 } = server.peek(name) ?? {};
+  if (typeof value === 'string') yield [withoutToken(value), endsMs + ROUNDING_MS];
+  else if (value instanceof Map) {
+    for (const [slot, text] of value) {
+      const [, holderId, endsUs] = /^(\S+):\d+ (\d+)$/.exec(text) ?? [];
+      if (holderId !== undefined) yield [`${holderId} ${slot}`, Number(endsUs) / 1000];
+    }
+  } else {
+    const reply = server.call('ZRANGE', name, '0', '-1', 'WITHSCORES') as string[];
+    for (const [i, member] of reply.entries())
+      if (member.startsWith('hf1-')) yield [member.replace(/ .*/, ''), Number(reply[i + 1]) / 1000];
+  }
+}
