@@ -7,7 +7,7 @@ export { descendantsOf, isAlive, listProcesses, type ProcessEntry } from './proc
 export type { Exit } from './processes.ts';
 export { type Direction, type ProxyStats, startProxy, type TcpProxy } from './proxy.ts';
 export type { RedisProcess, RestartOptions } from './redis-process.ts';
-export { FORMAT_1, type Release, releaseOf, whyMissing } from './released.ts';
+export { RELEASES, type Release, releaseOf, whyMissing } from './released.ts';
 export { startReplica } from './replica.ts';
 export { type Arg, connectResp, type RespClient, type RespOptions } from './resp.ts';
 export { type Reply, ReplyError } from './resp-parser.ts';

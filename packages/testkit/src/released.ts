@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** The commit of the released version, whose keys and messages on the server have format version 1. */
-export const FORMAT_1 = '2c7ae66';
+/** The commits of the earlier versions that have to share a server with this one. All use format 1. */
+export const RELEASES = { '0.1.0': '2c7ae66', '1.0.0': 'b4f2a27' } as const;
 
 export interface Release extends Disposable {
   /** The library in one file, as users import it. */

@@ -1,5 +1,5 @@
-/** Runs like a deployment that never ends: half of the processes use version 0.1.0, with the faults of the other scenarios. */
-import { FORMAT_1, type Release, releaseOf, whyMissing } from '@holdfast/testkit';
+/** Runs like a deployment that never ends: half of the processes use an earlier version, with the faults of the other scenarios. */
+import { RELEASES, type Release, releaseOf, whyMissing } from '@holdfast/testkit';
 import { type ContestPlan, contest } from '../arena/contest.ts';
 import { type StageOptions, stageOf } from '../arena/stage.ts';
 import type { FaultName } from '../faults/index.ts';
@@ -72,22 +72,30 @@ async function run({ what, stage, planned, ...subject }: Part, old: Release, see
   return outcomeOf({ what, result: await contest(servers, plan, seed), planned });
 }
 
-function nothing(why: string): Outcome {
-  const hits = [{ fault: 'processes of 0.1.0', hits: 0, wanted: 1 }];
+function nothing(version: string, why: string): Outcome {
+  const hits = [{ fault: `processes of ${version}`, hits: 0, wanted: 1 }];
   const none = { acquisitions: 0, violations: [], explained: 0, largestHandOverMs: undefined };
-  return { what: 'version 0.1.0', hits, ...none, notes: [why] };
+  return { what: `version ${version}`, hits, ...none, notes: [why] };
+}
+
+async function beside(version: string, commit: string, seed: number): Promise<Outcome[]> {
+  const missing = whyMissing(commit);
+  if (missing !== undefined) return [nothing(version, missing)];
+  using old = await releaseOf(commit);
+  const outcomes: Outcome[] = [];
+  for (const part of parts)
+    outcomes.push(await run({ ...part, what: `${version}: ${part.what}` }, old, seed));
+  return outcomes;
 }
 
 export const versions: Scenario = {
   id: 'versions',
-  what: 'processes of 0.1.0 and of this version together: killed, stopped, cut off',
+  what: 'processes of each earlier version and of this one together: killed, stopped, cut off',
   onlyFull: true,
   async run({ seed }) {
-    const missing = whyMissing(FORMAT_1);
-    if (missing !== undefined) return [nothing(missing)];
-    using old = await releaseOf(FORMAT_1);
     const outcomes: Outcome[] = [];
-    for (const part of parts) outcomes.push(await run(part, old, seed));
+    for (const [version, commit] of Object.entries(RELEASES))
+      outcomes.push(...(await beside(version, commit, seed)));
     return outcomes;
   },
 };

@@ -1,6 +1,6 @@
-/** During a deployment, processes of the released version and of this one share locks, whichever came first. */
+/** During a deployment, processes of a released version and of this one share locks, whichever came first. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { eventually, FORMAT_1, whyMissing } from '../../../testkit/src/index.ts';
+import { eventually, RELEASES, whyMissing } from '../../../testkit/src/index.ts';
 import { extendedUnless } from '../suites/tiers.ts';
 import { type Both, startBoth } from './support/processes.ts';
 
@@ -25,18 +25,24 @@ const MOVING = CASES.filter(({ use }) => ['lock', 'semaphore', 'read-write lock'
 let names = 0;
 const freshName = (what: string) => `${what}:${++names}`;
 
-const missing = whyMissing(FORMAT_1);
-if (missing !== undefined) test.skip(`NOT RUN: ${missing}`, () => {});
+for (const [version, commit] of Object.entries(RELEASES)) {
+  const missing = whyMissing(commit);
+  if (missing !== undefined) test.skip(`NOT RUN: ${missing}`, () => {});
+  else
+    describe(`processes of ${version} and of this version`, extendedUnless(version === '0.1.0'), () =>
+      sharingWith(commit),
+    );
+}
 
-describe.skipIf(missing !== undefined)('processes of two versions', () => {
+function sharingWith(commit: string): void {
   let both: Both;
   beforeAll(async () => {
-    both = await startBoth();
+    both = await startBoth(commit);
   });
   afterAll(() => both?.[Symbol.asyncDispose]());
 
-  const queued = (name: string, where?: string) =>
-    eventually(() => both.isQueued(name, where), { what: 'the waiter is in the queue' });
+  const queued = (name: string, where?: string, count?: number) =>
+    eventually(() => both.isQueued(name, where, count), { what: 'the waiter is in the queue' });
 
   describe.each(CASES)('share a $use on $where', (shared) => {
     test.each([
@@ -62,6 +68,28 @@ describe.skipIf(missing !== undefined)('processes of two versions', () => {
       expect(faults.flat()).toEqual([]);
     });
   });
+
+  test.each(MOVING)(
+    'a mixed queue for a $use on $where is served in order, new waiters with their full ttl',
+    async (shared) => {
+      const its = { ...shared, name: freshName('mixed') };
+      let holder = both.released[0];
+      await holder.does('acquire', its);
+      // With a ttl of a minute: a grant by the old script, an offer, and a grant to a waiter that knows no offers.
+      const queue = [];
+      for (const waiter of [...both.new, both.released[1]]) {
+        queue.push({ waiter, granted: waiter.does<{ remainingMs: number }>('acquire', its) });
+        await queued(its.name, its.where, queue.length);
+      }
+      for (const { waiter, granted } of queue) {
+        expect(await holder.does('release', its)).toBe('released');
+        const { remainingMs } = await granted;
+        if (both.new.includes(waiter)) expect(remainingMs).toBeGreaterThan(30_000);
+        holder = waiter;
+      }
+      expect(await holder.does('release', its)).toBe('released');
+    },
+  );
 
   test.each(OVER_A_QUORUM)(
     'a release of a %s that reaches the nodes at different times serves a waiter',
@@ -138,4 +166,4 @@ describe.skipIf(missing !== undefined)('processes of two versions', () => {
     for (const { worker } of both.all) worker.send({ order: 'end' });
     for (const { worker } of both.all) expect(await worker.exited).toEqual({ code: 0, signal: null });
   });
-});
+}

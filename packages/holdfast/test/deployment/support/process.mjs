@@ -26,7 +26,7 @@ const ORDERS = {
     const [whole] = USES[use](on[where], name);
     const lease = await withoutLongTimers(() => whole.acquire());
     leases.set(name, lease);
-    return { handedOff, token: lease.fencingToken };
+    return { handedOff, token: lease.fencingToken, remainingMs: lease.remainingMs() };
   },
   release: ({ name }) => leases.get(name).release(),
   detach: async ({ name }) => leases.get(name).detach(),

@@ -1,6 +1,5 @@
-/** Processes of the released version and of this one, two of each with different clients, on the same three servers. */
+/** Processes of a released version and of this one, two of each with different clients, on the same three servers. */
 import {
-  FORMAT_1,
   type RedisProcess,
   releaseOf,
   startServers,
@@ -38,21 +37,26 @@ export interface Both extends AsyncDisposable {
   readonly new: readonly [Program, Program];
   readonly all: readonly Program[];
   readonly servers: readonly RedisProcess[];
-  /** Somebody waits for it, on the first server or on each one of the quorum. */
-  isQueued(name: string, where?: string): Promise<boolean>;
+  /** Exactly `count` callers (default 1) wait for it, on the first server or on each one of the quorum. */
+  isQueued(name: string, where?: string, count?: number): Promise<boolean>;
 }
 
-async function isQueuedAt(server: RedisProcess, name: string, ofQuorum: boolean): Promise<boolean> {
+async function isQueuedAt(
+  server: RedisProcess,
+  name: string,
+  ofQuorum: boolean,
+  count: number,
+): Promise<boolean> {
   const keys = (await server.command('KEYS', `holdfast:{${name}*`)) as unknown[];
   const queue = keys.map(String).find((key) => /:(queue|waiters|turns):/.test(key));
-  if (queue === undefined || !(await isWaitedIn(server, queue, 1))) return false;
+  if (queue === undefined || !(await isWaitedIn(server, queue, count))) return false;
   // A waiter of a quorum asks by itself until then, too, and may be granted what the release has just opened.
   if (ofQuorum) await waitedForAWhile(server, queue);
   return true;
 }
 
-export async function startBoth(): Promise<Both> {
-  const [release, servers] = await Promise.all([releaseOf(FORMAT_1), startServers(3, {})]);
+export async function startBoth(commit: string): Promise<Both> {
+  const [release, servers] = await Promise.all([releaseOf(commit), startServers(3, {})]);
   const ports = servers.map(({ port }) => port);
   const start = (client: string, module?: string) =>
     new Program(startWorker(SCRIPT, { args: [JSON.stringify({ module, client, ports })] }));
@@ -66,10 +70,10 @@ export async function startBoth(): Promise<Both> {
     new: young,
     all,
     servers,
-    async isQueued(name, where = 'one server') {
+    async isQueued(name, where = 'one server', count = 1) {
       const ofQuorum = where === 'a quorum';
       const asked = ofQuorum ? servers : servers.slice(0, 1);
-      return (await Promise.all(asked.map((one) => isQueuedAt(one, name, ofQuorum)))).every(Boolean);
+      return (await Promise.all(asked.map((one) => isQueuedAt(one, name, ofQuorum, count)))).every(Boolean);
     },
     async [Symbol.asyncDispose]() {
       await Promise.all(all.map(({ worker }) => worker.kill9()));
