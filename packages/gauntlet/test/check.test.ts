@@ -225,3 +225,42 @@ describe('C9, what a process itself found', () => {
     ).toEqual(['C9', 'C9']);
   });
 });
+
+describe('C10, a lease that expires although the faults were short', () => {
+  const checksAt = (ttlMs: number, ...events: Parameters<typeof seen>[0]) =>
+    verdictOn({ ...seen(events), ttlMs }).violations.map(({ check }) => check);
+  const expired = life({ ...A, validMs: 6_000, lost: 6_010, released: 7_000, outcome: 'expired' });
+
+  it('draws the line at half the ttl', () => {
+    expect(checksAt(6_000, expired, strike(2_000, 4_990))).toEqual(['C10']);
+    expect(checksAt(6_000, expired, strike(2_000, 5_010))).toEqual([]);
+  });
+
+  it('adds up faults, the time to reconnect, and stalls of the holder', () => {
+    const fault = strike(2_000, 4_000, { recoveryMs: 500 });
+    expect(checksAt(6_000, expired, fault)).toEqual(['C10']);
+    expect(checksAt(6_000, expired, fault, late(5_000, 5_600))).toEqual([]);
+  });
+
+  it('ignores faults of other processes, and faults after the expiry', () => {
+    const others = [strike(100, 6_000, { pid: 2 }), late(100, 6_000, 2), strike(6_010, 12_000)];
+    expect(checksAt(6_000, expired, others)).toEqual(['C10']);
+  });
+
+  it('finds a short first lease whose holder was too busy to be told', () => {
+    expect(checksAt(6_000, life({ ...A, validMs: 1_000, released: 1_210 }), late(10, 1_210))).toEqual([
+      'C10',
+    ]);
+  });
+
+  it('accepts a killed holder, and a server that has lost its data', () => {
+    expect(checksAt(6_000, life(A), strike(50, 51, { pid: 1, killed: true }))).toEqual([]);
+    expect(checksAt(6_000, expired, strike(50, 51, { erasing: true }))).toEqual([]);
+  });
+
+  it('leaves room for unmeasured delays if the ttl is short', () => {
+    const short = life({ ...A, validMs: 600, lost: 610, released: 700, outcome: 'expired' });
+    expect(checksAt(600, short, late(200, 290))).toEqual(['C10']);
+    expect(checksAt(600, short, late(200, 310))).toEqual([]);
+  });
+});

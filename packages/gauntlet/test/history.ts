@@ -61,7 +61,16 @@ export const write = (at: number, id: string, token: number, accepted = true): H
   event(at, 'write', { id, name: 'a', slot: 0, token, accepted });
 
 export const strike = (from: number, to: number, fields: Fields = {}): HistoryEvent =>
-  event(to, 'strike', { fault: 'test', from: ns(from), to: ns(to), graceMs: 0, erasing: false, ...fields });
+  event(to, 'strike', {
+    fault: 'test',
+    from: ns(from),
+    to: ns(to),
+    graceMs: 0,
+    recoveryMs: 0,
+    pid: undefined,
+    erasing: false,
+    ...fields,
+  });
 
 export const late = (from: number, to: number, pid = 1): HistoryEvent =>
   event(to, 'late', { pid, from: ns(from), ms: to - from });

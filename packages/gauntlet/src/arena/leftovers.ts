@@ -12,8 +12,11 @@ import { connectTo } from '../worker/connect.ts';
 import type { Subject } from '../worker/settings.ts';
 
 const WITHIN_MS = 2_000;
-/** Keys that may stay: the fences, which keep tokens growing, and the cards of processes. ARCHITECTURE.md lists them. Each has an expiry. */
-const STAYS = /^holdfast:(\{.*\}:fence:|process:)/;
+/**
+ * Keys that may stay: the fences, which keep tokens growing, the offers that a process never answered, and the cards of processes.
+ * ARCHITECTURE.md lists them. Each has an expiry.
+ */
+const STAYS = /^holdfast:(\{.*\}:(fence|offers):|process:)/;
 
 /** Keys that faults have written. */
 const BALLAST = /^(fill|many):/;

@@ -36,7 +36,11 @@ export async function inflict(
     }
     if (hit === undefined) return;
     hits.set(name, (hits.get(name) ?? 0) + 1);
-    const told = { graceMs: fault.graceMs(arena.ttlMs), erasing: fault.erasing === true };
+    const told = {
+      graceMs: fault.graceMs(arena.ttlMs),
+      recoveryMs: fault.graceMs(0),
+      erasing: fault.erasing === true,
+    };
     history.record({ type: 'strike', fault: name, from, to: process.hrtime.bigint(), ...hit, ...told });
   }
 

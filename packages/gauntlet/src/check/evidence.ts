@@ -45,6 +45,8 @@ export interface Strike extends Interval {
   readonly killed: boolean;
   /** For how long after its end it may still delay calls. */
   readonly graceMs: number;
+  /** The part of `graceMs` that does not depend on the ttl: the time until clients reach a server again. */
+  readonly recoveryMs: number;
   /** True if the server may have lost leases. */
   readonly erasing: boolean;
 }
@@ -115,6 +117,7 @@ function strikeOf(event: HistoryEvent): Strike {
     pid,
     killed = false,
     graceMs,
+    recoveryMs,
     erasing,
     from,
     to,
@@ -122,7 +125,7 @@ function strikeOf(event: HistoryEvent): Strike {
     readonly from: string;
     readonly to: string;
   };
-  return { fault, pid, killed, graceMs, erasing, from: ms(BigInt(from)), to: ms(BigInt(to)) };
+  return { fault, pid, killed, graceMs, recoveryMs, erasing, from: ms(BigInt(from)), to: ms(BigInt(to)) };
 }
 
 const gapOf = (event: HistoryEvent): Gap => ({

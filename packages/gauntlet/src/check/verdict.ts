@@ -1,4 +1,5 @@
 /** Runs all checks on the evidence of one run. */
+import { endurance } from './endurance.ts';
 import type { Evidence } from './evidence.ts';
 import { exclusion } from './exclusion.ts';
 import { type HandOver, handOvers, liveness } from './liveness.ts';
@@ -22,6 +23,7 @@ export function verdictOn(evidence: Evidence, { ordered = false, bySlot = false 
     ...tokens(evidence, bySlot),
     ...told(evidence),
     ...takenAway(evidence),
+    ...endurance(evidence),
     ...liveness(handedOver),
     ...(ordered ? arrival(evidence) : []),
     ...evidence.faults.map((text) => ({ check: 'C9', text }) as const),

@@ -15,6 +15,7 @@ import {
   stopNode,
   stopServer,
 } from './server.ts';
+import { stallProcess, stallRequests, stallServer } from './stalls.ts';
 
 export const faults = {
   killHolder,
@@ -41,6 +42,9 @@ export const faults = {
   clockForward,
   clockBack,
   stopNode,
+  stallRequests,
+  stallServer,
+  stallProcess,
 } satisfies Record<string, Fault>;
 
 export type FaultName = keyof typeof faults;

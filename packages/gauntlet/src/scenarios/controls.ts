@@ -19,7 +19,7 @@ interface Wrong {
   readonly wanted: (full: boolean) => number;
 }
 
-const found = (check: Check) => (result: Result) =>
+export const found = (check: Check) => (result: Result) =>
   result.verdict.violations.filter((one) => one.check === check).length;
 
 const control = (name: string, limit = 1) => ({ kind: 'control', control: name, limit }) as const;
@@ -115,7 +115,7 @@ const AT_ONCE = 6;
 /** How often a wrong lock runs until its violation is found. A fault that comes very early or late may affect nobody. */
 const CHANCES = 5;
 
-async function convicted(one: Wrong, { full, seed }: Context): Promise<Outcome> {
+export async function convicted(one: Wrong, { full, seed }: Context): Promise<Outcome> {
   const wanted = one.wanted(full);
   const outcomes: Outcome[] = [];
   let hits = 0;

@@ -14,6 +14,7 @@ import { restarts } from './restarts.ts';
 import type { Scenario } from './scenario.ts';
 import { sentinel } from './sentinel.ts';
 import { severalLocks } from './several.ts';
+import { stalls } from './stalls.ts';
 import { tidy } from './tidy.ts';
 import { versions } from './versions.ts';
 
@@ -22,6 +23,7 @@ export const scenarios: readonly Scenario[] = [
   processes,
   blocked,
   connections,
+  stalls,
   abort,
   severalLocks,
   tidy,
