@@ -10,7 +10,7 @@
 
    -DTIMER=0     no timer behind the messages. Else it asks when that can help: the lock is free, or mine, or my place is gone
    -DLOSS=n      n messages get lost
-   -DLATES=n     n leases end before their holder has heard of them (then they are given back, and asked for again) or has
+   -DLATES=n     n leases end before their holder has heard of them (then it asks again) or has
                  released them. Else a lease ends by itself only when nothing about it is on its way
    -DGIVEUPS=n   n waiters give up, at any moment of the wait
    -DCRASH=n     n waiters or holders die
@@ -23,11 +23,11 @@
    -DLEAVEONLY=1 who gives up leaves the queue, and does not release what it may have been granted meanwhile
    -DFORGETS=1   a grant message for somebody who gave up is ignored
    -DTIDY=0      a grant reply for somebody who gave up is ignored
-   -DBYHOLDER=1  a late grant is given back by holderId instead of by token
+   -DBYHOLDER=1  a late grant is given back by holderId before the waiter asks again
    -DTRUST=1     a grant message is believed without looking whether its lease is over
    -DANEW=0      nobody asks after a subscription was made again
    -DLISTENS=0   the hand-off does not ask whether the waiter's process listens
-   Not here: the claim's length, tickets of equal rank, the bound of 500 dead waiters a call, one timer for many waiters of
+   Not here: offers (offers.pml), tickets of equal rank, the bound of 500 dead waiters a call, one timer for many waiters of
    one process (group.ts), another library's lock, a user without the right to publish, sharded messages. */
 #ifndef WAITERS
 #define WAITERS 3
@@ -223,7 +223,7 @@ end: do
 }
 
 active [WAITERS] proctype waiter() {
-  byte me = _pid - WAITERS; byte token; byte declined; byte i; byte n;
+  byte me = _pid - WAITERS; byte token; byte i; byte n;
   atomic { waits[me] = true; deaf[me] = UNHEARD; asks[me] = true };
   do
   :: d_step { reply[me] == QUEUED -> reply[me] = 0 }
@@ -233,15 +233,13 @@ active [WAITERS] proctype waiter() {
        :: msgs[me] != 0 -> take(me, token)
        fi;
        if
-       :: token <= declined
-       :: token > declined && (live[me] == token || TRUST) ->
+       :: live[me] == token || TRUST ->
           live[me] = token; held[me] = token; waits[me] = false;
           for (i : 0 .. WAITERS - 1) { n = n + (trusts(i) -> 1 : 0) };
           assert(n <= 1);
           n = 0; i = 0; again[me] = false; break
        :: else ->                                            /* over already */
-          declined = token; back[me] == 0;
-          back[me] = (BYHOLDER -> ANY : token);
+          if :: BYHOLDER -> back[me] = ANY :: else fi;
           again[me] = true
        fi;
        token = 0

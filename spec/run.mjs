@@ -1,6 +1,7 @@
 // Runs Spin on each model and variant of expected.json, and compares the verdict and the number of states with what stands there.
 //   npm run spec                    all, two at a time: about two minutes
 //   npm run spec -- --quick         a few of each: half a minute
+//   npm run spec -- --only MODEL    the variants of one model
 //   npm run spec -- --update        writes what was found into expected.json
 //   npm run spec -- --if-available  says so and ends well where Spin or a C compiler cannot be had
 // Also checks that every piece of a script that README.md quotes still stands in that script.
@@ -17,10 +18,10 @@ const LIMIT_MS = 170_000;
 
 const options = { quick: {}, update: {}, 'if-available': {}, help: {} };
 for (const option of Object.values(options)) option.type = 'boolean';
-const { values } = parseArgs({ options });
+const { values } = parseArgs({ options: { ...options, only: { type: 'string' } } });
 if (values.help) {
   console.log(
-    'Usage: npm run spec -- [--quick] [--update] [--if-available]\n\nExit code: 0 as expected, 1 a surprise, 3 no spin or gcc',
+    'Usage: npm run spec -- [--quick] [--only MODEL] [--update] [--if-available]\n\nExit code: 0 as expected, 1 a surprise, 3 no spin or gcc',
   );
   process.exit();
 }
@@ -94,7 +95,10 @@ if (!(await available())) {
 }
 
 let surprises = 0;
-const queue = expected.filter(({ quick }) => quick || !values.quick);
+const queue = expected.filter(
+  ({ model, quick }) => (quick || !values.quick) && model === (values.only ?? model),
+);
+if (queue.length === 0) throw new RangeError(`--only: expected.json has nothing to run for ${values.only}`);
 async function worker() {
   for (let one = queue.shift(); one !== undefined; one = queue.shift()) {
     const found = await check(one);
