@@ -38,6 +38,8 @@ export class ExpiryCheck {
   constructor(
     private readonly time: VirtualTime,
     private readonly nodes: readonly Node[],
+    /** The resolution of the servers' TIME. A holder cannot date a hand-off more precisely than that. */
+    private readonly clockStepMs = 0,
   ) {}
 
   /** Called when user code starts. Returns the function to call before the release. */
@@ -60,7 +62,7 @@ export class ExpiryCheck {
       const deadline = runs ? time.now + time.as(owner, () => lease.remainingMs()) : before;
       this.deadlines.set(watched, deadline);
       const expiry = this.atMajority(lease, 'at');
-      if (deadline <= Math.max(time.now, expiry) || watched.isForced()) continue;
+      if (deadline <= Math.max(time.now, expiry + this.clockStepMs) || watched.isForced()) continue;
       this.report(lease, `has the deadline ${deadline}, later than the server's ${expiry}`);
       this.deadlines.delete(watched);
     }

@@ -23,6 +23,8 @@ const CALM_IDLE_MS = 150;
 const STUCK_MS = 60_000;
 /** How long an offer lasts. */
 const OFFER_MS = 1_500;
+/** A process that continues has reported its overdue commands within this time. */
+const RESUME_MS = 100;
 
 export interface Run {
   readonly grants: number;
@@ -95,7 +97,7 @@ class World {
       server: new ModelServer(() => EPOCH_MS + time.now + ahead, edit, contest.clockStepMs),
     }));
     this.servers = nodes.map(({ server }) => server);
-    this.expiries = new ExpiryCheck(time, nodes);
+    this.expiries = new ExpiryCheck(time, nodes, contest.clockStepMs);
     // With a long lease nothing comes right by its end. Then no process is killed, since it would keep the others waiting.
     // Above 30 s, every hand-off to another process is an offer.
     const longMs = random() < 0.4 ? 20_000 : 40_000;
@@ -225,7 +227,9 @@ class World {
     const { cutsAtRelease } = process;
     delete process.cutsAtRelease;
     if (cutsAtRelease) time.at(time.now + this.random(), 'check', undefined, cutsAtRelease);
-    await released;
+    await released.catch((error: Error) => {
+      if (!this.isTimeoutOfStop(error.name)) throw error;
+    });
   }
 
   /** Renews with longer and shorter ttls. Some renewals overlap, and some meet a flushed script cache or a cut connection. */
@@ -322,9 +326,19 @@ class World {
 
   private mayEndWith(error: string, waitMs: number): boolean {
     if (error === 'AcquireTimeoutError') return waitMs < STUCK_MS;
+    if (waitMs === 0 && this.isTimeoutOfStop(error)) return true;
     // Whoever waits for a moment only may have had no answer.
     if (error === 'ConnectionError' || error === 'QuorumError') return waitMs > 0 && waitMs < STUCK_MS;
     return this.contest.endings?.includes(error) === true;
+  }
+
+  /** A stop that outlasts the command timeout leaves no time for a retry, so a command may fail when its process continues. */
+  private isTimeoutOfStop(error: string): boolean {
+    const { now } = this.time;
+    const hasJustContinued = this.processes.some(
+      ({ pausedUntil }) => pausedUntil > OFFER_MS && now >= pausedUntil && now < pausedUntil + RESUME_MS,
+    );
+    return hasJustContinued && (error === 'ConnectionError' || error === 'QuorumError');
   }
 
   private readonly log = (text: () => string): void => {
