@@ -61,7 +61,14 @@ async function control(context: Context): Promise<Outcome> {
   using old = await releaseOf(RELEASES['1.0.0']);
   const wrong = {
     what: 'control: 96 locks of version 1.0.0',
-    plan: { ...SHORT, libraryOf: () => old.module, isControl: true },
+    // Two stalls, since one at the very start finds few waiters.
+    plan: {
+      ...SHORT,
+      durationMs: 6_000,
+      planned: { stallRequests: 2 },
+      libraryOf: () => old.module,
+      isControl: true,
+    },
     stage: { farWorkers: WORKERS },
     of: 'leases lost by a short fault (C10)',
     found: found('C10'),
