@@ -20,6 +20,8 @@ import type { Stage } from './stage.ts';
 export interface ContestPlan extends Partial<Contest> {
   readonly workers: number;
   readonly durationMs: number;
+  /** While this is false, the run is extended by another `durationMs`, since a busy machine gets less done. */
+  readonly isEnough?: (evidence: Evidence) => boolean;
   readonly planned?: Readonly<Partial<Record<FaultName, number>>>;
   /** Faults of this run only, by the names in `planned`. */
   readonly ownFaults?: Readonly<Record<string, Fault>>;
@@ -71,6 +73,8 @@ const DEFAULTS: Contest = {
   minReplicas: 0,
 };
 
+const MAX_EXTENSIONS = 9;
+
 const limitOf = (subject: Subject): number => ('limit' in subject ? subject.limit : 1);
 
 export async function contest(stage: Stage, plan: ContestPlan, seed: number): Promise<Result> {
@@ -91,6 +95,8 @@ export async function contest(stage: Stage, plan: ContestPlan, seed: number): Pr
   const { names, ttlMs } = rules;
   const arena = { crew, resource, servers: stage.servers, ways: stage.ways, names, ttlMs };
   const inflicted = await run(arena, plan, join(folder, 'nemesis.jsonl'), seed);
+  for (let i = 0; i < MAX_EXTENSIONS && plan.isEnough?.(evidenceIn(folder, rules)) === false; i++)
+    await sleep(plan.durationMs);
   await crew.end();
   const mostInside = await resource.most();
   const left = plan.isControl ? [] : await leftovers({ ...stage, place: stage.straight, ...rules });
@@ -116,10 +122,14 @@ async function run(arena: Arena, plan: ContestPlan, file: string, seed: number):
   return inflicted;
 }
 
-function judged(folder: string, rules: Contest & Pick<ContestPlan, 'bySlot'>, faults: readonly string[]) {
+function evidenceIn(folder: string, rules: Contest): Evidence {
   const files = readdirSync(folder).filter((file) => file.endsWith('.jsonl'));
   const history = readHistory(files.map((file) => join(folder, file)));
-  const evidence = evidenceOf(history, { ttlMs: rules.ttlMs, limit: limitOf(rules.subject) });
+  return evidenceOf(history, { ttlMs: rules.ttlMs, limit: limitOf(rules.subject) });
+}
+
+function judged(folder: string, rules: Contest & Pick<ContestPlan, 'bySlot'>, faults: readonly string[]) {
+  const evidence = evidenceIn(folder, rules);
   const verdict = verdictOn(evidence, { ordered: rules.ordered, bySlot: rules.bySlot });
   const own = faults.map((text): Violation => ({ check: 'C9', text }));
   return { evidence, verdict, violations: [...verdict.violations, ...own] };

@@ -4,13 +4,17 @@
  */
 import { contest, type Result } from '../arena/contest.ts';
 import { stageOf } from '../arena/stage.ts';
+import type { Evidence } from '../check/evidence.ts';
 import { outcomeOf, type Scenario } from './scenario.ts';
 
 /** With these settings, somebody else gets the lock and writes while a holder is blocked. */
 export const BLOCKING = { workers: 8, blocks: 0.08, ttlMs: 150, longHolds: 0 } as const;
 
 /** Counts the writes of blocked holders that came after somebody else's write. */
-export const lateWrites = ({ evidence: { writes, blocked } }: Result, accepted: boolean): number =>
+export const lateWrites = (
+  { evidence: { writes, blocked } }: Pick<Result, 'evidence'>,
+  accepted: boolean,
+): number =>
   writes.filter((write) => blocked.has(write.id) && write.accepted === accepted && isLate(write, writes))
     .length;
 
@@ -29,9 +33,11 @@ export const blocked: Scenario = {
   what: 'event loop blocked between check and write; the fenced resource refuses the late write',
   async run({ full, seed }) {
     await using stage = await stageOf();
-    const result = await contest(stage, { ...BLOCKING, durationMs: full ? 27_000 : 4_500 }, seed);
-    const refused = lateWrites(result, false);
     const wanted = full ? 200 : 30;
+    const isEnough = (evidence: Evidence): boolean =>
+      Math.min(evidence.blocked.size, lateWrites({ evidence }, false)) >= wanted;
+    const result = await contest(stage, { ...BLOCKING, durationMs: full ? 27_000 : 4_500, isEnough }, seed);
+    const refused = lateWrites(result, false);
     const outcome = outcomeOf({ what: '8 locks', result, wanted: { block: wanted } });
     return [
       {
