@@ -121,9 +121,12 @@ export class Poller {
    */
   private served({ grant, offer }: Waiter): void {
     const { first } = this;
-    if (grant === undefined || offer !== undefined || first === undefined) return;
+    if (grant === undefined || first === undefined) return;
     this.round = 0;
-    if (!first.inFlight) void this.ask(first);
+    // An offer shows that the queue is intact.
+    if (offer !== undefined)
+      this.schedule(nextPollMs({ remainingMs: grant.leaseMs, foreign: false, rank: 0 }, 0, 0));
+    else if (!first.inFlight) void this.ask(first);
   }
 
   private placeLost(asked: Waiter, seenAt: number): void {
