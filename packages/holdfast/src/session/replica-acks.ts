@@ -7,7 +7,11 @@ import type { Store } from '../store/store.ts';
 import type { Clock } from '../util/clock.ts';
 import type { RenewalScheduler } from './renewal-scheduler.ts';
 
+/** The server checks the timeouts of blocked commands ten times a second. */
+const MIN_REPLY_MS = 200;
+
 interface Pending {
+  readonly timeoutMs: number;
   /** How much longer the replicas may take. */
   leftMs: number;
   resolve(replicas: number): void;
@@ -22,13 +26,12 @@ export class ReplicaAcks {
     private readonly store: Store,
     private readonly clock: Clock,
     private readonly renewals: RenewalScheduler,
-    private readonly commandTimeoutMs: number,
   ) {}
 
   /** Resolves with the number of replicas that have all writes so far, as soon as there are enough, or after `timeoutMs` of `WAIT`. */
   acknowledged(timeoutMs: number): Promise<number> {
     return new Promise((resolve, reject) => {
-      this.pending.push({ leftMs: timeoutMs, resolve, reject });
+      this.pending.push({ timeoutMs, leftMs: timeoutMs, resolve, reject });
       if (!this.inFlight) void this.drain();
     });
   }
@@ -51,8 +54,9 @@ export class ReplicaAcks {
       (least, { leftMs }) => Math.min(least, leftMs),
       this.renewals.shortestTtlMs() / 4,
     );
+    const replyMs = batch.reduce((most, { timeoutMs }) => Math.max(most, timeoutMs), MIN_REPLY_MS);
     const sentAt = clock.now();
-    const replicas = await store.replicas(ms, { deadlineAt: sentAt + this.commandTimeoutMs });
+    const replicas = await store.replicas(ms, { deadlineAt: sentAt + ms + replyMs });
     for (const one of batch) {
       one.leftMs -= Math.max(ms, clock.now() - sentAt);
       if (replicas >= store.minReplicas || one.leftMs <= 0) one.resolve(replicas);

@@ -60,7 +60,7 @@ export class Session {
         `renewing ${leases} leases takes ${Math.round(tookMs)} ms, and they last ${ttlMs} ms: with some more of them, or a slower server, they will be lost; take a longer ttlMs, or fewer leases for each process`,
       ),
     );
-    this.replicas = new ReplicaAcks(store, clock, this.renewals, commandTimeoutMs);
+    this.replicas = new ReplicaAcks(store, clock, this.renewals);
     this.reconnects = new ReconnectWatch(store, this.leases, this.renewals);
   }
 

@@ -53,17 +53,6 @@ export function firstOf(signals: readonly AbortSignal[]): { signal: AbortSignal;
   return { signal: first.signal, forget };
 }
 
-/** Settles as `work` does, but rejects with the signal's reason as soon as that aborts. `work` itself goes on then. */
-export function unlessAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
-  if (signal === undefined) return work();
-  return new Promise((resolve, reject) => {
-    const forget = onAbort(signal, () => reject(signal.reason));
-    work()
-      .then(resolve, reject)
-      .finally(() => forget());
-  });
-}
-
 const isAborted = Object.getOwnPropertyDescriptor(AbortSignal.prototype, 'aborted')?.get;
 
 /**

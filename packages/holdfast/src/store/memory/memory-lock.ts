@@ -12,7 +12,7 @@ export class MemoryLock extends MemoryAcquirable implements StoredLock {
     super(server, its, 1, 1);
   }
 
-  override release(...args: Parameters<MemoryAcquirable['release']>): Promise<ReleaseReply> {
+  override async release(...args: Parameters<MemoryAcquirable['release']>): Promise<ReleaseReply> {
     const { state } = this;
     const reply = super.release(...args);
     // Tokens still grow when a free lock is forgotten, since the next one is the time of its grant; but tokens that were reserved may be later than now.
