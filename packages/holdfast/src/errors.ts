@@ -42,7 +42,7 @@ export class AcquireTimeoutError extends HoldfastError {
   }
 }
 
-/** A caller that waits for one thing while it holds another, which others may wait for. In a deadlock, such links form a circle. */
+/** A caller that waits for one thing while it holds another, which others may wait for. In a deadlock, such links form a cycle. */
 export interface WaitLink {
   readonly process: {
     readonly clientId: string;
@@ -50,7 +50,7 @@ export interface WaitLink {
     readonly pid?: number | undefined;
     readonly label?: string | undefined;
   };
-  /** In a deadlock, the previous caller in the circle waits for this. */
+  /** In a deadlock, the previous caller in the cycle waits for this. */
   readonly holds: string;
   readonly waitsFor: string;
   readonly kind: Subject['kind'];
@@ -60,7 +60,7 @@ export interface WaitLink {
 
 /**
  * This wait would never have ended: the holder of the lock waits, directly or through others, for something that this caller holds. Only
- * one wait of such a circle is given up, that of the caller that has held something for the shortest time. Release what you hold, and try
+ * one wait of such a cycle is given up, that of the caller that has held something for the shortest time. Release what you hold, and try
  * again. To avoid it, acquire locks in the same order everywhere, or together with `holdfast.all()`.
  */
 export class DeadlockError extends HoldfastError {
@@ -68,7 +68,7 @@ export class DeadlockError extends HoldfastError {
   readonly code = 'HOLDFAST_DEADLOCK';
   constructor(
     subject: Subject,
-    /** All waits of the circle, beginning with this one. */
+    /** All waits of the cycle, beginning with this one. */
     readonly cycle: readonly WaitLink[],
   ) {
     super(prefixed(subject, deadlockText(cycle)), subject);
@@ -174,7 +174,7 @@ export class WrongTypeError extends HoldfastError {
   }
 }
 
-/** The server could not be reached, or did not answer within `commandTimeoutMs`. The command may have run or not. */
+/** The server could not be reached, or did not reply within `commandTimeoutMs`. The command may have run or not. */
 export class ConnectionError extends HoldfastError {
   override readonly name = 'ConnectionError';
   readonly code = 'HOLDFAST_CONNECTION';
@@ -183,7 +183,7 @@ export class ConnectionError extends HoldfastError {
   }
 }
 
-/** A command was not tried again because its caller did not want the answer any more. Users never see it. */
+/** A command was not tried again because its caller did not want the reply any more. Users never see it. */
 export class GivenUpError extends ConnectionError {
   constructor(subject: Subject | undefined, cause?: unknown) {
     super('given up', subject, cause);
@@ -209,14 +209,14 @@ export class ServerRefusedError extends HoldfastError {
 export interface NodeVote {
   /** For example `node 2 (ioredis, 10.0.0.2:6379)`. */
   readonly node: string;
-  /** Its answer; `none` if it failed, `no answer yet` if it was still silent when the call ended. */
+  /** Its reply; `none` if it failed, `no answer yet` if it was still silent when the call ended. */
   readonly vote: string;
   /** Why there is no vote, if the node failed. */
   readonly reason: Error | undefined;
 }
 
 /**
- * Fewer than a majority of the independent servers answered. The command may have run on some of them. Contention is never reported as this
+ * Fewer than a majority of the independent servers replied. The command may have run on some of them. Contention is never reported as this
  * error.
  */
 export class QuorumError extends HoldfastError {
@@ -229,14 +229,14 @@ export class QuorumError extends HoldfastError {
     /** One vote for each server, in the order of the clients that were passed. */
     readonly votes: readonly NodeVote[],
   ) {
-    const reached = votes.filter(({ vote, reason }) => reason === undefined && vote !== NO_ANSWER).length;
+    const reached = votes.filter(({ vote, reason }) => reason === undefined && vote !== NO_REPLY).length;
     const each = votes.map(({ node, vote, reason }) => `${node}: ${reason?.message ?? vote}`).join('; ');
     const what = `${reached} of ${votes.length} servers answered, ${majority} are needed; check those that did not (${each})`;
     super(prefixed(subject, what), subject, votes.find(({ reason }) => reason !== undefined)?.reason);
   }
 }
 
-export const NO_ANSWER = 'no answer yet';
+export const NO_REPLY = 'no answer yet';
 
 /** The Holdfast instance, or the client that it uses, was closed. */
 export class ClosedError extends HoldfastError {

@@ -19,12 +19,12 @@ export interface HoldfastEvents {
   /** A release by this instance made the next waiter the holder. */
   handedOff: { name: string; fencingToken: number; heldMs: number };
   renewed: { name: string; fencingToken: number; tookMs: number; remainingMs: number };
-  /** A renewal got no answer. It is tried again until the validity of the lease ends. */
+  /** A renewal got no reply. It is tried again until the validity of the lease ends. */
   renewalUnknown: { name: string; fencingToken: number; remainingMs: number; error: Error };
   lost: { name: string; fencingToken: number; heldMs: number; reason: LeaseLostReason };
   /** A lease was detached: it is over here, and another process may adopt it. */
   detached: { name: string; fencingToken: number; heldMs: number };
-  /** A release was asked for, and settled. `unknown`: no answer came, and the release is tried again until the lease ends by its ttl. */
+  /** A release was requested, and settled. `unknown`: no reply came, and the release is tried again until the lease ends by its ttl. */
   released: {
     name: string;
     fencingToken: number;
@@ -32,7 +32,7 @@ export interface HoldfastEvents {
     tookMs: number;
     outcome: ReleaseOutcome | 'unknown';
   };
-  /** A release that first got no answer was answered at a later try, `lateMs` after the first. */
+  /** A release that first got no reply got one at a later try, `lateMs` after the first. */
   releasedLate: { name: string; fencingToken: number; lateMs: number; outcome: ReleaseOutcome };
   /** `forceRelease` of this instance released somebody's lease. Its holder learns of it at its next renewal. */
   forceReleased: { name: string; fencingToken: number | undefined; outcome: ForceReleaseOutcome };
@@ -79,11 +79,11 @@ export class Events {
 
   /** `make` is called only if somebody listens, so that events cost nothing otherwise. */
   emit<K extends HoldfastEventName>(name: K, make: () => HoldfastEvents[K]): void {
-    const heard = this.emitter.listenerCount(name) > 0;
-    if (!heard && !channels[name].hasSubscribers) return;
+    const hasListeners = this.emitter.listenerCount(name) > 0;
+    if (!hasListeners && !channels[name].hasSubscribers) return;
     const event = Object.freeze(make());
     if (channels[name].hasSubscribers) channels[name].publish(event);
-    if (heard) this.deliver(name, event);
+    if (hasListeners) this.deliver(name, event);
   }
 
   /** Warns once for each pair of `code` and `about`. */

@@ -16,11 +16,11 @@ import { DeadlineError } from './util/deadline.ts';
  * - `wrong type`: the key holds something else
  * - `refused now`: the cause will pass (fail-over, loading, slot migration, …), so try again until the deadline
  * - `refused`: trying again does not help
- * - `unreachable`: no answer came; the command may have run or not
+ * - `unreachable`: no reply came; the command may have run or not
  */
 export interface Failure {
   readonly kind: 'no script' | 'wrong type' | 'refused now' | 'refused' | 'unreachable';
-  /** The first word of the server's error; `''` if it did not answer. */
+  /** The first word of the server's error; `''` if it did not reply. */
   readonly word: string;
 }
 
@@ -77,7 +77,7 @@ export function isTransient(error: unknown): boolean {
   );
 }
 
-/** Whether a majority is still possible once the passing failures are over. */
+/** Whether a majority is still possible once the transient errors are over. */
 function couldAgree({ votes, majority }: QuorumError): boolean {
   return votes.filter(({ reason }) => reason === undefined || isTransient(reason)).length >= majority;
 }
@@ -112,7 +112,7 @@ const ADVICE: Record<string, string> = {
 const TOO_OLD =
   'this server does not know a command that Holdfast needs; use Redis 7.0 or later, or Valkey, and a service that allows scripts to run it';
 
-/** An old server answers with a syntax error if it does not know an option of a command. */
+/** An old server replies with a syntax error if it does not know an option of a command. */
 function isTooOld(error: unknown): boolean {
   return error instanceof Error && /syntax error|unknown (redis )?command/i.test(error.message);
 }
@@ -137,7 +137,7 @@ export function failureError(
   return new ServerRefusedError(`${why}${detail(error)}`, subject, word, error);
 }
 
-/** The failure of the last of several questions as that of all of them: its message says how long they took together. `undefined`: none was answered. */
+/** The failure of the last of several requests as that of all of them: its message says how long they took together. `undefined`: none got a reply. */
 export function failureOfAll(error: unknown, subject: Subject | undefined, tookMs: number): unknown {
   if (error !== undefined && !(error instanceof ConnectionError)) return error;
   return failureError(error?.cause, subject, tookMs);

@@ -98,7 +98,7 @@ export interface HoldfastOptions extends LeaseOptions, TurnOptions {
   readonly prefix?: string | undefined;
   /** `inspect` shows it beside host and pid, e.g. the worker's role. At most 100 characters. */
   readonly label?: string | undefined;
-  /** How long Holdfast waits for the answer to a command, in ms: 10 to 600,000. Default 3,000. */
+  /** How long Holdfast waits for the reply to a command, in ms: 10 to 600,000. Default 3,000. */
   readonly commandTimeoutMs?: number | undefined;
   /**
    * How many replicas have to confirm each grant (`WAIT`) within a third of `ttlMs` or of `commandTimeoutMs`, whichever is less: 0 to 100. If

@@ -3,7 +3,7 @@
  * however early the lease was released. With `cooldownMs`, for that long after a lease *expired*, but not after a release.
  *
  * A lease that nobody releases needs no command for that: the server keeps it longer than the holder is told. A release tells the server how long
- * the lock stays taken. The holder's own clock measures that from the moment when it heard of the grant, so the time is never too short.
+ * the lock stays taken. The holder's own clock measures that from the moment when it received the grant, so the time is never too short.
  */
 
 import type { LeaseSettings } from '../options.ts';
@@ -39,7 +39,7 @@ class Cooling implements Acquirable {
   readonly key: string;
   readonly manyQueues?: true;
   readonly permits?: number;
-  private lease: { readonly value: string; readonly heardAt: number } | undefined;
+  private lease: { readonly value: string; readonly receivedAt: number } | undefined;
 
   constructor(
     private readonly target: Acquirable,
@@ -65,7 +65,7 @@ class Cooling implements Acquirable {
   }
 
   began(value: string | undefined): void {
-    this.lease = value === undefined ? undefined : { value, heardAt: this.clock.now() };
+    this.lease = value === undefined ? undefined : { value, receivedAt: this.clock.now() };
   }
 
   acquire(
@@ -107,7 +107,7 @@ class Cooling implements Acquirable {
   /** How long the lock has to stay taken if it is released now. */
   private get leftMs(): number {
     if (this.fromRelease || this.lease === undefined) return this.minHoldMs;
-    const heldMs = this.clock.now() - this.lease.heardAt;
+    const heldMs = this.clock.now() - this.lease.receivedAt;
     return Math.max(0, Math.ceil(this.minHoldMs - heldMs + driftMs(heldMs)));
   }
 }

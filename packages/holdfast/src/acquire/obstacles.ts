@@ -6,7 +6,7 @@ import { failureOfAll } from '../failure.ts';
 const FAILING_MS = 250;
 
 export class Obstacles {
-  /** True if the last answer was that others are in the way. */
+  /** True if the last reply was that others are in the way. */
   private refused = false;
   private refusedAt = Number.NEGATIVE_INFINITY;
   private lastError: unknown;
@@ -35,7 +35,7 @@ export class Obstacles {
   }
 
   /**
-   * The error is an `AcquireTimeoutError` if the last answer was that others hold the lock, even if there were failures in the last moments.
+   * The error is an `AcquireTimeoutError` if the last reply was that others hold the lock, even if there were failures in the last moments.
    */
   timeoutError(subject: Subject, now: number, waitedMs: number): unknown {
     if (this.refused && now - this.failingSince <= FAILING_MS)

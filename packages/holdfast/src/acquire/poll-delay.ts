@@ -1,25 +1,25 @@
-/** Computes when a waiting process asks the server again if no message has come. Pure functions. */
+/** Computes when a waiting process polls the server again if no message has come. Pure functions. */
 import { backoffMs } from '../util/backoff.ts';
 
 /** Behind another library's lock: its release tells nobody, so the first waiter polls. */
 const FOREIGN = { firstMs: 5, maxMs: 250 };
 /** While no message can reach this process. */
-const UNHEARD = { firstMs: 20, maxMs: 400 };
+const UNSUBSCRIBED = { firstMs: 20, maxMs: 400 };
 /** After a failure. */
 const FAILED = { firstMs: 50, maxMs: 1_000 };
 /**
- * The longest time between two asks, however long the current lease lasts. The lock may have been deleted, the queue may have been lost, or the
- * new holder's process may be stopped. The next waiter in the queue finds that out within a second. Those behind it ask less often, but
+ * The longest time between two polls, however long the current lease lasts. The lock may have been deleted, the queue may have been lost, or the
+ * new holder's process may be stopped. The next waiter in the queue finds that out within a second. Those behind it poll less often, but
  * all waiters in front of them may belong to one silent process.
  */
 const QUIET_MS = 1_000;
 const QUIET_PER_RANK_MS = 100;
 const MAX_QUIET_MS = 2_400;
-/** When a lease ends, the first waiter asks, which serves the whole queue. Those behind it ask a little later, in case all in front of them are dead. */
+/** When a lease ends, the first waiter polls, which serves the whole queue. Those behind it poll a little later, in case all in front of them are dead. */
 const PER_RANK_MS = 5;
 const MAX_BEHIND_MS = 1_000;
-const MIN_ASK_MS = 2;
-/** The answer of PTTL if there is no key. A waiter gets it when a script had to drop more dead waiters than one call may. */
+const MIN_POLL_MS = 2;
+/** The reply of PTTL if there is no key. A waiter gets it when a script had to drop more dead waiters than one call may. */
 const FREE_MS = -2;
 
 export interface Seen {
@@ -29,20 +29,20 @@ export interface Seen {
 }
 
 /**
- * Uses the answer to the last ask of the first waiter of a process. A remaining time that is missing (no expiry) or negative means neither
+ * Uses the reply to the last poll of the first waiter of a process. A remaining time that is missing (no expiry) or negative means neither
  * "for ever" nor "now".
- * @param round how many asks in a row found a lock of another library or without an expiry, or had to do without messages
- * @param heard whether a message would reach this process
+ * @param round how many polls in a row found a lock of another library or without an expiry, or had to do without messages
+ * @param subscribed whether a message would reach this process
  */
-export function nextPollMs(seen: Seen, round: number, random: number, heard = true): number {
+export function nextPollMs(seen: Seen, round: number, random: number, subscribed = true): number {
   const { remainingMs, foreign, rank } = seen;
   if (remainingMs === FREE_MS || (rank === 0 && (foreign || remainingMs < 0)))
     return backoffMs(round, FOREIGN, random);
   const quietMs = Math.min(MAX_QUIET_MS, QUIET_MS + QUIET_PER_RANK_MS * Math.max(0, rank - 1));
   const behindMs = Math.min(rank * PER_RANK_MS, MAX_BEHIND_MS);
   const endsMs = remainingMs >= 0 ? remainingMs + behindMs : Number.POSITIVE_INFINITY;
-  const atLatestMs = heard ? quietMs : backoffMs(round, UNHEARD, random);
-  return Math.min(endsMs, atLatestMs) + MIN_ASK_MS;
+  const atLatestMs = subscribed ? quietMs : backoffMs(round, UNSUBSCRIBED, random);
+  return Math.min(endsMs, atLatestMs) + MIN_POLL_MS;
 }
 
 export function pollAfterFailureMs(round: number, random: number): number {

@@ -1,6 +1,6 @@
 /**
  * The difference between a server's clock and ours, for each channel. A grant that comes as a message says when it began by the server's clock.
- * Each reading is wrong by the time that its answer took. A process that begins thousands of waits at once reads most answers late, so the
+ * Each reading is wrong by the time that its reply took. A process that begins thousands of waits at once reads most replies late, so the
  * best reading of the last seconds is used for all.
  */
 import type { ClockPair } from '../protocol/validity.ts';

@@ -1,7 +1,7 @@
 /**
  * The connection over which this process is told of its grants. All waits share it, and it is closed when nobody has waited for a while. In a
- * cluster there is one channel for each slot. No wait depends on this connection: until a channel works, the waiters ask the server at
- * intervals. Each ask also calls `listen`, so that a connection that failed is tried again.
+ * cluster there is one channel for each slot. No wait depends on this connection: until a channel works, the waiters poll the server at
+ * intervals. Each poll also calls `listen`, so that a connection that failed is tried again.
  */
 
 import type { Subscriber } from '../clients/client.ts';
@@ -22,23 +22,23 @@ export interface ConnectionEvents {
   /** The waiter of this process that gets the lock with that key at its release, instead of the first one in the queue. */
   next(key: string): QueueEntry | undefined;
   /** From now on, the message of a release arrives on this channel. */
-  heard(channel: string): void;
-  /** Messages on this channel may have been missed until now, so all who wait for one have to ask. */
+  subscribed(channel: string): void;
+  /** Messages on this channel may have been missed until now, so all who wait for one have to poll. */
   missed(channel: string): void;
   /** Messages do not arrive, for this reason. The connection tries again. */
-  unheard(reason: unknown): void;
+  unsubscribed(reason: unknown): void;
 }
 
 interface Channel {
-  /** `heard`: messages arrive. `interrupted`: they did, and will again when the connection is back. */
-  state: 'opening' | 'heard' | 'interrupted' | 'unheard';
+  /** `subscribed`: messages arrive. `interrupted`: they did, and will again when the connection is back. */
+  state: 'opening' | 'subscribed' | 'interrupted' | 'unsubscribed';
   /** How many attempts in a row have failed. */
   failures: number;
   /** When the next attempt may begin. */
   retryAt: number;
   /** Since when messages arrive. */
-  heardAt: number;
-  /** From when until when the server has answered waiters that no message here could have reached. */
+  subscribedAt: number;
+  /** From when until when the server has replied to waiters that no message here could have reached. */
   silentSince: number;
   silentUntil: number;
 }
@@ -47,7 +47,7 @@ const UNKNOWN: Channel = {
   state: 'opening',
   failures: 0,
   retryAt: 0,
-  heardAt: 0,
+  subscribedAt: 0,
   silentSince: 0,
   silentUntil: Number.NEGATIVE_INFINITY,
 };
@@ -64,12 +64,12 @@ export class SubscriberConnection {
     private readonly events: ConnectionEvents,
   ) {}
 
-  hears(channel: string): boolean {
+  isSubscribed(channel: string): boolean {
     // While nobody waits, a free lock need not even compute the name's channel.
-    return this.channels.size > 0 && this.channels.get(channel)?.state === 'heard';
+    return this.channels.size > 0 && this.channels.get(channel)?.state === 'subscribed';
   }
 
-  /** Notes that the server has answered a waiter that no message here would reach. Returns for how many ms that has been so. */
+  /** Notes that the server has replied to a waiter that no message here would reach. Returns for how many ms that has been so. */
   silentMs(channel: string): number {
     const its = this.channels.get(channel);
     if (its === undefined) return 0;
@@ -79,11 +79,11 @@ export class SubscriberConnection {
     return now - its.silentSince;
   }
 
-  /** Subscribes to the channel of that target, unless that is done, under way, or has failed a moment ago. */
+  /** Subscribes to the channel of that target, unless that is done, in flight, or has failed a moment ago. */
   listen(target: Acquirable): void {
     const known = this.channels.get(target.channel);
     if (known === undefined) void this.open(target, { ...UNKNOWN });
-    else if (known.state === 'unheard' && this.session.clock.now() >= known.retryAt)
+    else if (known.state === 'unsubscribed' && this.session.clock.now() >= known.retryAt)
       void this.open(target, known);
   }
 
@@ -93,7 +93,7 @@ export class SubscriberConnection {
    */
   refresh(target: Acquirable, joinedAt: number): void {
     const known = this.channels.get(target.channel);
-    if (known?.state === 'heard' && joinedAt >= known.heardAt)
+    if (known?.state === 'subscribed' && joinedAt >= known.subscribedAt)
       void this.leave(target.channel).then(() => this.open(target, known));
   }
 
@@ -139,18 +139,18 @@ export class SubscriberConnection {
       await subscriber.subscribe(channel);
       if (isCurrent()) await this.session.store.probe(channel, key, this.session.limits());
       if (!isCurrent()) return;
-      its.state = 'heard';
-      its.heardAt = this.session.clock.now();
+      its.state = 'subscribed';
+      its.subscribedAt = this.session.clock.now();
       its.failures = 0;
       its.silentUntil = Number.NEGATIVE_INFINITY;
-      this.events.heard(channel);
+      this.events.subscribed(channel);
     } catch (error) {
       if (!isCurrent()) return;
-      // A busy process may only have read the answer too late. If it unsubscribed then, releases would pass its waiters over.
+      // A busy process may only have read the reply too late. If it unsubscribed then, releases would pass its waiters over.
       if (!isTransient(error)) await this.leave(channel);
-      its.state = 'unheard';
+      its.state = 'unsubscribed';
       its.retryAt = this.session.clock.now() + backoffMs(its.failures++, RETRY, Math.random());
-      this.events.unheard(error);
+      this.events.unsubscribed(error);
     }
   }
 
@@ -164,16 +164,16 @@ export class SubscriberConnection {
       next: (key) => this.events.next(key),
       resubscribed: () => {
         for (const [channel, its] of this.channels) {
-          if (its.state === 'opening' || its.state === 'unheard') continue;
-          its.state = 'heard';
-          its.heardAt = this.session.clock.now();
+          if (its.state === 'opening' || its.state === 'unsubscribed') continue;
+          its.state = 'subscribed';
+          its.subscribedAt = this.session.clock.now();
           this.events.missed(channel);
         }
       },
       failing: (channel, reason) => {
         const its = this.channels.get(channel);
-        if (its?.state === 'heard') its.state = 'interrupted';
-        this.events.unheard(reason);
+        if (its?.state === 'subscribed') its.state = 'interrupted';
+        this.events.unsubscribed(reason);
       },
       dropped: (channel) => {
         this.channels.delete(channel);

@@ -4,7 +4,7 @@
  *     new → requesting → queued ⇄ accepting → settled
  *
  * `requesting`: the first request is in flight. `queued`: it waits for a message, and polls when its `Poller` says so. `accepting`: it has a
- * grant, but the caller of the release that made it has to hear first. Any state can lead to `settled`, even with a request still in flight.
+ * grant, but the caller of the release that made it has to get its reply first. Any state can lead to `settled`, even with a request still in flight.
  */
 import { AcquireTimeoutError, ServerRefusedError } from '../errors.ts';
 import { failureOfAll, isTransient } from '../failure.ts';
@@ -108,7 +108,7 @@ export class Waiter {
 
   get entry(): QueueEntry {
     const { holderId, claim, target } = this;
-    return { holderId, leaseMs: claim.ttlMs, channel: target.channel, unheard: this.beganUnsubscribed };
+    return { holderId, leaseMs: claim.ttlMs, channel: target.channel, unsubscribed: this.beganUnsubscribed };
   }
 
   /**

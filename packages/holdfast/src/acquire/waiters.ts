@@ -1,6 +1,6 @@
 /**
  * All acquires of this process that may have to wait. A grant comes as a message with the waiter's own holderId; any other message is ignored. No
- * wait depends on messages, because a timer for each name asks the server as well (`Poller`).
+ * wait depends on messages, because a timer for each name polls the server as well (`Poller`).
  */
 
 import { ServerRefusedError, withoutSecrets } from '../errors.ts';
@@ -19,10 +19,10 @@ const REMEMBER_MS = 60_000;
 const MAX_REMEMBERED = 10_000;
 /** A lock that somebody waited for this recently is probably taken again. */
 const RECENT_MS = 1_000;
-/** Groups that no message reaches ask together if they are due within so many ms of each other. */
+/** Pollers without a subscription poll together if they are due within this many ms of each other. */
 const TOGETHER_MS = 50;
 /** Messages may be missing for this long without a warning, because making a connection takes time, and so does a reconnect. */
-const UNHEARD_MS = 1_500;
+const UNSUBSCRIBED_MS = 1_500;
 /** The same if no failure is known. */
 const SILENT_MS = 3_000;
 
@@ -30,7 +30,7 @@ export class Waiters implements WaiterHost {
   readonly clocks = new ServerClocks();
   /** The waiters, by holderId. */
   private readonly waiters = new Map<string, Waiter>();
-  /** Messages that arrived before the answer to the waiter's first ask, by holderId; the oldest first. */
+  /** Messages that arrived before the reply to the waiter's first request, by holderId; the oldest first. */
   private readonly early = new Map<string, Message>();
   private readonly pollers = new Map<string, Poller>();
   private readonly connection: SubscriberConnection;
@@ -39,7 +39,7 @@ export class Waiters implements WaiterHost {
   /** Acquires that have ended, by holderId; the oldest first. */
   private readonly past = new Map<string, PastWait>();
   /** Why messages did not arrive, the last time that happened. */
-  private unheardReason: unknown;
+  private subscribeError: unknown;
 
   /** @param next the waiter of this process that a release by this process should prefer */
   constructor(
@@ -47,16 +47,16 @@ export class Waiters implements WaiterHost {
     next: (key: string) => QueueEntry | undefined,
   ) {
     this.connection = new SubscriberConnection(session, {
-      message: (text) => this.hear(text),
+      message: (text) => this.onMessage(text),
       next,
-      heard: (channel) => {
-        this.unheardReason = undefined;
-        for (const poller of this.pollersOn(channel)) poller.askFront();
+      subscribed: (channel) => {
+        this.subscribeError = undefined;
+        for (const poller of this.pollersOn(channel)) poller.pollFront();
       },
       missed: (channel) => {
-        for (const poller of this.pollersOn(channel)) poller.askAll();
+        for (const poller of this.pollersOn(channel)) poller.pollAll();
       },
-      unheard: (reason) => this.unheard(reason),
+      unsubscribed: (reason) => this.unsubscribed(reason),
     });
   }
 
@@ -77,7 +77,7 @@ export class Waiters implements WaiterHost {
     if (waiter.beganUnsubscribed && this.isSubscribed(target.channel)) waiter.invalidate();
     this.poller(target).add(waiter);
     const early = this.early.get(holderId);
-    if (early !== undefined) this.tell(waiter, early);
+    if (early !== undefined) this.deliver(waiter, early);
   }
 
   pollerOf(key: string): Poller | undefined {
@@ -93,11 +93,11 @@ export class Waiters implements WaiterHost {
     const known = this.pollers.get(target.key);
     if (known !== undefined) return known;
     const poller = new Poller(this.session.clock, target, {
-      hears: (its) => this.hears(its),
-      unheard: (its) => this.askedUnheard(its),
+      ensureSubscribed: (its) => this.ensureSubscribed(its),
+      unsubscribed: (its) => this.warnIfSilent(its),
       lostPlace: (its, joinedAt) => this.connection.refresh(its, joinedAt),
-      asksUnheard: () => {
-        for (const one of this.pollers.values()) one.askIfDue(TOGETHER_MS);
+      pollsUnsubscribed: () => {
+        for (const one of this.pollers.values()) one.pollIfDue(TOGETHER_MS);
       },
     });
     this.pollers.set(target.key, poller);
@@ -105,52 +105,52 @@ export class Waiters implements WaiterHost {
   }
 
   isSubscribed(channel: string): boolean {
-    return this.connection.hears(channel);
+    return this.connection.isSubscribed(channel);
   }
 
-  private hears(target: Acquirable): boolean {
+  private ensureSubscribed(target: Acquirable): boolean {
     this.connection.listen(target);
-    return this.connection.hears(target.channel);
+    return this.connection.isSubscribed(target.channel);
   }
 
-  /** Called when the server has answered a waiter that no message would reach. Warns if that lasts. */
-  private askedUnheard({ channel }: Acquirable): void {
-    const timeoutMs = this.unheardReason === undefined ? SILENT_MS : UNHEARD_MS;
+  /** Called when the server has replied to a waiter that no message would reach. Warns if that lasts. */
+  private warnIfSilent({ channel }: Acquirable): void {
+    const timeoutMs = this.subscribeError === undefined ? SILENT_MS : UNSUBSCRIBED_MS;
     if (this.connection.silentMs(channel) > timeoutMs) this.warn();
   }
 
-  private unheard(reason: unknown): void {
-    this.unheardReason = reason;
+  private unsubscribed(reason: unknown): void {
+    this.subscribeError = reason;
     if (isPermissionMissing(reason)) this.warn();
   }
 
   private warn(): void {
     const { events } = this.session;
-    if (isPermissionMissing(this.unheardReason)) events.warn('HOLDFAST_POLLING', POLLING);
-    else events.warn('HOLDFAST_NO_MESSAGES', noMessages(this.unheardReason));
+    if (isPermissionMissing(this.subscribeError)) events.warn('HOLDFAST_POLLING', POLLING);
+    else events.warn('HOLDFAST_NO_MESSAGES', noMessages(this.subscribeError));
   }
 
-  private hear(text: string): void {
+  private onMessage(text: string): void {
     const message = parseMessage(text);
     if (message === undefined) return;
     const { holderId } = message.kind === 'grant' ? message.grant : message;
     const waiter = this.waiters.get(holderId);
     const past = this.past.get(holderId);
-    if (waiter !== undefined) this.tell(waiter, message);
+    if (waiter !== undefined) this.deliver(waiter, message);
     else if (past !== undefined && message.kind === 'grant') this.giveBack(past, message.grant);
-    // The waiter's first answer is still under way. A grant is kept for it rather than the advice to ask again.
+    // The waiter's first reply is still in flight. A grant is kept for it rather than the advice to poll again.
     else if (past === undefined && (message.kind === 'grant' || !this.early.has(holderId)))
       remember(this.early, holderId, message);
   }
 
-  private tell(waiter: Waiter, message: Message): void {
+  private deliver(waiter: Waiter, message: Message): void {
     this.early.delete(waiter.holderId);
     if (message.kind === 'grant') waiter.receive(message.grant);
     else this.pollAgain(waiter);
   }
 
   pollAgain(waiter: Waiter): void {
-    this.pollers.get(waiter.target.key)?.askAnew(waiter);
+    this.pollers.get(waiter.target.key)?.pollAgain(waiter);
   }
 
   /** Gives back a grant whose wait is over, unless it is the grant that ended the wait. */

@@ -7,7 +7,7 @@ export interface ChannelState {
   /** True while `Subscriptions` is trying to subscribe the channel. */
   subscribing: boolean;
   /** The cluster node that was asked last. */
-  askedNode: string | undefined;
+  lastNode: string | undefined;
   /** The cluster node that ended the subscription, because the slot has another owner now. */
   droppedBy: string | undefined;
   /** True once the server has confirmed the subscription for the first time. */
@@ -29,7 +29,7 @@ export function newChannelState(): ChannelState {
   const unsubscribed = {
     link: undefined,
     subscribing: false,
-    askedNode: undefined,
+    lastNode: undefined,
     droppedBy: undefined,
     confirmed: false,
   };

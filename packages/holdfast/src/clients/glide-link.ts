@@ -56,7 +56,7 @@ const FAREWELL_MS = 10_000;
 const MAY = 'return redis.acl_check_cmd(unpack(ARGV)) and 1 or 0';
 
 /**
- * A second GLIDE client, for messages. GLIDE reconnects and subscribes again by itself, without an event. Since messages may have been
+ * A second GLIDE client, as the subscriber connection. GLIDE reconnects and subscribes again by itself, without an event. Since messages may have been
  * missed then, this class finds out about it and reports the link as lost.
  */
 export class GlideLink implements Link {

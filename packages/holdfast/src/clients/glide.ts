@@ -21,7 +21,7 @@ interface Configuration {
 }
 
 /** GLIDE has no event for a subscription that did not come back after a reconnect, so each ping also checks the subscriptions. */
-const PULSE = { pingEveryMs: 1_000, answerWithinMs: 5_000 };
+const PULSE = { pingEveryMs: 1_000, timeoutMs: 5_000 };
 
 /** GLIDE's `Decoder.String`: replies as strings, also from a client whose own default is Buffers. */
 const AS_STRINGS = { decoder: 1 };

@@ -32,7 +32,7 @@ interface NodeRedis3Options {
 
 export function fromNodeRedis3(client: NodeRedis3Like): Client {
   const send = ({ name, ...rest }: Command) =>
-    answer((callback) => client.send_command(name, wireArguments(rest as Command), callback));
+    promised((callback) => client.send_command(name, wireArguments(rest as Command), callback));
   return {
     kind: 'node-redis 3',
     keyPrefix: checkedPrefix(client.options.prefix),
@@ -53,7 +53,7 @@ export function fromNodeRedis3(client: NodeRedis3Like): Client {
   };
 }
 
-function answer(call: (callback: Callback) => unknown): Promise<unknown> {
+function promised(call: (callback: Callback) => unknown): Promise<unknown> {
   return new Promise((resolve, reject) => {
     call((error, reply) => (error ? reject(error) : resolve(reply)));
   });
@@ -91,9 +91,9 @@ function openNodeRedis3Link(template: NodeRedis3Like, events: LinkEvents): Link 
   redis.on('message', events.message);
   return {
     ready,
-    subscribe: (channel) => answer((callback) => redis.subscribe(channel, callback)),
-    unsubscribe: (channel) => answer((callback) => redis.unsubscribe(channel, callback)),
-    ping: () => answer((callback) => redis.send_command('ping', [], callback)),
+    subscribe: (channel) => promised((callback) => redis.subscribe(channel, callback)),
+    unsubscribe: (channel) => promised((callback) => redis.unsubscribe(channel, callback)),
+    ping: () => promised((callback) => redis.send_command('ping', [], callback)),
     destroy() {
       redis.end(true);
       redis.stream.destroy();

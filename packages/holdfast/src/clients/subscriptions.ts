@@ -13,7 +13,7 @@ import { type Pulse, WatchedLink } from './watched-link.ts';
  * confirmed again; nothing runs after `close`. Messages that are sent during an interruption may be missed.
  */
 
-const PULSE: Pulse = { pingEveryMs: 10_000, answerWithinMs: 5_000 };
+const PULSE: Pulse = { pingEveryMs: 10_000, timeoutMs: 5_000 };
 /** How many MOVED replies in a row are followed. */
 const MAX_HOPS = 5;
 /**
@@ -104,9 +104,9 @@ export class Subscriptions implements Subscriber {
   }
 
   async #subscribeAt(channel: string, state: ChannelState, failed: number): Promise<void> {
-    let address = await this.#wiring.homeOf?.(channel, state.askedNode);
+    let address = await this.#wiring.homeOf?.(channel, state.lastNode);
     for (let hops = 0; this.#wanted(channel, state); hops++) {
-      state.askedNode = address;
+      state.lastNode = address;
       if (address !== undefined && address === state.droppedBy && failed < BELIEVED_AFTER)
         throw new Error('the node that dropped the channel is not its home');
       const link = this.#linkTo(address);
@@ -156,7 +156,7 @@ export class Subscriptions implements Subscriber {
     const state = this.#channels.get(channel);
     if (state?.link !== link) return;
     state.link = undefined;
-    state.droppedBy = how && state.askedNode;
+    state.droppedBy = how && state.lastNode;
     if (state.subscribing) return; // the loop in `#keepTrying` notices it
     // Collect all channels that one packet or one broken connection has interrupted, for one `resubscribed`.
     if (this.#interrupted.push(channel) === 1) queueMicrotask(() => void this.#restore());

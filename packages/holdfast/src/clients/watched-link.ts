@@ -4,7 +4,7 @@ export interface Pulse {
   /** How often a PING checks the connection. */
   readonly pingEveryMs: number;
   /** How long connecting, and each reply, may take. A connection that is slower counts as broken. */
-  readonly answerWithinMs: number;
+  readonly timeoutMs: number;
 }
 
 /** Watches a link. If it does not connect or reply in time, it is lost: `onLost` is called once, and no event comes after that. */
@@ -51,13 +51,13 @@ export class WatchedLink {
    * Sends one request at a time for each channel. If node-redis gets a subscribe while an unsubscribe is still in flight, it resolves at once,
    * and ends up without the subscription.
    */
-  #inTurn<T>(channel: string, question: () => Promise<T>): Promise<T> {
-    const ask = () => this.#ask(question);
-    const answer = (this.#turns.get(channel) ?? Promise.resolve()).then(ask, ask);
-    this.#turns.set(channel, answer);
-    const done = () => this.#turns.get(channel) === answer && this.#turns.delete(channel);
-    answer.then(done, done);
-    return answer;
+  #inTurn<T>(channel: string, request: () => Promise<T>): Promise<T> {
+    const send = () => this.#send(request);
+    const reply = (this.#turns.get(channel) ?? Promise.resolve()).then(send, send);
+    this.#turns.set(channel, reply);
+    const done = () => this.#turns.get(channel) === reply && this.#turns.delete(channel);
+    reply.then(done, done);
+    return reply;
   }
 
   /** Closes the link. No message and no event comes after this. */
@@ -72,19 +72,19 @@ export class WatchedLink {
 
   async #beat(): Promise<void> {
     // A ping without a reply has ended this link already. A refused one (NOPERM) shows that the connection works.
-    await this.#ask(() => this.#link.ping()).catch(() => {});
+    await this.#send(() => this.#link.ping()).catch(() => {});
   }
 
-  async #ask<T>(question: () => Promise<T>): Promise<T> {
+  async #send<T>(request: () => Promise<T>): Promise<T> {
     if (this.#lostBy) throw this.#lostBy;
     const late = setTimeout(
-      () => this.end(new Error(`no answer within ${this.#pulse.answerWithinMs} ms`)),
-      this.#pulse.answerWithinMs,
+      () => this.end(new Error(`no answer within ${this.#pulse.timeoutMs} ms`)),
+      this.#pulse.timeoutMs,
     ).unref();
     try {
-      const answer = this.#link.ready.then(question);
-      answer.catch(() => {}); // it may reject after the race is over
-      return await Promise.race([answer, this.#failed]);
+      const reply = this.#link.ready.then(request);
+      reply.catch(() => {}); // it may reject after the race is over
+      return await Promise.race([reply, this.#failed]);
     } finally {
       clearTimeout(late);
     }

@@ -1,11 +1,11 @@
 /**
  * Finds out whether a wait is part of a deadlock. Only a caller that holds something can be in one. Its process writes a note on the server for
  * each of its leases, which says what the caller waits for. Then it reads who holds that, what those holders wait for, and so on. The last
- * caller to join a circle finds all of it, since the others have written their notes before.
+ * caller to join a cycle finds all of it, since the others have written their notes before.
  *
- * The notes are read one after the other, so a circle may consist of waits that never existed at the same time. It therefore counts only if
+ * The notes are read one after the other, so a cycle may consist of waits that never existed at the same time. It therefore counts only if
  * a second reading finds the same waits and holders: a wait that has ended never comes back, so all of them existed between the two
- * readings (a double collect: Afek et al., "Atomic Snapshots of Shared Memory", 1993). All processes that see the circle choose the same
+ * readings (a double collect: Afek et al., "Atomic Snapshots of Shared Memory", 1993). All processes that see the cycle choose the same
  * victim, the caller that has held something for the shortest time, and only its wait is given up.
  *
  * Each check costs a round trip for each lease of the caller, and two for each step of the chain. It is repeated after 20, 40 and 80 ms,
@@ -18,7 +18,7 @@ import { processInfoOf } from '../session/process-info.ts';
 import type { Session } from '../session/session.ts';
 import type { Acquirable, CallLimits } from '../store/store.ts';
 import { pause } from '../util/deadline.ts';
-import { circleOf, type Graph, sameCircle, victimOf, wayRound } from './graph.ts';
+import { cycleOf, type Graph, sameCycle, shortestCycle, victimOf } from './graph.ts';
 import { lookFrom } from './look.ts';
 import { digestOf, note, unnote, type Wait } from './notes.ts';
 
@@ -67,7 +67,7 @@ export class DeadlockWatch {
 
   /**
    * Removes the notes when the wait is over. This is sent before anything else that the caller does next: if it released a lock first, the
-   * next holder of that lock could still read the note, and see a circle that does not exist.
+   * next holder of that lock could still read the note, and see a cycle that does not exist.
    */
   end(): void {
     if (this.isOver) return;
@@ -91,19 +91,19 @@ export class DeadlockWatch {
     const { session } = this.watched;
     await this.eachHold((hold) => note(hold, this.wait, this.limits()));
     const first = await lookFrom(session.store, this.wait, this.limits());
-    const circle = circleOf(first, this.wait.id);
-    if (this.isOver || victimOf(circle)?.id !== this.wait.id) return;
+    const cycle = cycleOf(first, this.wait.id);
+    if (this.isOver || victimOf(cycle)?.id !== this.wait.id) return;
     const second = await lookFrom(session.store, this.wait, this.limits());
-    const lasts = sameCircle(first, second, circle) && circleOf(second, this.wait.id).length > 0;
+    const lasts = sameCycle(first, second, cycle) && cycleOf(second, this.wait.id).length > 0;
     if (this.isOver || !lasts) return;
-    this.found.abort(await this.deadlock(second, circle));
+    this.found.abort(await this.deadlock(second, cycle));
     this.end();
   }
 
-  private async deadlock(graph: Graph, circle: readonly Wait[]): Promise<DeadlockError> {
+  private async deadlock(graph: Graph, cycle: readonly Wait[]): Promise<DeadlockError> {
     const { session, subject } = this.watched;
     const now = Date.now();
-    const waits = wayRound(graph, circle, this.wait.id);
+    const waits = shortestCycle(graph, cycle, this.wait.id);
     const links = waits.map(async ({ clientId, name, kind, since }, i) => {
       const { name: holds } = waits.at(i - 1) ?? this.wait;
       const process = await processInfoOf(session, clientId);
@@ -119,7 +119,7 @@ export class DeadlockWatch {
   /** The wait goes on if a check fails. Only a missing permission ends the checks, with a warning. */
   private failed(error: unknown): void {
     if (!(error instanceof ServerRefusedError) || error.reply !== 'NOPERM') return;
-    this.watched.session.events.warn('HOLDFAST_NO_DEADLOCK_DETECTION', NO_RIGHTS);
+    this.watched.session.events.warn('HOLDFAST_NO_DEADLOCK_DETECTION', NO_PERMISSION);
     this.end();
   }
 
@@ -129,5 +129,5 @@ export class DeadlockWatch {
   }
 }
 
-const NO_RIGHTS =
+const NO_PERMISSION =
   'the user of this connection may not ask who holds what, or not note what it waits for, so deadlocks are not found; grant +type, and +get +set +del on the keys behind the prefix that begin with holdfast:waits:';

@@ -1,4 +1,4 @@
-/** The graph of who waits for whom, and the search for circles in it. Pure functions. */
+/** The graph of who waits for whom, and the search for cycles in it. Pure functions. */
 import type { Wait } from './notes.ts';
 
 /** A wait, with the holders that are in its way. */
@@ -14,12 +14,12 @@ export interface Edges {
 export type Graph = ReadonlyMap<string, Edges>;
 
 /**
- * The waits in one circle with `start`; empty if there is none. Only stuck waits count. A wait is stuck if all holders of what it wants
+ * The waits in one cycle with `start`; empty if there is none. Only stuck waits count. A wait is stuck if all holders of what it wants
  * wait themselves, and all their waits are stuck, too. If one holder of a semaphore is not waiting, it will release its permit; and if a
  * holder has several waits, the end of one of them may be enough for it to go on. So some deadlocks are found only later, when such other
  * waits are over.
  */
-export function circleOf(graph: Graph, start: string): readonly Wait[] {
+export function cycleOf(graph: Graph, start: string): readonly Wait[] {
   const stuck = stuckIn(graph);
   if (!stuck.has(start)) return [];
   const next = (id: string) => successors(graph, id).filter((one) => stuck.has(one));
@@ -59,22 +59,22 @@ function reachable(next: (id: string) => readonly string[], start: string): Set<
 }
 
 /**
- * The wait to give up: that of the caller that has held something for the shortest time. All processes that see the circle choose the same
+ * The wait to give up: that of the caller that has held something for the shortest time. All processes that see the cycle choose the same
  * one. It is not the wait that began last, since that caller often has nearly all it needs; if many try again at once, each would undo the
  * others' progress (a livelock). With this rule, the caller that has held something for the longest time always gets to its end, and then
  * the next one.
  */
-export function victimOf(circle: readonly Wait[]): Wait | undefined {
-  return circle.toSorted(byAge).at(-1);
+export function victimOf(cycle: readonly Wait[]): Wait | undefined {
+  return cycle.toSorted(byAge).at(-1);
 }
 
 function byAge(a: Wait, b: Wait): number {
   return a.heldSince - b.heldSince || (a.id < b.id ? -1 : 1);
 }
 
-/** The shortest way through the circle from `start` back to it. */
-export function wayRound(graph: Graph, circle: readonly Wait[], start: string): readonly Wait[] {
-  const inside = new Set(circle.map(({ id }) => id));
+/** The shortest way through the cycle from `start` back to it. */
+export function shortestCycle(graph: Graph, cycle: readonly Wait[], start: string): readonly Wait[] {
+  const inside = new Set(cycle.map(({ id }) => id));
   const ways: string[][] = [[start]];
   const seen = new Set<string>();
   for (let way = ways.shift(); way !== undefined; way = ways.shift()) {
@@ -98,8 +98,8 @@ function waitOf(graph: Graph, id: string): Wait {
  * Whether the second reading has the same waits with the same holders in their way. Then none of them ended in between, so all existed at
  * the same time.
  */
-export function sameCircle(first: Graph, second: Graph, circle: readonly Wait[]): boolean {
-  return circle.every(({ id }) => {
+export function sameCycle(first: Graph, second: Graph, cycle: readonly Wait[]): boolean {
+  return cycle.every(({ id }) => {
     const [before, after] = [first.get(id), second.get(id)];
     return (
       before !== undefined &&

@@ -16,7 +16,7 @@ const FIRST_TOLD_MS = 10_000;
 const TOLD_EVERY_MS = 300_000;
 /** An unrenewed lease that is released with less than this part of its ttl left has come close to its end. */
 const CLOSE = 1 / 5;
-/** So many such leases cause a warning, since a single one may be chance. */
+/** This many such leases cause a warning, since a single one may be chance. */
 const MANY_CLOSE = 3;
 
 export class HoldTimes {

@@ -21,7 +21,7 @@ export class Templates {
   /** A cache of one entry, since the same name mostly comes several times in a row. */
   private last = { name: '', template: '' };
 
-  /** @param own the user's function that groups names; it is asked first */
+  /** @param own the user's function that groups names; it takes precedence */
   constructor(private readonly own?: ((name: string) => string) | undefined) {}
 
   of(name: string): string {

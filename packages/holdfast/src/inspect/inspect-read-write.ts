@@ -60,16 +60,16 @@ export async function inspectReadWrite(
   const leases = taken.filter(({ clientId }) => clientId !== '');
   const cooling = taken.filter(({ clientId }) => clientId === '');
   const ids = [...new Set([...leases, ...waiters].map(({ clientId }) => clientId))];
-  const cards = await Promise.all(ids.map((id) => processInfoOf(session, id)));
-  const known = new Map(cards.map((card) => [card.clientId, card]));
-  const cardFor = (clientId: string) => known.get(clientId) ?? { clientId };
+  const infos = await Promise.all(ids.map((id) => processInfoOf(session, id)));
+  const known = new Map(infos.map((info) => [info.clientId, info]));
+  const infoFor = (clientId: string) => known.get(clientId) ?? { clientId };
   const writing = taken.some(({ mode }) => mode === 'write');
   return {
     name: readWrite.name,
     state: taken.length === 0 ? 'free' : writing ? 'writing' : 'reading',
     readers: leases.filter(({ mode }) => mode === 'read').length,
     leases: leases.map(({ clientId, sinceUs, ...lease }) => ({
-      holder: cardFor(clientId),
+      holder: infoFor(clientId),
       ...lease,
       heldForMs: Math.max(0, (serverUs - sinceUs) / 1000),
     })),
@@ -77,6 +77,6 @@ export async function inspectReadWrite(
       return { mode, fencingToken, freeAgainInMs: remainingMs };
     }),
     queueLength,
-    queue: waiters.map(({ clientId, ...waiter }) => ({ waiter: cardFor(clientId), ...waiter })),
+    queue: waiters.map(({ clientId, ...waiter }) => ({ waiter: infoFor(clientId), ...waiter })),
   };
 }

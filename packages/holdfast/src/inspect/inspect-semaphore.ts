@@ -22,7 +22,7 @@ export interface SemaphoreInspection {
   /** The first 100 waiters. */
   readonly queue: readonly SemaphoreWaiter[];
   /**
-   * What the holders wait for while they hold this, what the holders of that wait for, and so on. A circle in this graph is a deadlock.
+   * What the holders wait for while they hold this, what the holders of that wait for, and so on. A cycle in this graph is a deadlock.
    * Empty if no holder waits. It shows only waits of callers that are known to hold something (by `use` or `within`).
    */
   readonly waits: readonly WaitLink[];
@@ -75,7 +75,7 @@ export async function inspectSemaphore(
   const cooling = seen.leases.filter(({ clientId }) => clientId === '');
   const here = cohorts.turnsOf(semaphore);
   const ids = [...leases, ...waiters].map(({ clientId }) => clientId);
-  const [cardFor, waits] = await Promise.all([
+  const [infoFor, waits] = await Promise.all([
     processInfosOf(session, ids),
     leases.length > 0 ? waitsFor(session, semaphore) : [],
   ]);
@@ -87,7 +87,7 @@ export async function inspectSemaphore(
     leases: leases.map(({ clientId, ...lease }) => {
       const turn = here.find(({ firstToken }) => firstToken === lease.fencingToken);
       return {
-        holder: cardFor(clientId),
+        holder: infoFor(clientId),
         ...lease,
         fencingToken: turn?.fencingToken ?? lease.fencingToken,
         // The fencing token is the time of the grant in µs, or slightly later if there were two grants in one µs.
@@ -101,6 +101,6 @@ export async function inspectSemaphore(
     }),
     queueLength,
     waits,
-    queue: waiters.map(({ clientId, ...waiter }) => ({ waiter: cardFor(clientId), ...waiter })),
+    queue: waiters.map(({ clientId, ...waiter }) => ({ waiter: infoFor(clientId), ...waiter })),
   };
 }

@@ -32,7 +32,7 @@ export interface Inspection {
   readonly fencingToken: number | undefined;
   readonly queueLength: number;
   /**
-   * What the holder waits for while it holds this lock, what the holders of that wait for, and so on. A circle in this graph is a deadlock.
+   * What the holder waits for while it holds this lock, what the holders of that wait for, and so on. A cycle in this graph is a deadlock.
    * Empty if the holder does not wait. It shows only waits of callers that are known to hold something (by `use` or `within`).
    */
   readonly waits: readonly WaitLink[];
@@ -54,7 +54,7 @@ export async function inspect(inspector: Inspector, lock: StoredLock): Promise<I
   const turn = cohorts.turnsOf(lock).find(({ firstToken }) => firstToken === known?.fencingToken);
   const { waiters, queueLength } = withLocalWaiters(inspector, lock, seen);
   const ids = waiters.map(({ clientId }) => clientId);
-  const [cards, waits] = await Promise.all([
+  const [infoFor, waits] = await Promise.all([
     processInfosOf(session, known === undefined ? ids : [known.clientId, ...ids]),
     known ? waitsFor(session, lock) : [],
   ]);
@@ -62,7 +62,7 @@ export async function inspect(inspector: Inspector, lock: StoredLock): Promise<I
     name: lock.name,
     state: held ? 'held' : 'free',
     foreign: seen.state === 'foreign',
-    holder: known && cards(known.clientId),
+    holder: known && infoFor(known.clientId),
     heldForMs: turn ? session.clock.now() - turn.startedAt : known && heldForMs(known),
     remainingMs: held && seen.remainingMs >= 0 ? seen.remainingMs : undefined,
     ttlMs: known?.ttlMs,
@@ -70,7 +70,7 @@ export async function inspect(inspector: Inspector, lock: StoredLock): Promise<I
     fencingToken: turn?.fencingToken ?? seen.fencingToken,
     queueLength,
     waits,
-    queue: waiters.map(({ clientId, waitedMs }) => ({ waiter: cards(clientId), waitedMs })),
+    queue: waiters.map(({ clientId, waitedMs }) => ({ waiter: infoFor(clientId), waitedMs })),
   };
 }
 

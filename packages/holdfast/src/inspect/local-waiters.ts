@@ -24,7 +24,7 @@ interface KnownWaiter {
 const MOST = 100;
 
 /**
- * The queue with those of this process. They come right behind the one that asks the server for all of them, or in front where this process has the lock.
+ * The queue with those of this process. They come right behind the one that polls the server for all of them, or in front where this process has the lock.
  * @param waiters as the server tells them, the first 100
  */
 export function withLocalWaiters<W extends KnownWaiter>(
@@ -38,8 +38,8 @@ export function withLocalWaiters<W extends KnownWaiter>(
   const here = cohorts.waitersOf(subject);
   if (here.length === 0) return { waiters, queueLength };
   const { clientId } = session;
-  const asker = waiters.findIndex((one) => one.clientId === clientId);
+  const queued = waiters.findIndex((one) => one.clientId === clientId);
   const own = here.map(({ waitedMs, target }) => ({ clientId, waitedMs, permits: target.permits ?? 1 }));
-  const all = [...waiters.slice(0, asker + 1), ...own, ...waiters.slice(asker + 1)];
+  const all = [...waiters.slice(0, queued + 1), ...own, ...waiters.slice(queued + 1)];
   return { waiters: all.slice(0, MOST), queueLength: queueLength + here.length };
 }

@@ -142,17 +142,17 @@ export class Hold implements Endable, ObservedHold {
     return this;
   }
 
-  /** True if the release got no answer, and is being tried again. */
+  /** True if the release got no reply, and is being tried again. */
   get isStuck(): boolean {
     return this.stuck !== undefined;
   }
 
-  /** Called for each lease that is released. The last one releases the hold. If that got no answer, a further call tries again. */
+  /** Called for each lease that is released. The last one releases the hold. If that got no reply, a further call tries again. */
   leave(): Promise<ReleaseOutcome> {
     if (this.stuck !== undefined) return this.stuck.again();
     this.leases--;
     if (this.leases > 0) return Promise.resolve(this.lost === undefined ? 'released' : this.goneAs());
-    // While a renewal is in flight, the answer to the release shows whether it came in time.
+    // While a renewal is in flight, the reply to the release shows whether it came in time.
     this.watchdog.checkUnlessRenewing();
     this.releasing ??= this.coolsDown ? Promise.resolve('expired') : this.releaseAfterGuards();
     return this.releasing;
@@ -268,25 +268,25 @@ export class Hold implements Endable, ObservedHold {
 
   private async release(deadlineAt: number): Promise<ReleaseOutcome> {
     const { clock, events } = this.session;
-    const askedAt = clock.now();
+    const sentAt = clock.now();
     const { validUntil } = this.watchdog;
     const limits = this.session.trackResends(deadlineAt);
     if (this.isProvisional) this.target.began?.(undefined);
     // Send the release before everything else: a waiter is waiting for it.
     const replying = this.session.release(this.target, this.value, this.entry, limits);
     this.ended();
-    const event = () => ({ ...this.nameAndToken(), heldMs: askedAt - this.startedAt });
+    const event = () => ({ ...this.nameAndToken(), heldMs: sentAt - this.startedAt });
     const ended = (outcome: ReleaseOutcome | 'unknown') => {
-      events.emit('released', () => ({ ...event(), tookMs: clock.now() - askedAt, outcome }));
-      this.over('released', askedAt - this.startedAt, Math.max(0, validUntil - askedAt));
+      events.emit('released', () => ({ ...event(), tookMs: clock.now() - sentAt, outcome }));
+      this.over('released', sentAt - this.startedAt, Math.max(0, validUntil - sentAt));
     };
     let reply: ReleaseReply;
     try {
       reply = await replying;
     } catch (error) {
-      if (validUntil <= askedAt && this.whyLost === undefined) this.lose('expired');
+      if (validUntil <= sentAt && this.whyLost === undefined) this.lose('expired');
       ended('unknown');
-      if (isTransient(error) && !this.session.closed) this.tryFurther(askedAt, validUntil > askedAt);
+      if (isTransient(error) && !this.session.closed) this.tryFurther(sentAt, validUntil > sentAt);
       throw error;
     }
     let outcome: Released = 'released';
@@ -294,12 +294,12 @@ export class Hold implements Endable, ObservedHold {
     if (this.whyLost?.reason === 'lost') outcome = 'lost';
     else if (reply === 'expired' || reply === 'lost')
       outcome = goneOutcome(reply, {
-        wasValid: validUntil > askedAt,
+        wasValid: validUntil > sentAt,
         stillValid: validUntil > clock.now(),
         sentTwice: limits.wasResent(),
       });
     // A lease that expired while its release was in flight has protected all of the work.
-    const expiredSince = validUntil > askedAt && validUntil <= clock.now();
+    const expiredSince = validUntil > sentAt && validUntil <= clock.now();
     if (outcome !== 'released' && !expiredSince && this.whyLost === undefined) this.lose(outcome);
     if (reply === 'given') events.emit('handedOff', event);
     if (reply === 'mute') events.warn('HOLDFAST_NO_PUBLISH', NO_PUBLISH);

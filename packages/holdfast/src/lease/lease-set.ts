@@ -48,7 +48,7 @@ export class LeaseSet implements AsyncDisposable {
   }
 
   /**
-   * Renews all leases now, at the same time. Resolves with `lost` if one is lost, else with `unknown` if one got no answer. See
+   * Renews all leases now, at the same time. Resolves with `lost` if one is lost, else with `unknown` if one got no reply. See
    * `Lease.renew`.
    */
   async renew(ttlMs?: number): Promise<RenewOutcome> {
@@ -61,14 +61,14 @@ export class LeaseSet implements AsyncDisposable {
   /**
    * Releases all leases at the same time, and hands each lock to its next waiter. May be called again and concurrently. Resolves with
    * `released` if all were held until now, and with `lost` or `expired` if one was not. Rejects with a `ConnectionError` if one gets no
-   * answer; see `Lease.release`.
+   * reply; see `Lease.release`.
    */
   async release(): Promise<ReleaseOutcome> {
     const outcomes = await Promise.all(this.leases.toReversed().map((lease) => lease.release()));
     return (['lost', 'expired'] as const).find((one) => outcomes.includes(one)) ?? 'released';
   }
 
-  /** Releases all leases. Never rejects: a release without an answer is tried again in the background, and emits a `warning` event. */
+  /** Releases all leases. Never rejects: a release without a reply is tried again in the background, and emits a `warning` event. */
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.leases.toReversed().map((lease) => lease[Symbol.asyncDispose]()));
   }

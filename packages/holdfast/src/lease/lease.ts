@@ -72,7 +72,7 @@ export class Lease implements AsyncDisposable {
 
   /**
    * Renews the lease now. One round trip. Rejects only for a bad `ttlMs`: for a lost lease it resolves with `lost`, and if the server did
-   * not answer, with `unknown`. After `unknown`, the lease is still valid for `remainingMs()`.
+   * not reply, with `unknown`. After `unknown`, the lease is still valid for `remainingMs()`.
    * @param ttlMs from now on, each renewal extends the lease to this: 1 to 86,400,000 ms; plain locks may have more. Default: the `ttlMs`
    *   so far.
    */
@@ -95,7 +95,7 @@ export class Lease implements AsyncDisposable {
    * even if a connection breaks. Several calls run one after the other. One round trip. Resolves with one reply for each command.
    *
    * Rejects with a `LeaseLostError` if the lease is over; then no command ran. Rejects with a `GuardedWriteError` if the server refused one
-   * of the commands, and with a `ConnectionError` if no answer came; then they may have run or not. Rejects with a `TypeError` for bad
+   * of the commands, and with a `ConnectionError` if no reply came; then they may have run or not. Rejects with a `TypeError` for bad
    * commands and a released lease, and since only plain locks on one server have this call, also for the lease of a semaphore, of several
    * servers, or in memory.
    */
@@ -108,9 +108,9 @@ export class Lease implements AsyncDisposable {
 
   /**
    * Releases the lock, and hands it to the next waiter if there is one. Earlier calls of `guard` finish first. One round trip. May be
-   * called again and concurrently: all calls share one answer. Resolves with `expired` or `lost` if the lease was over already.
+   * called again and concurrently: all calls share one reply. Resolves with `expired` or `lost` if the lease was over already.
    *
-   * Rejects with a `ConnectionError` if no answer comes within `commandTimeoutMs`. Then the release is tried again in the background until
+   * Rejects with a `ConnectionError` if no reply comes within `commandTimeoutMs`. Then the release is tried again in the background until
    * the lease ends by its ttl. If one of these tries succeeds, a `releasedLate` event says so. Calling `release()` again tries at once.
    */
   release(): Promise<ReleaseOutcome> {
@@ -118,7 +118,7 @@ export class Lease implements AsyncDisposable {
     return this.#released;
   }
 
-  /** Releases the lock. Never rejects: a release without an answer is tried again in the background, and emits a `warning` event. */
+  /** Releases the lock. Never rejects: a release without a reply is tried again in the background, and emits a `warning` event. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#hold.quietly(this.release());
   }

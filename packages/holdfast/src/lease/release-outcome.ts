@@ -5,7 +5,7 @@ import type { ReleaseOutcome } from '../protocol/grant.ts';
 export type Released = Exclude<ReleaseOutcome, 'handedOver'>;
 
 interface SentRelease {
-  /** Whether the lease was valid when the release was asked for. */
+  /** Whether the lease was valid when the release was requested. */
   readonly wasValid: boolean;
   /** Whether the lease would still have been valid when the reply arrived. */
   readonly stillValid: boolean;
@@ -13,7 +13,7 @@ interface SentRelease {
 }
 
 /**
- * If the release was sent twice and the lease was valid, the first one has released it, and only its answer was lost. If the lease is gone
+ * If the release was sent twice and the lease was valid, the first one has released it, and only its reply was lost. If the lease is gone
  * although its time was not over, somebody has deleted or taken it.
  */
 export function goneOutcome(

@@ -1,5 +1,5 @@
 /**
- * A release that got no answer. Without a further try, the lock could stay taken for the rest of its ttl although its holder has finished.
+ * A release that got no reply. Without a further try, the lock could stay taken for the rest of its ttl although its holder has finished.
  * So the release is tried again in the background until the lease has ended by itself. The timer does not keep the process alive.
  */
 
@@ -24,7 +24,7 @@ export interface Stuck {
 
 export class StuckRelease implements Endable {
   place = -1;
-  private asking: Promise<ReleaseOutcome> | undefined;
+  private inFlight: Promise<ReleaseOutcome> | undefined;
   private outcome: ReleaseOutcome | undefined;
   private isOver = false;
 
@@ -39,10 +39,10 @@ export class StuckRelease implements Endable {
   /** Tries now. Concurrent calls share one try. */
   async again(): Promise<ReleaseOutcome> {
     if (this.outcome !== undefined) return this.outcome;
-    this.asking ??= this.ask().finally(() => {
-      this.asking = undefined;
+    this.inFlight ??= this.attempt().finally(() => {
+      this.inFlight = undefined;
     });
-    return await this.asking;
+    return await this.inFlight;
   }
 
   /** Called by `close()`: tries one last time. */
@@ -51,7 +51,7 @@ export class StuckRelease implements Endable {
     await this.again().catch(() => {});
   }
 
-  private async ask(): Promise<ReleaseOutcome> {
+  private async attempt(): Promise<ReleaseOutcome> {
     const reply = await this.stuck.send(this.session.limits());
     const isGone = reply === 'expired' || reply === 'lost';
     const sent = { wasValid: this.stuck.wasValid, stillValid: false, sentTwice: true };

@@ -25,7 +25,7 @@ export async function runUnder<L extends Usable, T>(
   running.begin();
   try {
     const result = await released(lease, fn);
-    // After the release, `lost` is certain: it checks the validity, and the server's answer shows whether the lease was still there.
+    // After the release, `lost` is certain: it checks the validity, and the server's reply shows whether the lease was still there.
     await lease[Symbol.asyncDispose]();
     if (lease.lost !== undefined) throw lease.lost;
     return result;

@@ -1,6 +1,6 @@
 /**
  * Owns the expiry of one lease: sends every renewal, and reports in time when the lease is lost. A renewal only ever extends the lease on the
- * server, unless the user has asked for a shorter ttl, so a delayed or resent one cannot undercut a later one.
+ * server, unless the user has requested a shorter ttl, so a delayed or resent one cannot undercut a later one.
  *
  * Guarantees: `lost` is called no later than the end of the validity by this process's own clock, even if the server cannot be reached. If
  * the process did not run at that moment, `lost` is called as soon as it runs again. No timer callback rejects or throws, no timer keeps
@@ -17,7 +17,7 @@ import type { Clock } from '../util/clock.ts';
 import { afterPendingIo } from '../util/deadline.ts';
 import { LazyTimeout, type Timed } from '../util/lazy-timeout.ts';
 
-/** The pauses after renewals that got no answer. It is tried again until the validity ends. */
+/** The pauses after renewals that got no reply. It is tried again until the validity ends. */
 const RETRY = { firstMs: 20, maxMs: 500 };
 /** The lease ends this much before its validity does, since timers fire late. For a short lease it is a twentieth of the ttl. */
 const TIMER_SLACK_MS = 5;
@@ -99,7 +99,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   /**
-   * The same, but not while a renewal is in flight that may have extended the lease: its answer may have arrived, and the event loop has
+   * The same, but not while a renewal is in flight that may have extended the lease: its reply may have arrived, and the event loop has
    * not read it yet.
    */
   checkUnlessRenewing(): void {
@@ -154,8 +154,8 @@ export class Watchdog implements Renewing, Timed {
     return Math.min(ttlMs, leaseToCover(this.watch.endsAt - this.clock.now()));
   }
 
-  private keep(asked: Promise<RenewOutcome>): Promise<RenewOutcome> {
-    const attempt = asked.finally(() => {
+  private keep(renewal: Promise<RenewOutcome>): Promise<RenewOutcome> {
+    const attempt = renewal.finally(() => {
       if (this.inFlight === attempt) this.inFlight = undefined;
     });
     this.inFlight = attempt;
@@ -178,12 +178,12 @@ export class Watchdog implements Renewing, Timed {
   /** @param isLower whether the user has just lowered the ttl */
   private async attempt(ttlMs: number, isLower: boolean): Promise<RenewOutcome> {
     if (this.stopped) return 'lost';
-    const askedAt = this.clock.now();
+    const sentAt = this.clock.now();
     const leaseMs = this.withinMaxHold(ttlMs);
     const validMs = Math.min(leaseMs, this.capMs);
-    this.mustShorten ||= isLower && validUntil(askedAt, leaseMs) < this.until;
+    this.mustShorten ||= isLower && validUntil(sentAt, leaseMs) < this.until;
     const shortens = this.mustShorten;
-    this.renewalSent(askedAt, validMs);
+    this.renewalSent(sentAt, validMs);
     const watched = this.watched();
     const number = ++this.latest;
     const limits = watched.limits(this.until, () => this.latest !== number);
@@ -191,7 +191,7 @@ export class Watchdog implements Renewing, Timed {
       const reply = await watched.renew(leaseMs, limits, shortens);
       if (shortens && limits.wasResent()) this.capMs = validMs;
       this.mustShorten = false;
-      const outcome = this.answered(reply, askedAt, validMs);
+      const outcome = this.onReply(reply, sentAt, validMs);
       // Without background renewals, the caller relies on the whole ttl.
       return outcome === 'renewed' && validMs < leaseMs && !this.renews ? 'unknown' : outcome;
     } catch (error) {
@@ -200,30 +200,30 @@ export class Watchdog implements Renewing, Timed {
     }
   }
 
-  private renewalSent(askedAt: number, leaseMs: number): void {
-    this.untilIfRenewed = Math.min(validUntil(askedAt, leaseMs), this.watch.endsAt);
-    // If the new ttl is shorter, it counts from now on, since the server may apply it even if its answer never arrives.
+  private renewalSent(sentAt: number, leaseMs: number): void {
+    this.untilIfRenewed = Math.min(validUntil(sentAt, leaseMs), this.watch.endsAt);
+    // If the new ttl is shorter, it counts from now on, since the server may apply it even if its reply never arrives.
     if (this.untilIfRenewed < this.until) {
       this.until = this.untilIfRenewed;
       this.arm();
     }
   }
 
-  private answered(reply: RenewReply, askedAt: number, leaseMs: number): RenewOutcome {
+  private onReply(reply: RenewReply, sentAt: number, leaseMs: number): RenewOutcome {
     const until = this.untilIfRenewed;
     this.untilIfRenewed = Number.NEGATIVE_INFINITY;
-    // The server has kept the lease all the time, even if its validity here was over before this answer was read.
+    // The server has kept the lease all the time, even if its validity here was over before this reply was read.
     if (reply === 'renewed') this.until = until;
     this.check();
     if (this.stopped) return 'lost';
-    return reply === 'renewed' ? this.extended(askedAt, leaseMs) : this.lose('lost');
+    return reply === 'renewed' ? this.extended(sentAt, leaseMs) : this.lose('lost');
   }
 
-  private extended(askedAt: number, leaseMs: number): RenewOutcome {
+  private extended(sentAt: number, leaseMs: number): RenewOutcome {
     this.failures = 0;
-    this.renewAt = this.renewalAfter(askedAt, leaseMs);
+    this.renewAt = this.renewalAfter(sentAt, leaseMs);
     this.arm();
-    this.watched().renewed(this.clock.now() - askedAt);
+    this.watched().renewed(this.clock.now() - sentAt);
     return 'renewed';
   }
 

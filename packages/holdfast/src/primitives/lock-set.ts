@@ -228,7 +228,7 @@ async function together<T>(
 }
 
 /**
- * Releases all in one turn of the event loop, the last first. Waits for the answers up to `timeoutMs`; after that the releases go on in
+ * Releases all in one turn of the event loop, the last first. Waits for the replies up to `timeoutMs`; after that the releases go on in
  * the background.
  */
 async function giveBack(held: readonly Lease[], timeoutMs: number): Promise<void> {
@@ -239,5 +239,5 @@ async function giveBack(held: readonly Lease[], timeoutMs: number): Promise<void
 
 /** One script acquires them all, and the server does nothing else in the meantime. */
 const MOST_PARTS = 60_000;
-/** Acquiring so many takes the server about 20 ms. */
+/** Acquiring this many takes the server about 20 ms. */
 const MANY_PARTS = 10_000;

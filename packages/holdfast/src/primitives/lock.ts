@@ -52,7 +52,7 @@ export class Lock {
    *
    * Rejects with `AcquireTimeoutError` if others held the lock all that time, with `signal.reason` if `signal` aborts,
    * with `DeadlockError` if it would wait for ever (only for callers that hold something, see `within`),
-   * with `WrongTypeError`, `ServerRefusedError` (no memory, no permission, …), `ConnectionError` (no answer) or `ClosedError`.
+   * with `WrongTypeError`, `ServerRefusedError` (no memory, no permission, …), `ConnectionError` (no reply) or `ClosedError`.
    * Nothing is left on the server then: no key, and no place in the queue.
    */
   async acquire(options?: LockAcquireOptions): Promise<Lease> {

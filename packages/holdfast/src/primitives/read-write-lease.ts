@@ -69,7 +69,7 @@ export class WriteLease extends ReadWriteLease {
    * gets in between. The `mode` is `read` as soon as this is called, so write nothing after it. One round trip; further calls send nothing.
    *
    * Rejects with a `LeaseLostError` if the lease was lost, with a `TypeError` if it was released, and with a `ConnectionError` or
-   * `ServerRefusedError` if the server did not answer or refused. In these last two cases, call it again, or release.
+   * `ServerRefusedError` if the server did not reply or refused. In these last two cases, call it again, or release.
    */
   downgrade(): Promise<void> {
     this.#downgrading ??= this.#downgrade().catch((error: unknown) => {
@@ -183,7 +183,7 @@ export class UpgradeableLease extends WriteLease {
       if ((await acquire(context, request, (granted) => this.#writes(granted))) === undefined)
         timedOut(request);
     } catch (error) {
-      // A LeaseLostError that does not come from `stop` is the server's answer that it does not have this lease.
+      // A LeaseLostError that does not come from `stop` is the server's reply that it does not have this lease.
       throw error instanceof LeaseLostError && error !== stop.signal.reason ? await this.notKnown() : error;
     } finally {
       this.#stop = undefined;

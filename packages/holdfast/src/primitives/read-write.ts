@@ -90,7 +90,7 @@ export class ReadWriteSide<L extends ReadWriteLease> {
    *
    * Rejects with `AcquireTimeoutError` if others were in the way all that time, with `signal.reason` if `signal` aborts,
    * with `DeadlockError` if it would wait for ever (only for callers that hold something, see `within`),
-   * with `WrongTypeError`, `ServerRefusedError` (no memory, no permission, …), `ConnectionError` (no answer) or `ClosedError`.
+   * with `WrongTypeError`, `ServerRefusedError` (no memory, no permission, …), `ConnectionError` (no reply) or `ClosedError`.
    * Nothing is left on the server then: no lease, and no place in the queue.
    */
   async acquire(options?: AcquireOptions): Promise<L> {

@@ -8,7 +8,7 @@ export interface QueueEntry {
   /** The channel on which its process listens. */
   readonly channel: string;
   /** True if no message could reach its process when it joined. */
-  readonly unheard?: boolean;
+  readonly unsubscribed?: boolean;
 }
 
 /** One of several holds that use the same lease on the server, one after the other (`localTurns`). */

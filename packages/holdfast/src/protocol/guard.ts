@@ -70,11 +70,11 @@ function isTuple(one: GuardedCommand): one is Extract<GuardedCommand, readonly u
 export function repliesOf(
   subject: Subject,
   commands: readonly Guarded[],
-  answer: readonly unknown[],
+  results: readonly unknown[],
 ): unknown[] {
   const replies = commands.map((_, i) => {
-    const reply = answer[2 * i + 1];
-    return answer[2 * i] === 'error' ? new Error(String(reply)) : reply;
+    const reply = results[2 * i + 1];
+    return results[2 * i] === 'error' ? new Error(String(reply)) : reply;
   });
   const failed = replies.findIndex((reply) => reply instanceof Error);
   if (failed < 0) return replies;

@@ -11,9 +11,9 @@ export function driftMs(leaseMs: number): number {
   return Math.min(leaseMs / 10, leaseMs / 1000 + 1);
 }
 
-/** When the validity of a lease of `leaseMs` ends, if its request was sent at `askedAt`. */
-export function validUntil(askedAt: number, leaseMs: number): number {
-  return askedAt + leaseMs - driftMs(leaseMs);
+/** When the validity of a lease of `leaseMs` ends, if its request was sent at `sentAt`. */
+export function validUntil(sentAt: number, leaseMs: number): number {
+  return sentAt + leaseMs - driftMs(leaseMs);
 }
 
 /** The length of a lease whose validity lasts at least `ms`. */
@@ -33,7 +33,7 @@ export interface ClockPair {
  * When a handed-off lease began, on our clock, never later than it really did. The server began it at `startedUs` on its own clock, and
  * `pair` relates the two. `pair` may come from a request after that start, if the message was read late; then the difference is negative.
  * If the server's clock was set forward in between, the result would be too late, so the arrival of the message limits it.
- * @param notBefore when the lock was first asked for, since no lease can begin earlier
+ * @param notBefore when the lock was first requested, since no lease can begin earlier
  */
 export function handedOffAt(
   pair: ClockPair | undefined,

@@ -16,8 +16,8 @@ export function entryKind(sharded: boolean, quorum: boolean): EntryKind {
  * tell it from one whose process has died (see lua/parts/hand-off.lua).
  */
 export function entryText(entry: QueueEntry, kind: EntryKind, wants = ''): string {
-  const { holderId, leaseMs, channel, unheard = false } = entry;
-  const markedMs = (leaseMs % 2 === 1) === unheard ? leaseMs : leaseMs + 1;
+  const { holderId, leaseMs, channel, unsubscribed = false } = entry;
+  const markedMs = (leaseMs % 2 === 1) === unsubscribed ? leaseMs : leaseMs + 1;
   return `${holderId} ${markedMs} ${wants}${kind} ${channel}`;
 }
 

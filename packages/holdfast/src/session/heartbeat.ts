@@ -1,16 +1,16 @@
-/** At its first use of a server, a process writes its card, and checks the server's settings for problems to warn of. */
+/** At its first use of a server, a process writes its process info, and checks the server's settings for problems to warn of. */
 import { hostname } from 'node:os';
 import type { Renewing } from './renewal-scheduler.ts';
 import type { Session } from './session.ts';
 
-/** How often the card is written again. Its key lives for an hour, but a server may lose it earlier. */
-const CARD_AGE_MS = 60_000;
-/** The shortest time between two cards, for a server that loses its data again and again. */
-const MIN_CARD_AGE_MS = 1_000;
+/** How often the process info is written again. Its key lives for an hour, but a server may lose it earlier. */
+const INTERVAL_MS = 60_000;
+/** The shortest time between two writes, for a server that loses its data again and again. */
+const MIN_INTERVAL_MS = 1_000;
 
 /** Renewed together with the leases, since a process that holds one lock for hours acquires nothing in that time. */
 export class Heartbeat implements Renewing {
-  readonly ttlMs = CARD_AGE_MS;
+  readonly ttlMs = INTERVAL_MS;
   renewAt = Number.NEGATIVE_INFINITY;
   place = -1;
   private writtenAt = Number.NEGATIVE_INFINITY;
@@ -24,11 +24,11 @@ export class Heartbeat implements Renewing {
   }
 
   dataLost(): void {
-    this.renewAt = this.writtenAt + MIN_CARD_AGE_MS;
+    this.renewAt = this.writtenAt + MIN_INTERVAL_MS;
     this.renew();
   }
 
-  /** Called before each acquire. At most once a minute, it writes the card in the background. */
+  /** Called before each acquire. At most once a minute, it writes the process info in the background. */
   renew(): void {
     if (this.session.clock.now() < this.renewAt) return;
     if (this.writtenAt === Number.NEGATIVE_INFINITY) void this.session.inBackground(this.advise());
@@ -38,13 +38,13 @@ export class Heartbeat implements Renewing {
 
   queued(): void {
     this.writtenAt = this.session.clock.now();
-    this.renewAt = this.writtenAt + CARD_AGE_MS;
+    this.renewAt = this.writtenAt + INTERVAL_MS;
   }
 
   refresh(): Promise<void> {
     const { session } = this;
-    const card = JSON.stringify({ host: hostname(), pid: process.pid, label: this.label });
-    return session.inBackground(session.store.announce(session.clientId, card, session.limits()));
+    const info = JSON.stringify({ host: hostname(), pid: process.pid, label: this.label });
+    return session.inBackground(session.store.announce(session.clientId, info, session.limits()));
   }
 
   private async advise(): Promise<void> {

@@ -15,7 +15,7 @@ export interface ObservedHold {
 }
 
 export interface HoldEnd {
-  /** `released` even if the release got no answer. */
+  /** `released` even if the release got no reply. */
   readonly how: 'released' | 'detached' | LeaseLostReason;
   readonly heldMs: number;
   /** How long it would still have been valid, in ms; 0 if it was over. */

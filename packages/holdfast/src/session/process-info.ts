@@ -1,5 +1,5 @@
 /**
- * Each process writes a card with its host, pid and label, by which `inspect` can show who is behind a client id. A card contains no
+ * Each process writes its process info (host, pid and label), from which `inspect` can show who is behind a client id. It contains no
  * holderId.
  */
 import type { Session } from './session.ts';
@@ -12,26 +12,26 @@ export interface ProcessCard {
   readonly label?: string | undefined;
 }
 
-/** Reads the card of each of these clients once, and returns a function that looks them up. */
+/** Reads the process info of each of these clients once, and returns a function that looks them up. */
 export async function processInfosOf(
   session: Session,
   clientIds: readonly string[],
 ): Promise<(clientId: string) => ProcessCard> {
   const all = await Promise.all([...new Set(clientIds)].map((id) => processInfoOf(session, id)));
-  const known = new Map(all.map((card) => [card.clientId, card]));
+  const known = new Map(all.map((info) => [info.clientId, info]));
   return (clientId) => known.get(clientId) ?? { clientId };
 }
 
-/** If the card cannot be read, the result has only the client id, so that `inspect` can still show the rest. */
+/** If the process info cannot be read, the result has only the client id, so that `inspect` can still show the rest. */
 export async function processInfoOf(session: Session, clientId: string): Promise<ProcessCard> {
-  const card = await session.store.card(clientId, session.limits()).catch(() => undefined);
-  return processCard(clientId, card);
+  const info = await session.store.processInfo(clientId, session.limits()).catch(() => undefined);
+  return parseProcessInfo(clientId, info);
 }
 
-/** Other processes write the cards, so only known fields of the right type are used. */
-export function processCard(clientId: string, text: string | undefined): ProcessCard {
-  const card = { clientId, host: undefined, pid: undefined, label: undefined };
-  if (text === undefined || text.length > 1_000) return card;
+/** Other processes write the process info, so only known fields of the right type are used. */
+export function parseProcessInfo(clientId: string, text: string | undefined): ProcessCard {
+  const info = { clientId, host: undefined, pid: undefined, label: undefined };
+  if (text === undefined || text.length > 1_000) return info;
   try {
     const { host, pid, label } = JSON.parse(text) as Record<string, unknown>;
     return {
@@ -41,6 +41,6 @@ export function processCard(clientId: string, text: string | undefined): Process
       label: typeof label === 'string' ? label : undefined,
     };
   } catch {
-    return card;
+    return info;
   }
 }

@@ -2,7 +2,7 @@
  * Sends the renewals of one instance. When one lease is due, all that are due soon are renewed with it. Commands of one turn of the event
  * loop are sent together (`store/redis/batcher.ts`), so many leases cost few commands and round trips.
  *
- * Only a limited number is in flight at a time; the next ones are sent as these are answered. Otherwise, with very many leases, the answers
+ * Only a limited number is in flight at a time; the next ones are sent as their replies arrive. Otherwise, with very many leases, the replies
  * would come after their deadlines, and the renewals would be sent again, which would delay all of them further.
  */
 
@@ -11,7 +11,7 @@ import { type Registered, Registry } from '../util/registry.ts';
 
 /** By which part of the ttl a renewal may be sent early. */
 const EARLY = 1 / 12;
-/** How many renewals may be in flight. A slow server answers them in a tenth of a second. */
+/** How many renewals may be in flight. A slow server handles them in a tenth of a second. */
 const MOST_AT_ONCE = 2_000;
 /**
  * If renewing all leases takes this part of the ttl, there is a warning: a renewal begins after the first third of the ttl, so only a third
@@ -78,14 +78,14 @@ export class RenewalScheduler {
       // It was released or lost in the meantime.
       if (one === undefined || one.place < 0) continue;
       this.inFlight++;
-      void one.refresh().then(() => this.answered(one));
+      void one.refresh().then(() => this.onReply(one));
     }
     if (this.next < this.due.length) return;
     this.due = [];
     this.next = 0;
   }
 
-  private answered({ ttlMs }: Renewing): void {
+  private onReply({ ttlMs }: Renewing): void {
     this.inFlight--;
     if (this.due.length === 0 || this.inFlight > MOST_AT_ONCE / 2) return;
     const tookMs = this.clock.now() - this.busySince;

@@ -30,7 +30,7 @@ export interface PendingAcquire extends Registered {
 }
 
 export class Session {
-  /** All current holds and unanswered releases. `close()` ends them. */
+  /** All current holds and unconfirmed releases. `close()` ends them. */
   readonly leases = new Registry<Endable>();
   readonly acquires = new Registry<PendingAcquire>();
   readonly renewals: RenewalScheduler;

@@ -25,7 +25,7 @@ export interface AcquireRequest {
 
 /** What a refused acquire learns about the lease in its way (of a semaphore: the one that ends first). */
 interface Blocker {
-  /** Remaining time of the lease; below 0 when there is none, it has no expiry, or it was not asked for. */
+  /** Remaining time of the lease; below 0 when there is none, it has no expiry, or it was not requested. */
   readonly remainingMs: number;
   /** Held by another library, whose release hands nothing over. */
   readonly foreign: boolean;
@@ -336,8 +336,8 @@ export interface Store {
   /** @throws TypeError over a quorum */
   readWrite(name: string): StoredReadWrite;
   /** Writes this process's info, for `inspect`. */
-  announce(clientId: string, card: string, limits: CallLimits): Promise<void>;
-  card(clientId: string, limits: CallLimits): Promise<string | undefined>;
+  announce(clientId: string, info: string, limits: CallLimits): Promise<void>;
+  processInfo(clientId: string, limits: CallLimits): Promise<string | undefined>;
   listen(events: Listener): Promise<Subscriber>;
   /** Proves that a release reaches whoever listens on `channel` for a grant of `key`; rejects with the server's error. */
   probe(channel: string, key: string, limits: CallLimits): Promise<void>;

@@ -38,11 +38,11 @@ for (const [name, openTo] of Object.entries(LINKS))
     await using server = await startServer();
     await using proxy = await startProxy(server);
     const { log, events } = recorder();
-    const pulse = { pingEveryMs: 100, answerWithinMs: 1_000 };
+    const pulse = { pingEveryMs: 100, timeoutMs: 1_000 };
     const subscriber = new Subscriptions({ open: openTo(proxy.port), pulse }, events);
     await subscriber.subscribe('c');
     // Answered pings keep the connection for longer than one of them may take.
-    for (let pings = 0; pings <= pulse.answerWithinMs / pulse.pingEveryMs; pings++) {
+    for (let pings = 0; pings <= pulse.timeoutMs / pulse.pingEveryMs; pings++) {
       const { downBytes } = proxy.stats;
       await eventually(() => proxy.stats.downBytes > downBytes, { what: 'a ping is answered' });
     }

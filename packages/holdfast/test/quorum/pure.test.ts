@@ -18,7 +18,7 @@ import type { LockState } from '../../src/store/store.ts';
 
 const PENDING = { state: 'pending' } as const;
 const FAILED = { state: 'failed', error: new Error('gone') } as const;
-const said = (value: Vote): NodeReply<Vote> => ({ state: 'answered', value });
+const said = (value: Vote): NodeReply<Vote> => ({ state: 'replied', value });
 const YES = said({ kind: 'yes', kept: false });
 const stale = (fence: number) => said({ kind: 'stale', fence });
 const held = (who: string, remainingMs = 1_000, rank = 0) =>
@@ -33,7 +33,7 @@ const anAnswer: fc.Arbitrary<NodeReply<Vote>> = fc.oneof(
 );
 const someAnswers = fc.array(anAnswer, { minLength: 1, maxLength: 7 });
 const count = (answers: readonly NodeReply<Vote>[], ...kinds: string[]) =>
-  answers.filter((one) => kinds.includes(one.state === 'answered' ? one.value.kind : one.state)).length;
+  answers.filter((one) => kinds.includes(one.state === 'replied' ? one.value.kind : one.state)).length;
 
 describe('a majority', () => {
   it('is more than half, so that two of them meet', () => {

@@ -1,5 +1,5 @@
 /**
- * The callers of this process that want the same lease, in FIFO order. One ordinary waiter stands in the server's queue for all of them. Its
+ * The callers of this process that want the same lease, in FIFO order. One ordinary waiter is in the server's queue for all of them. Its
  * grant, like every further turn, goes to whoever is first at that moment. So a caller that gives up costs the server nothing.
  */
 import { AcquireTimeoutError } from '../../errors.ts';

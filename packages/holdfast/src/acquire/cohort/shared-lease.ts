@@ -125,7 +125,7 @@ export class SharedLease implements Acquirable, Round {
   }
 
   renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
-    // The next caller must not inherit another expiry than it has asked for.
+    // The next caller must not inherit another expiry than it has requested.
     if (shortens || ttlMs > this.cohort.ttlMs) this.stop();
     return this.target.renew(value, ttlMs, limits, shortens);
   }

@@ -12,8 +12,8 @@ import { isLoss, NAME, TOKEN } from './attributes.ts';
 import { end, HoldSpan, LateSpans, recordedContext } from './hold-span.ts';
 import { type Holder, holderOf } from './holder.ts';
 
-/** Only longer waits ask who holds the lock. A busy lock has many short waits, and each question costs the server time. */
-const ASK_AFTER_MS = 10;
+/** Only longer waits ask who holds the lock. A busy lock has many short waits, and each request costs the server time. */
+const LOOKUP_AFTER_MS = 10;
 
 /** The traced holds of all instances in this process. */
 const traced = new Registry<HoldSpan>();
@@ -48,9 +48,9 @@ export class Spans {
     const around = recordedContext();
     if (around === undefined) return undefined;
     const span = this.tracer.startSpan(`wait ${template}`, { attributes: { [NAME]: target.name } }, around);
-    const asking = setTimeout(() => void this.nameHolder(span, target), ASK_AFTER_MS).unref();
+    const lookup = setTimeout(() => void this.nameHolder(span, target), LOOKUP_AFTER_MS).unref();
     return (how) => {
-      clearTimeout(asking);
+      clearTimeout(lookup);
       if ('grant' in how) span.setAttribute(TOKEN, how.grant.fencingToken);
       end(span, 'error' in how ? reasonOf(how.error) : undefined);
     };

@@ -2,7 +2,7 @@
 
 import type { Client } from '../../clients/client.ts';
 import { processKey } from '../../protocol/keys.ts';
-import { type ProcessCard, processCard } from '../../session/process-info.ts';
+import { type ProcessCard, parseProcessInfo } from '../../session/process-info.ts';
 
 const CACHE_MS = 60_000;
 
@@ -24,7 +24,7 @@ export class ProcessCache {
       const key = processKey(id, this.prefix);
       const text = await this.client.send({ name: 'GET', keys: [key] }).catch(() => undefined);
       const known = this.cache.get(id)?.info;
-      const info = processCard(id, typeof text === 'string' ? text : undefined);
+      const info = parseProcessInfo(id, typeof text === 'string' ? text : undefined);
       // The process info expires after an hour without use, but the process may still be running.
       const kept = info.host === undefined && known !== undefined ? known : info;
       this.cache.set(id, { info: kept, readAt: now });

@@ -83,7 +83,7 @@ export class MemoryAcquirable implements Acquirable {
     state.leases.delete(valueParts(value)[0]);
     if (takenMs === 0) return state.handOn();
     state.leases.set(nobody(lease.token), { ...lease, expiresAt: monotonicClock.now() + takenMs });
-    state.askAnew();
+    state.pollAgain();
     return 'released';
   }
 

@@ -42,14 +42,14 @@ class MemoryPermits extends MemoryAcquirable {
 
   override async acquire(request: AcquireRequest): Promise<AcquireReply> {
     const { state, permits, rules } = this;
-    const { limit: asked, limitVersion = -1 } = rules;
+    const { limit: requested, limitVersion = -1 } = rules;
     if (limitVersion > state.limitVersion) {
-      state.limit = asked;
+      state.limit = requested;
       state.limitVersion = limitVersion;
     }
-    const limit = state.limit ?? asked;
+    const limit = state.limit ?? requested;
     if (limit === undefined) throw argumentError(prefixed(this, noLimitText()));
-    if (asked !== undefined && asked !== limit) rules.limitDiffers(limit);
+    if (requested !== undefined && requested !== limit) rules.limitDiffers(limit);
     if (permits > limit && !state.leases.has(request.holderId)) {
       if (state.leave(request.holderId)) state.serve();
       throw tooManyPermits(permits, limit);

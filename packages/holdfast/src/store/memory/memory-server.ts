@@ -10,7 +10,7 @@ export class MemoryServer {
   /** @internal */
   readonly listeners = new Map<string, (text: string) => void>();
   /** @internal */
-  readonly cards = new Map<string, string>();
+  readonly processInfos = new Map<string, string>();
   /** @internal */
   readonly notes = new Map<string, { readonly text: string; readonly until: number }>();
 

@@ -45,12 +45,12 @@ export class MemoryStore implements Store {
     return memoryReadWrite(this.server, this.named({ kind: 'read-write lock', name }));
   }
 
-  async announce(clientId: string, card: string): Promise<void> {
-    this.server.cards.set(clientId, card);
+  async announce(clientId: string, info: string): Promise<void> {
+    this.server.processInfos.set(clientId, info);
   }
 
-  async card(clientId: string): Promise<string | undefined> {
-    return this.server.cards.get(clientId);
+  async processInfo(clientId: string): Promise<string | undefined> {
+    return this.server.processInfos.get(clientId);
   }
 
   async listen(events: SubscriberEvents): Promise<Subscriber> {
@@ -81,7 +81,7 @@ export class MemoryStore implements Store {
   }
 
   detach(): void {
-    this.server.cards.delete(this.clientId);
+    this.server.processInfos.delete(this.clientId);
   }
 
   private named({ kind, name }: Subject): MemoryName {

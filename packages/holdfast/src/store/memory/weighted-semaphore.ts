@@ -151,7 +151,7 @@ export class WeightedSemaphore {
   }
 
   /** Waiters expect a lease to end later than it does now. So the first waiter of each process is told to poll. */
-  askAnew(): void {
+  pollAgain(): void {
     const first = new Map(this.queue.map(({ entry }) => [entry.channel, entry.holderId] as const).reverse());
     for (const [channel, holderId] of first) this.server.tell(channel, `${holderId} ask`);
   }

@@ -7,7 +7,7 @@ import type { AcquireReply, AcquireRequest, CallLimits, ReleaseReply } from '../
 import { contest } from './contest.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import { proposed } from './slots.ts';
-import { answered, isDecided, isYes, majoritySettled, type NodeReply, outcomeOf, verdict } from './votes.ts';
+import { isDecided, isYes, majoritySettled, type NodeReply, outcomeOf, valuesOf, verdict } from './votes.ts';
 
 /** A node's reply: `held` if it does not have the detached lease. A lock has a single slot, 0. */
 type AdoptVote = Vote & { readonly slots: readonly number[] };
@@ -66,11 +66,11 @@ export async function unadoptOnAllNodes(
   pendingCalls.end(value);
   const limits = quorum.giveBackLimits();
   const replies = await quorum.broadcast({
-    ask: (node) => undo(node, value, limits),
+    send: (node) => undo(node, value, limits),
     decided: () => false,
     deadlineAt: limits.deadlineAt,
   });
-  return answered(replies)[0] ?? 'expired';
+  return valuesOf(replies)[0] ?? 'expired';
 }
 
 /**

@@ -37,7 +37,7 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
     return this.rules.subject;
   }
 
-  ask(node: number): Promise<V> {
+  send(node: number): Promise<V> {
     const unknown = this.quorum.nodes[node]?.identify(this.limits);
     return unknown === undefined ? this.vote(node) : this.voteAfter(unknown, node);
   }
@@ -60,7 +60,7 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   }
 
   /**
-   * Called before the attempt is taken back. `pendingCalls.end` would not always find its call, which is closed once every node has answered or
+   * Called before the attempt is taken back. `pendingCalls.end` would not always find its call, which is closed once every node has replied or
    * timed out.
    */
   failed(): void {

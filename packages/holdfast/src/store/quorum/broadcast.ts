@@ -1,4 +1,4 @@
-/** Sends one request to all nodes at once. It is over when the replies so far decide the outcome, or no node ca reply any more. */
+/** Sends one request to all nodes at once. It is over when the replies so far decide the outcome, or no node can reply any more. */
 
 import { ConnectionError, GivenUpError, type Subject } from '../../errors.ts';
 import { failureError } from '../../failure.ts';
@@ -8,24 +8,24 @@ import { LazyTimeout, type Timed } from '../../util/lazy-timeout.ts';
 import type { QuorumNode } from './node.ts';
 import { majoritySettled, type NodeReply } from './votes.ts';
 
-/** How long to wait for nodes that were silent the last time once all others have answered; twice the time of those is added. */
+/** How long to wait for nodes that were silent the last time once all others have replied; twice the time of those is added. */
 const SILENT_GRACE_MS = 5;
 const PENDING = { state: 'pending' } as const;
 
 export interface BroadcastRequest<T> {
-  ask(node: number): Promise<T>;
+  send(node: number): Promise<T>;
   decided(replies: readonly NodeReply<T>[]): boolean;
   /** The deadline of all nodes, with a single timer, for calls that are `untimed` themselves. */
   readonly deadlineAt?: number;
   readonly subject?: Subject;
   /** Called with each reply that comes before the deadline. */
   onReply?(node: number, value: T): void;
-  /** Called once for each node, when it has answered, failed or timed out. */
+  /** Called once for each node, when it has replied, failed or timed out. */
   settled?(): void;
   /** Called when the deadline's timer fires. That may be up to a millisecond before the deadline by the clock. */
   expired?(): void;
   /** Waits until the deadline even for nodes that were silent the last time, since their reply decides if the others differ. */
-  readonly patient?: boolean;
+  readonly waitsForSilent?: boolean;
   /** Called with each reply that comes after the decision or the deadline. */
   straggler?(node: number, value: T): void;
 }
@@ -34,7 +34,7 @@ export class Broadcast<T> implements Timed {
   /** Never rejects. */
   readonly decision: Promise<readonly NodeReply<T>[]>;
   private readonly replies: NodeReply<T>[];
-  /** The nodes that have not answered yet. */
+  /** The nodes that have not replied yet. */
   private open: readonly QuorumNode[];
   private readonly startedAt: number;
   private timeout: LazyTimeout | undefined;
@@ -72,13 +72,13 @@ export class Broadcast<T> implements Timed {
   }
 
   private sendTo(node: QuorumNode): void {
-    this.request.ask(node.index).then(
-      (value) => this.answered(node, value),
+    this.request.send(node.index).then(
+      (value) => this.onReply(node, value),
       (error: unknown) => this.failed(node, error),
     );
   }
 
-  private answered(node: QuorumNode, value: T): void {
+  private onReply(node: QuorumNode, value: T): void {
     const inTime = this.settle(node);
     if (inTime) {
       node.silent = false;
@@ -87,7 +87,7 @@ export class Broadcast<T> implements Timed {
     if (this.over || !inTime) {
       this.request.straggler?.(node.index, value);
     } else {
-      this.replies[node.index] = { state: 'answered', value };
+      this.replies[node.index] = { state: 'replied', value };
       this.look();
     }
   }
@@ -112,7 +112,7 @@ export class Broadcast<T> implements Timed {
 
   private look(): void {
     if (this.open.length === 0 || this.request.decided(this.replies)) this.end();
-    else if (this.grace === undefined && !this.request.patient && this.canDoWithout(this.open))
+    else if (this.grace === undefined && !this.request.waitsForSilent && this.canDoWithout(this.open))
       this.grace = setTimeout(end, SILENT_GRACE_MS + 2 * (this.clock.now() - this.startedAt), this);
   }
 
@@ -130,6 +130,6 @@ export class Broadcast<T> implements Timed {
 }
 
 /** One function for all timers, instead of a closure for each. */
-function end(question: { end(): void }): void {
-  question.end();
+function end(broadcast: { end(): void }): void {
+  broadcast.end();
 }

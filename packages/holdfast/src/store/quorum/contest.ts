@@ -110,7 +110,7 @@ function takeBack<B extends Ballot, V>(
 ): void {
   const { value, entry, ticket } = ballot;
   replies.forEach((reply, node) => {
-    if (reply.state === 'answered' && rules.refused(reply.value)) return;
+    if (reply.state === 'replied' && rules.refused(reply.value)) return;
     if (entry === undefined || ticket === undefined || over)
       giveBackAt(parts.quorum, rules, ballot, node, value, entry);
     else void retract(parts, rules, ballot, node, entry, ticket);

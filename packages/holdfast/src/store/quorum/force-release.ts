@@ -3,7 +3,7 @@ import type { Subject } from '../../errors.ts';
 import { tokenIn } from '../../protocol/holder-id.ts';
 import type { CallLimits, ReleaseReply } from '../store.ts';
 import type { Quorum } from './quorum.ts';
-import { answered, never, verdict } from './votes.ts';
+import { never, valuesOf, verdict } from './votes.ts';
 
 export interface Forced {
   /** The lease's value at this node; `undefined` if it has none. The release compares it again. */
@@ -22,8 +22,8 @@ export async function forceReleaseOnAllNodes(
 ): Promise<ReleaseReply> {
   await quorum.ready(subject, limits);
   const nodeLimits = quorum.nodeLimits(limits);
-  const found = await quorum.broadcast({ ask: (i) => valueAt(i, nodeLimits), decided: never });
-  const values = answered(found);
+  const found = await quorum.broadcast({ send: (i) => valueAt(i, nodeLimits), decided: never });
+  const values = valuesOf(found);
   const shown = (value: string | undefined) => (value === undefined ? 'free' : 'held');
   if (values.length < quorum.majority) throw quorum.error(subject, found, shown);
   const value = chosen(values, fencingToken);
@@ -31,11 +31,11 @@ export async function forceReleaseOnAllNodes(
   const stamp = quorum.stamps.next(tokenIn(value) ?? 0);
   const releaseLimits = quorum.nodeLimits(limits);
   const replies = await quorum.broadcast({
-    ask: (i) => release(i, value, stamp, releaseLimits),
+    send: (i) => release(i, value, stamp, releaseLimits),
     decided: never,
   });
   if (verdict(replies, () => true) !== true) throw quorum.error(subject, replies, (reply) => reply);
-  const results = answered(replies).filter((reply) => reply !== 'expired' && reply !== 'lost');
+  const results = valuesOf(replies).filter((reply) => reply !== 'expired' && reply !== 'lost');
   return results.find((reply) => reply !== 'released') ?? results[0] ?? 'expired';
 }
 

@@ -1,5 +1,5 @@
 /**
- * Votes, renewals and top-ups that a node has not answered yet. If the attempt fails or the lease is released in the meantime, a late yes
+ * Votes, renewals and top-ups that a node has not replied to yet. If the attempt fails or the lease is released in the meantime, a late yes
  * has to be given back: if a node does not know a script, the script is sent again, and may then run after the release.
  */
 import { type Registered, Registry } from '../../util/registry.ts';
@@ -17,7 +17,7 @@ export class PendingCall implements Registered {
     private pending: number,
   ) {}
 
-  /** One more node has answered, failed or timed out. */
+  /** One more node has replied, failed or timed out. */
   settled(): void {
     if (--this.pending === 0) this.open.delete(this);
   }

@@ -26,7 +26,6 @@ import { releaseOnAllNodes } from './release.ts';
 import { renewOnAllNodes } from './renew.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import {
-  answered,
   heldVotes,
   isDecided,
   isYes,
@@ -34,6 +33,7 @@ import {
   never,
   outcomeOf,
   positionOf,
+  valuesOf,
   verdict,
 } from './votes.ts';
 
@@ -56,7 +56,7 @@ export class QuorumLock implements StoredLock {
       clockOf: ({ serverUs }) => serverUs,
       decided: (replies) => isDecided(replies, isYes),
       outcome: outcomeOf,
-      position: (replies) => positionOf(heldVotes(answered(replies)), replies.length),
+      position: (replies) => positionOf(heldVotes(valuesOf(replies)), replies.length),
       won: grantOf,
       describe: ({ kind }) => kind,
       release: (i, ...given) => this.voter(i).release(...given),
@@ -124,7 +124,7 @@ export class QuorumLock implements StoredLock {
       giveBack: (i) => this.voter(i).lock.release(value, this.quorum.giveBackLimits()),
     });
     if (confirmed) return 'renewed';
-    const gone = answered(replies).filter((reply) => reply !== 'renewed');
+    const gone = valuesOf(replies).filter((reply) => reply !== 'renewed');
     if (gone.length <= this.quorum.nodes.length - this.quorum.majority)
       throw this.quorum.error(this, replies, (reply) => reply);
     return gone.includes('lost') ? 'lost' : 'expired';
@@ -134,8 +134,8 @@ export class QuorumLock implements StoredLock {
     await this.quorum.ready(this, limits);
     const nodeLimits = this.quorum.nodeLimits(limits);
     const inspected = (i: number) => this.voter(i).lock.inspect(nodeLimits);
-    const replies = await this.quorum.broadcast({ ask: inspected, decided: never });
-    const states = answered(replies);
+    const replies = await this.quorum.broadcast({ send: inspected, decided: never });
+    const states = valuesOf(replies);
     if (states.length < this.quorum.majority) throw this.quorum.error(this, replies, ({ state }) => state);
     return majorityState(states, this.quorum.majority);
   }
@@ -159,6 +159,6 @@ function grantOf(
   replies: readonly NodeReply<Vote>[],
   startedAt: number,
 ): GrantedReply {
-  const kept = answered(replies).some((vote) => vote.kind === 'yes' && vote.kept);
+  const kept = valuesOf(replies).some((vote) => vote.kind === 'yes' && vote.kept);
   return { status: kept ? 'yours' : 'granted', fencingToken: stamp, leaseMs: ttlMs, startedAt };
 }

@@ -40,7 +40,7 @@ import {
   wonSlots,
 } from './slots.ts';
 import { StoredLimits } from './stored-limits.ts';
-import { answered, isClear, type NodeReply, never, positionOf, verdict } from './votes.ts';
+import { isClear, type NodeReply, never, positionOf, valuesOf, verdict } from './votes.ts';
 
 export class QuorumSemaphore implements StoredSemaphore {
   readonly kind = 'semaphore';
@@ -67,7 +67,7 @@ export class QuorumSemaphore implements StoredSemaphore {
       await this.node(i).setLimit(limit, stamp, nodeLimits);
       return true;
     };
-    const replies = await quorum.broadcast({ ask: set, decided: isClear });
+    const replies = await quorum.broadcast({ send: set, decided: isClear });
     if (verdict(replies, Boolean) !== true) throw quorum.error(this, replies, () => 'set');
   }
 
@@ -75,8 +75,8 @@ export class QuorumSemaphore implements StoredSemaphore {
     const { quorum } = this.parts;
     await quorum.ready(this, limits);
     const nodeLimits = quorum.nodeLimits(limits);
-    const replies = await quorum.broadcast({ ask: (i) => this.node(i).inspect(nodeLimits), decided: never });
-    const states = answered(replies);
+    const replies = await quorum.broadcast({ send: (i) => this.node(i).inspect(nodeLimits), decided: never });
+    const states = valuesOf(replies);
     if (states.length < quorum.majority) throw quorum.error(this, replies, () => 'answered');
     return slotsState(states, quorum.majority);
   }
@@ -132,7 +132,7 @@ class QuorumPermits implements Acquirable {
       clockOf: ({ serverUs }) => serverUs,
       decided: slotsDecided,
       outcome: slotsOutcome,
-      position: (replies) => positionOf(answered(replies).filter(notAll(permits)), replies.length),
+      position: (replies) => positionOf(valuesOf(replies).filter(notAll(permits)), replies.length),
       won: (ballot, replies, startedAt) => this.won(ballot, replies, startedAt),
       corrected: ({ storedLimits }) => storedLimits.corrected(),
       impossible: (replies) => this.impossible(replies),
@@ -199,10 +199,10 @@ class QuorumPermits implements Acquirable {
     };
     const { confirmed, replies } = await renewOnAllNodes(this.semaphore.parts, value, renewal);
     if (confirmed !== undefined) return 'renewed';
-    if (answered(replies).length < quorum.majority)
+    if (valuesOf(replies).length < quorum.majority)
       throw quorum.error(this, replies, (its) => `${its.length} permits`);
     // If the silent nodes could still make a majority for enough slots, the outcome is unknown.
-    const open = replies.length - answered(replies).length;
+    const open = replies.length - valuesOf(replies).length;
     if (couldStill(replies, this.permits, open))
       throw quorum.error(this, replies, (its) => `${its.length} permits`);
     return 'expired';
@@ -213,7 +213,7 @@ class QuorumPermits implements Acquirable {
   }
 
   private impossible(replies: readonly NodeReply<SlotsVote>[]): Error | undefined {
-    if (answered(replies).length < this.semaphore.parts.quorum.majority) return undefined;
+    if (valuesOf(replies).length < this.semaphore.parts.quorum.majority) return undefined;
     const limit = limitOf(replies);
     if (limit === undefined) return argumentError(prefixed(this, noLimitText()));
     return this.permits > limit ? tooManyPermits(this.permits, limit) : undefined;

@@ -22,7 +22,7 @@ import { QuorumSubscriber } from './quorum-subscriber.ts';
 import { QuorumWaits } from './quorum-waits.ts';
 import type { QuorumParts } from './rules.ts';
 import { MAX_SLOTS, tooManySlots } from './slots.ts';
-import { answered, isClear, never, verdict } from './votes.ts';
+import { isClear, never, valuesOf, verdict } from './votes.ts';
 
 export class QuorumStore implements Store {
   readonly minReplicas = 0;
@@ -62,21 +62,21 @@ export class QuorumStore implements Store {
     );
   }
 
-  async announce(clientId: string, card: string, limits: CallLimits): Promise<void> {
+  async announce(clientId: string, info: string, limits: CallLimits): Promise<void> {
     await this.quorum.broadcast({
-      ask: (i) => this.node(i).announce(clientId, card, limits),
+      send: (i) => this.node(i).announce(clientId, info, limits),
       decided: never,
     });
   }
 
   /** The process info from the first node that has it. */
-  async card(clientId: string, limits: CallLimits): Promise<string | undefined> {
-    const found = (card: string | undefined) => card !== undefined;
+  async processInfo(clientId: string, limits: CallLimits): Promise<string | undefined> {
+    const found = (info: string | undefined) => info !== undefined;
     const replies = await this.quorum.broadcast({
-      ask: (i) => this.node(i).card(clientId, limits),
-      decided: (sofar) => sofar.some((reply) => reply.state === 'answered' && found(reply.value)),
+      send: (i) => this.node(i).processInfo(clientId, limits),
+      decided: (sofar) => sofar.some((reply) => reply.state === 'replied' && found(reply.value)),
     });
-    return answered(replies).find(found);
+    return valuesOf(replies).find(found);
   }
 
   async listen(events: SubscriberEvents): Promise<Subscriber> {
@@ -89,7 +89,7 @@ export class QuorumStore implements Store {
       await this.node(i).probe(parts[i] ?? '', key, this.quorum.nodeLimits(limits));
       return true;
     };
-    const replies = await this.quorum.broadcast({ ask: probed, decided: isClear });
+    const replies = await this.quorum.broadcast({ send: probed, decided: isClear });
     if (verdict(replies, Boolean) !== true) throw this.quorum.reason(replies);
   }
 
@@ -108,10 +108,10 @@ export class QuorumStore implements Store {
 
   async advice(limits: CallLimits): Promise<readonly Advice[]> {
     const { quorum } = this;
-    const replies = await quorum.broadcast({ ask: (i) => this.node(i).advice(limits), decided: never });
+    const replies = await quorum.broadcast({ send: (i) => this.node(i).advice(limits), decided: never });
     const each = replies.flatMap((reply, i) => {
       const node = quorum.nodes[i]?.label;
-      const found = reply.state === 'answered' ? reply.value : [];
+      const found = reply.state === 'replied' ? reply.value : [];
       return found.map(({ code, message }) => ({ code, message: `${node}: ${message}` }));
     });
     return [...sizeAdvice(this.stores.length), ...each];

@@ -59,7 +59,7 @@ export class QuorumSubscriber implements Subscriber {
       await (await this.subscribers[i])?.subscribe(parts[i] ?? '');
       return true;
     };
-    const replies = await this.quorum.broadcast({ ask: confirm, decided: isClear });
+    const replies = await this.quorum.broadcast({ send: confirm, decided: isClear });
     if (verdict(replies, Boolean) !== true) throw this.quorum.reason(replies);
   }
 
@@ -120,11 +120,11 @@ export class QuorumSubscriber implements Subscriber {
     return `${fencingToken} ${Math.max(0, toUs(all.startedAt))} ${all.leaseMs}${numbers}`;
   }
 
-  private collect(holderId: string, ask: () => void): Collected {
+  private collect(holderId: string, poll: () => void): Collected {
     const forget = () => {
       clearTimeout(timer);
       this.collected.delete(holderId);
-      if (!collected.granted && !this.closed) ask();
+      if (!collected.granted && !this.closed) poll();
     };
     const collected: Collected = { nodes: new Set(), grants: new Map(), granted: false, forget };
     const timer = setTimeout(forget, OTHERS_MS).unref();

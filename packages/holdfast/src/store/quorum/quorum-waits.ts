@@ -3,7 +3,7 @@ import type { CompleteStore } from '../complete-store.ts';
 import type { CallLimits, Waits, WantedBy } from '../store.ts';
 import { at } from './at.ts';
 import type { Quorum } from './quorum.ts';
-import { answered, holdersByMajority, majorityOf, never } from './votes.ts';
+import { holdersByMajority, majorityOf, never, valuesOf } from './votes.ts';
 
 export class QuorumWaits implements Waits {
   constructor(
@@ -37,12 +37,12 @@ export class QuorumWaits implements Waits {
   }
 
   private async each<T>(
-    ask: (waits: Waits, limits: CallLimits) => Promise<T>,
+    send: (waits: Waits, limits: CallLimits) => Promise<T>,
     limits: CallLimits,
   ): Promise<T[]> {
     const own = this.quorum.nodeLimits(limits);
-    return answered(
-      await this.quorum.broadcast({ ask: (i) => ask(at(this.stores, i).waits, own), decided: never }),
+    return valuesOf(
+      await this.quorum.broadcast({ send: (i) => send(at(this.stores, i).waits, own), decided: never }),
     );
   }
 }

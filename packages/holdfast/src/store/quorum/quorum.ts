@@ -1,6 +1,6 @@
 /** The nodes of one instance, which are queried in parallel until a majority has decided. */
 
-import { argumentError, NO_ANSWER, QuorumError, type Subject, WrongTypeError } from '../../errors.ts';
+import { argumentError, NO_REPLY, QuorumError, type Subject, WrongTypeError } from '../../errors.ts';
 import { isTransient } from '../../failure.ts';
 import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';
@@ -54,7 +54,7 @@ export class Quorum {
     return { deadlineAt: this.nodeDeadline(FOR_EVER), untimed: true };
   }
 
-  /** Asks all nodes at once. Resolves as soon as the outcome is decided, or when no node ca reply any more. Never rejects. */
+  /** Asks all nodes at once. Resolves as soon as the outcome is decided, or when no node can reply any more. Never rejects. */
   broadcast<T>(request: BroadcastRequest<T>): Promise<readonly NodeReply<T>[]> {
     return new Broadcast(this.nodes, this.clock, request).decision;
   }
@@ -92,9 +92,9 @@ export class Quorum {
     if (plain[0] !== undefined && plain.length > replies.length - this.majority) return plain[0];
     const votes = replies.map((reply, i) => {
       const node = this.nodes[i]?.label ?? '';
-      if (reply.state === 'answered') return { node, vote: describe(reply.value), reason: undefined };
+      if (reply.state === 'replied') return { node, vote: describe(reply.value), reason: undefined };
       const reason = reply.state === 'failed' ? asError(reply.error) : undefined;
-      return { node, vote: reason === undefined ? NO_ANSWER : 'none', reason };
+      return { node, vote: reason === undefined ? NO_REPLY : 'none', reason };
     });
     return new QuorumError(subject, this.majority, votes);
   }
@@ -111,7 +111,7 @@ export class Quorum {
     const nodeLimits = this.nodeLimits(limits);
     const all = this.nodes.map(async (node) => node.identify(nodeLimits));
     const enough = (replies: readonly NodeReply<void>[]) => verdict(replies, () => true) === true;
-    const replies = await this.broadcast({ ask: async (i) => all[i], decided: enough });
+    const replies = await this.broadcast({ send: async (i) => all[i], decided: enough });
     if (!enough(replies)) return this.error(subject, replies, () => 'reached');
     await Promise.race([Promise.allSettled(all), pause(IDENTIFY_GRACE_MS)]);
     this.isReady = true;

@@ -5,7 +5,7 @@ import { valueParts } from '../../protocol/holder-id.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
 import type { CallLimits, ReleaseReply } from '../store.ts';
 import type { QuorumParts, Rules } from './rules.ts';
-import { answered, isDecided, verdict } from './votes.ts';
+import { isDecided, valuesOf, verdict } from './votes.ts';
 
 /**
  * Resolves as soon as a majority gives the same reply. With `entry`, the whole acquire is over, so everything that any node has granted to
@@ -33,14 +33,14 @@ export async function releaseOnAllNodes<B extends Ballot, V>(
   const nodeLimits = { deadlineAt, untimed: true, resent: limits.resent };
   const stamp = quorum.stamps.next(Number(token ?? 0));
   const replies = await quorum.broadcast({
-    ask: (i) => rules.release(i, named, stamp, nodeLimits, entry, takenMs),
+    send: (i) => rules.release(i, named, stamp, nodeLimits, entry, takenMs),
     // A waiter that gives up has to leave the queue of every node, so it waits for all replies.
     decided: (sofar) => token !== undefined && isDecided(sofar, wasOurs),
     deadlineAt,
-    patient: token !== undefined,
+    waitsForSilent: token !== undefined,
     subject: rules.subject,
   });
-  const results = answered(replies);
+  const results = valuesOf(replies);
   if (verdict(replies, wasOurs) === true)
     return results.find((reply) => reply !== 'released' && wasOurs(reply)) ?? 'released';
   const gone = results.filter((reply) => !wasOurs(reply));

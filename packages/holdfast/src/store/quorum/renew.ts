@@ -46,9 +46,9 @@ export async function renewOnAllNodes<T, C>(
       .catch(() => {});
   };
   const replies = await quorum.broadcast({
-    ask: one,
+    send: one,
     decided: (sofar) => renewal.confirmed(sofar) !== undefined || renewal.decided(sofar),
-    patient: true,
+    waitsForSilent: true,
   });
   const confirmed = renewal.confirmed(replies);
   if (confirmed !== undefined) certain(confirmed);

@@ -4,7 +4,7 @@ import type { PublicHolder } from '../../protocol/holder-id.ts';
 import type { SlotsBallot, SlotsState, SlotsVote } from '../redis/redis-slots.ts';
 import type { SemaphoreLeaseState, SemaphoreState } from '../store.ts';
 import { countingLimit } from './stored-limits.ts';
-import { answered, majorityOf, majoritySettled, type NodeReply, type Outcome } from './votes.ts';
+import { majorityOf, majoritySettled, type NodeReply, type Outcome, valuesOf } from './votes.ts';
 
 /** The highest limit over a quorum, where each slot is a lock of its own. */
 export const MAX_SLOTS = 1_000;
@@ -22,7 +22,7 @@ export function proposed<V>(
   least = majorityOf(replies.length),
 ): number[] {
   const counts = new Map<number, number>();
-  for (const vote of answered(replies))
+  for (const vote of valuesOf(replies))
     for (const slot of slotsOf(vote)) counts.set(slot, (counts.get(slot) ?? 0) + 1);
   const enough = [...counts].filter(([, count]) => count >= least).map(([slot]) => slot);
   return enough.sort((a, b) => a - b);
@@ -30,7 +30,7 @@ export function proposed<V>(
 
 /** The limit that counts for this attempt. If the semaphore is new to all nodes, it is the caller's limit. */
 export function limitOf(replies: readonly NodeReply<SlotsVote>[]): number | undefined {
-  const votes = answered(replies);
+  const votes = valuesOf(replies);
   const counts = countingLimit(
     votes.map(({ setting }) => setting),
     majorityOf(replies.length),
@@ -59,12 +59,12 @@ function belowLimit(replies: readonly NodeReply<SlotsVote>[], slots: number[]): 
 /** True if a node has voted by another limit: then its reply does not show which slots are free. */
 function misled(replies: readonly NodeReply<SlotsVote>[]): boolean {
   const limit = limitOf(replies);
-  return answered(replies).some((vote) => vote.limit !== limit);
+  return valuesOf(replies).some((vote) => vote.limit !== limit);
 }
 
-/** True if no node that has answered knows the limit, but one that is still silent may. */
+/** True if no node that has replied knows the limit, but one that is still silent may. */
 function mayLearnMore(replies: readonly NodeReply<SlotsVote>[]): boolean {
-  const votes = answered(replies);
+  const votes = valuesOf(replies);
   const open = votes.length > 0 && replies.some(({ state }) => state === 'pending');
   return open && votes.every(({ setting }) => setting === undefined);
 }
@@ -91,9 +91,7 @@ export function slotsDecided(replies: readonly NodeReply<SlotsVote>[], ballot: S
   const open = replies.filter(({ state }) => state === 'pending').length;
   const couldBe = (slotsOf: (vote: SlotsVote) => readonly number[]) =>
     couldStill(
-      replies.map((reply) =>
-        reply.state === 'answered' ? { ...reply, value: slotsOf(reply.value) } : reply,
-      ),
+      replies.map((reply) => (reply.state === 'replied' ? { ...reply, value: slotsOf(reply.value) } : reply)),
       ballot.permits,
       open,
     );
@@ -108,7 +106,7 @@ function commonLimit(votes: readonly { readonly limit: number | undefined }[]): 
 }
 
 export function slotsOutcome(replies: readonly NodeReply<SlotsVote>[], ballot: SlotsBallot): Outcome {
-  const votes = answered(replies);
+  const votes = valuesOf(replies);
   const majority = majorityOf(replies.length);
   const above = Math.max(0, ...votes.map(({ fence }) => fence));
   const outcome = (kind: Outcome['kind'], remainingMs = -1) => ({ kind, above, remainingMs, foreign: false });
@@ -125,8 +123,8 @@ function firstEnd(votes: readonly SlotsVote[], majority: number): number {
 }
 
 /**
- * The slots to ask for. The first attempt takes random ones, so that callers at the same time mostly ask for different slots. Later
- * attempts take slots that the last replies call free. If the caller does not know the limit, the first attempt asks for none, and learns
+ * The slots to request. The first attempt takes random ones, so that callers at the same time mostly request different slots. Later
+ * attempts take slots that the last replies call free. If the caller does not know the limit, the first attempt requests none, and learns
  * which are free.
  */
 export function chosenSlots(

@@ -35,7 +35,7 @@ export class Stamps {
     private readonly majority: number,
   ) {}
 
-  /** Notes a reading of a node's clock that has just arrived. Its request was sent at `askedAt`. */
+  /** Notes a reading of a node's clock that has just arrived. Its request was sent at `sentAt`. */
   learn(node: number, serverUs: number, sentAt: number): void {
     const readAt = this.clock.now();
     const aheadUs = serverUs - oursInUs(readAt);

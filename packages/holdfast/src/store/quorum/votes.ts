@@ -3,16 +3,16 @@ import type { Vote } from '../redis/redis-voter.ts';
 
 export type NodeReply<T> =
   | { readonly state: 'pending' }
-  | { readonly state: 'answered'; readonly value: T }
+  | { readonly state: 'replied'; readonly value: T }
   | { readonly state: 'failed'; readonly error: unknown };
 
 export function majorityOf(nodes: number): number {
   return Math.floor(nodes / 2) + 1;
 }
 
-export function answered<T>(replies: readonly NodeReply<T>[]): T[] {
+export function valuesOf<T>(replies: readonly NodeReply<T>[]): T[] {
   const values: T[] = [];
-  for (const reply of replies) if (reply.state === 'answered') values.push(reply.value);
+  for (const reply of replies) if (reply.state === 'replied') values.push(reply.value);
   return values;
 }
 
@@ -26,13 +26,13 @@ export function verdict<T>(
   let open = 0;
   for (const reply of replies) {
     if (reply.state === 'pending') open++;
-    else if (reply.state === 'answered' && says(reply.value)) yes++;
+    else if (reply.state === 'replied' && says(reply.value)) yes++;
   }
   if (yes >= majority) return true;
   return yes + open < majority ? false : undefined;
 }
 
-/** Whether the other replies need not be waited for: a majority says yes; or none can any more, and a majority has answered. */
+/** Whether the other replies need not be waited for: a majority says yes; or none can any more, and a majority has replied. */
 export function isDecided<T>(replies: readonly NodeReply<T>[], says: (value: T) => boolean): boolean {
   const reported = verdict(replies, says);
   return reported === true || (reported === false && majoritySettled(replies));
@@ -48,7 +48,7 @@ export function never(): boolean {
   return false;
 }
 
-/** Whether a majority has answered, or can no longer reply. */
+/** Whether a majority has replied, or can no longer reply. */
 export function majoritySettled<T>(replies: readonly NodeReply<T>[]): boolean {
   return verdict(replies, () => true) !== undefined;
 }
@@ -58,7 +58,7 @@ export function majoritySettled<T>(replies: readonly NodeReply<T>[]): boolean {
  * - `stale`: a majority would have said yes to a stamp above `above`
  * - `held`: another holder has a majority, for `remainingMs` more (below 0: not known)
  * - `split`: nobody has a majority
- * - `unreachable`: too few nodes answered
+ * - `unreachable`: too few nodes replied
  */
 export interface Outcome {
   readonly kind: 'won' | 'stale' | 'held' | 'split' | 'unreachable';
@@ -77,7 +77,7 @@ const WON: Outcome = { kind: 'won', above: 0, remainingMs: -1, foreign: false };
 export function outcomeOf(replies: readonly NodeReply<Vote>[]): Outcome {
   if (verdict(replies, isYes) === true) return WON;
   const majority = majorityOf(replies.length);
-  const votes = answered(replies);
+  const votes = valuesOf(replies);
   const above = Math.max(0, ...votes.map((vote) => (vote.kind === 'stale' ? vote.fence : 0)));
   const outcome = (kind: Outcome['kind']) => ({ kind, above, remainingMs: -1, foreign: false });
   const yes = votes.filter(isYes).length;
@@ -124,7 +124,7 @@ export function positionOf(places: readonly QueuePosition[], nodes: number): Que
 /**
  * The holders that have a majority of the nodes. `undefined` if that is not certain: a holder may have the missing votes at nodes that did
  * not reply, or several holders have some nodes each, and none a majority.
- * @param reported the holders at each node that answered
+ * @param reported the holders at each node that replied
  */
 export function holdersByMajority(
   reported: readonly (readonly string[])[],

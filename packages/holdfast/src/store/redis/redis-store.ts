@@ -95,20 +95,20 @@ export class RedisStore implements Store {
     throw notInThisEntry();
   }
 
-  async announce(clientId: string, card: string, limits: CallLimits): Promise<void> {
-    const tail = [card, 'PX', String(PROCESS_INFO_TTL_MS)];
+  async announce(clientId: string, info: string, limits: CallLimits): Promise<void> {
+    const tail = [info, 'PX', String(PROCESS_INFO_TTL_MS)];
     await this.runner.command(
       { name: 'SET', keys: [processKey(clientId, this.rules.prefix)], tail },
       { limits },
     );
   }
 
-  async card(clientId: string, limits: CallLimits): Promise<string | undefined> {
-    const card = await this.runner.command(
+  async processInfo(clientId: string, limits: CallLimits): Promise<string | undefined> {
+    const info = await this.runner.command(
       { name: 'GET', keys: [processKey(clientId, this.rules.prefix)] },
       { limits },
     );
-    return card === null || card === undefined ? undefined : String(card);
+    return info === null || info === undefined ? undefined : String(info);
   }
 
   listen(events: Listener): Promise<Subscriber> {
@@ -125,10 +125,10 @@ export class RedisStore implements Store {
   }
 
   async advice(limits: CallLimits): Promise<readonly Advice[]> {
-    const asked = this.runner.command({ name: 'INFO', keys: [] }, { limits }).then(String);
-    if (!this.client.cluster) this.doubt = this.detectCluster(asked, limits);
+    const reply = this.runner.command({ name: 'INFO', keys: [] }, { limits }).then(String);
+    if (!this.client.cluster) this.doubt = this.detectCluster(reply, limits);
     this.doubt?.catch(() => {});
-    const info = await asked;
+    const info = await reply;
     return [...evictionAdvice(info), ...plainTextAdvice(this.client.endpoint)];
   }
 

@@ -1,4 +1,4 @@
-/** Sends a script or command until it is answered. Handles NOSCRIPT, transient errors, and deadlines. */
+/** Sends a script or command until it gets a reply. Handles NOSCRIPT, transient errors, and deadlines. */
 
 import type { Client, Command } from '../../clients/client.ts';
 import { ClosedError, GivenUpError, type Subject, WrongTypeError } from '../../errors.ts';
@@ -131,7 +131,7 @@ export class ScriptRunner {
       if (!unknown || call.limits.unwanted?.()) await this.pauseOrGiveUp(error, attempt++, trial);
       try {
         const reply = await this.batcher.send(send, this.pendingReply(call, late, this.clock.now()));
-        late?.answered();
+        late?.replied();
         return reply;
       } catch (next) {
         error = next;
@@ -182,7 +182,7 @@ export class ScriptRunner {
  * done, and undoing that would revoke a lease that its caller is about to receive.
  */
 class LateReplies {
-  private state: 'in flight' | 'answered' | 'failed' = 'in flight';
+  private state: 'in flight' | 'replied' | 'failed' = 'in flight';
   private readonly replies: unknown[] = [];
 
   constructor(private readonly request: ScriptRequest) {}
@@ -192,8 +192,8 @@ class LateReplies {
     else if (this.state === 'in flight') this.replies.push(reply);
   };
 
-  answered(): void {
-    this.state = 'answered';
+  replied(): void {
+    this.state = 'replied';
   }
 
   failed(): void {

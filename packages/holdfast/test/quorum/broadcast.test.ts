@@ -29,13 +29,13 @@ beforeEach(() => {
 afterEach(() => void vi.useRealTimers());
 
 /** Decided when a majority has said yes or no majority can. */
-function ask(more: Partial<BroadcastRequest<boolean>> = {}): void {
+function send(more: Partial<BroadcastRequest<boolean>> = {}): void {
   const wait = (node: number) =>
     new Promise<boolean>((resolve, reject) => {
       replies[node] = { resolve, reject };
     });
-  const asked = { ask: wait, decided: isClear, ...more };
-  void new Broadcast(nodes, monotonicClock, asked).decision.then((answers) => {
+  const request = { send: wait, decided: isClear, ...more };
+  void new Broadcast(nodes, monotonicClock, request).decision.then((answers) => {
     decision = answers;
   });
 }
@@ -53,16 +53,16 @@ const silent = (...which: number[]) => {
 
 describe('silent nodes', () => {
   it('are not waited for when a majority has answered, even if these differ', async () => {
-    ask();
+    send();
     silent(2);
     await says(0, true);
     await says(1, false);
     await pass(LONG_MS);
-    expect(decision?.map(({ state }) => state)).toEqual(['answered', 'answered', 'pending']);
+    expect(decision?.map(({ state }) => state)).toEqual(['replied', 'replied', 'pending']);
   });
 
-  it('are waited for until the deadline where one is patient: their answer decides', async () => {
-    ask({ patient: true, deadlineAt: monotonicClock.now() + DEADLINE_MS });
+  it('are waited for until the deadline with waitsForSilent: their reply decides', async () => {
+    send({ waitsForSilent: true, deadlineAt: monotonicClock.now() + DEADLINE_MS });
     silent(2);
     await says(0, true);
     await says(1, false);
@@ -73,43 +73,43 @@ describe('silent nodes', () => {
   });
 
   it('are waited for when they are needed for a majority, though they fell silent only meanwhile', async () => {
-    ask();
+    send();
     // Another call had no reply from these two; this one may well get its own.
     silent(1, 2);
     await says(0, true);
     await pass(LONG_MS);
     expect(decision).toBeUndefined();
     await says(1, true);
-    expect(decision?.map(({ state }) => state)).toEqual(['answered', 'answered', 'pending']);
+    expect(decision?.map(({ state }) => state)).toEqual(['replied', 'replied', 'pending']);
   });
 
   it('are not waited for when a majority has answered, decided or not', async () => {
     silent(2);
-    ask();
+    send();
     await says(0, true);
     await says(1, false);
     expect(decision).toBeUndefined();
     await pass(LONG_MS);
-    expect(decision?.map(({ state }) => state)).toEqual(['answered', 'answered', 'pending']);
+    expect(decision?.map(({ state }) => state)).toEqual(['replied', 'replied', 'pending']);
   });
 });
 
 describe('the deadline', () => {
   it('fails the nodes that have not answered, and they count as silent', async () => {
     const settled = vi.fn();
-    ask({ deadlineAt: monotonicClock.now() + DEADLINE_MS, settled });
+    send({ deadlineAt: monotonicClock.now() + DEADLINE_MS, settled });
     await says(0, true);
     await pass(DEADLINE_MS - 1);
     expect(decision).toBeUndefined();
     await pass(2);
-    expect(decision?.map(({ state }) => state)).toEqual(['answered', 'failed', 'failed']);
+    expect(decision?.map(({ state }) => state)).toEqual(['replied', 'failed', 'failed']);
     expect(decision?.[1]).toMatchObject({ error: expect.any(ConnectionError) });
     expect(nodes.map((node) => node.silent)).toEqual([false, true, true]);
     expect(settled).toHaveBeenCalledTimes(3);
   });
 
   it('goes on after the decision: whoever has still not answered then is silent', async () => {
-    ask({ deadlineAt: monotonicClock.now() + DEADLINE_MS });
+    send({ deadlineAt: monotonicClock.now() + DEADLINE_MS });
     await says(0, true);
     await says(1, true);
     expect(decision).toBeDefined();
@@ -119,7 +119,7 @@ describe('the deadline', () => {
   });
 
   it('leaves no timer behind once all have answered', async () => {
-    ask({ deadlineAt: monotonicClock.now() + DEADLINE_MS });
+    send({ deadlineAt: monotonicClock.now() + DEADLINE_MS });
     for (const node of [0, 1, 2]) await says(node, true);
     // The one that all young timeouts share.
     vi.advanceTimersByTime(20);
@@ -128,7 +128,7 @@ describe('the deadline', () => {
 
   it('what comes after it, or after the decision, is told to whoever has to give it back', async () => {
     const straggler = vi.fn();
-    ask({ deadlineAt: monotonicClock.now() + DEADLINE_MS, straggler });
+    send({ deadlineAt: monotonicClock.now() + DEADLINE_MS, straggler });
     await says(0, true);
     await pass(PAST_IT_MS);
     await says(1, true);
