@@ -32,11 +32,7 @@ export class Metrics {
     this.holds = this.histogram('hold', 'How long leases were held.');
     this.waits = this.histogram('wait', 'How long those waited who found others in the way.');
     this.handOffs = this.counter('handoffs', 'handoff', 'Releases that made the next waiter the holder.');
-    this.renewals = this.counter(
-      'renewals',
-      'renewal',
-      'RenewalScheduler; with error.type those without an answer.',
-    );
+    this.renewals = this.counter('renewals', 'renewal', 'Renewals; with error.type those without an answer.');
     this.losses = this.counter('losses', 'lease', 'Leases that ended before their release, by reason.');
     this.now('leases', 'lease', 'Leases that are held now.');
     this.now('waiters', 'waiter', 'Acquires that wait now.');
