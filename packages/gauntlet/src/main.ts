@@ -37,7 +37,7 @@ const program = new Command('gauntlet')
   .description(
     'Faults on purpose: processes, connections, servers and clocks break, and every history is checked.',
   )
-  .option('--full', 'everything, about a quarter of an hour; without it the short form, two minutes')
+  .option('--full', 'every scenario instead of the short form; both take minutes')
   .addOption(
     new Option('--only <scenario...>', 'some of the scenarios')
       .choices(scenarios.map(({ id }) => id))

@@ -14,7 +14,7 @@ import type { Subject } from '../worker/settings.ts';
 const WITHIN_MS = 2_000;
 /**
  * Keys that may stay: the fences, which keep tokens growing, the offers that a process never answered, and the cards of processes.
- * ARCHITECTURE.md lists them. Each has an expiry.
+ * docs/protocol.md lists them. Each has an expiry.
  */
 const STAYS = /^holdfast:(\{.*\}:(fence|offers):|process:)/;
 
