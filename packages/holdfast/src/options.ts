@@ -45,7 +45,7 @@ type MinHoldFrom = 'grant' | 'release';
 export interface TurnOptions {
   /**
    * With `true`, a process that gets the lock passes it on to those of its own callers that were waiting at that moment, once each and 64 at
-   * most, without a round trip for each. Then the next process gets it. For a busy lock or semaphore with many callers in each process.
+   * most, with a round trip every 20 ms at most. Then the next process gets it. For a busy lock or semaphore with many callers in each process.
    * Default false: the callers of all processes are served in the order in which they came.
    */
   readonly localTurns?: boolean | undefined;

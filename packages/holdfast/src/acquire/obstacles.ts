@@ -37,9 +37,8 @@ export class Obstacles {
   /**
    * The error is an `AcquireTimeoutError` if the last reply was that others hold the lock, even if there were failures in the last moments.
    */
-  timeoutError(subject: Subject, now: number, waitedMs: number): unknown {
-    if (this.refused && now - this.failingSince <= FAILING_MS)
-      return new AcquireTimeoutError(subject, waitedMs);
+  timeoutError(subject: Subject, now: number, waitedMs: number, isTaken = this.refused): unknown {
+    if (isTaken && now - this.failingSince <= FAILING_MS) return new AcquireTimeoutError(subject, waitedMs);
     return failureOfAll(this.lastError, subject, waitedMs);
   }
 }

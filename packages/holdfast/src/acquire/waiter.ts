@@ -31,6 +31,8 @@ export const MAX_GRANT_AGE = 0.1;
 const NO_TOKEN = 0;
 /** Node's own function, even if a user's test replaces it with a fake. */
 const { nextTick } = process;
+/** Resolves when all pending microtasks have run. */
+const afterMicrotasks = (): Promise<void> => new Promise((resolve) => nextTick(resolve));
 
 /** On whose behalf a waiter acts. */
 export interface Claim {
@@ -121,7 +123,9 @@ export class Waiter {
     if (yields) {
       claim.countAsWait();
       claim.obstacles.othersHoldIt(startedAt);
-      void new Promise((resolve) => nextTick(resolve)).then(() => void this.start(false));
+      void afterMicrotasks()
+        .then(afterMicrotasks)
+        .then(() => void this.start(false));
       return outcome.promise;
     }
     this.state = 'requesting';
@@ -351,7 +355,7 @@ export class Waiter {
     const release = this.session.pendingRelease(this.target);
     this.state = 'accepting';
     if (release === undefined) this.accept(grant);
-    else void release.then(() => this.accept(grant));
+    else void release.then(afterMicrotasks).then(() => this.accept(grant));
   }
 
   private accept(grant: Granted): void {

@@ -38,6 +38,11 @@ export async function adopt(
   const request = prepare(context, cooled(adopting(stored, detached), own), own, undefined, { mode });
   const lease = await acquire(context, request, (granted) => {
     const settings = withMinHold(own, detached, granted);
+    if (own.minHoldMs > 0 && own.minHoldFrom !== settings.minHoldFrom)
+      context.session.warnIgnored(
+        stored,
+        "the adopter's minHoldMs has no effect while the lease has one with another minHoldFrom",
+      );
     const adopted = toLease(cooled(stored, settings), granted, settings);
     Lease.holdOf(adopted).isWork();
     return adopted;
@@ -45,6 +50,10 @@ export async function adopt(
   if (lease === undefined) throw new NotAdoptedError(stored);
   // An adoption may fail after the server has run it, so it never shortens the lease itself.
   if ((detached.ttlMs ?? Number.POSITIVE_INFINITY) > request.ttlMs) await Lease.holdOf(lease).shortenToTtl();
+  if (lease.lost !== undefined) {
+    context.session.assertOpen(stored);
+    throw new NotAdoptedError(stored);
+  }
   return lease;
 }
 
@@ -58,13 +67,9 @@ function withMinHold(
   const sinceGrantMs = (fencingToken - (tokenIn(lease) ?? fencingToken)) / 1000 - TOKEN_LAG_MS;
   const leftMs =
     minHold.from === 'release' ? minHold.ms : Math.ceil(minHold.ms - Math.max(minHold.heldMs, sinceGrantMs));
-  // Of two minimums, the one that ends later applies.
-  const fromRelease = minHold.from === 'release' || (own.minHoldFrom === 'release' && own.minHoldMs > 0);
-  return {
-    ...own,
-    minHoldMs: Math.max(own.minHoldMs, leftMs),
-    minHoldFrom: fromRelease ? 'release' : 'grant',
-  };
+  if (leftMs <= 0) return own;
+  const ownMs = own.minHoldFrom === minHold.from ? own.minHoldMs : 0;
+  return { ...own, minHoldMs: Math.max(ownMs, leftMs), minHoldFrom: minHold.from };
 }
 
 function kindOf(context: Context, { kind, name, mode, permits, slots }: Detached): Kind {

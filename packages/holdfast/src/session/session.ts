@@ -158,10 +158,7 @@ export class Session {
     return reply;
   }
 
-  /**
-   * Resolves when the pending release of this target has settled, with or without an error. The caller of the release learns of it before
-   * anybody who awaits this, since fewer microtasks lie in between.
-   */
+  /** Resolves when the pending release of this target has settled, with or without an error. */
   pendingRelease(target: Acquirable): Promise<void> | undefined {
     return this.releasing.get(target.key)?.then(
       () => undefined,

@@ -144,6 +144,14 @@ test.each<[string, (one: Holdfast, name: string) => Promise<unknown>]>([
     'inner reentrant call',
     (one, name) => one.lock(name).use(() => one.lock(name, { reentrant: true, minHoldMs: 1 }).acquire()),
   ],
+  [
+    'another minHoldFrom',
+    async (one, name) =>
+      one.adopt((await one.lock(name, { minHoldMs: LONG }).acquire()).detach(), {
+        minHoldMs: 1,
+        minHoldFrom: 'release',
+      }),
+  ],
   ['the waitMs of a part', (one, name) => one.all([one.lock(name, { waitMs: 1 })]).acquire()],
   ['lists it twice', (one, name) => one.all([name, one.lock(name, { minHoldMs: 1 })]).acquire()],
 ])('warns once: %s', async (text, call) => {

@@ -164,7 +164,7 @@ class World {
     await this.close(alive);
     const keys = servers
       .flatMap((server) => server.keys())
-      .filter((key) => !/:process:|:fence:|:guard:|^data/.test(key));
+      .filter((key) => !/:process:|:fence:|:offers:|:guard:|^data/.test(key));
     // The dead leave theirs to their expiry, a node that was silent gets its release later, and a semaphore's key holds its limit.
     const isLeft = alive.length === processes.length && this.contest === CONTESTS.lock && keys.length > 0;
     if (isLeft) believed.violations.push(`left behind: ${keys}`);

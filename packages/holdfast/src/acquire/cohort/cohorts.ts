@@ -38,7 +38,7 @@ export class Cohorts {
     if (target.reserve !== undefined && settings.renew && !needsOwnValue)
       return this.queueOf(request).join(request);
     if (target.reserve !== undefined && !target.shared) return this.successors.acquire(request);
-    if (target.kind !== 'read-write lock' && !needsOwnValue)
+    if (target.kind !== 'read-write lock' && !(target.shared && needsOwnValue))
       this.session.warnIgnored(
         target,
         'localTurns has no effect with minHoldMs or cooldownMs, or on a semaphore with renew: false',

@@ -98,7 +98,7 @@ export class CohortQueue implements Cohort, Claim {
     const timedOut = reason instanceof AcquireTimeoutError && reason !== request.signal?.reason;
     const error =
       timedOut && pending
-        ? this.obstacles.timeoutError(request.target, session.clock.now(), request.waitedMs)
+        ? this.obstacles.timeoutError(request.target, session.clock.now(), request.waitedMs, true)
         : reason;
     this.callers.delete(request);
     this.update();

@@ -30,7 +30,7 @@ const connections = async () =>
 /** All that may remain: the last token of each name, and a card and the hold times of each process; all with an expiry. */
 async function expectOnlyDocumentedKeys(): Promise<void> {
   const keys = await allKeys(server);
-  const known = /^holdfast:(\{[^}]+\}:fence:|process:[\w-]{12}(:holds)?$)/;
+  const known = /^holdfast:(\{[^}]+\}:(fence|offers):|process:[\w-]{12}(:holds)?$)/;
   expect(keys.filter((key) => !known.test(key))).toEqual([]);
   for (const key of keys) expect(Number(await server.command('PTTL', key)), key).toBeGreaterThan(0);
 }
