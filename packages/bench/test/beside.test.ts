@@ -1,4 +1,8 @@
-/** While programs are moved to Holdfast, processes with the library of before use the same locks: they exclude each other, and both get their turns. */
+/**
+ * While programs are moved to Holdfast, processes with the library of before use the same locks: they exclude each other, and both get their turns.
+ *
+ * @module-tag extended
+ */
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { Redlock as Fork } from '@sesamecare-oss/redlock';

@@ -48,7 +48,9 @@ test('limit sets how many permits there are, and says what that means now', asyn
   expect((await run(server.url, ['limit', 'api', '0'])).code).toBe(64);
 });
 
-test('show and top tell how long locks are held, as processes have measured it', async () => {
+test('show and top tell how long locks are held, as processes have measured it', {
+  tags: ['extended'],
+}, async () => {
   const now = performance.now.bind(performance);
   // It has been running for a while, so it tells others.
   vi.spyOn(performance, 'now').mockImplementation(() => now() + 60_000);
@@ -95,7 +97,9 @@ describe('ls', () => {
     await (await waiting).release();
   });
 
-  test('shows read-write locks: who reads or writes, who waits for what', async () => {
+  test('shows read-write locks: who reads or writes, who waits for what', {
+    tags: ['extended'],
+  }, async () => {
     const doc = holdfast.readWrite('doc');
     await doc.read.acquire();
     await doc.read.acquire();
@@ -113,7 +117,7 @@ describe('ls', () => {
     await writing;
   });
 
-  test('takes a pattern, and a prefix', async () => {
+  test('takes a pattern, and a prefix', { tags: ['extended'] }, async () => {
     const billing = new Holdfast(redis, { prefix: 'billing' });
     await billing.lock('invoice:1').acquire();
     await holdfast.lock('invoice:2').acquire();
@@ -181,7 +185,7 @@ describe('ls', () => {
     expect((await run(server.url, ['show', 'past'])).stderr).toBe('');
   });
 
-  test('names with control characters do not reach the terminal', async () => {
+  test('names with control characters do not reach the terminal', { tags: ['extended'] }, async () => {
     await holdfast.lock('evil\u001b[31m\nname').acquire();
     const { stdout } = await run(server.url, ['ls']);
     expect(stdout).not.toContain('\u001b');
@@ -243,7 +247,7 @@ describe('show', () => {
     await waiting;
   });
 
-  test('tells what its holder waits for meanwhile', async () => {
+  test('tells what its holder waits for meanwhile', { tags: ['extended'] }, async () => {
     const lease = await holdfast.lock('orders').acquire();
     await holdfast.lock('stock').acquire();
     const waiting = holdfast
@@ -257,7 +261,7 @@ describe('show', () => {
     await waiting;
   });
 
-  test('tells of a lock of another library, and of a key that is none', async () => {
+  test('tells of a lock of another library, and of a key that is none', { tags: ['extended'] }, async () => {
     await redis.set('foreign', 'abc', 'PX', 60_000, 'NX');
     await redis.rpush('list', 'x');
     expect((await run(server.url, ['show', 'foreign'])).stdout).toMatch(
@@ -283,7 +287,7 @@ describe('release', () => {
     expect((await holdfast.inspect('orders')).state).toBe('held');
   });
 
-  test('leaves another holder alone', async () => {
+  test('leaves another holder alone', { tags: ['extended'] }, async () => {
     const { code, stderr } = await run(server.url, ['release', 'orders', '--holder', 'somebody']);
     expect(code).toBe(1);
     expect(stderr).toContain('it is not held by somebody');
@@ -323,7 +327,7 @@ describe('release', () => {
     expect(JSON.parse(again.stdout)).toEqual({ name: 'orders', released: [] });
   });
 
-  test('frees a lock of another library by force only', async () => {
+  test('frees a lock of another library by force only', { tags: ['extended'] }, async () => {
     await redis.set('foreign', '1');
     expect((await run(server.url, ['release', 'foreign', '--holder', '1'])).code).toBe(1);
     const { code, stderr } = await run(server.url, ['release', 'foreign', '--force']);
@@ -333,7 +337,7 @@ describe('release', () => {
     expect(await redis.exists('foreign')).toBe(0);
   });
 
-  test('of a semaphore: the leases of that holder only', async () => {
+  test('of a semaphore: the leases of that holder only', { tags: ['extended'] }, async () => {
     const seats = holdfast.semaphore('seats', { limit: 5 });
     const mine = await seats.acquire({ permits: 2 });
     const other = await seats.acquire();
@@ -375,7 +379,7 @@ describe('release', () => {
     },
   );
 
-  test('of a read-write lock: a writer, then all its readers', async () => {
+  test('of a read-write lock: a writer, then all its readers', { tags: ['extended'] }, async () => {
     const doc = holdfast.readWrite('doc');
     const writer = await doc.write.acquire({ ttlMs: 60_000 });
     const reading = [doc.read.acquire(), doc.read.acquire()];

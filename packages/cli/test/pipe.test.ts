@@ -1,4 +1,8 @@
-/** What a verb prints reaches its reader, however slowly that reads; a reader that has seen enough ends the program quietly. */
+/**
+ * What a verb prints reaches its reader, however slowly that reads; a reader that has seen enough ends the program quietly.
+ *
+ * @module-tag extended
+ */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
@@ -32,7 +36,7 @@ test.each([
   ['ls --json', 0],
   ['top --once', 0],
   ['audit', 1],
-])('%s is whole, also for a slow reader', { tags: ['extended'] }, async (words, code) => {
+])('%s is whole, also for a slow reader', async (words, code) => {
   const { stdout } = await shell(`$HOLDFAST ${words} | (sleep 1; cat); echo "ended \${PIPESTATUS[0]}"`);
   expect(stdout.length).toBeGreaterThan(131_072);
   expect(new Set(stdout.match(/x:\d+/g)).size).toBe(LOCKS);

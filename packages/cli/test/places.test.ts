@@ -1,4 +1,8 @@
-/** Addresses: every form reaches its server, and no password is ever printed. */
+/**
+ * Addresses: every form reaches its server, and no password is ever printed.
+ *
+ * @module-tag extended
+ */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
@@ -31,7 +35,7 @@ describe('every form works', () => {
     await works(`redis://default:${ENCODED}@127.0.0.1:${server.port}`);
   });
 
-  test('as it stands in .env files and CI settings', { tags: ['extended'] }, async () => {
+  test('as it stands in .env files and CI settings', async () => {
     const server = await startServer();
     ends.push(() => server.shutdown());
     const where = `127.0.0.1:${server.port}`;
@@ -44,7 +48,7 @@ describe('every form works', () => {
       await works(typed);
   });
 
-  test('in the database that was asked for, or not at all', { tags: ['extended'] }, async () => {
+  test('in the database that was asked for, or not at all', async () => {
     const server = await startServer();
     ends.push(() => server.shutdown());
     const url = (path: string, login = '') => `redis://${login}127.0.0.1:${server.port}${path}`;
@@ -87,7 +91,7 @@ describe('every form works', () => {
     await works(server.socketPath ?? '');
   });
 
-  test('redis-sentinel://', { tags: ['extended'] }, async () => {
+  test('redis-sentinel://', async () => {
     const group = await startSentinel();
     ends.push(() => group.shutdown());
     const hosts = group.sentinelPorts.map((port) => `127.0.0.1:${port}`).join(',');
@@ -98,7 +102,7 @@ describe('every form works', () => {
     expect(stderr.trim().split('\n')).toHaveLength(1);
   });
 
-  test('redis-cluster://', { tags: ['extended'] }, async () => {
+  test('redis-cluster://', async () => {
     const cluster = await startCluster({ replicasPerMaster: 0 });
     ends.push(() => cluster.shutdown());
     await works(`redis-cluster://127.0.0.1:${cluster.ports[1]}`);
@@ -120,7 +124,7 @@ describe('what does not work is told in one line, without the password', () => {
     }
   };
 
-  test('nobody listens', { tags: ['extended'] }, async () => {
+  test('nobody listens', async () => {
     const port = await closedPort();
     await one(
       `redis://:${ENCODED}@127.0.0.1:${port}`,
@@ -140,7 +144,7 @@ describe('what does not work is told in one line, without the password', () => {
     await one(`redis://127.0.0.1:${server.port}`, 77, /wants a password, and the address has none/, ['ls']);
   });
 
-  test('somebody else listens', { tags: ['extended'] }, async () => {
+  test('somebody else listens', async () => {
     // A web server's answer. It leaves the connection open: what is cut at once may never be read.
     const web = createServer((socket) =>
       socket.once('data', () => socket.write('HTTP/1.1 400 Bad Request\r\n\r\n')),
@@ -151,7 +155,7 @@ describe('what does not work is told in one line, without the password', () => {
     await one(`redis://127.0.0.1:${(web.address() as AddressInfo).port}`, 69, /is no Redis server/);
   });
 
-  test('an address that is none', { tags: ['extended'] }, async () => {
+  test('an address that is none', async () => {
     const port = await closedPort();
     await one(`http://me:hunter2@127.0.0.1:${port}`, 64, /is no address of a server/);
     await one(`redis://me:hunter2@:${port}`, 64, /a host is missing/);

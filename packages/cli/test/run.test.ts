@@ -97,12 +97,12 @@ describe('the command', () => {
     expect(await redis.exists(name)).toBe(0);
   });
 
-  test('that a signal ends gives 128 and its number', async () => {
+  test('that a signal ends gives 128 and its number', { tags: ['extended'] }, async () => {
     const { code } = await run(server.url, ['run', fresh(), '--', 'sh', '-c', 'kill -USR1 $$']);
     expect(code).toBe(128 + constants.signals.SIGUSR1);
   });
 
-  test('may be one line for the shell, and only one', async () => {
+  test('may be one line for the shell, and only one', { tags: ['extended'] }, async () => {
     const { code, stdout } = await run(server.url, [
       'run',
       fresh(),
@@ -151,7 +151,7 @@ describe('the command', () => {
     expect(await run(server.url, second)).toEqual({ code: 0, stdout: '--limit 1000 -h\n', stderr: '' });
   });
 
-  test('keeps options of its own that look like ours', async () => {
+  test('keeps options of its own that look like ours', { tags: ['extended'] }, async () => {
     const { stdout } = await run(server.url, ['run', fresh(), '--', 'echo', '--ttl', '1s', '--json', '--']);
     expect(stdout).toBe('--ttl 1s --json --\n');
   });
@@ -176,7 +176,7 @@ describe('busy', () => {
     await holder(name, ['--label', 'the first']);
   });
 
-  test('a name with a space at its end is shown so that one sees it', async () => {
+  test('a name with a space at its end is shown so that one sees it', { tags: ['extended'] }, async () => {
     const ended = await run(server.url, ['run', `${name} `, '--verbose', '--', 'true']);
     expect(ended.stderr).toMatch(/^holdfast: "job:\d+ ": acquired/);
   });
@@ -187,14 +187,16 @@ describe('busy', () => {
     expect(stderr).toMatch(/^holdfast: job:\d+ is busy \(.+\/\d+ \(the first\), for .+\)\n$/);
   });
 
-  test('--wait waits so long, --busy-exit says with which code, --quiet says nothing', async () => {
+  test('--wait waits so long, --busy-exit says with which code, --quiet says nothing', {
+    tags: ['extended'],
+  }, async () => {
     const startedAt = performance.now();
     const args = ['run', name, '--wait', '700ms', '--busy-exit', '9', '--quiet', '--', 'echo', 'ran'];
     expect(await run(server.url, args)).toEqual({ code: 9, stdout: '', stderr: '' });
     expect(performance.now() - startedAt).toBeGreaterThan(700);
   });
 
-  test('a long wait is reported only with --verbose', async () => {
+  test('a long wait is reported only with --verbose', { tags: ['extended'] }, async () => {
     const waiting = /^holdfast: waiting for job:\d+ \(.+\/\d+ \(the first\), for .+\)$/m;
     const told = start(server.url, ['run', name, '--wait', 'forever', '--verbose', '--', 'true']);
     const silent = await run(server.url, ['run', name, '--wait', '2s', '--', 'true']);
@@ -218,7 +220,9 @@ describe('busy', () => {
     },
   );
 
-  test('a quick job with --at-least runs once, on machines whose clocks differ; ls and show say when it is free again', async () => {
+  test('a quick job with --at-least runs once, on machines whose clocks differ; ls and show say when it is free again', {
+    tags: ['extended'],
+  }, async () => {
     const [job, file] = [fresh(), freshFile()];
     const args = [
       'run',
@@ -248,7 +252,7 @@ describe('busy', () => {
     expect(JSON.parse(stderr)).toEqual({ note: expect.stringContaining('is busy') });
   });
 
-  test('a wait that a signal ends leaves no place in the queue', async () => {
+  test('a wait that a signal ends leaves no place in the queue', { tags: ['extended'] }, async () => {
     const waiting = start(server.url, ['run', name, '--wait', 'forever', '--', 'echo', 'ran']);
     const queue = `holdfast:{${name}}:queue:`;
     await eventually(async () => (await redis.zcard(queue)) === 1);
@@ -298,7 +302,7 @@ test('--wait counts for a server that is away, too; what was missing in the end 
 });
 
 describe('signals', () => {
-  test('SIGTERM to all processes of a unit reaches the command once', async () => {
+  test('SIGTERM to all processes of a unit reaches the command once', { tags: ['extended'] }, async () => {
     // A shell that waits hears each signal at once.
     const script = 'ready; while :; do sleep 20 > /dev/null 2>&1 & wait; done';
     const held = await holder(fresh(), [], `trap 'echo term' TERM; trap 'exit 3' USR1; ${script}`);
@@ -329,7 +333,7 @@ describe('signals', () => {
     expect(await redis.exists(name)).toBe(0);
   });
 
-  test('SIGTERM reaches what the command has started, too', async () => {
+  test('SIGTERM reaches what the command has started, too', { tags: ['extended'] }, async () => {
     const file = freshFile();
     const held = await holder(fresh(), [], `sleep 100 & echo $! > ${file}; ready; wait`);
     const grandchild = Number(await lineIn(file));
@@ -338,7 +342,7 @@ describe('signals', () => {
     await eventually(() => !isAlive(grandchild));
   });
 
-  test('as long as a command ignores SIGTERM it holds the lock', async () => {
+  test('as long as a command ignores SIGTERM it holds the lock', { tags: ['extended'] }, async () => {
     const name = fresh();
     const file = freshFile();
     const held = await holder(name, [], `trap 'echo ignored' TERM; ready; ${untilExists(file)}; exit 4`);
@@ -350,7 +354,7 @@ describe('signals', () => {
     expect(await redis.exists(name)).toBe(0);
   });
 
-  test('SIGUSR1 goes to the command alone', async () => {
+  test('SIGUSR1 goes to the command alone', { tags: ['extended'] }, async () => {
     const held = await holder(
       fresh(),
       [],
@@ -404,7 +408,7 @@ describe('a lease that is lost', () => {
     expect(stderr).toMatch(/nobody could renew the lease, which ends in .*; ending the command$/m);
   });
 
-  test('is told with 76 also when the command ended by itself after it', async () => {
+  test('is told with 76 also when the command ended by itself after it', { tags: ['extended'] }, async () => {
     const name = fresh();
     const held = await holder(name, ['--ttl', '20s'], 'ready; read line; exit 0');
     await held.ended.then(
@@ -442,7 +446,7 @@ describe('kill -9 of holdfast itself', () => {
     await eventually(() => !isAlive(held.command), { withinMs: 15_000 });
   });
 
-  test('with --no-guard the command runs on', async () => {
+  test('with --no-guard the command runs on', { tags: ['extended'] }, async () => {
     const file = freshFile();
     const held = await holder(fresh(), ['--no-guard'], `ready; ${untilExists(file)}; echo on > ${file}2`);
     held.child.kill('SIGKILL');
@@ -451,7 +455,7 @@ describe('kill -9 of holdfast itself', () => {
     expect(await lineIn(`${file}2`)).toBe('on');
   });
 
-  test('nothing of the guard is left after a run', async () => {
+  test('nothing of the guard is left after a run', { tags: ['extended'] }, async () => {
     const seconds = server.port; // identifies this guard among those of other test runs
     const held = await holder(fresh(), ['--kill-after', `${seconds}s`], 'ready; read line');
     await held.ended;

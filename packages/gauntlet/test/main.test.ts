@@ -1,4 +1,8 @@
-/** The command itself; what it runs is for `npm run gauntlet`. */
+/**
+ * The command itself; what it runs is for `npm run gauntlet`.
+ *
+ * @module-tag extended
+ */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';

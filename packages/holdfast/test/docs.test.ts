@@ -1,6 +1,8 @@
 /**
  * Every example in the README and in docs/ that begins with an import is a whole program: its types are checked, and it is run against a real server. JavaScript runs as it
  * stands there, on the Node version that runs the tests.
+ *
+ * @module-tag extended
  */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -103,11 +105,10 @@ describe('examples', () => {
   }
 
   for (const example of examples.filter(({ needsPostgres }) => !needsPostgres)) {
-    const tags = example.title.startsWith('README.md') ? [] : ['extended'];
-    it(`${example.title} runs and ends by itself`, { tags }, () => runExample(example));
+    it(`${example.title} runs and ends by itself`, () => runExample(example));
   }
 
-  describe('with PostgreSQL', { tags: ['extended'] }, () => {
+  describe('with PostgreSQL', () => {
     let postgres: Postgres | { why: string };
     beforeAll(async () => {
       postgres = await startPostgres();
@@ -125,7 +126,7 @@ describe('examples', () => {
     );
   });
 
-  describe('docs/deploying.md', { tags: ['extended'] }, () => {
+  describe('docs/deploying.md', () => {
     const programs = () => examples.filter(({ title }) => title.startsWith('docs/deploying.md'));
     const startOf = (file: string, code: string, url = servers[1]?.url ?? '') => {
       writeFileSync(join(folder, file), code);

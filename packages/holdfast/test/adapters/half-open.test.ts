@@ -1,3 +1,4 @@
+/** @module-tag extended */
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { expect, test } from 'vitest';
@@ -8,7 +9,6 @@ import type { LinkEvents } from '../../src/clients/link.ts';
 import { oneShot, openNodeRedisLink } from '../../src/clients/node-redis-link.ts';
 import { Subscriptions } from '../../src/clients/subscriptions.ts';
 import { glide } from '../suites/glide.ts';
-import { extendedUnless } from '../suites/tiers.ts';
 import { recorder } from './kinds.ts';
 
 const LINKS = {
@@ -34,7 +34,7 @@ function viaGlide({ GlideClient }: NonNullable<typeof glide>) {
 }
 
 for (const [name, openTo] of Object.entries(LINKS))
-  test(`${name}: a connection that fell silent is replaced`, extendedUnless(name !== 'GLIDE'), async () => {
+  test(`${name}: a connection that fell silent is replaced`, async () => {
     await using server = await startServer();
     await using proxy = await startProxy(server);
     const { log, events } = recorder();

@@ -1,4 +1,8 @@
-/** Forged messages, and secrets that must not show (SECURITY.md). */
+/**
+ * Forged messages, and secrets that must not show (SECURITY.md).
+ *
+ * @module-tag extended
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type RedisProcess, startServer, startWorker } from '../../../testkit/src/index.ts';
 import { AcquireTimeoutError, ServerRefusedError } from '../../src/index.ts';

@@ -1,9 +1,9 @@
+/** @module-tag extended */
 import { describe } from 'vitest';
 import { startSentinel } from '../../../testkit/src/index.ts';
 import { backendOf, shared } from '../suites/backends.ts';
 import { sentinels } from '../suites/clients.ts';
 import { contract } from '../suites/contract.ts';
-import { extendedUnless } from '../suites/tiers.ts';
 
 const group = shared(() => startSentinel({ replicas: 1, sentinels: 1 }));
 for (const [title, make] of Object.entries(sentinels)) {
@@ -11,7 +11,5 @@ for (const [title, make] of Object.entries(sentinels)) {
     const { masterName, sentinelPorts } = await group();
     return backendOf(() => make(masterName, sentinelPorts));
   };
-  describe('Sentinel', extendedUnless(title === 'node-redis 6 createSentinel'), () =>
-    contract(title, start, undefined, { readsAndWrites: false }),
-  );
+  describe('Sentinel', () => contract(title, start, undefined, { readsAndWrites: false }));
 }

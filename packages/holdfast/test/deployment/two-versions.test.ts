@@ -1,7 +1,10 @@
-/** During a deployment, processes of a released version and of this one share locks, whichever came first. */
+/**
+ * During a deployment, processes of a released version and of this one share locks, whichever came first.
+ *
+ * @module-tag extended
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, RELEASES, whyMissing } from '../../../testkit/src/index.ts';
-import { extendedUnless } from '../suites/tiers.ts';
 import { type Both, startBoth } from './support/processes.ts';
 
 /** Each is one of the `USES` of support/uses.mjs. */
@@ -28,10 +31,7 @@ const freshName = (what: string) => `${what}:${++names}`;
 for (const [version, commit] of Object.entries(RELEASES)) {
   const missing = whyMissing(commit);
   if (missing !== undefined) test.skip(`NOT RUN: ${missing}`, () => {});
-  else
-    describe(`processes of ${version} and of this version`, extendedUnless(version === '0.1.0'), () =>
-      sharingWith(commit),
-    );
+  else describe(`processes of ${version} and of this version`, () => sharingWith(commit));
 }
 
 function sharingWith(commit: string): void {
@@ -62,7 +62,7 @@ function sharingWith(commit: string): void {
       await waiter.does('release', its);
     });
 
-    test('and it is never given out twice', extendedUnless(shared.use === 'lock'), async () => {
+    test('and it is never given out twice', async () => {
       const its = { ...shared, name: freshName('contended'), workers: 3, rounds: 12 };
       const faults = await Promise.all(both.all.map((program) => program.does<string[]>('contend', its)));
       expect(faults.flat()).toEqual([]);

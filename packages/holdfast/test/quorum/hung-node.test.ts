@@ -1,9 +1,12 @@
-/** One node of three does not answer: stopped, or out of reach. It delays nobody, but once whoever has to notice it. */
+/**
+ * One node of three does not answer: stopped, or out of reach. It delays nobody, but once whoever has to notice it.
+ *
+ * @module-tag extended
+ */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { isWaitedIn } from '../suites/listening.ts';
 import { withoutLongTimers } from '../suites/long-timers.mjs';
-import { extendedUnless } from '../suites/tiers.ts';
 import { freshName, Nodes, openQuorum, type Peer, queueKey } from './support/nodes.ts';
 import { took } from './support/outcomes.ts';
 
@@ -46,7 +49,7 @@ async function turns({ holdfast }: Peer, name: string, count = TURNS): Promise<n
 }
 
 for (const how of Object.keys(HOW))
-  describe(how, extendedUnless(how === 'a stopped server'), () => {
+  describe(how, () => {
     const [one, two] = [() => peers[0] as Peer, () => peers[1] as Peer];
 
     it.each([0, 2])('as node %i: acquire and release take about as long as before', async (node) => {

@@ -1,6 +1,8 @@
 /**
  * Whoever gives up, or is done, leaves nothing at any node, however late some of its messages come: no key and no place in a queue.
  * The leases here would last a minute.
+ *
+ * @module-tag extended
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { eventually, type TcpProxy } from '../../../testkit/src/index.ts';
@@ -268,9 +270,7 @@ it('a node that gives something to a waiter that has released already gets it ba
   await nodes.nothingLeft(name, 1_500);
 });
 
-it('a crowd of waits, short waits, tries and calls that are called off, over ways of any delay, at a node that forgets scripts, leaves nothing', {
-  tags: ['extended'],
-}, async () => {
+it('a crowd of waits, short waits, tries and calls that are called off, over ways of any delay, at a node that forgets scripts, leaves nothing', async () => {
   const peers = await Promise.all(Array.from({ length: 4 }, () => nodes.openFar(OPTIONS)));
   const below = (n: number) => Math.floor(Math.random() * n);
   let grants = 0;

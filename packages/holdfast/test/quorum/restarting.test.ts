@@ -1,4 +1,8 @@
-/** Nodes that come back with their data, and without: the one thing that the promise needs of them. */
+/**
+ * Nodes that come back with their data, and without: the one thing that the promise needs of them.
+ *
+ * @module-tag extended
+ */
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import type { Lease } from '../../src/index.ts';

@@ -1,9 +1,10 @@
 /**
  * Many want one name at the same moment, of an even number of nodes too, where half and half is a tie: one gets it, and nobody waits
  * for long.
+ *
+ * @module-tag extended
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { extendedUnless } from '../suites/tiers.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 import { took } from './support/outcomes.ts';
 
@@ -12,7 +13,7 @@ const ROUNDS = 30;
 const TURNS_EACH = 12;
 
 for (const count of [2, 3, 4])
-  describe(`on ${count} nodes`, extendedUnless(count === 3), () => {
+  describe(`on ${count} nodes`, () => {
     let nodes: Nodes;
     let peers: Peer[];
     beforeAll(async () => {

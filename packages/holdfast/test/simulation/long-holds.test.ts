@@ -1,4 +1,8 @@
-/** What takes hours, in virtual time. */
+/**
+ * What takes hours, in virtual time.
+ *
+ * @module-tag extended
+ */
 import { expect, test } from 'vitest';
 import { Holdfast } from '../../src/index.ts';
 import { Connection } from './connection.ts';

@@ -1,10 +1,11 @@
 /**
  * Thousands of small crowds in virtual time: the library as it is, with its own scripts, on a model of a server behind a network that is slow, silent
  * and broken, in processes that are stopped and killed. Each is drawn from a seed: `HOLDFAST_SEED=123` runs that one alone, `HOLDFAST_SEEDS=5000` so many.
+ *
+ * @module-tag extended
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { scripts } from '../../src/lua/generated-all.ts';
-import { extendedUnless } from '../suites/tiers.ts';
 import { CONTESTS, type Contest, type Kind } from './contest.ts';
 import { type Library, simulate } from './world.ts';
 
@@ -29,7 +30,7 @@ beforeAll(async () => {
 });
 
 for (const kind of Object.keys(CONTESTS) as Kind[])
-  describe(`a ${kind}`, extendedUnless(kind === 'lock'), () => {
+  describe(`a ${kind}`, () => {
     const seeds = SEEDS ?? (kind === 'semaphore over three servers' ? 10 : 30);
 
     test('keeps its promises in every crowd', { timeout: 60_000 + 5_000 * seeds }, async () => {

@@ -1,4 +1,8 @@
-/** Waiters ask the server seldom, but never stop asking. */
+/**
+ * Waiters ask the server seldom, but never stop asking.
+ *
+ * @module-tag extended
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import type { Lease } from '../../../src/index.ts';

@@ -1,4 +1,8 @@
-/** A process that is too busy to read what has arrived in time: answers, and grants by another's release. */
+/**
+ * A process that is too busy to read what has arrived in time: answers, and grants by another's release.
+ *
+ * @module-tag extended
+ */
 import { describe, expect, test, vi } from 'vitest';
 import { eventually, startServer } from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError } from '../../../src/index.ts';

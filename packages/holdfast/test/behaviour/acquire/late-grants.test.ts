@@ -1,4 +1,8 @@
-/** Grants that are heard late, and turns that were served by asking. */
+/**
+ * Grants that are heard late, and turns that were served by asking.
+ *
+ * @module-tag extended
+ */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
@@ -186,9 +190,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     expect(await lease.release()).toBe('released');
   });
 
-  test('who waits behind one that was served by asking finds the end of a lease all the same', {
-    tags: ['extended'],
-  }, async () => {
+  test('who waits behind one that was served by asking finds the end of a lease all the same', async () => {
     paceClock(server);
     const [x, w, p] = [new Holdfast(client()), new Holdfast(client()), new Holdfast(client())];
     const name = freshName();

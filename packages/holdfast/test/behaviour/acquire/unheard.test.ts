@@ -1,4 +1,8 @@
-/** Waiters whom no release can tell that they are next: they ask, and get the free lock all the same. */
+/**
+ * Waiters whom no release can tell that they are next: they ask, and get the free lock all the same.
+ *
+ * @module-tag extended
+ */
 import { createServer, type Server } from 'node:net';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -85,7 +89,7 @@ describe.each(KINDS)('%s: a server without room for one more connection', (kind)
     }
   });
 
-  test('serves a waiter that is alone soon, too', { tags: ['extended'] }, async () => {
+  test('serves a waiter that is alone soon, too', async () => {
     paceClock(server);
     await using holder = await open(server.port, { kind });
     await using waiter = await open(server.port, { kind });

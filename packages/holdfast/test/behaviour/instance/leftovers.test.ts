@@ -1,4 +1,8 @@
-/** Whatever was done and however it ended, nothing stays: no key, place, channel, connection, listener, timer. */
+/**
+ * Whatever was done and however it ended, nothing stays: no key, place, channel, connection, listener, timer.
+ *
+ * @module-tag extended
+ */
 import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';

@@ -1,4 +1,8 @@
-/** Holdfast neither ends a program nor keeps it alive. */
+/**
+ * Holdfast neither ends a program nor keeps it alive.
+ *
+ * @module-tag extended
+ */
 import { getEventListeners } from 'node:events';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {

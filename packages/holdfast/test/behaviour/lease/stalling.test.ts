@@ -1,4 +1,8 @@
-/** A process that stands still for longer than its lease. */
+/**
+ * A process that stands still for longer than its lease.
+ *
+ * @module-tag extended
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RedisProcess, startServer, startWorker } from '../../../../testkit/src/index.ts';
 import { recorded } from '../support/events.ts';

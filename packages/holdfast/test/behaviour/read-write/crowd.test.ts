@@ -1,4 +1,8 @@
-/** Read-write locks in a crowd: processes with each client, some of them killed; nobody is in with a writer, nobody is passed over. */
+/**
+ * Read-write locks in a crowd: processes with each client, some of them killed; nobody is in with a writer, nobody is passed over.
+ *
+ * @module-tag extended
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import {
   eventually,
@@ -57,9 +61,7 @@ describe.each(KINDS)('killed: %s', { timeout: 90_000 }, (kind) => {
   const holds = (one: Worker) =>
     one.waitFor<{ fencingToken: number }>((message) => typeof message === 'object', 30_000);
 
-  test('a reader, an upgradeable or a writer that is killed costs those behind it one ttl', {
-    tags: ['extended'],
-  }, async () => {
+  test('a reader, an upgradeable or a writer that is killed costs those behind it one ttl', async () => {
     paceClock(server);
     await using one = await open(server.port, { kind });
     const lock = one.holdfast.readWrite(freshName('killed'));
@@ -102,9 +104,7 @@ describe.each(KINDS)('killed: %s', { timeout: 90_000 }, (kind) => {
     await live.release();
   });
 
-  test('an upgrade whose process is killed keeps readers out no longer than it takes to notice, and writers one ttl', {
-    tags: ['extended'],
-  }, async () => {
+  test('an upgrade whose process is killed keeps readers out no longer than it takes to notice, and writers one ttl', async () => {
     paceClock(server);
     await using one = await open(server.port, { kind });
     const lock = one.holdfast.readWrite(freshName('killed'));
@@ -125,9 +125,7 @@ describe.each(KINDS)('killed: %s', { timeout: 90_000 }, (kind) => {
 });
 
 describe('a crowd', { timeout: 90_000 }, () => {
-  test('of processes with each client, one of them killed, loses no change and reads nothing that moves', {
-    tags: ['extended'],
-  }, async () => {
+  test('of processes with each client, one of them killed, loses no change and reads nothing that moves', async () => {
     await using one = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('crowd'));
     const number = `${lock.name}:number`;
@@ -175,7 +173,7 @@ describe('a crowd', { timeout: 90_000 }, () => {
   test.each([
     ['many readers and few writers', 20, 4],
     ['many writers and few readers', 4, 20],
-  ])('that never ends, of %s, passes nobody over', { tags: ['extended'] }, async (_, readers, writers) => {
+  ])('that never ends, of %s, passes nobody over', async (_, readers, writers) => {
     await using one = await open(server.port);
     await using two = await open(server.port, { kind: 'node-redis 6' });
     const name = freshName('endless');

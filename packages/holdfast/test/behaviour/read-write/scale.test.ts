@@ -1,4 +1,8 @@
-/** Read-write locks on a server: many readers, what is beyond the bound of one script, and what holders lose. */
+/**
+ * Read-write locks on a server: many readers, what is beyond the bound of one script, and what holders lose.
+ *
+ * @module-tag extended
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { LeaseLostError, type ReadWrite } from '../../../src/index.ts';
@@ -54,7 +58,7 @@ const OPERATIONS: Record<string, (lock: ReadWrite) => Promise<unknown>> = {
 };
 
 describe('a read-write lock', { timeout: 90_000 }, () => {
-  test('with 10,000 readers asks of the server what it asks with 10', { tags: ['extended'] }, async () => {
+  test('with 10,000 readers asks of the server what it asks with 10', async () => {
     await using one = await open(server.port);
     const seen: Record<string, { calls: number; us: string }[]> = {};
     for (const readers of [10, 10_000]) {
@@ -80,9 +84,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     }
   });
 
-  test('tells of each of many readers, though they are renewed while it looks', {
-    tags: ['extended'],
-  }, async () => {
+  test('tells of each of many readers, though they are renewed while it looks', async () => {
     await using one = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('pages'), { ttlMs: 60_000 });
     const leases = await inBatches(1_500, () => lock.read.acquire());
@@ -119,9 +121,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     expect(await server.command('ZSCORE', lock.name, '#weight')).toBe('0');
   });
 
-  test('lets 2,000 readers that wait in together, each once, after a release and after a downgrade', {
-    tags: ['extended'],
-  }, async () => {
+  test('lets 2,000 readers that wait in together, each once, after a release and after a downgrade', async () => {
     await using one = await open(server.port);
     await using two = await open(server.port, { kind: 'node-redis 6' });
     for (const ends of ['release', 'downgrade'] as const) {

@@ -1,4 +1,8 @@
-/** Semaphores when processes die, replies get lost, and the server forgets or refuses. */
+/**
+ * Semaphores when processes die, replies get lost, and the server forgets or refuses.
+ *
+ * @module-tag extended
+ */
 import { getEventListeners } from 'node:events';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import {

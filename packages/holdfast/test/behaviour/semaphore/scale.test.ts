@@ -1,4 +1,8 @@
-/** Semaphores with many permits, leases and waiters: the bounds of each script hold, and what is beyond them is still done. */
+/**
+ * Semaphores with many permits, leases and waiters: the bounds of each script hold, and what is beyond them is still done.
+ *
+ * @module-tag extended
+ */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
@@ -79,7 +83,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     proxy.delay({});
   });
 
-  test('tells of each of 100,000 leases', { tags: ['extended'] }, async () => {
+  test('tells of each of 100,000 leases', async () => {
     await using one = await open(server.port);
     const seats = one.holdfast.semaphore(freshName('crowd'), { limit: 1_000_000, ttlMs: 600_000 });
     await using lease = await seats.acquire();
@@ -126,7 +130,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     client.disconnect();
   });
 
-  test('serves 2,000 waiters of one raised limit, and each once', { tags: ['extended'] }, async () => {
+  test('serves 2,000 waiters of one raised limit, and each once', async () => {
     await using one = await open(server.port);
     await using two = await open(server.port, { kind: 'node-redis 6' });
     const seats = one.holdfast.semaphore(freshName('many'), { limit: 1, waitMs: 60_000 });
@@ -144,9 +148,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     expect(await seats.inspect()).toMatchObject({ held: 0, free: 2_001 });
   });
 
-  test('does not walk over its leases: as many commands with 5,000 held as with 5', {
-    tags: ['extended'],
-  }, async () => {
+  test('does not walk over its leases: as many commands with 5,000 held as with 5', async () => {
     await using one = await open(server.port);
     const counts: number[] = [];
     for (const held of [5, 5_000]) {

@@ -1,4 +1,8 @@
-/** What users of the server who lack a right can still do. */
+/**
+ * What users of the server who lack a right can still do.
+ *
+ * @module-tag extended
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError, ServerRefusedError } from '../../../src/index.ts';

@@ -1,4 +1,8 @@
-/** Every call settles by its deadline. */
+/**
+ * Every call settles by its deadline.
+ *
+ * @module-tag extended
+ */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { UNCONNECTED } from '../support/instance.ts';
