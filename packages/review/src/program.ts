@@ -1,7 +1,7 @@
 /** Options of `holdfast review`. */
 import { writeFile } from 'node:fs/promises';
 import { Command, CommanderError } from 'commander';
-import { NotThere } from './files/find.ts';
+import { UsageError } from './files/find.ts';
 import type { Finding } from './finding.ts';
 import { page } from './report/page.ts';
 import { sarif } from './report/sarif.ts';
@@ -57,7 +57,7 @@ export async function main(words: readonly string[]): Promise<number> {
     return code;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : USAGE;
-    const known = error instanceof NotThere;
+    const known = error instanceof UsageError;
     process.stderr.write(
       `holdfast: ${known ? error.message : String(error instanceof Error ? error.stack : error)}\n`,
     );
@@ -66,7 +66,7 @@ export async function main(words: readonly string[]): Promise<number> {
 }
 
 async function run(paths: readonly string[], options: Options): Promise<number> {
-  if (options.json && options.sarif) throw new NotThere('--json and --sarif exclude each other');
+  if (options.json && options.sarif) throw new UsageError('--json and --sarif exclude each other');
   const done = await scan(paths, progress());
   if (options.html !== undefined) await writeFile(options.html, page(done));
   if (options.json) process.stdout.write(`${JSON.stringify(done.findings.map(plain), null, 2)}\n`);

@@ -44,21 +44,23 @@ export function languageOf(path: string): Language | undefined {
   return LANGUAGES[extname(path).toLowerCase()];
 }
 
-export class NotThere extends Error {}
+export class UsageError extends Error {}
 
 /** Sorted, each once, also where paths overlap or links lead in a circle. */
 export async function findFiles(paths: readonly string[]): Promise<string[]> {
   const found = new Map<string, string>();
   for (const path of paths) {
     const about = await stat(path).catch((error: NodeJS.ErrnoException) => {
-      throw new NotThere(
+      throw new UsageError(
         error.code === 'ENOENT'
           ? `${path} is not there`
           : `${path} cannot be read: ${error.code ?? error.message}`,
       );
     });
     if (!about.isDirectory() && languageOf(path) === undefined)
-      throw new NotThere(`${path} is in no language that is reviewed (${Object.keys(LANGUAGES).join(' ')})`);
+      throw new UsageError(
+        `${path} is in no language that is reviewed (${Object.keys(LANGUAGES).join(' ')})`,
+      );
     const files = about.isDirectory() ? ((await ofGit(path)) ?? (await ofFolder(path))) : [path];
     for (const file of files) {
       if (languageOf(file) === undefined) continue;

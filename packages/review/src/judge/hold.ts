@@ -1,14 +1,14 @@
 /** One try to take a lock on one path, and what becomes of it. */
-import type { Event, Got } from '../meaning/event.ts';
-import type { Path } from '../meaning/machine.ts';
-import { identity, pattern, truth, type Value } from '../meaning/value.ts';
+import type { Event, Got } from '../analysis/event.ts';
+import type { Path } from '../analysis/interpreter.ts';
+import { identity, pattern, truth, type Value } from '../analysis/value.ts';
 
-type Take = Event & { readonly what: 'take' };
+type Take = Event & { readonly what: 'acquire' };
 
 /** How far the code knows that the lock is still its own when it deletes or extends it. */
 type Guard = 'none' | 'compared' | 'atomic' | 'other';
 
-export interface Touch {
+export interface Access {
   readonly event: Event;
   readonly guard: Guard;
   /** Behind a check of TTL that never or only for a lock without expiry lets it through. */
@@ -22,8 +22,8 @@ export interface Touch {
 export interface Hold {
   readonly take: Take;
   readonly got: Got;
-  readonly deletes: readonly Touch[];
-  readonly expires: readonly Touch[];
+  readonly deletes: readonly Access[];
+  readonly expires: readonly Access[];
   readonly releases: readonly Event[];
   readonly clocks: readonly Event[];
   readonly neverTrue: readonly Event[];
@@ -46,7 +46,7 @@ const sameKey = (one: string, other: string) =>
   one === other || (one !== '*' && pattern(one) === pattern(other));
 
 export function holdsOf({ events, ends, value }: Path): Hold[] {
-  const takes = events.flatMap((event, at) => (event.what === 'take' ? [{ take: event, at }] : []));
+  const takes = events.flatMap((event, at) => (event.what === 'acquire' ? [{ take: event, at }] : []));
   return takes.map(({ take, at }) => {
     const next = takes.find((one) => one.at > at && sameKey(one.take.key, take.key));
     const until = next?.at ?? events.length;
@@ -75,8 +75,8 @@ type Followed = Pick<
 
 /** What is done to this key from here on. */
 export function follow(events: readonly Event[], key: string, watched: boolean): Followed {
-  const deletes: Touch[] = [];
-  const expires: Touch[] = [];
+  const deletes: Access[] = [];
+  const expires: Access[] = [];
   const releases: Event[] = [];
   const clocks: Event[] = [];
   const neverTrue: Event[] = [];
@@ -107,7 +107,7 @@ export function follow(events: readonly Event[], key: string, watched: boolean):
     const guard: Guard =
       compared === undefined ? 'none' : !compared.same ? 'other' : atomic ? 'atomic' : 'compared';
     const ttl = checked?.never ? 'never' : checked?.endless ? 'endless' : undefined;
-    const touch: Touch = {
+    const touch: Access = {
       event,
       guard,
       afterWork: works.size > 0,

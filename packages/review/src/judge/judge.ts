@@ -1,9 +1,9 @@
 /** From what happens to a lock's key on all paths to what is wrong with it. */
-import { type Event, wayTo } from '../meaning/event.ts';
-import { identity, plain, type Value } from '../meaning/value.ts';
+import { callStack, type Event } from '../analysis/event.ts';
+import { identity, plain, type Value } from '../analysis/value.ts';
 import type { Fault, Sure } from './fault.ts';
-import type { Hold, Touch } from './hold.ts';
-import { type Lock, lockness, locksOf, siteName, siteOf, type Walked } from './lock.ts';
+import type { Access, Hold } from './hold.ts';
+import { type EntryPoint, type Lock, locationId, locationOf, lockness, locksOf } from './lock.ts';
 import { semaphores } from './semaphore.ts';
 
 export interface Found {
@@ -29,7 +29,7 @@ export interface Judgement {
   readonly reviewed: readonly Reviewed[];
 }
 
-export function judge(walked: readonly Walked[]): Judgement {
+export function judge(entryPoints: readonly EntryPoint[]): Judgement {
   const found = new Map<string, Found>();
   const reviewed: Reviewed[] = [];
   const add = (all: readonly Found[]) => {
@@ -38,13 +38,13 @@ export function judge(walked: readonly Walked[]): Judgement {
       if (!found.has(name)) found.set(name, one);
     }
   };
-  for (const lock of locksOf(walked)) {
+  for (const lock of locksOf(entryPoints)) {
     const sure = lockness(lock);
     if (sure < 3) continue;
     const faults = faultsOf(lock, sure >= 5 ? 'certain' : 'likely');
     add(faults);
-    const take = lock.holds[0]?.take as Event & { what: 'take' };
-    const { path: file, line } = siteOf(take);
+    const take = lock.holds[0]?.take as Event & { what: 'acquire' };
+    const { path: file, line } = locationOf(take);
     reviewed.push({
       file,
       line,
@@ -54,7 +54,7 @@ export function judge(walked: readonly Walked[]): Judgement {
       kind: 'lock',
     });
   }
-  const counted = semaphores(walked);
+  const counted = semaphores(entryPoints);
   add(counted.found);
   reviewed.push(...counted.reviewed);
   return {
@@ -66,7 +66,7 @@ export function judge(walked: readonly Walked[]): Judgement {
 function faultsOf(lock: Lock, sure: Sure): Found[] {
   const { holds, elsewhere } = lock;
   const found: Found[] = [];
-  const add = (fault: Fault, event: Event, at = siteOf(event)) => {
+  const add = (fault: Fault, event: Event, at = locationOf(event)) => {
     found.push({ file: at.path, line: at.line, fault, sure, key: event.key, event });
   };
   const won = holds.filter(({ got }) => got === 'yes');
@@ -105,13 +105,13 @@ function faultsOf(lock: Lock, sure: Sure): Found[] {
   }
   for (const event of [...holds.flatMap((hold) => hold.neverTrue)]) add('ttl-check-never-true', event);
 
-  const alsoWon = new Set(won.flatMap((hold) => hold.deletes.map(({ event }) => siteName(event))));
+  const alsoWon = new Set(won.flatMap((hold) => hold.deletes.map(({ event }) => locationId(event))));
   for (const hold of refused)
     for (const touch of hold.deletes) {
       if (!takesAway(touch)) continue;
       const at = whereTheyPart(hold.take, touch.event);
       add(
-        alsoWon.has(siteName(touch.event)) ? 'releases-others-lock' : 'breaks-others-lock',
+        alsoWon.has(locationId(touch.event)) ? 'releases-others-lock' : 'breaks-others-lock',
         touch.event,
         at,
       );
@@ -123,7 +123,7 @@ function faultsOf(lock: Lock, sure: Sure): Found[] {
 }
 
 /** Not when only an error on the way brings it there. */
-const takesAway = ({ event, guard, ttl, clock }: Touch) =>
+const takesAway = ({ event, guard, ttl, clock }: Access) =>
   !event.failed && (guard === 'none' || guard === 'other') && ttl === undefined && clock === undefined;
 
 /** The command that sets the expiry runs in the same script or transaction. */
@@ -141,11 +141,11 @@ function shared(given: Value, key: string): boolean {
 
 /** The release in the function from which both were called. */
 function whereTheyPart(take: Event, release: Event): { readonly path: string; readonly line: number } {
-  const [one, other] = [wayTo(take), wayTo(release)];
+  const [one, other] = [callStack(take), callStack(release)];
   let at = 0;
   while (one[at + 1] !== undefined && one[at + 1]?.scope === other[at + 1]?.scope) at++;
   const step = other[at];
-  if (step === undefined || step.scope.unit.language === 'lua') return siteOf(release);
+  if (step === undefined || step.scope.unit.language === 'lua') return locationOf(release);
   return { path: step.scope.unit.path, line: step.line };
 }
 

@@ -1,16 +1,16 @@
 /** Tries to take the same lock, together with what other functions do to its key. */
-import { type Event, wayTo } from '../meaning/event.ts';
-import type { Path } from '../meaning/machine.ts';
-import { contains, identity, pattern } from '../meaning/value.ts';
+import { callStack, type Event } from '../analysis/event.ts';
+import type { Path } from '../analysis/interpreter.ts';
+import { contains, identity, pattern } from '../analysis/value.ts';
 import type { Fn } from '../syntax/code.ts';
-import { follow, type Hold, holdsOf, type Touch } from './hold.ts';
+import { type Access, follow, type Hold, holdsOf } from './hold.ts';
 
 export interface Lock {
   readonly holds: Hold[];
   /** By functions that do not take it themselves: `unlock()`, `extend()`. */
   readonly elsewhere: {
-    readonly deletes: Touch[];
-    readonly expires: Touch[];
+    readonly deletes: Access[];
+    readonly expires: Access[];
     readonly clocks: Event[];
     /** By a library, or a command that compares. */
     readonly releases: Event[];
@@ -19,27 +19,27 @@ export interface Lock {
   };
 }
 
-export interface Walked {
+export interface EntryPoint {
   readonly fn: Fn;
   readonly paths: readonly Path[];
 }
 
 /** The line in the file: that of a script is where it is sent. */
-export function siteOf(event: Event): { readonly path: string; readonly line: number } {
-  const at = wayTo(event).findLast(({ scope }) => scope.unit.language !== 'lua');
+export function locationOf(event: Event): { readonly path: string; readonly line: number } {
+  const at = callStack(event).findLast(({ scope }) => scope.unit.language !== 'lua');
   return { path: event.unit.path, line: at?.line ?? event.line };
 }
 
-export function siteName(event: Event): string {
-  const { path, line } = siteOf(event);
+export function locationId(event: Event): string {
+  const { path, line } = locationOf(event);
   return `${path}:${line}`;
 }
 
-export function locksOf(walked: readonly Walked[]): Lock[] {
+export function locksOf(entryPoints: readonly EntryPoint[]): Lock[] {
   const bySite = new Map<string, Lock>();
-  for (const { paths } of walked)
+  for (const { paths } of entryPoints)
     for (const hold of paths.flatMap(holdsOf)) {
-      const name = siteName(hold.take);
+      const name = locationId(hold.take);
       const known = bySite.get(name);
       const elsewhere = { deletes: [], expires: [], clocks: [], releases: [], looked: false, asked: false };
       if (known === undefined) bySite.set(name, { holds: [hold], elsewhere });
@@ -50,18 +50,20 @@ export function locksOf(walked: readonly Walked[]): Lock[] {
   for (const lock of locks)
     for (const key of new Set(lock.holds.map(({ take }) => pattern(take.key))))
       byKey.set(key, [...(byKey.get(key) ?? []), lock]);
-  for (const { paths } of walked) for (const path of paths) addElsewhere(path, byKey);
+  for (const { paths } of entryPoints) for (const path of paths) addElsewhere(path, byKey);
   return locks;
 }
 
 function addElsewhere({ events }: Path, locks: ReadonlyMap<string, readonly Lock[]>): void {
-  const keys = new Set(events.filter(({ what }) => what !== 'take' && what !== 'work').map(({ key }) => key));
+  const keys = new Set(
+    events.filter(({ what }) => what !== 'acquire' && what !== 'work').map(({ key }) => key),
+  );
   for (const key of keys) {
     const near = locks.get(pattern(key));
     if (
       key === '' ||
       near === undefined ||
-      events.some((event) => event.what === 'take' && pattern(event.key) === pattern(key))
+      events.some((event) => event.what === 'acquire' && pattern(event.key) === pattern(key))
     )
       continue;
     const own = events.filter((event) => event.key === key);
@@ -88,7 +90,7 @@ function addElsewhere({ events }: Path, locks: ReadonlyMap<string, readonly Lock
 function belongs(event: Event, take: Event): boolean {
   const [one, other] = [pattern(event.key), pattern(take.key)];
   if (one !== other) return false;
-  const [a, b] = [siteOf(event).path, siteOf(take).path];
+  const [a, b] = [locationOf(event).path, locationOf(take).path];
   if (one === '*') return a === b && (event.class?.name === take.class?.name || event.key === take.key);
   return a === b || one.replace(/\W/g, '').length >= 4;
 }
@@ -97,7 +99,7 @@ function belongs(event: Event, take: Event): boolean {
 export function lockness(lock: Lock): number {
   const { holds, elsewhere } = lock;
   if (holds.some(({ take }) => take.library !== undefined)) return 9;
-  if (holds.every(({ take }) => take.key.includes('{fresh}'))) return 0;
+  if (holds.every(({ take }) => take.key.includes('{random}'))) return 0;
   const won = holds.filter(({ got }) => got === 'yes');
   const refused = holds.filter(({ got }) => got === 'no');
   if (!differ(won, refused)) return 0;
@@ -107,7 +109,7 @@ export function lockness(lock: Lock): number {
     (hold) => !hold.failed && !gives(hold) && hold.works.size > 0 && hold.ends === 'return',
   );
   const waits = refused.some((hold) => hold.waits) ? 2 : 0;
-  const token = holds.some(({ take }) => contains(take.value, 'fresh')) ? 1 : 0;
+  const token = holds.some(({ take }) => contains(take.value, 'random')) ? 1 : 0;
   const named = nameSays(lock);
   const against = (won.some(({ overwritten }) => overwritten) ? 3 : 0) + (elsewhere.looked ? 2 : 0);
   if (released.length > 0) return 3 + waits + token + named - against - (kept.length > 0 ? 2 : 0);

@@ -1,6 +1,6 @@
 /** Locks of known libraries: what their making says about expiry, and which calls take and release them. */
 import type { Language } from '../syntax/code.ts';
-import { type Given, identity, plain, text, type Value } from './value.ts';
+import { type Arg, identity, plain, text, type Value } from './value.ts';
 
 export interface LibraryLock {
   readonly library: string;
@@ -12,16 +12,16 @@ const off = (value: Value | undefined) => {
   const given = value && plain(value);
   return given === undefined || (given.is === 'constant' && !given.value);
 };
-const byName = (args: readonly Given[], ...names: readonly string[]) =>
+const byName = (args: readonly Arg[], ...names: readonly string[]) =>
   args.find(({ name }) => name !== undefined && names.includes(name))?.value;
-const unnamed = (args: readonly Given[]) =>
+const unnamed = (args: readonly Arg[]) =>
   args.filter(({ name }) => name === undefined).map(({ value }) => value);
 
 /** `r.lock("name", timeout=10)`, `redisson.getLock("name")`, `Cache::lock("name", 10)`: the object that they make. */
 export function lockMade(
   name: string,
   of: Value | undefined,
-  args: readonly Given[],
+  args: readonly Arg[],
   language: Language,
 ): LibraryLock | undefined {
   const values = unnamed(args);

@@ -1,5 +1,5 @@
 /** Functions of the languages' own libraries whose result says something about a lock: random values, times, texts, conversions. */
-import { contains, type Given, identity, NULL, plain, text, unknown, type Value } from './value.ts';
+import { type Arg, contains, identity, NULL, plain, text, unknown, type Value } from './value.ts';
 
 const RANDOM =
   /uuid|guid|ulid|ksuid|nanoid|cuid|random|uniqid|objectid|securerandom|token_(hex|urlsafe|bytes)|getrandbits|\brand(int)?\b|mt_rand|nextint|nextlong|nextbytes|\bxid\b/i;
@@ -17,21 +17,21 @@ const CONVERSIONS = new Set(
   ),
 );
 /** Nothing that a lock would guard. */
-const TALK =
+const LOGGING =
   /^(log|logger|console|print|println|printf|puts|echo|warn|warning|info|debug|error|trace|fatal|notice|sleep|exit|len|count|isinstance|append|push|super|require|include|panic|errorf|done)$/i;
-const TALKER =
+const LOGGER =
   /(^|\.|\{|\()(_?log(ger)?|console|logging|slog|fmt|out|err|metrics?|stats|statsd|rails\.logger)\b/i;
 
-export function talks(name: string, of: Value | undefined): boolean {
-  return TALK.test(name) || (of !== undefined && TALKER.test(identity(of)));
+export function isLogging(name: string, of: Value | undefined): boolean {
+  return LOGGING.test(name) || (of !== undefined && LOGGER.test(identity(of)));
 }
 
-export function known(name: string, of: Value | undefined, args: readonly Given[]): Value | undefined {
+export function known(name: string, of: Value | undefined, args: readonly Arg[]): Value | undefined {
   const values = args.map(({ value }) => value);
   const whole = of?.is === 'unknown' ? `${of.name}.${name}` : name;
-  if (of?.is === 'fresh') return of;
+  if (of?.is === 'random') return of;
   if (of?.is === 'unknown' && of.name === 'context') return unknown('ctx');
-  if (RANDOM.test(whole) && !values.some((one) => one.is === 'function')) return { is: 'fresh' };
+  if (RANDOM.test(whole) && !values.some((one) => one.is === 'function')) return { is: 'random' };
   if (/monotonic|perf_counter|performance/.test(whole)) return unknown('a time');
   if (TIME.test(name) || TIME.test(whole))
     if (values.length === 0 || /time|now/i.test(name)) return clockUnless(of);
@@ -42,10 +42,10 @@ export function known(name: string, of: Value | undefined, args: readonly Given[
   const small = name.replace(/Async$/, '').toLowerCase();
   if (CONVERSIONS.has(small)) return converted(of, values);
   const tainted = [...(of ? [of] : []), ...values].find(
-    (one) => contains(one, 'fresh') || contains(one, 'clock') || contains(one, 'server clock'),
+    (one) => contains(one, 'random') || contains(one, 'clock') || contains(one, 'server clock'),
   );
   if (tainted !== undefined && (of === undefined || tainted === of || of.is === 'unknown'))
-    return ['fresh', 'clock', 'server clock'].flatMap((is) =>
+    return ['random', 'clock', 'server clock'].flatMap((is) =>
       contains(tainted, is as 'clock') ? [{ is } as Value] : [],
     )[0];
   return undefined;
@@ -99,7 +99,7 @@ function filled(pattern: string, values: readonly Value[]): Value {
 export function compared(
   name: string,
   of: Value | undefined,
-  args: readonly Given[],
+  args: readonly Arg[],
 ): readonly [Value, Value] | undefined {
   const values = args.map(({ value }) => value);
   const small = name.toLowerCase();
@@ -117,7 +117,7 @@ export function compared(
 export function presence(
   name: string,
   of: Value | undefined,
-  args: readonly Given[],
+  args: readonly Arg[],
 ): { readonly of: Value; readonly when: boolean } | undefined {
   const small = name.toLowerCase();
   const value = args[0]?.value ?? of ?? NULL;

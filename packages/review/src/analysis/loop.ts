@@ -1,16 +1,16 @@
 /** Goes through a loop: not at all, once, and twice. */
 import type { Code } from '../syntax/code.ts';
+import { walk } from '../syntax/walk.ts';
 import { test } from './conditions.ts';
-import type { Machine } from './machine.ts';
-import { fewer, type Outcome } from './outcome.ts';
+import type { Interpreter } from './interpreter.ts';
+import { mergePaths, type Outcome } from './outcome.ts';
 import { get, nextRound, type Scope, type State, set } from './scope.ts';
 import { NULL, TRUE, truth, unknown } from './value.ts';
-import { walk } from './walk.ts';
 
 const ROUNDS = 2;
 
 export function runLoop(
-  machine: Machine,
+  interpreter: Interpreter,
   code: Code & { is: 'loop' },
   state: State,
   scope: Scope,
@@ -19,7 +19,7 @@ export function runLoop(
   let going: Outcome[] = [{ how: 'on', value: NULL, state: uncounted(code, state, scope) }];
   const check = (outcomes: readonly Outcome[]) =>
     outcomes.flatMap((one) => {
-      const tested = code.test ? test(machine, code.test, one.state, scope) : [{ ...one, value: TRUE }];
+      const tested = code.test ? test(interpreter, code.test, one.state, scope) : [{ ...one, value: TRUE }];
       left.push(
         ...tested
           .filter(({ how, value }) => how !== 'on' || !truth(value))
@@ -29,15 +29,15 @@ export function runLoop(
     });
   for (let round = 0; round < ROUNDS; round++) {
     if (!code.testLast) going = check(going);
-    const done = going.flatMap((one) => machine.run(code.body, one.state, scope));
+    const done = going.flatMap((one) => interpreter.run(code.body, one.state, scope));
     left.push(...done.filter(({ how }) => how === 'return' || how === 'throw' || how === 'retry'));
     left.push(...done.filter(({ how }) => how === 'break').map((one): Outcome => ({ ...one, how: 'on' })));
-    going = fewer(
+    going = mergePaths(
       done
         .filter(({ how }) => how === 'on' || how === 'continue')
         .map((one): Outcome => ({ ...one, how: 'on' })),
     );
-    if (code.after) going = going.flatMap((one) => machine.run(code.after as Code, one.state, scope));
+    if (code.after) going = going.flatMap((one) => interpreter.run(code.after as Code, one.state, scope));
     going = going.map((one) => ({ ...one, state: nextRound(one.state) }));
     if (code.testLast) going = check(going);
     if (going.length === 0) break;
@@ -46,7 +46,7 @@ export function runLoop(
   // One that never ends is followed for its rounds.
   if (left.length === 0) left.push(...going);
   // Those that went around come first: where nothing else differs, they stand for all.
-  return fewer(left.reverse());
+  return mergePaths(left.reverse());
 }
 
 /** What is counted in a loop has any value in it. */

@@ -1,24 +1,24 @@
 /** Conditions and operators. Each possible answer of a condition is a path of its own. */
 import type { Code } from '../syntax/code.ts';
-import { computed } from './computing.ts';
-import type { Machine } from './machine.ts';
+import { type Branch, compare, decide } from './branches.ts';
+import type { Interpreter } from './interpreter.ts';
+import { computed } from './operators.ts';
 import type { Outcome } from './outcome.ts';
 import { answered, type Scope, type State, set } from './scope.ts';
-import { type Compared, compare, decide } from './test.ts';
 import { FALSE, NULL, plain, TRUE, truth } from './value.ts';
 
 /** As `true` or `false`: where it is not known, both. */
-export function test(machine: Machine, code: Code, state: State, scope: Scope): Outcome[] {
+export function test(interpreter: Interpreter, code: Code, state: State, scope: Scope): Outcome[] {
   if (code.is === 'binary' && (code.op === '&&' || code.op === '||'))
-    return both(machine, code, state, scope, true);
-  return machine.after(code, state, scope, (value, next) =>
-    decided(machine, decide(value), code.line, next, scope),
+    return both(interpreter, code, state, scope, true);
+  return interpreter.after(code, state, scope, (value, next) =>
+    decided(interpreter, decide(value), code.line, next, scope),
   );
 }
 
 export function decided(
-  machine: Machine,
-  choices: readonly Compared[],
+  interpreter: Interpreter,
+  choices: readonly Branch[],
   line: number,
   state: State,
   scope: Scope,
@@ -30,50 +30,52 @@ export function decided(
       if (before !== undefined && truth(before) !== yes) return [];
       if (before === undefined) next = set(next, `? ${fact}`, yes ? TRUE : FALSE);
     }
-    if (failed) next = machine.note({ ...next, failed: true }, scope, line, 'caught', '');
-    if (event !== undefined) next = machine.note(next, scope, line, event.what, event.key, event);
+    if (failed) next = interpreter.note({ ...next, failed: true }, scope, line, 'caught', '');
+    if (event !== undefined) next = interpreter.note(next, scope, line, event.what, event.key, event);
     return [{ how: 'on', value: yes ? TRUE : FALSE, state: next } as const];
   });
 }
 
 /** `&&` and `||`: as a condition, or for their value. */
 function both(
-  machine: Machine,
+  interpreter: Interpreter,
   code: Code & { is: 'binary' },
   state: State,
   scope: Scope,
   asTest: boolean,
 ): Outcome[] {
-  return machine.after(code.left, state, scope, (value, next) => {
+  return interpreter.after(code.left, state, scope, (value, next) => {
     // `JSON.parse(stored || '{}')` is still what is stored.
     if (!asTest && code.op === '||' && value.is === 'stored') return [{ how: 'on', value, state: next }];
-    return decided(machine, decide(value), code.line, next, scope).flatMap((one) => {
+    return decided(interpreter, decide(value), code.line, next, scope).flatMap((one) => {
       const decides = (truth(one.value) === true) === (code.op === '||');
       if (decides) return [{ ...one, value: asTest ? one.value : value }];
-      return asTest ? test(machine, code.right, one.state, scope) : machine.run(code.right, one.state, scope);
+      return asTest
+        ? test(interpreter, code.right, one.state, scope)
+        : interpreter.run(code.right, one.state, scope);
     });
   });
 }
 
 export function binary(
-  machine: Machine,
+  interpreter: Interpreter,
   code: Code & { is: 'binary' },
   state: State,
   scope: Scope,
 ): Outcome[] {
   const { op, left, right, line } = code;
-  if (op === '&&' || op === '||') return both(machine, code, state, scope, false);
+  if (op === '&&' || op === '||') return both(interpreter, code, state, scope, false);
   if (op === '??')
-    return machine.after(left, state, scope, (value, next) => {
+    return interpreter.after(left, state, scope, (value, next) => {
       const is = plain(value);
       const missing = (is.is === 'reply' && !is.yes) || (is.is === 'constant' && is.value === null);
-      if (missing) return machine.run(right, next, scope);
+      if (missing) return interpreter.run(right, next, scope);
       const both = is.is === 'unknown';
-      return [{ how: 'on', value, state: next }, ...(both ? machine.run(right, next, scope) : [])];
+      return [{ how: 'on', value, state: next }, ...(both ? interpreter.run(right, next, scope) : [])];
     });
-  return machine.all([left, right], state, scope, ([a = NULL, b = NULL], next) => {
+  return interpreter.all([left, right], state, scope, ([a = NULL, b = NULL], next) => {
     const choices = compare(op, a, b);
-    if (choices !== undefined) return decided(machine, choices, line, next, scope);
+    if (choices !== undefined) return decided(interpreter, choices, line, next, scope);
     return [{ how: 'on', value: computed(op, a, b), state: next }];
   });
 }

@@ -1,7 +1,7 @@
 /** Commands that are sent together: a pipeline, or a transaction, which nothing comes between. */
 import type { Language } from '../syntax/code.ts';
 import type { State } from './scope.ts';
-import { type Given, identity, truth, type Value } from './value.ts';
+import { type Arg, identity, truth, type Value } from './value.ts';
 
 const ATOMIC = /^(multi|transaction|txpipeline|txpipelined|createtransaction|multiexec)$/;
 const TOGETHER = /^(pipeline|pipelined|createbatch|executepipelined|batch)$/;
@@ -13,7 +13,7 @@ export interface Together {
 export function groupOf(
   name: string,
   of: Value | undefined,
-  args: readonly Given[],
+  args: readonly Arg[],
   language: Language,
 ): Together | undefined {
   const small = name.replace(/Async$/, '').toLowerCase();

@@ -5,15 +5,15 @@
 import type { Code, Fn, Unit } from '../syntax/code.ts';
 import { using, yields } from './blocks.ts';
 import { call } from './calls.ts';
-import { joined, part } from './computing.ts';
 import { binary, test } from './conditions.ts';
 import type { Event, Place } from './event.ts';
 import { runLoop } from './loop.ts';
 import { Names } from './names.ts';
-import { fewer, type Outcome } from './outcome.ts';
-import type { Repository } from './repository.ts';
+import { joined, part } from './operators.ts';
+import { mergePaths, type Outcome } from './outcome.ts';
 import { events, note, type Scope, START, type State } from './scope.ts';
 import { Sender } from './send.ts';
+import type { SymbolTable } from './symbols.ts';
 import { Tries, yesAfterError } from './tries.ts';
 import { FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value.ts';
 
@@ -27,33 +27,33 @@ export interface Path {
 /** Code that takes more steps than this is not followed to its end. */
 const STEPS = 2_500;
 
-export class Machine {
-  readonly repository: Repository;
+export class Interpreter {
+  readonly symbols: SymbolTable;
   readonly names = new Names(this);
   readonly tries = new Tries(this);
   readonly sender = new Sender(this);
   #steps = 0;
   #scopes = 0;
   /** Functions that were made and not called: they are called by somebody else. */
-  readonly #left = new Map<Fn, { readonly scope: Scope; readonly variables: State['variables'] }>();
+  readonly #uncalled = new Map<Fn, { readonly scope: Scope; readonly variables: State['variables'] }>();
   readonly #called = new Set<Fn>();
 
-  constructor(repository: Repository) {
-    this.repository = repository;
+  constructor(symbols: SymbolTable) {
+    this.symbols = symbols;
   }
 
   /** Every path through it, and through the functions that it makes for others to call. */
   paths(fn: Fn): Path[] {
-    this.#left.clear();
+    this.#uncalled.clear();
     this.#called.clear();
     const done = this.#from(fn, this.scope(fn, { unit: fn.unit }));
     for (let round = 0; round < 3; round++)
-      for (const [inner, { scope: outer, variables }] of [...this.#left]) {
-        this.#left.delete(inner);
+      for (const [inner, { scope: outer, variables }] of [...this.#uncalled]) {
+        this.#uncalled.delete(inner);
         if (
           this.#called.has(inner) ||
           inner.unit.functions.includes(inner) ||
-          !this.repository.concerns(inner)
+          !this.symbols.isEntryPoint(inner)
         )
           continue;
         this.#called.add(inner);
@@ -178,7 +178,7 @@ export class Machine {
           return on({ is: 'object', entries }, next);
         });
       case 'function':
-        if (!this.#called.has(code.fn)) this.#left.set(code.fn, { scope, variables: state.variables });
+        if (!this.#called.has(code.fn)) this.#uncalled.set(code.fn, { scope, variables: state.variables });
         return on({ is: 'function', fn: code.fn, scope });
       case 'call':
         return call(this, code, state, scope);
@@ -231,7 +231,7 @@ export class Machine {
   /** Beside what follows: what it does is done, but it neither ends nor stops anything. */
   aside(state: State, run: (state: State) => Outcome[]): Outcome[] {
     const done = run({ ...state, beside: true });
-    return fewer(
+    return mergePaths(
       done.map((one) => ({
         how: 'on',
         value: NULL,
@@ -274,15 +274,15 @@ export class Machine {
     for (const item of items) {
       const next = going.flatMap((one) => this.run(item, one.state, scope));
       ended.push(...next.filter(({ how }) => how !== 'on'));
-      going = fewer(next.filter(({ how }) => how === 'on'));
+      going = mergePaths(next.filter(({ how }) => how === 'on'));
       if (this.#steps > STEPS) going = going.slice(0, 1);
       if (going.length === 0) break;
     }
-    return [...fewer(ended), ...going];
+    return [...mergePaths(ended), ...going];
   }
 
   called(fn: Fn): void {
     this.#called.add(fn);
-    this.#left.delete(fn);
+    this.#uncalled.delete(fn);
   }
 }

@@ -4,13 +4,13 @@ import { parse } from '../syntax/parse.ts';
 import type { Command } from './command.ts';
 import { setOptions } from './command.ts';
 import type { Together } from './group.ts';
-import type { Machine } from './machine.ts';
-import { fewer, type Outcome } from './outcome.ts';
+import type { Interpreter } from './interpreter.ts';
+import { mergePaths, type Outcome } from './outcome.ts';
 import { type Scope, type State, set } from './scope.ts';
 import type { Script, ScriptArguments } from './script.ts';
-import { contains, type Given, identity, NULL, plain, TRUE, truth, unknown, type Value } from './value.ts';
+import { type Arg, contains, identity, NULL, plain, TRUE, truth, unknown, type Value } from './value.ts';
 
-interface Taking {
+interface Acquire {
   readonly key: string;
   readonly expires: boolean;
   readonly value: Value;
@@ -25,16 +25,16 @@ const NO: Value = { is: 'reply', yes: false };
 const EMPTY: Value = { is: 'reply', yes: false, empty: true };
 
 export class Sender {
-  readonly #machine: Machine;
+  readonly #interpreter: Interpreter;
   readonly #scripts = new Map<string, Fn | undefined>();
   #groups = 0;
 
-  constructor(machine: Machine) {
-    this.#machine = machine;
+  constructor(interpreter: Interpreter) {
+    this.#interpreter = interpreter;
   }
 
   send(command: Command, of: Value | undefined, state: State, scope: Scope, line: number): Outcome[] {
-    this.#machine.tries.mayThrow(state);
+    this.#interpreter.tries.mayThrow(state);
     const sent = this.#effect(command, state, scope, line);
     if (state.group === undefined) return sent;
     // Its reply comes with those of the others.
@@ -50,25 +50,25 @@ export class Sender {
   }
 
   #effect({ verb, key: given, rest }: Command, state: State, scope: Scope, line: number): Outcome[] {
-    const machine = this.#machine;
+    const interpreter = this.#interpreter;
     const key = identity(given);
     const say = (value: Value): Value =>
       scope.unit.language === 'go' ? { is: 'answer', value, error: NULL } : value;
     const done = (value: Value, next = state): Outcome[] => [{ how: 'on', value: say(value), state: next }];
-    const noted = (what: Parameters<Machine['note']>[3], value: Value, more: object = {}) =>
-      done(value, machine.note(state, scope, line, what, key, more));
+    const noted = (what: Parameters<Interpreter['note']>[3], value: Value, more: object = {}) =>
+      done(value, interpreter.note(state, scope, line, what, key, more));
     const value = rest[0]?.value ?? NULL;
     switch (verb) {
       case 'setnx':
-        return this.take({ key, expires: setOptions(rest.slice(1)).expires, value, line }, state, scope);
+        return this.acquire({ key, expires: setOptions(rest.slice(1)).expires, value, line }, state, scope);
       case 'hsetnx':
-        return this.take(
+        return this.acquire(
           { key: `${key}/${identity(value)}`, expires: false, value: rest[1]?.value ?? NULL, line },
           state,
           scope,
         );
       case 'locktake':
-        return this.take(
+        return this.acquire(
           { key, expires: rest.length > 1, value, line, library: 'StackExchange.Redis' },
           state,
           scope,
@@ -80,7 +80,7 @@ export class Sender {
       case 'set': {
         const options = setOptions(rest.slice(1));
         if (options.ifAbsent)
-          return this.take({ key, expires: options.expires, value, line, bySet: true }, state, scope);
+          return this.acquire({ key, expires: options.expires, value, line, bySet: true }, state, scope);
         if (options.ifPresent) return noted('expire', TRUE, { value });
         return noted('write', YES, { value });
       }
@@ -105,7 +105,7 @@ export class Sender {
         return done({ is: 'server clock' });
       case 'watch':
         // From here to MULTI commands are sent at once.
-        return done(TRUE, machine.note({ ...state, group: undefined }, scope, line, 'watch', key));
+        return done(TRUE, interpreter.note({ ...state, group: undefined }, scope, line, 'watch', key));
       default:
         return this.#permits(verb, key, rest, state, scope, line, say);
     }
@@ -115,13 +115,13 @@ export class Sender {
   #permits(
     verb: string,
     key: string,
-    rest: readonly Given[],
+    rest: readonly Arg[],
     state: State,
     scope: Scope,
     line: number,
     say: (value: Value) => Value,
   ): Outcome[] {
-    const machine = this.#machine;
+    const interpreter = this.#interpreter;
     const done = (value: Value, next = state): Outcome[] => [{ how: 'on', value: say(value), state: next }];
     const values = rest.map(({ value }) => value);
     const all: Value = {
@@ -139,7 +139,7 @@ export class Sender {
         const gives = (verb === 'decr') !== less;
         return done(
           count,
-          machine.note(state, scope, line, gives ? 'give back' : 'enter', key, {
+          interpreter.note(state, scope, line, gives ? 'leave' : 'enter', key, {
             how: 'counter',
             value: all,
           }),
@@ -150,14 +150,14 @@ export class Sender {
       case 'hset':
         return done(
           unknown('added'),
-          machine.note(state, scope, line, 'enter', key, {
+          interpreter.note(state, scope, line, 'enter', key, {
             how: verb === 'zadd' ? 'scores' : 'members',
             value: all,
           }),
         );
       case 'lpop':
       case 'rpop': {
-        const got = machine.note(state, scope, line, 'enter', key, { how: 'permits', value: all });
+        const got = interpreter.note(state, scope, line, 'enter', key, { how: 'permits', value: all });
         return [...done({ is: 'unknown', name: `one of ${key}` }, got), ...done(NULL)];
       }
       case 'zrem':
@@ -165,11 +165,11 @@ export class Sender {
       case 'hdel':
       case 'lpush':
       case 'rpush':
-        return done(unknown('removed'), machine.note(state, scope, line, 'give back', key, { value: all }));
+        return done(unknown('removed'), interpreter.note(state, scope, line, 'leave', key, { value: all }));
       case 'zremrangebyscore':
         return done(
           unknown('removed'),
-          machine.note(state, scope, line, contains(all, 'clock') ? 'clock' : 'clean', key),
+          interpreter.note(state, scope, line, contains(all, 'clock') ? 'clock' : 'clean', key),
         );
       case 'zcard':
       case 'zcount':
@@ -180,7 +180,7 @@ export class Sender {
         return done(
           count,
           verb === 'zcount' && contains(all, 'clock')
-            ? machine.note(state, scope, line, 'clock', key)
+            ? interpreter.note(state, scope, line, 'clock', key)
             : state,
         );
       default:
@@ -189,11 +189,11 @@ export class Sender {
   }
 
   /** Taken, refused, or no answer. */
-  take({ key, expires, value, library, line, bySet }: Taking, state: State, scope: Scope): Outcome[] {
-    const machine = this.#machine;
+  acquire({ key, expires, value, library, line, bySet }: Acquire, state: State, scope: Scope): Outcome[] {
+    const interpreter = this.#interpreter;
     const isGo = scope.unit.language === 'go';
     const about = { expires, value, ...(library && { library }) };
-    const after = (got: string) => machine.note(state, scope, line, 'take', key, { ...about, got });
+    const after = (got: string) => interpreter.note(state, scope, line, 'acquire', key, { ...about, got });
     const answer = (yes: Value): Value => (isGo ? { is: 'answer', value: yes, error: NULL } : yes);
     const outcomes: Outcome[] = [
       { how: 'on', value: answer(YES), state: after('yes') },
@@ -209,10 +209,10 @@ export class Sender {
 
   group(
     { atomic }: Together,
-    args: readonly Given[],
+    args: readonly Arg[],
     state: State,
     scope: Scope,
-    invoke: (fn: Value, args: readonly Given[], state: State) => Outcome[],
+    invoke: (fn: Value, args: readonly Arg[], state: State) => Outcome[],
   ): Outcome[] {
     // `redis.pipeline(); …; pipe.multi()` is one.
     const began = { ...state, group: { id: ++this.#groups, atomic, replies: [] } };
@@ -242,9 +242,9 @@ export class Sender {
     const isGo = scope.unit.language === 'go';
     const say = (value: Value): Value => (isGo ? { is: 'answer', value, error: NULL } : value);
     if (fn === undefined) return [{ how: 'on', value: say(unknown('script')), state }];
-    const machine = this.#machine;
-    machine.tries.mayThrow(state);
-    const inner = machine.scope(fn, {
+    const interpreter = this.#interpreter;
+    interpreter.tries.mayThrow(state);
+    const inner = interpreter.scope(fn, {
       unit: fn.unit,
       caller: scope,
       callLine: line,
@@ -253,7 +253,7 @@ export class Sender {
     const list = (values: readonly Value[]): Value => ({ is: 'list', items: [NULL, ...values] });
     let began: State = { ...state, group: { id: ++this.#groups, atomic: true, replies: [] } };
     began = set(set(began, `${inner.id}.KEYS`, list(keys)), `${inner.id}.ARGV`, list(args));
-    const ended = machine.body(fn, began, inner).map(
+    const ended = interpreter.body(fn, began, inner).map(
       (one): Outcome => ({
         how: 'on',
         value: say(scriptReply(one.value)),
@@ -261,7 +261,7 @@ export class Sender {
       }),
     );
     const takes = ended.some(
-      (one) => one.state.steps?.event.what === 'take' || truth(plain(one.value)) !== undefined,
+      (one) => one.state.steps?.event.what === 'acquire' || truth(plain(one.value)) !== undefined,
     );
     const silent: Outcome[] =
       takes && source.match(/set/i) && !isGo
@@ -269,7 +269,7 @@ export class Sender {
             {
               how: 'throw',
               value: { is: 'error' },
-              state: machine.note(state, scope, line, 'take', identity(keys[0] ?? NULL), {
+              state: interpreter.note(state, scope, line, 'acquire', identity(keys[0] ?? NULL), {
                 got: 'error',
                 expires: true,
                 value: args[0] ?? NULL,
@@ -277,7 +277,7 @@ export class Sender {
             },
           ]
         : [];
-    return [...fewer(ended), ...silent];
+    return [...mergePaths(ended), ...silent];
   }
 
   #script(source: string, scope: Scope, line: number): Fn | undefined {

@@ -1,20 +1,20 @@
 /** What a name, a member or a field stands for on this path, and what an assignment changes. */
 import type { Code, Fn, Unit } from '../syntax/code.ts';
 import { call } from './calls.ts';
-import { entry, ofMember, part } from './computing.ts';
-import type { Machine } from './machine.ts';
+import type { Interpreter } from './interpreter.ts';
+import { entry, ofMember, part } from './operators.ts';
 import type { Outcome } from './outcome.ts';
 import { get, type Scope, START, type State, set } from './scope.ts';
 import { yesAfterError } from './tries.ts';
 import { identity, NULL, unknown, type Value } from './value.ts';
 
 export class Names {
-  readonly #machine: Machine;
+  readonly #interpreter: Interpreter;
   readonly #constants = new Map<Code, Value>();
   readonly #making = new Set<Code>();
 
-  constructor(machine: Machine) {
-    this.#machine = machine;
+  constructor(interpreter: Interpreter) {
+    this.#interpreter = interpreter;
   }
 
   lookUp(name: string, line: number, state: State, scope: Scope): Outcome[] {
@@ -27,12 +27,13 @@ export class Names {
     }
     // In Ruby a name may be a call.
     const method = scope.unit.language === 'ruby' ? scope.class?.methods.get(name) : undefined;
-    if (method !== undefined) return call(this.#machine, { is: 'call', name, args: [], line }, state, scope);
-    const constant = this.#machine.repository.constant(name, scope.unit);
+    if (method !== undefined)
+      return call(this.#interpreter, { is: 'call', name, args: [], line }, state, scope);
+    const constant = this.#interpreter.symbols.constant(name, scope.unit);
     if (constant !== undefined) return on(this.constant(constant.code, constant.unit));
-    const fn = this.#machine.repository.function(name, scope.unit);
+    const fn = this.#interpreter.symbols.function(name, scope.unit);
     if (fn !== undefined && fn.owner === undefined)
-      return on({ is: 'function', fn, scope: this.#machine.scope(fn, { unit: fn.unit }) });
+      return on({ is: 'function', fn, scope: this.#interpreter.scope(fn, { unit: fn.unit }) });
     return on(unknown(name));
   }
 
@@ -45,7 +46,7 @@ export class Names {
   }
 
   constantNamed(name: string, scope: Scope): Value | undefined {
-    const constant = this.#machine.repository.constant(name, scope.unit);
+    const constant = this.#interpreter.symbols.constant(name, scope.unit);
     return constant && this.constant(constant.code, constant.unit);
   }
 
@@ -74,7 +75,7 @@ export class Names {
       return set(state, `self ${scope.class?.name}.${target.name}`, value);
     if (target.is !== 'name') return state;
     const agreed = yesAfterError(
-      this.#machine,
+      this.#interpreter,
       value.is === 'constant' || value.is === 'reply' ? value : NULL,
       state,
       scope,
@@ -96,9 +97,9 @@ export class Names {
       return unknown(`self.${code.name}`);
     }
     const owner =
-      code.of.is === 'name' ? this.#machine.repository.class(code.of.name, scope.unit) : undefined;
+      code.of.is === 'name' ? this.#interpreter.symbols.class(code.of.name, scope.unit) : undefined;
     const constant = owner?.fields.get(code.name);
-    const unit = owner && this.#machine.repository.unitOf(owner);
+    const unit = owner && this.#interpreter.symbols.unitOf(owner);
     if (constant !== undefined && unit !== undefined) return this.constant(constant, unit, owner);
     return entry(of, code.name) ?? ofMember(of, code.name);
   }
@@ -136,13 +137,13 @@ export class Names {
       decorators: [],
       ...(owner && { owner }),
     };
-    const scope = this.#machine.scope(fn, { unit, ...(self && { self }) });
+    const scope = this.#interpreter.scope(fn, { unit, ...(self && { self }) });
     const given = self?.is === 'instance' ? self.args : [];
     const state = (owner?.parameters ?? []).reduce(
       (now, one, i) => set(now, `${scope.id}.${one.name}`, given[i]?.value ?? unknown(one.name)),
       START,
     );
-    const value = this.#machine.evaluate(code, state, scope);
+    const value = this.#interpreter.evaluate(code, state, scope);
     this.#making.delete(code);
     if (self === undefined) this.#constants.set(code, value);
     return value;

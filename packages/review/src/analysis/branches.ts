@@ -1,7 +1,7 @@
 /** What a condition says about a lock, for each way that it can go. */
 import { contains, identity, plain, same, truth, type Value } from './value.ts';
 
-export interface Compared {
+export interface Branch {
   readonly yes: boolean;
   /** Worth to be noted: whose lock it is, how long it lasts. */
   readonly event?: {
@@ -14,11 +14,11 @@ export interface Compared {
   readonly failed?: boolean;
 }
 
-const both = (more: (yes: boolean) => Omit<Compared, 'yes'> = () => ({})): Compared[] =>
+const both = (more: (yes: boolean) => Omit<Branch, 'yes'> = () => ({})): Branch[] =>
   [true, false].map((yes) => ({ yes, ...more(yes) }));
 
 /** `if (value)` */
-export function decide(given: Value): readonly Compared[] {
+export function decide(given: Value): readonly Branch[] {
   const value = plain(given);
   if (value.is === 'error') return [{ yes: true, failed: !value.nil }];
   const known = truth(value);
@@ -39,12 +39,12 @@ export function decide(given: Value): readonly Compared[] {
 const OPPOSITE: Readonly<Record<string, string>> = { '<': '>', '>': '<', '<=': '>=', '>=': '<=' };
 
 /** `undefined`: it is no comparison. */
-export function compare(op: string, left: Value, right: Value): readonly Compared[] | undefined {
+export function compare(op: string, left: Value, right: Value): readonly Branch[] | undefined {
   if (!/^(==|!=|<|>|<=|>=|in|not in|=~|instanceof)$/.test(op)) return undefined;
   const [a, b] = [plain(left), plain(right)];
   const isEqual = op === '==';
   const equality = isEqual || op === '!=';
-  const turn = (choices: readonly Compared[]) =>
+  const turn = (choices: readonly Branch[]) =>
     isEqual ? choices : choices.map((one) => ({ ...one, yes: !one.yes }));
 
   const error = [left, right].find((one) => one.is === 'error');
@@ -81,7 +81,7 @@ export function compare(op: string, left: Value, right: Value): readonly Compare
   return turn(both(() => ({ fact: `${identity(a)} = ${identity(b)}` })));
 }
 
-function errorIs(error: Value & { is: 'error' }, other: Value): Compared {
+function errorIs(error: Value & { is: 'error' }, other: Value): Branch {
   const isNil = other.is === 'unknown' && /nil$/i.test(other.name);
   if (isNil) return { yes: error.nil === true };
   // Whatever else it is compared with: it is there.
@@ -89,7 +89,7 @@ function errorIs(error: Value & { is: 'error' }, other: Value): Compared {
 }
 
 /** What `ttl == -1`, `ttl < 0`, `ttl == 0` say; TTL answers -1 for a key without expiry. */
-function remaining(value: Value & { is: 'remaining' }, op: string, limit: Value): readonly Compared[] {
+function remaining(value: Value & { is: 'remaining' }, op: string, limit: Value): readonly Branch[] {
   const number = limit.is === 'constant' ? limit.value : undefined;
   const holds = (ttl: number | null): boolean => {
     if (number === null || ttl === null) return (ttl === number) === (op === '==');

@@ -1,37 +1,43 @@
-/** A call of what the languages bring along (`known.ts`): a comparison, a test for nothing, a pause, a promise. */
+/** A call of what the languages bring along (`builtins.ts`): a comparison, a test for nothing, a pause, a promise. */
 import type { Code } from '../syntax/code.ts';
+import { compare, decide } from './branches.ts';
+import { compared, known, presence } from './builtins.ts';
 import { decided } from './conditions.ts';
+import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
-import { compared, known, presence } from './known.ts';
-import type { Machine } from './machine.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
-import { compare, decide } from './test.ts';
-import { type Given, NULL, unknown, type Value } from './value.ts';
+import { type Arg, NULL, unknown, type Value } from './value.ts';
 import { runWork } from './work.ts';
 
 const WAITS =
   /^(u?sleep|nanosleep|delay|wait|pause|backoff|setTimeout|Sleep|After|sleepUninterruptibly|parkNanos|SpinWait)(Async|For)?$/i;
 
 export function languageCall(
-  machine: Machine,
+  interpreter: Interpreter,
   call: Code & { readonly is: 'call' },
   of: Value | undefined,
-  args: readonly Given[],
+  args: readonly Arg[],
   state: State,
   scope: Scope,
 ): Outcome[] {
   const { name, line } = call;
   const on = (value: Value, next = state): Outcome[] => [{ how: 'on', value, state: next }];
   const pair = compared(name, of, args);
-  if (pair !== undefined) return decided(machine, compare('==', ...pair) ?? [], line, state, scope);
+  if (pair !== undefined) return decided(interpreter, compare('==', ...pair) ?? [], line, state, scope);
   if (name === 'Is' && args[0]?.value.is === 'error')
-    return decided(machine, compare('==', args[0].value, args[1]?.value ?? NULL) ?? [], line, state, scope);
+    return decided(
+      interpreter,
+      compare('==', args[0].value, args[1]?.value ?? NULL) ?? [],
+      line,
+      state,
+      scope,
+    );
   const is = presence(name, of, args);
   if (is !== undefined) {
     const choices = decide(is.of);
     return decided(
-      machine,
+      interpreter,
       is.when ? choices : choices.map((one) => ({ ...one, yes: !one.yes })),
       line,
       state,
@@ -62,13 +68,13 @@ export function languageCall(
     )
   ) {
     const fn = args.find(({ value }) => value.is === 'function');
-    if (fn !== undefined) return invokeValue(machine, fn.value, [{ value: of }], state, scope, line);
+    if (fn !== undefined) return invokeValue(interpreter, fn.value, [{ value: of }], state, scope, line);
   }
   if (WAITS.test(name) && !args.some(({ value }) => value.is === 'function'))
-    return on(unknown('waited'), machine.note(state, scope, line, 'wait', ''));
+    return on(unknown('waited'), interpreter.note(state, scope, line, 'wait', ''));
   const value = known(name, of, args);
   const functions = args.filter(({ value: one }) => one.is === 'function');
   if (value !== undefined && functions.length === 0) return on(value);
   if (call.makes && functions.length === 0) return on({ is: 'made', name, args, line });
-  return runWork(machine, call, of, args, state, scope);
+  return runWork(interpreter, call, of, args, state, scope);
 }

@@ -3,44 +3,44 @@
  * (`library-lock.ts`), or be known from the language (`language-call.ts`). Anything else counts as work (`work.ts`).
  */
 import type { Code } from '../syntax/code.ts';
-import { ownFunction } from './callee.ts';
+import { resolveCallee } from './callee.ts';
 import { commandOf } from './command.ts';
 import { groupOf, isEnd } from './group.ts';
+import type { Interpreter } from './interpreter.ts';
 import { invoke, invokeValue } from './invoke.ts';
 import { languageCall } from './language-call.ts';
 import { lockMade } from './library.ts';
 import { useLibraryLock } from './library-lock.ts';
-import type { Machine } from './machine.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { scriptArguments, scriptOf } from './script.ts';
-import { FALSE, type Given, identity, NULL, TRUE, type Value } from './value.ts';
+import { type Arg, FALSE, identity, NULL, TRUE, type Value } from './value.ts';
 
 type Call = Code & { readonly is: 'call' };
 
 const RUNS =
   /^(eval\w*|run|runro|do|call|execute\w*|scriptevaluate\w*|\(\)|invoke|exec|evaluate\w*|command)$/i;
 
-export function call(machine: Machine, call: Call, state: State, scope: Scope): Outcome[] {
+export function call(interpreter: Interpreter, call: Call, state: State, scope: Scope): Outcome[] {
   if (/^(catch|catchError|onErrorReturn|onErrorResume|getOrElse|getOrDefault)$/.test(call.name) && call.of)
-    return runCatches(machine, call, state, scope);
+    return runCatches(interpreter, call, state, scope);
   if (call.name === 'runCatching' || (call.name === 'finally' && call.of))
-    return runWrapped(machine, call, state, scope);
+    return runWrapped(interpreter, call, state, scope);
   const of = call.of ? [call.of] : [];
-  return machine.all([...of, ...call.args.map(({ value }) => value)], state, scope, (values, next) => {
+  return interpreter.all([...of, ...call.args.map(({ value }) => value)], state, scope, (values, next) => {
     const receiver = call.of ? values[0] : undefined;
     const args = call.args.map(
-      ({ name }, i): Given => ({ ...(name && { name }), value: values[i + of.length] ?? NULL }),
+      ({ name }, i): Arg => ({ ...(name && { name }), value: values[i + of.length] ?? NULL }),
     );
-    return callWith(machine, call, receiver, args, next, scope);
+    return callWith(interpreter, call, receiver, args, next, scope);
   });
 }
 
 function callWith(
-  machine: Machine,
+  interpreter: Interpreter,
   call: Call,
   of: Value | undefined,
-  args: readonly Given[],
+  args: readonly Arg[],
   state: State,
   scope: Scope,
 ): Outcome[] {
@@ -50,30 +50,30 @@ function callWith(
 
   const held =
     call.of === undefined
-      ? machine.names.variable(name, state, scope)
+      ? interpreter.names.variable(name, state, scope)
       : /^(\(\)|call|apply|invoke|Invoke|run)$/.test(name)
         ? of
         : undefined;
   const callee =
     call.of?.is === 'self'
-      ? machine.names.field(name, state, scope)
+      ? interpreter.names.field(name, state, scope)
       : call.of === undefined
-        ? (held ?? machine.names.constantNamed(name, scope))
+        ? (held ?? interpreter.names.constantNamed(name, scope))
         : undefined;
   if (callee?.is === 'function' && call.of?.is === 'self')
-    return invokeValue(machine, callee, args, state, scope, line);
+    return invokeValue(interpreter, callee, args, state, scope, line);
   const called = callee && scriptOf(callee);
   if (called !== undefined)
-    return machine.sender.script(called, scriptArguments(args, called), state, scope, line);
-  if (held?.is === 'function') return invokeValue(machine, held, args, state, scope, line);
-  const own = ownFunction(machine.repository, call, of, scope);
+    return interpreter.sender.script(called, scriptArguments(args, called), state, scope, line);
+  if (held?.is === 'function') return invokeValue(interpreter, held, args, state, scope, line);
+  const own = resolveCallee(interpreter.symbols, call, of, scope);
   const isEmpty =
     own?.fn.body.is === 'nothing' || (own?.fn.body.is === 'block' && own.fn.body.items.length === 0);
-  if (own !== undefined && !isEmpty && machine.repository.worthACall(own.fn))
-    return invoke(machine, own.fn, args, state, scope, line, own.self, own.scope);
+  if (own !== undefined && !isEmpty && interpreter.symbols.shouldInline(own.fn))
+    return invoke(interpreter, own.fn, args, state, scope, line, own.self, own.scope);
   if (/^(opsFor\w+|bound\w*Ops)$/.test(name)) return on({ is: 'made', name, args, line });
   if (call.makes) {
-    const made = machine.repository.class(name, scope.unit);
+    const made = interpreter.symbols.class(name, scope.unit);
     if (made !== undefined) return on({ is: 'instance', class: made, args, scope });
   }
 
@@ -87,29 +87,30 @@ function callWith(
     // Laravel: Cache::lock("name", 10, …)->get(fn)
     return on({ is: 'made', name: 'a lock', args: about, line });
   }
-  if (of?.is === 'made' && of.name === 'a lock') return useLibraryLock(machine, call, of, args, state, scope);
+  if (of?.is === 'made' && of.name === 'a lock')
+    return useLibraryLock(interpreter, call, of, args, state, scope);
 
   const group = groupOf(name, of, args, language);
   if (group !== undefined)
-    return machine.sender.group(group, args, state, scope, (fn, given, next) =>
-      invokeValue(machine, fn, given, next, scope, line),
+    return interpreter.sender.group(group, args, state, scope, (fn, given, next) =>
+      invokeValue(interpreter, fn, given, next, scope, line),
     );
-  if (isEnd(name, of, state)) return machine.sender.ends(state, scope);
+  if (isEnd(name, of, state)) return interpreter.sender.ends(state, scope);
 
   // A transaction that runs only while the value is still one's own.
   if (name === 'StringEqual' && args[0] !== undefined) {
     const key = identity(args[0].value);
     return on(
       NULL,
-      machine.note(machine.note(state, scope, line, 'watch', key), scope, line, 'compare', key, {
+      interpreter.note(interpreter.note(state, scope, line, 'watch', key), scope, line, 'compare', key, {
         same: true,
       }),
     );
   }
 
-  const taught = machine.repository.taught.get(name);
+  const taught = interpreter.symbols.taught.get(name);
   const script = taught
-    ? scriptOf(machine.names.constant(taught.code, taught.unit))
+    ? scriptOf(interpreter.names.constant(taught.code, taught.unit))
     : [of, ...args.map(({ value }) => value)]
         .map((one) => one && scriptOf(one))
         .find((one) => one !== undefined);
@@ -117,7 +118,7 @@ function callWith(
     // Made or loaded now, and run later.
     if (!taught && !RUNS.test(name)) return on({ is: 'made', name, args, line });
     const rest = args.filter(({ value }) => scriptOf(value) === undefined);
-    return machine.sender.script(script, scriptArguments(rest, script), state, scope, line);
+    return interpreter.sender.script(script, scriptArguments(rest, script), state, scope, line);
   }
 
   if (
@@ -136,22 +137,22 @@ function callWith(
   const command = commandOf(name, of, args, language);
   if (command !== undefined) {
     const callback = args.at(-1)?.value;
-    const sent = machine.sender.send(command, of, state, scope, line);
+    const sent = interpreter.sender.send(command, of, state, scope, line);
     if (callback?.is !== 'function') return sent;
     // client.set(key, value, (error, reply) => …)
     return sent.flatMap((one) => {
-      const given: Given[] =
+      const given: Arg[] =
         one.how === 'throw'
           ? [{ value: one.value }, { value: NULL }]
           : [{ value: NULL }, { value: one.value }];
-      return invokeValue(machine, callback, given, one.state, scope, line);
+      return invokeValue(interpreter, callback, given, one.state, scope, line);
     });
   }
-  return languageCall(machine, call, of, args, state, scope);
+  return languageCall(interpreter, call, of, args, state, scope);
 }
 
 /** `.catch(() => …)`: what it was called on may have thrown. */
-function runCatches(machine: Machine, call: Call, state: State, scope: Scope): Outcome[] {
+function runCatches(interpreter: Interpreter, call: Call, state: State, scope: Scope): Outcome[] {
   const body: Code = call.of as Code;
   const [handler] = call.args;
   const handles: Code = handler
@@ -159,7 +160,7 @@ function runCatches(machine: Machine, call: Call, state: State, scope: Scope): O
     : { is: 'nothing', line: call.line };
   const value =
     handler?.value.is === 'function' || handler?.value.is === 'name' ? handles : (handler?.value ?? handles);
-  return machine.run(
+  return interpreter.run(
     {
       is: 'try',
       body,
@@ -171,13 +172,13 @@ function runCatches(machine: Machine, call: Call, state: State, scope: Scope): O
   );
 }
 
-function runWrapped(machine: Machine, call: Call, state: State, scope: Scope): Outcome[] {
+function runWrapped(interpreter: Interpreter, call: Call, state: State, scope: Scope): Outcome[] {
   const [given] = call.args;
   const runs: Code = given
     ? { is: 'call', of: given.value, name: '()', args: [], line: call.line }
     : { is: 'nothing', line: call.line };
-  if (call.name === 'runCatching') return machine.run(runs, state, scope);
-  return machine.run(
+  if (call.name === 'runCatching') return interpreter.run(runs, state, scope);
+  return interpreter.run(
     { is: 'try', body: call.of as Code, catches: [], finally: runs, line: call.line },
     state,
     scope,

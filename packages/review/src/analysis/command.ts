@@ -1,13 +1,13 @@
 /** From a call of any client to the command that it sends. */
 import type { Language } from '../syntax/code.ts';
-import { type Given, identity, NULL, plain, type Value } from './value.ts';
+import { type Arg, identity, NULL, plain, type Value } from './value.ts';
 
 export interface Command {
   /** As Redis calls it, in small letters. */
   readonly verb: string;
   readonly key: Value;
   /** What stands behind the key. */
-  readonly rest: readonly Given[];
+  readonly rest: readonly Arg[];
 }
 
 /** What clients call a command when they do not call it as Redis does. Without `Async`, in small letters. */
@@ -101,7 +101,7 @@ export function verbOf(name: string): string | undefined {
 export function commandOf(
   name: string,
   of: Value | undefined,
-  given: readonly Given[],
+  given: readonly Arg[],
   language: Language,
 ): Command | undefined {
   let args = language === 'go' ? withoutContext(given) : [...given];
@@ -131,10 +131,10 @@ export function commandOf(
 }
 
 /** The caches of Django, Laravel and Rails, which are used as locks, too. */
-function ofCache(name: string, args: readonly Given[], language: Language): Command | undefined {
+function ofCache(name: string, args: readonly Arg[], language: Language): Command | undefined {
   if (name === 'add' && args.length > 1) {
     // Django's keys live for five minutes if nothing else is said.
-    const byDefault: Given[] =
+    const byDefault: Arg[] =
       language === 'python' && args.length === 2
         ? [{ name: 'timeout', value: { is: 'constant', value: 300 } }]
         : [];
@@ -145,7 +145,7 @@ function ofCache(name: string, args: readonly Given[], language: Language): Comm
   return undefined;
 }
 
-function made(verb: string, args: readonly Given[]): Command {
+function made(verb: string, args: readonly Arg[]): Command {
   const named = args.findIndex(({ name }) => name === 'key' || name === 'name');
   const at = Math.max(0, named);
   const key = args[at]?.value ?? NULL;
@@ -158,14 +158,14 @@ function keyOf(value: Value): Value {
   return value;
 }
 
-function flat(args: readonly Given[]): Given[] {
+function flat(args: readonly Arg[]): Arg[] {
   return args.flatMap((one) =>
     one.value.is === 'list' ? one.value.items.map((value) => ({ value })) : [one],
   );
 }
 
 /** Commands of go-redis begin with a context. */
-function withoutContext(given: readonly Given[]): Given[] {
+function withoutContext(given: readonly Arg[]): Arg[] {
   const first = given[0]?.value;
   const is = first !== undefined && /context|\bctx\b|ctx\b/i.test(identity(first));
   return is ? given.slice(1) : [...given];
@@ -182,7 +182,7 @@ const EXPIRY = /^(px|ex|pxat|exat|ttl|expiry|expires_in|expires|expiration|timeo
 const IF_ABSENT = /^nx$|not_?exists?|if_?absent|unless_exist/i;
 
 /** What a `SET` is told behind the value, in the form of any client: words, names, objects, a chain of calls. */
-export function setOptions(options: readonly Given[]): SetOptions {
+export function setOptions(options: readonly Arg[]): SetOptions {
   const words = options.flatMap(({ name, value }) => wordsOf(name, value));
   const is = (wanted: RegExp) => words.some(({ word, on }) => on && wanted.test(word));
   return {

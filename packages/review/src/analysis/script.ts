@@ -1,5 +1,5 @@
 /** Lua in strings: found, and given its KEYS and ARGV in the way of each client. */
-import { type Given, identity, plain, type Value } from './value.ts';
+import { type Arg, identity, plain, type Value } from './value.ts';
 
 export interface Script {
   readonly source: string;
@@ -32,7 +32,7 @@ export interface ScriptArguments {
   readonly args: readonly Value[];
 }
 
-export function scriptArguments(given: readonly Given[], script: Script): ScriptArguments {
+export function scriptArguments(given: readonly Arg[], script: Script): ScriptArguments {
   const items = (value: Value | undefined): readonly Value[] =>
     value === undefined
       ? []

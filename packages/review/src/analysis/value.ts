@@ -9,7 +9,7 @@ export type Value =
   /** Not known, but the same name means the same thing. */
   | { readonly is: 'unknown'; readonly name: string }
   /** Random: nobody else has it. */
-  | { readonly is: 'fresh' }
+  | { readonly is: 'random' }
   /** The time of this process, or computed from it. */
   | { readonly is: 'clock' }
   | { readonly is: 'server clock' }
@@ -30,13 +30,13 @@ export type Value =
   /** A value and an error at once (Go). */
   | { readonly is: 'answer'; readonly value: Value; readonly error: Value }
   | { readonly is: 'error'; readonly nil?: boolean }
-  | { readonly is: 'instance'; readonly class: Class; readonly args: readonly Given[]; readonly scope: Scope }
+  | { readonly is: 'instance'; readonly class: Class; readonly args: readonly Arg[]; readonly scope: Scope }
   /** An object of a client or library, of which its making is known. */
-  | { readonly is: 'made'; readonly name: string; readonly args: readonly Given[]; readonly line: number }
+  | { readonly is: 'made'; readonly name: string; readonly args: readonly Arg[]; readonly line: number }
   /** Commands that are sent later, together. */
   | { readonly is: 'batch' };
 
-export interface Given {
+export interface Arg {
   readonly name?: string;
   readonly value: Value;
 }
@@ -90,7 +90,7 @@ export function truth(given: Value): boolean | undefined {
       return Boolean(value.value);
     case 'reply':
       return value.yes;
-    case 'fresh':
+    case 'random':
     case 'clock':
     case 'error':
     case 'object':

@@ -1,41 +1,41 @@
 /** Code that runs within something else: the body of `with`, `using` or `try (…)`, and the block that `yield` runs. */
 import type { Code, Fn } from '../syntax/code.ts';
-import { methodOf, ownFunction } from './callee.ts';
+import { methodOf, resolveCallee } from './callee.ts';
+import type { Interpreter } from './interpreter.ts';
 import { invoke, invokeValue } from './invoke.ts';
 import { useLibraryLock } from './library-lock.ts';
-import type { Machine } from './machine.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { truth, unknown } from './value.ts';
 
 /** `with lock(…):`, `using (…)`, `try (…)` */
 export function using(
-  machine: Machine,
+  interpreter: Interpreter,
   code: Code & { readonly is: 'using' },
   state: State,
   scope: Scope,
 ): Outcome[] {
   const [resource, ...rest] = code.resources;
   const body: Code = rest.length > 0 ? { ...code, resources: rest } : code.body;
-  if (resource === undefined) return machine.run(body, state, scope);
+  if (resource === undefined) return interpreter.run(body, state, scope);
   const { line } = code;
   // A function with `yield`: the body runs there.
   if (resource.value.is === 'call') {
-    const fn = ownFunction(machine.repository, resource.value, undefined, scope)?.fn;
+    const fn = resolveCallee(interpreter.symbols, resource.value, undefined, scope)?.fn;
     if (fn?.decorators.some((one) => /contextmanager/.test(one))) {
       const name = resource.name?.is === 'name' ? [{ name: resource.name.name }] : [];
       const inside: Fn = { name: '', parameters: name, body, line, unit: scope.unit, decorators: [] };
       // By a name that no parameter has.
       const block = { name: 'with', value: { is: 'function', fn: inside, line } as Code };
       const call: Code = { ...resource.value, args: [...resource.value.args, block] };
-      return machine.run(call, state, scope);
+      return interpreter.run(call, state, scope);
     }
   }
-  return machine.after(resource.value, state, scope, (value, next) => {
-    const named = resource.name ? machine.names.assign(resource.name, value, next, scope, true) : next;
+  return interpreter.after(resource.value, state, scope, (value, next) => {
+    const named = resource.name ? interpreter.names.assign(resource.name, value, next, scope, true) : next;
     if (value.is === 'made' && value.name === 'a lock')
       return useLibraryLock(
-        machine,
+        interpreter,
         { is: 'call', name: 'acquire', args: [], line: value.line },
         value,
         [],
@@ -46,11 +46,11 @@ export function using(
           ? one.how === 'on'
             ? [{ ...one, how: 'throw' } as Outcome]
             : [one]
-          : machine
+          : interpreter
               .run(body, one.state, scope)
               .flatMap((end) =>
                 useLibraryLock(
-                  machine,
+                  interpreter,
                   { is: 'call', name: 'release', args: [], line },
                   value,
                   [],
@@ -61,19 +61,19 @@ export function using(
       );
     if (value.is === 'instance') {
       const enter =
-        methodOf(machine.repository, value.class, '__enter__', scope) ??
-        methodOf(machine.repository, value.class, '__aenter__', scope);
+        methodOf(interpreter.symbols, value.class, '__enter__', scope) ??
+        methodOf(interpreter.symbols, value.class, '__aenter__', scope);
       const exit = ['__exit__', '__aexit__', 'close', 'Dispose', 'DisposeAsync']
-        .map((name) => methodOf(machine.repository, value.class, name, scope))
+        .map((name) => methodOf(interpreter.symbols, value.class, name, scope))
         .find((fn) => fn);
       const entered = enter
-        ? invoke(machine, enter, [], named, scope, line, value)
+        ? invoke(interpreter, enter, [], named, scope, line, value)
         : [{ how: 'on', value, state: named } as Outcome];
       return entered.flatMap((one) => {
         if (one.how !== 'on') return [one];
-        return machine.run(body, one.state, scope).flatMap((end) =>
+        return interpreter.run(body, one.state, scope).flatMap((end) =>
           exit
-            ? invoke(machine, exit, [], end.state, scope, line, value).map((last) => ({
+            ? invoke(interpreter, exit, [], end.state, scope, line, value).map((last) => ({
                 ...end,
                 state: last.state,
               }))
@@ -81,12 +81,12 @@ export function using(
         );
       });
     }
-    return machine.run(body, named, scope);
+    return interpreter.run(body, named, scope);
   });
 }
 
 export function yields(
-  machine: Machine,
+  interpreter: Interpreter,
   code: Code & { readonly is: 'yield' },
   state: State,
   scope: Scope,
@@ -94,14 +94,14 @@ export function yields(
   let from: Scope | undefined = scope;
   while (from !== undefined && from.block === undefined) from = from.outer;
   const given = code.value ? [code.value] : [];
-  return machine.all(given, state, scope, (values, next) => {
-    const noted = machine.note(next, scope, code.line, 'work', '', {
+  return interpreter.all(given, state, scope, (values, next) => {
+    const noted = interpreter.note(next, scope, code.line, 'work', '', {
       name: `yield ${values.map(truth).join()}`,
     });
-    machine.tries.mayThrow(noted);
+    interpreter.tries.mayThrow(noted);
     if (from?.block === undefined) return [{ how: 'on', value: unknown('yield'), state: noted }];
     return invokeValue(
-      machine,
+      interpreter,
       from.block,
       values.map((value) => ({ value })),
       noted,

@@ -12,7 +12,7 @@ export interface Place {
 }
 
 /** The calls that lead there, outermost first. */
-export function wayTo({ scope, line }: Place): { readonly scope: Scope; readonly line: number }[] {
+export function callStack({ scope, line }: Place): { readonly scope: Scope; readonly line: number }[] {
   const way = [{ scope, line }];
   for (let one = scope; one.caller !== undefined; one = one.caller)
     way.push({ scope: one.caller, line: one.callLine });
@@ -32,7 +32,7 @@ interface Common extends Place {
 
 export type Event =
   | (Common & {
-      readonly what: 'take';
+      readonly what: 'acquire';
       readonly got: Got;
       readonly expires: boolean;
       readonly value: Value;
@@ -62,6 +62,6 @@ export type Event =
   | (Common & { readonly what: 'remaining'; readonly never: boolean; readonly endless: boolean })
   /** One more in a counter, list or set. */
   | (Common & { readonly what: 'enter'; readonly how: string; readonly value: Value })
-  | (Common & { readonly what: 'give back' })
+  | (Common & { readonly what: 'leave' })
   | (Common & { readonly what: 'limit'; readonly same: boolean })
   | (Common & { readonly what: 'work'; readonly name: string });

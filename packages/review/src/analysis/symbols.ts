@@ -1,9 +1,9 @@
 /** All files together: which function, class or constant a name means. */
 import type { Class, Code, Fn, Unit } from '../syntax/code.ts';
+import { walk } from '../syntax/walk.ts';
 import { verbOf } from './command.ts';
-import { walk } from './walk.ts';
 
-export class Repository {
+export class SymbolTable {
   readonly units: readonly Unit[];
   readonly #functions = new Map<string, Fn[]>();
   readonly #classes = new Map<string, Class[]>();
@@ -46,7 +46,7 @@ export class Repository {
   }
 
   /** Whether it may have to do with a lock: it takes one, or stands beside code that does and sends commands, or calls it. */
-  concerns(fn: Fn): boolean {
+  isEntryPoint(fn: Fn): boolean {
     const about = this.#about(fn);
     if (about.takes) return true;
     if (this.#taking.has(fn.unit) && about.sends) return true;
@@ -54,7 +54,7 @@ export class Repository {
   }
 
   /** Whether it is worth to go into it when it is called: it sends something, or it is short and makes a name or a token. */
-  worthACall(fn: Fn): boolean {
+  shouldInline(fn: Fn): boolean {
     const about = this.#about(fn);
     return (
       about.sends ||

@@ -1,17 +1,17 @@
 /** `try` and `catch`: what may throw, which handler gets it, and what the code answers after an error. */
 import type { Catch, Code } from '../syntax/code.ts';
-import type { Machine } from './machine.ts';
-import { fewer, type Outcome } from './outcome.ts';
+import type { Interpreter } from './interpreter.ts';
+import { mergePaths, type Outcome } from './outcome.ts';
 import { type Scope, type State, set } from './scope.ts';
 import { truth, unknown, type Value } from './value.ts';
 
 export class Tries {
-  readonly #machine: Machine;
+  readonly #interpreter: Interpreter;
   /** For each `try` around: the states in which something in it may have thrown. */
   readonly #around: Map<string, State>[] = [];
 
-  constructor(machine: Machine) {
-    this.#machine = machine;
+  constructor(interpreter: Interpreter) {
+    this.#interpreter = interpreter;
   }
 
   /** Forgets those of the function before. */
@@ -27,14 +27,14 @@ export class Tries {
   }
 
   run(code: Code & { is: 'try' }, state: State, scope: Scope, again = false): Outcome[] {
-    const machine = this.#machine;
+    const interpreter = this.#interpreter;
     const thrown = new Map<string, State>();
     this.#around.push(thrown);
-    const done = machine.run(code.body, state, scope);
+    const done = interpreter.run(code.body, state, scope);
     this.#around.pop();
     const after = code.otherwise
       ? done.flatMap((one) =>
-          one.how === 'on' ? machine.run(code.otherwise as Code, one.state, scope) : [one],
+          one.how === 'on' ? interpreter.run(code.otherwise as Code, one.state, scope) : [one],
         )
       : done;
     const errors: Outcome[] = [
@@ -47,27 +47,27 @@ export class Tries {
         if (one.how !== 'retry') return [one];
         return again ? [] : this.run(code, { ...one.state, failed: false }, scope, true);
       });
-    const all = fewer([...after.filter(({ how }) => how !== 'throw'), ...handled]);
+    const all = mergePaths([...after.filter(({ how }) => how !== 'throw'), ...handled]);
     if (code.finally === undefined) return all;
     const last = code.finally;
     return all.flatMap((one) =>
-      machine
+      interpreter
         .run(last, one.state, scope)
         .map((end) => (end.how === 'on' ? { ...one, state: end.state } : end)),
     );
   }
 
   #caught(code: Code & { is: 'try' }, thrown: Outcome, scope: Scope): Outcome[] {
-    const machine = this.#machine;
+    const interpreter = this.#interpreter;
     const handler = code.catches.find((one) => catches(one, thrown.value));
     if (handler === undefined) return [thrown];
-    const noted = machine.note({ ...thrown.state, failed: true }, scope, handler.line, 'caught', '');
+    const noted = interpreter.note({ ...thrown.state, failed: true }, scope, handler.line, 'caught', '');
     const state = handler.name ? set(noted, `${scope.id}.${handler.name}`, { is: 'error' }) : noted;
-    return machine.run(handler.body, state, scope).map((one) => {
+    return interpreter.run(handler.body, state, scope).map((one) => {
       // The value of a `rescue`, or of `try` as an expression.
       const agreed =
         one.how === 'on'
-          ? yesAfterError(machine, one.value, one.state, scope, last(handler.body))
+          ? yesAfterError(interpreter, one.value, one.state, scope, last(handler.body))
           : one.state;
       return { ...one, state: agreed };
     });
@@ -76,14 +76,14 @@ export class Tries {
 
 /** A yes where an error was caught. */
 export function yesAfterError(
-  machine: Machine,
+  interpreter: Interpreter,
   value: Value,
   state: State,
   scope: Scope,
   line: number,
 ): State {
   return state.failed && truth(value) === true && value.is !== 'error'
-    ? machine.note(state, scope, line, 'agree', '')
+    ? interpreter.note(state, scope, line, 'agree', '')
     : state;
 }
 

@@ -1,4 +1,4 @@
-import type { Code } from '../syntax/code.ts';
+import type { Code } from './code.ts';
 
 /** Every part of the code, the outer ones first; also what is in functions inside of it. */
 export function walk(code: Code, visit: (code: Code) => void): void {

@@ -1,17 +1,17 @@
 /** Calls of a lock that a library has made: they take it, release it, or delete it by force. */
 import type { Code } from '../syntax/code.ts';
+import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
 import { BY_FORCE, GIVES, TAKES } from './library.ts';
-import type { Machine } from './machine.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
-import { type Given, identity, NULL, TRUE, truth, type Value } from './value.ts';
+import { type Arg, identity, NULL, TRUE, truth, type Value } from './value.ts';
 
 export function useLibraryLock(
-  machine: Machine,
+  interpreter: Interpreter,
   call: Code & { readonly is: 'call' },
   lock: Value & { readonly is: 'made' },
-  args: readonly Given[],
+  args: readonly Arg[],
   state: State,
   scope: Scope,
 ): Outcome[] {
@@ -20,20 +20,22 @@ export function useLibraryLock(
   const callback = args.find(({ value }) => value.is === 'function')?.value;
   if (GIVES.test(call.name)) {
     const what = BY_FORCE.test(call.name) ? 'delete' : 'release';
-    return [{ how: 'on', value: TRUE, state: machine.note(state, scope, call.line, what, key, { library }) }];
+    return [
+      { how: 'on', value: TRUE, state: interpreter.note(state, scope, call.line, what, key, { library }) },
+    ];
   }
   if (TAKES.test(call.name)) {
-    const taken = machine.sender.take(
-      { key, expires: truth(about('expires')) === true, value: { is: 'fresh' }, library, line: lock.line },
+    const taken = interpreter.sender.acquire(
+      { key, expires: truth(about('expires')) === true, value: { is: 'random' }, library, line: lock.line },
       state,
       scope,
     );
     if (callback === undefined) return taken;
     return taken.flatMap((one) => {
       if (one.how !== 'on' || !truth(one.value)) return [one];
-      return invokeValue(machine, callback, [], one.state, scope, call.line).map((end) => ({
+      return invokeValue(interpreter, callback, [], one.state, scope, call.line).map((end) => ({
         ...end,
-        state: machine.note(end.state, scope, call.line, 'release', key, { library }),
+        state: interpreter.note(end.state, scope, call.line, 'release', key, { library }),
       }));
     });
   }

@@ -1,28 +1,28 @@
 /** Runs a function of these files where it is called. */
 import type { Fn } from '../syntax/code.ts';
-import type { Machine } from './machine.ts';
-import { fewer, type Outcome } from './outcome.ts';
+import type { Interpreter } from './interpreter.ts';
+import { mergePaths, type Outcome } from './outcome.ts';
 import { type Scope, type State, set } from './scope.ts';
-import { type Given, unknown, type Value } from './value.ts';
+import { type Arg, unknown, type Value } from './value.ts';
 
 const DEEP = 9;
 
 export function invokeValue(
-  machine: Machine,
+  interpreter: Interpreter,
   fn: Value,
-  args: readonly Given[],
+  args: readonly Arg[],
   state: State,
   scope: Scope,
   line: number,
 ): Outcome[] {
   if (fn.is !== 'function') return [{ how: 'on', value: unknown('result'), state }];
-  return invoke(machine, fn.fn, args, state, scope, line, fn.scope.self, fn.scope);
+  return invoke(interpreter, fn.fn, args, state, scope, line, fn.scope.self, fn.scope);
 }
 
 export function invoke(
-  machine: Machine,
+  interpreter: Interpreter,
   fn: Fn,
-  args: readonly Given[],
+  args: readonly Arg[],
   state: State,
   caller: Scope,
   line: number,
@@ -36,13 +36,13 @@ export function invoke(
       {
         how: 'return',
         value: unknown('the same again'),
-        state: machine.note(state, caller, line, 'again', ''),
+        state: interpreter.note(state, caller, line, 'again', ''),
       },
     ];
   if (caller.depth > DEEP || fn.body.is === 'nothing') return [{ how: 'on', value: unknown(fn.name), state }];
-  machine.called(fn);
+  interpreter.called(fn);
   const block = args.find(({ value }) => value.is === 'function')?.value;
-  const scope = machine.scope(fn, {
+  const scope = interpreter.scope(fn, {
     unit: fn.unit,
     caller,
     callLine: line,
@@ -57,9 +57,9 @@ export function invoke(
     const value =
       named.find(({ name }) => name === parameter.name)?.value ??
       unnamed[i]?.value ??
-      (parameter.byDefault && machine.names.constant(parameter.byDefault, fn.unit));
+      (parameter.byDefault && interpreter.names.constant(parameter.byDefault, fn.unit));
     next = set(next, `${scope.id}.${parameter.name}`, value ?? unknown(parameter.name));
   }
-  const outcomes = machine.body(fn, next, scope);
-  return fewer(outcomes.map((one) => (one.how === 'return' ? { ...one, how: 'on' } : one)));
+  const outcomes = interpreter.body(fn, next, scope);
+  return mergePaths(outcomes.map((one) => (one.how === 'return' ? { ...one, how: 'on' } : one)));
 }

@@ -13,7 +13,7 @@ const MANY = 24;
 const TOO_MANY = 64;
 
 /** Paths on which the same has happened are one. */
-export function fewer(outcomes: readonly Outcome[]): Outcome[] {
+export function mergePaths(outcomes: readonly Outcome[]): Outcome[] {
   if (outcomes.length < 2) return [...outcomes];
   const once = (name: (one: Outcome) => string) =>
     [...new Map([...outcomes].reverse().map((one) => [name(one), one])).values()].reverse();
