@@ -1,4 +1,6 @@
 /** What is reported: the fields of `--json`. */
+import type { Timeout } from './analysis/event.ts';
+import type { Context } from './files/context.ts';
 import type { Fault, Sure } from './judge/fault.ts';
 
 export interface Finding {
@@ -14,10 +16,30 @@ export interface Finding {
   readonly fix: string;
   /** A command that shows how it breaks. */
   readonly shown: string;
+  /** Absent in production code. */
+  readonly context?: Context;
 }
 
 /** With what only people need. */
 export interface Shown extends Finding {
   readonly code: readonly { readonly line: number; readonly text: string }[];
   readonly silenced?: string;
+}
+
+/** A place that may acquire a lock or a permit: the fields of `--inventory --json`. */
+export interface InventoryEntry {
+  readonly file: string;
+  readonly line: number;
+  readonly status: 'judged' | 'not-understood' | 'not-a-lock';
+  readonly kind: 'lock' | 'semaphore';
+  readonly key: string;
+  readonly timeout: Timeout;
+  readonly faults: readonly Fault[];
+  /** Why it is not a lock, or what was not understood. */
+  readonly reason?: string;
+  /** A caveat about a judged lock. */
+  readonly note?: string;
+  /** `file:line` of the other places that belong to it: its script, a wrapper, further commands. */
+  readonly via?: readonly string[];
+  readonly context?: Context;
 }

@@ -1,25 +1,30 @@
 /** Options of `holdfast review`. */
+
 import { writeFile } from 'node:fs/promises';
 import { Command, CommanderError } from 'commander';
 import { UsageError } from './files/find.ts';
 import type { Finding } from './finding.ts';
 import { page } from './report/page.ts';
 import { sarif } from './report/sarif.ts';
-import { printable, summary } from './report/summary.ts';
-import { terminal } from './report/terminal.ts';
-import { type Scan, scan } from './scan.ts';
+import { caveats, printable, summary } from './report/summary.ts';
+import { terminal, terminalInventory } from './report/terminal.ts';
+import { type Progress, type Scan, scan } from './scan.ts';
 
 interface Options {
   readonly json?: true;
   readonly sarif?: true;
   readonly html?: string;
   readonly exitCode?: true;
+  readonly inventory?: true;
+  readonly includeTests?: true;
+  readonly exclude?: readonly string[];
 }
 
 const MORE = `
 Examples:
   holdfast review
   holdfast review src --exit-code
+  holdfast review --inventory --exclude legacy --exclude '*.gen.ts'
   holdfast review --json | jq -r '.[] | .file + ":" + (.line | tostring) + " " + .fault'
   holdfast review --sarif > locks.sarif
   holdfast review --html locks.html
@@ -39,9 +44,16 @@ export async function main(words: readonly string[]): Promise<number> {
       'finds the faults of hand-made Redis locks in source code: JavaScript, TypeScript, Python, Java,\nKotlin, Go, PHP, Ruby and C#',
     )
     .argument('[path...]', 'files and folders (default: the current folder, without what git ignores)')
-    .option('--json', 'an array of findings, and nothing else')
+    .option('--json', 'an array of findings (with --inventory: of places), and nothing else')
     .option('--sarif', 'for code scanning')
     .option('--html <file>', 'write a page with a drawing of how each finding breaks')
+    .option('--inventory', 'list every place that may take a lock, with its timeout or why it is not a lock')
+    .option(
+      '--exclude <glob>',
+      'skip matching files and folders; may be repeated',
+      (glob: string, before: readonly string[] = []) => [...before, glob],
+    )
+    .option('--include-tests', 'count findings in tests and examples like all others')
     .option('--exit-code', 'end with 1 when there are findings')
     .helpOption('-h, --help', 'print this')
     .addHelpText('after', MORE)
@@ -67,36 +79,43 @@ export async function main(words: readonly string[]): Promise<number> {
 
 async function run(paths: readonly string[], options: Options): Promise<number> {
   if (options.json && options.sarif) throw new UsageError('--json and --sarif exclude each other');
-  const done = await scan(paths, progress());
+  if (options.inventory && options.sarif) throw new UsageError('--inventory and --sarif exclude each other');
+  const done = await scan(paths, { ...options, progress: progress() });
   if (options.html !== undefined) await writeFile(options.html, page(done));
-  if (options.json) process.stdout.write(`${JSON.stringify(done.findings.map(plain), null, 2)}\n`);
+  if (options.json)
+    process.stdout.write(
+      `${JSON.stringify(options.inventory ? done.inventory : done.findings.map(plain), null, 2)}\n`,
+    );
   else if (options.sarif) process.stdout.write(sarif(done));
+  else if (options.inventory) process.stdout.write(terminalInventory(done));
   else if (options.html === undefined) process.stdout.write(terminal(done));
   else process.stdout.write(`${summary(done).join('\n')}\nThe page is in ${printable(options.html)}\n`);
   if (options.json || options.sarif) noteMissing(done);
   return options.exitCode && done.findings.length > 0 ? 1 : 0;
 }
 
-function plain({ file, line, fault, sure, key, title, why, fix, shown }: Finding): Finding {
-  return { file, line, fault, sure, key, title, why, fix, shown };
+function plain({ file, line, fault, sure, key, title, why, fix, shown, context }: Finding): Finding {
+  return { file, line, fault, sure, key, title, why, fix, shown, ...(context && { context }) };
 }
 
 /** What a script would not see in the findings. */
-function noteMissing({ skipped, broken }: Scan): void {
+function noteMissing(done: Scan): void {
+  const { skipped, broken } = done;
+  for (const caveat of caveats(done)) process.stderr.write(`holdfast: ${caveat}; see --inventory\n`);
   for (const [why, files] of skipped) process.stderr.write(`holdfast: skipped ${files.length}, ${why}\n`);
   for (const file of broken) process.stderr.write(`holdfast: ${file} was understood only in part\n`);
 }
 
 /** On a terminal, and not for what is over at once. */
-function progress(): (done: number, all: number) => void {
+function progress(): Progress {
   const startedAt = performance.now();
   let saidAt = startedAt;
-  return (done, all) => {
+  return (phase, done, all) => {
     const now = performance.now();
     if (!process.stderr.isTTY || now - startedAt < 1_000) return;
     if (done === all) process.stderr.write('\r\u001b[K');
     else if (now - saidAt > 200) {
-      process.stderr.write(`\r${done} of ${all} files`);
+      process.stderr.write(`\r\u001b[K${phase} ${done} of ${all} files`);
       saidAt = now;
     }
   };

@@ -1,19 +1,39 @@
-/** From parsed files to findings. */
+/** From parsed files to verdicts: list the candidates, interpret the code around them, and judge the paths. */
+import { basename } from 'node:path';
+import { CallGraph } from './analysis/call-graph.ts';
+import { Interpreter, type Path } from './analysis/interpreter.ts';
+import { type Project, SymbolTable } from './analysis/symbols.ts';
+import { isTestFunction } from './files/context.ts';
+import { type Candidate, candidatesIn, scriptCandidate } from './inventory/candidates.ts';
+import { withCandidates } from './inventory/inventory.ts';
+import { judge, type Verdict } from './judge/judge.ts';
+import type { Fn } from './syntax/code.ts';
 
-import { Interpreter } from './analysis/interpreter.ts';
-import { SymbolTable } from './analysis/symbols.ts';
-import { type Judgement, judge } from './judge/judge.ts';
-import type { EntryPoint } from './judge/lock.ts';
-import type { Fn, Unit } from './syntax/code.ts';
-
-export function review(units: readonly Unit[]): Judgement {
-  const symbols = new SymbolTable(units);
-  const interpreter = new Interpreter(symbols);
-  const entryPoints: EntryPoint[] = [];
+/** `unparsed`: the candidates in files with syntax errors. `onUnit` is called before each file is analysed. */
+export function review(project: Project, unparsed: readonly Candidate[], onUnit: () => void): Verdict[] {
+  const { units, luaFiles } = project;
+  const symbols = new SymbolTable(project);
+  const candidates = [
+    ...units.flatMap((unit) => candidatesIn(unit, symbols)),
+    ...[...luaFiles].flatMap(([file, text]) => scriptCandidate(file, text, basename(file))),
+    ...unparsed,
+  ];
+  const callGraph = new CallGraph(units, symbols, candidates);
+  const interpreter = new Interpreter(symbols, callGraph);
+  const paths: Path[] = [];
   for (const unit of units) {
+    onUnit();
     const top: Fn = { name: '', parameters: [], body: unit.top, line: 1, unit, decorators: [] };
-    for (const fn of [top, ...unit.functions])
-      if (symbols.isEntryPoint(fn)) entryPoints.push({ fn, paths: interpreter.paths(fn) });
+    for (const fn of [top, ...unit.functions]) {
+      // A test beside a lock misuses it on purpose. Only the locks that it takes itself are judged.
+      if (
+        isTestFunction(fn.name) &&
+        !candidates.some((one) => one.file === unit.path && one.function === fn.name)
+      )
+        continue;
+      if (callGraph.isEntryPoint(fn))
+        paths.push(...interpreter.paths(fn).filter(({ events }) => events.some(({ key }) => key !== '')));
+    }
   }
-  return judge(entryPoints);
+  return withCandidates(judge(paths), candidates, interpreter.sender.scriptSites);
 }

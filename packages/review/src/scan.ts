@@ -1,89 +1,152 @@
-/** Reads files, reviews them together, and says what was found in which words. */
-import { findFiles, languageOf } from './files/find.ts';
-import { readSource, type Skipped } from './files/read.ts';
+/** Reviews files together, and turns the verdicts into findings and an inventory. */
+import { findFiles } from './files/find.ts';
+import { load, type Source } from './files/load.ts';
+import type { Skipped } from './files/read.ts';
 import { silenceOf } from './files/silence.ts';
-import type { Shown } from './finding.ts';
+import type { InventoryEntry, Shown } from './finding.ts';
+import { textCandidates } from './inventory/candidates.ts';
 import { clientOf } from './judge/clients.ts';
 import { EXPLAINED } from './judge/explain.ts';
-import type { Found, Reviewed } from './judge/judge.ts';
+import type { Sure } from './judge/fault.ts';
+import type { Verdict } from './judge/judge.ts';
+import type { Violation } from './judge/rules.ts';
+import { groupBy } from './multimap.ts';
 import { review } from './review.ts';
-import type { Unit } from './syntax/code.ts';
-import { parse, prepare } from './syntax/parse.ts';
+import { REDIS } from './vocabulary.ts';
 
 export interface Scan {
   readonly findings: readonly Shown[];
+  /** The findings in tests and examples, unless `includeTests` adds them to `findings`. */
+  readonly inTests: readonly Shown[];
+  readonly includeTests: boolean;
   readonly silenced: readonly Shown[];
-  /** Locks and semaphores, right ones, too. */
-  readonly reviewed: readonly Reviewed[];
+  readonly inventory: readonly InventoryEntry[];
   readonly files: number;
   readonly lines: number;
   readonly skipped: ReadonlyMap<Skipped, readonly string[]>;
-  /** Where the parser could not follow, and only a part was read. */
+  /** Files with syntax errors, of which only a part was read. */
   readonly broken: readonly string[];
   /** Comments that would silence a finding if they gave a reason. */
   readonly unreasoned: readonly string[];
 }
 
-/** A file that never says one of these words has no lock of Redis in it, and calls none. */
-const WORTH =
-  /redis|valkey|keydb|jedis|lettuce|set_?nx|\bnx\b|set_?if_?absent|lock|mutex|semaphore|[zs]add|[lr]pop|incr(by)?\b|increment|cache\W{1,2}(add|write|lock)/i;
+export type Progress = (phase: 'reading' | 'analysing', done: number, all: number) => void;
+
+interface ScanOptions {
+  readonly exclude?: readonly string[];
+  readonly includeTests?: boolean;
+  readonly progress?: Progress;
+}
 
 export async function scan(
   paths: readonly string[],
-  told: (done: number, all: number) => void = () => {},
+  { exclude = [], includeTests = false, progress }: ScanOptions = {},
 ): Promise<Scan> {
-  const files = await findFiles(paths);
-  const sources = new Map<Unit, string>();
-  const skipped = new Map<Skipped, string[]>();
-  const broken: string[] = [];
-  let lines = 0;
-  await prepare('lua');
-  for (const [i, file] of files.entries()) {
-    told(i, files.length);
-    const language = languageOf(file);
-    const read = await readSource(file);
-    if ('skipped' in read) skipped.set(read.skipped, [...(skipped.get(read.skipped) ?? []), file]);
-    if ('skipped' in read || language === undefined) continue;
-    lines += read.text.split('\n').length;
-    if (!WORTH.test(read.text)) continue;
-    await prepare(language);
-    try {
-      const { unit, broken: isBroken } = parse(file, language, read.text);
-      sources.set(unit, read.text);
-      if (isBroken) broken.push(file);
-    } catch (error) {
-      if (!(error instanceof RangeError)) throw error;
-      // Nested deeper than the stack goes: no person wrote that.
-      broken.push(file);
-    }
-  }
-  told(files.length, files.length);
-  const { found, reviewed } = review([...sources.keys()]);
-  const texts = new Map(
-    [...sources].map(([unit, text]) => [unit.path, { unit, lines: text.split('\n'), text }]),
-  );
-  const findings: Shown[] = [];
-  const silenced: Shown[] = [];
+  const files = await findFiles(paths, exclude);
+  const { sources, lines, skipped } = await load(files, (done) => progress?.('reading', done, files.length));
+  let analysed = 0;
+  // Apart, so that a mock does not resolve a call in production code, and a test's cleanup is not taken for a release.
+  const verdicts = groupBy(sources, ({ context }) => context)
+    .flatMap((group) => reviewSources(group, () => progress?.('analysing', analysed++, sources.length)))
+    .sort(byLocation);
+  progress?.('analysing', sources.length, sources.length);
+
+  const byPath = new Map(sources.map((source) => [source.path, source]));
+  const [findings, inTests, silenced]: [Shown[], Shown[], Shown[]] = [[], [], []];
   const unreasoned: string[] = [];
-  for (const one of found) {
-    const source = texts.get(one.file);
-    if (source === undefined) continue;
-    const shown = inWords(one, source.unit, source.text, source.lines);
-    const silence = silenceOf(source.lines, one.line, one.fault);
+  for (const found of violationsOf(verdicts)) {
+    const source = byPath.get(found.file) as Source;
+    const shown = explained(found, source);
+    const silence = silenceOf(source.text.split('\n'), found.line, found.fault);
     if (silence?.reason) silenced.push({ ...shown, silenced: silence.reason });
-    else findings.push(shown);
-    if (silence?.reason === '') unreasoned.push(`${one.file}:${one.line}`);
+    else (source.context && !includeTests ? inTests : findings).push(shown);
+    if (silence?.reason === '') unreasoned.push(`${found.file}:${found.line}`);
   }
-  return { findings, silenced, reviewed, files: files.length, lines, skipped, broken, unreasoned };
+  const inventory = verdicts.map((verdict) => entryOf(verdict, byPath.get(verdict.file) as Source));
+  const broken = sources.filter((source) => source.broken).map(({ path }) => path);
+  return {
+    findings,
+    inTests,
+    includeTests,
+    silenced,
+    inventory,
+    files: files.length,
+    lines,
+    skipped,
+    broken,
+    unreasoned,
+  };
 }
 
-const AROUND = 1;
+function reviewSources(sources: readonly Source[], onUnit: () => void): Verdict[] {
+  const project = {
+    units: sources.flatMap(({ unit }) => unit ?? []),
+    redisFiles: new Set(
+      sources.filter(({ text }) => REDIS.test(text) || COMMANDS.test(text)).map(({ path }) => path),
+    ),
+    luaFiles: new Map(
+      sources.filter(({ language }) => language === 'lua').map(({ path, text }) => [path, text]),
+    ),
+  };
+  return review(
+    project,
+    sources.flatMap(({ broken, path, text }) => (broken ? textCandidates(path, text) : [])),
+    onUnit,
+  );
+}
 
-function inWords(found: Found, unit: Unit, text: string, lines: readonly string[]): Shown {
-  const { file, line, fault, sure, key } = found;
+/** Commands that give Redis away in a file that does not name it. */
+const COMMANDS =
+  /\b(setnx|p?setex|getset|p?expire|[zs]add|zrem|b?[lr]pop|(in|de)cr(by)?|evalsha)\(|['"]nx['"]|\bnx[:=]/i;
+
+type Found = Violation & { readonly sure: Sure };
+
+/** Each once, also if several locks share a release. */
+function violationsOf(verdicts: readonly Verdict[]): Found[] {
+  const all = verdicts.flatMap((verdict) =>
+    verdict.violations.map(
+      (one): Found => ({
+        ...one,
+        sure: verdict.status === 'judged' && !one.inferred ? verdict.sure : 'likely',
+      }),
+    ),
+  );
+  return groupBy(all, ({ file, line, fault }) => `${file}:${line} ${fault}`)
+    .map(([first]) => first)
+    .sort(byLocation);
+}
+
+function byLocation(a: Pick<Violation, 'file' | 'line'>, b: Pick<Violation, 'file' | 'line'>): number {
+  return a.file === b.file ? a.line - b.line : a.file < b.file ? -1 : 1;
+}
+
+function entryOf(verdict: Verdict, { context }: Source): InventoryEntry {
+  const { file, line, status, kind, key, timeout, note, via, violations } = verdict;
+  const faults = [...new Set(violations.map(({ fault }) => fault))];
+  return {
+    file,
+    line,
+    status,
+    kind,
+    key,
+    timeout,
+    faults,
+    ...(verdict.status !== 'judged' && { reason: verdict.reason }),
+    ...(note && { note }),
+    ...(via && { via }),
+    ...(context && { context }),
+  };
+}
+
+const CONTEXT_LINES = 1;
+
+function explained({ file, line, fault, sure, key }: Found, { text, language, context }: Source): Shown {
   const { title, why, fix, shown } = EXPLAINED[fault];
-  const from = Math.max(1, line - AROUND);
-  const code = lines.slice(from - 1, line + AROUND).map((one, i) => ({ line: from + i, text: one }));
+  const from = Math.max(1, line - CONTEXT_LINES);
+  const code = text
+    .split('\n')
+    .slice(from - 1, line + CONTEXT_LINES)
+    .map((one, i) => ({ line: from + i, text: one }));
   return {
     file,
     line,
@@ -92,8 +155,9 @@ function inWords(found: Found, unit: Unit, text: string, lines: readonly string[
     key,
     title,
     why,
-    fix: fix(clientOf(unit, text)),
+    fix: fix(clientOf(language, text)),
     shown: `holdfast lab run ${shown.step}`,
+    ...(context && { context }),
     code,
   };
 }

@@ -71,7 +71,10 @@ export function using(
         : [{ how: 'on', value, state: named } as Outcome];
       return entered.flatMap((one) => {
         if (one.how !== 'on') return [one];
-        return interpreter.run(body, one.state, scope).flatMap((end) =>
+        const bound = resource.name
+          ? interpreter.names.assign(resource.name, one.value, one.state, scope, true)
+          : one.state;
+        return interpreter.run(body, bound, scope).flatMap((end) =>
           exit
             ? invoke(interpreter, exit, [], end.state, scope, line, value).map((last) => ({
                 ...end,

@@ -5,7 +5,7 @@ export interface Branch {
   readonly yes: boolean;
   /** Worth to be noted: whose lock it is, how long it lasts. */
   readonly event?: {
-    readonly what: 'compare' | 'clock' | 'remaining' | 'limit';
+    readonly what: 'compare' | 'clock' | 'remaining' | 'limit' | 'present' | 'absent';
     readonly key: string;
   } & Readonly<Record<string, unknown>>;
   /** The same question again has the same answer. */
@@ -32,8 +32,17 @@ export function decide(given: Value): readonly Branch[] {
         endless: !yes && value.nullWithoutExpiry,
       },
     }));
+  if (value.is === 'stored') return both((yes) => existence(value, yes));
   if (value.is === 'unknown') return both(() => ({ fact: value.name }));
   return both();
+}
+
+/** A hash field that exists identifies the holder of a reentrant lock. */
+function existence({ key, exists }: Value & { is: 'stored' }, yes: boolean): Omit<Branch, 'yes'> {
+  return {
+    event:
+      exists === 'field' ? { what: 'compare', key, same: yes } : { what: yes ? 'present' : 'absent', key },
+  };
 }
 
 const OPPOSITE: Readonly<Record<string, string>> = { '<': '>', '>': '<', '<=': '>=', '>=': '<=' };
@@ -51,14 +60,25 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
   if (error?.is === 'error' && equality) return turn([errorIs(error, error === left ? b : a)]);
   const all: Value = { is: 'text', parts: [a, b] };
   const stored = storedIn(all);
-  if (stored !== undefined && contains(all, 'clock'))
+  const [read, operand] = a.is === 'stored' ? [a, b] : [b, a];
+  if (read.is === 'stored' && operand.is === 'constant' && (read.exists || (equality && !operand.value))) {
+    const whenPresent = equality ? Boolean(operand.value) === isEqual : op.startsWith(read === a ? '>' : '<');
+    return both((yes) => existence(read, yes === whenPresent));
+  }
+  const ordering = op in OPPOSITE;
+  // A token may contain the time. Only an ordering lets the clock decide.
+  if (stored !== undefined && ordering && contains(all, 'clock'))
     return both(() => ({ event: { what: 'clock', key: stored } }));
+  if (stored !== undefined && ordering)
+    return both((yes) => ({ event: { what: 'limit', key: stored, same: yes } }));
   const [timed, limit] = a.is === 'remaining' ? [a, b] : [b, a];
   if (timed.is === 'remaining') return remaining(timed, timed === a ? op : (OPPOSITE[op] ?? op), limit);
   if (contains(all, 'count')) {
-    const counted = a.is === 'count' ? a : b;
+    const counted = [a, b]
+      .flatMap((one) => (one.is === 'text' ? one.parts : [one]))
+      .find(({ is }) => is === 'count');
     const first = [a, b].some((one) => one.is === 'constant' && one.value === 1) && equality;
-    if (counted.is === 'count' && !first)
+    if (counted?.is === 'count' && !first)
       return both((yes) => ({ event: { what: 'limit', key: counted.key, same: yes } }));
     return both();
   }
@@ -74,8 +94,7 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
   const known = same(a, b);
   if (known !== undefined) return turn([{ yes: known }]);
   if (stored !== undefined) {
-    const other = a.is === 'stored' ? b : a;
-    if (other.is === 'constant' && (other.value === null || other.value === false)) return turn(both());
+    if (operand.is === 'constant' && !operand.value) return turn(both());
     return turn(both((yes) => ({ event: { what: 'compare', key: stored, same: yes } })));
   }
   return turn(both(() => ({ fact: `${identity(a)} = ${identity(b)}` })));
@@ -117,5 +136,6 @@ function storedIn(value: Value): string | undefined {
 }
 
 function number(value: Value): number | undefined {
+  if (value.is === 'reply') return Number(value.yes);
   return value.is === 'constant' && typeof value.value === 'number' ? value.value : undefined;
 }

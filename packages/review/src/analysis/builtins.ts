@@ -1,10 +1,11 @@
 /** Functions of the languages' own libraries whose result says something about a lock: random values, times, texts, conversions. */
+import { COLLECTION } from './command.ts';
 import { type Arg, contains, identity, NULL, plain, text, unknown, type Value } from './value.ts';
 
 const RANDOM =
   /uuid|guid|ulid|ksuid|nanoid|cuid|random|uniqid|objectid|securerandom|token_(hex|urlsafe|bytes)|getrandbits|\brand(int)?\b|mt_rand|nextint|nextlong|nextbytes|\bxid\b/i;
 const TIME =
-  /^(Date\.now|time\.time|time\.time_ns|time|microtime|hrtime|now|Now|utcnow|currentTimeMillis|nanoTime|getTimeInMillis|UtcNow|DateTime\.(Utc)?Now|DateTimeOffset\.(Utc)?Now|clock_gettime|timestamp)$/;
+  /^(Date\.now|time\.time|time\.time_ns|time|microtime|hrtime|now|Now|utcnow|currentTimeMillis|nanoTime|getTimeInMillis|UtcNow|DateTime\.(Utc)?Now|DateTimeOffset\.(Utc)?Now|clock_gettime|timestamp|Time\.current|current_timestamp)$/;
 const CONVERSIONS = new Set(
   `tostring string str valueof parseint parsefloat number int integer long float double parselong parse decode encode trim strip chomp to_s to_i to_f
    to_str itoa atoi formatint parsefloat64 sprint bytes getbytes gettime getepochsecond toepochmilli epochmilli tomillis unix unixnano unixmilli
@@ -12,13 +13,13 @@ const CONVERSIONS = new Set(
    parseint64 convert abs max min result val int64 uint64 bool text get join block wait getawaiter getresult configureawait value getvalue first
    unwrap orelse ofnullable of freeze dup clone add plus plusseconds plusmillis addseconds addmilliseconds sub minus truncate
    json loads dumps json_decode json_encode stringify unserialize serialize split explode substring slice tolower toupper lower upper strtolower
-   strtoupper trimindent trimmargin strip_heredoc squish toarray tolist collect getordefault bind`.split(
+   strtoupper trimindent trimmargin strip_heredoc squish toarray tolist collect getordefault bind float64 resolve boolean booleanvalue intvalue longvalue toint tolong dedent just fromresult all unpack`.split(
     /\s+/,
   ),
 );
 /** Nothing that a lock would guard. */
 const LOGGING =
-  /^(log|logger|console|print|println|printf|puts|echo|warn|warning|info|debug|error|trace|fatal|notice|sleep|exit|len|count|isinstance|append|push|super|require|include|panic|errorf|done)$/i;
+  /^(log|logger|console|print|println|printf|puts|echo|warn|warning|info|debug|error|trace|fatal|notice|sleep|exit|len|count|isinstance|append|push|super|require|include|panic|errorf|printstacktrace|error_log|capture_?exception)$/i;
 const LOGGER =
   /(^|\.|\{|\()(_?log(ger)?|console|logging|slog|fmt|out|err|metrics?|stats|statsd|rails\.logger)\b/i;
 
@@ -30,6 +31,19 @@ export function known(name: string, of: Value | undefined, args: readonly Arg[])
   const values = args.map(({ value }) => value);
   const whole = of?.is === 'unknown' ? `${of.name}.${name}` : name;
   if (of?.is === 'random') return of;
+  if (of?.is === 'made' && COLLECTION.test(of.name))
+    return unknown(`${name}(${values.map(identity).join()})`);
+  if (name === 'negate') return unknown(`-${identity(values[0] ?? NULL)}`);
+  if (/^(Date|moment|dayjs)$/.test(name)) return values[0] ?? { is: 'clock' };
+  if (
+    /^(asList|singletonList|singleton|listOf|arrayOf|mutableListOf|newArrayList|ArrayList)$/.test(name) ||
+    /List\.of$/.test(whole)
+  )
+    return { is: 'list', items: values };
+  if (name === 'dict') return { is: 'object', entries: args.map((arg) => [arg.name ?? '...', arg.value]) };
+  if (of?.is === 'list' && name === 'get')
+    return of.items.at(values[0]?.is === 'constant' ? Number(values[0].value) : -1);
+  if (/^(de)?serialize$/.test(name)) return values[0];
   if (of?.is === 'unknown' && of.name === 'context') return unknown('ctx');
   if (RANDOM.test(whole) && !values.some((one) => one.is === 'function')) return { is: 'random' };
   if (/monotonic|perf_counter|performance/.test(whole)) return unknown('a time');
@@ -41,9 +55,16 @@ export function known(name: string, of: Value | undefined, args: readonly Arg[])
   if (formatted !== undefined) return formatted;
   const small = name.replace(/Async$/, '').toLowerCase();
   if (CONVERSIONS.has(small)) return converted(of, values);
-  const tainted = [...(of ? [of] : []), ...values].find(
-    (one) => contains(one, 'random') || contains(one, 'clock') || contains(one, 'server clock'),
-  );
+  // Other calls that receive a token or a time may be the protected work.
+  const inputs =
+    /hash|md5|sha|hex|base64|encode|format|str|token|time|date|marshal/i.test(whole) ||
+    (of === undefined && values.length === 1 && values[0]?.is === 'clock')
+      ? values
+      : [];
+  const tainted = [
+    ...(of && of.is !== 'made' && of.is !== 'instance' && of.is !== 'object' ? [of] : []),
+    ...inputs,
+  ].find((one) => contains(one, 'random') || contains(one, 'clock') || contains(one, 'server clock'));
   if (tainted !== undefined && (of === undefined || tainted === of || of.is === 'unknown'))
     return ['random', 'clock', 'server clock'].flatMap((is) =>
       contains(tainted, is as 'clock') ? [{ is } as Value] : [],
@@ -58,7 +79,7 @@ function converted(of: Value | undefined, values: readonly Value[]): Value | und
   const given = values.find((one) => plain(one).is !== 'constant') ?? values[0];
   if (of === undefined) return given;
   if (of.is === 'unknown')
-    return given !== undefined && /(^|\.)[A-Z]\w*$|^(strconv|json|math|fmt|redis)$/.test(of.name)
+    return given !== undefined && /(^|\.)[A-Z]\w*$|^(strconv|strings|json|math|fmt|redis)$/.test(of.name)
       ? given
       : of;
   return of;
@@ -69,6 +90,7 @@ function format(name: string, of: Value | undefined, values: readonly Value[]): 
   if (/^(sprintf|format|formatted|vsprintf)$/.test(small)) {
     const own = of?.is === 'constant' && typeof of.value === 'string' ? of : undefined;
     const [pattern, ...rest] = own ? [own, ...values] : values;
+    if (small === 'format' && of?.is === 'text') return of;
     if (pattern?.is !== 'constant' || typeof pattern.value !== 'string') return undefined;
     return filled(pattern.value, rest);
   }
@@ -79,12 +101,13 @@ function format(name: string, of: Value | undefined, values: readonly Value[]): 
     const between = lists.find((one) => one.is === 'constant') ?? text(',');
     return { is: 'text', parts: list.items.flatMap((one, i) => (i === 0 ? [one] : [between, one])) };
   }
+  if (small === 'concat' && of?.is === 'list') return { is: 'list', items: [...of.items, ...values] };
   if (small === 'concat' && of !== undefined) return { is: 'text', parts: [of, ...values] };
   return undefined;
 }
 
 /** `lock:%s`, `lock:{}`, `lock:{0}` with their values. */
-function filled(pattern: string, values: readonly Value[]): Value {
+export function filled(pattern: string, values: readonly Value[]): Value {
   const rest = values.flatMap((one) => (one.is === 'list' ? one.items : [one]));
   const parts = pattern.split(/(%[-0-9.]*[a-zA-Z]|\{\w*(?::[^}]*)?\})/);
   return {
@@ -121,7 +144,11 @@ export function presence(
 ): { readonly of: Value; readonly when: boolean } | undefined {
   const small = name.toLowerCase();
   const value = args[0]?.value ?? of ?? NULL;
-  if (/^(ispresent|hasvalue|isset|present\?|istrue|any\?|boolval)$/.test(small))
+  if (
+    /^(ispresent|hasvalue|isset|present\?|istrue|any\?|boolval|isnotblank|isnotempty|nonnull|hastext|isnotnull)$/.test(
+      small,
+    )
+  )
     return { of: value, when: true };
   if (
     /^(isempty|isnull|is_null|nil\?|blank\?|empty\?|empty|isnullorempty|isnullorwhitespace|isfalse|isblank|iszero|isnil)$/.test(

@@ -1,70 +1,140 @@
-/** Which function of these files a call means. */
-import type { Class, Code, Fn } from '../syntax/code.ts';
+/** Call resolution: by the receiver's class, by its declared type, or else by name. Imports are not followed. */
+
+import { basename } from 'node:path';
+import type { Call, Class, Code, Fn, Parameter } from '../syntax/code.ts';
+import { verbOf } from './command.ts';
 import type { Scope } from './scope.ts';
-import type { SymbolTable } from './symbols.ts';
+import { COMMON_NAME, type SymbolTable } from './symbols.ts';
 import type { Value } from './value.ts';
 
-/** Of these files, if it is one: by the class of the receiver, or since only one has the name. */
-export function resolveCallee(
-  symbols: SymbolTable,
-  call: Code & { readonly is: 'call' },
-  of: Value | undefined,
-  scope: Scope,
-): { fn: Fn; self?: Value; scope?: Scope } | undefined {
-  const { name } = call;
-  if (call.of === undefined) {
-    const method = methodOf(symbols, scope.class, name, scope);
-    const fn = method ?? symbols.function(name, scope.unit);
-    return fn && (fn.owner === undefined || fn === method)
-      ? { fn, ...(scope.self && method && { self: scope.self }) }
-      : undefined;
-  }
-  if (call.of.is === 'self') {
-    const method = methodOf(symbols, scope.class, name, scope);
-    return method && { fn: method, ...(scope.self && { self: scope.self }) };
-  }
-  if (of?.is === 'instance') {
-    const method = methodOf(symbols, of.class, name, scope);
-    return method && { fn: method, self: of };
-  }
-  const type = typeOf(symbols, call.of, scope);
-  const method = type && methodOf(symbols, type, name, scope);
-  if (method !== undefined) return { fn: method };
-  return undefined;
+export interface Callee {
+  readonly fn: Fn;
+  readonly self?: Value;
 }
 
+export function resolveCallee(
+  symbols: SymbolTable,
+  call: Call,
+  of: Value | undefined,
+  scope: Scope,
+): Callee | undefined {
+  const { name } = call;
+  const candidates = symbols.functions(name, scope.unit);
+  if (call.makes || candidates.length === 0) return undefined;
+  if (call.of === undefined || call.of.is === 'self' || (of?.is === 'unknown' && of.name === 'self')) {
+    if (
+      call.of === undefined &&
+      parameterNamed(name, scope) !== undefined &&
+      !/^(java|php)$/.test(scope.unit.language)
+    )
+      return undefined;
+    const mayBeMethod = call.of !== undefined || /^(java|kotlin|csharp|ruby)$/.test(scope.unit.language);
+    const owner = scope.self?.is === 'instance' ? scope.self.class : scope.class;
+    const method = mayBeMethod ? methodOf(symbols, owner, name, scope, call.args.length) : undefined;
+    if (method !== undefined) return { fn: method, ...(scope.self && { self: scope.self }) };
+    const fn = symbols.function(name, scope.unit);
+    // `this.f()` without a class is a method of an object literal.
+    return fn && (call.of === undefined || fn.unit === scope.unit) ? { fn } : undefined;
+  }
+  if (of?.is === 'instance') {
+    const method = methodOf(symbols, of.class, name, scope, call.args.length);
+    return method && { fn: method, self: of };
+  }
+  if (of !== undefined && of.is !== 'unknown' && of.is !== 'object') return undefined;
+  // A wrapper that calls the client's method of the same name is not recursive.
+  const fn = byReceiver(
+    symbols,
+    call,
+    call.of,
+    candidates.filter((one) => !isActive(one, scope)),
+    scope,
+  );
+  return fn && { fn, ...(of?.is === 'object' && { self: of }) };
+}
+
+/** The class's own method, else an inherited one, else that of a subclass. Overloads are told apart by arity. */
 export function methodOf(
   symbols: SymbolTable,
   owner: Class | undefined,
   name: string,
   scope: Scope,
+  arity = 0,
 ): Fn | undefined {
   if (owner === undefined) return undefined;
-  const own = owner.methods.get(name);
-  if (own !== undefined) return own;
-  for (const parent of owner.parents) {
-    const found = symbols.class(parent, scope.unit)?.methods.get(name);
-    if (found !== undefined) return found;
+  const all = symbols.functions(name, scope.unit);
+  const related: ((other: Class, fn: Fn) => boolean)[] = [
+    (other) => other === owner,
+    (other) => owner.parents.includes(other.name),
+    (other, fn) => other.parents.includes(owner.name) && symbols.usesRedis(fn.unit),
+  ];
+  for (const isRelated of related) {
+    const overloads = all.filter((fn) => fn.owner !== undefined && isRelated(fn.owner, fn));
+    const fitting = overloads.filter((fn) => fn.parameters.length === arity);
+    if (overloads.length > 0) return fitting.find((fn) => fn !== scope.fn) ?? fitting[0] ?? overloads[0];
   }
   return undefined;
 }
 
-/** By its declaration, else by its name: `lockService` is a `LockService`. */
-function typeOf(symbols: SymbolTable, code: Code, scope: Scope): Class | undefined {
-  const name = code.is === 'name' || code.is === 'member' ? code.name : undefined;
-  if (name === undefined) return undefined;
-  let declared: string | undefined;
-  for (let one: Scope | undefined = scope; one !== undefined && declared === undefined; one = one.outer)
-    declared = one.fn.parameters.find((parameter) => parameter.name === name)?.type;
-  declared ??=
+function byReceiver(
+  symbols: SymbolTable,
+  call: Call,
+  receiver: Code,
+  candidates: readonly Fn[],
+  scope: Scope,
+): Fn | undefined {
+  const name = 'name' in receiver ? receiver.name : '';
+  const declared = declaredType(name, scope);
+  const types = (declared?.match(/\w+/g) ?? [name]).map(normalised);
+  const callable = candidates.filter(
+    ({ parameters }) =>
+      parameters.length >= call.args.length - (scope.unit.language === 'ruby' ? 1 : 0) ||
+      parameters.some(({ rest }) => rest),
+  );
+  const best = (all: readonly Fn[]): Fn | undefined => {
+    const redis = all.filter((fn) => symbols.usesRedis(fn.unit));
+    const near = symbols.nearest(redis.length > 0 ? redis : all, scope.unit);
+    return near.find((fn) => fn.parameters.length === call.args.length) ?? near[0];
+  };
+  const isCommand = verbOf(call.name) !== undefined;
+  // `redis.set(…)` is the client's, also in a project that has a redis.js.
+  if (isCommand && types.some((type) => /^(redis|jedis|(redis)?client|conn)$/.test(type))) return undefined;
+  const typed = callable.filter(({ owner, unit }) =>
+    [owner?.name ?? '', ...(owner?.parents ?? []), basename(unit.path).replace(/\.\w+$/, '')].some(
+      (one) => one !== '' && types.includes(normalised(one)),
+    ),
+  );
+  if (typed.length > 0) return best(typed);
+  if (COMMON_NAME.test(call.name) || (isCommand && verbOf(call.name) !== 'setnx')) return undefined;
+  if (isCommand && (scope.unit.language === 'go' || !/util|service|helper|cache|store|manager/i.test(name)))
+    return undefined;
+  if (/^(Cache|cache|Redis)$|redlock|redisson/.test(name)) return undefined;
+  // Go's interfaces and TypeScript's are structural. Elsewhere an unknown type is a library's.
+  if (declared !== undefined && (/sync\./.test(declared) || !/^(go|typescript)$/.test(scope.unit.language)))
+    return undefined;
+  const near = symbols.nearest(
+    callable.filter((fn) => symbols.usesRedis(fn.unit)),
+    scope.unit,
+  );
+  return near.length === 1 ? near[0] : undefined;
+}
+
+const normalised = (name: string): string => name.replace(/[^A-Za-z]/g, '').toLowerCase();
+
+function isActive(fn: Fn, scope: Scope | undefined): boolean {
+  return scope !== undefined && (scope.fn === fn || isActive(fn, scope.caller));
+}
+
+function parameterNamed(name: string, scope: Scope | undefined): Parameter | undefined {
+  return (
+    scope &&
+    (scope.fn.parameters.find((parameter) => parameter.name === name) ?? parameterNamed(name, scope.outer))
+  );
+}
+
+function declaredType(name: string, scope: Scope): string | undefined {
+  return (
+    parameterNamed(name, scope)?.type ??
     scope.class?.types.get(name) ??
-    scope.class?.parameters.find((parameter) => parameter.name === name)?.type;
-  const words = [...(declared?.match(/\w+/g) ?? []), ...(/^[A-Z]/.test(name) ? [name] : [])];
-  for (const word of words) {
-    const found = symbols.class(word, scope.unit);
-    if (found !== undefined) return found;
-  }
-  if (declared !== undefined) return undefined;
-  const spoken = name.replace(/[^A-Za-z]/g, '');
-  return symbols.class(spoken.charAt(0).toUpperCase() + spoken.slice(1), scope.unit);
+    scope.class?.parameters.find((parameter) => parameter.name === name)?.type
+  );
 }

@@ -2,7 +2,9 @@
  * What a call does. It may run a function of these files (`invoke.ts`), send a command (`send.ts`), use a lock that a library has made
  * (`library-lock.ts`), or be known from the language (`language-call.ts`). Anything else counts as work (`work.ts`).
  */
-import type { Code } from '../syntax/code.ts';
+
+import type { Call, Code } from '../syntax/code.ts';
+import { keyNameOf } from '../syntax/walk.ts';
 import { resolveCallee } from './callee.ts';
 import { commandOf } from './command.ts';
 import { groupOf, isEnd } from './group.ts';
@@ -11,15 +13,15 @@ import { invoke, invokeValue } from './invoke.ts';
 import { languageCall } from './language-call.ts';
 import { lockMade } from './library.ts';
 import { useLibraryLock } from './library-lock.ts';
+import { entry } from './operators.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
-import { scriptArguments, scriptOf } from './script.ts';
-import { type Arg, FALSE, identity, NULL, TRUE, type Value } from './value.ts';
-
-type Call = Code & { readonly is: 'call' };
+import { NO_EVENTS, set } from './scope.ts';
+import { type Script, scriptArguments, scriptOf } from './script.ts';
+import { type Arg, FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value.ts';
 
 const RUNS =
-  /^(eval\w*|run|runro|do|call|execute\w*|scriptevaluate\w*|\(\)|invoke|exec|evaluate\w*|command)$/i;
+  /^(eval\w*|run|runro|do|call|execute\w*|scriptevaluate\w*|\(\)|invoke|exec|evaluate\w*|command|(run|exec|call)_?(script|lua)\w*|scriptrun\w*|send_?command)$/i;
 
 export function call(interpreter: Interpreter, call: Call, state: State, scope: Scope): Outcome[] {
   if (/^(catch|catchError|onErrorReturn|onErrorResume|getOrElse|getOrDefault)$/.test(call.name) && call.of)
@@ -48,36 +50,55 @@ function callWith(
   const on = (value: Value, next = state): Outcome[] => [{ how: 'on', value, state: next }];
   const { language } = scope.unit;
 
-  const held =
-    call.of === undefined
-      ? interpreter.names.variable(name, state, scope)
-      : /^(\(\)|call|apply|invoke|Invoke|run)$/.test(name)
-        ? of
-        : undefined;
-  const callee =
-    call.of?.is === 'self'
-      ? interpreter.names.field(name, state, scope)
-      : call.of === undefined
-        ? (held ?? interpreter.names.constantNamed(name, scope))
-        : undefined;
-  if (callee?.is === 'function' && call.of?.is === 'self')
-    return invokeValue(interpreter, callee, args, state, scope, line);
+  const { names, symbols, callGraph } = interpreter;
+  const keyName = keyNameOf(call, language);
+  const alias = symbols.alias(name, scope.unit);
+  const callee = alias === undefined ? calleeValue(interpreter, call, of, state, scope) : undefined;
+  if (callee?.is === 'settler') return on(NULL, set(state, callee.slot, args[0]?.value ?? NULL));
+  if (callee?.is === 'function') {
+    const bindsThis = /^(call|apply)$/.test(name) && /script$/.test(language);
+    return invokeValue(interpreter, callee, args.slice(bindsThis ? 1 : 0), state, scope, line);
+  }
+  const runScript = (script: Script): Outcome[] => {
+    const operands = args.filter(
+      ({ value }) => scriptOf(value) === undefined && !/^eval(sha)?$/i.test(identity(value)),
+    );
+    const sent = interpreter.sender.script(script, scriptArguments(operands, script), state, scope, line);
+    return withCallback(interpreter, sent, args, scope, line);
+  };
   const called = callee && scriptOf(callee);
-  if (called !== undefined)
-    return interpreter.sender.script(called, scriptArguments(args, called), state, scope, line);
-  if (held?.is === 'function') return invokeValue(interpreter, held, args, state, scope, line);
-  const own = resolveCallee(interpreter.symbols, call, of, scope);
-  const isEmpty =
-    own?.fn.body.is === 'nothing' || (own?.fn.body.is === 'block' && own.fn.body.items.length === 0);
-  if (own !== undefined && !isEmpty && interpreter.symbols.shouldInline(own.fn))
-    return invoke(interpreter, own.fn, args, state, scope, line, own.self, own.scope);
+  if (called !== undefined) return runScript(called);
+
+  const own = alias === undefined ? resolveCallee(symbols, call, of, scope) : undefined;
+  // Helpers that load, cache and send scripts are too varied to interpret: the script is taken from their arguments.
+  const passed = args
+    .map(({ value }) =>
+      value.is === 'instance' && !/script|lua/i.test(value.class.name) ? undefined : scriptOf(value),
+    )
+    .find((one) => one !== undefined);
+  const runs =
+    RUNS.test(name) ||
+    (own !== undefined && args.length > 1 && !/load|create|register|define|build|make|new/i.test(name));
+  if (passed !== undefined && runs) return runScript(passed);
+  if (passed !== undefined && !(call.makes && args.length > 2)) {
+    const loaded: Value = { is: 'made', name, args, line };
+    // script.setScriptText(…)
+    if (/^(set|append)/.test(name) && call.of) return on(loaded, names.assign(call.of, loaded, state, scope));
+    return withCallback(interpreter, on(loaded), args, scope, line);
+  }
+  const receiver = of && RUNS.test(name) ? scriptOf(of) : undefined;
+  if (receiver !== undefined) return runScript(receiver);
+  if (own !== undefined && callGraph.shouldInline(own.fn, interpreter.shallow)) {
+    const outcomes = invoke(interpreter, own.fn, args, state, scope, line, own.self, undefined, keyName);
+    return callGraph.sends(own.fn) ? outcomes : summarised(outcomes, state, name, args);
+  }
   if (/^(opsFor\w+|bound\w*Ops)$/.test(name)) return on({ is: 'made', name, args, line });
-  if (call.makes) {
+  if (call.makes || (/^(python|kotlin)$/.test(language) && call.of === undefined)) {
     const made = interpreter.symbols.class(name, scope.unit);
     if (made !== undefined) return on({ is: 'instance', class: made, args, scope });
   }
 
-  const lock = lockMade(name, of, args, language);
+  const lock = lockMade(name, of, args, language, symbols.usesRedis(scope.unit));
   if (lock !== undefined) {
     const about = [
       { name: 'library', value: { is: 'constant', value: lock.library } as Value },
@@ -85,7 +106,7 @@ function callWith(
       { name: 'expires', value: lock.expires ? TRUE : FALSE },
     ];
     // Laravel: Cache::lock("name", 10, …)->get(fn)
-    return on({ is: 'made', name: 'a lock', args: about, line });
+    return on({ is: 'made', name: 'a lock', args: about, line, scope });
   }
   if (of?.is === 'made' && of.name === 'a lock')
     return useLibraryLock(interpreter, call, of, args, state, scope);
@@ -95,7 +116,8 @@ function callWith(
     return interpreter.sender.group(group, args, state, scope, (fn, given, next) =>
       invokeValue(interpreter, fn, given, next, scope, line),
     );
-  if (isEnd(name, of, state)) return interpreter.sender.ends(state, scope);
+  if (isEnd(name, of, state))
+    return withCallback(interpreter, interpreter.sender.ends(state, scope), args, scope, line);
 
   // A transaction that runs only while the value is still one's own.
   if (name === 'StringEqual' && args[0] !== undefined) {
@@ -108,17 +130,17 @@ function callWith(
     );
   }
 
-  const taught = interpreter.symbols.taught.get(name);
-  const script = taught
-    ? scriptOf(interpreter.names.constant(taught.code, taught.unit))
-    : [of, ...args.map(({ value }) => value)]
-        .map((one) => one && scriptOf(one))
-        .find((one) => one !== undefined);
-  if (script !== undefined) {
-    // Made or loaded now, and run later.
-    if (!taught && !RUNS.test(name)) return on({ is: 'made', name, args, line });
-    const rest = args.filter(({ value }) => scriptOf(value) === undefined);
-    return interpreter.sender.script(script, scriptArguments(rest, script), state, scope, line);
+  const defined = symbols.customCommands.get(name);
+  const custom = defined && scriptOf(names.constant(defined.code, defined.unit));
+  if (custom !== undefined) return runScript(custom);
+
+  // go-redis: Watch(ctx, func(tx) error { … }, keys...)
+  const guarded = name === 'Watch' ? args.findIndex(({ value }) => value.is === 'function') : -1;
+  if (guarded >= 0) {
+    const watching = args
+      .slice(guarded + 1)
+      .reduce((now, key) => interpreter.note(now, scope, line, 'watch', identity(key.value)), state);
+    return invokeValue(interpreter, args[guarded]?.value ?? NULL, [], watching, scope, line);
   }
 
   if (
@@ -126,29 +148,96 @@ function callWith(
     args.every(({ value }) => value.is !== 'function')
   ) {
     const before = of?.is === 'made' ? of.args : [];
-    return on({
+    const options: Value = {
       is: 'made',
       name: 'options',
       line,
       args: [...before, { name: name.toLowerCase(), value: args[0]?.value ?? TRUE }],
-    });
+    };
+    // A builder changes its receiver.
+    let builder = call.of;
+    while (builder?.is === 'call') builder = builder.of;
+    const isVariable = builder?.is === 'name' && names.variable(builder.name, state, scope) !== undefined;
+    return on(options, builder && isVariable ? names.assign(builder, options, state, scope) : state);
   }
 
-  const command = commandOf(name, of, args, language);
-  if (command !== undefined) {
-    const callback = args.at(-1)?.value;
-    const sent = interpreter.sender.send(command, of, state, scope, line);
-    if (callback?.is !== 'function') return sent;
-    // client.set(key, value, (error, reply) => …)
-    return sent.flatMap((one) => {
-      const given: Arg[] =
-        one.how === 'throw'
-          ? [{ value: one.value }, { value: NULL }]
-          : [{ value: NULL }, { value: one.value }];
-      return invokeValue(interpreter, callback, given, one.state, scope, line);
-    });
-  }
-  return languageCall(interpreter, call, of, args, state, scope);
+  const command = commandOf(alias ?? name, of, args, language);
+  if (command === undefined) return languageCall(interpreter, call, of, args, state, scope);
+  return withCallback(
+    interpreter,
+    interpreter.sender.send({ ...command, keyName }, of, state, scope, line),
+    args,
+    scope,
+    line,
+  );
+}
+
+/** The value that is called, if a variable, a field or a property holds it. */
+function calleeValue(
+  interpreter: Interpreter,
+  call: Call,
+  of: Value | undefined,
+  state: State,
+  scope: Scope,
+): Value | undefined {
+  const { names } = interpreter;
+  const { name } = call;
+  if (of === undefined) return names.variable(name, state, scope) ?? names.constantNamed(name, scope);
+  if (of.is === 'function' && /^(\(\)|call|apply|invoke|Invoke|run|get|accept|execute)$/.test(name))
+    return of;
+  if (call.of?.is !== 'self') return entry(of, name);
+  if (scope.class?.methods.has(name)) return undefined;
+  return names.member(of, { is: 'member', of: call.of, name, line: call.line }, state, scope);
+}
+
+/** Passes each outcome of a command to its error-first callback, if it has one. */
+function withCallback(
+  interpreter: Interpreter,
+  sent: Outcome[],
+  args: readonly Arg[],
+  scope: Scope,
+  line: number,
+): Outcome[] {
+  const callback = args.at(-1)?.value;
+  if (callback?.is !== 'function') return sent;
+  return sent.flatMap(({ how, value, state }) => {
+    const values = how === 'throw' ? [value, NULL] : [NULL, value];
+    return invokeValue(
+      interpreter,
+      callback,
+      values.map((one) => ({ value: one })),
+      state,
+      scope,
+      line,
+    );
+  });
+}
+
+/** Joins the paths through a helper if none of them did anything to a key. */
+function summarised(outcomes: Outcome[], before: State, name: string, args: readonly Arg[]): Outcome[] {
+  const returned = outcomes.filter(({ how }) => how === 'on');
+  const [first] = returned;
+  if (
+    first === undefined ||
+    returned.some(({ state }) => (state.steps?.mark ?? NO_EVENTS) !== (before.steps?.mark ?? NO_EVENTS))
+  )
+    return outcomes;
+  const inputs = args.map(({ value }) => identity(value).replace(/[{}]/g, ''));
+  const opaque = { ...first, value: unknown(`${name}(${inputs.join()})`) };
+  // A key builder whose arguments were lost would make all its keys the same.
+  if (
+    first.value.is === 'unknown' &&
+    inputs.length > 0 &&
+    !inputs.some((input) => identity(first.value).includes(input))
+  )
+    return [opaque];
+  if (
+    returned.every(
+      ({ value }) => identity(value) === identity(first.value) && truth(value) === truth(first.value),
+    )
+  )
+    return [first];
+  return [returned.find(({ value }) => value.is === 'text' || value.is === 'random') ?? opaque];
 }
 
 /** `.catch(() => …)`: what it was called on may have thrown. */

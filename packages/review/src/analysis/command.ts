@@ -1,5 +1,7 @@
 /** From a call of any client to the command that it sends. */
+
 import type { Language } from '../syntax/code.ts';
+import type { Timeout } from './event.ts';
 import { type Arg, identity, NULL, plain, type Value } from './value.ts';
 
 export interface Command {
@@ -8,6 +10,7 @@ export interface Command {
   readonly key: Value;
   /** What stands behind the key. */
   readonly rest: readonly Arg[];
+  readonly keyName?: string;
 }
 
 /** What clients call a command when they do not call it as Redis does. Without `Async`, in small letters. */
@@ -15,6 +18,16 @@ const NAMES: Readonly<Record<string, string>> = {
   setifabsent: 'setnx',
   putifabsent: 'setnx',
   trysetnx: 'setnx',
+  setnxex: 'setnx',
+  setexnx: 'setnx',
+  setifnotexists: 'setnx',
+  setifnotexist: 'setnx',
+  setvalueifnotexists: 'setnx',
+  setentryifnotexists: 'setnx',
+  tryset: 'setnx',
+  setargs: 'set',
+  stringsetandget: 'set',
+  hmset: 'hset',
   stringset: 'set',
   stringget: 'get',
   stringgetset: 'getset',
@@ -69,13 +82,13 @@ const NAMES: Readonly<Record<string, string>> = {
 
 const VERBS = new Set(
   `set setnx setex psetex get getset getdel del expire persist ttl exists incr decr zadd zrem zremrangebyscore zcard zcount zrank
-   zscore sadd srem scard lpop rpop lpush rpush llen hincrby hset hsetnx hdel hlen watch unwatch multi exec discard time
+   zscore sadd srem scard lpop rpop lpush rpush llen hincrby hset hsetnx hdel hlen hget hexists watch unwatch multi exec discard time
    eval evalsha locktake lockrelease lockextend`.split(/\s+/),
 );
 const KEYLESS = new Set(['multi', 'exec', 'discard', 'time', 'unwatch']);
 /** Calls that are given a command by its name. */
 const RAW =
-  /^(do|call|sendcommand|executecommand|execute_command|rawcommand|executeraw|command|execute|send|send_command)$/;
+  /^(do|docontext|call|pcall|sendcommand|executecommand|execute_command|rawcommand|executeraw|command|execute|send|send_command)$/;
 
 /** `opsForZSet().add(…)`: the same word means another command for each kind of value. */
 const KINDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -93,7 +106,7 @@ const KINDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 export function verbOf(name: string): string | undefined {
-  const small = name.replace(/Async$/, '').toLowerCase();
+  const small = name.replace(/(Async|Ctx|Await)$|[_?]/g, '').toLowerCase();
   const verb = Object.hasOwn(NAMES, small) ? NAMES[small] : small;
   return verb !== undefined && VERBS.has(verb) ? verb : undefined;
 }
@@ -107,7 +120,10 @@ export function commandOf(
   let args = language === 'go' ? withoutContext(given) : [...given];
   const small = name.toLowerCase();
   const first = args[0]?.value;
-  if (RAW.test(small) && first !== undefined) {
+  if (of !== undefined && isLocalCollection(of)) return undefined;
+  // A map's delete, and singleflight's Forget.
+  if (language === 'go' && (name === 'Forget' || (of === undefined && name === 'delete'))) return undefined;
+  if (RAW.test(small.replace(/async$/, '')) && first !== undefined) {
     const words = args.length === 1 || first.is === 'list' ? flat(args) : args;
     const verb = verbOf(identity(words[0]?.value ?? NULL));
     const raw = verb && /^[A-Za-z]+$/.test(identity(words[0]?.value ?? NULL)) ? verb : undefined;
@@ -123,11 +139,24 @@ export function commandOf(
   const verb =
     KINDS[kind.replace('bound', 'opsfor').replace(/opsfor(\w+)ops/, 'opsfor$1')]?.[small] ?? verbOf(name);
   if (verb === undefined) return undefined;
+  if (small === 'putifabsent' && verb === 'setnx' && !/redis|cache/i.test(identity(of ?? NULL)))
+    return undefined;
   // `time()` and `time.time()` are those of the language.
   if (verb === 'time' && (of === undefined || /^\{?(time|date|datetime|system)/i.test(identity(of))))
     return undefined;
   if (args.length === 0 && !KEYLESS.has(verb)) return undefined;
-  return made(verb, args);
+  return made(verb, verb === 'set' ? flat(args) : args);
+}
+
+export const COLLECTION =
+  /^(Weak|Concurrent|Linked|Tree|I)?(Hash)?(Map|Set|Dictionary)\b|^(LRU\w*|NodeCache|ThreadLocal|Atomic\w+|Headers|URLSearchParams|sync\.Map)\b/;
+
+function isLocalCollection(value: Value): boolean {
+  return (
+    value.is === 'list' ||
+    (value.is === 'object' && value.entries.length === 0) ||
+    (value.is === 'made' && COLLECTION.test(value.name))
+  );
 }
 
 /** The caches of Django, Laravel and Rails, which are used as locks, too. */
@@ -140,7 +169,11 @@ function ofCache(name: string, args: readonly Arg[], language: Language): Comman
         : [];
     return made('setnx', [...args, ...byDefault]);
   }
-  if (name === 'write' && args.length > 1) return made('set', args);
+  if ((name === 'write' || name === 'put') && args.length > 1) return made('set', args);
+  if (/^(has|exist\?)$/.test(name) && args.length > 0) return made('exists', args);
+  // The cache may have a default timeout.
+  if (name === 'set' && args.length === 2)
+    return made('set', [...args, { value: { is: 'unknown', name: 'timeout', optional: true } }]);
   if (name === 'read' && args.length > 0) return made('get', args);
   return undefined;
 }
@@ -160,25 +193,26 @@ function keyOf(value: Value): Value {
 
 function flat(args: readonly Arg[]): Arg[] {
   return args.flatMap((one) =>
-    one.value.is === 'list' ? one.value.items.map((value) => ({ value })) : [one],
+    one.value.is === 'list' ? flat(one.value.items.map((value) => ({ value }))) : [one],
   );
 }
 
 /** Commands of go-redis begin with a context. */
 function withoutContext(given: readonly Arg[]): Arg[] {
   const first = given[0]?.value;
-  const is = first !== undefined && /context|\bctx\b|ctx\b/i.test(identity(first));
+  const is = first !== undefined && first.is === 'unknown' && /context|ctx\b|^c$/i.test(first.name);
   return is ? given.slice(1) : [...given];
 }
 
 export interface SetOptions {
   readonly ifAbsent: boolean;
   readonly ifPresent: boolean;
-  readonly expires: boolean;
+  readonly timeout: Timeout;
   readonly gets: boolean;
 }
 
-const EXPIRY = /^(px|ex|pxat|exat|ttl|expiry|expires_in|expires|expiration|timeout|expire|expireseconds)$/;
+const EXPIRY =
+  /^(px|ex|pxat|exat|ttl|expiry|expires_in|expires|expiration|timeout|expire|expireseconds)$|^(ttl|expir|time|seconds|millis|duration)/;
 const IF_ABSENT = /^nx$|not_?exists?|if_?absent|unless_exist/i;
 
 /** What a `SET` is told behind the value, in the form of any client: words, names, objects, a chain of calls. */
@@ -188,7 +222,11 @@ export function setOptions(options: readonly Arg[]): SetOptions {
   return {
     ifAbsent: is(IF_ABSENT),
     ifPresent: is(/^xx$|^exists$|when\.exists|if_?present/i),
-    expires: is(EXPIRY),
+    timeout: words.some(({ word, on, optional }) => on && !optional && EXPIRY.test(word))
+      ? 'yes'
+      : is(EXPIRY)
+        ? 'unknown'
+        : 'no',
     gets: is(/^get$/),
   };
 }
@@ -196,11 +234,19 @@ export function setOptions(options: readonly Arg[]): SetOptions {
 interface Word {
   readonly word: string;
   readonly on: boolean;
+  readonly optional?: boolean;
 }
 
 function wordsOf(name: string | undefined, given: Value): Word[] {
   const value = plain(given);
   if (value.is === 'function') return [];
+  if (value.is === 'unknown') {
+    if (name === undefined && /^(cb|callback|done|next|fn|CommandFlags\..*)$/.test(value.name)) return [];
+    if (name === undefined && /(^|[._])nx$/i.test(value.name)) return [{ word: 'nx', on: true }];
+    if (name === '...' || (name === undefined && /(opt(ion)?s|args|params)$/i.test(value.name)))
+      return [{ word: 'ttl', on: true, optional: true }];
+    if (value.optional) return [{ word: name?.toLowerCase() ?? 'ttl', on: true, optional: true }];
+  }
   const on = !(value.is === 'constant' && !value.value);
   if (value.is === 'object') {
     const inside = value.entries.flatMap(([key, one]) => wordsOf(/^\d+$/.test(key) ? undefined : key, one));

@@ -1,11 +1,12 @@
 /** Conditions and operators. Each possible answer of a condition is a path of its own. */
+
 import type { Code } from '../syntax/code.ts';
 import { type Branch, compare, decide } from './branches.ts';
 import type { Interpreter } from './interpreter.ts';
 import { computed } from './operators.ts';
 import type { Outcome } from './outcome.ts';
 import { answered, type Scope, type State, set } from './scope.ts';
-import { FALSE, NULL, plain, TRUE, truth } from './value.ts';
+import { FALSE, NULL, plain, TRUE, truth, unknown, type Value } from './value.ts';
 
 /** As `true` or `false`: where it is not known, both. */
 export function test(interpreter: Interpreter, code: Code, state: State, scope: Scope): Outcome[] {
@@ -46,7 +47,10 @@ function both(
 ): Outcome[] {
   return interpreter.after(code.left, state, scope, (value, next) => {
     // `JSON.parse(stored || '{}')` is still what is stored.
-    if (!asTest && code.op === '||' && value.is === 'stored') return [{ how: 'on', value, state: next }];
+    if (!asTest && code.op === '||' && (value.is === 'stored' || value.is === 'count'))
+      return [{ how: 'on', value, state: next }];
+    if (!asTest && code.op === '||' && value.is === 'unknown' && isFallback(code.right))
+      return [{ how: 'on', value: withFallback(value, code.right), state: next }];
     return decided(interpreter, decide(value), code.line, next, scope).flatMap((one) => {
       const decides = (truth(one.value) === true) === (code.op === '||');
       if (decides) return [{ ...one, value: asTest ? one.value : value }];
@@ -70,12 +74,27 @@ export function binary(
       const is = plain(value);
       const missing = (is.is === 'reply' && !is.yes) || (is.is === 'constant' && is.value === null);
       if (missing) return interpreter.run(right, next, scope);
+      if (is.is === 'unknown' && isFallback(right))
+        return [{ how: 'on', value: withFallback(is, right), state: next }];
       const both = is.is === 'unknown';
       return [{ how: 'on', value, state: next }, ...(both ? interpreter.run(right, next, scope) : [])];
     });
   return interpreter.all([left, right], state, scope, ([a = NULL, b = NULL], next) => {
-    const choices = compare(op, a, b);
+    // A token that happens to be empty on this path is still compared as a token.
+    const operand = (value: Value, source: Code, other: Value): Value =>
+      plain(other).is === 'stored' && source.is !== 'constant' && truth(value) === false
+        ? unknown('token')
+        : value;
+    const choices = compare(op, operand(a, left, b), operand(b, right, a));
     if (choices !== undefined) return decided(interpreter, choices, line, next, scope);
     return [{ how: 'on', value: computed(op, a, b), state: next }];
   });
+}
+
+/** `ttl || 30` stays one unknown value. Forking on each default would multiply the paths. */
+const isFallback = ({ is }: Code): boolean =>
+  is === 'constant' || is === 'name' || is === 'member' || is === 'object';
+
+function withFallback(value: Value & { is: 'unknown' }, fallback: Code): Value {
+  return { ...value, optional: fallback.is === 'constant' && !fallback.value };
 }

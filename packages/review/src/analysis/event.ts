@@ -19,6 +19,9 @@ export function callStack({ scope, line }: Place): { readonly scope: Scope; read
   return way.reverse();
 }
 
+/** Whether a key expires. `unknown`: it depends on a value that the analysis could not resolve. */
+export type Timeout = 'yes' | 'no' | 'unknown';
+
 export type Got = 'yes' | 'no' | 'error';
 
 interface Common extends Place {
@@ -27,14 +30,19 @@ interface Common extends Place {
   readonly atomic?: number;
   readonly failed: boolean;
   readonly beside: boolean;
-  readonly client?: string;
+  /** The identifiers in the key expression, such as `lockKey`. */
+  readonly keyName?: string;
+  /** The file mentions Redis or one of its clients. */
+  readonly onRedis: boolean;
 }
 
 export type Event =
   | (Common & {
       readonly what: 'acquire';
       readonly got: Got;
-      readonly expires: boolean;
+      readonly timeout: Timeout;
+      /** The key is checked and then set by two separate commands. */
+      readonly racy?: boolean;
       readonly value: Value;
       readonly library?: string;
     })
@@ -52,8 +60,9 @@ export type Event =
         | 'caught'
         | 'agree';
     })
-  | (Common & { readonly what: 'write'; readonly value: Value })
-  | (Common & { readonly what: 'swap'; readonly value: Value })
+  | (Common & { readonly what: 'write' | 'swap'; readonly value: Value; readonly timeout: Timeout })
+  /** A branch on whether the key exists. */
+  | (Common & { readonly what: 'present' | 'absent' })
   /** The stored value is the one that this process wrote, or is not. */
   | (Common & { readonly what: 'compare'; readonly same: boolean })
   /** The stored value against the time of this process. */
@@ -62,6 +71,13 @@ export type Event =
   | (Common & { readonly what: 'remaining'; readonly never: boolean; readonly endless: boolean })
   /** One more in a counter, list or set. */
   | (Common & { readonly what: 'enter'; readonly how: string; readonly value: Value })
-  | (Common & { readonly what: 'leave' })
+  | (Common & { readonly what: 'leave'; readonly how: string })
   | (Common & { readonly what: 'limit'; readonly same: boolean })
-  | (Common & { readonly what: 'work'; readonly name: string });
+  | (Common & {
+      readonly what: 'work';
+      readonly name: string;
+      /** The call receives an error: an error-first callback, or `reject`. */
+      readonly reportsError?: boolean;
+    });
+
+export type Acquire = Extract<Event, { what: 'acquire' }>;

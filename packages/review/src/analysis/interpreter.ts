@@ -2,13 +2,16 @@
  * Goes through a function on every path that matters for a lock: taken, refused, Redis does not answer, the work fails. What happens to keys on a
  * path is noted in its state (`event.ts`); the judge reads only that.
  */
+
 import type { Code, Fn, Unit } from '../syntax/code.ts';
 import { using, yields } from './blocks.ts';
+import type { CallGraph } from './call-graph.ts';
 import { call } from './calls.ts';
 import { binary, test } from './conditions.ts';
 import type { Event, Place } from './event.ts';
+import { invoke } from './invoke.ts';
 import { runLoop } from './loop.ts';
-import { Names } from './names.ts';
+import { Names, unknownArgument } from './names.ts';
 import { joined, part } from './operators.ts';
 import { mergePaths, type Outcome } from './outcome.ts';
 import { events, note, type Scope, START, type State } from './scope.ts';
@@ -21,24 +24,32 @@ import { FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value
 export interface Path {
   readonly events: readonly Event[];
   readonly ends: 'return' | 'throw';
+  /** The function in which the path starts. */
+  readonly entry: Fn;
+  readonly truncated: boolean;
   readonly value: Value;
 }
 
-/** Code that takes more steps than this is not followed to its end. */
-const STEPS = 2_500;
+/** The step budget of an entry point that sends an acquire itself, and of any other. */
+const STEPS = { direct: 25_000, caller: 4_000 };
 
 export class Interpreter {
   readonly symbols: SymbolTable;
+  readonly callGraph: CallGraph;
   readonly names = new Names(this);
   readonly tries = new Tries(this);
   readonly sender = new Sender(this);
+  /** Set for the second attempt at a function that exceeded its budget: only lock code is inlined. */
+  shallow = false;
   #steps = 0;
+  #budget = 0;
   #scopes = 0;
   /** Functions that were made and not called: they are called by somebody else. */
   readonly #uncalled = new Map<Fn, { readonly scope: Scope; readonly variables: State['variables'] }>();
   readonly #called = new Set<Fn>();
 
-  constructor(symbols: SymbolTable) {
+  constructor(symbols: SymbolTable, callGraph: CallGraph) {
+    this.callGraph = callGraph;
     this.symbols = symbols;
   }
 
@@ -53,21 +64,40 @@ export class Interpreter {
         if (
           this.#called.has(inner) ||
           inner.unit.functions.includes(inner) ||
-          !this.symbols.isEntryPoint(inner)
+          !this.callGraph.isEntryPoint(inner)
         )
           continue;
         this.#called.add(inner);
         done.push(
-          ...this.#from(inner, this.scope(inner, { unit: inner.unit, outer }), { ...START, variables }),
+          ...this.#from(
+            inner,
+            this.scope(inner, { unit: inner.unit, outer }),
+            this.names.forgetMutable({ ...START, variables }, inner.unit),
+          ),
         );
       }
     return done;
   }
 
   #from(fn: Fn, scope: Scope, state = START): Path[] {
+    this.shallow = false;
+    const paths = this.#attempt(fn, scope, state);
+    if (this.#steps <= this.#budget) return paths;
+    this.shallow = true;
+    return this.#attempt(fn, scope, state);
+  }
+
+  #attempt(fn: Fn, scope: Scope, state: State): Path[] {
     this.#steps = 0;
+    this.#budget = this.callGraph.acquiresDirectly(fn) ? STEPS.direct : STEPS.caller;
     this.tries.clear();
-    return this.body(fn, state, scope).map(({ how, value, state }) => ({
+    const bound = fn.parameters.reduce(
+      (now, one) => this.names.bind(one, unknownArgument(one), now, scope),
+      state,
+    );
+    return this.body(fn, bound, scope).map(({ how, value, state }) => ({
+      entry: fn,
+      truncated: state.truncated === true,
       events: events(state),
       ends: how === 'throw' ? 'throw' : 'return',
       value,
@@ -139,6 +169,7 @@ export class Interpreter {
       key,
       failed,
       beside,
+      onRedis: this.symbols.usesRedis(scope.unit),
       ...(group?.atomic && { atomic: group.id }),
       ...this.place(scope, line),
       ...more,
@@ -147,11 +178,12 @@ export class Interpreter {
   }
 
   run(code: Code, state: State, scope: Scope): Outcome[] {
-    if (++this.#steps > STEPS) return [{ how: 'on', value: unknown('too much'), state }];
+    if (++this.#steps > this.#budget)
+      return [{ how: 'throw', value: NULL, state: { ...state, truncated: true } }];
     const on = (value: Value, next = state): Outcome[] => [{ how: 'on', value, state: next }];
     switch (code.is) {
       case 'constant':
-        return on({ is: 'constant', value: code.value });
+        return on({ is: 'constant', value: this.symbols.luaFile(code.value, scope.unit) ?? code.value });
       case 'nothing':
         return on(NULL);
       case 'name':
@@ -159,9 +191,14 @@ export class Interpreter {
       case 'self':
         return on(scope.self ?? unknown('self'));
       case 'member':
-        return this.after(code.of, state, scope, (of, next) =>
-          on(this.names.member(of, code, next, scope), next),
-        );
+        return this.after(code.of, state, scope, (of, next) => {
+          const value = this.names.member(of, code, next, scope);
+          const isGetter =
+            value.is === 'function' && value.fn.decorators.some((one) => /property$/.test(one));
+          return isGetter
+            ? invoke(this, value.fn, [], next, scope, code.line, of.is === 'instance' ? of : undefined)
+            : on(value, next);
+        });
       case 'index':
         return this.all([code.of, code.index], state, scope, ([of, index], next) =>
           on(part(of, index), next),
@@ -243,7 +280,13 @@ export class Interpreter {
   /** The value of code without effects. Its steps do not count. */
   evaluate(code: Code, state: State, scope: Scope): Value {
     const steps = this.#steps;
-    const value = this.run(code, state, scope)[0]?.value ?? NULL;
+    // Constants are cached, so they must not depend on what is left of the budget.
+    this.#steps = this.#budget - STEPS.caller;
+    const values = this.tries
+      .isolated(() => this.run(code, state, scope))
+      .filter(({ how }) => how === 'on')
+      .map((one) => one.value);
+    const value = values.find((one) => truth(one) !== false) ?? values[0] ?? unknown('value');
     this.#steps = steps;
     return value;
   }
@@ -272,10 +315,11 @@ export class Interpreter {
     let going: Outcome[] = [{ how: 'on', value: NULL, state }];
     const ended: Outcome[] = [];
     for (const item of items) {
+      if (isLogStatement(item)) continue;
       const next = going.flatMap((one) => this.run(item, one.state, scope));
       ended.push(...next.filter(({ how }) => how !== 'on'));
       going = mergePaths(next.filter(({ how }) => how === 'on'));
-      if (this.#steps > STEPS) going = going.slice(0, 1);
+
       if (going.length === 0) break;
     }
     return [...mergePaths(ended), ...going];
@@ -285,4 +329,13 @@ export class Interpreter {
     this.#called.add(fn);
     this.#uncalled.delete(fn);
   }
+}
+
+/** Skipped, because the conditions in its arguments would only multiply the paths. */
+function isLogStatement(code: Code): boolean {
+  return (
+    code.is === 'call' &&
+    (code.of?.is === 'name' || code.of?.is === 'member') &&
+    /^_?log(ger|ging)?$/i.test(code.of.name)
+  );
 }

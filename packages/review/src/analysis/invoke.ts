@@ -1,9 +1,10 @@
 /** Runs a function of these files where it is called. */
+
 import type { Fn } from '../syntax/code.ts';
 import type { Interpreter } from './interpreter.ts';
 import { mergePaths, type Outcome } from './outcome.ts';
-import { type Scope, type State, set } from './scope.ts';
-import { type Arg, unknown, type Value } from './value.ts';
+import type { Scope, State } from './scope.ts';
+import { type Arg, NULL, unknown, type Value } from './value.ts';
 
 const DEEP = 9;
 
@@ -28,6 +29,7 @@ export function invoke(
   line: number,
   self?: Value,
   outer?: Scope,
+  keyName?: string,
 ): Outcome[] {
   let again = false;
   for (let one: Scope | undefined = caller; one !== undefined; one = one.caller) again ||= one.fn === fn;
@@ -49,16 +51,26 @@ export function invoke(
     ...(outer && fn.name !== '' && outer.fn === fn ? {} : outer && { outer }),
     ...(self && { self }),
     ...(block && { block }),
+    ...(keyName && { keyName }),
   });
   const unnamed = args.filter(({ name }) => name === undefined);
   const named = args.filter(({ name }) => name !== undefined);
   let next = state;
   for (const [i, parameter] of fn.parameters.entries()) {
+    const rest: Value | undefined =
+      parameter.rest &&
+      (parameter.rest === 'positional'
+        ? { is: 'list', items: unnamed.slice(i).map((one) => one.value) }
+        : { is: 'object', entries: named.map((one) => [one.name ?? '', one.value]) });
     const value =
+      rest ??
       named.find(({ name }) => name === parameter.name)?.value ??
       unnamed[i]?.value ??
-      (parameter.byDefault && interpreter.names.constant(parameter.byDefault, fn.unit));
-    next = set(next, `${scope.id}.${parameter.name}`, value ?? unknown(parameter.name));
+      (parameter.byDefault && interpreter.names.constant(parameter.byDefault, fn.unit, fn.owner));
+    // JavaScript passes `undefined` for an omitted argument. A callback without arguments has an unknown caller.
+    const omitted =
+      args.length > 0 && /script$/.test(fn.unit.language) && fn.name !== '' ? NULL : unknown(parameter.name);
+    next = interpreter.names.bind(parameter, value ?? omitted, next, scope);
   }
   const outcomes = interpreter.body(fn, next, scope);
   return mergePaths(outcomes.map((one) => (one.how === 'return' ? { ...one, how: 'on' } : one)));

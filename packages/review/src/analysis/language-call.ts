@@ -1,4 +1,5 @@
 /** A call of what the languages bring along (`builtins.ts`): a comparison, a test for nothing, a pause, a promise. */
+
 import type { Code } from '../syntax/code.ts';
 import { compare, decide } from './branches.ts';
 import { compared, known, presence } from './builtins.ts';
@@ -7,6 +8,7 @@ import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
+import { get } from './scope.ts';
 import { type Arg, NULL, unknown, type Value } from './value.ts';
 import { runWork } from './work.ts';
 
@@ -23,6 +25,23 @@ export function languageCall(
 ): Outcome[] {
   const { name, line } = call;
   const on = (value: Value, next = state): Outcome[] => [{ how: 'on', value, state: next }];
+  const first = args[0]?.value;
+  if (name === 'Promise' && first?.is === 'function')
+    return runExecutor(interpreter, first, state, scope, line);
+  if (of !== undefined && /^(filter|sort|compact|flat|flatten)$/.test(name)) return on(of);
+  if (name === 'bind' && of?.is === 'function') return on(of);
+  if (call.of?.is === 'name' && of?.is === 'list' && /^(push|append|add|Add)$/.test(name))
+    return on(
+      NULL,
+      interpreter.names.assign(
+        call.of,
+        { is: 'list', items: [...of.items, ...args.map(({ value }) => value)] },
+        state,
+        scope,
+      ),
+    );
+  if (of?.is === 'stored' && first !== undefined && /^(starts|ends)_?with\??$/i.test(name))
+    return decided(interpreter, compare('==', of, first) ?? [], line, state, scope);
   const pair = compared(name, of, args);
   if (pair !== undefined) return decided(interpreter, compare('==', ...pair) ?? [], line, state, scope);
   if (name === 'Is' && args[0]?.value.is === 'error')
@@ -57,7 +76,7 @@ export function languageCall(
         : answer,
     );
   if (of?.is === 'answer') {
-    if (/^(Result|Bool|Int64|Text|Slice)$/.test(name)) return on(of);
+    if (/^(Result|Bool|Int|Int64|Text|Slice)$/.test(name)) return on(of);
     if (name === 'Val') return on(of.value);
     if (name === 'Err') return on(of.error);
   }
@@ -68,13 +87,39 @@ export function languageCall(
     )
   ) {
     const fn = args.find(({ value }) => value.is === 'function');
-    if (fn !== undefined) return invokeValue(interpreter, fn.value, [{ value: of }], state, scope, line);
+    if (fn !== undefined)
+      return invokeValue(
+        interpreter,
+        fn.value,
+        [{ value: name === 'map' && of.is === 'list' ? (of.items[0] ?? unknown('item')) : of }],
+        state,
+        scope,
+        line,
+      );
   }
   if (WAITS.test(name) && !args.some(({ value }) => value.is === 'function'))
     return on(unknown('waited'), interpreter.note(state, scope, line, 'wait', ''));
   const value = known(name, of, args);
   const functions = args.filter(({ value: one }) => one.is === 'function');
   if (value !== undefined && functions.length === 0) return on(value);
+  if (call.makes && /Error$/.test(name) && /script$/.test(scope.unit.language)) return on({ is: 'error' });
   if (call.makes && functions.length === 0) return on({ is: 'made', name, args, line });
   return runWork(interpreter, call, of, args, state, scope);
+}
+
+/** `new Promise((resolve, reject) => …)` evaluates to what `resolve` receives, or throws what `reject` receives. */
+function runExecutor(
+  interpreter: Interpreter,
+  executor: Value,
+  state: State,
+  scope: Scope,
+  line: number,
+): Outcome[] {
+  const [resolved, rejected] = [`resolved ${scope.id}:${line}`, `rejected ${scope.id}:${line}`];
+  const settlers = [resolved, rejected].map((slot): Arg => ({ value: { is: 'settler', slot } }));
+  return invokeValue(interpreter, executor, settlers, state, scope, line).map((one) => {
+    const error = get(one.state, rejected);
+    if (error !== undefined) return { ...one, how: 'throw', value: error };
+    return one.how === 'on' ? { ...one, value: get(one.state, resolved) ?? unknown('promise') } : one;
+  });
 }

@@ -26,7 +26,13 @@ export function useLibraryLock(
   }
   if (TAKES.test(call.name)) {
     const taken = interpreter.sender.acquire(
-      { key, expires: truth(about('expires')) === true, value: { is: 'random' }, library, line: lock.line },
+      {
+        key,
+        timeout: truth(about('expires')) ? 'yes' : 'no',
+        value: { is: 'random' },
+        library,
+        line: lock.scope === undefined || lock.scope.unit === scope.unit ? lock.line : call.line,
+      },
       state,
       scope,
     );

@@ -23,6 +23,7 @@ export function lockMade(
   of: Value | undefined,
   args: readonly Arg[],
   language: Language,
+  usesRedis: boolean,
 ): LibraryLock | undefined {
   const values = unnamed(args);
   const receiver = of ? identity(of) : '';
@@ -32,6 +33,14 @@ export function lockMade(
       name === 'lock' && of !== undefined && (values.length > 0 || byName(args, 'name', 'key') !== undefined);
     const direct = name === 'Lock' && (values.length >= 2 || byName(args, 'name') !== undefined);
     if (!own && !direct) return undefined;
+    // Databases and files have a `lock()` too.
+    if (
+      !/redis|valkey|cache|\b(r|rc|rds|rdb)\b/i.test(
+        direct ? identity(values[0] ?? text('redis')) : receiver,
+      ) &&
+      !(usesRedis && /conn|client/i.test(direct ? identity(values[0] ?? text('')) : receiver))
+    )
+      return undefined;
     const rest = direct ? values.slice(1) : values;
     const key = byName(args, 'name', 'key') ?? rest[0] ?? text('');
     return {

@@ -1,12 +1,27 @@
 /** What a name, a member or a field stands for on this path, and what an assignment changes. */
-import type { Code, Fn, Unit } from '../syntax/code.ts';
+
+import type { Code, Fn, Parameter, Unit } from '../syntax/code.ts';
 import { call } from './calls.ts';
+import { COLLECTION } from './command.ts';
 import type { Interpreter } from './interpreter.ts';
 import { entry, ofMember, part } from './operators.ts';
 import type { Outcome } from './outcome.ts';
 import { get, type Scope, START, type State, set } from './scope.ts';
+import { scriptOf } from './script.ts';
 import { yesAfterError } from './tries.ts';
 import { identity, NULL, unknown, type Value } from './value.ts';
+
+/** Languages in which a bare name may be a field. */
+const IMPLICIT_SELF = new Set(['java', 'kotlin', 'csharp', 'ruby']);
+
+/** The value of a parameter whose caller is not known. */
+export function unknownArgument({ name, byDefault, pattern }: Parameter): Value {
+  return {
+    is: 'unknown',
+    name: pattern ? 'options' : name,
+    optional: byDefault?.is === 'constant' && !byDefault.value,
+  };
+}
 
 export class Names {
   readonly #interpreter: Interpreter;
@@ -21,7 +36,10 @@ export class Names {
     const on = (value: Value): Outcome[] => [{ how: 'on', value, state }];
     const value = this.variable(name, state, scope);
     if (value !== undefined) return on(value);
-    if (scope.class?.fields.has(name) || scope.class?.parameters.some((one) => one.name === name)) {
+    if (
+      IMPLICIT_SELF.has(scope.unit.language) &&
+      !(scope.unit.language === 'ruby' && scope.class?.methods.has(name))
+    ) {
       const field = this.field(name, state, scope);
       if (field !== undefined) return on(field);
     }
@@ -29,8 +47,8 @@ export class Names {
     const method = scope.unit.language === 'ruby' ? scope.class?.methods.get(name) : undefined;
     if (method !== undefined)
       return call(this.#interpreter, { is: 'call', name, args: [], line }, state, scope);
-    const constant = this.#interpreter.symbols.constant(name, scope.unit);
-    if (constant !== undefined) return on(this.constant(constant.code, constant.unit));
+    const constant = this.constantNamed(name, scope);
+    if (constant !== undefined) return on(constant);
     const fn = this.#interpreter.symbols.function(name, scope.unit);
     if (fn !== undefined && fn.owner === undefined)
       return on({ is: 'function', fn, scope: this.#interpreter.scope(fn, { unit: fn.unit }) });
@@ -47,7 +65,41 @@ export class Names {
 
   constantNamed(name: string, scope: Scope): Value | undefined {
     const constant = this.#interpreter.symbols.constant(name, scope.unit);
-    return constant && this.constant(constant.code, constant.unit);
+    return constant && this.#initial(name, this.constant(constant.code, constant.unit), constant.unit);
+  }
+
+  /** An initial value such as `null` or `false` says nothing about a variable that is reassigned elsewhere. */
+  #initial(name: string, value: Value | undefined, unit: Unit, owner?: Scope['class']): Value | undefined {
+    const assigned = this.#interpreter.symbols.assignments(name, unit);
+    const isPlaceholder =
+      value === undefined || (value.is === 'constant' && (!value.value || value.value === true));
+    if (assigned.length === 0 || !(isPlaceholder || value.is === 'made')) return value;
+    const script = assigned
+      .slice(0, 2)
+      .map((code) => this.constant(code, unit, owner))
+      .find((one) => scriptOf(one));
+    return script ?? (value !== undefined && isPlaceholder ? unknown(owner ? `self.${name}` : name) : value);
+  }
+
+  /** For a closure that runs later: by then the flags that it captured may have changed. */
+  forgetMutable(state: State, unit: Unit): State {
+    let next = state;
+    for (let one = state.variables; one !== undefined; one = one.before) {
+      const name = one.key.slice(one.key.indexOf('.') + 1);
+      if (
+        one.value.is === 'constant' &&
+        !one.value.value &&
+        this.#interpreter.symbols.assignments(name, unit).length > 0
+      )
+        next = set(next, one.key, unknown(name));
+    }
+    return next;
+  }
+
+  bind({ name, pattern }: Parameter, value: Value, state: State, scope: Scope): State {
+    return pattern
+      ? this.assign(pattern, value, state, scope, true)
+      : set(state, `${scope.id}.${name}`, value);
   }
 
   assign(target: Code, value: Value, state: State, scope: Scope, declares = false): State {
@@ -73,6 +125,23 @@ export class Names {
       }, state);
     if (target.is === 'member' && target.of.is === 'self')
       return set(state, `self ${scope.class?.name}.${target.name}`, value);
+    if ((target.is === 'member' || target.is === 'index') && target.of.is === 'name') {
+      const before = this.variable(target.of.name, state, scope);
+      const name =
+        target.is === 'member'
+          ? target.name
+          : target.index.is === 'constant'
+            ? String(target.index.value)
+            : '0';
+      const entries =
+        before?.is === 'object'
+          ? before.entries
+          : before?.is === 'list'
+            ? before.items.map((item, i) => [String(i), item] as const)
+            : undefined;
+      if (entries !== undefined)
+        return this.assign(target.of, { is: 'object', entries: [...entries, [name, value]] }, state, scope);
+    }
     if (target.is !== 'name') return state;
     const agreed = yesAfterError(
       this.#interpreter,
@@ -89,19 +158,38 @@ export class Names {
   }
 
   member(of: Value, code: Code & { is: 'member' }, state: State, scope: Scope): Value {
-    if (code.of.is === 'self' || (of.is === 'instance' && code.of.is !== 'name')) {
-      const found = this.field(code.name, state, scope);
-      if (found !== undefined) return found;
-      const method = scope.class?.methods.get(code.name);
-      if (method !== undefined) return { is: 'function', fn: method, scope };
-      return unknown(`self.${code.name}`);
+    const { symbols } = this.#interpreter;
+    if (code.of.is === 'self' || of.is === 'instance' || (of.is === 'unknown' && of.name === 'self')) {
+      const inside =
+        of.is === 'instance' && code.of.is !== 'self' ? { ...scope, class: of.class, self: of } : scope;
+      const method = inside.class?.methods.get(code.name);
+      return (
+        this.field(code.name, state, inside) ??
+        entry(of, code.name) ??
+        (method && { is: 'function', fn: method, scope: inside }) ??
+        this.#property(code.name, scope) ??
+        unknown(`self.${code.name}`)
+      );
     }
-    const owner =
-      code.of.is === 'name' ? this.#interpreter.symbols.class(code.of.name, scope.unit) : undefined;
+    const owner = code.of.is === 'name' ? symbols.class(code.of.name, scope.unit) : undefined;
     const constant = owner?.fields.get(code.name);
-    const unit = owner && this.#interpreter.symbols.unitOf(owner);
-    if (constant !== undefined && unit !== undefined) return this.constant(constant, unit, owner);
-    return entry(of, code.name) ?? ofMember(of, code.name);
+    const unit = owner && symbols.unitOf(owner);
+    if (constant !== undefined && unit !== undefined)
+      return this.#initial(code.name, this.constant(constant, unit, owner), unit, owner) ?? NULL;
+    return (
+      entry(of, code.name) ??
+      (of.is === 'unknown' ? this.#property(code.name, scope) : undefined) ??
+      ofMember(of, code.name)
+    );
+  }
+
+  /** A script or an upper-case constant of a module or object that is not resolved, found by its name alone. */
+  #property(name: string, scope: Scope): Value | undefined {
+    const value = this.constantNamed(name, scope);
+    if (value !== undefined && (scriptOf(value) || /^[A-Z]/.test(name))) return value;
+    return /script|lua|sha|lock|release|acquire/i.test(name)
+      ? this.#initial(name, undefined, scope.unit, scope.class)
+      : undefined;
   }
 
   /** What was assigned on this path, else what the class or its constructor says. */
@@ -110,15 +198,21 @@ export class Names {
     if (owner === undefined) return undefined;
     const now = get(state, `self ${owner.name}.${name}`);
     if (now !== undefined) return now;
+    const type = owner.types.get(name);
+    if (type !== undefined && COLLECTION.test(type))
+      return { is: 'made', name: type, args: [], line: owner.line };
+    const unit = this.#interpreter.symbols.unitOf(owner) ?? scope.unit;
     const self = scope.self?.is === 'instance' && scope.self.class === owner ? scope.self : undefined;
     const code = owner.fields.get(name);
     const at = owner.parameters.findIndex((one) => one.name === (code?.is === 'name' ? code.name : name));
     const given =
       self?.args.find((one) => one.name === name) ?? self?.args.filter((one) => one.name === undefined)[at];
-    if (at >= 0 && given !== undefined) return given.value;
+    if (at >= 0 && given !== undefined && (code === undefined || code.is === 'name')) return given.value;
     if (code !== undefined && (code.is !== 'name' || at < 0))
-      return this.constant(code, scope.unit, owner, self);
-    return at >= 0 ? unknown(`self.${name}`) : undefined;
+      return this.#initial(name, this.constant(code, unit, owner, self), unit, owner);
+    const parameter = owner.parameters[at];
+    if (parameter !== undefined) return unknownArgument({ ...parameter, name: `self.${name}` });
+    return type === undefined ? undefined : this.#initial(name, undefined, unit, owner);
   }
 
   /** What it is wherever it is used: computed once, and without effect. */
@@ -140,7 +234,14 @@ export class Names {
     const scope = this.#interpreter.scope(fn, { unit, ...(self && { self }) });
     const given = self?.is === 'instance' ? self.args : [];
     const state = (owner?.parameters ?? []).reduce(
-      (now, one, i) => set(now, `${scope.id}.${one.name}`, given[i]?.value ?? unknown(one.name)),
+      (now, one, i) =>
+        this.bind(
+          one,
+          (given.find((arg) => arg.name === one.name) ?? given.filter((arg) => !arg.name)[i])?.value ??
+            unknownArgument(one),
+          now,
+          scope,
+        ),
       START,
     );
     const value = this.#interpreter.evaluate(code, state, scope);

@@ -1,8 +1,9 @@
 /** What is known of a value that is made of others: a member, a part, a sum. Pure. */
+import { filled } from './builtins.ts';
 import { contains, FALSE, identity, NULL, plain, TRUE, text, unknown, type Value } from './value.ts';
 
 export function entry(value: Value, name: string): Value | undefined {
-  return value.is === 'object' ? value.entries.find(([key]) => key === name)?.[1] : undefined;
+  return value.is === 'object' ? value.entries.findLast(([key]) => key === name)?.[1] : undefined;
 }
 
 /** Of what is known as a whole, a part is the same: of a stored value, of a reply. */
@@ -11,13 +12,17 @@ export function ofMember(of: Value, name: string): Value {
   if (/^(DateTime|DateTimeOffset)\.(Utc)?Now$/.test(whole)) return { is: 'clock' };
   if (/^Boolean\.(TRUE|FALSE)$/.test(whole)) return whole === 'Boolean.TRUE' ? TRUE : FALSE;
   if (of.is === 'unknown') return unknown(whole);
+  if (of.is === 'object' || of.is === 'instance' || of.is === 'list' || of.is === 'function')
+    return unknown(name);
   if (of.is === 'constant') return unknown(`${identity(of)}.${name}`);
   return of.is === 'made' ? unknown(`${identity(of).replace(/[{}]/g, '')}.${name}`) : of;
 }
 
 export function part(of: Value = NULL, index: Value = NULL): Value {
   const at = index.is === 'constant' ? index.value : undefined;
-  if (of.is === 'list' && typeof at === 'number') return of.items.at(at) ?? NULL;
+  if (of.is === 'list' && typeof at === 'number') return of.items.at(at) ?? unknown(`item ${at}`);
+  // The last item stands for all: the loop variable of a loop, or `replies[replies.length - 1]`.
+  if (of.is === 'list') return of.items.at(-1) ?? unknown('item');
   if (of.is === 'object') return entry(of, String(at)) ?? unknown(identity(of));
   if (of.is === 'answer') return at === 1 ? of.error : of.value;
   if (of.is === 'unknown') return unknown(`${of.name}[${identity(index)}]`);
@@ -46,7 +51,7 @@ const SPECIAL = new Set<Value['is']>(['clock', 'server clock', 'stored', 'count'
 
 export function computed(op: string, one: Value, other: Value): Value {
   const [a, b] = [plain(one), plain(other)];
-  if (op === '%' && a.is === 'constant' && typeof a.value === 'string') return joined([a, b]);
+  if (op === '%' && a.is === 'constant' && typeof a.value === 'string') return filled(a.value, [b]);
   if (op === '.' || op === '<<') return joined([a, b]);
   if (a.is === 'constant' && b.is === 'constant') {
     const [x, y] = [Number(a.value), Number(b.value)];

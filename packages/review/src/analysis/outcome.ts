@@ -9,8 +9,8 @@ export interface Outcome {
 }
 
 /** More paths than this are not told apart by what is merely unknown. */
-const MANY = 24;
-const TOO_MANY = 64;
+const MANY = 8;
+const TOO_MANY = 48;
 
 /** Paths on which the same has happened are one. */
 export function mergePaths(outcomes: readonly Outcome[]): Outcome[] {
@@ -21,5 +21,8 @@ export function mergePaths(outcomes: readonly Outcome[]): Outcome[] {
     said.is === 'constant' || said.is === 'reply' ? JSON.stringify(said) : said.is;
   const exact = once((one) => `${one.how} ${value(one)} ${mark(one.state)}`);
   if (exact.length <= MANY) return exact;
-  return once((one) => `${one.how} ${truth(one.value)} ${one.state.steps?.mark}`).slice(0, TOO_MANY);
+  const merged = once((one) => `${one.how} ${truth(one.value)} ${one.state.steps?.mark} ${one.state.failed}`);
+  // An even sample: the first paths alone would all share the first branch.
+  const stride = Math.ceil(merged.length / TOO_MANY);
+  return merged.filter((_, i) => i % stride === 0);
 }

@@ -18,6 +18,8 @@ export interface Scope {
   readonly class?: Class;
   /** What `yield` runs. */
   readonly block?: Value;
+  /** The identifiers in the first argument of the call. */
+  readonly keyName?: string;
 }
 
 interface Variable {
@@ -52,6 +54,8 @@ export interface State {
     | undefined;
   /** Runs again and again, or beside. */
   readonly beside: boolean;
+  /** The step budget ran out, so the rest of the path is not known. */
+  readonly truncated?: boolean;
 }
 
 export const START: State = {
@@ -94,6 +98,7 @@ export function nextRound(state: State): State {
   return state.variables?.key === ROUND ? state : set(state, ROUND, { is: 'constant', value: null });
 }
 
+export const NO_EVENTS = 7;
 const QUIET = new Set<Event['what']>(['work', 'wait']);
 
 export function note(state: State, event: Event): State {
@@ -104,7 +109,11 @@ export function note(state: State, event: Event): State {
     : `${what}${key}${line}${'got' in event ? event.got : ''}${'same' in event ? event.same : ''}`;
   return {
     ...state,
-    steps: { event, before, mark: said === '' ? (before?.mark ?? 7) : mix(before?.mark ?? 7, said) },
+    steps: {
+      event,
+      before,
+      mark: said === '' ? (before?.mark ?? NO_EVENTS) : mix(before?.mark ?? NO_EVENTS, said),
+    },
   };
 }
 

@@ -1,5 +1,5 @@
 /** Lua in strings: found, and given its KEYS and ARGV in the way of each client. */
-import { type Arg, identity, plain, type Value } from './value.ts';
+import { type Arg, identity, NULL, plain, type Value } from './value.ts';
 
 export interface Script {
   readonly source: string;
@@ -7,7 +7,7 @@ export interface Script {
   readonly keys?: number;
 }
 
-const LUA = /redis\.p?call\s*\(/;
+export const LUA = /(?:redis|server)\.p?call\s*\(/;
 
 export function scriptOf(given: Value): Script | undefined {
   const value = plain(given);
@@ -17,9 +17,14 @@ export function scriptOf(given: Value): Script | undefined {
     const source = identity(value);
     return LUA.test(source) ? { source } : undefined;
   }
-  if (value.is === 'object')
-    return value.entries.map(([, one]) => scriptOf(one)).find((one) => one !== undefined);
-  if (value.is !== 'made') return undefined;
+  if (value.is === 'object') {
+    const scripts = value.entries.flatMap(([, one]) => scriptOf(one) ?? []);
+    const keys = value.entries.find(([name]) => /^number_?of_?keys$/i.test(name))?.[1];
+    return scripts.length === 1 && scripts[0]
+      ? { ...scripts[0], ...(keys?.is === 'constant' && { keys: Number(keys.value) }) }
+      : undefined;
+  }
+  if (value.is !== 'made' && value.is !== 'instance') return undefined;
   const inside = value.args.map((one) => scriptOf(one.value)).find((one) => one !== undefined);
   const keys = value.args
     .map((one) => one.value)
@@ -56,19 +61,28 @@ export function scriptArguments(given: readonly Arg[], script: Script): ScriptAr
   const isNumber = (value: Value | undefined) => value?.is === 'constant' && typeof value.value === 'number';
   // phpredis: all of them, then how many are keys.
   const [first, second] = values;
-  if (first?.is === 'list' && isNumber(second)) return split(first.items, Number(identity(second as Value)));
+  if (first?.is === 'list' && isNumber(second) && values.length === 2)
+    return split(first.items, Number(identity(second as Value)));
   // A client or a context may stand before them.
-  const at = values.findIndex((one) => one.is === 'list' || isNumber(one));
+  const isClient = (one: Value) =>
+    one.is === 'unknown' && /(conn|client|redis|rdb|ctx|context)\W*$|(Return|Output)Type/i.test(one.name);
+  const operands = values.filter((one) => !isClient(one));
+  if (script.keys !== undefined) return split(operands.flatMap(items), script.keys);
+  const at = values.findIndex((one) => one.is === 'list' || (isNumber(one) && one === operands[0]));
   if (at < 0) {
-    const rest = values.filter(
-      (one) => !(one.is === 'unknown' && /conn|client|redis|rdb|ctx|context/i.test(one.name)),
-    );
-    return split(rest, script.keys ?? 1);
+    const counted = /length|size|len\(|count\(|num_?keys/i.test(identity(operands[0] ?? NULL));
+    return split(operands.slice(counted ? 1 : 0), 1);
   }
   const start = values[at] as Value;
   const rest = values.slice(at + 1);
+  // One array for both: the script says how many keys it has.
+  if (start.is === 'list' && rest.length === 0)
+    return split(
+      start.items,
+      Math.max(1, ...[...script.source.matchAll(/KEYS\[(\d+)/g)].map(([, n]) => Number(n))),
+    );
   if (start.is === 'list') return { keys: start.items, args: rest.flatMap(items) };
-  return split(rest.flatMap(items), Number(identity(start)) || 1);
+  return split(rest.flatMap(items), Number(identity(start)));
 }
 
 function split(values: readonly Value[], count: number): ScriptArguments {

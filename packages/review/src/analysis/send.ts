@@ -1,18 +1,21 @@
 /** What a command does to a lock, and what it may answer. */
+
 import type { Fn } from '../syntax/code.ts';
 import { parse } from '../syntax/parse.ts';
 import type { Command } from './command.ts';
 import { setOptions } from './command.ts';
+import type { Timeout } from './event.ts';
 import type { Together } from './group.ts';
 import type { Interpreter } from './interpreter.ts';
 import { mergePaths, type Outcome } from './outcome.ts';
-import { type Scope, type State, set } from './scope.ts';
+import { events, type Scope, type State, set } from './scope.ts';
 import type { Script, ScriptArguments } from './script.ts';
-import { type Arg, contains, identity, NULL, plain, TRUE, truth, unknown, type Value } from './value.ts';
+import { type Arg, contains, identity, NULL, plain, TRUE, unknown, type Value } from './value.ts';
 
 interface Acquire {
   readonly key: string;
-  readonly expires: boolean;
+  readonly timeout: Timeout;
+  readonly keyName?: string | undefined;
   readonly value: Value;
   readonly library?: string;
   /** By SET. */
@@ -28,12 +31,20 @@ export class Sender {
   readonly #interpreter: Interpreter;
   readonly #scripts = new Map<string, Fn | undefined>();
   #groups = 0;
+  /** For the source of each script, the `file:line` of the calls that send it. */
+  readonly scriptSites = new Map<string, Set<string>>();
 
   constructor(interpreter: Interpreter) {
     this.#interpreter = interpreter;
   }
 
-  send(command: Command, of: Value | undefined, state: State, scope: Scope, line: number): Outcome[] {
+  send(command: Command, of: Value | undefined, before: State, scope: Scope, line: number): Outcome[] {
+    // A pipeline can be filled again after it was executed.
+    const reopens =
+      of?.is === 'batch' &&
+      before.group === undefined &&
+      !events(before).some(({ what }) => what === 'watch');
+    const state = reopens ? { ...before, group: { id: ++this.#groups, atomic: false, replies: [] } } : before;
     this.#interpreter.tries.mayThrow(state);
     const sent = this.#effect(command, state, scope, line);
     if (state.group === undefined) return sent;
@@ -49,27 +60,31 @@ export class Sender {
     });
   }
 
-  #effect({ verb, key: given, rest }: Command, state: State, scope: Scope, line: number): Outcome[] {
+  #effect({ verb, key: given, rest, keyName }: Command, state: State, scope: Scope, line: number): Outcome[] {
     const interpreter = this.#interpreter;
     const key = identity(given);
     const say = (value: Value): Value =>
       scope.unit.language === 'go' ? { is: 'answer', value, error: NULL } : value;
     const done = (value: Value, next = state): Outcome[] => [{ how: 'on', value: say(value), state: next }];
     const noted = (what: Parameters<Interpreter['note']>[3], value: Value, more: object = {}) =>
-      done(value, interpreter.note(state, scope, line, what, key, more));
+      done(value, interpreter.note(state, scope, line, what, key, { keyName, ...more }));
     const value = rest[0]?.value ?? NULL;
     switch (verb) {
       case 'setnx':
-        return this.acquire({ key, expires: setOptions(rest.slice(1)).expires, value, line }, state, scope);
+        return this.acquire(
+          { key, keyName, timeout: setOptions(rest.slice(1)).timeout, value, line },
+          state,
+          scope,
+        );
       case 'hsetnx':
         return this.acquire(
-          { key: `${key}/${identity(value)}`, expires: false, value: rest[1]?.value ?? NULL, line },
+          { key, keyName, timeout: 'no', value: rest[1]?.value ?? NULL, line },
           state,
           scope,
         );
       case 'locktake':
         return this.acquire(
-          { key, expires: rest.length > 1, value, line, library: 'StackExchange.Redis' },
+          { key, timeout: rest.length > 1 ? 'yes' : 'no', value, line, library: 'StackExchange.Redis' },
           state,
           scope,
         );
@@ -80,27 +95,44 @@ export class Sender {
       case 'set': {
         const options = setOptions(rest.slice(1));
         if (options.ifAbsent)
-          return this.acquire({ key, expires: options.expires, value, line, bySet: true }, state, scope);
+          return this.acquire(
+            { key, keyName, timeout: options.timeout, value, line, bySet: true },
+            state,
+            scope,
+          );
         if (options.ifPresent) return noted('expire', TRUE, { value });
-        return noted('write', YES, { value });
+        return noted('write', YES, { value, timeout: options.timeout });
       }
       case 'setex':
       case 'psetex':
-        return noted('write', YES, { value: rest[1]?.value ?? NULL });
+        return noted('write', YES, { value: rest[1]?.value ?? unknown('value'), timeout: 'yes' });
+      case 'hexists':
+        return noted('read', { is: 'stored', key, exists: 'field' });
+      case 'hget':
       case 'get':
         return noted('read', { is: 'stored', key });
       case 'getset':
-        return noted('swap', { is: 'stored', key }, { value });
+        return noted('swap', { is: 'stored', key }, { value, timeout: 'no' });
       case 'getdel':
         return noted('look', { is: 'stored', key });
-      case 'del':
-        return noted('delete', unknown(`del ${key}`));
+      case 'del': {
+        const keys = [given, ...rest.map((one) => one.value)]
+          .flatMap((one) => (one.is === 'list' ? one.items : [one]))
+          .filter((one, i) => i === 0 || one.is === 'text' || one.is === 'constant');
+        return done(
+          unknown(`del ${key}`),
+          keys.reduce(
+            (now, one) => interpreter.note(now, scope, line, 'delete', identity(one), { keyName }),
+            state,
+          ),
+        );
+      }
       case 'expire':
         return noted('expire', unknown(`expire ${key}`));
       case 'ttl':
         return done({ is: 'remaining', key, nullWithoutExpiry: scope.unit.language === 'csharp' });
       case 'exists':
-        return done(unknown(`exists ${key}`));
+        return done({ is: 'stored', key, exists: 'key' });
       case 'time':
         return done({ is: 'server clock' });
       case 'watch':
@@ -131,7 +163,7 @@ export class Sender {
       ),
     };
     const count: Value = { is: 'count', key };
-    const less = values.some((one) => one.is === 'constant' && Number(one.value) < 0);
+    const less = values.some((one) => /^\{?-/.test(identity(one)));
     switch (verb) {
       case 'incr':
       case 'hincrby':
@@ -165,7 +197,7 @@ export class Sender {
       case 'hdel':
       case 'lpush':
       case 'rpush':
-        return done(unknown('removed'), interpreter.note(state, scope, line, 'leave', key, { value: all }));
+        return done(unknown('removed'), interpreter.note(state, scope, line, 'leave', key, { how: verb }));
       case 'zremrangebyscore':
         return done(
           unknown('removed'),
@@ -189,10 +221,14 @@ export class Sender {
   }
 
   /** Taken, refused, or no answer. */
-  acquire({ key, expires, value, library, line, bySet }: Acquire, state: State, scope: Scope): Outcome[] {
+  acquire(
+    { key, keyName, timeout, value, library, line, bySet }: Acquire,
+    state: State,
+    scope: Scope,
+  ): Outcome[] {
     const interpreter = this.#interpreter;
     const isGo = scope.unit.language === 'go';
-    const about = { expires, value, ...(library && { library }) };
+    const about = { keyName, timeout, value, ...(library && { library }) };
     const after = (got: string) => interpreter.note(state, scope, line, 'acquire', key, { ...about, got });
     const answer = (yes: Value): Value => (isGo ? { is: 'answer', value: yes, error: NULL } : yes);
     const outcomes: Outcome[] = [
@@ -239,6 +275,10 @@ export class Sender {
     line: number,
   ): Outcome[] {
     const fn = this.#script(source, scope, line);
+    this.scriptSites.set(
+      source,
+      (this.scriptSites.get(source) ?? new Set<string>()).add(`${scope.unit.path}:${line}`),
+    );
     const isGo = scope.unit.language === 'go';
     const say = (value: Value): Value => (isGo ? { is: 'answer', value, error: NULL } : value);
     if (fn === undefined) return [{ how: 'on', value: say(unknown('script')), state }];
@@ -260,24 +300,20 @@ export class Sender {
         state: { ...one.state, group: state.group },
       }),
     );
-    const takes = ended.some(
-      (one) => one.state.steps?.event.what === 'acquire' || truth(plain(one.value)) !== undefined,
-    );
-    const silent: Outcome[] =
-      takes && source.match(/set/i) && !isGo
-        ? [
-            {
-              how: 'throw',
-              value: { is: 'error' },
-              state: interpreter.note(state, scope, line, 'acquire', identity(keys[0] ?? NULL), {
-                got: 'error',
-                expires: true,
-                value: args[0] ?? NULL,
-              }),
-            },
-          ]
-        : [];
-    return [...mergePaths(ended), ...silent];
+    // Any script may be an acquire that gets no reply. The judge drops this event if no path acquires here.
+    if (!/set/i.test(source)) return mergePaths(ended);
+    const failed = interpreter.note(state, scope, line, 'acquire', identity(keys[0] ?? NULL), {
+      got: 'error',
+      timeout: 'unknown',
+      value: NULL,
+    });
+    const error: Value = { is: 'error' };
+    return [
+      ...mergePaths(ended),
+      isGo
+        ? { how: 'on', value: { is: 'answer', value: NO, error }, state: failed }
+        : { how: 'throw', value: error, state: failed },
+    ];
   }
 
   #script(source: string, scope: Scope, line: number): Fn | undefined {
@@ -298,7 +334,7 @@ export class Sender {
 }
 
 function scriptReply(value: Value): Value {
-  if (value.is !== 'constant') return value.is === 'list' ? (value.items[0] ?? NULL) : value;
+  if (value.is !== 'constant') return value;
   return value.value === null || value.value === false || value.value === 0
     ? NO
     : value.value === 1 || value.value === 'OK' || value.value === true

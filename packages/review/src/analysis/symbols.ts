@@ -1,180 +1,187 @@
-/** All files together: which function, class or constant a name means. */
+/** The symbol table of all files: what a name refers to. */
+
+import { basename } from 'node:path';
+import { push } from '../multimap.ts';
 import type { Class, Code, Fn, Unit } from '../syntax/code.ts';
 import { walk } from '../syntax/walk.ts';
 import { verbOf } from './command.ts';
 
-export class SymbolTable {
+interface Definition {
+  readonly unit: Unit;
+  readonly code: Code;
+}
+
+export interface Project {
   readonly units: readonly Unit[];
+  /** The paths of the files that mention Redis or one of its clients. */
+  readonly redisFiles: ReadonlySet<string>;
+  /** The text of each `.lua` file, by its path. */
+  readonly luaFiles: ReadonlyMap<string, string>;
+}
+
+/** Too common to identify a function. */
+export const COMMON_NAME =
+  /^(|.|..|run|get|set|add|has|map|find|call|execute|exec|main|start|stop|init|create|update|open|handle|process|close|end|test|next|then|push|log|keys|send|multi|pipeline|tostring|equals|constructor)$/i;
+
+export class SymbolTable {
+  /** Commands defined by `defineCommand("unlock", { lua })` or `{ unlock: defineScript(…) }`. */
+  readonly customCommands = new Map<string, Definition>();
+  readonly #project: Project;
   readonly #functions = new Map<string, Fn[]>();
-  readonly #classes = new Map<string, Class[]>();
-  readonly #constants = new Map<string, { readonly unit: Unit; readonly code: Code }[]>();
-  /** Commands that a client was taught: `defineCommand("unlock", { lua })`. */
-  readonly taught = new Map<string, { readonly unit: Unit; readonly code: Code }>();
+  readonly #classes = new Map<string, { readonly unit: Unit; readonly class: Class }[]>();
+  readonly #constants = new Map<string, Definition[]>();
+  readonly #aliases = new Map<string, { readonly unit: Unit; readonly command: string }[]>();
+  readonly #assignments = new Map<Unit, Map<string, Code[]>>();
 
-  constructor(units: readonly Unit[]) {
-    this.units = units;
-    for (const unit of units) {
-      for (const fn of unit.functions) push(this.#functions, fn.name, fn);
-      for (const one of unit.classes) push(this.#classes, one.name, one);
-      for (const [name, code] of unit.constants) push(this.#constants, name, { unit, code });
+  constructor(project: Project) {
+    this.#project = project;
+    for (const unit of project.units) {
+      for (const fn of unit.functions) if (!isAbstract(fn)) push(this.#functions, scoped(fn.name, unit), fn);
+      for (const fn of unit.nested) push(this.#functions, scoped(fn.name, unit), fn);
+      for (const one of unit.classes) push(this.#classes, scoped(one.name, unit), { unit, class: one });
+      for (const [name, code] of unit.constants)
+        if (!isImport(code)) push(this.#constants, scoped(name, unit), { unit, code });
+      this.#index(unit);
     }
-    this.#learn();
   }
 
-  /** Of this file if there is one, else the only one there is. */
+  usesRedis(unit: Unit): boolean {
+    return this.#project.redisFiles.has(unit.path);
+  }
+
+  /** All functions and methods of this name that the unit's language can call. */
+  functions(name: string, unit: Unit): readonly Fn[] {
+    return unit.language === 'lua' ? [] : (this.#functions.get(scoped(name, unit)) ?? []);
+  }
+
+  /** A free function: the last definition in this file, else the nearest if there is only one. */
   function(name: string, unit: Unit): Fn | undefined {
-    const all = this.#functions.get(name) ?? [];
-    const near = all.filter((fn) => fn.unit === unit);
-    const fits = near.length > 0 ? near : all.filter((fn) => alike(fn.unit, unit));
-    return fits.length === 1 || near.length > 0 ? fits[0] : undefined;
-  }
-
-  class(name: string, unit: Unit): Class | undefined {
-    const all = this.#classes.get(name) ?? [];
-    return all.find((one) => unit.classes.includes(one)) ?? (all.length === 1 ? all[0] : undefined);
-  }
-
-  constant(name: string, unit: Unit): { readonly unit: Unit; readonly code: Code } | undefined {
-    const own = unit.constants.get(name);
-    if (own !== undefined) return { unit, code: own };
-    const others = this.#constants.get(name) ?? [];
-    return others.length === 1 && others[0] && alike(others[0].unit, unit) ? others[0] : undefined;
-  }
-
-  unitOf(wanted: Class): Unit | undefined {
-    return this.units.find((unit) => unit.classes.includes(wanted));
-  }
-
-  /** Whether it may have to do with a lock: it takes one, or stands beside code that does and sends commands, or calls it. */
-  isEntryPoint(fn: Fn): boolean {
-    const about = this.#about(fn);
-    if (about.takes) return true;
-    if (this.#taking.has(fn.unit) && about.sends) return true;
-    return [...about.calls].some((name) => this.#takers.has(name));
-  }
-
-  /** Whether it is worth to go into it when it is called: it sends something, or it is short and makes a name or a token. */
-  shouldInline(fn: Fn): boolean {
-    const about = this.#about(fn);
+    const free = this.functions(name, unit).filter((fn) =>
+      fn.unit.nested.includes(fn) ? fn.unit === unit : fn.owner === undefined,
+    );
     return (
-      about.sends ||
-      about.takes ||
-      about.size < SHORT ||
-      [...about.calls].some((name) => this.#senders.has(name))
+      free.findLast((fn) => fn.unit === unit) ??
+      (COMMON_NAME.test(name) ? undefined : only(this.nearest(free, unit)))
     );
   }
 
-  #about(fn: Fn): About {
-    const known = this.#abouts.get(fn);
-    if (known !== undefined) return known;
-    const about = { takes: false, sends: false, size: 0, calls: new Set<string>() };
-    walk(fn.body, (one) => {
-      about.size++;
-      if (one.is === 'constant' && typeof one.value === 'string' && one.value.includes('redis.call'))
-        about.takes = true;
-      if (one.is === 'yield') about.sends = true;
-      if (one.is !== 'call') return;
-      about.calls.add(one.name);
-      about.takes ||= takes(one, fn.unit);
-      about.sends ||= about.takes || SENDS.test(one.name) || verbOf(one.name) !== undefined;
-    });
-    this.#abouts.set(fn, about);
-    return about;
+  class(name: string, unit: Unit): Class | undefined {
+    return only(this.nearest(this.#classes.get(scoped(name, unit)) ?? [], unit))?.class;
   }
 
-  /** Names of functions that take a lock or send commands, also through a few others. */
-  #learn(): void {
-    const all: { readonly fn: Fn; readonly about: About }[] = [];
-    for (const unit of this.units) {
-      walk(unit.top, (one) => {
-        const [name, about] = one.is === 'call' && one.name === 'defineCommand' ? one.args : [];
-        if (name?.value.is === 'constant' && about)
-          this.taught.set(String(name.value.value), { unit, code: about.value });
-      });
-      const top: Fn = { name: '', parameters: [], body: unit.top, line: 1, unit, decorators: [] };
-      for (const fn of [top, ...unit.functions]) {
-        const about = this.#about(fn);
-        all.push({ fn, about });
-        if (about.takes) this.#taking.add(unit);
-      }
-    }
-    const spread = (names: Set<string>, first: (about: About) => boolean) => {
-      for (let far = 0; far <= FAR; far++) {
-        const more = all.filter(({ fn, about }) => {
-          // A name that many functions have says too little.
-          if (names.has(fn.name) || USUAL.test(fn.name) || (this.#functions.get(fn.name)?.length ?? 0) > FEW)
-            return false;
-          return far === 0 ? first(about) : [...about.calls].some((name) => names.has(name));
-        });
-        for (const { fn } of more) names.add(fn.name);
-      }
+  constant(name: string, unit: Unit): Definition | undefined {
+    const found = only(this.nearest(this.#constants.get(scoped(name, unit)) ?? [], unit));
+    // A plain word such as `key` in another file is rarely the same variable.
+    return found?.unit === unit || /[A-Z_]|.{9}/.test(name) ? found : undefined;
+  }
+
+  unitOf(wanted: Class): Unit | undefined {
+    return this.#owners.get(wanted);
+  }
+  readonly #owners = new Map<Class, Unit>();
+
+  /** The command behind `name = promisify(client.setnx)` or `name = client.setnx.bind(client)`. */
+  alias(name: string, unit: Unit): string | undefined {
+    const [found] = this.nearest(this.#aliases.get(scoped(name, unit)) ?? [], unit);
+    return found?.unit === unit || verbOf(name) === undefined ? found?.command : undefined;
+  }
+
+  /** What the file assigns to a variable, field or property of this name, apart from its declaration. */
+  assignments(name: string, unit: Unit): readonly Code[] {
+    return this.#assignments.get(unit)?.get(name) ?? [];
+  }
+
+  /** The text of the `.lua` file that a string names. */
+  luaFile(path: unknown, unit: Unit): string | undefined {
+    if (typeof path !== 'string' || !path.endsWith('.lua')) return undefined;
+    const name = path.split(/[\\/:]/).at(-1);
+    const files = [...this.#project.luaFiles].filter(([file]) => basename(file) === name);
+    return this.nearest(
+      files.map(([file, text]) => ({ unit: { path: file }, text })),
+      unit,
+    )[0]?.text;
+  }
+
+  /** Those whose path has the most folders in common with the unit's. */
+  nearest<Item extends { readonly unit: Pick<Unit, 'path'> }>(
+    items: readonly Item[],
+    unit: Unit,
+  ): readonly Item[] {
+    if (items.length < 2) return items;
+    const shared = items.map((item) => proximity(item.unit.path, unit.path));
+    const most = Math.max(...shared);
+    return items.filter((_, i) => shared[i] === most);
+  }
+
+  #index(unit: Unit): void {
+    const assignments = new Map<string, Code[]>();
+    this.#assignments.set(unit, assignments);
+    const define = (name: string, code: Code): void => {
+      const command = aliasedCommand(code);
+      if (command !== undefined) push(this.#aliases, scoped(name, unit), { unit, command });
+      if (code.is === 'call' && code.name === 'defineScript') this.customCommands.set(name, { unit, code });
     };
-    spread(this.#takers, (about) => about.takes);
-    spread(this.#senders, (about) => about.sends);
+    const visit = (code: Code): void => {
+      if (code.is === 'assign' && (code.target.is === 'name' || code.target.is === 'member')) {
+        define(code.target.name, code.value);
+        if (!code.declares) push(assignments, code.target.name, code.value);
+      }
+      if (code.is === 'object')
+        for (const [key, value] of code.entries) {
+          if (key.is !== 'constant') continue;
+          define(String(key.value), value);
+          if (/script|lua/i.test(String(key.value))) push(assignments, String(key.value), value);
+        }
+      if (code.is !== 'call') return;
+      const [first, second] = code.args;
+      if (code.name === 'defineCommand' && first?.value.is === 'constant' && second)
+        this.customCommands.set(String(first.value.value), { unit, code: second.value });
+      if (/^set(Script\w*|Location)$/.test(code.name) && code.of && 'name' in code.of && first)
+        push(assignments, code.of.name, first.value);
+    };
+    walk(unit.top, visit);
+    for (const fn of unit.functions) if (fn.owner !== undefined) walk(fn.body, visit);
+    for (const one of unit.classes) {
+      this.#owners.set(one, unit);
+      for (const [name, code] of one.fields) define(name, code);
+    }
   }
-  readonly #abouts = new Map<Fn, About>();
-  readonly #taking = new Set<Unit>();
-  readonly #takers = new Set<string>();
-  readonly #senders = new Set<string>();
 }
 
-interface About {
-  readonly takes: boolean;
-  readonly sends: boolean;
-  readonly size: number;
-  readonly calls: ReadonlySet<string>;
+/** The number of leading folders that two paths share; infinite for the same file. */
+export function proximity(one: string, other: string): number {
+  if (one === other) return Number.POSITIVE_INFINITY;
+  let folders = 0;
+  for (let i = 0; i < one.length && one[i] === other[i]; i++)
+    if (one[i] === '/' || one[i] === '\\') folders++;
+  return folders;
 }
 
-const FEW = 3;
-/** So many calls may lie between the code that needs a lock and the command. */
-const FAR = 2;
-const USUAL =
-  /^(|.|..|run|get|set|add|call|execute|main|start|init|create|open|handle|process|close|end|test|next|then|push|log)$/i;
-const SHORT = 60;
-const TAKES =
-  /^(setnx|h?setifabsent|putifabsent|hsetnx|locktake|incr|incrby|increment|stringincrement|decr|decrement|stringdecrement|hincrby|zadd|sortedsetadd|sadd|setadd|b?[lr]pop|(left|right)pop|getlock|get\w*lock|createlock|newmutex)(async)?$/i;
-/** Of libraries whose locks may have no expiry. */
-const LIBRARY = /^(lock|Lock)$/;
-/** Commands that take a lock only when they are told to. */
-const MAY_TAKE =
-  /^(set|stringset|add|write|do|call|command|rawcommand|execute_?command|send_?command|executeraw|execute|setargs)(async)?$/i;
-const TOLD =
-  /^'?(nx|set_?nx|set_?if_?absent|incr|decr|zadd|sadd|\w*not_?exists?|if_?absent|unless_exist)'?$/i;
-
-function takes(call: Code & { readonly is: 'call' }, { language }: Unit): boolean {
-  if (TAKES.test(call.name)) return true;
-  if (LIBRARY.test(call.name)) return language === 'python' || language === 'php';
-  if (!MAY_TAKE.test(call.name)) return false;
-  if (call.name === 'add')
-    return call.args.length > 1 && language !== 'javascript' && language !== 'typescript';
-  let told = false;
-  for (const { name, value } of call.args) {
-    told ||= name !== undefined && TOLD.test(name);
-    walk(value, (one) => {
-      if (one.is === 'constant') told ||= typeof one.value === 'string' && TOLD.test(one.value);
-      // An object or a constant that is made elsewhere.
-      else if (one.is === 'name' || one.is === 'member' || one.is === 'call')
-        told ||=
-          TOLD.test(one.name) || (call.args.length > 2 && /option|param|args|mode|when/i.test(one.name));
-    });
-  }
-  return told;
+function aliasedCommand(code: Code): string | undefined {
+  if (code.is !== 'call' || !/^(bind|promisify|denodeify|nbind|thunkify)$/.test(code.name)) return undefined;
+  const target = code.name === 'bind' ? code.of : code.args[0]?.value;
+  if (target?.is !== 'member') return target && aliasedCommand(target);
+  return target.of.is !== 'self' && verbOf(target.name) ? target.name : undefined;
 }
 
-const SENDS =
-  /lock|mutex|semaphore|^(do|call|add|sendcommand|execute_?command|rawcommand|run|eval|execute)$/i;
+function isAbstract({ body }: Fn): boolean {
+  const items = body.is === 'block' ? body.items : [body];
+  return items.every(
+    (item) =>
+      item.is === 'nothing' ||
+      item.is === 'throw' ||
+      (item.is === 'constant' && /\s/.test(String(item.value))),
+  );
+}
 
-/** JavaScript and TypeScript call each other; Java and Kotlin, too. */
+const isImport = (code: Code): boolean => code.is === 'call' && code.name === 'require';
+const only = <Item>(items: readonly Item[]): Item | undefined => (items.length === 1 ? items[0] : undefined);
+
+/** JavaScript and TypeScript call each other; so do Java and Kotlin. */
 const FAMILY: Readonly<Record<string, string>> = {
   typescript: 'javascript',
   tsx: 'javascript',
   kotlin: 'java',
 };
-const alike = (one: Unit, other: Unit) =>
-  (FAMILY[one.language] ?? one.language) === (FAMILY[other.language] ?? other.language);
-
-function push<Key, Item>(map: Map<Key, Item[]>, key: Key, item: Item): void {
-  const list = map.get(key);
-  if (list === undefined) map.set(key, [item]);
-  else list.push(item);
-}
+export const familyOf = ({ language }: Unit): string => FAMILY[language] ?? language;
+const scoped = (name: string, unit: Unit): string => `${familyOf(unit)} ${name}`;

@@ -19,6 +19,14 @@ export class Tries {
     this.#around.length = 0;
   }
 
+  /** Runs code that is not part of the current path, so that no enclosing `try` catches its errors. */
+  isolated<Result>(run: () => Result): Result {
+    this.#around.push(new Map());
+    const result = run();
+    this.#around.pop();
+    return result;
+  }
+
   /** Something may throw here, which a `try` around it would catch. */
   mayThrow(state: State): void {
     const around = this.#around.at(-1);

@@ -7,7 +7,12 @@ export type Value =
   /** Parts behind each other. */
   | { readonly is: 'text'; readonly parts: readonly Value[] }
   /** Not known, but the same name means the same thing. */
-  | { readonly is: 'unknown'; readonly name: string }
+  | {
+      readonly is: 'unknown';
+      readonly name: string;
+      /** A parameter whose default is null or 0. */
+      readonly optional?: boolean;
+    }
   /** Random: nobody else has it. */
   | { readonly is: 'random' }
   /** The time of this process, or computed from it. */
@@ -20,7 +25,12 @@ export type Value =
       readonly empty?: boolean;
     }
   /** What the server has under this key. */
-  | { readonly is: 'stored'; readonly key: string }
+  | {
+      readonly is: 'stored';
+      readonly key: string;
+      /** Only whether the key (EXISTS) or a field of it (HEXISTS) exists. */
+      readonly exists?: 'key' | 'field';
+    }
   | { readonly is: 'remaining'; readonly key: string; readonly nullWithoutExpiry: boolean }
   /** How many are in there, or the rank among them. */
   | { readonly is: 'count'; readonly key: string }
@@ -32,7 +42,15 @@ export type Value =
   | { readonly is: 'error'; readonly nil?: boolean }
   | { readonly is: 'instance'; readonly class: Class; readonly args: readonly Arg[]; readonly scope: Scope }
   /** An object of a client or library, of which its making is known. */
-  | { readonly is: 'made'; readonly name: string; readonly args: readonly Arg[]; readonly line: number }
+  | {
+      readonly is: 'made';
+      readonly name: string;
+      readonly args: readonly Arg[];
+      readonly line: number;
+      readonly scope?: Scope;
+    }
+  /** `resolve` or `reject` of a promise: a call stores its argument in this variable. */
+  | { readonly is: 'settler'; readonly slot: string }
   /** Commands that are sent later, together. */
   | { readonly is: 'batch' };
 
@@ -45,7 +63,9 @@ export const NULL: Value = { is: 'constant', value: null };
 export const TRUE: Value = { is: 'constant', value: true };
 export const FALSE: Value = { is: 'constant', value: false };
 export const text = (value: string): Value => ({ is: 'constant', value });
-export const unknown = (name: string): Value => ({ is: 'unknown', name });
+/** Names are built from other names, so they need a bound. */
+const MAX_NAME = 160;
+export const unknown = (name: string): Value => ({ is: 'unknown', name: name.slice(-MAX_NAME) });
 
 /** `lock:{id}`: what stands in braces is not known, but the same each time. */
 export function identity(value: Value): string {
@@ -64,6 +84,11 @@ export function identity(value: Value): string {
       return identity(value.value);
     case 'made':
       return `{${value.name} ${value.args.map((one) => identity(one.value).replace(/[{}]/g, '')).join(' ')}}`;
+    case 'object':
+      return `{${value.entries
+        .slice(0, 4)
+        .map(([, one]) => identity(one).replace(/[{}]/g, ''))
+        .join(' ')}}`;
     default:
       return `{${value.is}}`;
   }
@@ -73,7 +98,7 @@ export function identity(value: Value): string {
 export function pattern(key: string): string {
   const known = patterns.get(key);
   if (known !== undefined) return known;
-  const made = key.replace(/\{[^{}]*\}/g, '*').replace(/\*+/g, '*');
+  const made = key.replace(/\{+[^{}]*\}+/g, '*').replace(/\*+/g, '*');
   patterns.set(key, made);
   return made;
 }
@@ -108,11 +133,19 @@ export function truth(given: Value): boolean | undefined {
 export function same(one: Value, other: Value): boolean | undefined {
   const [a, b] = [plain(one), plain(other)];
   if (a.is === 'reply' || b.is === 'reply') {
-    const [x, y] = [truth(a), truth(b)];
+    // An unresolved constant such as `LOCK_SUCCESS` is read by its name.
+    const [x, y] = [a, b].map((one) =>
+      one.is === 'unknown'
+        ? !/fail|false|nil|null|none|zero/i.test(one.name)
+        : one.is === 'constant' && one.value === '0'
+          ? false
+          : truth(one),
+    );
     return x === undefined || y === undefined ? undefined : x === y;
   }
   if (a.is === 'constant' && b.is === 'constant') return a.value === b.value;
-  const never = (x: Value, y: Value) => x.is === 'constant' && x.value === null && truth(y) === true;
+  const never = (x: Value, y: Value) => x.is === 'constant' && !x.value && truth(y) === true;
+  if (a.is === 'random' && b.is === 'constant') return false;
   if (never(a, b) || never(b, a)) return false;
   if (a.is === 'unknown' && b.is === 'unknown' && a.name === b.name) return true;
   return undefined;
@@ -123,6 +156,8 @@ export function contains(value: Value, is: Value['is']): boolean {
   if (value.is === is) return true;
   if (value.is === 'text') return value.parts.some((part) => contains(part, is));
   if (value.is === 'list') return value.items.some((part) => contains(part, is));
+  if (value.is === 'made' || value.is === 'instance')
+    return value.args.some((arg) => contains(arg.value, is));
   if (value.is === 'answer') return contains(value.value, is);
   if (value.is === 'object') return value.entries.some(([, part]) => contains(part, is));
   return false;

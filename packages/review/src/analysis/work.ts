@@ -20,20 +20,31 @@ export function runWork(
   scope: Scope,
 ): Outcome[] {
   const { name, line } = call;
-  const result =
-    scope.unit.language === 'go'
-      ? unknown(`${name}()`)
-      : unknown(`${of ? `${identity(of)}.` : ''}${name}(${args.map(({ value }) => identity(value)).join()})`);
+  const result = unknown(
+    `${of ? `${identity(of)}.` : ''}${name}(${args.map(({ value }) => identity(value)).join()})`,
+  );
+  if (
+    scope.unit.language === 'go' &&
+    /^\{(errors|fmt)\}$/.test(identity(of ?? result)) &&
+    /^(New|Errorf|Wrapf?)$/.test(name)
+  )
+    return [{ how: 'on', value: { is: 'error' }, state }];
   if (isLogging(name, of)) return [{ how: 'on', value: result, state }];
   const used = [of, ...args.map(({ value }) => value)]
     .map((one) => one && plain(one))
     .find((one) => one?.is === 'stored');
-  let next = interpreter.note(state, scope, line, 'work', '', { name });
+  let next = interpreter.note(state, scope, line, 'work', '', {
+    name,
+    reportsError: args[0]?.value.is === 'error' && /^(cb|callback|done|next|fn|reject)$/.test(name),
+  });
   if (used?.is === 'stored') next = interpreter.note(next, scope, line, 'look', used.key);
   interpreter.tries.mayThrow(next);
   const functions = args.map(({ value }) => value).filter((one) => one.is === 'function');
-  if (functions.length === 0 || /^(on|once|addListener)$/.test(name))
-    return [{ how: 'on', value: result, state: next }];
+  // Taint: what is computed from a stored value or from the reply to an acquire stands for it.
+  const tainted =
+    used ?? (of?.is === 'reply' ? of : args[0]?.value.is === 'reply' ? args[0].value : undefined);
+  if (functions.length === 0) return [{ how: 'on', value: tainted ?? result, state: next }];
+  if (/^(on|once|addListener)$/.test(name)) return [{ how: 'on', value: result, state: next }];
   const run = (from: State) =>
     functions.reduce<Outcome[]>(
       (before, fn) =>

@@ -1,9 +1,12 @@
 /** The files to read: of a folder those that git does not ignore. */
+
 import { execFile } from 'node:child_process';
 import { lstat, readdir, realpath, stat } from 'node:fs/promises';
-import { extname, join } from 'node:path';
+import { basename, extname, join, relative, sep } from 'node:path';
 import { promisify } from 'node:util';
 import type { Language } from '../syntax/code.ts';
+import { type Context, contextOf } from './context.ts';
+import { globToRegExp } from './exclude.ts';
 
 const run = promisify(execFile);
 
@@ -25,6 +28,7 @@ const LANGUAGES: Readonly<Record<string, Language>> = {
   '.rb': 'ruby',
   '.rake': 'ruby',
   '.cs': 'csharp',
+  '.lua': 'lua',
 };
 
 /** Other people's code, and what was made of it, where no git says so. */
@@ -40,15 +44,22 @@ const OTHERS = new Set([
   '__pycache__',
 ]);
 
-export function languageOf(path: string): Language | undefined {
+function languageOf(path: string): Language | undefined {
   return LANGUAGES[extname(path).toLowerCase()];
 }
 
 export class UsageError extends Error {}
 
+export interface SourceFile {
+  readonly path: string;
+  readonly language: Language;
+  readonly context: Context | undefined;
+}
+
 /** Sorted, each once, also where paths overlap or links lead in a circle. */
-export async function findFiles(paths: readonly string[]): Promise<string[]> {
-  const found = new Map<string, string>();
+export async function findFiles(paths: readonly string[], exclude: readonly string[]): Promise<SourceFile[]> {
+  const found = new Map<string, SourceFile>();
+  const excluded = exclude.map(globToRegExp);
   for (const path of paths) {
     const about = await stat(path).catch((error: NodeJS.ErrnoException) => {
       throw new UsageError(
@@ -63,12 +74,23 @@ export async function findFiles(paths: readonly string[]): Promise<string[]> {
       );
     const files = about.isDirectory() ? ((await ofGit(path)) ?? (await ofFolder(path))) : [path];
     for (const file of files) {
-      if (languageOf(file) === undefined) continue;
+      const language = languageOf(file);
+      if (language === undefined) continue;
+      const spellings = [relative(path, file) || basename(file), relative('.', file), file].map((one) =>
+        one.split(sep).join('/'),
+      );
+      if (
+        excluded.some((pattern) =>
+          spellings.slice(0, pattern.source.startsWith('^') ? 3 : 1).some((one) => pattern.test(one)),
+        )
+      )
+        continue;
       const real = await realpath(file).catch(() => undefined);
-      if (real !== undefined && !found.has(real)) found.set(real, file);
+      if (real !== undefined && !found.has(real))
+        found.set(real, { path: file, language, context: contextOf(spellings[0] ?? file) });
     }
   }
-  return [...found.values()].sort();
+  return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
 async function ofGit(folder: string): Promise<string[] | undefined> {

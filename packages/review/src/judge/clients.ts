@@ -1,5 +1,5 @@
 /** How each client says what a right lock needs: shown as the fix. */
-import type { Unit } from '../syntax/code.ts';
+import type { Language } from '../syntax/code.ts';
 
 export interface Client {
   readonly name: string;
@@ -81,7 +81,7 @@ const CLIENTS = {
 } satisfies Readonly<Record<string, Client>>;
 
 /** By what the file imports, else the usual one of its language. */
-export function clientOf({ language }: Unit, source: string): Client {
+export function clientOf(language: Language, source: string): Client {
   const says = (wanted: RegExp) => wanted.test(source);
   switch (language) {
     case 'python':

@@ -1,9 +1,9 @@
 /** One try to take a lock on one path, and what becomes of it. */
-import type { Event, Got } from '../analysis/event.ts';
+
+import type { Acquire, Event, Got } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import { identity, pattern, truth, type Value } from '../analysis/value.ts';
-
-type Take = Event & { readonly what: 'acquire' };
+import type { Fn } from '../syntax/code.ts';
 
 /** How far the code knows that the lock is still its own when it deletes or extends it. */
 type Guard = 'none' | 'compared' | 'atomic' | 'other';
@@ -20,7 +20,13 @@ export interface Access {
 }
 
 export interface Hold {
-  readonly take: Take;
+  readonly acquire: Acquire;
+  readonly entry: Fn;
+  readonly truncated: boolean;
+  /** The calls between the acquire and the first release. */
+  readonly criticalSection: ReadonlySet<string>;
+  /** An error is passed on to a callback. */
+  readonly reportsError: boolean;
   readonly got: Got;
   readonly deletes: readonly Access[];
   readonly expires: readonly Access[];
@@ -30,6 +36,8 @@ export interface Hold {
   readonly works: ReadonlySet<string>;
   /** It is asked for again, or waited for. */
   readonly waits: boolean;
+  /** It is retried by a recursive call, whose result is not known. */
+  readonly recurses: boolean;
   readonly overwritten: boolean;
   readonly looked: boolean;
   /** It is asked whose it is: a release that found another's. */
@@ -42,22 +50,33 @@ export interface Hold {
   readonly result: string;
 }
 
-const sameKey = (one: string, other: string) =>
-  one === other || (one !== '*' && pattern(one) === pattern(other));
+export const sameKey = (one: string, other: string): boolean =>
+  one === other || (/[A-Za-z]/.test(pattern(one)) && pattern(one) === pattern(other));
 
-export function holdsOf({ events, ends, value }: Path): Hold[] {
-  const takes = events.flatMap((event, at) => (event.what === 'acquire' ? [{ take: event, at }] : []));
-  return takes.map(({ take, at }) => {
-    const next = takes.find((one) => one.at > at && sameKey(one.take.key, take.key));
+export function holdsOf({ events, ends, value, entry, truncated }: Path): Hold[] {
+  const acquires = events.flatMap((event, at) => (event.what === 'acquire' ? [{ acquire: event, at }] : []));
+  return acquires.map(({ acquire, at }) => {
+    const next = acquires.find((one) => one.at > at && sameKey(one.acquire.key, acquire.key));
     const until = next?.at ?? events.length;
     const rest = events.slice(at + 1, until);
-    const watched = events.some((event) => event.what === 'watch' && sameKey(event.key, take.key));
-    const seen = follow(rest, take.key, watched);
+    const released = rest.findIndex(
+      (event) => /^(delete|release|compare)$/.test(event.what) && sameKey(event.key, acquire.key),
+    );
+    const watched = events.some((event) => event.what === 'watch' && sameKey(event.key, acquire.key));
+    const seen = follow(rest, acquire.key, watched);
     const agreed = turnsToYes(rest);
     return {
-      take,
-      got: take.got,
+      acquire,
+      got: acquire.got,
       ...seen,
+      entry,
+      truncated,
+      // A stale lock may be taken over before the acquire, too.
+      clocks: events.filter((event) => event.what === 'clock' && sameKey(event.key, acquire.key)),
+      criticalSection:
+        released < 0 ? seen.works : follow(rest.slice(0, released), acquire.key, watched).works,
+      recurses: rest.some(({ what }) => what === 'again'),
+      reportsError: rest.some((event) => event.what === 'work' && event.reportsError),
       waits: next !== undefined || rest.some(({ what }) => what === 'wait' || what === 'again'),
       failed: rest.some(({ failed }) => failed),
       ...(agreed && { agreed }),
@@ -85,7 +104,9 @@ export function follow(events: readonly Event[], key: string, watched: boolean):
   let checked: (Event & { what: 'remaining' }) | undefined;
   let clock: Event | undefined;
   let [overwritten, looked, asked] = [false, false, false];
-  for (const event of events) {
+  for (const step of events) {
+    // The lock may be a field of a hash.
+    const event: Event = step.what === 'leave' && step.how === 'hdel' ? { ...step, what: 'delete' } : step;
     if (event.what === 'work') works.add(`${event.unit.path}:${event.line} ${event.name}`);
     if (!sameKey(event.key, key)) {
       if (event.key !== '') works.add(`${event.unit.path}:${event.line} ${event.what}`);
@@ -133,6 +154,12 @@ export function follow(events: readonly Event[], key: string, watched: boolean):
 /** An error that is returned is no yes, nor is a value beside it (Go). */
 function saysYes(value: Value): boolean | undefined {
   if (value.is === 'error') return false;
+  if (value.is === 'object') {
+    const flag = value.entries.find(
+      ([, one]) => one.is === 'reply' || (one.is === 'constant' && typeof one.value === 'boolean'),
+    );
+    if (flag !== undefined) return truth(flag[1]);
+  }
   if (value.is === 'answer') return value.error.is === 'error' ? false : truth(value.value);
   if (value.is !== 'list') return truth(value);
   if (value.items.some((one) => one.is === 'error')) return false;

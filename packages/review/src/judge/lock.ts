@@ -1,13 +1,20 @@
-/** Tries to take the same lock, together with what other functions do to its key. */
-import { callStack, type Event } from '../analysis/event.ts';
+/** Groups the acquires of one lock, and pairs them with the releases and renewals in other functions. */
+import { dirname } from 'node:path';
+import type { Acquire, Event } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
-import { contains, identity, pattern } from '../analysis/value.ts';
-import type { Fn } from '../syntax/code.ts';
-import { type Access, follow, type Hold, holdsOf } from './hold.ts';
+import { familyOf, proximity } from '../analysis/symbols.ts';
+import { pattern } from '../analysis/value.ts';
+import { groupBy } from '../multimap.ts';
+import { ACQUIRE, FORCED, LOCK, RELEASE, RENEW, words } from '../vocabulary.ts';
+import { type Access, follow, type Hold, holdsOf, sameKey } from './hold.ts';
+import { callersOf, locationId, locationOf } from './location.ts';
 
 export interface Lock {
-  readonly holds: Hold[];
-  /** By functions that do not take it themselves: `unlock()`, `extend()`. */
+  readonly acquire: Acquire;
+  readonly holds: readonly Hold[];
+  /** Its key in each calling context. */
+  readonly keys: readonly string[];
+  /** Accesses on paths that do not acquire it: `unlock()`, `extend()`. */
   readonly elsewhere: {
     readonly deletes: Access[];
     readonly expires: Access[];
@@ -15,143 +22,113 @@ export interface Lock {
     /** By a library, or a command that compares. */
     readonly releases: Event[];
     looked: boolean;
-    asked: boolean;
   };
 }
 
-export interface EntryPoint {
-  readonly fn: Fn;
-  readonly paths: readonly Path[];
-}
-
-/** The line in the file: that of a script is where it is sent. */
-export function locationOf(event: Event): { readonly path: string; readonly line: number } {
-  const at = callStack(event).findLast(({ scope }) => scope.unit.language !== 'lua');
-  return { path: event.unit.path, line: at?.line ?? event.line };
-}
-
-export function locationId(event: Event): string {
-  const { path, line } = locationOf(event);
-  return `${path}:${line}`;
-}
-
-export function locksOf(entryPoints: readonly EntryPoint[]): Lock[] {
-  const bySite = new Map<string, Lock>();
-  for (const { paths } of entryPoints)
-    for (const hold of paths.flatMap(holdsOf)) {
-      const name = locationId(hold.take);
-      const known = bySite.get(name);
-      const elsewhere = { deletes: [], expires: [], clocks: [], releases: [], looked: false, asked: false };
-      if (known === undefined) bySite.set(name, { holds: [hold], elsewhere });
-      else known.holds.push(hold);
+export function locksOf(paths: readonly Path[]): Lock[] {
+  const locks = groupBy(paths.flatMap(holdsOf), ({ acquire }) => locationId(acquire)).flatMap(
+    (holds): Lock[] => {
+      const won = holds.filter(({ got }) => got === 'yes').map(({ acquire }) => acquire);
+      const acquire = won.find(({ key }) => hasLiteral(key)) ?? won[0];
+      const elsewhere = { deletes: [], expires: [], clocks: [], releases: [], looked: false };
+      return acquire ? [{ acquire, holds, keys: [...new Set(won.map(({ key }) => key))], elsewhere }] : [];
+    },
+  );
+  const owners = new Map<string, readonly Lock[]>();
+  for (const { events } of paths)
+    for (const own of groupBy(
+      events.filter(({ key }) => key !== ''),
+      ({ key }) => key,
+    )) {
+      const event =
+        own.find(({ what }) => /^(delete|release|expire|leave)$/.test(what)) ??
+        own.find(({ what }) => what === 'clock' || what === 'look');
+      if (event === undefined || events.some((one) => one.what === 'acquire' && sameKey(one.key, event.key)))
+        continue;
+      const id = `${locationId(event)} ${event.key} ${event.scope.depth}`;
+      const matches = owners.get(id) ?? ownersOf(event, events, locks);
+      owners.set(id, matches);
+      if (matches.length === 0) continue;
+      const seen = follow(
+        events,
+        event.key,
+        events.some(({ what }) => what === 'watch'),
+      );
+      for (const { elsewhere } of matches) {
+        elsewhere.deletes.push(...seen.deletes);
+        if (!seen.overwritten) elsewhere.expires.push(...seen.expires);
+        if (seen.deletes.length > 0) elsewhere.clocks.push(...seen.clocks);
+        elsewhere.releases.push(...seen.releases);
+        elsewhere.looked ||= seen.looked;
+      }
     }
-  const locks = [...bySite.values()];
-  const byKey = new Map<string, Lock[]>();
-  for (const lock of locks)
-    for (const key of new Set(lock.holds.map(({ take }) => pattern(take.key))))
-      byKey.set(key, [...(byKey.get(key) ?? []), lock]);
-  for (const { paths } of entryPoints) for (const path of paths) addElsewhere(path, byKey);
   return locks;
 }
 
-function addElsewhere({ events }: Path, locks: ReadonlyMap<string, readonly Lock[]>): void {
-  const keys = new Set(
-    events.filter(({ what }) => what !== 'acquire' && what !== 'work').map(({ key }) => key),
+export const hasLiteral = (key: string): boolean => pattern(key).replace(/[^A-Za-z]/g, '').length >= 3;
+
+/** The locks that an access may refer to. Of several, the nearest in the file tree. */
+function ownersOf(event: Event, path: readonly Event[], locks: readonly Lock[]): Lock[] {
+  const at = locationOf(event);
+  if (at.inWrapper || FORCED.test(words(at.function))) return [];
+  const visible = locks.filter(
+    ({ acquire }) => familyOf(locationOf(acquire).scope.unit) === familyOf(at.scope.unit),
   );
-  for (const key of keys) {
-    const near = locks.get(pattern(key));
-    if (
-      key === '' ||
-      near === undefined ||
-      events.some((event) => event.what === 'acquire' && pattern(event.key) === pattern(key))
-    )
-      continue;
-    const own = events.filter((event) => event.key === key);
-    const lock = near.filter((one) =>
-      one.holds.some(({ take }) => own.some((event) => belongs(event, take))),
+  let matches = visible.filter((lock) => matchesByKey(event, lock));
+  const isOnlyKey = !path.some(
+    (other) =>
+      other.what === event.what &&
+      other.key !== event.key &&
+      visible.some((lock) => matchesByKey(other, lock)),
+  );
+  if (matches.length === 0 && isOnlyKey) matches = visible.filter((lock) => matchesByName(event, lock));
+  const closeness = ({ acquire }: Lock): number => proximity(locationOf(acquire).file, at.file);
+  const best = Math.max(...matches.map(closeness));
+  return matches.filter((lock) => closeness(lock) === best);
+}
+
+function matchesByKey(event: Event, { acquire, keys }: Lock): boolean {
+  if (!keys.some((key) => sameKey(key, event.key))) return false;
+  if (hasLiteral(event.key) || /[A-Z]{4}/.test(event.key)) return true;
+  const [at, origin] = [locationOf(event), locationOf(acquire)];
+  if (at.file !== origin.file) return event.key.includes('(') && LOCK.test(words(event.key));
+  // Two parameters that are both called `key` are not the same key.
+  const isParameter = /^\{(options\.)?\w+\}$/.test(event.key) || /\{key\}$/.test(event.key);
+  return (
+    !isParameter ||
+    event.what === 'release' ||
+    isCounterpart(event) ||
+    LOCK.test(words(at.keyName, at.scope.class?.name))
+  );
+}
+
+/** `unlock(key)` belongs to the `lock(…)` beside it, unless their keys are known to differ. */
+function matchesByName(event: Event, { acquire, keys }: Lock): boolean {
+  const [at, origin] = [locationOf(event), locationOf(acquire)];
+  if (!isCounterpart(event) || (hasLiteral(event.key) && keys.every(hasLiteral))) return false;
+  const saysLock = ({ function: name, scope, keyName }: typeof at): boolean =>
+    LOCK.test(words(name, scope.class?.name, keyName));
+  if (at.file === origin.file)
+    return (
+      (saysLock(origin) || ACQUIRE.test(words(origin.function))) &&
+      (!hasLiteral(event.key) || LOCK.test(words(event.key)))
     );
-    if (lock.length === 0) continue;
-    const seen = follow(
-      events,
-      key,
-      own.some(({ what }) => what === 'watch'),
-    );
-    for (const { elsewhere } of lock) {
-      elsewhere.deletes.push(...seen.deletes);
-      elsewhere.expires.push(...seen.expires);
-      elsewhere.clocks.push(...seen.clocks);
-      elsewhere.releases.push(...seen.releases);
-      elsewhere.looked ||= seen.looked;
-    }
-  }
-}
-
-/** The same key in the same class or file; in another file the name has to say enough. */
-function belongs(event: Event, take: Event): boolean {
-  const [one, other] = [pattern(event.key), pattern(take.key)];
-  if (one !== other) return false;
-  const [a, b] = [locationOf(event).path, locationOf(take).path];
-  if (one === '*') return a === b && (event.class?.name === take.class?.name || event.key === take.key);
-  return a === b || one.replace(/\W/g, '').length >= 4;
-}
-
-/** A number is how much speaks for a lock; from 3 on it is one. */
-export function lockness(lock: Lock): number {
-  const { holds, elsewhere } = lock;
-  if (holds.some(({ take }) => take.library !== undefined)) return 9;
-  if (holds.every(({ take }) => take.key.includes('{random}'))) return 0;
-  const won = holds.filter(({ got }) => got === 'yes');
-  const refused = holds.filter(({ got }) => got === 'no');
-  if (!differ(won, refused)) return 0;
-  const gives = (hold: Hold) => hold.asked || hold.deletes.length + hold.releases.length > 0;
-  const released = won.filter((hold) => !hold.failed && gives(hold));
-  const kept = won.filter(
-    (hold) => !hold.failed && !gives(hold) && hold.works.size > 0 && hold.ends === 'return',
+  return (
+    dirname(at.file) === dirname(origin.file) &&
+    saysLock(at) &&
+    saysLock(origin) &&
+    !hasLiteral(event.key) &&
+    event.onRedis
   );
-  const waits = refused.some((hold) => hold.waits) ? 2 : 0;
-  const token = holds.some(({ take }) => contains(take.value, 'random')) ? 1 : 0;
-  const named = nameSays(lock);
-  const against = (won.some(({ overwritten }) => overwritten) ? 3 : 0) + (elsewhere.looked ? 2 : 0);
-  if (released.length > 0) return 3 + waits + token + named - against - (kept.length > 0 ? 2 : 0);
-  if (elsewhere.deletes.length + elsewhere.releases.length === 0) return 0;
-  const clocks = holds.some(({ clocks: all }) => all.length > 0) ? 2 : 0;
-  const compares = elsewhere.deletes.some(({ guard }) => guard === 'atomic' || guard === 'compared');
-  const guarded = compares || elsewhere.releases.length > 0 ? 2 : 0;
-  return 1 + waits + token + named + clocks + guarded + pairSays(lock) - against;
 }
 
-/** Whether the code does something else when it is refused. */
-function differ(won: readonly Hold[], refused: readonly Hold[]): boolean {
-  const says = (hold: Hold) =>
-    `${hold.ends} ${hold.result} ${hold.waits} ${hold.deletes.length} ${[...hold.works].join()}`;
-  const sets = [won, refused].map((all) => new Set(all.filter(({ failed }) => !failed).map(says)));
-  const [yes = new Set(), no = new Set()] = sets;
-  return [...yes].some((one) => !no.has(one)) || [...no].some((one) => !yes.has(one));
-}
-
-const LOCK =
-  /lock(?!out|ed_?(until|at|user|account))|mutex|semaphore|acquire|lease|\bmutual|exclusive|critical/i;
-
-function nameSays({ holds }: Lock): number {
-  const [take] = holds.map((hold) => hold.take);
-  if (take === undefined) return 0;
-  const fixed = take.key.replace(/\{[^{}]*\}/g, ' ');
-  const words = [fixed, identity(take.value), take.function, take.class?.name ?? ''];
-  return Math.min(2, words.filter((word) => LOCK.test(word)).length);
-}
-
-const TAKES = /acquire|lock|take|enter|obtain|begin|hold|grab|reserve|start/i;
-const GIVES = /release|unlock|leave|exit|free|end$|finish|done|give/i;
-/** What is made in one function and used up in another: codes, links, sessions. */
-const USES =
-  /check|verify|consume|redeem|confirm|accept|use(?!r)|login|logout|destroy|close|forget|reset|clear|drop|invalidate/i;
-
-/** What the function that takes and the one that deletes are called. */
-function pairSays({ holds, elsewhere }: Lock): number {
-  const take = holds[0]?.take.function ?? '';
-  const gives = [...elsewhere.deletes.map(({ event }) => event), ...elsewhere.releases].map(
-    (event) => event.function,
+function isCounterpart(event: Event): boolean {
+  const at = locationOf(event);
+  const name = words(at.function);
+  if (event.what === 'expire')
+    return RENEW.test(name) || (LOCK.test(words(at.scope.class?.name)) && /refresh|touch/.test(name));
+  return (
+    RELEASE.test(name) ||
+    (LOCK.test(words(at.scope.class?.name)) && (name === 'close' || RELEASE.test(callersOf(event))))
   );
-  if (gives.some((name) => GIVES.test(name))) return TAKES.test(take) ? 2 : 1;
-  return gives.every((name) => USES.test(name)) ? -2 : 0;
 }

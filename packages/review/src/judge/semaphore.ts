@@ -1,94 +1,144 @@
 /** Counters, lists and sets of permits. */
+import { basename } from 'node:path';
 import type { Event } from '../analysis/event.ts';
+import type { Path } from '../analysis/interpreter.ts';
 import { pattern } from '../analysis/value.ts';
-import type { Found, Reviewed } from './judge.ts';
-import { type EntryPoint, locationId, locationOf } from './lock.ts';
+import { groupBy } from '../multimap.ts';
+import { ACQUIRE, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.ts';
+import { sameKey } from './hold.ts';
+import type { Verdict } from './judge.ts';
+import { framesOf, locationId, locationOf } from './location.ts';
+import { hasLiteral } from './lock.ts';
+import { violation } from './rules.ts';
 
-type Change = Extract<Event, { what: 'enter' } | { what: 'leave' }>;
+type Change = Extract<Event, { what: 'enter' | 'leave' }>;
 
-interface Permits {
-  readonly takes: Map<string, Change>;
-  limited: boolean;
-  /** Arg back after the work, not only when it failed. */
-  returned: boolean;
-  returnedElsewhere: boolean;
-  readonly clocks: Event[];
-  cleaned: boolean;
-  expires: boolean;
-  named: boolean;
+/** The first change to a key on one path. */
+interface Use {
+  readonly change: Change;
+  /** The events of all paths of the same entry point. */
+  readonly context: readonly Event[];
+  /** The size is compared with a limit, or the permits are the items of a list. */
+  readonly limited: boolean;
+  /** The change is undone after the work, not only if the work fails. */
+  readonly returned: boolean;
 }
 
-const NAMES = /acquire|enter|slot|permit|semaphore|limiter|concurren|checkout|take|release|leave|pool/i;
+const isChange = (event: Event): event is Change => event.what === 'enter' || event.what === 'leave';
 
-export function semaphores(entryPoints: readonly EntryPoint[]): {
-  readonly found: Found[];
-  readonly reviewed: Reviewed[];
-} {
-  const all = new Map<string, Permits>();
-  const of = (event: Event): Permits => {
-    const name = `${locationOf(event).path} ${pattern(event.key)}`;
-    const known = all.get(name);
-    if (known !== undefined) return known;
-    const made: Permits = {
-      takes: new Map(),
-      limited: false,
-      returned: false,
-      returnedElsewhere: false,
-      clocks: [],
-      cleaned: false,
-      expires: false,
-      named: false,
-    };
-    all.set(name, made);
-    return made;
-  };
-  for (const { paths } of entryPoints)
-    for (const { events } of paths) {
-      const began = new Map<string, Change>();
-      let worked = false;
-      for (const event of events) {
-        if (event.what === 'work') worked = began.size > 0;
-        if (event.what === 'limit') of(event).limited = true;
-        if (event.what === 'clock') of(event).clocks.push(event);
-        if (event.what === 'clean') of(event).cleaned = true;
-        if (event.what !== 'enter' && event.what !== 'leave') continue;
-        const permits = of(event);
-        const before = began.get(event.key);
-        permits.named ||= NAMES.test(
-          `${event.function} ${event.class?.name} ${event.key.replace(/\{[^{}]*\}/g, '')}`,
-        );
-        if (before === undefined) {
-          began.set(event.key, event);
-          permits.takes.set(locationId(event), event);
-        } else if (before.what !== event.what && worked && !event.failed) permits.returned = true;
-      }
-    }
-  const found: Found[] = [];
-  const reviewed: Reviewed[] = [];
-  for (const permits of all.values()) {
-    const takes = [...permits.takes.values()];
-    const enters = takes.filter(({ what }) => what === 'enter');
-    const leaves = takes.filter(({ what }) => what === 'leave');
-    permits.returnedElsewhere = enters.length > 0 && leaves.length > 0 && permits.named;
-    const [first] = enters.length > 0 ? enters : leaves;
-    if (first === undefined) continue;
-    const isList = first.what === 'enter' && first.how === 'permits';
-    if (!(permits.limited || isList) || !(permits.returned || permits.returnedElsewhere)) continue;
-    const { path: file, line } = locationOf(first);
-    reviewed.push({ file, line, key: first.key, expires: permits.cleaned, kind: 'semaphore' });
-    const say = (fault: Found['fault'], event: Event) => {
-      const at = locationOf(event);
-      found.push({
-        file: at.path,
+export function semaphoresOf(paths: readonly Path[]): Verdict[] {
+  const uses = groupBy(paths, ({ entry }) => entry).flatMap(usesOf);
+  const changes = groupBy(uses, ({ change }) => `${locationId(change)} ${change.key}`).map(
+    ([{ change }]) => change,
+  );
+  const cleanups = [
+    ...new Set(
+      paths.flatMap(({ events }) => events.filter(({ what }) => what === 'clock' || what === 'clean')),
+    ),
+  ];
+  const sites = groupBy(
+    uses.filter(({ change, limited }) => limited && mayAcquire(change)),
+    ({ change }) => locationId(change),
+  );
+  return sites.flatMap((site): Verdict[] => {
+    const [{ change }] = site;
+    const at = locationOf(change);
+    const keys = [...new Set(site.map((use) => use.change.key))];
+    const onKey = (event: Event): boolean =>
+      keys.some((key) => sameKey(key, event.key)) &&
+      (hasLiteral(event.key) || locationOf(event).file === at.file);
+    const named = SEMAPHORE.test(
+      words(at.function, at.scope.class?.name, basename(at.file), ...keys.map(pattern)),
+    );
+    const acquires = ACQUIRE.test(words(at.function));
+    const returned = site.some((use) => use.returned);
+    const releases = changes.filter(
+      (other) =>
+        other.what !== change.what &&
+        locationOf(other).function !== at.function &&
+        (other.how === 'counter') === (change.how === 'counter'),
+    );
+    const isRelease = (other: Change): boolean => RELEASE.test(words(locationOf(other).function));
+    const paired = releases.some((other) =>
+      onKey(other)
+        ? named || isRelease(other)
+        : (named || acquires) &&
+          isRelease(other) &&
+          locationOf(other).file === at.file &&
+          !hasLiteral(other.key),
+    );
+    // Stock is decremented and put back, and a queue is popped and pushed to.
+    const needsName = change.what === 'leave' || change.how === 'permits';
+    if (
+      !(returned || paired || (named && acquires)) ||
+      (needsName &&
+        !named &&
+        !/acquire|pool|token/.test(words(at.function, at.scope.class?.name, ...keys)) &&
+        !(returned && change.how === 'counter'))
+    )
+      return [];
+
+    // A fair semaphore expires its permits in one sorted set and ranks them in another.
+    const context = [...new Set(site.map((use) => use.context))].flat();
+    const beside = (event: Event): boolean => locationOf(event).scope.fn === at.scope.fn;
+    const local = context.filter(
+      (event) => (event.what === 'clock' || event.what === 'clean') && (onKey(event) || beside(event)),
+    );
+    const expiry = local.length > 0 || change.how === 'counter' ? local : cleanups.filter(onKey);
+    const clock = expiry.find(({ what }) => what === 'clock');
+    const violations = clock
+      ? [violation('client-clock', clock)]
+      : expiry.length === 0
+        ? [violation('semaphore-leak', change)]
+        : [];
+    const parts = context.filter((event) => isChange(event) && (beside(event) || onKey(event)));
+    return [
+      {
+        file: at.file,
         line: at.line,
-        fault,
-        sure: permits.returned ? 'certain' : 'likely',
-        key: event.key,
-        event,
-      });
-    };
-    if (permits.clocks[0] !== undefined) say('client-clock', permits.clocks[0]);
-    else if (!permits.cleaned) say('semaphore-leak', first);
-  }
-  return { found, reviewed };
+        function: at.function,
+        key: change.key,
+        kind: 'semaphore',
+        status: 'judged',
+        sure: named && (returned || paired) ? 'certain' : 'likely',
+        timeout: expiry.length > 0 ? 'yes' : 'no',
+        violations,
+        covers: [...parts, ...changes.filter(onKey)].flatMap(framesOf),
+      },
+    ];
+  });
+}
+
+function mayAcquire(change: Change): boolean {
+  const { function: name, inWrapper } = locationOf(change);
+  if (inWrapper || RELEASE.test(words(name)) || RENEW.test(words(name))) return false;
+  return change.what === 'enter' || (change.how === 'counter' && !/decr/i.test(name));
+}
+
+function usesOf(paths: readonly Path[]): Use[] {
+  const context = [...new Set(paths.flatMap(({ events }) => events))].filter(({ key }) => key !== '');
+  const limited = new Set(context.filter(({ what }) => what === 'limit').map(({ key }) => key));
+  const locks = new Set(
+    context.filter((event) => event.what === 'acquire' && event.got === 'yes').map(locationId),
+  );
+  return paths.flatMap(({ events }) =>
+    groupBy(events.filter(isChange), ({ key }) => key)
+      .filter(([change]) => !locks.has(locationId(change)))
+      .map(([change, ...later]): Use => {
+        const undo = later.findLast(({ what, failed }) => what !== change.what && !failed);
+        const between = undo ? events.slice(events.indexOf(change), events.indexOf(undo)) : [];
+        return {
+          change,
+          context,
+          limited: limited.has(change.key) || (change.how === 'permits' && locks.size === 0),
+          returned: undo !== undefined && isPair(change, undo) && between.some(({ what }) => what === 'work'),
+        };
+      }),
+  );
+}
+
+/** A deposit here and a withdrawal there are not an acquire and its release. */
+function isPair(change: Change, undo: Change): boolean {
+  const name = locationOf(undo).function;
+  return name === locationOf(change).function || RELEASE.test(words(name)) || /decr/i.test(name);
 }

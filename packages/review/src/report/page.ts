@@ -1,9 +1,11 @@
 /** A page for a colleague: each finding beside the lab's drawing of the shortest order in which it breaks. */
+
 import { readFileSync } from 'node:fs';
 import type { Shown } from '../finding.ts';
 import { EXTEND, RELEASE } from '../judge/explain.ts';
 import type { Fault } from '../judge/fault.ts';
 import type { Scan } from '../scan.ts';
+import { caveatSections } from './inventory.ts';
 import { summary } from './summary.ts';
 
 /** Made by `scripts/drawings.mjs`. */
@@ -57,6 +59,12 @@ ${summary(scan)
 <main>
 ${faults.map((fault) => section(fault, scan, drawn)).join('\n')}
 ${faults.length > 0 ? scripts(scan.findings) + drawn.key : ''}
+${caveatSections(scan)
+  .map(
+    ({ title, rows }) =>
+      `<section><h2>${escaped(title)}</h2><pre>${escaped(rows.join('\n'))}</pre></section>`,
+  )
+  .join('\n')}
 </main>
 </body>
 </html>
@@ -78,13 +86,13 @@ ${all.map(article).join('\n')}
 </section>`;
 }
 
-function article({ file, line, sure, fix, shown, code }: Shown): string {
+function article({ file, line, sure, fix, shown, code, context }: Shown): string {
   const rows = code.map(({ line: at, text }) => {
     const row = `${String(at).padStart(5)}  ${escaped(text)}`;
     return at === line ? `<mark>${row}</mark>` : `${row}\n`;
   });
   return `<article>
-<h3>${escaped(file)}:${line} <span class="small">${sure}</span></h3>
+<h3>${escaped(file)}:${line} <span class="small">${sure}${context ? `, ${context}` : ''}</span></h3>
 <pre>${rows.join('')}</pre>
 <p>Fix: ${escaped(fix)}</p>
 <p class="small">To see it happen: <code>${escaped(shown)}</code></p>

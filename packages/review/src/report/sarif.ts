@@ -1,39 +1,68 @@
-/** SARIF 2.1.0, as code scanning reads it. */
+/** SARIF 2.1.0, with the properties that GitHub's code scanning requires. */
+import { createHash } from 'node:crypto';
 import { relative, sep } from 'node:path';
 import type { Shown } from '../finding.ts';
+import { clientOf } from '../judge/clients.ts';
 import { EXPLAINED } from '../judge/explain.ts';
 import { FAULTS } from '../judge/fault.ts';
 import type { Scan } from '../scan.ts';
+import { entries } from './summary.ts';
 
-export function sarif({ findings, silenced }: Scan): string {
-  const rules = FAULTS.map((id) => ({
-    id,
-    shortDescription: { text: EXPLAINED[id].title },
-    fullDescription: { text: EXPLAINED[id].why },
-    defaultConfiguration: { level: 'warning' },
-  }));
-  const log = {
-    $schema: 'https://json.schemastore.org/sarif-2.1.0.json',
-    version: '2.1.0',
-    runs: [
-      {
-        tool: { driver: { name: 'holdfast review', rules } },
-        results: [...findings, ...silenced].map(result),
-      },
+/** Silenced findings are left out, because GitHub ignores `suppressions` and would raise alerts for them. */
+export function sarif(scan: Scan): string {
+  const rules = FAULTS.map((id) => {
+    const { title, why, fix } = EXPLAINED[id];
+    return {
+      id,
+      shortDescription: { text: title },
+      fullDescription: { text: why },
+      help: { text: `${why} Fix, with ioredis: ${fix(clientOf('javascript', 'ioredis'))}` },
+      defaultConfiguration: { level: 'warning' },
+    };
+  });
+  const toolExecutionNotifications = entries(scan, 'not-understood').map(({ file, line, reason }) => ({
+    level: 'note',
+    message: { text: `Possible lock, not understood: ${reason}` },
+    locations: [
+      { physicalLocation: { artifactLocation: { uri: uriOf(file) }, region: { startLine: line } } },
     ],
+  }));
+  const occurrences = new Map<string, number>();
+  const run = {
+    tool: { driver: { name: 'holdfast review', rules } },
+    invocations: [{ executionSuccessful: true, toolExecutionNotifications }],
+    columnKind: 'utf16CodeUnits',
+    results: scan.findings.map((finding) => result(finding, occurrences)),
   };
+  const log = { $schema: 'https://json.schemastore.org/sarif-2.1.0.json', version: '2.1.0', runs: [run] };
   return `${JSON.stringify(log, null, 2)}\n`;
 }
 
-function result({ file, line, fault, sure, why, fix, silenced }: Shown) {
-  // Addresses have no backslashes.
-  const uri = encodeURI(relative('.', file).split(sep).join('/'));
+const uriOf = (file: string): string => relative('.', file).split(sep).map(encodeURIComponent).join('/');
+
+function result(
+  { file, line, fault, sure, why, fix, code, context }: Shown,
+  occurrences: Map<string, number>,
+): object {
+  const uri = uriOf(file);
+  const text = code.find((one) => one.line === line)?.text ?? '';
+  // Without the line number, so that an alert survives edits above it.
+  const hash = createHash('sha256').update(`${uri}\n${fault}\n${text.trim()}`).digest('hex').slice(0, 16);
+  const occurrence = (occurrences.get(hash) ?? 0) + 1;
+  occurrences.set(hash, occurrence);
+  const region = {
+    startLine: line,
+    startColumn: Math.max(0, text.search(/\S/)) + 1,
+    endLine: line,
+    endColumn: text.trimEnd().length + 1,
+  };
   return {
     ruleId: fault,
     ruleIndex: FAULTS.indexOf(fault),
-    level: sure === 'certain' ? 'error' : 'warning',
+    level: context ? 'note' : sure === 'certain' ? 'error' : 'warning',
     message: { text: `${why} Fix: ${fix}` },
-    locations: [{ physicalLocation: { artifactLocation: { uri }, region: { startLine: line } } }],
-    ...(silenced && { suppressions: [{ kind: 'inSource', justification: silenced }] }),
+    locations: [{ physicalLocation: { artifactLocation: { uri }, region } }],
+    partialFingerprints: { primaryLocationLineHash: `${hash}:${occurrence}` },
+    ...(context && { properties: { tags: [context] } }),
   };
 }

@@ -1,4 +1,5 @@
 /** What was reviewed, and what was left out. */
+import type { InventoryEntry } from '../finding.ts';
 import type { Scan } from '../scan.ts';
 
 /** Control characters, and those that turn the direction of the text: what stands in a file shall look as it is. */
@@ -11,23 +12,52 @@ export function printable(text: string): string {
 const many = (count: number, one: string, more = `${one}s`) =>
   `${count.toLocaleString('en')} ${count === 1 ? one : more}`;
 
-export function summary(scan: Scan): string[] {
-  const { reviewed, findings, silenced, files, lines, skipped, broken, unreasoned } = scan;
-  const endless = reviewed.filter(({ kind, expires }) => kind === 'lock' && !expires).length;
-  const locks = reviewed.filter(({ kind }) => kind === 'lock').length;
-  const semaphores = reviewed.length - locks;
+/** The entries that count: those in tests and examples only on request. */
+export function entries(
+  { inventory, includeTests }: Scan,
+  status: InventoryEntry['status'],
+): InventoryEntry[] {
+  return inventory.filter((entry) => entry.status === status && (includeTests || !entry.context));
+}
+
+function reviewed(judged: readonly InventoryEntry[]): string {
+  const locks = judged.filter(({ kind }) => kind === 'lock').length;
+  const semaphores = judged.length - locks;
   const counted = [
     ...(locks > 0 || semaphores === 0 ? [many(locks, 'lock')] : []),
     ...(semaphores > 0 ? [many(semaphores, 'semaphore')] : []),
   ];
-  const timeout =
-    locks === 0
-      ? ''
-      : endless === 0
-        ? locks === 1
-          ? ', it has a timeout'
-          : ', all have a timeout'
-        : `, ${endless} ${endless === 1 ? 'has' : 'have'} no timeout`;
+  const [endless = 0, unknown = 0] = ['no', 'unknown'].map(
+    (wanted) => judged.filter(({ timeout }) => timeout === wanted).length,
+  );
+  const timeouts = [
+    ...(endless > 0 ? [`${many(endless, 'has', 'have')} no timeout`] : []),
+    ...(unknown > 0 ? [`${many(unknown, 'has', 'have')} an unknown timeout`] : []),
+  ];
+  if (timeouts.length === 0 && judged.length > 0)
+    timeouts.push(judged.length === 1 ? 'it has a timeout' : 'all have a timeout');
+  return [`${counted.join(' and ')} reviewed`, ...timeouts].join(', ');
+}
+
+/** What keeps an empty list of findings from meaning that all is well. */
+export function caveats(scan: Scan): string[] {
+  const possible = scan.inventory.filter(({ status }) => status === 'not-understood').length;
+  const apart = possible - entries(scan, 'not-understood').length;
+  const noted = entries(scan, 'judged').filter(({ note }) => note).length;
+  return [
+    ...(possible > 0
+      ? [
+          `${many(possible, 'possible lock')} not understood${apart > 0 ? ` (${apart} in tests and examples)` : ''}`,
+        ]
+      : []),
+    ...(noted > 0 ? [`${many(noted, 'lock')} with a note`] : []),
+    ...(scan.inTests.length > 0 ? [`${many(scan.inTests.length, 'fault')} in tests and examples`] : []),
+  ];
+}
+
+export function summary(scan: Scan): string[] {
+  const { findings, silenced, files, lines, skipped, broken, unreasoned } = scan;
+  const open = caveats(scan).join(', ');
   const rest = [
     ...[...skipped].map(
       ([why, all]) =>
@@ -42,7 +72,7 @@ export function summary(scan: Scan): string[] {
     ),
   ];
   return [
-    `${counted.join(' and ')} reviewed${timeout}. ${findings.length === 0 ? 'No faults found' : `${many(findings.length, 'fault')} found`}${silenced.length > 0 ? `, ${silenced.length} silenced` : ''} in ${many(files, 'file')} (${many(lines, 'line')}).`,
+    `${reviewed(entries(scan, 'judged'))}. ${findings.length === 0 ? 'No faults found' : `${many(findings.length, 'fault')} found`}${silenced.length > 0 ? `, ${silenced.length} silenced` : ''} in ${many(files, 'file')} (${many(lines, 'line')})${open && `${findings.length === 0 ? ', but' : ';'} ${open}`}.`,
     ...rest,
   ];
 }

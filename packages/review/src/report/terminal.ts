@@ -1,9 +1,11 @@
 /** Findings for people at a terminal, with the lines of code. */
+
 import { styleText } from 'node:util';
 import type { Shown } from '../finding.ts';
 import { EXTEND, RELEASE } from '../judge/explain.ts';
 import type { Scan } from '../scan.ts';
-import { printable, summary } from './summary.ts';
+import { caveatSections, inventorySections, type Section } from './inventory.ts';
+import { caveats, printable, summary } from './summary.ts';
 
 type Format = Extract<Parameters<typeof styleText>[0], string>;
 const paint = (format: Format, text: string) => styleText(format, text, { stream: process.stdout });
@@ -15,13 +17,27 @@ export function terminal(scan: Scan): string {
     ...(findings.some(({ fix }) => fix.includes('EXTEND')) ? [`EXTEND = "${EXTEND}"`] : []),
   ];
   const legend = scripts.length > 0 ? ['The scripts:', ...scripts.map((one) => `  ${one}`), ''] : [];
-  return [...findings.flatMap(block), ...legend, ...coloured(scan), ''].join('\n');
+  return [
+    ...findings.flatMap(block),
+    ...legend,
+    ...caveatSections(scan).flatMap(list),
+    ...coloured(scan),
+    '',
+  ].join('\n');
 }
 
-function block({ file, line, fault, sure, title, why, fix, shown, code }: Shown): string[] {
+export function terminalInventory(scan: Scan): string {
+  return [...inventorySections(scan).flatMap(list), ...coloured(scan), ''].join('\n');
+}
+
+function list({ title, rows }: Section): string[] {
+  return [paint('bold', `${title}:`), ...rows.map((row) => `  ${row}`), ''];
+}
+
+function block({ file, line, fault, sure, title, why, fix, shown, code, context }: Shown): string[] {
   const width = String(code.at(-1)?.line ?? line).length;
   return [
-    `${paint('bold', `${printable(file)}:${line}`)}  ${paint('red', title)}  ${paint('dim', `(${fault}, ${sure})`)}`,
+    `${paint('bold', `${printable(file)}:${line}`)}  ${paint('red', title)}  ${paint('dim', `(${fault}, ${sure}${context ? `, ${context}` : ''})`)}`,
     ...code.map(({ line: at, text }) => {
       const row = `${at === line ? '>' : ' '} ${String(at).padStart(width)} | ${printable(text)}`;
       return at === line ? row : paint('dim', row);
@@ -35,5 +51,8 @@ function block({ file, line, fault, sure, title, why, fix, shown, code }: Shown)
 
 function coloured(scan: Scan): string[] {
   const [first = '', ...rest] = summary(scan);
-  return [paint(scan.findings.length > 0 ? 'red' : 'green', first), ...rest.map((one) => paint('dim', one))];
+  return [
+    paint(scan.findings.length > 0 ? 'red' : caveats(scan).length > 0 ? 'yellow' : 'green', first),
+    ...rest.map((one) => paint('dim', one)),
+  ];
 }

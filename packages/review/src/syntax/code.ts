@@ -82,6 +82,10 @@ export interface Parameter {
   readonly name: string;
   readonly type?: string;
   readonly byDefault?: Code;
+  /** The destructuring pattern, if the parameter is one. */
+  readonly pattern?: Code;
+  /** Collects the remaining positional (`...args`) or keyword (`**kwargs`) arguments. */
+  readonly rest?: 'positional' | 'keyword';
 }
 
 export interface Fn {
@@ -126,7 +130,11 @@ export interface Unit {
   readonly language: Language;
   readonly constants: Map<string, Code>;
   readonly functions: Fn[];
+  /** Named functions that are declared inside other functions. */
+  readonly nested: Fn[];
   readonly classes: Class[];
   /** What runs when the file is loaded. */
   top: Code;
 }
+
+export type Call = Extract<Code, { is: 'call' }>;

@@ -36,28 +36,28 @@ export const number: Rule = (tree, reader) => ({
 });
 
 /** A string without anything in it that is computed. */
-export const plainString: Rule = (tree, reader) => ({
-  is: 'constant',
-  value: reader
-    .text(tree)
-    .replace(/^[@$a-zA-Z]*("""|'''|`|"|')\n?/, '')
-    .replace(/("""|'''|`|"|')$/, ''),
-  line: tree.line,
-});
+export const plainString: Rule = (tree, reader) => {
+  const literal = reader.text(tree);
+  const content = literal.replace(/^[@$a-zA-Z]*("{3}|'{3}|`|"|')\n?/, '').replace(/("{3}|'{3}|`|"|')$/, '');
+  const value = literal.startsWith('@') ? content.replaceAll('""', '"') : unescaped(content);
+  return { is: 'constant', value, line: tree.line };
+};
+
+/** Decodes the escape sequences that would keep an embedded Lua script from parsing. */
+function unescaped(text: string): string {
+  return text.replace(/\\([nrt"'\\\n])/g, (_, sign: string) =>
+    sign === 'n' ? '\n' : /[rt]/.test(sign) ? ' ' : sign,
+  );
+}
 
 /** A string whose parts are texts (`texts`) and expressions (all others). */
-export function template(
-  tree: Tree,
-  reader: Reader,
-  texts: RegExp,
-  ignored = /start|end|escape|brace/,
-): Code {
+export function template(tree: Tree, reader: Reader, texts: RegExp, ignored = /start|end|brace/): Code {
   const parts = tree.children
     .filter(({ type, named: isNamed }) => isNamed && !ignored.test(type))
     .map(
       (part): Code =>
-        texts.test(part.type)
-          ? { is: 'constant', value: reader.text(part), line: part.line }
+        texts.test(part.type) || /escape/.test(part.type)
+          ? { is: 'constant', value: unescaped(reader.text(part)), line: part.line }
           : reader.code(part),
     );
   if (parts.length === 0) return { is: 'constant', value: '', line: tree.line };
@@ -99,6 +99,7 @@ export const unary: Rule = (tree, reader) => {
   if (/^(!|not\b)/.test(text)) return { is: 'not', value, line: tree.line };
   if (text.startsWith('-') && value.is === 'constant' && typeof value.value === 'number')
     return { ...value, value: -value.value };
+  if (text.startsWith('-')) return { is: 'call', name: 'negate', args: [{ value }], line: tree.line };
   return value;
 };
 

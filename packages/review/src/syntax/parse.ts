@@ -57,6 +57,9 @@ export function parse(path: string, language: Language, source: string): Parsed 
   reader.unit.top = reader.code(plainTree(tree));
   for (const [name, value] of constantsOf(reader.unit.top))
     if (!reader.unit.constants.has(name)) reader.unit.constants.set(name, value);
+  if (language === 'go')
+    for (const [, file = '', name = ''] of source.matchAll(/\/\/go:embed\s+(\S+\.lua)\s+(?:var\s+)?(\w+)/g))
+      reader.unit.constants.set(name, { is: 'constant', value: file, line: 1 });
   const broken = tree.rootNode.hasError;
   tree.delete();
   return { unit: reader.unit, broken };

@@ -33,6 +33,7 @@ export class Reader {
       language,
       constants: new Map(),
       functions: [],
+      nested: [],
       classes: [],
       top: { is: 'nothing', line: 1 },
     };
@@ -68,17 +69,20 @@ export class Reader {
   fn(made: NewFunction): Code {
     const owner = made.owner ?? this.#owner;
     // What stands in a method belongs to its class, but is no method of it.
+    const outer = this.#owner;
+    this.#owner = owner;
     this.#depth++;
     const body = this.code(made.body);
     this.#depth--;
+    this.#owner = outer;
     const { name, line, parameters, decorators = [] } = made;
     const fn: Fn = { name, line, parameters, body, decorators, unit: this.unit, ...(owner && { owner }) };
     if (this.#depth === 0 || made.owner !== undefined) {
       this.unit.functions.push(fn);
       if (owner !== undefined && !owner.methods.has(name)) owner.methods.set(name, fn);
-    }
+    } else if (name !== '') this.unit.nested.push(fn);
     if (made.constructs && owner !== undefined) {
-      owner.parameters = parameters;
+      if (parameters.length >= owner.parameters.length) owner.parameters = parameters;
       fieldsFrom(body, owner);
     }
     return { is: 'function', fn, line };
@@ -125,6 +129,14 @@ export class Reader {
     return { is: 'nothing', line };
   }
 
+  /** The class of a method that is declared outside it (Go, `X.prototype.f`), created on first use. */
+  classNamed(name: string, line: number): Class {
+    const known = this.unit.classes.find((one) => one.name === name);
+    if (known !== undefined) return known;
+    this.class(name, line, {}, () => {});
+    return this.classNamed(name, line);
+  }
+
   /** A constant or field where it is declared: of the class, else of the file. */
   declareField(name: string, value: Code | undefined, type?: string): void {
     if (value !== undefined) (this.#owner?.fields ?? this.unit.constants).set(name, value);
@@ -139,5 +151,5 @@ function fieldsFrom(body: Code, owner: Class): void {
   const isField =
     (target.is === 'member' && target.of.is === 'self') ||
     (target.is === 'name' && owner.types.has(target.name));
-  if (isField && !owner.fields.has(target.name)) owner.fields.set(target.name, value);
+  if (isField) owner.fields.set(target.name, value);
 }

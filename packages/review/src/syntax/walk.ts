@@ -1,4 +1,4 @@
-import type { Code } from './code.ts';
+import type { Call, Code, Language } from './code.ts';
 
 /** Every part of the code, the outer ones first; also what is in functions inside of it. */
 export function walk(code: Code, visit: (code: Code) => void): void {
@@ -6,7 +6,7 @@ export function walk(code: Code, visit: (code: Code) => void): void {
   for (const part of parts(code)) walk(part, visit);
 }
 
-function parts(code: Code): readonly Code[] {
+export function parts(code: Code): readonly Code[] {
   return all(code).filter((part): part is Code => part !== undefined);
 }
 
@@ -50,4 +50,22 @@ function all(code: Code): readonly (Code | undefined)[] {
     default:
       return [];
   }
+}
+
+/** The identifiers and short strings in an expression, without those in the functions that it contains. */
+export function namesIn(code: Code | undefined): string[] {
+  if (code === undefined || code.is === 'function') return [];
+  if (code.is === 'constant')
+    return typeof code.value === 'string' && code.value.length < 80 ? [code.value] : [];
+  const inner = parts(code).flatMap(namesIn);
+  if (code.is === 'call') inner.push(...code.args.flatMap(({ name }) => name ?? []));
+  return 'name' in code ? [...inner, code.name] : inner;
+}
+
+/** The identifiers in the argument that would be the key if the call were a command. */
+export function keyNameOf({ args }: Call, language: Language): string {
+  const first = namesIn(args[0]?.value).join(' ');
+  const skipped =
+    (language === 'go' && /ctx|context/i.test(first)) || /^(set|setnx|del|incr|zadd)$/i.test(first);
+  return skipped ? namesIn(args[1]?.value).join(' ') : first;
 }

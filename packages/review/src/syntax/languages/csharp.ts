@@ -173,8 +173,7 @@ export const CSHARP: Rules = {
     line: tree.line,
   }),
   default_expression: constant(null),
-  interpolated_string_expression: (tree, reader) =>
-    template(tree, reader, /string_content/, /start|escape|quote/),
+  interpolated_string_expression: (tree, reader) => template(tree, reader, /string_content/, /start|quote/),
   interpolation: (tree, reader) => reader.code(named(tree).find(({ type }) => !/brace|clause/.test(type))),
   await_expression: inner,
   cast_expression: (tree, reader) => reader.code(field(tree, 'value')),

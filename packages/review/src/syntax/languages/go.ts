@@ -1,4 +1,4 @@
-import type { Class, Code, Parameter } from '../code.ts';
+import type { Code, Parameter } from '../code.ts';
 import {
   args,
   binary,
@@ -19,16 +19,12 @@ import { child, field, fields, named, type Tree } from '../tree.ts';
 function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
   return (tree ? named(tree) : []).flatMap((one) => {
     const type = reader.text(field(one, 'type'));
-    return fields(one, 'name').map((name) => ({ name: reader.text(name), type }));
+    return fields(one, 'name').map((name) => ({
+      name: reader.text(name),
+      type,
+      ...(/variadic/.test(one.type) && { rest: 'positional' as const }),
+    }));
   });
-}
-
-/** Its methods stand outside of it, and maybe before it. */
-function classNamed(name: string, reader: Reader, line: number): Class {
-  const known = reader.unit.classes.find((one) => one.name === name);
-  if (known !== undefined) return known;
-  reader.class(name, line, {}, () => {});
-  return classNamed(name, reader, line);
 }
 
 const method: Rule = (tree, reader) => {
@@ -43,14 +39,14 @@ const method: Rule = (tree, reader) => {
     line: tree.line,
     parameters: parameters(field(tree, 'parameters'), reader),
     body: field(tree, 'body'),
-    owner: classNamed(type, reader, tree.line),
+    owner: reader.classNamed(type, tree.line),
   });
   reader.selfName = undefined;
   return { is: 'nothing', line: made.line };
 };
 
 const typeSpec: Rule = (tree, reader) => {
-  const made = classNamed(reader.text(field(tree, 'name')), reader, tree.line);
+  const made = reader.classNamed(reader.text(field(tree, 'name')), tree.line);
   const struct = field(tree, 'type');
   for (const one of named((struct && child(struct, 'field_declaration_list')) ?? { ...tree, children: [] }))
     for (const name of fields(one, 'name'))

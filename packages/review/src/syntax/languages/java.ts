@@ -21,7 +21,11 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
   return (tree ? named(tree) : []).map((one) => {
     const name = field(one, 'name') ?? (one.type === 'identifier' ? one : undefined);
     const type = reader.text(field(one, 'type'));
-    return { name: reader.text(name ?? named(one).at(-1)), ...(type && { type }) };
+    return {
+      name: reader.text(name ?? named(one).at(-1)),
+      ...(one.type === 'spread_parameter' && { rest: 'positional' as const }),
+      ...(type && { type }),
+    };
   });
 }
 
@@ -197,6 +201,8 @@ export const JAVA: Rules = {
   method_declaration: method,
   constructor_declaration: method,
   compact_constructor_declaration: method,
+  static_initializer: (tree, reader) =>
+    reader.declare({ name: 'static', line: tree.line, parameters: [], body: child(tree, 'block') }),
   constructor_body: SHARED.block as Rule,
   field_declaration: fieldRule,
   constant_declaration: fieldRule,

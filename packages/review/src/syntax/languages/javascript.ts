@@ -1,7 +1,9 @@
 /** JavaScript and TypeScript, with and without JSX. */
+
 import type { Code, Parameter } from '../code.ts';
 import {
   args,
+  assign,
   call,
   callOf,
   choice,
@@ -27,11 +29,32 @@ const member: Rule = (tree, reader) => ({
   line: field(tree, 'property')?.line ?? tree.line,
 });
 
+const FUNCTION = /^(arrow_function|function_expression|generator_function)$/;
+
+/** A function expression takes the name that it is assigned to. */
+function namedValue(tree: Tree | undefined, name: string, reader: Reader): Code {
+  return tree && FUNCTION.test(tree.type) ? reader.fn({ ...fn(tree, reader), name }) : reader.code(tree);
+}
+
+/** Also declares `exports.f = …` and `X.prototype.f = …`. */
+const assignment: Rule = (tree, reader) => {
+  const [left, right] = [field(tree, 'left'), field(tree, 'right')];
+  if (right === undefined || !FUNCTION.test(right.type)) return assign(tree, reader);
+  const [name = '', parent, type] = reader.text(left).split('.').reverse();
+  const owner = parent === 'prototype' && type ? reader.classNamed(type, tree.line) : undefined;
+  const value = reader.fn({
+    ...fn(right, reader),
+    ...(name !== 'exports' && { name }),
+    ...(owner && { owner }),
+  });
+  return { is: 'assign', target: reader.code(left), value, line: tree.line };
+};
+
 const declarator: Rule = (tree, reader) => {
   const value = field(tree, 'value');
   if (value === undefined) return { is: 'nothing', line: tree.line };
   const target = reader.code(field(tree, 'name'));
-  const made = reader.code(value);
+  const made = namedValue(value, target.is === 'name' ? target.name : '', reader);
   return { is: 'assign', declares: true, target, value: made, line: tree.line };
 };
 
@@ -41,7 +64,13 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
     const byDefault = field(parameter, 'value') ?? field(parameter, 'right');
     const type = reader.text(field(parameter, 'type')).replace(/^:\s*/, '');
     const name = reader.text(pattern).replace(/^\.\.\./, '');
-    return { name, ...(type && { type }), ...(byDefault && { byDefault: reader.code(byDefault) }) };
+    return {
+      name,
+      ...(type && { type }),
+      ...(pattern.type === 'rest_pattern' && { rest: 'positional' as const }),
+      ...(/^(object|array)_pattern$/.test(pattern.type) && { pattern: reader.code(pattern) }),
+      ...(byDefault && { byDefault: reader.code(byDefault) }),
+    };
   };
   return tree === undefined ? [] : named(tree).map(one);
 }
@@ -56,11 +85,25 @@ const fn = (tree: Tree, reader: Reader) => {
     parameters: single ? [{ name: reader.text(single) }] : parameters(field(tree, 'parameters'), reader),
     body,
     constructs: name === 'constructor',
+    decorators: child(tree, 'get') ? ['property'] : [],
   };
 };
 
-const lambda: Rule = (tree, reader) => reader.fn({ ...fn(tree, reader), name: '' });
+const lambda: Rule = (tree, reader) => reader.fn(fn(tree, reader));
 const declaration: Rule = (tree, reader) => reader.declare(fn(tree, reader));
+
+/** A capitalised function that assigns to `this` is a constructor. */
+const functionRule: Rule = (tree, reader) => {
+  const made = fn(tree, reader);
+  if (!/^[A-Z]/.test(made.name) || !/\bthis\.\w+ *=/.test(reader.text(made.body)))
+    return reader.declare(made);
+  return reader.fn({
+    ...made,
+    name: 'constructor',
+    constructs: true,
+    owner: reader.classNamed(made.name, tree.line),
+  });
+};
 
 const classRule: Rule = (tree, reader) => {
   const body = field(tree, 'body');
@@ -84,9 +127,9 @@ const fieldRule: Rule = (tree, reader) => {
 };
 
 const entry = (tree: Tree, reader: Reader): readonly [Code, Code] => {
-  if (tree.type === 'pair') {
+  if (tree.type === 'pair' || tree.type === 'pair_pattern') {
     const key = field(tree, 'key');
-    const value = reader.code(field(tree, 'value'));
+    const value = namedValue(field(tree, 'value'), reader.text(key), reader);
     const plain = key?.type === 'property_identifier' || key?.type === 'string';
     return [
       plain && key
@@ -99,6 +142,7 @@ const entry = (tree: Tree, reader: Reader): readonly [Code, Code] => {
     const made = fn(tree, reader);
     return [{ is: 'constant', value: made.name, line: tree.line }, reader.fn(made)];
   }
+  if (tree.type === 'object_assignment_pattern') return entry(field(tree, 'left') as Tree, reader);
   if (/shorthand/.test(tree.type)) {
     const name = reader.text(tree);
     return [
@@ -141,7 +185,7 @@ const switchRule: Rule = (tree, reader) => {
 export const JAVASCRIPT: Rules = {
   ...SHARED,
   string: plainString,
-  template_string: (tree, reader) => template(tree, reader, /string_fragment/, /escape/),
+  template_string: (tree, reader) => template(tree, reader, /string_fragment/),
   template_substitution: inner,
   undefined: constant(null),
   regex: constant('a pattern'),
@@ -201,7 +245,9 @@ export const JAVASCRIPT: Rules = {
   spread_element: inner,
   arrow_function: lambda,
   function_expression: lambda,
-  function_declaration: declaration,
+  function_declaration: functionRule,
+  generator_function: lambda,
+  assignment_expression: assignment,
   generator_function_declaration: declaration,
   method_definition: declaration,
   statement_block: SHARED.block as Rule,
@@ -240,5 +286,6 @@ export const JAVASCRIPT: Rules = {
     );
   },
   update_expression: count,
-  yield_expression: (tree, reader) => ({ is: 'yield', value: reader.code(named(tree)[0]), line: tree.line }),
+  // Generators that take locks are coroutines, whose `yield` is an `await`.
+  yield_expression: inner,
 };

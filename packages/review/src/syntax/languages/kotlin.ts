@@ -126,7 +126,7 @@ const string: Rule = (tree, reader) => {
       if (part.start + length < part.end) parts.push({ ...part, start: part.start + length });
     } else if (reader.text(part) !== '$') parts.push(part);
   }
-  return template({ ...tree, children: parts }, reader, /string_content/, /escape/);
+  return template({ ...tree, children: parts }, reader, /string_content/);
 };
 
 export const KOTLIN: Rules = {

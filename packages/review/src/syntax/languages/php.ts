@@ -134,7 +134,7 @@ const switchRule: Rule = (tree, reader) => {
 };
 
 const text: Rule = (tree, reader) =>
-  template(tree, reader, /string_content|heredoc_string|^string$/, /start|end|escape/);
+  template(tree, reader, /string_content|heredoc_string|^string$/, /start|end/);
 
 export const PHP: Rules = {
   ...SHARED,

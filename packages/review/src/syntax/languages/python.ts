@@ -19,7 +19,7 @@ import { child, field, fields, named, type Tree } from '../tree.ts';
 
 const string: Rule = (tree, reader) =>
   tree.children.some(({ type }) => type === 'interpolation')
-    ? template(tree, reader, /string_content/, /string_start|string_end|escape/)
+    ? template(tree, reader, /string_content/, /string_start|string_end/)
     : plainString(tree, reader);
 
 const argument = (tree: Tree, reader: Reader): Argument =>
@@ -34,6 +34,8 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
       const value = field(one, 'value');
       const type = reader.text(field(one, 'type'));
       const name = reader.text(field(one, 'name') ?? (one.type === 'identifier' ? one : named(one)[0]));
+      const stars = /^\**/.exec(reader.text(one))?.[0];
+      if (stars) return { name: name.replace(/^\*+/, ''), rest: stars === '*' ? 'positional' : 'keyword' };
       return { name, ...(type && { type }), ...(value && { byDefault: reader.code(value) }) };
     });
 }
@@ -136,7 +138,10 @@ export const PYTHON: Rules = {
   }),
   call: (tree, reader) => {
     const given = field(tree, 'arguments');
-    const all = given?.type === 'argument_list' ? named(given).map((one) => argument(one, reader)) : [];
+    const all =
+      given?.type === 'argument_list'
+        ? named(given).map((one) => argument(one, reader))
+        : [{ value: reader.code(given) }];
     return callOf(reader.code(field(tree, 'function')), all, tree.line);
   },
   binary_operator: SHARED.binary_expression as Rule,
@@ -169,6 +174,12 @@ export const PYTHON: Rules = {
     line: tree.line,
   }),
   as_pattern_target: inner,
+  // One element stands for all.
+  list_comprehension: (tree, reader) => ({
+    is: 'list',
+    items: [reader.code(field(tree, 'body'))],
+    line: tree.line,
+  }),
   lambda: (tree, reader) =>
     reader.fn({
       name: '',

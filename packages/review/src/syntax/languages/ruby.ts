@@ -25,6 +25,8 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
     const value = field(one, 'value');
     return {
       name: plain(reader.text(field(one, 'name') ?? one)),
+      ...(one.type === 'splat_parameter' && { rest: 'positional' as const }),
+      ...(one.type === 'hash_splat_parameter' && { rest: 'keyword' as const }),
       ...(value && { byDefault: reader.code(value) }),
     };
   });
@@ -164,7 +166,7 @@ function heredocs(tree: Tree): Tree[] {
 }
 const bodies = new WeakMap<Reader, Tree[]>();
 
-const string: Rule = (tree, reader) => template(tree, reader, /_content$/, /escape|_end$/);
+const string: Rule = (tree, reader) => template(tree, reader, /_content$/, /_end$/);
 const returned: Rule = (tree, reader) => {
   const given = child(tree, 'argument_list');
   const values = given ? named(given) : [];

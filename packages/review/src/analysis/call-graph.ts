@@ -1,0 +1,140 @@
+/** A call graph by name, which selects the entry points and the calls that are worth inlining. */
+import type { Candidate } from '../inventory/candidates.ts';
+import type { Code, Fn, Unit } from '../syntax/code.ts';
+import { keyNameOf, walk } from '../syntax/walk.ts';
+import { ACQUIRE, LOCK, RELEASE, SEMAPHORE, words } from '../vocabulary.ts';
+import { verbOf } from './command.ts';
+import { COMMON_NAME, type SymbolTable } from './symbols.ts';
+
+interface Summary {
+  /** Contains a candidate, or runs a script. */
+  acquires: boolean;
+  /** Its callers matter too. Those of a plain counter do not. */
+  locks: boolean;
+  sends: boolean;
+  /** Deletes or extends a key that is named like a lock. */
+  releases: boolean;
+  size: number;
+  readonly calls: Set<string>;
+}
+
+/** How many calls may lie between an entry point and a command. */
+const MAX_DEPTH = 2;
+/** A name with more definitions than this does not identify a function. */
+const MAX_DEFINITIONS = 6;
+/** Smaller functions are always inlined, because they may build a key or a token. */
+const SMALL = 60;
+const SENDS = /(?<![bc])lock|mutex|semaphore|^(do|call|sendcommand|execute_?command|rawcommand|execute)$/i;
+const RUNS_SCRIPT = /^eval|lua|script(?!ion)/i;
+
+export class CallGraph {
+  readonly #symbols: SymbolTable;
+  readonly #candidates = new Map<Code, Candidate>();
+  readonly #files: Set<string>;
+  readonly #summaries = new Map<Fn, Summary>();
+  readonly #lockers: ReadonlySet<string>;
+  readonly #senders: ReadonlySet<string>;
+
+  constructor(units: readonly Unit[], symbols: SymbolTable, candidates: readonly Candidate[]) {
+    this.#symbols = symbols;
+    for (const one of candidates) if (one.call) this.#candidates.set(one.call, one);
+    this.#files = new Set(candidates.map(({ file }) => file));
+    const all = units.flatMap((unit) => [...unit.functions, ...unit.nested]);
+    this.#lockers = this.#callersOf(all, ({ locks }) => locks);
+    this.#senders = this.#callersOf(all, ({ sends }) => sends);
+    for (const fn of all)
+      if (this.#summary(fn).acquires || (LOCK.test(words(fn.name)) && this.#calls(fn, this.#lockers)))
+        this.#files.add(fn.unit.path);
+  }
+
+  isEntryPoint(fn: Fn): boolean {
+    const { acquires, releases } = this.#summary(fn);
+    return (
+      acquires ||
+      releases ||
+      (this.#files.has(fn.unit.path) && this.sends(fn)) ||
+      this.#calls(fn, this.#lockers)
+    );
+  }
+
+  acquiresDirectly(fn: Fn): boolean {
+    return this.#summary(fn).locks;
+  }
+
+  sends(fn: Fn): boolean {
+    return this.#summary(fn).sends || this.#calls(fn, this.#senders);
+  }
+
+  /** Large functions far from any candidate count as opaque work, which leaves the budget to the lock. */
+  shouldInline(fn: Fn, shallow: boolean): boolean {
+    const { size, locks, releases } = this.#summary(fn);
+    if (shallow)
+      return (
+        LOCK.test(words(fn.name, fn.owner?.name)) || verbOf(fn.name) !== undefined || /key$/i.test(fn.name)
+      );
+    if (size < SMALL || releases || verbOf(fn.name) !== undefined) return true;
+    const name = words(fn.name);
+    if ([LOCK, SEMAPHORE, ACQUIRE, RELEASE].some((pattern) => pattern.test(name)))
+      return this.sends(fn) || size < SMALL * 4;
+    return size < SMALL * 4 && (locks || (this.#files.has(fn.unit.path) && this.sends(fn)));
+  }
+
+  #calls(fn: Fn, names: ReadonlySet<string>): boolean {
+    for (const name of this.#summary(fn).calls) if (names.has(name)) return true;
+    return false;
+  }
+
+  #callersOf(all: readonly Fn[], isTarget: (summary: Summary) => boolean): Set<string> {
+    const names = new Set<string>();
+    const named = all.filter(
+      (fn) =>
+        !COMMON_NAME.test(fn.name) && this.#symbols.functions(fn.name, fn.unit).length <= MAX_DEFINITIONS,
+    );
+    for (let depth = 0; depth < MAX_DEPTH; depth++)
+      for (const fn of named.filter((one) =>
+        depth === 0 ? isTarget(this.#summary(one)) : this.#calls(one, names),
+      ))
+        names.add(fn.name);
+    return names;
+  }
+
+  #summary(fn: Fn): Summary {
+    const known = this.#summaries.get(fn);
+    if (known !== undefined) return known;
+    const summary: Summary = {
+      acquires: false,
+      locks: false,
+      sends: false,
+      releases: false,
+      size: 0,
+      calls: new Set(),
+    };
+    const name = words(fn.name, fn.owner?.name);
+    const isNamed = LOCK.test(name) || SEMAPHORE.test(name) || /acquire/.test(name);
+    const usesRedis = this.#symbols.usesRedis(fn.unit) || this.#files.has(fn.unit.path);
+    walk(fn.body, (code) => {
+      summary.size++;
+      if (code.is === 'yield') summary.sends = true;
+      if (code.is !== 'call') return;
+      summary.calls.add(code.name);
+      const pattern = this.#candidates.get(code)?.pattern;
+      const verb = verbOf(this.#symbols.alias(code.name, fn.unit) ?? code.name);
+      const runsScript =
+        this.#symbols.customCommands.has(code.name) ||
+        (usesRedis &&
+          (RUNS_SCRIPT.test(code.name) || (/^(Run|execute)$/.test(code.name) && code.args.length > 1)));
+      // A function that is named like a lock may reach Redis through any helper.
+      const mayAcquire = runsScript || (isNamed && (usesRedis || verb === 'set'));
+      summary.acquires ||= mayAcquire || pattern !== undefined;
+      summary.locks ||=
+        mayAcquire || (pattern !== undefined && pattern !== 'counter' && pattern !== 'collection');
+      summary.sends ||=
+        summary.acquires || ((usesRedis || isNamed) && (verb !== undefined || SENDS.test(code.name)));
+      if (/^(del|expire|decr|zrem)$/.test(verb ?? ''))
+        summary.releases ||=
+          isNamed || LOCK.test(words(keyNameOf(code, fn.unit.language))) || (usesRedis && RELEASE.test(name));
+    });
+    this.#summaries.set(fn, summary);
+    return summary;
+  }
+}

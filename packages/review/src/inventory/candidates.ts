@@ -1,0 +1,138 @@
+/** The first pass: every place in a file that matches a pattern of `patterns.ts`. It follows no calls and no paths. */
+import type { Timeout } from '../analysis/event.ts';
+import { LUA } from '../analysis/script.ts';
+import type { SymbolTable } from '../analysis/symbols.ts';
+import type { Call, Code, Unit } from '../syntax/code.ts';
+import { keyNameOf, namesIn, parts } from '../syntax/walk.ts';
+import { words } from '../vocabulary.ts';
+import {
+  NX,
+  type Pattern,
+  patternOf,
+  patternOfScript,
+  timeoutOfCall,
+  timeoutOfScript,
+  verbOfCall,
+} from './patterns.ts';
+
+export interface Candidate {
+  readonly file: string;
+  readonly line: number;
+  readonly pattern: Pattern;
+  readonly timeout: Timeout;
+  /** The identifiers in the key expression, or the name of the script. */
+  readonly key: string;
+  /** The name of the enclosing function. */
+  readonly function: string;
+  readonly call?: Call;
+  /** The longest literal part of the script, if the candidate is one. */
+  readonly script?: string;
+}
+
+export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
+  const found: Candidate[] = [];
+  const seen = new Set<Code>();
+  const { language, path: file } = unit;
+  const search = (body: Code, name: string): void => {
+    const calls: Call[] = [];
+    let mentionsNx = false;
+    const visit = (code: Code, label: string): void => {
+      if (code.is === 'function' && code.fn.name !== '') return;
+      if (code.is === 'call' && !seen.has(code)) calls.push(code);
+      if ('name' in code) mentionsNx ||= NX.test(code.name);
+      if (code.is === 'constant') mentionsNx ||= /^nx$/i.test(String(code.value));
+      const literals = literalsOf(code);
+      if (!LUA.test(literals.join(''))) {
+        for (const part of parts(code))
+          visit(part, code.is === 'assign' ? namesIn(code.target).join(' ') : label);
+        return;
+      }
+      const script = literals.reduce((longest, one) => (one.length > longest.length ? one : longest));
+      if (!seen.has(code))
+        found.push(
+          ...scriptCandidate(file, literals.join(''), label).map((one) => ({
+            ...one,
+            line: code.line + one.line - 1,
+            function: name,
+            script,
+          })),
+        );
+      seen.add(code);
+    };
+    visit(body, name);
+    const nameOf = (call: Call): string => symbols.alias(call.name, unit) ?? call.name;
+    const keysOf = (verbs: RegExp): Set<string> =>
+      new Set(
+        calls
+          .filter((call) => verbs.test(verbOfCall(call, nameOf(call)) ?? call.name))
+          .map((call) => keyNameOf(call, language)),
+      );
+    const around = {
+      language,
+      usesRedis: symbols.usesRedis(unit),
+      name: words(name),
+      mentionsNx,
+      read: keysOf(/^(get|exists|has|read)$/),
+      deleted: keysOf(/^del$/),
+    };
+    for (const call of calls) {
+      const pattern = patternOf(call, nameOf(call), around);
+      if (pattern === undefined) continue;
+      seen.add(call);
+      found.push({
+        file,
+        line: call.line,
+        pattern,
+        timeout: timeoutOfCall(call),
+        key: keyNameOf(call, language),
+        function: name,
+        call,
+      });
+    }
+  };
+  for (const fn of [...unit.functions, ...unit.nested]) search(fn.body, fn.name);
+  search(unit.top, '');
+  for (const [name, code] of [...unit.constants, ...unit.classes.flatMap(({ fields }) => [...fields])])
+    search(code, name);
+  return found;
+}
+
+function literalsOf(code: Code): string[] {
+  if (code.is === 'constant') return typeof code.value === 'string' ? [code.value] : [];
+  if (code.is === 'list')
+    return code.items.every(({ is }) => is === 'constant') ? code.items.flatMap(literalsOf) : [];
+  return code.is === 'text' || (code.is === 'binary' && code.op === '.')
+    ? parts(code).flatMap(literalsOf)
+    : [];
+}
+
+/** The script as a candidate, at the line of its first write, or nothing. */
+export function scriptCandidate(file: string, script: string, name: string): Candidate[] {
+  const pattern = patternOfScript(script);
+  if (pattern === undefined) return [];
+  const line =
+    1 +
+    Math.max(
+      0,
+      script.split('\n').findIndex((text) => /['"]([hmp]*set|[zs]add|h?incr|decr)/i.test(text)),
+    );
+  return [{ file, line, pattern, timeout: timeoutOfScript(script), key: name, function: '', script }];
+}
+
+/** For a file with syntax errors: the lines that look like SET NX. */
+export function textCandidates(file: string, text: string): Candidate[] {
+  return text.split('\n').flatMap((line, i): Candidate[] =>
+    /(set_?nx|setIfAbsent)\w*\s*\(|set\w*\s*\(.*\bnx\b/i.test(line) && !/^\s*(\/\/|#|\/?\*)/.test(line)
+      ? [
+          {
+            file,
+            line: i + 1,
+            pattern: 'set-nx',
+            timeout: /\b[ep]x\b/i.test(line) ? 'yes' : 'unknown',
+            key: '',
+            function: '',
+          },
+        ]
+      : [],
+  );
+}

@@ -1,0 +1,81 @@
+/** Rewrites acquires without NX (GET or EXISTS and then SET, or GETSET) as acquire events. */
+import type { Acquire, Event } from '../analysis/event.ts';
+import type { Path } from '../analysis/interpreter.ts';
+import { BUSY, LOCK, RELEASE, RENEW, words } from '../vocabulary.ts';
+import { locationOf } from './location.ts';
+
+/** Takes the paths of one entry point. */
+export function withCheckThenSet(paths: readonly Path[]): readonly Path[] {
+  const atomic = new Set(
+    paths.flatMap(({ events }) =>
+      events.filter((one) => one.what === 'acquire' && one.got !== 'error').map(({ key }) => key),
+    ),
+  );
+  const acquires = new Map<string, Acquire>();
+  const rewritten = paths.map((path) => {
+    const done = new Set<string>();
+    const events = path.events.map((event, at) => {
+      const acquire =
+        atomic.has(event.key) || done.has(event.key) ? undefined : asAcquire(event, at, path.events);
+      if (acquire === undefined) return event;
+      done.add(event.key);
+      acquires.set(event.key, acquire);
+      return acquire;
+    });
+    return { path, events, done };
+  });
+  if (acquires.size === 0) return paths;
+  // On the other paths, the check that finds the key is the refusal.
+  return rewritten.map(({ path, events, done }) => ({
+    ...path,
+    events: events.flatMap((event): Event[] => {
+      const acquire = acquires.get(event.key);
+      if (acquire === undefined || done.has(event.key) || !saysTaken(event)) return [event];
+      done.add(event.key);
+      return [{ ...acquire, got: 'no' }];
+    }),
+  }));
+}
+
+const saysTaken = (event: Event): boolean =>
+  event.what === 'present' || (event.what === 'compare' && event.same);
+const saysFree = (event: Event): boolean =>
+  event.what === 'absent' || (event.what === 'compare' && !event.same);
+
+function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire | undefined {
+  if (event.what !== 'write' && event.what !== 'swap' && event.what !== 'enter') return undefined;
+  const onKey = (one: Event): boolean => one.key === event.key;
+  const [before, after] = [events.slice(0, at).filter(onKey), events.slice(at + 1).filter(onKey)];
+  const check = (event.what === 'swap' ? after : before).find((one) => saysFree(one) || saysTaken(one));
+  if (check === undefined || !saysFree(check) || before.some(({ what }) => what === 'limit'))
+    return undefined;
+  const location = locationOf(event);
+  const name = words(location.function);
+  if (RELEASE.test(name) || RENEW.test(name)) return undefined;
+  const keyWords = words(event.key.replace(/\{[^{}]*\}/g, ' '), location.keyName);
+  const isFlag = event.what !== 'enter' && (event.value.is === 'constant' || event.value.is === 'random');
+  // A cache is filled in the same way, so the names or a release have to say that this is a lock.
+  const isNamed =
+    LOCK.test(keyWords) || ((LOCK.test(name) || /acquire/.test(name)) && !/cache/.test(keyWords));
+  if (!isNamed && !(isFlag && (BUSY.test(keyWords) || after.some(({ what }) => what === 'delete'))))
+    return undefined;
+  // Only a reentrant lock, which is a script, keeps its holder in a hash.
+  if (
+    event.what === 'enter' &&
+    (event.unit.language !== 'lua' ||
+      event.how === 'scores' ||
+      !LOCK.test(words(keyWords, name, location.scope.class?.name)))
+  )
+    return undefined;
+  const isAtomic =
+    event.what === 'swap' ||
+    (event.atomic !== undefined &&
+      (event.atomic === check.atomic || before.some(({ what }) => what === 'watch')));
+  return {
+    ...event,
+    what: 'acquire',
+    got: 'yes',
+    timeout: event.what === 'enter' ? 'no' : event.timeout,
+    racy: !isAtomic,
+  };
+}

@@ -1,0 +1,131 @@
+/** Decides whether an acquire is a lock, or another use of SET NX. */
+import { basename } from 'node:path';
+import { contains, identity } from '../analysis/value.ts';
+import { ACQUIRE, BUSY, LOCK, NOT_A_LOCK, RELEASE, words } from '../vocabulary.ts';
+import type { Sure } from './fault.ts';
+import type { Hold } from './hold.ts';
+import { locationOf } from './location.ts';
+import type { Lock } from './lock.ts';
+
+export type Classification =
+  | { readonly status: 'judged'; readonly sure: Sure }
+  | { readonly status: 'not-a-lock' | 'not-understood'; readonly reason: string };
+
+const notALock = (reason: string): Classification => ({ status: 'not-a-lock', reason });
+const notUnderstood = (reason: string): Classification => ({ status: 'not-understood', reason });
+
+/** Evidence is added up. These are the thresholds. */
+const LIKELY = 3;
+const CERTAIN = 5;
+
+export function classify(lock: Lock): Classification {
+  const { acquire, holds, keys, elsewhere } = lock;
+  if (acquire.library !== undefined) return { status: 'judged', sure: 'certain' };
+  const at = locationOf(acquire);
+  const name = words(at.function);
+  const key = words(...keys, at.keyName);
+  const context = words(at.scope.class?.name, basename(at.file));
+  const named = [
+    key,
+    name,
+    context,
+    acquire.value.is === 'constant' ? words(identity(acquire.value)) : '',
+  ].filter((one) => LOCK.test(one) || /acquire/.test(one)).length;
+  if (at.inWrapper && !LOCK.test(`${key} ${context}`))
+    return notUnderstood('a wrapper of SET NX whose callers were not found');
+  if (named === 0 && keys.every((one) => one.includes('{random}')))
+    return notALock('the key is random, so nobody competes for it');
+
+  const won = holds.filter(({ got }) => got === 'yes');
+  const refused = holds.filter(({ got }) => got === 'no');
+  const releases = (hold: Hold): boolean => hold.deletes.length + hold.releases.length > 0;
+  const completed = won.filter((hold) => !hold.failed && !hold.truncated);
+  const released = completed.some(releases);
+  const kept = completed.some(
+    (hold) => !releases(hold) && !hold.asked && hold.works.size > 0 && hold.ends === 'return',
+  );
+  const releasers = [...elsewhere.deletes.map(({ event }) => event), ...elsewhere.releases].map((event) =>
+    words(locationOf(event).function),
+  );
+  const branches = differ(won, refused);
+  const otherUse = NOT_A_LOCK.test(`${key} ${name}`) || (named === 0 && NOT_A_LOCK.test(context));
+  const expires = won.some((hold) => hold.acquire.timeout !== 'no' || hold.expires.length > 0);
+  const overwritten = won.some((hold) => hold.overwritten);
+  const evidence: readonly (readonly [boolean, number])[] = [
+    [named > 0, 1],
+    [named > 1, 1],
+    // Without a release, an expiring key per message is deduplication, whatever it is called.
+    [
+      LOCK.test(key) &&
+        branches &&
+        (released || releasers.length > 0 || !expires || !acquire.key.includes('{')),
+      2,
+    ],
+    [LOCK.test(context) && releasers.length > 0, 1],
+    [elsewhere.releases.length > 0, 2],
+    [named === 0 && !released && !expires && /claim|reserve/.test(name), -3],
+    [(LOCK.test(name) && (ACQUIRE.test(name) || branches)) || (ACQUIRE.test(name) && LOCK.test(context)), 3],
+    [released, kept ? 1 : 3],
+    [!released && releasers.length > 0, 1],
+    [
+      releasers.some((one) => RELEASE.test(one) || /\b(end|finish|done)\b/.test(one)),
+      ACQUIRE.test(name) &&
+      !(released && kept) &&
+      !won.some((hold) => hold.failed && releases(hold) && !released)
+        ? 2
+        : 1,
+    ],
+    [
+      elsewhere.deletes.some(({ guard }) => guard === 'atomic' || guard === 'compared') &&
+        !releasers.every((one) => CONSUMES.test(one)),
+      2,
+    ],
+    [BUSY.test(key) && (released || releasers.length > 0), 2],
+    [refused.some((hold) => hold.waits), 2],
+    [contains(acquire.value, 'random') && (released || releasers.length > 0), 1],
+    [holds.some(({ clocks }) => clocks.length > 0), 1],
+    [
+      !released && releasers.length > 0 && releasers.every((one) => CONSUMES.test(one) && !RELEASE.test(one)),
+      -2,
+    ],
+    [otherUse && !(released && !kept), -3],
+    [overwritten && named === 0, -3],
+    [elsewhere.looked && named === 0, -2],
+    [!branches, named > 0 ? -1 : -9],
+  ];
+  const score = evidence.reduce((sum, [applies, weight]) => sum + (applies ? weight : 0), 0);
+  if (score >= LIKELY)
+    return {
+      status: 'judged',
+      sure: score >= CERTAIN && !otherUse && (released || releasers.length > 0) ? 'certain' : 'likely',
+    };
+
+  if (named > 0) return notUnderstood('it is named like a lock, but is not clearly used as one');
+  if (otherUse) return notALock('its name suggests deduplication, a one-time token or a rate limit');
+  if (won.every(({ truncated }) => truncated)) return notUnderstood('the function has too many paths');
+  if (!branches) return notALock('the code does the same whether or not the key was set');
+  if (BUSY.test(`${key} ${name}`) || released)
+    return notUnderstood('it marks work in progress, but is not always released');
+  if (overwritten || elsewhere.looked) return notALock('its value is used as data');
+  if (won.some(releases)) return notALock('the key is deleted only if the work fails');
+  return notUnderstood('no release was found');
+}
+
+/** Functions that use up a code, a link or a session. */
+const CONSUMES =
+  /check|verify|consume|redeem|confirm|accept|use(?!r)|login|logout|destroy|forget|clear|drop|invalidate/;
+
+/** Whether the code does something else when it is refused. */
+function differ(won: readonly Hold[], refused: readonly Hold[]): boolean {
+  const behaviours = (holds: readonly Hold[]): Set<string> =>
+    new Set(
+      holds
+        .filter(({ failed }) => !failed)
+        .map(
+          (hold) =>
+            `${hold.ends} ${hold.result} ${hold.says} ${hold.waits} ${hold.deletes.length} ${[...hold.works].join()}`,
+        ),
+    );
+  const [yes, no] = [behaviours(won), behaviours(refused)];
+  return yes.size !== no.size || [...yes].some((one) => !no.has(one));
+}

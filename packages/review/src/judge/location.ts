@@ -1,0 +1,78 @@
+/** Where an event is reported, and what the code around it is called. */
+
+import { verbOf } from '../analysis/command.ts';
+import { callStack, type Event } from '../analysis/event.ts';
+import type { Scope } from '../analysis/scope.ts';
+import type { Fn } from '../syntax/code.ts';
+import { namesIn } from '../syntax/walk.ts';
+import { LOCK, words } from '../vocabulary.ts';
+
+export interface Location {
+  readonly file: string;
+  readonly line: number;
+  readonly scope: Scope;
+  /** The nearest function around it that has a name. */
+  readonly function: string;
+  readonly keyName: string;
+  /** It is in a wrapper that is analysed without a caller. */
+  readonly inWrapper: boolean;
+}
+
+/** A function that stands for one command, such as `RedisService.del` or `setCacheObject`. */
+function isWrapper({ name, parameters, body }: Fn): boolean {
+  const isCommand =
+    verbOf(name) !== undefined ||
+    /^(redis |cache )?(set|setnx|del|delete|remove|expire)( (nx|ex|px|if|not|absent|exists?|with|and|ttl|expir\w+|keys?|value|cache|object|string|data|async|redis))*$/.test(
+      words(name),
+    );
+  return (
+    isCommand &&
+    parameters.some((one) => /key|^(k|name|args)$/i.test(one.name)) &&
+    !LOCK.test(words(...namesIn(body)))
+  );
+}
+
+function enclosing(scope: Scope): Scope {
+  return scope.fn.name === '' && scope.outer ? enclosing(scope.outer) : scope;
+}
+
+const locations = new WeakMap<Event, Location>();
+
+/** The innermost frame outside scripts and wrappers, since unrelated keys share those. */
+export function locationOf(event: Event): Location {
+  const known = locations.get(event);
+  if (known !== undefined) return known;
+  let { scope, line, keyName = '' } = event;
+  for (;;) {
+    const frame = enclosing(scope);
+    if (frame.caller === undefined || (scope.unit.language !== 'lua' && !isWrapper(frame.fn))) break;
+    [scope, line, keyName] = [frame.caller, frame.callLine, frame.keyName ?? keyName];
+  }
+  const location = {
+    file: scope.unit.path,
+    line,
+    scope,
+    function: enclosing(scope).fn.name,
+    keyName,
+    inWrapper: isWrapper(enclosing(scope).fn),
+  };
+  locations.set(event, location);
+  return location;
+}
+
+export function locationId(event: Event): string {
+  const { file, line } = locationOf(event);
+  return `${file}:${line}`;
+}
+
+/** `file:line` of each frame of the event's call stack. */
+export function framesOf(event: Event): string[] {
+  return callStack(event)
+    .filter(({ scope }) => scope.unit.language !== 'lua')
+    .map(({ scope, line }) => `${scope.unit.path}:${line}`);
+}
+
+/** The names of the functions on the event's call stack, as words. */
+export function callersOf(event: Event): string {
+  return words(...callStack(event).map(({ scope }) => enclosing(scope).fn.name));
+}

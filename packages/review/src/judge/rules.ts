@@ -1,0 +1,195 @@
+/** The rules for locks: from the accesses to a key on all paths to its faults. */
+import { callStack, type Event, type Timeout } from '../analysis/event.ts';
+import { identity, plain, type Value } from '../analysis/value.ts';
+import { groupBy } from '../multimap.ts';
+import type { Fault } from './fault.ts';
+import type { Access, Hold } from './hold.ts';
+import { locationId, locationOf } from './location.ts';
+import type { Lock } from './lock.ts';
+
+export interface Violation {
+  readonly fault: Fault;
+  readonly file: string;
+  readonly line: number;
+  readonly key: string;
+  /** Inferred from a comparison of paths, so never `certain`. */
+  readonly inferred?: boolean;
+}
+
+export function violation(fault: Fault, event: Event): Violation {
+  const { file, line } = locationOf(event);
+  return { fault, file, line, key: event.key };
+}
+
+export function checkLock(lock: Lock): { readonly timeout: Timeout; readonly violations: Violation[] } {
+  const { acquire, holds, elsewhere } = lock;
+  const won = holds.filter(({ got }) => got === 'yes');
+  // The comparison on a refused path is the one that takes the lock over.
+  const [clock] = [...holds.filter(({ got }) => got === 'no'), ...won, elsewhere].flatMap(
+    ({ clocks }) => clocks,
+  );
+  const timeout = clock ? 'yes' : timeoutOf(won);
+  const violations: Violation[] = [];
+  const twoSteps = won.find(expiresSeparately);
+  if (clock) violations.push(violation('client-clock', clock));
+  else if (timeout === 'no') violations.push(violation('no-expiry', acquire));
+  else if (twoSteps)
+    violations.push({
+      ...violation('expiry-in-second-step', acquire),
+      ...inCommonCaller(expiries(twoSteps)[0]?.event ?? acquire, twoSteps.acquire),
+    });
+  // A lock that never expires cannot change hands while it is held.
+  if (timeout !== 'no') violations.push(...ownership(lock, won, clock !== undefined));
+  violations.push(
+    ...holds.flatMap((hold) => hold.neverTrue).map((event) => violation('ttl-check-never-true', event)),
+  );
+  const contexts = groupBy(
+    holds.filter(({ truncated }) => !truncated),
+    ({ entry }) => entry,
+  );
+  violations.push(
+    ...contexts.flatMap((context) => deletesWhenRefused(context, won)),
+    ...contexts.flatMap(failsOpen).slice(0, 1),
+  );
+  return { timeout, violations };
+}
+
+const expiries = (hold: Hold): Access[] => hold.expires.filter(({ ttl }) => ttl === undefined);
+
+function expiresSeparately(hold: Hold): boolean {
+  const [first] = expiries(hold);
+  return (
+    hold.acquire.timeout === 'no' &&
+    first !== undefined &&
+    (first.event.atomic === undefined || first.event.atomic !== hold.acquire.atomic)
+  );
+}
+
+/** `no` if some caller never sets an expiry; `unknown` if it is optional and no caller settles it. */
+function timeoutOf(won: readonly Hold[]): Timeout {
+  if (won.some((hold) => hold.acquire.timeout === 'no' && expiries(hold).length > 0)) return 'yes';
+  const contexts = groupBy(won, ({ entry }) => entry);
+  const always = (timeout: Timeout) => (holds: readonly Hold[]) =>
+    holds.every(({ acquire }) => acquire.timeout === timeout);
+  if (contexts.some((holds) => always('no')(holds) && holds.some(({ truncated }) => !truncated))) return 'no';
+  return contexts.some(always('yes')) ? 'yes' : 'unknown';
+}
+
+function ownership({ acquire, holds, elsewhere }: Lock, won: readonly Hold[], byClock: boolean): Violation[] {
+  const violations: Violation[] = [];
+  // A release may ask "is it mine?" by trying to acquire again.
+  const checked = holds
+    .flatMap((hold) => hold.deletes)
+    .filter(({ guard, clock }) => guard === 'compared' && !clock);
+  const deletes = [...won.flatMap((hold) => hold.deletes), ...checked, ...elsewhere.deletes].filter(
+    ({ clock, guard, ttl }) => (clock === undefined || guard === 'compared') && ttl === undefined,
+  );
+  // The best guard counts: a helper that deletes looks blind when it is analysed without its caller.
+  for (const site of groupBy(deletes, ({ event }) => locationId(event))) {
+    if (site.some(({ guard }) => guard === 'atomic')) continue;
+    violations.push(
+      violation(
+        site.some(({ guard }) => guard === 'compared') ? 'compare-then-delete' : 'blind-delete',
+        site[0].event,
+      ),
+    );
+  }
+  const isShared = groupBy(won, ({ entry }) => entry).some((holds) =>
+    holds.every((hold) => isSameForAll(hold.acquire.value, hold.acquire.key)),
+  );
+  if (isShared && !byClock && deletes.length > 0) violations.push(violation('no-owner', acquire));
+  const renewals = won
+    .flatMap((hold) => hold.expires.slice(hold.acquire.timeout === 'no' ? 1 : 0))
+    .filter(({ event, afterWork }) => event.beside || afterWork);
+  const initial = new Set(
+    won
+      .filter((hold) => hold.acquire.timeout === 'no')
+      .flatMap((hold) => hold.expires.slice(0, 1))
+      .map(({ event }) => locationId(event)),
+  );
+  for (const site of groupBy([...renewals, ...elsewhere.expires], ({ event }) => locationId(event)))
+    if (
+      !initial.has(locationId(site[0].event)) &&
+      site.every(({ guard, ttl }) => guard === 'none' && ttl === undefined)
+    )
+      violations.push(violation('blind-renew', site[0].event));
+  return violations;
+}
+
+/** Whether every holder of this key writes the same value. */
+function isSameForAll(given: Value, key: string): boolean {
+  const value = plain(given);
+  if (value.is === 'constant') return value.value !== null;
+  if (value.is === 'text') return value.parts.every((part) => isSameForAll(part, key));
+  return value.is === 'unknown' && key.includes(identity(value));
+}
+
+/** Takes the holds of one entry point, and the successful ones of all. */
+function deletesWhenRefused(holds: readonly Hold[], won: readonly Hold[]): Violation[] {
+  const releases = new Set(won.flatMap((hold) => hold.deletes.map(({ event }) => locationId(event))));
+  const refused = holds.filter(({ got }) => got === 'no');
+  // If the analysis lost track of the reply, a refused path takes both branches, and one of them does not delete.
+  const always = refused.every((hold) => hold.deletes.length > 0 || hold.waits);
+  return refused.flatMap((hold) =>
+    hold.deletes
+      .filter(
+        ({ event, guard, ttl, clock }) =>
+          !event.failed &&
+          (guard === 'none' || guard === 'other') &&
+          ttl === undefined &&
+          clock === undefined,
+      )
+      .flatMap(({ event }): Violation[] => {
+        const isRelease = releases.has(locationId(event));
+        if (hold.overwritten || (isRelease && (!always || hold.recurses))) return [];
+        return [
+          {
+            ...violation(isRelease ? 'releases-others-lock' : 'breaks-others-lock', event),
+            ...inCommonCaller(hold.acquire, event),
+            inferred: true,
+          },
+        ];
+      }),
+  );
+}
+
+/** The call that leads to `target`, in the innermost function that also leads to `sibling`. */
+function inCommonCaller(sibling: Event, target: Event): Pick<Violation, 'file' | 'line'> {
+  const [one, other] = [callStack(sibling), callStack(target)];
+  let at = 0;
+  while (
+    other[at + 1] !== undefined &&
+    (one[at + 1]?.scope === other[at + 1]?.scope || other[at + 1]?.scope.fn.name === '')
+  )
+    at++;
+  const frame = other[at];
+  const { file, line } =
+    frame === undefined || frame.scope.unit.language === 'lua'
+      ? locationOf(target)
+      : { file: frame.scope.unit.path, line: frame.line };
+  return { file, line };
+}
+
+/** After an error, the code does what otherwise only a holder does. Takes the holds of one entry point. */
+function failsOpen(holds: readonly Hold[]): Violation[] {
+  const won = holds.filter(({ got, failed }) => got === 'yes' && !failed);
+  const refused = holds.filter(({ got }) => got === 'no');
+  const unprotected = new Set(refused.flatMap((hold) => [...hold.works]));
+  const protectedWork = new Set(
+    won.flatMap((hold) => [...hold.criticalSection]).filter((work) => !unprotected.has(work)),
+  );
+  const returnsSuccess =
+    won.some(({ says }) => says === true) && !refused.some(({ says, failed }) => says === true && !failed);
+  const open = holds.find(
+    (hold) =>
+      hold.got === 'error' &&
+      hold.ends === 'return' &&
+      !hold.reportsError &&
+      !hold.recurses &&
+      ((hold.says === true && returnsSuccess) ||
+        (refused.length > 0 && [...hold.works].some((work) => protectedWork.has(work)))),
+  );
+  return open
+    ? [{ ...violation('fails-open', open.agreed ?? open.acquire), key: open.acquire.key, inferred: true }]
+    : [];
+}

@@ -1,0 +1,30 @@
+/** What identifiers and keys say about their purpose. The patterns match the output of `words`. */
+
+/** `tryAcquireLock`, `LOCK_KEY` and `lock:order` as lower-case words, separated by spaces. */
+export function words(...names: readonly (string | undefined)[]): string {
+  return names
+    .join(' ')
+    .replace(/([a-z])(?=[A-Z])|([A-Z])(?=[A-Z][a-z])/g, '$& ')
+    .replace(/[^A-Za-z]+/g, ' ')
+    .toLowerCase()
+    .trim();
+}
+
+export const LOCK =
+  /(?<!\bb|\bunb|\bc|dead)lock(?!out|file|ed (until|at|user|account))|mutex|\bleases?\b|\bleader(ship)?\b|\belect(ion)?\b|\bexclusive/;
+export const SEMAPHORE = /semaphor|\bsem\b|semname|\bpermits?\b|\bslots?\b|concurren|\bin ?flight\b/;
+/** A flag that marks work in progress: weaker evidence than `LOCK`. */
+export const BUSY = /\b(running|processing|busy|in progress|inflight|syncing|owner|guard|claim|hold)\b/;
+export const ACQUIRE =
+  /\b(ac?quire|obtain|take|enter|claim|grab|reserve|hold|begin|start|checkout)|^(try ?|get |do |with )?lock/;
+export const RELEASE =
+  /\b(release|un ?lock|leave|exit|aexit|free|dispose|resign|relinquish)|\b(del|delete|remove|clear|drop|give)\b.*\b(lock|mutex|lease|slot|permit)/;
+export const RENEW =
+  /\b(renew|extend|prolong|heartbeat|keep ?alive|watch ?dog)|\b(refresh|touch|update)\b.*\b(lock|lease)/;
+/** Maintenance code, which removes the locks of others on purpose. */
+export const FORCED =
+  /\b(force|forcibly|reset|admin|break|sweep|purge|flush|stale|orphan(ed)?)\b|\b(clear|clean|cleanup) (all|expired)\b/;
+/** Other uses of SET NX and of counters. */
+export const NOT_A_LOCK =
+  /dedup|idempot|\bnonce|\bseen\b|throttl|\brate ?limit|cool ?down|debounc|lockout|\botp\b|\bonce\b|\bsent\b|\bprocessed\b|\bnotified\b|\b(login|failed) (attempt|fail)/;
+export const REDIS = /redis|valkey|keydb|jedis|lettuce|upstash|\brdb\b|\brclient\b|\bkv\b/i;
