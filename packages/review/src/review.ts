@@ -9,14 +9,13 @@ import { withCandidates } from './inventory/inventory.ts';
 import { judge, type Verdict } from './judge/judge.ts';
 import type { Fn } from './syntax/code.ts';
 
-/** `unparsed`: the candidates in files with syntax errors. `onUnit` is called before each file is analysed. */
-export function review(project: Project, unparsed: readonly Candidate[], onUnit: () => void): Verdict[] {
+/** `textual`: the candidates that a search of the text found. `onUnit` is called before each file is analysed. */
+export function review(project: Project, textual: readonly Candidate[], onUnit: () => void): Verdict[] {
   const { units, luaFiles } = project;
   const symbols = new SymbolTable(project);
   const candidates = [
     ...units.flatMap((unit) => candidatesIn(unit, symbols)),
     ...[...luaFiles].flatMap(([file, text]) => scriptCandidate(file, text, basename(file))),
-    ...unparsed,
   ];
   const callGraph = new CallGraph(units, symbols, candidates);
   const interpreter = new Interpreter(symbols, callGraph);
@@ -32,8 +31,18 @@ export function review(project: Project, unparsed: readonly Candidate[], onUnit:
       )
         continue;
       if (callGraph.isEntryPoint(fn))
-        paths.push(...interpreter.paths(fn).filter(({ events }) => events.some(({ key }) => key !== '')));
+        paths.push(
+          ...interpreter
+            .paths(fn)
+            .filter(({ events }) => events.some(({ key, what }) => key !== '' || what === 'offline')),
+        );
     }
   }
-  return withCandidates(judge(paths), candidates, interpreter.sender.scriptSites);
+  const missed = textual.filter(
+    ({ file, line }) =>
+      !candidates.some(
+        (one) => one.file === file && (one.script !== undefined || Math.abs(one.line - line) <= 2),
+      ),
+  );
+  return withCandidates(judge(paths), [...candidates, ...missed], interpreter.sender.scriptSites);
 }

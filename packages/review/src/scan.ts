@@ -90,7 +90,7 @@ function reviewSources(sources: readonly Source[], onUnit: () => void): Verdict[
   };
   return review(
     project,
-    sources.flatMap(({ broken, path, text }) => (broken ? textCandidates(path, text) : [])),
+    sources.flatMap(({ path, text }) => textCandidates(path, text)),
     onUnit,
   );
 }

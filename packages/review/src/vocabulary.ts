@@ -23,7 +23,7 @@ export const RENEW =
   /\b(renew|extend|prolong|heartbeat|keep ?alive|watch ?dog)|\b(refresh|touch|update)\b.*\b(lock|lease)/;
 /** Maintenance code, which removes the locks of others on purpose. */
 export const FORCED =
-  /\b(force|forcibly|reset|admin|break|sweep|purge|flush|stale|orphan(ed)?)\b|\b(clear|clean|cleanup) (all|expired)\b/;
+  /\b(force|forcibly|reset|admin|break|sweep|purge|flush|stale|ghost|expired|stuck|orphan(ed)?)\b|\b(clear|clean|cleanup) (all|expired)\b/;
 /** Other uses of SET NX and of counters. */
 export const NOT_A_LOCK =
   /dedup|idempot|\bnonce|\bseen\b|throttl|\brate ?limit|cool ?down|debounc|lockout|\botp\b|\bonce\b|\bsent\b|\bprocessed\b|\bnotified\b|\b(login|failed) (attempt|fail)/;

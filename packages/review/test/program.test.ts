@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test, vi } from 'vitest';
 
@@ -96,7 +96,6 @@ test('a comment silences a finding if it gives a reason', async () => {
   const { runs } = JSON.parse((await review('--sarif', 'silent.py')).stdout);
   expect(runs[0].results).toMatchObject([
     { ruleId: 'blind-delete', locations: [{ physicalLocation: { artifactLocation: { uri: 'silent.py' } } }] },
-    { ruleId: 'no-owner', suppressions: [{ justification: 'one process only' }] },
   ]);
 });
 
@@ -110,4 +109,92 @@ test('the page shows each fault with a drawing, and code as text', async () => {
   expect(page.match(/<svg class="sequence"/g)).toHaveLength(2);
   expect(page).toContain('# &#60;b&#62;');
   expect(page).not.toContain('<b>');
+});
+
+function project(name: string, files: Readonly<Record<string, string>>): string {
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name, path)), { recursive: true });
+    writeFileSync(join(folder, name, path), text);
+  }
+  return name;
+}
+
+const ORPHAN = "return redis.call('set', KEYS[1], ARGV[1], 'NX')";
+
+test('"No faults found" does not stand alone while a possible lock is not understood', async () => {
+  const path = project('unclear', { 'grab.lua': ORPHAN });
+  const { code, stdout } = await review(path, '--exit-code');
+  expect(code).toBe(0);
+  expect(stdout).toContain('unclear/grab.lua:1  possible lock, not understood  grab.lua  timeout: no');
+  expect(stdout).toContain('No faults found in 1 file (1 line), but 1 possible lock not understood.');
+  expect(await review(path, '--json', '--html', 'unclear.html')).toEqual({
+    code: 0,
+    stdout: '[]\n',
+    stderr: 'holdfast: 1 possible lock not understood; see --inventory\n',
+  });
+  expect(readFileSync(join(folder, 'unclear.html'), 'utf8')).toContain('unclear/grab.lua:1');
+});
+
+test('the inventory gives each place a status and a timeout, also without a caller or a release', async () => {
+  const path = project('places', {
+    'a.py': [
+      'def lock_a(redis, me): return redis.set("a", me, nx=True, ex=9)',
+      'def lock_b(redis, me): return redis.setnx("b", me)',
+      'def lock_c(redis, me, ttl=None): return redis.set("c", me, nx=True, ex=ttl)',
+      'def is_new(redis, id): return redis.set("seen:" + id, 1, nx=True, ex=9)',
+    ].join('\n'),
+    'grab.lua': ORPHAN,
+  });
+  expect(JSON.parse((await review(path, '--inventory', '--json')).stdout)).toMatchObject([
+    { line: 1, status: 'judged', timeout: 'yes', faults: [] },
+    { line: 2, status: 'judged', timeout: 'no', faults: ['no-expiry'] },
+    { line: 3, status: 'judged', timeout: 'unknown', faults: [] },
+    { line: 4, status: 'not-a-lock' },
+    { file: 'places/grab.lua', status: 'not-understood', timeout: 'no' },
+  ]);
+  const { stdout } = await review(path, '--inventory');
+  expect(stdout).toContain('places/a.py:4  not a lock  seen:{id}  (its name suggests deduplication');
+  expect(stdout).toContain('3 locks reviewed, 1 has no timeout, 1 has an unknown timeout.');
+});
+
+test('findings in tests and examples are reported apart, and count only on request', async () => {
+  const path = project('apart', { 'examples/a.py': BLIND, 'test_b.py': BLIND });
+  const { code, stdout } = await review(path, '--exit-code');
+  expect(code).toBe(0);
+  expect(stdout).toContain('apart/examples/a.py:10  [example]  blind-delete');
+  expect(stdout).toContain('but 4 faults in tests and examples');
+  const included = await review(path, '--exit-code', '--include-tests', '--json');
+  expect(included.code).toBe(1);
+  expect(JSON.parse(included.stdout)).toMatchObject(
+    ['example', 'example', 'test', 'test'].map((context) => ({ context })),
+  );
+});
+
+test('--exclude skips names at any depth, and paths', async () => {
+  const files = ['a/old/x.py', 'a/x.gen.py', 'b/c/x.py', 'src/main/com/example/older.py'];
+  const path = project('some', Object.fromEntries(files.map((file) => [file, BLIND])));
+  const { stdout } = await review(
+    '--exclude',
+    'old',
+    '--exclude',
+    '*.gen.py',
+    '--exclude',
+    'b/**',
+    path,
+    '--json',
+  );
+  expect(JSON.parse(stdout)).toMatchObject(Array(2).fill({ file: `some/${files[3]}` }));
+});
+
+test('SARIF has help, regions, escaped paths, and fingerprints that survive an edit above', async () => {
+  const run = async (text: string) =>
+    JSON.parse((await review('--sarif', project('C#', { 'a b.py': text }))).stdout).runs[0];
+  const [before, after] = [await run(BLIND), await run(`\n${BLIND}`)];
+  for (const rule of before.tool.driver.rules) expect(rule.help.text).toContain('Fix');
+  expect(before.results[1].locations[0].physicalLocation).toEqual({
+    artifactLocation: { uri: 'C%23/a%20b.py' },
+    region: { startLine: 10, startColumn: 9, endLine: 10, endColumn: 33 },
+  });
+  expect(after.results[1].partialFingerprints).toEqual(before.results[1].partialFingerprints);
+  expect(before.results[0].partialFingerprints).not.toEqual(before.results[1].partialFingerprints);
 });

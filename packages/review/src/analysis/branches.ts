@@ -5,7 +5,7 @@ export interface Branch {
   readonly yes: boolean;
   /** Worth to be noted: whose lock it is, how long it lasts. */
   readonly event?: {
-    readonly what: 'compare' | 'clock' | 'remaining' | 'limit' | 'present' | 'absent';
+    readonly what: 'compare' | 'clock' | 'remaining' | 'limit' | 'present' | 'absent' | 'offline';
     readonly key: string;
   } & Readonly<Record<string, unknown>>;
   /** The same question again has the same answer. */
@@ -33,7 +33,7 @@ export function decide(given: Value): readonly Branch[] {
       },
     }));
   if (value.is === 'stored') return both((yes) => existence(value, yes));
-  if (value.is === 'unknown') return both(() => ({ fact: value.name }));
+  if (value.is === 'unknown') return assume(value.name);
   return both();
 }
 
@@ -43,6 +43,13 @@ function existence({ key, exists }: Value & { is: 'stored' }, yes: boolean): Omi
     event:
       exists === 'field' ? { what: 'compare', key, same: yes } : { what: yes ? 'present' : 'absent', key },
   };
+}
+
+const ONLINE =
+  /(redis|client)[\w.{}()]*(ready|open|available|healthy)(\(\))?$|(?<!dis)connected(\(\))?$|status\} = ready$/i;
+
+function assume(fact: string): Branch[] {
+  return both((yes) => ({ fact, ...(!yes && ONLINE.test(fact) && { event: { what: 'offline', key: '' } }) }));
 }
 
 const OPPOSITE: Readonly<Record<string, string>> = { '<': '>', '>': '<', '<=': '>=', '>=': '<=' };
@@ -80,7 +87,10 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
     const first = [a, b].some((one) => one.is === 'constant' && one.value === 1) && equality;
     if (counted?.is === 'count' && !first)
       return both((yes) => ({ event: { what: 'limit', key: counted.key, same: yes } }));
-    return both();
+    // INCR replies 1 if the key did not exist.
+    return counted?.is === 'count'
+      ? turn(both((yes) => existence({ is: 'stored', key: counted.key }, !yes)))
+      : both();
   }
   if (!equality) {
     if (op === 'in' && b.is === 'list' && b.items.length > 0)
@@ -97,7 +107,7 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
     if (operand.is === 'constant' && !operand.value) return turn(both());
     return turn(both((yes) => ({ event: { what: 'compare', key: stored, same: yes } })));
   }
-  return turn(both(() => ({ fact: `${identity(a)} = ${identity(b)}` })));
+  return turn(assume(`${identity(a)} = ${identity(b)}`));
 }
 
 function errorIs(error: Value & { is: 'error' }, other: Value): Branch {

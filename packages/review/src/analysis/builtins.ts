@@ -13,7 +13,7 @@ const CONVERSIONS = new Set(
    parseint64 convert abs max min result val int64 uint64 bool text get join block wait getawaiter getresult configureawait value getvalue first
    unwrap orelse ofnullable of freeze dup clone add plus plusseconds plusmillis addseconds addmilliseconds sub minus truncate
    json loads dumps json_decode json_encode stringify unserialize serialize split explode substring slice tolower toupper lower upper strtolower
-   strtoupper trimindent trimmargin strip_heredoc squish toarray tolist collect getordefault bind float64 resolve boolean booleanvalue intvalue longvalue toint tolong dedent just fromresult all unpack`.split(
+   strtoupper trimindent trimmargin strip_heredoc squish toarray tolist collect getordefault bind float64 ipairs pairs resolve boolean booleanvalue intvalue longvalue toint tolong dedent just fromresult all unpack`.split(
     /\s+/,
   ),
 );

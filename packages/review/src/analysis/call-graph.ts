@@ -70,7 +70,9 @@ export class CallGraph {
     const { size, locks, releases } = this.#summary(fn);
     if (shallow)
       return (
-        LOCK.test(words(fn.name, fn.owner?.name)) || verbOf(fn.name) !== undefined || /key$/i.test(fn.name)
+        LOCK.test(words(fn.name, fn.owner?.name)) ||
+        (verbOf(fn.name) !== undefined && (locks || size < SMALL)) ||
+        /key$/i.test(fn.name)
       );
     if (size < SMALL || releases || verbOf(fn.name) !== undefined) return true;
     const name = words(fn.name);

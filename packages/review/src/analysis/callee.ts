@@ -65,7 +65,7 @@ export function methodOf(
   const related: ((other: Class, fn: Fn) => boolean)[] = [
     (other) => other === owner,
     (other) => owner.parents.includes(other.name),
-    (other, fn) => other.parents.includes(owner.name) && symbols.usesRedis(fn.unit),
+    (other, fn) => other.parents.includes(owner.name) && isOnRedis(symbols, fn),
   ];
   for (const isRelated of related) {
     const overloads = all.filter((fn) => fn.owner !== undefined && isRelated(fn.owner, fn));
@@ -91,7 +91,7 @@ function byReceiver(
       parameters.some(({ rest }) => rest),
   );
   const best = (all: readonly Fn[]): Fn | undefined => {
-    const redis = all.filter((fn) => symbols.usesRedis(fn.unit));
+    const redis = all.filter((fn) => isOnRedis(symbols, fn));
     const near = symbols.nearest(redis.length > 0 ? redis : all, scope.unit);
     return near.find((fn) => fn.parameters.length === call.args.length) ?? near[0];
   };
@@ -112,10 +112,15 @@ function byReceiver(
   if (declared !== undefined && (/sync\./.test(declared) || !/^(go|typescript)$/.test(scope.unit.language)))
     return undefined;
   const near = symbols.nearest(
-    callable.filter((fn) => symbols.usesRedis(fn.unit)),
+    callable.filter((fn) => isOnRedis(symbols, fn)),
     scope.unit,
   );
   return near.length === 1 ? near[0] : undefined;
+}
+
+/** Of the implementations of an interface, only the one on Redis matters. */
+function isOnRedis(symbols: SymbolTable, { unit, owner }: Fn): boolean {
+  return symbols.usesRedis(unit) && !/memory|mock|fake|noop|local/i.test(owner?.name ?? basename(unit.path));
 }
 
 const normalised = (name: string): string => name.replace(/[^A-Za-z]/g, '').toLowerCase();

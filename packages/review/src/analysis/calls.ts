@@ -18,6 +18,7 @@ import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { NO_EVENTS, set } from './scope.ts';
 import { type Script, scriptArguments, scriptOf } from './script.ts';
+import { yesAfterError } from './tries.ts';
 import { type Arg, FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value.ts';
 
 const RUNS =
@@ -54,7 +55,28 @@ function callWith(
   const keyName = keyNameOf(call, language);
   const alias = symbols.alias(name, scope.unit);
   const callee = alias === undefined ? calleeValue(interpreter, call, of, state, scope) : undefined;
-  if (callee?.is === 'settler') return on(NULL, set(state, callee.slot, args[0]?.value ?? NULL));
+  if (isRoute(args)) return on(unknown('route'));
+  if (
+    call.of &&
+    of &&
+    /^append$/i.test(name) &&
+    (of.is === 'text' || (of.is === 'made' && /^StringBu/.test(of.name)))
+  ) {
+    const built: Value = {
+      is: 'text',
+      parts: [...(of.is === 'text' ? of.parts : of.args.map(({ value }) => value)), args[0]?.value ?? NULL],
+    };
+    return on(built, names.assign(builderOf(call), built, state, scope));
+  }
+  if (callee?.is === 'settler')
+    return on(
+      NULL,
+      set(
+        yesAfterError(interpreter, args[0]?.value ?? NULL, state, scope, line),
+        callee.slot,
+        args[0]?.value ?? NULL,
+      ),
+    );
   if (callee?.is === 'function') {
     const bindsThis = /^(call|apply)$/.test(name) && /script$/.test(language);
     return invokeValue(interpreter, callee, args.slice(bindsThis ? 1 : 0), state, scope, line);
@@ -83,14 +105,14 @@ function callWith(
   if (passed !== undefined && !(call.makes && args.length > 2)) {
     const loaded: Value = { is: 'made', name, args, line };
     // script.setScriptText(…)
-    if (/^(set|append)/.test(name) && call.of) return on(loaded, names.assign(call.of, loaded, state, scope));
+    if (name.startsWith('set') && call.of) return on(loaded, names.assign(call.of, loaded, state, scope));
     return withCallback(interpreter, on(loaded), args, scope, line);
   }
   const receiver = of && RUNS.test(name) ? scriptOf(of) : undefined;
   if (receiver !== undefined) return runScript(receiver);
   if (own !== undefined && callGraph.shouldInline(own.fn, interpreter.shallow)) {
     const outcomes = invoke(interpreter, own.fn, args, state, scope, line, own.self, undefined, keyName);
-    return callGraph.sends(own.fn) ? outcomes : summarised(outcomes, state, name, args);
+    return summarised(outcomes, state, name, args);
   }
   if (/^(opsFor\w+|bound\w*Ops)$/.test(name)) return on({ is: 'made', name, args, line });
   if (call.makes || (/^(python|kotlin)$/.test(language) && call.of === undefined)) {
@@ -154,11 +176,9 @@ function callWith(
       line,
       args: [...before, { name: name.toLowerCase(), value: args[0]?.value ?? TRUE }],
     };
-    // A builder changes its receiver.
-    let builder = call.of;
-    while (builder?.is === 'call') builder = builder.of;
-    const isVariable = builder?.is === 'name' && names.variable(builder.name, state, scope) !== undefined;
-    return on(options, builder && isVariable ? names.assign(builder, options, state, scope) : state);
+    const builder = builderOf(call);
+    const isVariable = builder.is === 'name' && names.variable(builder.name, state, scope) !== undefined;
+    return on(options, isVariable ? names.assign(builder, options, state, scope) : state);
   }
 
   const command = commandOf(alias ?? name, of, args, language);
@@ -226,17 +246,23 @@ function summarised(outcomes: Outcome[], before: State, name: string, args: read
   const opaque = { ...first, value: unknown(`${name}(${inputs.join()})`) };
   // A key builder whose arguments were lost would make all its keys the same.
   if (
-    first.value.is === 'unknown' &&
+    (first.value.is === 'unknown' ||
+      first.value.is === 'list' ||
+      (first.value.is === 'text' && first.value.parts.every(({ is }) => is === 'unknown'))) &&
     inputs.length > 0 &&
-    !inputs.some((input) => identity(first.value).includes(input))
+    !inputs.some((input) => input.length > 1 && identity(first.value).includes(input))
   )
     return [opaque];
   if (
     returned.every(
-      ({ value }) => identity(value) === identity(first.value) && truth(value) === truth(first.value),
+      ({ value }) =>
+        (value === first.value || (value.is !== 'object' && value.is !== 'instance')) &&
+        identity(value) === identity(first.value) &&
+        truth(value) === truth(first.value),
     )
   )
     return [first];
+  if (returned.some(({ value }) => truth(value) === false)) return [opaque];
   return [returned.find(({ value }) => value.is === 'text' || value.is === 'random') ?? opaque];
 }
 
@@ -271,5 +297,18 @@ function runWrapped(interpreter: Interpreter, call: Call, state: State, scope: S
     { is: 'try', body: call.of as Code, catches: [], finally: runs, line: call.line },
     state,
     scope,
+  );
+}
+
+/** The start of a chain of calls, which a builder's methods change. */
+function builderOf(code: Code): Code {
+  return code.is === 'call' && code.of ? builderOf(code.of) : code;
+}
+
+/** `app.get('/path', handler)` is not a GET, and its handler is an entry point of its own. */
+function isRoute(args: readonly Arg[]): boolean {
+  const path = args[0]?.value;
+  return (
+    path?.is === 'constant' && String(path.value).startsWith('/') && args.at(-1)?.value.is === 'function'
   );
 }

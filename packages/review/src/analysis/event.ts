@@ -58,7 +58,8 @@ export type Event =
         | 'wait'
         | 'again'
         | 'caught'
-        | 'agree';
+        | 'agree'
+        | 'offline';
     })
   | (Common & { readonly what: 'write' | 'swap'; readonly value: Value; readonly timeout: Timeout })
   /** A branch on whether the key exists. */

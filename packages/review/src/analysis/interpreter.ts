@@ -39,7 +39,7 @@ export class Interpreter {
   readonly names = new Names(this);
   readonly tries = new Tries(this);
   readonly sender = new Sender(this);
-  /** Set for the second attempt at a function that exceeded its budget: only lock code is inlined. */
+  /** Set for the second attempt at a function that exceeded its budget: only lock code is inlined, and other keys do not keep paths apart. */
   shallow = false;
   #steps = 0;
   #budget = 0;
@@ -174,7 +174,12 @@ export class Interpreter {
       ...this.place(scope, line),
       ...more,
     };
-    return note(state, event as unknown as Event);
+    const quiet =
+      this.shallow &&
+      !/^(acquire|enter|limit)$/.test(what) &&
+      !events(state).some((one) => one.key === key && (one.what === 'acquire' || one.what === 'enter')) &&
+      !/lock/i.test(key);
+    return note(state, event as unknown as Event, quiet);
   }
 
   run(code: Code, state: State, scope: Scope): Outcome[] {

@@ -9,7 +9,7 @@ import type { Outcome } from './outcome.ts';
 import { get, type Scope, START, type State, set } from './scope.ts';
 import { scriptOf } from './script.ts';
 import { yesAfterError } from './tries.ts';
-import { identity, NULL, unknown, type Value } from './value.ts';
+import { NULL, unknown, type Value } from './value.ts';
 
 /** Languages in which a bare name may be a field. */
 const IMPLICIT_SELF = new Set(['java', 'kotlin', 'csharp', 'ruby']);
@@ -115,9 +115,17 @@ export class Names {
     if (target.is === 'object')
       return target.entries.reduce((now, [key, one]) => {
         const name = key.is === 'constant' ? String(key.value) : '';
+        const isMissing =
+          value.is === 'object' && value.entries.length > 0 && entry(value, '...') === undefined;
+        // An `assign` in a pattern is a default.
+        const absent = !isMissing
+          ? ofMember(value, name)
+          : one.is === 'assign'
+            ? this.constant(one.value, scope.unit)
+            : NULL;
         return this.assign(
-          one,
-          entry(value, name) ?? unknown(`${identity(value)}.${name}`),
+          one.is === 'assign' ? one.target : one,
+          entry(value, name) ?? absent,
           now,
           scope,
           declares,

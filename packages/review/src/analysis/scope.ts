@@ -101,12 +101,14 @@ export function nextRound(state: State): State {
 export const NO_EVENTS = 7;
 const QUIET = new Set<Event['what']>(['work', 'wait']);
 
-export function note(state: State, event: Event): State {
+/** Paths that differ only in `quiet` events may be merged. */
+export function note(state: State, event: Event, quiet: boolean): State {
   const before = state.steps;
   const { what, key, line } = event;
-  const said = QUIET.has(what)
-    ? ''
-    : `${what}${key}${line}${'got' in event ? event.got : ''}${'same' in event ? event.same : ''}`;
+  const said =
+    quiet || QUIET.has(what)
+      ? ''
+      : `${what}${key}${line}${'got' in event ? event.got : ''}${'same' in event ? event.same : ''}`;
   return {
     ...state,
     steps: {

@@ -31,8 +31,8 @@ export class Sender {
   readonly #interpreter: Interpreter;
   readonly #scripts = new Map<string, Fn | undefined>();
   #groups = 0;
-  /** For the source of each script, the `file:line` of the calls that send it. */
-  readonly scriptSites = new Map<string, Set<string>>();
+  /** For the source of each script, the calls that send it: from `file:line` to the name of the function. */
+  readonly scriptSites = new Map<string, Map<string, string>>();
 
   constructor(interpreter: Interpreter) {
     this.#interpreter = interpreter;
@@ -277,7 +277,10 @@ export class Sender {
     const fn = this.#script(source, scope, line);
     this.scriptSites.set(
       source,
-      (this.scriptSites.get(source) ?? new Set<string>()).add(`${scope.unit.path}:${line}`),
+      (this.scriptSites.get(source) ?? new Map<string, string>()).set(
+        `${scope.unit.path}:${line}`,
+        scope.fn.name,
+      ),
     );
     const isGo = scope.unit.language === 'go';
     const say = (value: Value): Value => (isGo ? { is: 'answer', value, error: NULL } : value);

@@ -44,7 +44,12 @@ export function runWork(
   const tainted =
     used ?? (of?.is === 'reply' ? of : args[0]?.value.is === 'reply' ? args[0].value : undefined);
   if (functions.length === 0) return [{ how: 'on', value: tainted ?? result, state: next }];
-  if (/^(on|once|addListener)$/.test(name)) return [{ how: 'on', value: result, state: next }];
+  // Handlers run independently of each other, so each is an entry point of its own.
+  if (
+    /^(on|once|addListener|mutation|query|catchAsync|asyncHandler)$/.test(name) ||
+    scope.fn.body === scope.unit.top
+  )
+    return [{ how: 'on', value: result, state: next }];
   const run = (from: State) =>
     functions.reduce<Outcome[]>(
       (before, fn) =>

@@ -119,10 +119,12 @@ export function scriptCandidate(file: string, script: string, name: string): Can
   return [{ file, line, pattern, timeout: timeoutOfScript(script), key: name, function: '', script }];
 }
 
-/** For a file with syntax errors: the lines that look like SET NX. */
+/** The lines that look like SET NX: a safety net for syntax errors and for syntax that is not translated. */
 export function textCandidates(file: string, text: string): Candidate[] {
-  return text.split('\n').flatMap((line, i): Candidate[] =>
-    /(set_?nx|setIfAbsent)\w*\s*\(|set\w*\s*\(.*\bnx\b/i.test(line) && !/^\s*(\/\/|#|\/?\*)/.test(line)
+  const code = text.replace(/^[ \t]*\/\*[\s\S]*?\*\//gm, (comment) => comment.replace(/./g, ''));
+  return code.split('\n').flatMap((line, i): Candidate[] =>
+    /(\.|->|::)((set_?nx|setIfAbsent)\w*\(|set\(.{0,200}\bnx\b)/i.test(line) &&
+    !/^\s*(\/\/|#|--|>>>|\/?\*)/.test(line)
       ? [
           {
             file,

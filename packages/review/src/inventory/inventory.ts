@@ -7,29 +7,32 @@ import { groupBy, push } from '../multimap.ts';
 import { BUSY, LOCK, NOT_A_LOCK, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.ts';
 import type { Candidate } from './candidates.ts';
 
-/** `scriptSites`: for the source of each script that was interpreted, the `file:line` of the calls that send it. */
+/** For `scriptSites`, see `Sender`. */
 export function withCandidates(
   verdicts: readonly Verdict[],
   candidates: readonly Candidate[],
-  scriptSites: ReadonlyMap<string, ReadonlySet<string>>,
+  scriptSites: ReadonlyMap<string, ReadonlyMap<string, string>>,
 ): Verdict[] {
   const via = new Map<Verdict, string[]>();
   const covering = new Map<string, Verdict[]>();
   for (const verdict of verdicts) for (const site of new Set(verdict.covers)) push(covering, site, verdict);
   const rest: Verdict[] = [];
-  for (const [candidate] of groupBy(candidates, ({ file, line }) => `${file}:${line}`)) {
+  for (const [candidate] of groupBy(candidates, ({ file, line, pattern }) => `${file}:${line} ${pattern}`)) {
     const { file, line, key, timeout, pattern, script } = candidate;
     const sites =
       script === undefined
         ? []
         : [...scriptSites].flatMap(([source, at]) => (source.includes(script) ? [...at] : []));
     const id = `${file}:${line}`;
-    const owners = new Set([id, ...sites].flatMap((site) => covering.get(site) ?? []));
+    const owners = new Set([id, ...sites.map(([site]) => site)].flatMap((site) => covering.get(site) ?? []));
     for (const owner of owners) if (owner.file !== file || owner.line !== line) push(via, owner, id);
     if (owners.size > 0) continue;
     const kind = pattern === 'counter' || pattern === 'collection' ? 'semaphore' : 'lock';
     rest.push({
-      ...triage(candidate, sites.length > 0),
+      ...triage(
+        candidate,
+        sites.map(([site, name]) => `${basename(site)} ${name}`),
+      ),
       file,
       line,
       function: candidate.function,
@@ -45,20 +48,20 @@ export function withCandidates(
 
 function triage(
   { pattern, key, function: name, file, script, timeout }: Candidate,
-  interpreted: boolean,
+  senders: readonly string[],
 ): Classification {
   const possible = (reason: string): Classification => ({ status: 'not-understood', reason });
   const dismissed = (reason: string): Classification => ({ status: 'not-a-lock', reason });
   // What `purchaseWithLock` writes is the protected work.
   const own = words(key, name).replace(/. with lock$/, '');
-  const names = words(own, basename(file), script);
-  const isNamed = LOCK.test(names) || SEMAPHORE.test(names) || /acquire/.test(own);
+  const names = words(own, basename(file), script, ...senders);
+  const isNamed = LOCK.test(names) || SEMAPHORE.test(names) || /acquire/.test(words(own, ...senders));
   if (pattern === 'library')
     return timeout === 'yes'
       ? { status: 'judged', sure: 'certain' }
       : possible("a library's lock whose use was not followed");
   const unreached =
-    script !== undefined && !interpreted ? 'no call that runs this script was found' : undefined;
+    script !== undefined && senders.length === 0 ? 'no call that runs this script was found' : undefined;
   if (pattern === 'set-nx')
     return NOT_A_LOCK.test(own) && !isNamed
       ? dismissed('its name suggests deduplication, a one-time token or a rate limit')

@@ -111,6 +111,8 @@ function isLibraryCall(
 export function timeoutOfCall(call: Call): Timeout {
   if (argumentNames(call).some((one) => /^(ex|px|exat|pxat)$/i.test(one)) || /setex/i.test(call.name))
     return 'yes';
+  // Redisson's watchdog gives every lock a lease.
+  if (/^get\w*Lock$/.test(call.name) && /redisson/i.test(namesIn(call.of).join(' '))) return 'yes';
   return /redlock/i.test(namesIn(call.of).join(' ')) && call.args.length > 1 ? 'yes' : 'unknown';
 }
 

@@ -37,6 +37,7 @@ export function withCheckThenSet(paths: readonly Path[]): readonly Path[] {
   }));
 }
 
+const LOCKOUT = /log ?in|sign ?in|attempt|password|\botp\b|brute|\bfail/;
 const saysTaken = (event: Event): boolean =>
   event.what === 'present' || (event.what === 'compare' && event.same);
 const saysFree = (event: Event): boolean =>
@@ -46,29 +47,34 @@ function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire 
   if (event.what !== 'write' && event.what !== 'swap' && event.what !== 'enter') return undefined;
   const onKey = (one: Event): boolean => one.key === event.key;
   const [before, after] = [events.slice(0, at).filter(onKey), events.slice(at + 1).filter(onKey)];
-  const check = (event.what === 'swap' ? after : before).find((one) => saysFree(one) || saysTaken(one));
+  // GETSET and INCR write first, and their reply says whether the key was there.
+  const swaps =
+    event.what === 'swap' ||
+    (event.what === 'enter' && event.how === 'counter' && event.unit.language !== 'lua');
+  const check = (swaps ? after : before).find((one) => saysFree(one) || saysTaken(one));
   if (check === undefined || !saysFree(check) || before.some(({ what }) => what === 'limit'))
     return undefined;
   const location = locationOf(event);
   const name = words(location.function);
   if (RELEASE.test(name) || RENEW.test(name)) return undefined;
   const keyWords = words(event.key.replace(/\{[^{}]*\}/g, ' '), location.keyName);
+  if (LOCKOUT.test(`${keyWords} ${name}`)) return undefined;
   const isFlag = event.what !== 'enter' && (event.value.is === 'constant' || event.value.is === 'random');
   // A cache is filled in the same way, so the names or a release have to say that this is a lock.
   const isNamed =
     LOCK.test(keyWords) || ((LOCK.test(name) || /acquire/.test(name)) && !/cache/.test(keyWords));
   if (!isNamed && !(isFlag && (BUSY.test(keyWords) || after.some(({ what }) => what === 'delete'))))
     return undefined;
-  // Only a reentrant lock, which is a script, keeps its holder in a hash.
+  // Most counters and hashes are data. The exceptions are an INCR lock and the script of a reentrant lock.
   if (
     event.what === 'enter' &&
-    (event.unit.language !== 'lua' ||
+    ((swaps ? !LOCK.test(keyWords) : event.unit.language !== 'lua') ||
       event.how === 'scores' ||
       !LOCK.test(words(keyWords, name, location.scope.class?.name)))
   )
     return undefined;
   const isAtomic =
-    event.what === 'swap' ||
+    swaps ||
     (event.atomic !== undefined &&
       (event.atomic === check.atomic || before.some(({ what }) => what === 'watch')));
   return {

@@ -48,17 +48,24 @@ export function classify(lock: Lock): Classification {
     words(locationOf(event).function),
   );
   const branches = differ(won, refused);
-  const otherUse = NOT_A_LOCK.test(`${key} ${name}`) || (named === 0 && NOT_A_LOCK.test(context));
+  const otherUse =
+    keys.every((one) => NOT_A_LOCK.test(words(one, at.keyName, name))) ||
+    (named === 0 && NOT_A_LOCK.test(context));
   const expires = won.some((hold) => hold.acquire.timeout !== 'no' || hold.expires.length > 0);
   const overwritten = won.some((hold) => hold.overwritten);
   const evidence: readonly (readonly [boolean, number])[] = [
     [named > 0, 1],
     [named > 1, 1],
+    [/acquire/.test(name), 2],
     // Without a release, an expiring key per message is deduplication, whatever it is called.
     [
       LOCK.test(key) &&
         branches &&
-        (released || releasers.length > 0 || !expires || !acquire.key.includes('{')),
+        (released ||
+          releasers.length > 0 ||
+          !expires ||
+          (acquire.value.is !== 'constant' && !contains(acquire.value, 'clock')) ||
+          !acquire.key.includes('{')),
       2,
     ],
     [LOCK.test(context) && releasers.length > 0, 1],
@@ -97,7 +104,10 @@ export function classify(lock: Lock): Classification {
   if (score >= LIKELY)
     return {
       status: 'judged',
-      sure: score >= CERTAIN && !otherUse && (released || releasers.length > 0) ? 'certain' : 'likely',
+      sure:
+        score >= CERTAIN && !acquire.racy && !otherUse && (released || releasers.length > 0)
+          ? 'certain'
+          : 'likely',
     };
 
   if (named > 0) return notUnderstood('it is named like a lock, but is not clearly used as one');

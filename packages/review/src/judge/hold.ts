@@ -152,14 +152,20 @@ export function follow(events: readonly Event[], key: string, watched: boolean):
 }
 
 /** An error that is returned is no yes, nor is a value beside it (Go). */
-function saysYes(value: Value): boolean | undefined {
+export function saysYes(value: Value): boolean | undefined {
   if (value.is === 'error') return false;
   if (value.is === 'object') {
     const flag = value.entries.find(
       ([, one]) => one.is === 'reply' || (one.is === 'constant' && typeof one.value === 'boolean'),
     );
     if (flag !== undefined) return truth(flag[1]);
+    if (value.entries.some(([name]) => /^err/.test(name))) return false;
   }
+  if (
+    value.is === 'constant' &&
+    (Number(value.value) < 0 || /err|fail|unavail|busy/i.test(String(value.value)))
+  )
+    return false;
   if (value.is === 'answer') return value.error.is === 'error' ? false : truth(value.value);
   if (value.is !== 'list') return truth(value);
   if (value.items.some((one) => one.is === 'error')) return false;

@@ -1,12 +1,14 @@
 /** Groups the acquires of one lock, and pairs them with the releases and renewals in other functions. */
+
 import { dirname } from 'node:path';
 import type { Acquire, Event } from '../analysis/event.ts';
+import { callStack } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import { familyOf, proximity } from '../analysis/symbols.ts';
 import { pattern } from '../analysis/value.ts';
 import { groupBy } from '../multimap.ts';
 import { ACQUIRE, FORCED, LOCK, RELEASE, RENEW, words } from '../vocabulary.ts';
-import { type Access, follow, type Hold, holdsOf, sameKey } from './hold.ts';
+import { type Access, follow, type Hold, holdsOf, sameKey, saysYes } from './hold.ts';
 import { callersOf, locationId, locationOf } from './location.ts';
 
 export interface Lock {
@@ -14,6 +16,8 @@ export interface Lock {
   readonly holds: readonly Hold[];
   /** Its key in each calling context. */
   readonly keys: readonly string[];
+  /** The checks after which the acquiring function reports success because the client is disconnected. */
+  readonly grantsOffline: readonly Event[];
   /** Accesses on paths that do not acquire it: `unlock()`, `extend()`. */
   readonly elsewhere: {
     readonly deletes: Access[];
@@ -26,12 +30,24 @@ export interface Lock {
 }
 
 export function locksOf(paths: readonly Path[]): Lock[] {
+  const offline = paths.filter(
+    ({ events, ends, value }) => ends === 'return' && saysYes(value) && events.every(({ key }) => key === ''),
+  );
   const locks = groupBy(paths.flatMap(holdsOf), ({ acquire }) => locationId(acquire)).flatMap(
     (holds): Lock[] => {
       const won = holds.filter(({ got }) => got === 'yes').map(({ acquire }) => acquire);
       const acquire = won.find(({ key }) => hasLiteral(key)) ?? won[0];
       const elsewhere = { deletes: [], expires: [], clocks: [], releases: [], looked: false };
-      return acquire ? [{ acquire, holds, keys: [...new Set(won.map(({ key }) => key))], elsewhere }] : [];
+      const grantsOffline = offline
+        .filter(({ entry }) => acquire && entry === locationOf(acquire).scope.fn)
+        .flatMap(({ events }) =>
+          events
+            .filter(({ what }) => what === 'offline')
+            .map((event) => ({ ...event, ...callStack(event)[0] })),
+        );
+      return acquire
+        ? [{ acquire, grantsOffline, holds, keys: [...new Set(won.map(({ key }) => key))], elsewhere }]
+        : [];
     },
   );
   const owners = new Map<string, readonly Lock[]>();
@@ -118,7 +134,8 @@ function matchesByName(event: Event, { acquire, keys }: Lock): boolean {
     saysLock(at) &&
     saysLock(origin) &&
     !hasLiteral(event.key) &&
-    event.onRedis
+    event.onRedis &&
+    /release|un ?lock|dispose|close/.test(words(at.function))
   );
 }
 

@@ -12,7 +12,7 @@ export interface Violation {
   readonly file: string;
   readonly line: number;
   readonly key: string;
-  /** Inferred from a comparison of paths, so never `certain`. */
+  /** Inferred from names or from a comparison of paths, so never `certain`. */
   readonly inferred?: boolean;
 }
 
@@ -33,28 +33,44 @@ export function checkLock(lock: Lock): { readonly timeout: Timeout; readonly vio
   const twoSteps = won.find(expiresSeparately);
   if (clock) violations.push(violation('client-clock', clock));
   else if (timeout === 'no') violations.push(violation('no-expiry', acquire));
-  else if (twoSteps)
-    violations.push({
-      ...violation('expiry-in-second-step', acquire),
-      ...inCommonCaller(expiries(twoSteps)[0]?.event ?? acquire, twoSteps.acquire),
-    });
+  else if (twoSteps) violations.push(secondStep(twoSteps));
   // A lock that never expires cannot change hands while it is held.
   if (timeout !== 'no') violations.push(...ownership(lock, won, clock !== undefined));
   violations.push(
     ...holds.flatMap((hold) => hold.neverTrue).map((event) => violation('ttl-check-never-true', event)),
   );
+  const own = holds.filter(({ entry }) => entry === locationOf(acquire).scope.fn);
+  const offline = returnsSuccess(own)
+    ? lock.grantsOffline.map((event) => ({
+        ...violation('fails-open', event),
+        key: acquire.key,
+        inferred: true,
+      }))
+    : [];
   const contexts = groupBy(
     holds.filter(({ truncated }) => !truncated),
     ({ entry }) => entry,
   );
   violations.push(
     ...contexts.flatMap((context) => deletesWhenRefused(context, won)),
-    ...contexts.flatMap(failsOpen).slice(0, 1),
+    ...[...contexts.flatMap(failsOpen), ...offline].slice(0, 1),
   );
   return { timeout, violations };
 }
 
 const expiries = (hold: Hold): Access[] => hold.expires.filter(({ ttl }) => ttl === undefined);
+
+/** If one wrapper sends both commands, the fault is the wrapper's and not that of each caller. */
+function secondStep(hold: Hold): Violation {
+  const { scope, line } = hold.acquire;
+  const sendsBoth = expiries(hold).some(({ event }) =>
+    callStack(event).some((frame) => frame.scope === scope),
+  );
+  return {
+    ...violation('expiry-in-second-step', hold.acquire),
+    ...(sendsBoth && { file: scope.unit.path, line }),
+  };
+}
 
 function expiresSeparately(hold: Hold): boolean {
   const [first] = expiries(hold);
@@ -87,12 +103,14 @@ function ownership({ acquire, holds, elsewhere }: Lock, won: readonly Hold[], by
   // The best guard counts: a helper that deletes looks blind when it is analysed without its caller.
   for (const site of groupBy(deletes, ({ event }) => locationId(event))) {
     if (site.some(({ guard }) => guard === 'atomic')) continue;
-    violations.push(
-      violation(
-        site.some(({ guard }) => guard === 'compared') ? 'compare-then-delete' : 'blind-delete',
-        site[0].event,
-      ),
+    const found = violation(
+      site.some(({ guard }) => guard === 'compared') ? 'compare-then-delete' : 'blind-delete',
+      site[0].event,
     );
+    // In another file and on no path from the acquire, it may be maintenance code.
+    const inferred =
+      found.file !== locationOf(acquire).file && site.every((access) => elsewhere.deletes.includes(access));
+    violations.push({ ...found, inferred });
   }
   const isShared = groupBy(won, ({ entry }) => entry).some((holds) =>
     holds.every((hold) => isSameForAll(hold.acquire.value, hold.acquire.key)),
@@ -178,18 +196,23 @@ function failsOpen(holds: readonly Hold[]): Violation[] {
   const protectedWork = new Set(
     won.flatMap((hold) => [...hold.criticalSection]).filter((work) => !unprotected.has(work)),
   );
-  const returnsSuccess =
-    won.some(({ says }) => says === true) && !refused.some(({ says, failed }) => says === true && !failed);
+  const signals = returnsSuccess(holds);
   const open = holds.find(
     (hold) =>
       hold.got === 'error' &&
       hold.ends === 'return' &&
       !hold.reportsError &&
       !hold.recurses &&
-      ((hold.says === true && returnsSuccess) ||
+      ((hold.says === true && signals) ||
         (refused.length > 0 && [...hold.works].some((work) => protectedWork.has(work)))),
   );
   return open
     ? [{ ...violation('fails-open', open.agreed ?? open.acquire), key: open.acquire.key, inferred: true }]
     : [];
+}
+
+/** Whether a truthy result of the function means that the lock was acquired. */
+function returnsSuccess(holds: readonly Hold[]): boolean {
+  const truthy = holds.filter(({ says, failed }) => says === true && !failed);
+  return truthy.some(({ got }) => got === 'yes') && !truthy.some(({ got }) => got === 'no');
 }

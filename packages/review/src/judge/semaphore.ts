@@ -111,7 +111,7 @@ export function semaphoresOf(paths: readonly Path[]): Verdict[] {
 
 function mayAcquire(change: Change): boolean {
   const { function: name, inWrapper } = locationOf(change);
-  if (inWrapper || RELEASE.test(words(name)) || RENEW.test(words(name))) return false;
+  if (inWrapper || change.failed || RELEASE.test(words(name)) || RENEW.test(words(name))) return false;
   return change.what === 'enter' || (change.how === 'counter' && !/decr/i.test(name));
 }
 

@@ -180,14 +180,13 @@ export function forRule(first: string, condition: string, after: string): Rule {
   };
 }
 
-const SOME: Code = { is: 'name', name: 'each of them', line: 0 };
-
 /** Over a list: how often is not known. */
 export function each(over: Code, target: Code, body: Code, line: number): Code {
-  const element: Code = { is: 'index', of: over, index: SOME, line };
+  const element: Code = { is: 'index', of: over, index: { is: 'name', name: 'each item', line }, line };
   return {
     is: 'loop',
-    test: SOME,
+    // A condition of its own, or the end of one loop would imply that the next is empty.
+    test: { is: 'name', name: `more items ${line}`, line },
     body: {
       is: 'block',
       items: [{ is: 'assign', declares: true, target, value: element, line }, body],

@@ -142,7 +142,8 @@ const entry = (tree: Tree, reader: Reader): readonly [Code, Code] => {
     const made = fn(tree, reader);
     return [{ is: 'constant', value: made.name, line: tree.line }, reader.fn(made)];
   }
-  if (tree.type === 'object_assignment_pattern') return entry(field(tree, 'left') as Tree, reader);
+  if (tree.type === 'object_assignment_pattern')
+    return [entry(field(tree, 'left') as Tree, reader)[0], assign(tree, reader)];
   if (/shorthand/.test(tree.type)) {
     const name = reader.text(tree);
     return [
@@ -247,6 +248,7 @@ export const JAVASCRIPT: Rules = {
   function_expression: lambda,
   function_declaration: functionRule,
   generator_function: lambda,
+  assignment_pattern: assign,
   assignment_expression: assignment,
   generator_function_declaration: declaration,
   method_definition: declaration,

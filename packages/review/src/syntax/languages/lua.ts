@@ -60,7 +60,7 @@ export const LUA: Rules = {
     const [target] = fields(clause, 'name');
     return each(
       reader.code(named(clause).at(-1)),
-      reader.code(target ?? named(clause)[0]),
+      reader.code(target ?? named(named(clause)[0] ?? clause).at(-1)),
       reader.code(field(tree, 'body')),
       tree.line,
     );

@@ -175,11 +175,13 @@ export const PYTHON: Rules = {
   }),
   as_pattern_target: inner,
   // One element stands for all.
-  list_comprehension: (tree, reader) => ({
-    is: 'list',
-    items: [reader.code(field(tree, 'body'))],
-    line: tree.line,
-  }),
+  list_comprehension: (tree, reader) => {
+    const { line } = tree;
+    const element: Code = { is: 'list', items: [reader.code(field(tree, 'body'))], line };
+    const filter = child(tree, 'if_clause');
+    const result = filter ? choice(reader.code(filter), element, undefined, line) : element;
+    return { is: 'block', items: [reader.code(child(tree, 'for_in_clause')), result], line };
+  },
   lambda: (tree, reader) =>
     reader.fn({
       name: '',
