@@ -11,7 +11,7 @@ export function words(...names: readonly (string | undefined)[]): string {
 }
 
 export const LOCK =
-  /(?<!\bb|\bunb|\bc|dead)lock(?!out|file|ed (until|at|user|account))|mutex|\bleases?\b|\bleader(ship)?\b|\belect(ion)?\b|\bexclusive/;
+  /(?<!\bb|\bunb|\bc|wallc|dead)lock(?!out|file|ed (until|at|user|account))|mutex|\bleases?\b|\bleader(ship)?\b|\belect(ion)?\b|\bexclusive/;
 export const SEMAPHORE = /semaphor|\bsem\b|semname|\bpermits?\b|\bslots?\b|concurren|\bin ?flight\b/;
 /** A flag that marks work in progress: weaker evidence than `LOCK`. */
 export const BUSY = /\b(running|processing|busy|in progress|inflight|syncing|owner|guard|claim|hold)\b/;
@@ -27,4 +27,5 @@ export const FORCED =
 /** Other uses of SET NX and of counters. */
 export const NOT_A_LOCK =
   /dedup|idempot|\bnonce|\bseen\b|throttl|\brate ?limit|cool ?down|debounc|lockout|\botp\b|\bonce\b|\bsent\b|\bprocessed\b|\bnotified\b|\b(login|failed) (attempt|fail)/;
-export const REDIS = /redis|valkey|keydb|jedis|lettuce|upstash|\brdb\b|\brclient\b|\bkv\b/i;
+export const REDIS =
+  /redis(?!play|tribut|cover|patch)|valkey|keydb|jedis|lettuce|upstash|\brdb\b|\brclient\b|\bkv\b/i;

@@ -134,7 +134,7 @@ function remaining(value: Value & { is: 'remaining' }, op: string, limit: Value)
       key: value.key,
       endless: endless === yes && running !== yes,
       // Neither a running lock nor one without expiry comes here.
-      never: endless !== yes && running !== yes && number !== -2,
+      never: endless !== yes && running !== yes && !number,
     },
   }));
 }

@@ -1,5 +1,7 @@
 /** A call graph by name, which selects the entry points and the calls that are worth inlining. */
+
 import type { Candidate } from '../inventory/candidates.ts';
+import { verbOfCall } from '../inventory/patterns.ts';
 import type { Code, Fn, Unit } from '../syntax/code.ts';
 import { keyNameOf, walk } from '../syntax/walk.ts';
 import { ACQUIRE, LOCK, RELEASE, SEMAPHORE, words } from '../vocabulary.ts';
@@ -14,6 +16,8 @@ interface Summary {
   sends: boolean;
   /** Deletes or extends a key that is named like a lock. */
   releases: boolean;
+  /** Deletes or extends any key. */
+  removes: boolean;
   size: number;
   readonly calls: Set<string>;
 }
@@ -25,7 +29,8 @@ const MAX_DEFINITIONS = 6;
 /** Smaller functions are always inlined, because they may build a key or a token. */
 const SMALL = 60;
 const SENDS = /(?<![bc])lock|mutex|semaphore|^(do|call|sendcommand|execute_?command|rawcommand|execute)$/i;
-const RUNS_SCRIPT = /^eval|lua|script(?!ion)/i;
+const REMOVES = /^(h?del|getdel|expire|decr|[zs]rem|zremrangebyscore|[lr]push|lockrelease)$/;
+const RUNS_SCRIPT = /^eval(?!uat)|(?<!va)lua|(?<!de|sub|tran|java|type)script/i;
 
 export class CallGraph {
   readonly #symbols: SymbolTable;
@@ -48,12 +53,10 @@ export class CallGraph {
   }
 
   isEntryPoint(fn: Fn): boolean {
-    const { acquires, releases } = this.#summary(fn);
+    const { acquires, releases, removes, size } = this.#summary(fn);
+    const mayRelease = removes || ((size < SMALL || RELEASE.test(words(fn.name))) && this.sends(fn));
     return (
-      acquires ||
-      releases ||
-      (this.#files.has(fn.unit.path) && this.sends(fn)) ||
-      this.#calls(fn, this.#lockers)
+      acquires || releases || (this.#files.has(fn.unit.path) && mayRelease) || this.#calls(fn, this.#lockers)
     );
   }
 
@@ -108,6 +111,7 @@ export class CallGraph {
       locks: false,
       sends: false,
       releases: false,
+      removes: false,
       size: 0,
       calls: new Set(),
     };
@@ -123,7 +127,7 @@ export class CallGraph {
       const verb = verbOf(this.#symbols.alias(code.name, fn.unit) ?? code.name);
       const runsScript =
         this.#symbols.customCommands.has(code.name) ||
-        (usesRedis &&
+        ((usesRedis || isNamed) &&
           (RUNS_SCRIPT.test(code.name) || (/^(Run|execute)$/.test(code.name) && code.args.length > 1)));
       // A function that is named like a lock may reach Redis through any helper.
       const mayAcquire = runsScript || (isNamed && (usesRedis || verb === 'set'));
@@ -132,6 +136,7 @@ export class CallGraph {
         mayAcquire || (pattern !== undefined && pattern !== 'counter' && pattern !== 'collection');
       summary.sends ||=
         summary.acquires || ((usesRedis || isNamed) && (verb !== undefined || SENDS.test(code.name)));
+      summary.removes ||= REMOVES.test(verbOfCall(code, verb ?? code.name) ?? '');
       if (/^(del|expire|decr|zrem)$/.test(verb ?? ''))
         summary.releases ||=
           isNamed || LOCK.test(words(keyNameOf(code, fn.unit.language))) || (usesRedis && RELEASE.test(name));

@@ -1,4 +1,4 @@
-/** Call resolution: by the receiver's class, by its declared type, or else by name. Imports are not followed. */
+/** Call resolution: by the receiver's class, by its declared type, or else by name.  */
 
 import { basename } from 'node:path';
 import type { Call, Class, Code, Fn, Parameter } from '../syntax/code.ts';

@@ -20,6 +20,7 @@ import { NO_EVENTS, set } from './scope.ts';
 import { type Script, scriptArguments, scriptOf } from './script.ts';
 import { yesAfterError } from './tries.ts';
 import { type Arg, FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value.ts';
+import { CALLBACK } from './work.ts';
 
 const RUNS =
   /^(eval\w*|run|runro|do|call|execute\w*|scriptevaluate\w*|\(\)|invoke|exec|evaluate\w*|command|(run|exec|call)_?(script|lua)\w*|scriptrun\w*|send_?command)$/i;
@@ -52,7 +53,7 @@ function callWith(
   const { language } = scope.unit;
 
   const { names, symbols, callGraph } = interpreter;
-  const keyName = keyNameOf(call, language);
+
   const alias = symbols.alias(name, scope.unit);
   const callee = alias === undefined ? calleeValue(interpreter, call, of, state, scope) : undefined;
   if (isRoute(args)) return on(unknown('route'));
@@ -79,7 +80,11 @@ function callWith(
     );
   if (callee?.is === 'function') {
     const bindsThis = /^(call|apply)$/.test(name) && /script$/.test(language);
-    return invokeValue(interpreter, callee, args.slice(bindsThis ? 1 : 0), state, scope, line);
+    const reported =
+      args[0]?.value.is === 'error'
+        ? interpreter.note(state, scope, line, 'work', '', { name, reportsError: CALLBACK.test(name) })
+        : state;
+    return invokeValue(interpreter, callee, args.slice(bindsThis ? 1 : 0), reported, scope, line);
   }
   const runScript = (script: Script): Outcome[] => {
     const operands = args.filter(
@@ -110,8 +115,25 @@ function callWith(
   }
   const receiver = of && RUNS.test(name) ? scriptOf(of) : undefined;
   if (receiver !== undefined) return runScript(receiver);
+  // A script stays the script on its way through readers and streams.
+  if (of?.is === 'made' && scriptOf(of) !== undefined) return on(of);
+  const file =
+    /script|lua/i.test(name) && args.length === 1
+      ? symbols.luaFile(`${identity(args[0]?.value ?? NULL)}.lua`, scope.unit)
+      : undefined;
+  if (file !== undefined) return on({ is: 'constant', value: file });
   if (own !== undefined && callGraph.shouldInline(own.fn, interpreter.shallow)) {
-    const outcomes = invoke(interpreter, own.fn, args, state, scope, line, own.self, undefined, keyName);
+    const outcomes = invoke(
+      interpreter,
+      own.fn,
+      args,
+      state,
+      scope,
+      line,
+      own.self,
+      undefined,
+      keyNameOf(call, language),
+    );
     return summarised(outcomes, state, name, args);
   }
   if (/^(opsFor\w+|bound\w*Ops)$/.test(name)) return on({ is: 'made', name, args, line });
@@ -185,7 +207,7 @@ function callWith(
   if (command === undefined) return languageCall(interpreter, call, of, args, state, scope);
   return withCallback(
     interpreter,
-    interpreter.sender.send({ ...command, keyName }, of, state, scope, line),
+    interpreter.sender.send({ ...command, keyName: keyNameOf(call, language) }, of, state, scope, line),
     args,
     scope,
     line,

@@ -105,7 +105,14 @@ const KINDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   opsforhash: { increment: 'hincrby', put: 'hset', putifabsent: 'hsetnx', delete: 'hdel', size: 'hlen' },
 };
 
+const verbs = new Map<string, string | undefined>();
+
 export function verbOf(name: string): string | undefined {
+  if (!verbs.has(name)) verbs.set(name, lookUpVerb(name));
+  return verbs.get(name);
+}
+
+function lookUpVerb(name: string): string | undefined {
   const small = name.replace(/(Async|Ctx|Await)$|[_?]/g, '').toLowerCase();
   const verb = Object.hasOwn(NAMES, small) ? NAMES[small] : small;
   return verb !== undefined && VERBS.has(verb) ? verb : undefined;

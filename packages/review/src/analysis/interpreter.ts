@@ -31,7 +31,9 @@ export interface Path {
 }
 
 /** The step budget of an entry point that sends an acquire itself, and of any other. */
-const STEPS = { direct: 25_000, caller: 4_000 };
+const STEPS = { direct: 8_000, caller: 1_200 };
+/** The second attempt is the last, so it gets more. */
+const SHALLOW_FACTOR = 3;
 
 export class Interpreter {
   readonly symbols: SymbolTable;
@@ -90,6 +92,7 @@ export class Interpreter {
   #attempt(fn: Fn, scope: Scope, state: State): Path[] {
     this.#steps = 0;
     this.#budget = this.callGraph.acquiresDirectly(fn) ? STEPS.direct : STEPS.caller;
+    if (this.shallow) this.#budget *= SHALLOW_FACTOR;
     this.tries.clear();
     const bound = fn.parameters.reduce(
       (now, one) => this.names.bind(one, unknownArgument(one), now, scope),
@@ -297,9 +300,11 @@ export class Interpreter {
   }
 
   after(code: Code, state: State, scope: Scope, next: (value: Value, state: State) => Outcome[]): Outcome[] {
-    return this.run(code, state, scope).flatMap((one) =>
-      one.how === 'on' ? next(one.value, one.state) : [one],
-    );
+    const outcomes = this.run(code, state, scope);
+    const [only] = outcomes;
+    // Nearly all expressions have one outcome, and flatMap is slow.
+    if (outcomes.length === 1 && only?.how === 'on') return next(only.value, only.state);
+    return outcomes.flatMap((one) => (one.how === 'on' ? next(one.value, one.state) : [one]));
   }
 
   all(

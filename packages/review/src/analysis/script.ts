@@ -66,7 +66,17 @@ export function scriptArguments(given: readonly Arg[], script: Script): ScriptAr
   // A client or a context may stand before them.
   const isClient = (one: Value) =>
     one.is === 'unknown' && /(conn|client|redis|rdb|ctx|context)\W*$|(Return|Output)Type/i.test(one.name);
-  const operands = values.filter((one) => !isClient(one));
+  const operands = values.filter(
+    (one, i) =>
+      !isClient(one) &&
+      !(
+        i === 0 &&
+        values.length === 2 &&
+        second?.is === 'list' &&
+        one.is === 'unknown' &&
+        script.keys !== undefined
+      ),
+  );
   if (script.keys !== undefined) return split(operands.flatMap(items), script.keys);
   const at = values.findIndex((one) => one.is === 'list' || (isNumber(one) && one === operands[0]));
   if (at < 0) {

@@ -110,6 +110,17 @@ export class Sender {
         return noted('read', { is: 'stored', key, exists: 'field' });
       case 'hget':
       case 'get':
+        // go-redis reports a missing key as the error redis.Nil.
+        if (scope.unit.language === 'go')
+          return [
+            ...noted('present', { is: 'stored', key }),
+            {
+              how: 'on',
+              value: { is: 'answer', value: { is: 'stored', key }, error: { is: 'error', nil: true } },
+              state: interpreter.note(state, scope, line, 'absent', key),
+            },
+          ];
+
         return noted('read', { is: 'stored', key });
       case 'getset':
         return noted('swap', { is: 'stored', key }, { value, timeout: 'no' });

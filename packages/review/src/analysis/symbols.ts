@@ -27,6 +27,7 @@ export class SymbolTable {
   /** Commands defined by `defineCommand("unlock", { lua })` or `{ unlock: defineScript(…) }`. */
   readonly customCommands = new Map<string, Definition>();
   readonly #project: Project;
+  readonly #owners = new Map<Class, Unit>();
   readonly #functions = new Map<string, Fn[]>();
   readonly #classes = new Map<string, { readonly unit: Unit; readonly class: Class }[]>();
   readonly #constants = new Map<string, Definition[]>();
@@ -61,16 +62,16 @@ export class SymbolTable {
     );
     return (
       free.findLast((fn) => fn.unit === unit) ??
-      (COMMON_NAME.test(name) ? undefined : only(this.nearest(free, unit)))
+      (COMMON_NAME.test(name) ? undefined : this.#resolve(name, free, unit))
     );
   }
 
   class(name: string, unit: Unit): Class | undefined {
-    return only(this.nearest(this.#classes.get(scoped(name, unit)) ?? [], unit))?.class;
+    return this.#resolve(name, this.#classes.get(scoped(name, unit)) ?? [], unit)?.class;
   }
 
   constant(name: string, unit: Unit): Definition | undefined {
-    const found = only(this.nearest(this.#constants.get(scoped(name, unit)) ?? [], unit));
+    const found = this.#resolve(name, this.#constants.get(scoped(name, unit)) ?? [], unit);
     // A plain word such as `key` in another file is rarely the same variable.
     return found?.unit === unit || /[A-Z_]|.{9}/.test(name) ? found : undefined;
   }
@@ -78,7 +79,6 @@ export class SymbolTable {
   unitOf(wanted: Class): Unit | undefined {
     return this.#owners.get(wanted);
   }
-  readonly #owners = new Map<Class, Unit>();
 
   /** The command behind `name = promisify(client.setnx)` or `name = client.setnx.bind(client)`. */
   alias(name: string, unit: Unit): string | undefined {
@@ -96,8 +96,9 @@ export class SymbolTable {
     if (typeof path !== 'string' || !path.endsWith('.lua')) return undefined;
     const name = path.split(/[\\/:]/).at(-1);
     const files = [...this.#project.luaFiles].filter(([file]) => basename(file) === name);
+    const exact = files.filter(([file]) => file.endsWith(path));
     return this.nearest(
-      files.map(([file, text]) => ({ unit: { path: file }, text })),
+      (exact.length > 0 ? exact : files).map(([file, text]) => ({ unit: { path: file }, text })),
       unit,
     )[0]?.text;
   }
@@ -111,6 +112,19 @@ export class SymbolTable {
     const shared = items.map((item) => proximity(item.unit.path, unit.path));
     const most = Math.max(...shared);
     return items.filter((_, i) => shared[i] === most);
+  }
+
+  /** The definition in the file that the name is imported from, else the nearest if there is only one. */
+  #resolve<Item extends { readonly unit: Unit }>(
+    name: string,
+    items: readonly Item[],
+    unit: Unit,
+  ): Item | undefined {
+    const from = unit.imports.get(name);
+    return (
+      (from === undefined ? undefined : items.find((item) => item.unit.path.startsWith(`${from}.`))) ??
+      only(this.nearest(items, unit))
+    );
   }
 
   #index(unit: Unit): void {

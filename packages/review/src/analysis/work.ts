@@ -7,6 +7,7 @@ import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { type Arg, identity, plain, unknown, type Value } from './value.ts';
 
+export const CALLBACK = /^(cb|callback|done|next|fn|reject)$/;
 const BESIDE =
   /^(setInterval|setTimeout|schedule\w*|Timer|Thread|start_new_thread|submit|runAsync|AfterFunc|execute_async|every|launch|async|TimerTask|StartNew|Run|new_thread|fixedRateTimer)$/;
 
@@ -35,7 +36,7 @@ export function runWork(
     .find((one) => one?.is === 'stored');
   let next = interpreter.note(state, scope, line, 'work', '', {
     name,
-    reportsError: args[0]?.value.is === 'error' && /^(cb|callback|done|next|fn|reject)$/.test(name),
+    reportsError: args[0]?.value.is === 'error' && CALLBACK.test(name),
   });
   if (used?.is === 'stored') next = interpreter.note(next, scope, line, 'look', used.key);
   interpreter.tries.mayThrow(next);

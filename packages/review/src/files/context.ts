@@ -2,7 +2,8 @@
 
 export type Context = 'test' | 'example';
 
-const TEST_FOLDER = /(^|\/)(tests?|specs?|__tests?__|__mocks__|e2e|fixtures|testdata|[\w.]+\.\w*Tests?)\//i;
+const TEST_FOLDER =
+  /(^|\/)(tests?|specs?|__tests?__|__mocks__|mocks|e2e|fixtures|testdata|[\w.]+\.\w*Tests?)\//i;
 const TEST_FILE = /[._-](test|spec)s?\.\w+$|(^|\/)(test_[^/]*|tests?\.\w+|conftest\.py)$|[a-z]Tests?\.\w+$/;
 const EXAMPLE = /(^|\/)_?(examples?|samples?)(\/|\.\w+$)|\.example\.\w+$/i;
 

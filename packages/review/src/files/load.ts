@@ -1,8 +1,10 @@
 /** Reads the files and parses those that may have to do with a lock. */
+
 import { LUA } from '../analysis/script.ts';
 import { push } from '../multimap.ts';
 import type { Unit } from '../syntax/code.ts';
 import { parse, prepare } from '../syntax/parse.ts';
+import { REDIS } from '../vocabulary.ts';
 import type { SourceFile } from './find.ts';
 import { readSource, type Skipped } from './read.ts';
 
@@ -24,8 +26,7 @@ export interface Loaded {
 const ACQUIRES =
   /set_?nx|\bnx\b|if_?absent|not_?exists?\b|unless_exist|getset|locktake|[zs]add|[lr]pop|(in|de)cr(by)?\b|\.lock\(|redis\.call|cache\W{1,2}(add|write|lock)|set(ex)?\(.{0,30}(?<![bc])lock/i;
 /** Production code is also parsed if it may call a lock, release one, or define its key. */
-const RELATED =
-  /redis|valkey|keydb|jedis|lettuce|(?<![bc])lock|mutex|semaphore|acquire|\blease|stringincrement|\.lua\b/i;
+const RELATED = /(?<![bc])lock|mutex|semaphore|acquire|\blease|stringincrement|\.lua\b/i;
 
 export async function load(files: readonly SourceFile[], onFile: (done: number) => void): Promise<Loaded> {
   const sources: Source[] = [];
@@ -44,7 +45,7 @@ export async function load(files: readonly SourceFile[], onFile: (done: number) 
     if (file.language === 'lua') {
       if (LUA.test(text)) sources.push({ ...file, text, broken: false });
     } else if (
-      (file.context === undefined && (RELATED.test(text) || /[bc]Lock/.test(text))) ||
+      (file.context === undefined && (REDIS.test(text) || RELATED.test(text) || /[bc]Lock/.test(text))) ||
       ACQUIRES.test(text)
     )
       sources.push(await parsed(file, text));

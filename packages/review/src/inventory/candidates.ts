@@ -6,7 +6,6 @@ import type { Call, Code, Unit } from '../syntax/code.ts';
 import { keyNameOf, namesIn, parts } from '../syntax/walk.ts';
 import { words } from '../vocabulary.ts';
 import {
-  NX,
   type Pattern,
   patternOf,
   patternOfScript,
@@ -39,7 +38,7 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
     const visit = (code: Code, label: string): void => {
       if (code.is === 'function' && code.fn.name !== '') return;
       if (code.is === 'call' && !seen.has(code)) calls.push(code);
-      if ('name' in code) mentionsNx ||= NX.test(code.name);
+      if ('name' in code) mentionsNx ||= /^nx$|if_?absent$|notexists$/i.test(code.name);
       if (code.is === 'constant') mentionsNx ||= /^nx$/i.test(String(code.value));
       const literals = literalsOf(code);
       if (!LUA.test(literals.join(''))) {
@@ -121,7 +120,7 @@ export function scriptCandidate(file: string, script: string, name: string): Can
 
 /** The lines that look like SET NX: a safety net for syntax errors and for syntax that is not translated. */
 export function textCandidates(file: string, text: string): Candidate[] {
-  const code = text.replace(/^[ \t]*\/\*[\s\S]*?\*\//gm, (comment) => comment.replace(/./g, ''));
+  const code = text.replace(/(?<=^|\s|\*\/)\/\*[\s\S]*?\*\//g, (comment) => comment.replace(/./g, ''));
   return code.split('\n').flatMap((line, i): Candidate[] =>
     /(\.|->|::)((set_?nx|setIfAbsent)\w*\(|set\(.{0,200}\bnx\b)/i.test(line) &&
     !/^\s*(\/\/|#|--|>>>|\/?\*)/.test(line)

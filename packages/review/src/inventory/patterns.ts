@@ -19,7 +19,7 @@ export interface Surroundings {
   readonly deleted: ReadonlySet<string>;
 }
 
-export const NX = /^(\w*_)?nx$|not_?exists?$|if_?absent$|^unless_exist$/i;
+const NX = /^(\w*_)?nx$|not_?exists?$|if_?absent$|^unless_exist$/i;
 const RAW = /^(do(context)?|p?call|command|rawcommand|execute(_?command|raw)?|send(_?command)?)(async)?$/i;
 const LIBRARY = /redlock|redisson|redsync|redislock|registry/i;
 
@@ -48,7 +48,9 @@ export function patternOf(call: Call, name: string, around: Surroundings): Patte
   if (name === 'putIfAbsent' && !REDIS.test(receiver)) return undefined;
   if (verb === 'setnx' || verb === 'hsetnx' || /set_?nx/i.test(name)) return 'set-nx';
   if (/^a?add$/.test(name) && /cache/i.test(receiver) && call.args.length > 1) return 'set-nx';
-  const writes = /^(p?setex|set|getset)$/.test(verb ?? '') || (isStore && /^(set|write$|put$)/i.test(name));
+  const writes =
+    /^(p?setex|set|getset)$/.test(verb ?? '') ||
+    (isStore && /^(set(?!script|location|result)|write$|put$)/i.test(name));
   if (
     writes &&
     argumentNames(call)

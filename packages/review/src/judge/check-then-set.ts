@@ -56,14 +56,21 @@ function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire 
     return undefined;
   const location = locationOf(event);
   const name = words(location.function);
-  if (RELEASE.test(name) || RENEW.test(name)) return undefined;
+  if (!swaps && (RELEASE.test(name) || RENEW.test(name))) return undefined;
   const keyWords = words(event.key.replace(/\{[^{}]*\}/g, ' '), location.keyName);
   if (LOCKOUT.test(`${keyWords} ${name}`)) return undefined;
   const isFlag = event.what !== 'enter' && (event.value.is === 'constant' || event.value.is === 'random');
   // A cache is filled in the same way, so the names or a release have to say that this is a lock.
   const isNamed =
     LOCK.test(keyWords) || ((LOCK.test(name) || /acquire/.test(name)) && !/cache/.test(keyWords));
-  if (!isNamed && !(isFlag && (BUSY.test(keyWords) || after.some(({ what }) => what === 'delete'))))
+  if (
+    !isNamed &&
+    !(
+      isFlag &&
+      (BUSY.test(keyWords) ||
+        after.some((one) => one.what === 'delete' && locationOf(one).scope === location.scope))
+    )
+  )
     return undefined;
   // Most counters and hashes are data. The exceptions are an INCR lock and the script of a reentrant lock.
   if (

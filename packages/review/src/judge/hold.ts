@@ -112,7 +112,7 @@ export function follow(events: readonly Event[], key: string, watched: boolean):
       if (event.key !== '') works.add(`${event.unit.path}:${event.line} ${event.what}`);
       continue;
     }
-    if (event.what === 'read') asked = true;
+    if (event.what === 'read' || event.what === 'present' || event.what === 'absent') asked = true;
     if (event.what === 'compare') compared = event;
     if (event.what === 'remaining') checked = event;
     if (event.what === 'clock') {

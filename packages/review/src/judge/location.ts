@@ -19,7 +19,7 @@ export interface Location {
 }
 
 /** A function that stands for one command, such as `RedisService.del` or `setCacheObject`. */
-function isWrapper({ name, parameters, body }: Fn): boolean {
+function isWrapper({ name, parameters, body, owner }: Fn): boolean {
   const isCommand =
     verbOf(name) !== undefined ||
     /^(redis |cache )?(set|setnx|del|delete|remove|expire)( (nx|ex|px|if|not|absent|exists?|with|and|ttl|expir\w+|keys?|value|cache|object|string|data|async|redis))*$/.test(
@@ -28,7 +28,7 @@ function isWrapper({ name, parameters, body }: Fn): boolean {
   return (
     isCommand &&
     parameters.some((one) => /key|^(k|name|args)$/i.test(one.name)) &&
-    !LOCK.test(words(...namesIn(body)))
+    !LOCK.test(words(...namesIn(body), verbOf(name) === 'expire' ? owner?.name : ''))
   );
 }
 

@@ -143,7 +143,7 @@ function isCounterpart(event: Event): boolean {
   const at = locationOf(event);
   const name = words(at.function);
   if (event.what === 'expire')
-    return RENEW.test(name) || (LOCK.test(words(at.scope.class?.name)) && /refresh|touch/.test(name));
+    return RENEW.test(name) || (LOCK.test(words(at.scope.class?.name)) && /refresh|touch|expire/.test(name));
   return (
     RELEASE.test(name) ||
     (LOCK.test(words(at.scope.class?.name)) && (name === 'close' || RELEASE.test(callersOf(event))))

@@ -47,10 +47,7 @@ export function checkLock(lock: Lock): { readonly timeout: Timeout; readonly vio
         inferred: true,
       }))
     : [];
-  const contexts = groupBy(
-    holds.filter(({ truncated }) => !truncated),
-    ({ entry }) => entry,
-  );
+  const contexts = groupBy(holds, ({ entry }) => entry);
   violations.push(
     ...contexts.flatMap((context) => deletesWhenRefused(context, won)),
     ...[...contexts.flatMap(failsOpen), ...offline].slice(0, 1),
@@ -147,7 +144,7 @@ function deletesWhenRefused(holds: readonly Hold[], won: readonly Hold[]): Viola
   const releases = new Set(won.flatMap((hold) => hold.deletes.map(({ event }) => locationId(event))));
   const refused = holds.filter(({ got }) => got === 'no');
   // If the analysis lost track of the reply, a refused path takes both branches, and one of them does not delete.
-  const always = refused.every((hold) => hold.deletes.length > 0 || hold.waits);
+  const always = refused.every((hold) => hold.deletes.length > 0 || hold.waits || hold.truncated);
   return refused.flatMap((hold) =>
     hold.deletes
       .filter(
@@ -159,7 +156,13 @@ function deletesWhenRefused(holds: readonly Hold[], won: readonly Hold[]): Viola
       )
       .flatMap(({ event }): Violation[] => {
         const isRelease = releases.has(locationId(event));
-        if (hold.overwritten || (isRelease && (!always || hold.recurses))) return [];
+        // A script that is refused one key rolls back those that it has just set.
+        if (
+          hold.overwritten ||
+          (event.atomic !== undefined && event.atomic === hold.acquire.atomic) ||
+          (isRelease && (!always || hold.recurses))
+        )
+          return [];
         return [
           {
             ...violation(isRelease ? 'releases-others-lock' : 'breaks-others-lock', event),
@@ -196,6 +199,8 @@ function failsOpen(holds: readonly Hold[]): Violation[] {
   const protectedWork = new Set(
     won.flatMap((hold) => [...hold.criticalSection]).filter((work) => !unprotected.has(work)),
   );
+  // What a truncated path would have done is not known.
+  const isComplete = refused.length > 0 && !refused.some(({ truncated }) => truncated);
   const signals = returnsSuccess(holds);
   const open = holds.find(
     (hold) =>
@@ -204,7 +209,7 @@ function failsOpen(holds: readonly Hold[]): Violation[] {
       !hold.reportsError &&
       !hold.recurses &&
       ((hold.says === true && signals) ||
-        (refused.length > 0 && [...hold.works].some((work) => protectedWork.has(work)))),
+        (isComplete && [...hold.works].some((work) => protectedWork.has(work)))),
   );
   return open
     ? [{ ...violation('fails-open', open.agreed ?? open.acquire), key: open.acquire.key, inferred: true }]

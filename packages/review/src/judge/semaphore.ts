@@ -18,7 +18,7 @@ interface Use {
   readonly change: Change;
   /** The events of all paths of the same entry point. */
   readonly context: readonly Event[];
-  /** The size is compared with a limit, or the permits are the items of a list. */
+  /** The size is compared with a limit, here or presumably by the caller, or the permits are the items of a list. */
   readonly limited: boolean;
   /** The change is undone after the work, not only if the work fails. */
   readonly returned: boolean;
@@ -130,7 +130,12 @@ function usesOf(paths: readonly Path[]): Use[] {
         return {
           change,
           context,
-          limited: limited.has(change.key) || (change.how === 'permits' && locks.size === 0),
+          limited:
+            limited.has(change.key) ||
+            (change.how === 'scores' &&
+              SEMAPHORE.test(words(locationOf(change).function)) &&
+              context.some(({ what, key }) => what === 'clock' && key === change.key)) ||
+            (change.how === 'permits' && locks.size === 0),
           returned: undo !== undefined && isPair(change, undo) && between.some(({ what }) => what === 'work'),
         };
       }),

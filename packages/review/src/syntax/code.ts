@@ -133,6 +133,8 @@ export interface Unit {
   /** Named functions that are declared inside other functions. */
   readonly nested: Fn[];
   readonly classes: Class[];
+  /** For a name that is imported from a relative path, that path without its extension (JavaScript). */
+  readonly imports: Map<string, string>;
   /** What runs when the file is loaded. */
   top: Code;
 }

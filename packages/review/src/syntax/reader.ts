@@ -34,6 +34,7 @@ export class Reader {
       constants: new Map(),
       functions: [],
       nested: [],
+      imports: new Map(),
       classes: [],
       top: { is: 'nothing', line: 1 },
     };

@@ -1,5 +1,6 @@
 /** JavaScript and TypeScript, with and without JSX. */
 
+import { dirname, join } from 'node:path';
 import type { Code, Parameter } from '../code.ts';
 import {
   args,
@@ -199,7 +200,13 @@ export const JAVASCRIPT: Rules = {
   type_arguments: nothing,
   interface_declaration: nothing,
   type_alias_declaration: nothing,
-  import_statement: nothing,
+  import_statement: (tree, reader) => {
+    const from = reader.text(field(tree, 'source')).slice(1, -1);
+    const names = from.startsWith('.') ? reader.text(child(tree, 'import_clause')).match(/\w+/g) : undefined;
+    for (const name of names ?? [])
+      reader.unit.imports.set(name, join(dirname(reader.unit.path), from.replace(/\.[cm]?[jt]s$/, '')));
+    return nothing(tree, reader);
+  },
   member_expression: member,
   subscript_expression: (tree, reader) => ({
     is: 'index',
