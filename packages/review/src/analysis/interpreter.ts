@@ -27,6 +27,8 @@ export interface Path {
   /** The function in which the path starts. */
   readonly entry: Fn;
   readonly truncated: boolean;
+  /** From the second attempt at the function. */
+  readonly shallow: boolean;
   readonly value: Value;
 }
 
@@ -100,6 +102,7 @@ export class Interpreter {
     );
     return this.body(fn, bound, scope).map(({ how, value, state }) => ({
       entry: fn,
+      shallow: this.shallow,
       truncated: state.truncated === true,
       events: events(state),
       ends: how === 'throw' ? 'throw' : 'return',

@@ -23,6 +23,7 @@ export interface Hold {
   readonly acquire: Acquire;
   readonly entry: Fn;
   readonly truncated: boolean;
+  readonly shallow: boolean;
   /** The calls between the acquire and the first release. */
   readonly criticalSection: ReadonlySet<string>;
   /** An error is passed on to a callback. */
@@ -53,7 +54,7 @@ export interface Hold {
 export const sameKey = (one: string, other: string): boolean =>
   one === other || (/[A-Za-z]/.test(pattern(one)) && pattern(one) === pattern(other));
 
-export function holdsOf({ events, ends, value, entry, truncated }: Path): Hold[] {
+export function holdsOf({ events, ends, value, entry, truncated, shallow }: Path): Hold[] {
   const acquires = events.flatMap((event, at) => (event.what === 'acquire' ? [{ acquire: event, at }] : []));
   return acquires.map(({ acquire, at }) => {
     const next = acquires.find((one) => one.at > at && sameKey(one.acquire.key, acquire.key));
@@ -70,6 +71,7 @@ export function holdsOf({ events, ends, value, entry, truncated }: Path): Hold[]
       got: acquire.got,
       ...seen,
       entry,
+      shallow,
       truncated,
       // A stale lock may be taken over before the acquire, too.
       clocks: events.filter((event) => event.what === 'clock' && sameKey(event.key, acquire.key)),

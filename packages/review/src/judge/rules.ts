@@ -199,8 +199,11 @@ function failsOpen(holds: readonly Hold[]): Violation[] {
   const protectedWork = new Set(
     won.flatMap((hold) => [...hold.criticalSection]).filter((work) => !unprotected.has(work)),
   );
-  // What a truncated path would have done is not known.
-  const isComplete = refused.length > 0 && !refused.some(({ truncated }) => truncated);
+  // Where paths were cut or merged, work may only seem to be the holder's.
+  const isComplete =
+    refused.length > 0 &&
+    !holds.some(({ shallow }) => shallow) &&
+    !refused.some(({ truncated }) => truncated);
   const signals = returnsSuccess(holds);
   const open = holds.find(
     (hold) =>
