@@ -189,7 +189,7 @@ export class Interpreter {
   }
 
   run(code: Code, state: State, scope: Scope): Outcome[] {
-    if (++this.#steps > this.#budget)
+    if (state.truncated || ++this.#steps > this.#budget)
       return [{ how: 'throw', value: NULL, state: { ...state, truncated: true } }];
     const on = (value: Value, next = state): Outcome[] => [{ how: 'on', value, state: next }];
     switch (code.is) {

@@ -8,7 +8,7 @@ import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
-import { get } from './scope.ts';
+import { events, get } from './scope.ts';
 import { type Arg, NULL, unknown, type Value } from './value.ts';
 import { runWork } from './work.ts';
 
@@ -120,6 +120,17 @@ function runExecutor(
   return invokeValue(interpreter, executor, settlers, state, scope, line).map((one) => {
     const error = get(one.state, rejected);
     if (error !== undefined) return { ...one, how: 'throw', value: error };
+    const last = events(one.state)
+      .slice(events(state).length)
+      .findLast(({ what }) => what === 'acquire');
+    // A refusal that leaves the promise pending waits for a retry, so the caller does not continue.
+    if (
+      last?.what === 'acquire' &&
+      last.got !== 'yes' &&
+      get(one.state, resolved) === undefined &&
+      one.how === 'on'
+    )
+      return { ...one, how: 'throw', state: { ...one.state, truncated: true } };
     return one.how === 'on' ? { ...one, value: get(one.state, resolved) ?? unknown('promise') } : one;
   });
 }

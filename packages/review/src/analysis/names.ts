@@ -1,6 +1,7 @@
 /** What a name, a member or a field stands for on this path, and what an assignment changes. */
 
 import type { Code, Fn, Parameter, Unit } from '../syntax/code.ts';
+import { methodOf } from './callee.ts';
 import { call } from './calls.ts';
 import { COLLECTION } from './command.ts';
 import type { Interpreter } from './interpreter.ts';
@@ -44,7 +45,10 @@ export class Names {
       if (field !== undefined) return on(field);
     }
     // In Ruby a name may be a call.
-    const method = scope.unit.language === 'ruby' ? scope.class?.methods.get(name) : undefined;
+    const method =
+      scope.unit.language === 'ruby'
+        ? methodOf(this.#interpreter.symbols, scope.class, name, scope)
+        : undefined;
     if (method !== undefined)
       return call(this.#interpreter, { is: 'call', name, args: [], line }, state, scope);
     const constant = this.constantNamed(name, scope);
@@ -170,7 +174,8 @@ export class Names {
     if (code.of.is === 'self' || of.is === 'instance' || (of.is === 'unknown' && of.name === 'self')) {
       const inside =
         of.is === 'instance' && code.of.is !== 'self' ? { ...scope, class: of.class, self: of } : scope;
-      const method = inside.class?.methods.get(code.name);
+      const method =
+        inside.class?.methods.get(code.name) ?? methodOf(symbols, inside.class, code.name, scope);
       return (
         this.field(code.name, state, inside) ??
         entry(of, code.name) ??

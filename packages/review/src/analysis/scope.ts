@@ -54,7 +54,7 @@ export interface State {
     | undefined;
   /** Runs again and again, or beside. */
   readonly beside: boolean;
-  /** The step budget ran out, so the rest of the path is not known. */
+  /** The step budget ran out or a promise stays pending, so the rest of the path is not known. */
   readonly truncated?: boolean;
 }
 

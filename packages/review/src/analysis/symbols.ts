@@ -3,8 +3,9 @@
 import { basename } from 'node:path';
 import { push } from '../multimap.ts';
 import type { Class, Code, Fn, Unit } from '../syntax/code.ts';
-import { walk } from '../syntax/walk.ts';
+import { parts, walk } from '../syntax/walk.ts';
 import { verbOf } from './command.ts';
+import { LUA } from './script.ts';
 
 interface Definition {
   readonly unit: Unit;
@@ -127,6 +128,12 @@ export class SymbolTable {
     );
   }
 
+  #defineOnce(name: string, definition: Definition): void {
+    const key = scoped(name, definition.unit);
+    if (!this.#constants.get(key)?.some(({ code }) => code === definition.code))
+      push(this.#constants, key, definition);
+  }
+
   #index(unit: Unit): void {
     const assignments = new Map<string, Code[]>();
     this.#assignments.set(unit, assignments);
@@ -139,6 +146,9 @@ export class SymbolTable {
       if (code.is === 'assign' && (code.target.is === 'name' || code.target.is === 'member')) {
         define(code.target.name, code.value);
         if (!code.declares) push(assignments, code.target.name, code.value);
+        // A script in a local variable may initialise a field, which is evaluated without its function.
+        else if (holdsScript(code.value) && !unit.constants.has(code.target.name))
+          this.#defineOnce(code.target.name, { unit, code: code.value });
       }
       if (code.is === 'object')
         for (const [key, value] of code.entries) {
@@ -188,6 +198,10 @@ function isAbstract({ body }: Fn): boolean {
   );
 }
 
+const holdsScript = (code: Code): boolean =>
+  code.is === 'constant'
+    ? LUA.test(String(code.value)) || String(code.value).endsWith('.lua')
+    : code.is === 'call' && !/eval|exec/i.test(code.name) && parts(code).some(holdsScript);
 const isImport = (code: Code): boolean => code.is === 'call' && code.name === 'require';
 const only = <Item>(items: readonly Item[]): Item | undefined => (items.length === 1 ? items[0] : undefined);
 

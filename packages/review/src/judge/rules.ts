@@ -156,9 +156,10 @@ function deletesWhenRefused(holds: readonly Hold[], won: readonly Hold[]): Viola
       )
       .flatMap(({ event }): Violation[] => {
         const isRelease = releases.has(locationId(event));
-        // A script that is refused one key rolls back those that it has just set.
+        // Not a takeover by overwriting, a reader that discards a corrupt value, or a script that rolls back the keys it has just set.
         if (
           hold.overwritten ||
+          (!isRelease && hold.asked && locationOf(event).scope !== locationOf(hold.acquire).scope) ||
           (event.atomic !== undefined && event.atomic === hold.acquire.atomic) ||
           (isRelease && (!always || hold.recurses))
         )
