@@ -29,3 +29,12 @@ for (const [language, file] of Object.entries(FILES)) {
   const to = join(folder, 'grammars', `${language}.wasm`);
   if (!existsSync(to)) copyFileSync(file, to);
 }
+
+// The grammars are published with the reviewer, so their licences go with them.
+const LICENCES = {
+  'tree-sitter-wasm': join(most, '../LICENSE'),
+  kotlin: join(own('kotlin'), 'LICENSE'),
+  lua: join(own('lua'), 'LICENSE.md'),
+};
+for (const [name, file] of Object.entries(LICENCES))
+  copyFileSync(file, join(folder, 'grammars', `LICENSE-${name}.txt`));

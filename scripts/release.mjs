@@ -10,7 +10,9 @@ const PLACES = {
   'package-lock.json': (version) => [
     `"name": "holdfast",\n  "version": "${version}"`,
     `"name": "holdfast",\n      "version": "${version}"`,
+    `"name": "@holdfast/review",\n      "version": "${version}"`,
   ],
+  'packages/review/package.json': (version) => [`"version": "${version}"`],
   'packages/cli/package.json': (version) => [`"version": "${version}"`],
   'packages/cli/src/program.ts': (version) => [`.version('${version}'`],
   'packages/cli/man/holdfast.1': (version) => [`holdfast ${version}`],

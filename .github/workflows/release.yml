@@ -26,3 +26,4 @@ jobs:
       - run: npm run check
       - run: node scripts/publish-manifest.mjs "$GITHUB_REF_NAME"
       - run: npm publish --provenance --access public --ignore-scripts --tag "$DIST_TAG"
+      - run: npm publish ./packages/review --provenance --access public --ignore-scripts --tag "$DIST_TAG"

@@ -6,8 +6,18 @@ import { signalNumber } from './run/command.ts';
 import { EXIT } from './say/exit.ts';
 import { unavailable } from './say/failure.ts';
 
+type Verb = 'bench' | 'lab' | 'review';
+
+const IN_A_CLONE = "in a clone of Holdfast's repository: npm ci && npm run";
+/** Only the reviewer is published. The lab and the benchmark need the repository's test servers. */
+const ADVICE: Readonly<Record<Verb, string>> = {
+  bench: `It is not on npm. Run it ${IN_A_CLONE} bench -- --quick`,
+  lab: `It is not on npm. Run it ${IN_A_CLONE} lab -- list`,
+  review: `Install it beside holdfast: npm install @holdfast/review (with --global if holdfast is global). Or run it ${IN_A_CLONE} holdfast -- review /path/to/code`,
+};
+
 /** Runs the program with the input and output of this one, and resolves with its exit code. */
-export async function handOver(verb: 'bench' | 'lab' | 'review', args: readonly string[]): Promise<number> {
+export async function handOver(verb: Verb, args: readonly string[]): Promise<number> {
   const child = spawn(process.execPath, [programOf(verb), ...args], { stdio: 'inherit' });
   // Ctrl-C on a terminal reaches the child directly. Forwarding it would be a second one, which means "quit now" for many programs.
   const forward = (signal: NodeJS.Signals) =>
@@ -17,13 +27,11 @@ export async function handOver(verb: 'bench' | 'lab' | 'review', args: readonly 
   return typeof code === 'number' ? code : EXIT.signal + signalNumber(String(signal));
 }
 
-function programOf(verb: string): string {
+function programOf(verb: Verb): string {
   const name = `@holdfast/${verb}`;
   try {
     return createRequire(import.meta.url).resolve(`${name}/dist/main.js`);
   } catch {
-    throw unavailable(
-      `${name} is not installed; holdfast ${verb} hands over to it. Add it: npm install ${name}`,
-    );
+    throw unavailable(`${name} is not installed. ${ADVICE[verb]}`);
   }
 }

@@ -78,4 +78,10 @@ test('installed for everybody, it has its man page where man looks', () => {
 test('says what is missing where it hands over', () => {
   const program = join(place, 'node_modules/.bin/holdfast');
   expect(() => execute(program, 'lab')).toThrow(/@holdfast\/lab is not installed/);
+  const { scripts } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));
+  for (const [verb, script] of Object.entries({ lab: 'lab', bench: 'bench', review: 'holdfast' })) {
+    expect(() => execute(program, verb)).toThrow(`npm ci && npm run ${script} -- `);
+    expect(scripts).toHaveProperty(script);
+  }
+  expect(() => execute(program, 'review')).toThrow('npm install @holdfast/review');
 });

@@ -46,4 +46,7 @@ test('a release has its version everywhere, a heading in the changelog, and a ma
   expect(manifest).toMatchObject({ name: 'holdfast', version: '9.8.7', type: 'module', license: 'MIT' });
   for (const key of ['private', 'scripts', 'workspaces', 'dependencies', 'devDependencies'])
     expect(manifest).not.toHaveProperty(key);
+  const reviewer: unknown = JSON.parse(readFileSync(join(copy, 'packages/review/package.json'), 'utf8'));
+  expect(reviewer).toMatchObject({ name: '@holdfast/review', version: '9.8.7' });
+  expect(reviewer).not.toHaveProperty('private');
 }, 60_000);

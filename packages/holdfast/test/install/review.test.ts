@@ -1,0 +1,48 @@
+/**
+ * `holdfast review` works from the packed packages, in a project that has nothing else.
+ *
+ * @module-tag extended
+ */
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { execute, newFolder, newProject, pack, ROOT } from './support.ts';
+
+const folder = newFolder();
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test('the installed reviewer finds what the one in the repository finds, and writes its page', {
+  timeout: 600_000,
+}, async () => {
+  const reviewer = await execute(ROOT, [
+    'npm',
+    'pack',
+    './packages/review',
+    '--silent',
+    '--pack-destination',
+    folder,
+  ]);
+  const project = newProject(folder, 'project', {
+    'lock.js': 'export const lock = (name) => redis.setnx(name, 1);',
+  });
+  await execute(project, [
+    'npm',
+    'install',
+    '--no-audit',
+    '--no-fund',
+    await pack(folder),
+    join(folder, reviewer.trim()),
+  ]);
+  const review = (...args: string[]): Promise<string> =>
+    execute(project, [join(project, 'node_modules/.bin/holdfast'), 'review', ...args]);
+
+  expect(JSON.parse(await review('--json', '--html', 'locks.html'))).toMatchObject([
+    { file: 'lock.js', line: 1, fault: 'no-expiry' },
+  ]);
+  expect(readFileSync(join(project, 'locks.html'), 'utf8')).toContain('<svg');
+
+  // Files in all nine languages, so that a missing grammar shows.
+  const cases = join(ROOT, 'packages/review/test/cases');
+  const built = [process.execPath, join(ROOT, 'packages/review/dist/main.js'), cases];
+  expect(await review(cases)).toBe(await execute(project, built));
+});
