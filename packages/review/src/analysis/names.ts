@@ -211,6 +211,12 @@ export class Names {
     if (owner === undefined) return undefined;
     const now = get(state, `self ${owner.name}.${name}`);
     if (now !== undefined) return now;
+    const declares = (one: Scope['class']): boolean =>
+      one?.fields.has(name) === true || one?.types.has(name) === true;
+    const parent = declares(owner)
+      ? undefined
+      : owner.parents.map((one) => this.#interpreter.symbols.class(one, scope.unit)).find(declares);
+    if (parent !== undefined) return this.field(name, state, { ...scope, class: parent });
     const type = owner.types.get(name);
     if (type !== undefined && COLLECTION.test(type))
       return { is: 'made', name: type, args: [], line: owner.line };
