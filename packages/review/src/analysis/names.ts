@@ -174,8 +174,10 @@ export class Names {
     if (code.of.is === 'self' || of.is === 'instance' || (of.is === 'unknown' && of.name === 'self')) {
       const inside =
         of.is === 'instance' && code.of.is !== 'self' ? { ...scope, class: of.class, self: of } : scope;
-      const method =
-        inside.class?.methods.get(code.name) ?? methodOf(symbols, inside.class, code.name, scope);
+      // Ruby's @name and PHP's $this->name are never the method of that name.
+      const method = /^(ruby|php)$/.test(scope.unit.language)
+        ? undefined
+        : (inside.class?.methods.get(code.name) ?? methodOf(symbols, inside.class, code.name, scope));
       return (
         this.field(code.name, state, inside) ??
         entry(of, code.name) ??

@@ -144,7 +144,7 @@ function deletesWhenRefused(holds: readonly Hold[], won: readonly Hold[]): Viola
   const releases = new Set(won.flatMap((hold) => hold.deletes.map(({ event }) => locationId(event))));
   const refused = holds.filter(({ got }) => got === 'no');
   // If the analysis lost track of the reply, a refused path takes both branches, and one of them does not delete.
-  const always = refused.every((hold) => hold.deletes.length > 0 || hold.waits || hold.truncated);
+  const always = refused.every((hold) => !hold.truncated && (hold.deletes.length > 0 || hold.waits));
   return refused.flatMap((hold) =>
     hold.deletes
       .filter(
