@@ -1,0 +1,226 @@
+/** Makes the calls of a scenario through the public API. It judges nothing. */
+
+import type { AcquireOptions, Lease, LeaseSet, UpgradeableLease } from '../../src/index.ts';
+import type { Attempt, Hold } from './history.ts';
+import { Recorder } from './recorder.ts';
+import type { Detach, Request, Step } from './scenario.ts';
+import { abortAfter, now, sleep } from './time.ts';
+import type { World } from './world.ts';
+
+type Held = Lease | LeaseSet;
+
+interface Target {
+  acquire(options: AcquireOptions): Promise<Held>;
+  tryAcquire(options: AcquireOptions): Promise<Held | undefined>;
+  use(fn: (held: Held) => Promise<void>, options: AcquireOptions): Promise<void>;
+}
+
+const leasesOf = (held: Held): readonly Lease[] => ('leases' in held ? held.leases : [held]);
+
+/** For calls whose outcome may be unknown after a network fault or `close()`. */
+function ignoreOutage(error: Error): void {
+  if (!['ConnectionError', 'QuorumError', 'ClosedError', 'LeaseLostError'].includes(error.name)) throw error;
+}
+
+export class Callers {
+  readonly #recorder: Recorder;
+
+  constructor(private readonly world: World) {
+    this.#recorder = new Recorder(world.history);
+  }
+
+  async play(): Promise<void> {
+    const { world } = this;
+    const sampling = setInterval(() => this.#recorder.sample(), 50).unref();
+    for (const { afterMs, instance, action } of world.scenario.timeline) {
+      if (afterMs > 0) await sleep(afterMs);
+      if (action.do !== 'call') {
+        world.spawn(world.disturb(instance, action));
+        continue;
+      }
+      world.spawn(this.#call(instance, action));
+      for (let i = 0; i < (action.copies ?? 0); i++)
+        world.spawn(this.#call(instance, { ...action, steps: [], end: undefined }));
+      if (action.during) world.spawn(world.disturb(instance, action.during));
+    }
+    await world.finish().finally(() => clearInterval(sampling));
+  }
+
+  #targetOf(
+    instance: number,
+    request: Request,
+  ): { target: Target; names: string[]; identifier?: string | undefined; permits?: number } {
+    const { kind, limit, slots, cooldownMs, reentrant } = this.world.scenario;
+    const { holdfast } = this.world.member(instance);
+    const lock = (name: string) => holdfast.lock(name, { cooldownMs, reentrant });
+    const semaphore = () => holdfast.semaphore('main', { limit, slots });
+    const permits = Math.min(request.permits ?? 1, limit);
+    if (request.target === 'all' && kind !== 'readWrite') {
+      const main = kind === 'lock' ? lock('main') : { semaphore: semaphore(), permits };
+      return { target: holdfast.all([lock('side'), main]), names: ['main', 'side'] };
+    }
+    if (request.target === 'side' || kind === 'lock')
+      return { target: lock(request.target), names: [request.target], identifier: request.identifier };
+    if (kind === 'semaphore') return { target: semaphore(), names: ['main'], permits };
+    return { target: holdfast.readWrite('main')[request.mode], names: ['main'] };
+  }
+
+  async #call(instance: number, request: Request, within?: Held): Promise<void> {
+    const { method, abortAfterMs } = request;
+    const { target, names, ...specific } = this.#targetOf(instance, request);
+    const waitMs = method === 'tryAcquire' ? 0 : request.waitMs;
+    const options = { ...(request.options ?? this.world.scenario.options), ...specific, waitMs };
+    const signal = abortAfterMs === undefined ? undefined : abortAfter(abortAfterMs);
+    const attempt = this.#recorder.ask({
+      instance,
+      method,
+      names,
+      options,
+      identifier: specific.identifier,
+      ...(within && { nested: true }),
+    });
+    const work = (held: Held) => this.#work(attempt, request, held, within);
+    try {
+      if (method === 'use') return await target.use(work, { ...options, signal, within });
+      const held = await target[method]({ ...options, signal, within });
+      if (held === undefined) return this.#recorder.settle(attempt, 'busy');
+      await work(held);
+      if (request.end?.do !== 'abandon') await held.release().catch(ignoreOutage);
+    } catch (error) {
+      const { name, message } = error as Error;
+      if (attempt.finished) attempt.finished.error = name;
+      else if (attempt.outcome) throw error;
+      else this.#recorder.settle(attempt, error === signal?.reason ? 'aborted' : name, message.slice(0, 90));
+    }
+  }
+
+  async #work(attempt: Attempt, request: Request, held: Held, within: Held | undefined): Promise<void> {
+    const recorder = this.#recorder;
+    const leases = leasesOf(held);
+    const outer = within && this.world.scenario.reentrant ? leasesOf(within) : [];
+    const reenters = (lease: Lease) =>
+      outer.some(({ name, fencingToken }) => name === lease.name && fencingToken === lease.fencingToken);
+    recorder.settle(attempt, 'granted');
+    for (const lease of leases) if (!reenters(lease)) recorder.begin(attempt, lease);
+    for (const step of request.steps ?? []) await this.#step(attempt, held, step);
+    if (request.workMs > 0) await sleep(request.workMs);
+    if (request.end?.do === 'abandon' && attempt.method !== 'use') {
+      for (const lease of leases) this.#stopRenewing(lease);
+      return;
+    }
+    if (request.end?.do === 'detach' && !('leases' in held)) this.#detach(held, request.end);
+    for (const lease of leases) recorder.end(lease, 'releases');
+    if (attempt.method === 'use')
+      attempt.finished = { at: now(), remainingMs: held.remainingMs(), lost: held.signal.aborted };
+  }
+
+  async #step({ id, instance }: Attempt, held: Held, step: Step): Promise<void> {
+    const lease = leasesOf(held)[0] as Lease;
+    switch (step.do) {
+      case 'nest':
+        return this.#call(instance, step, held);
+      case 'renew':
+        this.world.history.log(`#${id} renew(${step.ttlMs ?? ''})`);
+        if (step.ttlMs) this.#recorder.holdOf(lease)?.ttls.push(step.ttlMs);
+        return this.world.spawn(lease.renew(step.ttlMs));
+      case 'stopRenewing':
+        return this.#stopRenewing(lease);
+      case 'guard':
+        return this.#guard(lease);
+      case 'changeMode':
+        return this.#changeMode(lease as UpgradeableLease);
+      default:
+        return this.world.spawn(this.world.disturb(instance, step));
+    }
+  }
+
+  #stopRenewing(lease: Lease): void {
+    const hold = this.#recorder.holdOf(lease);
+    if (hold === undefined) return;
+    hold.renewing = false;
+    lease.stopRenewing();
+    this.world.history.log(`#${hold.attempt.id} stops renewing ${hold.name}`);
+  }
+
+  async #guard(lease: Lease): Promise<void> {
+    const { deployment, scenario, history, prefix } = this.world;
+    if (scenario.kind !== 'lock' || !['server', 'cluster'].includes(deployment.topology)) return;
+    const guard = { key: `{${prefix}:${lease.name}}:${history.guards.length}`, outcome: 'resolved' };
+    history.guards.push(guard);
+    await lease.guard([['INCR', guard.key]]).catch((error: Error) => {
+      ignoreOutage(error);
+      guard.outcome = error.name;
+    });
+    history.log(`guard ${guard.key} ${guard.outcome}`);
+  }
+
+  /** An upgradeable lease upgrades, and a writer downgrades. */
+  async #changeMode(lease: UpgradeableLease): Promise<void> {
+    const recorder = this.#recorder;
+    const hold = recorder.holdOf(lease);
+    if (hold === undefined || lease.mode === undefined || hold.mode === 'read') return;
+    if (hold.mode === 'write') {
+      recorder.end(lease, 'downgrades');
+      recorder.begin(hold.attempt, lease, hold, 'read');
+      await lease.downgrade().catch(ignoreOutage);
+      return;
+    }
+    const options = { waitMs: 1_000 };
+    const { instance, names } = hold.attempt;
+    const attempt = recorder.ask({
+      instance,
+      names,
+      method: 'upgrade',
+      options,
+      continues: hold,
+      nested: true,
+    });
+    try {
+      await lease.upgrade(options);
+    } catch (error) {
+      return recorder.settle(attempt, (error as Error).name);
+    }
+    recorder.settle(attempt, 'granted');
+    recorder.end(lease, 'upgrades');
+    recorder.begin(hold.attempt, lease, hold);
+  }
+
+  #detach(lease: Lease, { ttlMs, adopters }: Detach): void {
+    const hold = this.#recorder.holdOf(lease);
+    if (hold === undefined) return;
+    const lastsMs = ttlMs ?? (hold.ttls.at(-1) as number);
+    const validUntil = now() + Math.min(lease.remainingMs(), lastsMs);
+    try {
+      this.#recorder.sample();
+      const text = lease.detach({ ttlMs });
+      hold.detached = { ttlMs: lastsMs, validUntil };
+      this.#recorder.end(lease, `detaches (${lastsMs} ms)`);
+      this.world.spawn(this.#adopt(text, hold, adopters));
+    } catch (error) {
+      ignoreOutage(error as Error);
+    }
+  }
+
+  async #adopt(text: string, hold: Hold, adopters: Detach['adopters']): Promise<void> {
+    const recorder = this.#recorder;
+    for (const { instance, afterMs, ttlMs, during } of adopters) {
+      await sleep(afterMs);
+      const attempt = recorder.ask({
+        instance,
+        method: 'adopt',
+        names: [hold.name],
+        options: { ttlMs, waitMs: 0 },
+        continues: hold,
+      });
+      const adopting = this.world.member(instance).holdfast.adopt(text, { ttlMs });
+      if (during) this.world.spawn(this.world.disturb(instance, during));
+      const lease = await adopting.catch((error: Error) => recorder.settle(attempt, error.name));
+      if (!lease) continue;
+      recorder.settle(attempt, 'granted');
+      recorder.begin(attempt, lease, hold);
+      await sleep(30);
+      recorder.end(lease, 'releases');
+      await lease.release().catch(ignoreOutage);
+    }
+  }
+}

@@ -1,0 +1,95 @@
+/** Runs the scenarios of many seeds concurrently, collects the distinct violations, and shrinks them. */
+import fc from 'fast-check';
+import { Callers } from './callers.ts';
+import { type Deployment, PATIENCE_MS } from './deployment.ts';
+import type { History } from './history.ts';
+import { type Violation, violationsOf } from './invariants.ts';
+import { forQuorum, type Scenario, scenarios } from './scenario.ts';
+import { World } from './world.ts';
+
+/** Scenarios mostly wait. More at once would stall each other, which disables the checks on time. */
+const CONCURRENCY = 8;
+
+export interface Finding {
+  readonly seed: number;
+  readonly violation: Violation;
+  readonly history: History;
+}
+
+export interface Exploration {
+  scenarios: number;
+  grants: number;
+  /** By rule: the shortest example, and all seeds that violated it. */
+  readonly findings: Map<string, Finding & { readonly seeds: number[] }>;
+}
+
+/** One seed is one scenario, so it can be replayed alone. */
+const parameters = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
+
+async function run(
+  deployment: Deployment,
+  scenario: Scenario,
+): Promise<{ history: History; violations: Violation[] }> {
+  const world = await World.create(
+    deployment,
+    deployment.topology === 'quorum' ? forQuorum(scenario) : scenario,
+  );
+  const { history } = world;
+  let timer: NodeJS.Timeout | undefined;
+  const hung = new Promise((_, reject) => {
+    timer = setTimeout(() => reject(new Error('a call never settled')), 2 * PATIENCE_MS);
+  });
+  try {
+    await Promise.race([new Callers(world).play(), hung]);
+    return { history, violations: violationsOf(history) };
+  } catch (error) {
+    const { name, stack = '' } = error as Error;
+    return { history, violations: [[`unexpected ${name}`, stack]] };
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+export async function explore(deployment: Deployment, seeds: IterableIterator<number>): Promise<Exploration> {
+  const result: Exploration = { scenarios: 0, grants: 0, findings: new Map() };
+  const worker = async () => {
+    for (const seed of seeds) {
+      const { history, violations } = await run(
+        deployment,
+        fc.sample(scenarios, parameters(seed))[0] as Scenario,
+      );
+      result.scenarios++;
+      result.grants += history.holds.length;
+      for (const violation of new Map(violations)) {
+        const known = result.findings.get(violation[0]);
+        const shortest =
+          known && known.history.trace.length <= history.trace.length ? known : { seed, violation, history };
+        result.findings.set(violation[0], { ...shortest, seeds: [...(known?.seeds ?? []), seed] });
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
+  return result;
+}
+
+/** The smallest scenario found in time that violates the same rule; the original if it was a race that does not repeat. */
+export async function shrink(deployment: Deployment, finding: Finding, withinMs: number): Promise<Finding> {
+  let smallest = finding;
+  const holds = fc.asyncProperty(scenarios, async (scenario) => {
+    const { history, violations } = await run(deployment, scenario);
+    const violation = violations.find(([rule]) => rule === finding.violation[0]);
+    if (violation) smallest = { seed: finding.seed, violation, history };
+    return violation === undefined;
+  });
+  await fc.check(holds, { ...parameters(finding.seed), skipAllAfterTimeLimit: withinMs });
+  return smallest;
+}
+
+export function report({ seed, violation, history }: Finding): string {
+  const { timeline, ...settings } = history.scenario;
+  return [
+    `${violation.join(': ')} (HOLDFAST_MODEL_SEED=${seed}, stalled for ${Math.round(history.stalledMs(history.from, history.to))} ms)`,
+    ...[settings, ...timeline].map((line) => JSON.stringify(line)),
+    ...history.trace,
+  ].join('\n');
+}

@@ -1,0 +1,87 @@
+/** What the callers of a scenario observed. All instances run in one process, so all times come from one monotonic clock. */
+import type { LeaseLostReason, LeaseOptions } from '../../src/index.ts';
+import type { NetworkFault, Request, Scenario } from './scenario.ts';
+
+import { now } from './time.ts';
+
+export interface Span {
+  readonly from: number;
+  to: number;
+}
+
+/** A call that asks for a lease, until it got one or failed. */
+export interface Attempt extends Span {
+  readonly id: number;
+  readonly instance: number;
+  readonly method: Request['method'] | 'adopt' | 'upgrade';
+  readonly names: readonly string[];
+  readonly options: LeaseOptions & { readonly waitMs: number };
+  readonly identifier?: string | undefined;
+  readonly nested?: boolean;
+  /** The hold that is adopted or upgraded. */
+  readonly continues?: Hold;
+  /** `granted`, `busy`, `aborted`, or the name of the error. */
+  outcome?: string;
+  /** For `use`: the state of the lease when the function returned, and how the call settled. */
+  finished?: { readonly at: number; readonly remainingMs: number; readonly lost: boolean; error?: string };
+}
+
+/** One lease in one mode, until the holder gave it up or lost it. Adoption, upgrade and downgrade each begin another hold. */
+export interface Hold extends Span {
+  readonly attempt: Attempt;
+  readonly name: string;
+  readonly token: number;
+  readonly permits: number;
+  readonly slots: readonly number[];
+  readonly mode: Request['mode'] | 'permits';
+  readonly previous: Hold | undefined;
+  /** Every ttl that was requested for the lease. */
+  readonly ttls: number[];
+  renewing: boolean;
+  /** The last time at which `isHeld` was true. */
+  heldAt: number;
+  lost?: LeaseLostReason;
+  detached?: { readonly ttlMs: number; readonly validUntil: number };
+}
+
+export class History {
+  readonly from = now();
+  to = Infinity;
+  readonly attempts: Attempt[] = [];
+  readonly holds: Hold[] = [];
+  readonly faults: (Span & { kind: NetworkFault['do'] })[] = [];
+  readonly closes: (Span & { instance: number; drainMs: number })[] = [];
+  readonly evictions: (Span & { token: number })[] = [];
+  readonly limits: number[] = [];
+  readonly guards: { key: string; outcome: string; applied?: number }[] = [];
+  /** Names that were still taken after all instances had closed. */
+  readonly leftTaken: string[] = [];
+  persistentKeys: string[] = [];
+  stalls: readonly Span[] = [];
+  readonly trace: string[] = [];
+
+  constructor(readonly scenario: Scenario) {}
+
+  log(text: string): void {
+    this.trace.push(`${(now() - this.from).toFixed(0).padStart(6)} ${text}`);
+  }
+
+  /** How long this process or a server was unresponsive. */
+  stalledMs(from: number, to: number): number {
+    return overlapMs(this.stalls, from, to);
+  }
+
+  /** Stalls plus network faults. Overlapping ones count twice, which errs on the lenient side. */
+  disturbedMs(from: number, to: number): number {
+    return this.stalledMs(from, to) + overlapMs(this.faults, from, to);
+  }
+
+  /** How long everything was certainly working. */
+  healthyMs(from: number, to: number): number {
+    return to - from - this.disturbedMs(from, to);
+  }
+}
+
+function overlapMs(spans: readonly Span[], from: number, to: number): number {
+  return spans.reduce((sum, span) => sum + Math.max(0, Math.min(to, span.to) - Math.max(from, span.from)), 0);
+}

@@ -1,0 +1,272 @@
+/**
+ * The documented guarantees, as checks of a history. Safety checks use only the order of events and lower bounds on time. Checks that
+ * something happens in time discount the measured stalls, or do not apply after one.
+ */
+import type { Attempt, History, Hold } from './history.ts';
+import {
+  CLOCK_MS,
+  claimsOf,
+  compatible,
+  lingersMs,
+  mayBeEvicted,
+  originOf,
+  SETTLED_MS,
+  takesTurns,
+} from './model.ts';
+
+/** Violations with the same rule count as one finding. The detail refers to the trace. */
+export type Violation = readonly [rule: string, detail: string];
+type Violations = Iterable<Violation>;
+
+/** Added to every upper bound on time, after stalls are discounted. */
+const SLACK_MS = 1_000;
+/** A waiter that does not confirm its grant within this time may be skipped. */
+const OFFER_MS = 1_000;
+
+const ids = (...holds: Hold[]): string => holds.map(({ attempt }) => `#${attempt.id}`).join(', ');
+
+function describe({ method, names, identifier }: Attempt): string {
+  if (method === 'adopt' || method === 'upgrade') return method;
+  if (names.length > 1) return 'all()';
+  return identifier ? 'acquire with identifier' : 'acquire';
+}
+
+const closeOf = ({ closes }: History, { instance }: Attempt) =>
+  closes.find((close) => close.instance === instance) as History['closes'][number];
+
+/** The holds that were certainly valid on the server when they began. */
+const certain = (history: History): Hold[] =>
+  history.holds.filter((hold) => hold.heldAt >= hold.from && !mayBeEvicted(history, hold));
+
+/** Whether no command can have timed out and no grant can have expired unused, up to this time. */
+function calmUntil(history: History, to: number): boolean {
+  const { scenario, attempts, faults, stalls } = history;
+  const leasesMs = attempts.flatMap(({ options }) => [
+    options.ttlMs ?? Infinity,
+    options.maxHoldMs ?? Infinity,
+  ]);
+  const shortestMs = Math.min(OFFER_MS, scenario.commandTimeoutMs, ...leasesMs);
+  if (faults.some(({ kind, from }) => kind === 'loseReplies' && from < to)) return false;
+  return [...faults, ...stalls].every(
+    ({ from }) => from > to || history.disturbedMs(from, from + shortestMs) < shortestMs / 3,
+  );
+}
+
+function* exclusion(history: History): Violations {
+  const holds = certain(history);
+  for (const [i, hold] of holds.entries()) {
+    const claim = (other: Hold) =>
+      Object.entries(claimsOf(history, other)).find(([, until]) => until >= hold.from)?.[0];
+    const others = holds
+      .slice(0, i)
+      .filter((other) => other.name === hold.name && originOf(other) !== originOf(hold) && claim(other));
+    if (compatible(history, [hold, ...others])) continue;
+    const reasons = [...new Set(others.map(claim))].sort().join(' and ');
+    yield [`granted despite ${reasons}`, `${ids(hold)} beside ${ids(...others)}`];
+  }
+}
+
+function* fencingTokens(history: History): Violations {
+  const holds = certain(history);
+  for (const [i, later] of holds.entries()) {
+    const isDowngrade = later.previous?.attempt === later.attempt && later.mode === 'read';
+    if (isDowngrade) continue;
+    for (const earlier of holds.slice(0, i).filter(({ name }) => name === later.name)) {
+      const ordered =
+        later.mode === 'permits' && history.scenario.withTurns > 0
+          ? later.slots.some((slot) => earlier.slots.includes(slot))
+          : earlier.from < later.attempt.from || !compatible(history, [earlier, later]);
+      if (later.token === earlier.token) yield ['two leases share a token', ids(earlier, later)];
+      else if (ordered && later.token < earlier.token) yield ['tokens do not grow', ids(earlier, later)];
+    }
+  }
+}
+
+function* losses(history: History): Violations {
+  for (const hold of history.holds)
+    if (hold.lost && !mayBeLost(history, hold)) yield [`lease ended without cause (${hold.lost})`, ids(hold)];
+}
+
+function mayBeLost(history: History, hold: Hold): boolean {
+  const { attempt, to } = hold;
+  const ageMs = to - attempt.from + CLOCK_MS;
+  if (hold.lost === 'closed') {
+    const { from, drainMs } = closeOf(history, attempt);
+    const drains = (attempt.method === 'use' || attempt.method === 'adopt') && hold.from < from;
+    return to + CLOCK_MS + history.stalledMs(history.from, to) >= from + (drains ? drainMs : 0);
+  }
+  if (ageMs >= (attempt.options.maxHoldMs ?? Infinity)) return true;
+  if (hold.lost === 'max-hold') return false;
+  const ttlMs = Math.min(...hold.ttls);
+  if (mayBeEvicted(history, hold) || history.disturbedMs(attempt.from, to) > ttlMs / 3) return true;
+  return !hold.renewing && ageMs >= ttlMs;
+}
+
+function* maxHold({ holds }: History): Violations {
+  for (const hold of holds)
+    if (hold.heldAt - hold.from > (hold.attempt.options.maxHoldMs ?? Infinity) + CLOCK_MS)
+      yield ['held for longer than maxHoldMs', ids(hold)];
+}
+
+function* queueOrder(history: History): Violations {
+  const queued = certain(history).filter(
+    ({ attempt, previous }) => !previous && describe(attempt) === 'acquire' && !takesTurns(history, attempt),
+  );
+  for (const first of queued.filter(({ from }) => calmUntil(history, from)))
+    for (const second of queued) {
+      if (second.name !== first.name || second.from >= first.from || compatible(history, [first, second]))
+        continue;
+      if (history.healthyMs(first.attempt.from, second.attempt.from) > SETTLED_MS)
+        yield ['a waiter was overtaken', `${ids(first)} by ${ids(second)}`];
+    }
+}
+
+function* progress(history: History): Violations {
+  for (const attempt of history.attempts) {
+    const [name, ...more] = attempt.names;
+    if (more.length > 0 || !calmUntil(history, attempt.to)) continue;
+    const taken = [
+      ...history.holds
+        .filter((hold) => hold.name === name)
+        .map((hold) => ({ from: hold.from, to: hold.to + lingersMs(history, hold) })),
+      // A waiting all() holds some of its locks.
+      ...history.attempts.filter(({ names }) => names.length > 1),
+      { from: attempt.to, to: Infinity },
+    ].sort((a, b) => a.from - b.from);
+    let freeSince = attempt.from;
+    for (const { from, to } of taken) {
+      if (history.healthyMs(freeSince, from) > SETTLED_MS + SLACK_MS)
+        yield ['waited for a free lock', `#${attempt.id}`];
+      freeSince = Math.max(freeSince, to);
+    }
+  }
+}
+
+function* deadlines(history: History): Violations {
+  const overran = (from: number, to: number, ms: number) =>
+    to - from - history.stalledMs(from, to) > ms + history.scenario.commandTimeoutMs + SLACK_MS;
+  for (const attempt of history.attempts) {
+    const { id, from, to, outcome = '', options } = attempt;
+    if (overran(from, to, options.waitMs)) yield [`${describe(attempt)} missed its deadline`, `#${id}`];
+    const timedOut = ['AcquireTimeoutError', 'ConnectionError', 'QuorumError'].includes(outcome);
+    if (timedOut && to < closeOf(history, attempt).from && to - from + SETTLED_MS < options.waitMs)
+      yield [`${describe(attempt)} gave up before waitMs`, `#${id}`];
+  }
+  for (const { from, to, drainMs, instance } of history.closes)
+    if (overran(from, to, drainMs)) yield ['close() missed its deadline', `i${instance}`];
+}
+
+function* outcomes(history: History): Violations {
+  for (const attempt of history.attempts)
+    if (!isPossible(history, attempt))
+      yield [`${describe(attempt)} ended with an unfounded "${attempt.outcome}"`, `#${attempt.id}`];
+}
+
+function isPossible(history: History, attempt: Attempt): boolean {
+  const { to, names, continues } = attempt;
+  const close = closeOf(history, attempt);
+  const rivals = history.attempts.filter(
+    (other) => other !== attempt && other.from < to && other.names.some((name) => names.includes(name)),
+  );
+  switch (attempt.outcome) {
+    case 'granted':
+      return (
+        attempt.nested ||
+        continues !== undefined ||
+        (attempt.from < close.from && history.healthyMs(close.from, to) < SETTLED_MS)
+      );
+    case 'aborted':
+      return true;
+    case 'busy':
+    case 'AcquireTimeoutError':
+      return rivals.length > 0 || history.limits.length > 0 || history.disturbedMs(history.from, to) > 0;
+    case 'ConnectionError':
+    case 'QuorumError':
+      return close.from <= to || history.disturbedMs(history.from, to) > 0;
+    case 'ClosedError':
+      return close.from <= to;
+    case 'DeadlockError':
+      return attempt.nested || (names.length > 1 && rivals.some(({ nested }) => nested));
+    case 'LeaseLostError':
+      return attempt.nested || names.length > 1;
+    case 'RangeError':
+      return history.limits.length > 0;
+    case 'NotAdoptedError':
+      if (!continues?.detached) return false;
+      return (
+        to + CLOCK_MS >= continues.detached.validUntil ||
+        mayBeEvicted(history, continues) ||
+        rivals.some((other) => other.continues === continues && other.method === 'adopt')
+      );
+    default:
+      return false;
+  }
+}
+
+function* adoption(history: History): Violations {
+  for (const hold of history.holds) {
+    if (!hold.detached) continue;
+    const attempts = history.attempts.filter(
+      ({ continues, method }) => continues === hold && method === 'adopt',
+    );
+    if (attempts.filter(({ outcome }) => outcome === 'granted').length > 1)
+      yield ['adopted twice', ids(hold)];
+    const [first] = attempts;
+    if (
+      first?.outcome === 'granted' &&
+      calmUntil(history, first.to) &&
+      history.healthyMs(hold.to, first.from) > hold.detached.ttlMs + SETTLED_MS
+    )
+      yield ['adopted after the text expired', ids(hold)];
+  }
+}
+
+function* useResults(history: History): Violations {
+  for (const attempt of history.attempts) {
+    if (!attempt.finished) continue;
+    const { at, remainingMs, lost, error } = attempt.finished;
+    if (lost && error !== 'LeaseLostError') yield ['use() hid a loss', `#${attempt.id}`];
+    if (lost || error === undefined || attempt.nested) continue;
+    const evicted = history.holds.some((hold) => hold.attempt === attempt && mayBeEvicted(history, hold));
+    if (
+      !evicted &&
+      closeOf(history, attempt).from > at &&
+      remainingMs - history.stalledMs(at, at + remainingMs) > 50
+    )
+      yield ['use() rejected work that finished inside its lease', `#${attempt.id}: ${error}`];
+  }
+}
+
+function* guards(history: History): Violations {
+  for (const { key, outcome, applied = 0 } of history.guards) {
+    const possible = { resolved: [1], LeaseLostError: [0] }[outcome] ?? [0, 1];
+    if (!possible.includes(applied)) yield [`guard() ran ${applied} times, outcome: ${outcome}`, key];
+  }
+}
+
+function* leftovers(history: History): Violations {
+  for (const key of history.persistentKeys) yield ['a key never expires', key];
+  if (!calmUntil(history, history.to)) return;
+  for (const name of history.leftTaken)
+    if (history.holds.every((hold) => hold.name !== name || lingersMs(history, hold) === 0))
+      yield ['still taken after close()', name];
+}
+
+const INVARIANTS = [
+  exclusion,
+  fencingTokens,
+  losses,
+  maxHold,
+  queueOrder,
+  progress,
+  deadlines,
+  outcomes,
+  adoption,
+  useResults,
+  guards,
+  leftovers,
+];
+
+export function violationsOf(history: History): Violation[] {
+  return INVARIANTS.flatMap((invariant) => [...invariant(history)]);
+}

@@ -1,0 +1,73 @@
+/**
+ * Random combinations of options, calls and faults, checked against the documented guarantees.
+ *
+ * - `HOLDFAST_MODEL_SEED`: run only these seeds, separated by commas. In a soak: the first seed.
+ * - `HOLDFAST_MODEL_SOAK_SECONDS`: run new seeds for this long.
+ * - `HOLDFAST_MODEL_SHRINK_SECONDS`: how long to shrink the violations. Default 60.
+ * - `HOLDFAST_MODEL_COMMIT`: test the library of this commit instead of the working copy.
+ *
+ * @module-tag extended
+ */
+import { randomInt } from 'node:crypto';
+import { beforeAll, expect, test } from 'vitest';
+import { releaseOf } from '../../../testkit/src/index.ts';
+import * as workingCopy from '../../src/index.ts';
+import { Deployment, type Library, type Topology } from './deployment.ts';
+import { explore, report, shrink } from './explore.ts';
+import { inSimulatedTime } from './time.ts';
+
+const SEEDS = process.env.HOLDFAST_MODEL_SEED?.split(',').map(Number);
+const SOAK_MS = Number(process.env.HOLDFAST_MODEL_SOAK_SECONDS ?? 0) * 1_000;
+const SHRINK_MS = Number(process.env.HOLDFAST_MODEL_SHRINK_SECONDS ?? 60) * 1_000;
+const COMMIT = process.env.HOLDFAST_MODEL_COMMIT;
+const timeout = SOAK_MS + SHRINK_MS + 600_000;
+
+let library: Library = workingCopy;
+
+beforeAll(async () => {
+  if (COMMIT === undefined) return;
+  using release = await releaseOf(COMMIT);
+  library = await import(release.module);
+});
+
+function* seeds({
+  first,
+  count,
+  soakShare,
+}: {
+  first: number;
+  count: number;
+  soakShare: number;
+}): Generator<number> {
+  if (SOAK_MS === 0) return yield* SEEDS ?? Array.from({ length: count }, (_, i) => first + i);
+  // Fake timers leave the uptime alone.
+  const until = process.uptime() + (soakShare * SOAK_MS) / 1_000;
+  for (let seed = SEEDS?.[0] ?? randomInt(1e9); process.uptime() < until; seed++) yield seed;
+}
+
+async function check(topology: Topology, chosen: Generator<number>): Promise<void> {
+  await using deployment = await Deployment.start(library, topology);
+  const { scenarios, grants, findings } = await explore(deployment, chosen);
+  if (SOAK_MS > 0) console.log(`${topology}: ${scenarios} scenarios, ${grants} grants`);
+  const found = [...findings.values()];
+  for (const finding of await Promise.all(found.map((one) => shrink(deployment, one, SHRINK_MS))))
+    console.log(`VIOLATION ${topology}: ${report(finding)}`);
+  expect(
+    found.map(
+      ({ violation, seeds }) => `${violation[0]}: ${seeds.length} times, seeds ${seeds.slice(0, 10)}`,
+    ),
+  ).toEqual([]);
+  if (SEEDS === undefined) expect(grants).toBeGreaterThan(scenarios);
+}
+
+test('random scenarios keep the guarantees: memory', { timeout }, () =>
+  inSimulatedTime(() => check('memory', seeds({ first: 0, count: 1_000, soakShare: 0.05 }))),
+);
+
+test.concurrent.for([
+  ['server', 1_000],
+  ['cluster', 2_000],
+  ['quorum', 3_000],
+] as const)('random scenarios keep the guarantees: %s', { timeout }, ([topology, first]) =>
+  check(topology, seeds({ first, count: 80, soakShare: 0.95 })),
+);

@@ -1,0 +1,79 @@
+/**
+ * What the documentation says about a hold: whom it excludes, and for how long. The callers cannot see when the server acted, so the model
+ * gives bounds that are true however long each message took.
+ */
+import type { Attempt, History, Hold } from './history.ts';
+
+/** Covers the server's rounding to milliseconds and the library's allowance for clock drift. */
+export const CLOCK_MS = 15;
+/** Healthy time after which a message that was under way has certainly been handled. */
+export const SETTLED_MS = 250;
+
+/** The hold that began with the grant, before any adoption or change of mode. */
+export const originOf = (hold: Hold): Hold => (hold.previous ? originOf(hold.previous) : hold);
+
+export const takesTurns = ({ scenario }: History, { instance }: Attempt): boolean =>
+  instance < scenario.withTurns;
+
+/** Whether these holds of one name may exist at the same time. */
+export function compatible({ scenario, limits }: History, holds: readonly Hold[]): boolean {
+  const count = (mode: Hold['mode']) => holds.filter((hold) => hold.mode === mode).length;
+  if (count('write') > 0) return holds.length === 1;
+  if (count('permits') === 0) return count('upgradeable') <= 1;
+  const slots = holds.flatMap((hold) => hold.slots);
+  const permits = holds.reduce((sum, hold) => sum + hold.permits, 0);
+  return permits <= Math.max(scenario.limit, ...limits) && new Set(slots).size === slots.length;
+}
+
+/** Whether `forceRelease` or a call with the same identifier may have ended the lease without its holder's knowledge. */
+export function mayBeEvicted(history: History, hold: Hold): boolean {
+  const { attempt, name } = hold;
+  const sameWorker = (other: Attempt) =>
+    other !== attempt && other.identifier === attempt.identifier && other.names.includes(name);
+  if (attempt.identifier !== undefined && history.attempts.some(sameWorker)) return true;
+  if (name !== 'main') return false;
+  // An adoption or upgrade that failed may still have given the lease a token that no caller saw.
+  const unseenToken = history.attempts.some(
+    ({ continues, outcome }) => continues === hold && outcome !== 'granted',
+  );
+  return history.evictions.some(({ token, to }) => {
+    if (history.holds.some((one) => one.token === token && originOf(one) === originOf(hold))) return true;
+    if (unseenToken && token > hold.token) return true;
+    // The server knows only the first turn, and a later one may begin on a confirmation from just before the eviction.
+    return takesTurns(history, attempt) && history.healthyMs(to, hold.from) < SETTLED_MS;
+  });
+}
+
+/** For each reason, until when the hold certainly keeps others out. */
+export function claimsOf(history: History, hold: Hold): Record<string, number> {
+  const next = history.holds.find(({ previous }) => previous === hold);
+  if (next) return { 'a held lease': hold.heldAt };
+  const origin = originOf(hold);
+  const { minHoldMs, minHoldFrom } = origin.attempt.options;
+  const minHoldBegan = minHoldFrom === 'release' ? origin.heldAt : origin.attempt.from;
+  const cooldownMs = cooldownOf(history, hold);
+  return {
+    'a held lease': hold.heldAt,
+    ...(hold.detached && { 'a detached lease': hold.detached.validUntil - CLOCK_MS }),
+    ...(minHoldMs && {
+      [hold.attempt === origin.attempt ? 'minHoldMs' : 'inherited minHoldMs']:
+        minHoldBegan + minHoldMs - CLOCK_MS,
+    }),
+    ...(hold.lost === 'expired' && { cooldownMs: hold.heldAt + cooldownMs - CLOCK_MS }),
+  };
+}
+
+/** How long after its end the hold may still keep others out, on a healthy network. */
+export function lingersMs(history: History, hold: Hold): number {
+  const minHoldMs = originOf(hold).attempt.options.minHoldMs ?? 0;
+  if (!hold.detached && (hold.lost === undefined || hold.lost === 'closed')) return minHoldMs;
+  const adoptions = history.attempts.filter(({ continues }) => continues === hold);
+  const adoptionMs = adoptions.map(({ to, options }) => to - hold.to + (options.ttlMs ?? 0));
+  return (
+    minHoldMs + cooldownOf(history, hold) + Math.max(...hold.ttls, hold.detached?.ttlMs ?? 0, ...adoptionMs)
+  );
+}
+
+function cooldownOf({ scenario }: History, { name }: Hold): number {
+  return name === 'side' || scenario.kind === 'lock' ? (scenario.cooldownMs ?? 0) : 0;
+}

@@ -1,0 +1,121 @@
+/** Random scenarios: what three instances do with two names, and what happens to them meanwhile. Plain data, so that it can be printed. */
+import fc from 'fast-check';
+
+export const INSTANCES = 3;
+
+type ValueOf<A> = A extends fc.Arbitrary<infer T> ? T : never;
+
+const oneOf = fc.constantFrom;
+const weighted = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, arbitrary });
+
+/** Present in one of `n` cases. Shrinks to `undefined`. */
+function oneIn<T>(n: number, arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> {
+  return fc.oneof({ withCrossShrink: true }, weighted(n - 1, fc.constant(undefined)), weighted(1, arbitrary));
+}
+
+const instance = oneOf(0, 0, 1, 2);
+const ttlMs = oneOf(10_000, 1_200, 400);
+
+const leaseOptions = fc.record({
+  ttlMs: oneIn(2, ttlMs),
+  renew: oneIn(8, oneOf(false)),
+  renewEveryMs: oneIn(10, oneOf(100)),
+  maxHoldMs: oneIn(8, oneOf(250, 900)),
+  minHoldMs: oneIn(4, oneOf(300, 1_500)),
+  minHoldFrom: oneIn(4, oneOf('release')),
+});
+
+const networkFault = fc.record({
+  do: oneOf('delay', 'holdReplies', 'partition', 'loseReplies'),
+  ms: oneOf(100, 600, 1_400),
+  /** Only the link to this server. Default: all links of the instance. */
+  server: oneIn(4, fc.nat(2)),
+});
+
+const disturbance = fc.oneof(
+  weighted(5, networkFault),
+  weighted(2, fc.record({ do: oneOf('close'), drainMs: oneOf(0, 0, 200, 2_000) })),
+  weighted(2, fc.record({ do: oneOf('forceRelease') })),
+  weighted(1, fc.record({ do: oneOf('flushScripts') })),
+  weighted(1, fc.record({ do: oneOf('setLimit'), limit: oneOf(1, 2, 3) })),
+);
+
+const request = {
+  target: oneOf('main', 'main', 'main', 'main', 'all', 'side'),
+  method: oneOf('use', 'use', 'acquire', 'tryAcquire'),
+  waitMs: oneOf(2_500, 2_500, 2_500, 300, 0),
+  /** Replaces the options of the scenario. */
+  options: oneIn(4, leaseOptions),
+  permits: oneIn(4, oneOf(2)),
+  mode: oneOf('write', 'read', 'upgradeable'),
+  identifier: oneIn(6, oneOf('x', 'y', 'z')),
+  abortAfterMs: oneIn(10, oneOf(0, 5, 300)),
+  workMs: oneOf(0, 30, 30, 200, 200, 600, 1_300),
+};
+
+const nested = fc.record({ do: oneOf('nest'), ...request, target: oneOf('main', 'side', 'all') });
+
+/** What a holder does before its work. A step that its lease does not support is skipped. */
+const step = fc.oneof(
+  weighted(2, fc.record({ do: oneOf('renew'), ttlMs: oneIn(2, ttlMs) })),
+  weighted(4, fc.record({ do: oneOf('guard', 'guard', 'changeMode', 'changeMode', 'stopRenewing') })),
+  weighted(2, nested),
+  weighted(3, disturbance),
+);
+
+const detach = fc.record({
+  do: oneOf('detach'),
+  ttlMs: oneIn(2, ttlMs),
+  /** Each tries the same text. */
+  adopters: fc.array(
+    fc.record({ instance, afterMs: oneOf(0, 50, 800), ttlMs, during: oneIn(4, disturbance) }),
+    { minLength: 1, maxLength: 2 },
+  ),
+});
+
+const call = fc.record({
+  do: oneOf('call'),
+  ...request,
+  /** Further callers that make the same request at the same moment, and only work. */
+  copies: oneIn(4, oneOf(1, 3)),
+  /** Begins while the request is in flight. */
+  during: oneIn(6, disturbance),
+  steps: fc.array(step, { maxLength: 2 }),
+  /** Default: release. */
+  end: oneIn(3, fc.oneof(weighted(3, detach), weighted(1, fc.record({ do: oneOf('abandon') })))),
+});
+
+export const scenarios = fc.record({
+  /** Started in order. None waits for the one before it to finish. */
+  timeline: fc.array(
+    fc.record({
+      afterMs: oneOf(0, 0, 2, 40, 350),
+      instance,
+      action: fc.oneof(weighted(4, call), weighted(1, disturbance)),
+    }),
+    { minLength: 1, maxLength: 9, size: 'max' },
+  ),
+  /** The kind of `main`. `side` is always a lock. */
+  kind: oneOf('lock', 'lock', 'semaphore', 'readWrite'),
+  options: leaseOptions,
+  limit: oneOf(1, 2, 3),
+  slots: fc.boolean(),
+  reentrant: fc.boolean(),
+  cooldownMs: oneIn(4, oneOf(800)),
+  /** How many of the instances have `localTurns`. */
+  withTurns: oneOf(0, 0, 1, INSTANCES),
+  commandTimeoutMs: oneOf(3_000, 400),
+});
+
+export type Scenario = ValueOf<typeof scenarios>;
+export type Request = Omit<ValueOf<typeof nested>, 'do'> &
+  Partial<Pick<ValueOf<typeof call>, 'steps' | 'end'>>;
+export type Step = ValueOf<typeof step>;
+export type Detach = ValueOf<typeof detach>;
+export type Disturbance = ValueOf<typeof disturbance>;
+export type NetworkFault = ValueOf<typeof networkFault>;
+
+/** Replaces what a quorum refuses with a `TypeError`. */
+export function forQuorum(scenario: Scenario): Scenario {
+  return { ...scenario, withTurns: 0, kind: scenario.kind === 'readWrite' ? 'semaphore' : scenario.kind };
+}
