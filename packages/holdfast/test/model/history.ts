@@ -31,6 +31,7 @@ export interface Hold extends Span {
   readonly attempt: Attempt;
   readonly name: string;
   readonly token: number;
+  readonly holderId: string;
   readonly permits: number;
   readonly slots: readonly number[];
   readonly mode: Request['mode'] | 'permits';
@@ -51,7 +52,7 @@ export class History {
   readonly holds: Hold[] = [];
   readonly faults: (Span & { kind: NetworkFault['do'] })[] = [];
   readonly closes: (Span & { instance: number; drainMs: number })[] = [];
-  readonly evictions: (Span & { token: number })[] = [];
+  readonly evictions: (Span & { token: number; released: boolean })[] = [];
   readonly limits: number[] = [];
   readonly guards: { key: string; outcome: string; applied?: number }[] = [];
   /** Names that were still taken after all instances had closed. */

@@ -82,6 +82,16 @@ function* fencingTokens(history: History): Violations {
   }
 }
 
+function* evictions(history: History): Violations {
+  for (const { token, to, released } of history.evictions) {
+    const evicted = history.holds.find((hold) => hold.name === 'main' && hold.token === token);
+    if (!released || evicted === undefined) continue;
+    for (const hold of certain(history))
+      if (hold.name === 'main' && hold.holderId === evicted.holderId && hold.from > to)
+        yield ['granted on a lease that forceRelease had ended', ids(hold)];
+  }
+}
+
 function* losses(history: History): Violations {
   for (const hold of history.holds)
     if (hold.lost && !mayBeLost(history, hold)) yield [`lease ended without cause (${hold.lost})`, ids(hold)];
@@ -212,10 +222,12 @@ function* adoption(history: History): Violations {
     if (attempts.filter(({ outcome }) => outcome === 'granted').length > 1)
       yield ['adopted twice', ids(hold)];
     const [first] = attempts;
+    // The text stays valid while minHoldMs keeps the lease on the server.
+    const validMs = hold.detached.ttlMs + (hold.attempt.options.minHoldMs ?? 0);
     if (
       first?.outcome === 'granted' &&
       calmUntil(history, first.to) &&
-      history.healthyMs(hold.to, first.from) > hold.detached.ttlMs + SETTLED_MS
+      history.healthyMs(hold.to, first.from) > validMs + SETTLED_MS
     )
       yield ['adopted after the text expired', ids(hold)];
   }
@@ -255,6 +267,7 @@ function* leftovers(history: History): Violations {
 const INVARIANTS = [
   exclusion,
   fencingTokens,
+  evictions,
   losses,
   maxHold,
   queueOrder,

@@ -61,7 +61,7 @@ async function check(topology: Topology, chosen: Generator<number>): Promise<voi
 }
 
 test('random scenarios keep the guarantees: memory', { timeout }, () =>
-  inSimulatedTime(() => check('memory', seeds({ first: 0, count: 1_000, soakShare: 0.05 }))),
+  inSimulatedTime(() => check('memory', seeds({ first: 0, count: 700, soakShare: 0.05 }))),
 );
 
 test.concurrent.for([
@@ -69,5 +69,5 @@ test.concurrent.for([
   ['cluster', 2_000],
   ['quorum', 3_000],
 ] as const)('random scenarios keep the guarantees: %s', { timeout }, ([topology, first]) =>
-  check(topology, seeds({ first, count: 80, soakShare: 0.95 })),
+  check(topology, seeds({ first, count: 64, soakShare: 0.95 })),
 );

@@ -38,6 +38,7 @@ export class Recorder {
       previous,
       name: lease.name,
       token: lease.fencingToken,
+      holderId: lease.holderId,
       permits: permits ?? 1,
       slots: slots?.map(({ slot }) => slot) ?? [],
       mode: newMode ?? (lease as Partial<ReadWriteLease>).mode ?? (permits ? 'permits' : 'write'),

@@ -1,6 +1,9 @@
 /** The clock of the scenarios: the real one, or a simulated one for those in memory. */
 import { vi } from 'vitest';
 
+const STEP_MS = 5;
+const realImmediate = setImmediate;
+
 let lastReading = 0;
 let repeats = 0;
 
@@ -23,15 +26,20 @@ export function abortAfter(ms: number): AbortSignal {
 
 /** Simulated time has no stalls, so the checks on time apply in full however busy the machine is. */
 export async function inSimulatedTime(work: () => Promise<void>): Promise<void> {
-  vi.useFakeTimers();
+  vi.useFakeTimers({
+    toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance', 'Date'],
+  });
   let settled = false;
   const working = work();
   void Promise.allSettled([working]).then(() => {
     settled = true;
   });
-  while (!settled) await vi.advanceTimersByTimeAsync(1_000);
-  // The library shares some timers between instances. They must not be pending when the clock is replaced.
-  await vi.advanceTimersByTimeAsync(60_000);
+  while (!settled) {
+    // The memory server delivers messages by the real setImmediate, so the event loop has to turn between small steps.
+    await new Promise((resolve) => realImmediate(resolve));
+    vi.advanceTimersByTime(STEP_MS);
+  }
+
   vi.useRealTimers();
   await working;
 }

@@ -107,7 +107,7 @@ export class World {
     if (token === undefined) return;
     const from = now();
     const outcome = await this.#operator[this.scenario.kind]('main').forceRelease(token);
-    this.history.evictions.push({ token, from, to: now() });
+    this.history.evictions.push({ token, from, to: now(), released: outcome === 'released' });
     this.history.log(`forceRelease ${token}: ${outcome}`);
   }
 
