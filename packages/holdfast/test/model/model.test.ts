@@ -69,5 +69,5 @@ test.concurrent.for([
   ['cluster', 2_000],
   ['quorum', 3_000],
 ] as const)('random scenarios keep the guarantees: %s', { timeout }, ([topology, first]) =>
-  check(topology, seeds({ first, count: 64, soakShare: 0.95 })),
+  check(topology, seeds({ first, count: 80, soakShare: 0.95 })),
 );
