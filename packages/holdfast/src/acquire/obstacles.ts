@@ -12,6 +12,10 @@ export class Obstacles {
   private lastError: unknown;
   private failingSince = Number.POSITIVE_INFINITY;
 
+  get wasRefused(): boolean {
+    return this.refused;
+  }
+
   othersHoldIt(now: number): void {
     this.refused = true;
     this.refusedAt = now;

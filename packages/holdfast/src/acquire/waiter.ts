@@ -230,7 +230,10 @@ export class Waiter {
   private firstGrant(grant: Granted): void {
     if (this.hasExpired(grant)) {
       // A waiter that queues requests it again, which extends it.
-      if (this.host === undefined) void this.undo(grant.fencingToken);
+      if (this.host === undefined) {
+        this.claim.obstacles.overcome();
+        void this.undo(grant.fencingToken);
+      }
       this.enqueue();
     } else if (this.contended && this.session.pendingRelease(this.target) !== undefined) {
       this.acceptAfterRelease(grant);

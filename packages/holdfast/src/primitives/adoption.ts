@@ -3,7 +3,7 @@ import { acquire, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import { replacing } from '../acquire/take-over.ts';
-import { NotAdoptedError } from '../errors.ts';
+import { ConnectionError, NotAdoptedError } from '../errors.ts';
 import { assertSameKey, type Detached, parseDetached } from '../lease/detached.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
@@ -16,6 +16,8 @@ import { ReadWriteLease, UpgradeableLease, WriteLease } from './read-write-lease
 
 /** A token may lag behind the server's time of its grant by this much. */
 const TOKEN_LAG_MS = 100;
+
+const TOO_SLOW = 'the reply took longer than ttlMs, so the adoption was undone; try again with the same text';
 
 interface Kind {
   readonly stored: Acquirable;
@@ -35,6 +37,9 @@ export async function adopt(
   const cooled = (target: Acquirable, settings: LeaseSettings) =>
     cooling(target, settings, context.session.clock, detached.cooldownMs);
   const mode = options?.waitMs === undefined ? 'try' : 'retry';
+  // An earlier attempt may still be undone.
+  const undoing = context.session.pendingRelease(stored);
+  if (undoing !== undefined) await undoing;
   const request = prepare(context, cooled(adopting(stored, detached), own), own, undefined, { mode });
   const lease = await acquire(context, request, (granted) => {
     const settings = withMinHold(own, detached, granted);
@@ -47,13 +52,11 @@ export async function adopt(
     Lease.holdOf(adopted).isWork();
     return adopted;
   });
-  if (lease === undefined) throw new NotAdoptedError(stored);
+  if (lease === undefined)
+    throw request.obstacles.wasRefused ? new NotAdoptedError(stored) : new ConnectionError(TOO_SLOW, stored);
   // An adoption may fail after the server has run it, so it never shortens the lease itself.
   if ((detached.ttlMs ?? Number.POSITIVE_INFINITY) > request.ttlMs) await Lease.holdOf(lease).shortenToTtl();
-  if (lease.lost !== undefined) {
-    context.session.assertOpen(stored);
-    throw new NotAdoptedError(stored);
-  }
+  if (lease.lost?.reason === 'closed') context.session.assertOpen(stored);
   return lease;
 }
 

@@ -130,6 +130,14 @@ test.each(PRIMITIVES)('a failed adoption does not shorten a detached $kind', asy
   expect((await api.holdfast.adopt(text)).isHeld).toBe(true);
 });
 
+test('an adoption whose reply outlasts its ttl can be tried again', async () => {
+  await using one = intercepted(server.port, { ttlMs: LONG });
+  const text = (await one.holdfast.lock(freshName()).acquire()).detach();
+  one.wire.forward = (command) => one.wire.deliver(command).finally(() => pass(10));
+  await expect(one.holdfast.adopt(text, { ttlMs: 5 })).rejects.toMatchObject({ name: 'ConnectionError' });
+  expect((await one.holdfast.adopt(text)).isHeld).toBe(true);
+});
+
 test.each<[string, (one: Holdfast, name: string) => Promise<unknown>]>([
   ['localTurns has no effect', (one, name) => one.lock(name, { localTurns: true, minHoldMs: 1 }).acquire()],
   [

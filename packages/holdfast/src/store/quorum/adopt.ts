@@ -43,6 +43,11 @@ export function adoptOnAllNodes(
       (verdict(replies, isYes) !== true && majoritySettled(replies) && isDecided(replies, isYes)),
     outcome: (replies) => {
       const outcome = outcomeOf(replies);
+      // The nodes that have not replied may have the lease, so it is not known to be gone.
+      const refusals = valuesOf(replies).filter(({ kind }) => kind === 'held').length;
+      const isUnknown =
+        valuesOf(replies).length < replies.length && replies.length - refusals >= parts.quorum.majority;
+      if (outcome.kind === 'split' && isUnknown) return { ...outcome, kind: 'unreachable' };
       return outcome.kind === 'won' && !isWon(replies) ? { ...outcome, kind: 'held' } : outcome;
     },
     position: () => ({ rank: 0, isNew: false }),
