@@ -56,7 +56,7 @@ export class Watchdog implements Renewing, Timed {
   private latest = 0;
   /** The shortest ttl that a stray copy of a shortening renewal may still set. No later renewal counts for longer. */
   private capMs = Number.POSITIVE_INFINITY;
-  /** The user has lowered the ttl, and the server has not confirmed that yet. */
+  /** The server's lease is too long: the user has lowered the ttl, or the server's clock was set back. */
   private mustShorten = false;
   private inFlight: Promise<RenewOutcome> | undefined;
   /** When the validity will end if the renewal that is in flight succeeds. */
@@ -187,10 +187,13 @@ export class Watchdog implements Renewing, Timed {
     const watched = this.watched();
     const number = ++this.latest;
     const limits = watched.limits(this.until, () => this.latest !== number);
+    limits.overlong = () => {
+      this.mustShorten = true;
+    };
     try {
       const reply = await watched.renew(leaseMs, limits, shortens);
       if (shortens && limits.wasResent()) this.capMs = validMs;
-      this.mustShorten = false;
+      if (shortens) this.mustShorten = false;
       const outcome = this.onReply(reply, sentAt, validMs);
       // Without background renewals, the caller relies on the whole ttl.
       return outcome === 'renewed' && validMs < leaseMs && !this.renews ? 'unknown' : outcome;

@@ -35,8 +35,8 @@ export const scripts = {
     once: true,
   },
   renew: {
-    sha: '1eb16732fdebe47a97c78c10f6002aa70e554a4e',
-    body: "local value = redis.call('get', KEYS[1])\nif value ~= ARGV[1] then return value and 'lost' or 'expired' end\nif ARGV[3] or redis.call('pttl', KEYS[1]) <= tonumber(ARGV[2]) then redis.call('pexpire', KEYS[1], ARGV[2]) end\nreturn 'renewed'",
+    sha: '3e4980fc80d475504e18e476d7a8ee8a22da6442',
+    body: "local value = redis.call('get', KEYS[1])\nif value ~= ARGV[1] then return value and 'lost' or 'expired' end\nlocal excessMs = ARGV[3] and 0 or redis.call('pttl', KEYS[1]) - ARGV[2]\nif excessMs <= 0 then redis.call('pexpire', KEYS[1], ARGV[2]) end\nreturn excessMs > 1000 and 'renewed+' or 'renewed'",
     once: true,
   },
   take: {

@@ -6,6 +6,7 @@
 -- ARGV[4] writes     '1' = only as a writer; an upgrade may have been lost in a fail-over
 -- ARGV[5] shortens  optional; without it, a later end stays
 -- Returns 'renewed' or 'expired' (nobody's)
+-- A '+' at the end means that the lease lasts over a second longer than requested, e.g. because the clock was set back.
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 local of = redis.call('zmscore', KEYS[1], ARGV[1] .. ' r', ARGV[1] .. ' u', ARGV[1] .. ' w', '=' .. ARGV[1])
@@ -16,4 +17,4 @@ if not mode or tonumber(endsUs) <= nowUs or tonumber(of[4]) ~= -ARGV[2] then ret
 -- In this order: a server that is out of memory refuses a ZADD, but not after another write of the same script.
 redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
 redis.call('zadd', KEYS[1], 'xx', math.max(nowUs + ARGV[3] * 1000, ARGV[5] and 0 or endsUs), ARGV[1] .. ' ' .. mode)
-return 'renewed'
+return not ARGV[5] and (endsUs - nowUs) / 1000 - ARGV[3] > 1000 and 'renewed+' or 'renewed'

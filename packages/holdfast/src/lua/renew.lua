@@ -4,7 +4,9 @@
 -- ARGV[2] ttlMs
 -- ARGV[3] shortens  optional; without it, a later end stays
 -- Returns 'renewed', 'lost' (another's) or 'expired' (nobody's)
+-- A '+' at the end means that the lease lasts over a second longer than requested, e.g. because the clock was set back.
 local value = redis.call('get', KEYS[1])
 if value ~= ARGV[1] then return value and 'lost' or 'expired' end
-if ARGV[3] or redis.call('pttl', KEYS[1]) <= tonumber(ARGV[2]) then redis.call('pexpire', KEYS[1], ARGV[2]) end
-return 'renewed'
+local excessMs = ARGV[3] and 0 or redis.call('pttl', KEYS[1]) - ARGV[2]
+if excessMs <= 0 then redis.call('pexpire', KEYS[1], ARGV[2]) end
+return excessMs > 1000 and 'renewed+' or 'renewed'

@@ -87,6 +87,8 @@ export interface CallLimits {
   readonly refused?: (() => void) | undefined;
   /** Called before a command that got no reply is sent again. The server may have run it already. */
   readonly resent?: (() => void) | undefined;
+  /** Called when a renewal finds that the lease lasts much longer than requested, e.g. because the server's clock was set back. */
+  overlong?: (() => void) | undefined;
 }
 
 export interface TrackedLimits extends CallLimits {

@@ -45,8 +45,8 @@ export class Quorum {
   }
 
   nodeLimits(limits = FOR_EVER): CallLimits {
-    const { unwanted, refused, resent } = limits;
-    return { deadlineAt: this.nodeDeadline(limits), unwanted, refused, resent };
+    const { unwanted, refused, resent, overlong } = limits;
+    return { deadlineAt: this.nodeDeadline(limits), unwanted, refused, resent, overlong };
   }
 
   /** For giving things back in the background. `untimed`: if a node does not know the script, it is sent even after the deadline. */

@@ -25,7 +25,15 @@ import type { ScriptCall } from './batcher.ts';
 import type { FastPath } from './fast-path.ts';
 import type { LocalDelivery } from './local-delivery.ts';
 import type { RedisGuard } from './redis-guard.ts';
-import { grantedReply, QUEUE_TTL_MS, queuedReply, reservedReply, rows, texts } from './replies.ts';
+import {
+  grantedReply,
+  QUEUE_TTL_MS,
+  queuedReply,
+  renewalText,
+  reservedReply,
+  rows,
+  texts,
+} from './replies.ts';
 import type { Call, ScriptRunner } from './script-runner.ts';
 
 export class RedisLock implements StoredLock {
@@ -167,14 +175,8 @@ export class RedisLock implements StoredLock {
 
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const call = { limits, subject: this };
-    return String(
-      await this.runner.script(
-        scripts.renew,
-        [this.key],
-        [value, String(ttlMs), ...(shortens ? ['1'] : [])],
-        call,
-      ),
-    ) as RenewReply;
+    const args = [value, String(ttlMs), ...(shortens ? ['1'] : [])];
+    return renewalText(await this.runner.script(scripts.renew, [this.key], args, call), limits) as RenewReply;
   }
 
   async reserve(value: string, ttlMs: number, tokens: number, limits: CallLimits): Promise<Reserved> {

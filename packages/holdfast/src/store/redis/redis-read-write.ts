@@ -30,7 +30,7 @@ import {
   TablePart,
   type TableServer,
 } from './lease-table.ts';
-import { QUEUE_TTL_MS, rows } from './replies.ts';
+import { QUEUE_TTL_MS, renewalText, rows } from './replies.ts';
 
 /** Scores from here on are the ends of leases. See `parts/read-write-state.lua`. */
 const NO_TOKENS = '1000000000000';
@@ -100,7 +100,7 @@ export class RedisReadWrite extends LeaseTable implements StoredReadWrite {
     shortens?: boolean,
   ): Promise<RenewReply> {
     const args = [...splitValue(value), String(ttlMs), writes ? '1' : '0', ...(shortens ? ['1'] : [])];
-    return String(await this.onLeases(scripts.readWriteRenew, args, limits)) as RenewReply;
+    return renewalText(await this.onLeases(scripts.readWriteRenew, args, limits), limits) as RenewReply;
   }
 }
 

@@ -22,7 +22,7 @@ import type {
   StoredSemaphore,
 } from '../store.ts';
 import { LeaseTable, type TableDriver, TablePart, type TableServer } from './lease-table.ts';
-import { QUEUE_TTL_MS, reservedReply, rows, sharedReply, texts } from './replies.ts';
+import { QUEUE_TTL_MS, renewalText, reservedReply, rows, sharedReply, texts } from './replies.ts';
 
 /** The arguments of `semaphore-release.lua`. */
 function releaseArgs({
@@ -131,7 +131,7 @@ class Permits extends TablePart<RedisSemaphore> implements Acquirable {
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const [holderId, token = ''] = valueParts(value);
     const args = [holderId, String(this.permits), token, String(ttlMs), ...(shortens ? ['1'] : [])];
-    return String(await this.table.onLeases(scripts.semaphoreRenew, args, limits)) as RenewReply;
+    return renewalText(await this.table.onLeases(scripts.semaphoreRenew, args, limits), limits) as RenewReply;
   }
 
   async reserve(value: string, ttlMs: number, tokens: number, limits: CallLimits): Promise<Reserved> {

@@ -9,7 +9,7 @@ import { type EntryKind, entryText, parseSlots } from '../../protocol/wire-forma
 import type { CallLimits, HandedOver, ReleaseReply } from '../store.ts';
 import type { Script } from './batcher.ts';
 import { type Ballot, notThere, type Vote } from './redis-voter.ts';
-import { QUEUE_TTL_MS, rows, texts } from './replies.ts';
+import { QUEUE_TTL_MS, renewalText, rows, texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';
 
 export interface SlotsBallot extends Ballot {
@@ -139,7 +139,7 @@ export class RedisSlots implements Subject {
     shortens?: boolean,
   ): Promise<readonly number[]> {
     const args = [value, String(ttlMs), ...(shortens ? ['1'] : [])];
-    return parseSlots(String(await this.run(scripts.slotsRenew, args, limits))) ?? [];
+    return parseSlots(renewalText(await this.run(scripts.slotsRenew, args, limits), limits)) ?? [];
   }
 
   /** The node's vote on an adoption; `held` if the lease has no slot here. */

@@ -1,7 +1,7 @@
 /** Parses the replies that the scripts of locks and semaphores have in common. */
 
 import { parseSlots } from '../../protocol/wire-format.ts';
-import type { AcquireReply, GrantedReply, Reserved } from '../store.ts';
+import type { AcquireReply, CallLimits, GrantedReply, Reserved } from '../store.ts';
 
 /** A queue expires after this time without a poll. Waiters poll far more often. */
 export const QUEUE_TTL_MS = 300_000;
@@ -45,4 +45,12 @@ export function reservedReply(reply: unknown): Reserved {
 export function rows(flat: unknown, width: number): string[][] {
   const fields = texts(flat);
   return Array.from({ length: fields.length / width }, (_, i) => fields.slice(i * width, (i + 1) * width));
+}
+
+/** The reply of a renewal script, without the mark of a lease that lasts too long. */
+export function renewalText(reply: unknown, limits: CallLimits): string {
+  const text = String(reply);
+  if (!text.endsWith('+')) return text;
+  limits.overlong?.();
+  return text.slice(0, -1);
 }

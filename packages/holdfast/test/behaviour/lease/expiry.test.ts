@@ -33,6 +33,18 @@ describe.each(PRIMITIVES)('a $kind', ({ of, serverMs }) => {
     expect(lease.remainingMs()).toBeGreaterThan(60_000);
   });
 
+  test('returns to its ttl if the server keeps it for much longer', async () => {
+    await using one = intercepted(server.port, { ttlMs: 600_000 });
+    const name = freshName();
+    const lease = await of(one.holdfast, name).acquire();
+    const earlier = [...one.wire.sent];
+    await lease.renew(60_000);
+    for (const command of earlier) await one.wire.deliver(command);
+    await lease.renew();
+    await lease.renew();
+    expect(await serverMs(one.holdfast, name)).toBeLessThanOrEqual(60_000);
+  });
+
   test('repeats a shortening that failed, and does not promise a longer ttl afterwards', async () => {
     await using one = intercepted(server.port, { ttlMs: 600_000, renew: false });
     const name = freshName();
