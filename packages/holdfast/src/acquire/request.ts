@@ -72,6 +72,10 @@ export class Request implements Claim, PendingAcquire {
     this.ttlMs = Math.min(ttlMs, leaseToCover(maxHoldMs ?? ttlMs));
   }
 
+  get minHoldMs(): number {
+    return this.settings.minHoldMs;
+  }
+
   get waitedMs(): number {
     return this.session.clock.now() - this.startedAt;
   }

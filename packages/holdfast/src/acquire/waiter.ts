@@ -8,6 +8,7 @@
  */
 import { AcquireTimeoutError, ServerRefusedError } from '../errors.ts';
 import { failureOfAll, isTransient } from '../failure.ts';
+import { StuckRelease } from '../lease/stuck-release.ts';
 import type { Granted, QueueEntry } from '../protocol/grant.ts';
 import { handedOffAt, validUntil } from '../protocol/validity.ts';
 import type { GrantMessage } from '../protocol/wire-format.ts';
@@ -27,6 +28,8 @@ import type { ServerClocks } from './server-clocks.ts';
 export const REPLY_GRACE_MS = 50;
 /** A grant whose message is older than this fraction of the ttl is confirmed like an offer. */
 export const MAX_GRANT_AGE = 0.1;
+/** With less than this left of its wait, a caller is better off with an old grant than with another request. */
+const MIN_RETRY_MS = 1_000;
 /** No lease has this token, so a release with it only leaves the queue. */
 const NO_TOKEN = 0;
 /** Node's own function, even if a user's test replaces it with a fake. */
@@ -38,6 +41,7 @@ const afterMicrotasks = (): Promise<void> => new Promise((resolve) => nextTick(r
 export interface Claim {
   readonly target: Acquirable;
   readonly ttlMs: number;
+  readonly minHoldMs?: number;
   readonly deadlineAt: number;
   readonly waitedMs: number;
   readonly obstacles: Obstacles;
@@ -228,7 +232,7 @@ export class Waiter {
   }
 
   private firstGrant(grant: Granted): void {
-    if (this.hasExpired(grant)) {
+    if (this.isStale(grant)) {
       // A waiter that queues requests it again, which extends it.
       if (this.host === undefined) {
         this.claim.obstacles.overcome();
@@ -363,12 +367,17 @@ export class Waiter {
 
   private accept(grant: Granted): void {
     if (this.state !== 'accepting') return;
-    if (this.hasExpired(grant)) this.confirm(grant);
+    if (this.isStale(grant)) this.confirm(grant);
     else this.succeed(grant);
   }
 
-  private hasExpired({ startedAt, leaseMs }: Granted): boolean {
-    return validUntil(startedAt, leaseMs) <= this.session.clock.now();
+  /** Whether it has expired or, unless it is a confirmation itself, has lost half of its ttl on the way. */
+  private isStale({ startedAt, leaseMs }: Granted): boolean {
+    const now = this.session.clock.now();
+    if (now - startedAt < leaseMs / 2) return false;
+    const mayConfirm =
+      this.host !== undefined && this.offer === undefined && this.claim.deadlineAt - now > MIN_RETRY_MS;
+    return mayConfirm || validUntil(startedAt, leaseMs) <= now;
   }
 
   private succeed(grant: Granted | undefined): void {
@@ -385,7 +394,20 @@ export class Waiter {
 
   /** Releases the lease with that token, or without a token any lease that it may have. With an entry, it also leaves the queue. */
   private undo(token: number | undefined, entry?: QueueEntry): Promise<void> {
-    const { holderId } = this;
-    return this.session.undo(this.target, token === undefined ? holderId : `${holderId}:${token}`, entry);
+    const { holderId, session, target } = this;
+    const { minHoldMs = 0, ttlMs } = this.claim;
+    const value = token === undefined ? holderId : `${holderId}:${token}`;
+    const undone = session.release(target, value, entry).catch((error: unknown) => {
+      // An unused lease may expire like that of a crashed holder, but must not block a job that never ran for its minimum hold time.
+      if (minHoldMs <= ttlMs || !isTransient(error) || session.closed) return;
+      const send = (limits: CallLimits) => target.release(value, limits, entry);
+      new StuckRelease(session, {
+        send,
+        wasValid: false,
+        endsAt: session.clock.now() + minHoldMs,
+        released: () => {},
+      });
+    });
+    return session.inBackground(undone);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Owns the expiry of one lease: sends every renewal, and reports in time when the lease is lost. A renewal only ever extends the lease on the
- * server, unless the user has requested a shorter ttl, so a delayed or resent one cannot undercut a later one.
+ * server, unless it is known to be too long, so a delayed or resent one cannot undercut a later one.
  *
  * Guarantees: `lost` is called no later than the end of the validity by this process's own clock, even if the server cannot be reached. If
  * the process did not run at that moment, `lost` is called as soon as it runs again. No timer callback rejects or throws, no timer keeps

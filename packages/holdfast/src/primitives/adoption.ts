@@ -3,7 +3,7 @@ import { acquire, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import { replacing } from '../acquire/take-over.ts';
-import { ConnectionError, NotAdoptedError } from '../errors.ts';
+import { ConnectionError, NotAdoptedError, ServerRefusedError } from '../errors.ts';
 import { assertSameKey, type Detached, parseDetached } from '../lease/detached.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
@@ -51,6 +51,10 @@ export async function adopt(
     const adopted = toLease(cooled(stored, settings), granted, settings);
     Lease.holdOf(adopted).isWork();
     return adopted;
+  }).catch(async (error: unknown) => {
+    // The server is reachable, so the text can work again by the time the caller hears of the refusal.
+    if (error instanceof ServerRefusedError) await context.session.pendingRelease(stored);
+    throw error;
   });
   if (lease === undefined)
     throw request.obstacles.wasRefused ? new NotAdoptedError(stored) : new ConnectionError(TOO_SLOW, stored);

@@ -138,6 +138,25 @@ test('an adoption whose reply outlasts its ttl can be tried again', async () => 
   expect((await one.holdfast.adopt(text)).isHeld).toBe(true);
 });
 
+test('a grant whose reply was lost in an outage does not stay for its minHoldMs', async () => {
+  await using one = intercepted(server.port, { minHoldMs: LONG, commandTimeoutMs: 50 });
+  await using other = await open(server.port);
+  // Loads the script.
+  await other.holdfast.lock(freshName()).acquire();
+  const name = freshName();
+  let delivered: Promise<unknown> | undefined;
+  one.wire.forward = async (command) => {
+    if (command.keys.includes(name)) delivered ??= one.wire.deliver(command);
+    throw new Error('Connection is closed.');
+  };
+  await expect(one.holdfast.lock(name).tryAcquire()).rejects.toMatchObject({ name: 'ConnectionError' });
+  expect(await delivered).toContain('granted');
+  // The outage outlasts the first attempt to undo it.
+  await pass(200);
+  one.wire.forward = one.wire.deliver;
+  await eventually(() => other.holdfast.lock(name).tryAcquire(), { withinMs: 8_000 });
+});
+
 test.each<[string, (one: Holdfast, name: string) => Promise<unknown>]>([
   ['localTurns has no effect', (one, name) => one.lock(name, { localTurns: true, minHoldMs: 1 }).acquire()],
   [

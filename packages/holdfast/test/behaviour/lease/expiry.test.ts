@@ -1,5 +1,5 @@
 /** The holder's deadline is never later than the server's, and outcomes tell what really happened. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import {
   aborted,
   eventually,
@@ -43,6 +43,14 @@ describe.each(PRIMITIVES)('a $kind', ({ of, serverMs }) => {
     await lease.renew();
     await lease.renew();
     expect(await serverMs(one.holdfast, name)).toBeLessThanOrEqual(60_000);
+  });
+
+  test('is extended before its caller starts if the reply has taken most of the ttl', async () => {
+    await using one = await open(server.port, { ttlMs: 60_000, waitMs: 600_000, commandTimeoutMs: 600_000 });
+    const now = performance.now.bind(performance);
+    const acquired = of(one.holdfast, freshName()).acquire();
+    using _later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 50_000);
+    expect((await acquired).remainingMs()).toBeGreaterThan(50_000);
   });
 
   test('repeats a shortening that failed, and does not promise a longer ttl afterwards', async () => {
