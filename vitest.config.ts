@@ -27,18 +27,18 @@ function extendedFiles(): string[] {
     );
 }
 
-/** Begins with what lasts longest: small files that run a whole contract for each server or client. By size they would come last, and end alone. */
-class ContractsFirst extends BaseSequencer {
+/** Begins with what lasts longest: the contracts, the model and the install tests. By size they would come last, and end alone. */
+class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
-    const isContract = ({ moduleId }: TestSpecification) => moduleId.includes('/test/contract/');
-    return [...sorted.filter(isContract), ...sorted.filter((file) => !isContract(file))];
+    const isLong = ({ moduleId }: TestSpecification) => /\/test\/(contract|install|model)\//.test(moduleId);
+    return [...sorted.filter(isLong), ...sorted.filter((file) => !isLong(file))];
   }
 }
 
 export default defineConfig({
   test: {
-    sequence: { sequencer: ContractsFirst },
+    sequence: { sequencer: LongestFirst },
     globalSetup: './scripts/require-server.ts',
     reporters: ['default', './packages/testkit/src/vitest-reporter.ts'],
     testTimeout: 60_000,
