@@ -41,7 +41,9 @@ export class Obstacles {
   /**
    * The error is an `AcquireTimeoutError` if the last reply was that others hold the lock, even if there were failures in the last moments.
    */
-  timeoutError(subject: Subject, now: number, waitedMs: number, isTaken = this.refused): unknown {
+  timeoutError(subject: Subject, now: number, waitedMs: number, isBehindOthers = false): unknown {
+    // A caller behind others of its process blames them, unless all that the server has done is fail.
+    const isTaken = this.refused || (isBehindOthers && this.lastError === undefined);
     if (isTaken && now - this.failingSince <= FAILING_MS) return new AcquireTimeoutError(subject, waitedMs);
     return failureOfAll(this.lastError, subject, waitedMs);
   }

@@ -28,10 +28,16 @@ describe.each(WAYS)('%s', (_, acquire) => {
   test('ends at waitMs if the server is silent', async () => {
     await using one = intercepted(server.port, { commandTimeoutMs: 600_000 });
     const resume = one.wire.pause();
-    await expect(acquire(one.holdfast, freshName(), { waitMs: 50 })).rejects.toMatchObject({
+    const outcome = acquire(one.holdfast, freshName(), { waitMs: 50 }).finally(resume);
+    await expect(outcome).rejects.toMatchObject({ name: 'ConnectionError' });
+  });
+
+  test('blames the connection, not other holders, if every request has failed', async () => {
+    await using one = intercepted(server.port, { commandTimeoutMs: 50 });
+    one.wire.forward = () => Promise.reject(new Error('Connection is closed.'));
+    await expect(acquire(one.holdfast, freshName(), { waitMs: 100 })).rejects.toMatchObject({
       name: 'ConnectionError',
     });
-    resume();
   });
 
   test('outlasts an outage that is longer than commandTimeoutMs', async () => {
