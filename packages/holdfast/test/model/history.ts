@@ -1,5 +1,6 @@
 /** What the callers of a scenario observed. All instances run in one process, so all times come from one monotonic clock. */
 import type { LeaseLostReason, LeaseOptions } from '../../src/index.ts';
+import type { Topology } from './deployment.ts';
 import type { NetworkFault, Request, Scenario } from './scenario.ts';
 
 import { now } from './time.ts';
@@ -61,7 +62,10 @@ export class History {
   stalls: readonly Span[] = [];
   readonly trace: string[] = [];
 
-  constructor(readonly scenario: Scenario) {}
+  constructor(
+    readonly scenario: Scenario,
+    readonly topology: Topology,
+  ) {}
 
   log(text: string): void {
     this.trace.push(`${(now() - this.from).toFixed(0).padStart(6)} ${text}`);

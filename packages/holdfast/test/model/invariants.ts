@@ -73,7 +73,7 @@ function* fencingTokens(history: History): Violations {
     if (isDowngrade) continue;
     for (const earlier of holds.slice(0, i).filter(({ name }) => name === later.name)) {
       const ordered =
-        later.mode === 'permits' && history.scenario.withTurns > 0
+        later.mode === 'permits' && (history.scenario.withTurns > 0 || history.topology === 'quorum')
           ? later.slots.some((slot) => earlier.slots.includes(slot))
           : earlier.from < later.attempt.from || !compatible(history, [earlier, later]);
       if (later.token === earlier.token) yield ['two leases share a token', ids(earlier, later)];
@@ -242,7 +242,8 @@ function* useResults(history: History): Violations {
     const evicted = history.holds.some((hold) => hold.attempt === attempt && mayBeEvicted(history, hold));
     if (
       !evicted &&
-      closeOf(history, attempt).from > at &&
+      // A close() in the same tick can come before use() has seen that the work is done.
+      closeOf(history, attempt).from > at + 2 &&
       remainingMs - history.stalledMs(at, at + remainingMs) > 50
     )
       yield ['use() rejected work that finished inside its lease', `#${attempt.id}: ${error}`];

@@ -31,7 +31,7 @@ export class World {
   ) {
     const { prefix } = this;
     const { commandTimeoutMs, withTurns } = scenario;
-    this.history = new History(scenario);
+    this.history = new History(scenario, deployment.topology);
     this.#operator = deployment.instance(deployment.direct, { prefix, commandTimeoutMs: PATIENCE_MS });
     this.#members = links.map((link, i) => ({
       link,
