@@ -9,6 +9,7 @@
 -- ARGV[3] member        the waiter's queue entry; '' = does not wait
 -- ARGV[4] ticket        its place; '' = behind all others; 'new' = the same, and probably nobody has used this name for a while
 -- ARGV[5] queueTtlMs
+-- ARGV[6] stamp         optional; the fast path may have set the lock with this token, which does not count
 -- Returns {'granted' or 'yours', token, leaseMs} or {'busy', remainingMs, foreign}
 -- or {'queued', remainingMs, foreign, ticket, rank, isNew, nowUs}; large numbers are strings. foreign: '1' if another library holds it, '2' if the
 -- holder uses another prefix, so that its release knows another queue
@@ -31,11 +32,12 @@ local mine = value and string.sub(value, 1, #ARGV[1]) == ARGV[1]
 --! alive
 if waits then markAlive(KEYS[4], ARGV[3]) end
 
--- The waiter confirms an offer, or has missed the message of its grant. This never shortens the lease: a delayed poll may arrive after a renewal.
-if mine and waits then
-  redis.call('zrem', KEYS[3], ARGV[3])
+-- The confirmation of an offer, a missed grant, or a copy of an earlier request. A delayed copy may arrive while the caller is at work, so this
+-- neither replaces nor shortens the lease.
+if mine and string.sub(value, #ARGV[1] + 2) ~= ARGV[6] then
+  if waits then redis.call('zrem', KEYS[3], ARGV[3]) end
   redis.call('pexpire', KEYS[1], string.format('%.0f', math.max(ARGV[2], redis.call('pttl', KEYS[1]))))
-  return { 'yours', string.sub(value, #ARGV[1] + 2), ARGV[2] }
+  return { waits and 'yours' or 'granted', string.sub(value, #ARGV[1] + 2), ARGV[2] }
 end
 
 if not value or mine then

@@ -62,7 +62,8 @@ export class FastPath {
   private serverUs = 0;
   private readAt = Number.NEGATIVE_INFINITY;
   private readAtDrops = 0;
-  private lastStamp = 0;
+  /** The token that the latest call of `take` has proposed. */
+  lastStamp = 0;
   private slowInARow = 0;
   private slowUntil = Number.NEGATIVE_INFINITY;
   private supported = true;

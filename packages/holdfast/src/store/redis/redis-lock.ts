@@ -69,10 +69,11 @@ export class RedisLock implements StoredLock {
   ): Promise<AcquireReply> {
     const taking = request.contended ? undefined : this.fastPath.take(this.keys, request, limits, late);
     if (taking === undefined) return await this.acquireByScript(request, limits, late);
-    // If only the first command succeeded, the lock is set with a token that does not count. A script call that does not join the queue corrects
-    // that. One that joins would find its own holderId, and take it for a hand-off.
+    // If only the first command succeeded, the lock is set with a token that does not count. The script corrects that.
+    const { lastStamp } = this.fastPath;
     const reply =
-      (await taking) ?? (await this.acquireByScript({ ...request, entry: undefined }, limits, late));
+      (await taking) ??
+      (await this.acquireByScript({ ...request, entry: undefined }, limits, late, lastStamp));
     if (reply.status !== 'busy' || request.entry === undefined) return reply;
     limits.refused?.();
     return await this.acquireByScript(request, limits, late);
@@ -82,6 +83,7 @@ export class RedisLock implements StoredLock {
     request: AcquireRequest,
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
+    stamp?: number,
   ): Promise<AcquireReply> {
     if (limits.unwanted?.()) throw new GivenUpError(this);
     const member = request.entry === undefined ? '' : this.member(request.entry);
@@ -92,6 +94,7 @@ export class RedisLock implements StoredLock {
       request.ticket ?? (request.contended || this.fastPath.isKnown(this.keys) ? '' : 'new'),
       String(QUEUE_TTL_MS),
     ];
+    if (stamp !== undefined) args.push(String(stamp));
     const raw = await this.runner.run({
       script: scripts.acquire,
       keys: this.scriptKeys,

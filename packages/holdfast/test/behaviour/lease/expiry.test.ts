@@ -9,6 +9,7 @@ import {
   startServer,
 } from '../../../../testkit/src/index.ts';
 import { clusters } from '../../suites/clients.ts';
+import { isWaitedIn } from '../../suites/listening.ts';
 import { instanceOf, KINDS, open } from '../support/instance.ts';
 import { intercepted } from '../support/intercept.ts';
 import { PRIMITIVES } from '../support/primitives.ts';
@@ -20,7 +21,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.shutdown());
 
-describe.each(PRIMITIVES)('a $kind', ({ of, serverMs }) => {
+describe.each(PRIMITIVES)('a $kind', ({ of, serverMs, queue }) => {
   test('is not shortened by a delayed copy of its acquire or of an earlier renewal', async () => {
     await using one = intercepted(server.port, { ttlMs: 60_000 });
     const name = freshName();
@@ -51,6 +52,18 @@ describe.each(PRIMITIVES)('a $kind', ({ of, serverMs }) => {
     const acquired = of(one.holdfast, freshName()).acquire();
     using _later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 50_000);
     expect((await acquired).remainingMs()).toBeGreaterThan(50_000);
+  });
+
+  test('is not handed to a waiter by a delayed copy of its tryAcquire', async () => {
+    await using one = intercepted(server.port, { ttlMs: 600_000 });
+    await using other = await open(server.port, { waitMs: 600_000 });
+    const name = freshName();
+    const lease = await of(one.holdfast, name).tryAcquire();
+    const waiting = of(other.holdfast, name).acquire();
+    await eventually(() => isWaitedIn(server, `holdfast:{${name}}:${queue}:`, 1));
+    for (const command of [...one.wire.sent]) await one.wire.deliver(command);
+    expect(await lease?.release()).toBe('released');
+    await waiting;
   });
 
   test('repeats a shortening that failed, and does not promise a longer ttl afterwards', async () => {
