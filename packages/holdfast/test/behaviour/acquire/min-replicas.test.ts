@@ -1,6 +1,6 @@
 /** `minReplicas`: no lease that fewer replicas have confirmed. */
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { eventually, type RedisProcess, startReplica, startServer } from '../../../../testkit/src/index.ts';
 import { ConnectionError, Holdfast, type HoldfastOptions, ServerRefusedError } from '../../../src/index.ts';
 import { fresh } from '../../suites/backend.ts';
@@ -21,6 +21,12 @@ describe('minReplicas', () => {
     return holdfast;
   }
 
+  const isBlocked = async () => /^blocked_clients:1/m.test(String(await master.command('INFO', 'clients')));
+
+  // A failure must not leave a server stopped for the next test.
+  afterEach(() => {
+    for (const server of [master, replica]) server.cont();
+  });
   beforeAll(async () => {
     master = await startServer();
     replica = await startReplica(master);
@@ -93,7 +99,8 @@ describe('minReplicas', () => {
     replica.stop();
     const asked = lock.acquire();
     asked.catch(() => {});
-    await eventually(async () => (await master.command('EXISTS', name)) === 1);
+    // The key exists before the reply to the acquire has left the server, so wait for the WAIT.
+    await eventually(isBlocked);
     master.stop();
     const stoppedAt = performance.now();
     await expect(asked).rejects.toThrow(ConnectionError);
@@ -111,7 +118,7 @@ describe('minReplicas', () => {
     const asked = lock.acquire();
     asked.catch(() => {});
     // It has its grant, and the server holds its WAIT.
-    await eventually(async () => /^blocked_clients:1/m.test(String(await master.command('INFO', 'clients'))));
+    await eventually(isBlocked);
     const now = performance.now.bind(performance);
     using _later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 60_000);
     replica.cont();
