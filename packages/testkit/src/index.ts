@@ -2,6 +2,7 @@ export { type ClockShift, canShiftClock, type MaybeClockShift, makeClockShift } 
 export type { Cluster, ClusterNode } from './cluster.ts';
 export { type Python, privateRedisPy, type Unpacked, unpackSuite } from './debian-suite.ts';
 export { type History, type HistoryEvent, openHistory, readHistory } from './history.ts';
+export { installPackages } from './npm-packages.ts';
 export { type Postgres, startPostgres } from './postgres.ts';
 export { descendantsOf, isAlive, listProcesses, type ProcessEntry } from './process-table.ts';
 export type { Exit } from './processes.ts';
