@@ -157,7 +157,11 @@ export class Waiter {
     const handled = this.target
       .acquire(request, this.limits(sentAt + session.commandTimeoutMs), this.lateGrant)
       .then(
-        (reply) => this.pollReply(reply, sentAt, epoch),
+        async (reply) => {
+          // The reply to a local release may have come in the same read, and its caller goes first.
+          if (isGrant(reply)) await afterMicrotasks();
+          return this.pollReply(reply, sentAt, epoch);
+        },
         (error: unknown) => this.pollFailure(error),
       );
     this.inFlight = handled;
