@@ -42,6 +42,24 @@ export class AcquireTimeoutError extends HoldfastError {
   }
 }
 
+/** `maxWaiters` callers of this instance were already waiting for the name. Shed the load (e.g. with HTTP 503), or retry later. */
+export class QueueFullError extends HoldfastError {
+  override readonly name = 'QueueFullError';
+  readonly code = 'HOLDFAST_QUEUE_FULL';
+  constructor(
+    subject: Subject,
+    readonly maxWaiters: number,
+  ) {
+    super(
+      prefixed(
+        subject,
+        `the queue of this instance is full (maxWaiters: ${maxWaiters}); retry later, or raise maxWaiters`,
+      ),
+      subject,
+    );
+  }
+}
+
 /** A caller that waits for one thing while it holds another, which others may wait for. In a deadlock, such links form a cycle. */
 export interface WaitLink {
   readonly process: {

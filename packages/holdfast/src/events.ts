@@ -98,6 +98,13 @@ export class Events {
     this.emit('warning', () => ({ code, message }));
   }
 
+  /** For incidents that can recur. The caller limits the rate. */
+  warnEachTime(code: string, message: string): void {
+    if (this.emitter.listenerCount('warning') === 0)
+      process.emitWarning(message, { type: 'HoldfastWarning', code });
+    this.emit('warning', () => ({ code, message }));
+  }
+
   /** An error in a listener becomes an uncaught exception, and does not change what happens to a lock. */
   private deliver(name: HoldfastEventName, event: unknown): void {
     for (const listener of this.emitter.listeners(name)) {

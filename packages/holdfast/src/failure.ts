@@ -70,16 +70,26 @@ export class ClusterNeededError extends ServerRefusedError {
 
 /** Whether the cause may pass, so that the call is worth another try within its deadline. */
 export function isTransient(error: unknown): boolean {
-  if (error instanceof QuorumError) return couldAgree(error);
+  if (error instanceof QuorumError) return couldAgree(error, isTransient);
   if (error instanceof ClusterNeededError) return false;
   return (
     error instanceof ConnectionError || (error instanceof ServerRefusedError && TRANSIENT.has(error.reply))
   );
 }
 
-/** Whether a majority is still possible once the transient errors are over. */
-function couldAgree({ votes, majority }: QuorumError): boolean {
-  return votes.filter(({ reason }) => reason === undefined || isTransient(reason)).length >= majority;
+/** Also true for refusals that last until an operator steps in. Only an infinite wait outlasts those. */
+export function isTemporary(error: unknown): boolean {
+  if (error instanceof QuorumError) return couldAgree(error, isTemporary);
+  if (isTransient(error)) return true;
+  return (
+    error instanceof ServerRefusedError &&
+    (error.reply === 'OOM' || error.reply === 'MISCONF' || /\(ERR max number of clients/.test(error.message))
+  );
+}
+
+/** Whether a majority is still possible once the errors that `pass` are over. */
+function couldAgree({ votes, majority }: QuorumError, pass: (error: unknown) => boolean): boolean {
+  return votes.filter(({ reason }) => reason === undefined || pass(reason)).length >= majority;
 }
 
 function serverWord(text: string): string {
@@ -94,6 +104,8 @@ function serverWord(text: string): string {
 
 const ADVICE: Record<string, string> = {
   OOM: 'the server is out of memory (maxmemory), so nothing new can be acquired; release and renewal still work',
+  MISCONF:
+    'the server cannot write to its disk, and refuses writes until it can; check its log and free space',
   NOPERM: 'the user may not do this; `docs/safety.md` lists the ACL rights that Holdfast needs',
   NOAUTH: 'the server wants a password; pass a client that has one',
   WRONGPASS: 'the server refuses the password; pass a client with the right username and password',

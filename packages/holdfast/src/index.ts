@@ -22,6 +22,7 @@ export {
   type LeaseLostReason,
   type NodeVote,
   NotAdoptedError,
+  QueueFullError,
   QuorumError,
   ServerRefusedError,
   type Subject,

@@ -25,6 +25,7 @@ export {
   HoldfastError,
   LeaseLostError,
   type LeaseLostReason,
+  QueueFullError,
   ServerRefusedError,
   type Subject,
   type WaitLink,

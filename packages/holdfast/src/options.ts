@@ -5,15 +5,30 @@ const MAX_TTL_MS = 24 * 60 * 60 * 1000;
 /** For plain locks, which are one key with an expiry. Added to the time of day in ms, it is still an exact number in JavaScript. */
 const MAX_LOCK_TTL_MS = 4e15;
 /** Node's timers cannot wait for longer. */
-const MAX_WAIT_MS = 2 ** 31 - 1;
+export const MAX_WAIT_MS = 2 ** 31 - 1;
+/** The most pending acquires of one instance. */
+export const MAX_WAITERS = 100_000;
 const MAX_NAME_BYTES = 512;
 
 /** Options of every lease. Each call inherits what it does not set: from its lock or semaphore, and that from the `Holdfast` instance. */
 export interface LeaseOptions {
   /** How long the server keeps a lease that is not renewed, in ms: 1 to 86,400,000 (a day); plain locks may have more. Default 10,000. */
   readonly ttlMs?: number | undefined;
-  /** How long `acquire` waits at most, in ms: 0 to 2,147,483,647. Default 10,000. */
+  /**
+   * How long `acquire` waits at most, in ms: 0 to 2,147,483,647, or `Infinity`. Default 10,000. An infinite wait also survives outages and
+   * temporary refusals such as `OOM` and `MISCONF`, with the warning `HOLDFAST_STILL_TRYING`.
+   */
   readonly waitMs?: number | undefined;
+  /**
+   * How long `acquire` keeps trying while the server does not answer, in ms: 1 to 2,147,483,647, or `Infinity`. It then rejects with the last
+   * failure, usually a `ConnectionError`. Counts from the first unanswered request, so allow for several round trips. Default: all of `waitMs`.
+   */
+  readonly maxOutageMs?: number | undefined;
+  /**
+   * If this many callers of this instance are already waiting for the name, `acquire` rejects with a `QueueFullError`: 0 to 100,000, or
+   * `Infinity`. Holders and other processes do not count. Default: no limit.
+   */
+  readonly maxWaiters?: number | undefined;
   /** Whether the lease is renewed in the background until its release. Default true. With `false` it ends after `ttlMs`. */
   readonly renew?: boolean | undefined;
   /**
@@ -139,7 +154,7 @@ export interface SemaphoreAcquireOptions extends AcquireOptions {
 }
 
 export interface UpgradeOptions {
-  /** How long `upgrade` waits at most, in ms: 0 to 2,147,483,647. Default: the `waitMs` of the read-write lock. */
+  /** How long `upgrade` waits at most, in ms: 0 to 2,147,483,647, or `Infinity`. Default: the `waitMs` of the read-write lock. */
   readonly waitMs?: number | undefined;
   /** Cancels the wait, but not the lease. `upgrade` then rejects with `signal.reason`. */
   readonly signal?: AbortSignal | undefined;
@@ -159,6 +174,8 @@ export interface DetachOptions {
 export interface LeaseSettings {
   readonly ttlMs: number;
   readonly waitMs: number;
+  readonly maxOutageMs: number;
+  readonly maxWaiters: number;
   readonly renew: boolean;
   readonly renewEveryMs: number | undefined;
   readonly maxHoldMs: number | undefined;
@@ -176,6 +193,8 @@ export interface LockRules {
 export const DEFAULT_SETTINGS: LeaseSettings = {
   ttlMs: 10_000,
   waitMs: 10_000,
+  maxOutageMs: Infinity,
+  maxWaiters: Infinity,
   renew: true,
   renewEveryMs: undefined,
   maxHoldMs: undefined,
@@ -189,7 +208,17 @@ const MAX_LIMIT = 1_000_000;
 /** A hand-off names all slots of the lease in one message. */
 const MAX_SLOTS = 1_000;
 
-const LEASE_KEYS = ['ttlMs', 'waitMs', 'renew', 'renewEveryMs', 'maxHoldMs', 'minHoldMs', 'minHoldFrom'];
+const LEASE_KEYS = [
+  'ttlMs',
+  'waitMs',
+  'renew',
+  'renewEveryMs',
+  'maxHoldMs',
+  'minHoldMs',
+  'minHoldFrom',
+  'maxOutageMs',
+  'maxWaiters',
+];
 const LOCK_KEYS = [...LEASE_KEYS, 'cooldownMs', 'reentrant', 'localTurns'];
 const ACQUIRE_KEYS = [...LEASE_KEYS, 'signal', 'within'];
 const LOCK_ACQUIRE_KEYS = [...ACQUIRE_KEYS, 'identifier'];
@@ -214,8 +243,15 @@ export function withLeaseOptions(
   if (options === undefined) return settings;
   return {
     ttlMs: options.ttlMs === undefined ? settings.ttlMs : checkTtlMs(options.ttlMs, kind),
-    waitMs:
-      options.waitMs === undefined ? settings.waitMs : integer('waitMs', options.waitMs, 0, MAX_WAIT_MS),
+    waitMs: options.waitMs === undefined ? settings.waitMs : bound('waitMs', options.waitMs, 0, MAX_WAIT_MS),
+    maxOutageMs:
+      options.maxOutageMs === undefined
+        ? settings.maxOutageMs
+        : bound('maxOutageMs', options.maxOutageMs, 1, MAX_WAIT_MS),
+    maxWaiters:
+      options.maxWaiters === undefined
+        ? settings.maxWaiters
+        : bound('maxWaiters', options.maxWaiters, 0, MAX_WAITERS, 'callers'),
     renew: options.renew === undefined ? settings.renew : boolean('renew', options.renew),
     renewEveryMs:
       options.renewEveryMs === undefined
@@ -234,6 +270,11 @@ export function withLeaseOptions(
     localTurns:
       options.localTurns === undefined ? settings.localTurns : boolean('localTurns', options.localTurns),
   };
+}
+
+/** An upper bound that `Infinity` turns off. */
+function bound(what: string, value: unknown, min: number, max: number, unit?: string): number {
+  return value === Infinity ? value : integer(what, value, min, max, unit);
 }
 
 function checkMinHoldFrom(from: MinHoldFrom): MinHoldFrom {

@@ -6,6 +6,7 @@ import type { Granted } from '../protocol/grant.ts';
 import type { Acquirable } from '../store/store.ts';
 import type { CohortGrant } from './cohort/shared-lease.ts';
 import type { Context } from './context.ts';
+import { backOffOrThrow } from './failed-attempt.ts';
 import { confirm, needsConfirmation } from './replication.ts';
 import { Request, type RequestDetails } from './request.ts';
 import { waiterFor } from './waiter.ts';
@@ -44,33 +45,43 @@ export async function acquire<L>(
   obtain = obtainGrant,
 ): Promise<L | undefined> {
   const { session } = context;
-  let unused: CohortGrant | undefined;
-  request.begin();
+  request.begin(context.backlogs);
   try {
-    const grant = await obtain(context, request);
-    if (grant === undefined) return undefined;
-    unused = grant;
-    request.endWait({ grant });
-    if (needsConfirmation(session, grant)) await confirm(session, request, grant);
-    if (!session.admits(request.within))
-      throw new ClosedError('this Holdfast instance was closed during the acquire', request.target);
-    unused = undefined;
-    grant.waitedMs = request.waitedMs;
-    const lease = toLease(grant, grant.shared ?? request.target, request);
-    emitAcquired(context, request, grant);
-    return lease;
+    for (let attempt = 0; ; attempt++) {
+      let unused: CohortGrant | undefined;
+      try {
+        const grant = await obtain(context, request);
+        if (grant === undefined) return undefined;
+        unused = grant;
+        request.endWait({ grant });
+        if (needsConfirmation(session, grant)) await confirm(session, request, grant);
+        assertAdmitted(request);
+        unused = undefined;
+        grant.waitedMs = request.waitedMs;
+        const lease = toLease(grant, grant.shared ?? request.target, request);
+        emitAcquired(context, request, grant);
+        return lease;
+      } catch (error) {
+        giveBack(request, unused);
+        await backOffOrThrow(request, error, attempt);
+      }
+    }
   } catch (error) {
-    if (unused !== undefined)
-      void session.undo(
-        unused.shared ?? request.target,
-        `${unused.holderId}:${unused.fencingToken}`,
-        unused.entry,
-      );
     request.endWait({ error });
     throw error;
   } finally {
     request.end();
   }
+}
+
+function assertAdmitted({ session, within, target }: Request): void {
+  if (!session.admits(within))
+    throw new ClosedError('this Holdfast instance was closed during the acquire', target);
+}
+
+function giveBack({ session, target }: Request, grant: CohortGrant | undefined): void {
+  if (grant !== undefined)
+    void session.undo(grant.shared ?? target, `${grant.holderId}:${grant.fencingToken}`, grant.entry);
 }
 
 /** For an `acquire` with a `waitMs` of 0 that found others in the way. */

@@ -5,8 +5,9 @@
 import { DeadlockWatch } from '../deadlock/deadlock-watch.ts';
 import { AcquireTimeoutError, ClosedError, DeadlockError, rangeError } from '../errors.ts';
 import type { HoldfastEvents } from '../events.ts';
+import { failureOfAll } from '../failure.ts';
 import type { Hold } from '../lease/hold.ts';
-import type { LeaseSettings } from '../options.ts';
+import { type LeaseSettings, MAX_WAITERS } from '../options.ts';
 import { newHolderId } from '../protocol/holder-id.ts';
 import { leaseToCover } from '../protocol/validity.ts';
 import type { WaitEnd } from '../session/observer.ts';
@@ -14,10 +15,11 @@ import type { PendingAcquire, Session } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
 import { onAbort } from '../util/abort.ts';
 import { afterPendingIo } from '../util/deadline.ts';
+import type { Backlog, Backlogs } from './backlog.ts';
 import { Obstacles } from './obstacles.ts';
+import type { Outage } from './outage.ts';
 import type { Claim } from './waiter.ts';
 
-const MAX_WAITERS = 100_000;
 const TOO_MANY = `more than ${MAX_WAITERS} waits at once in one process; bound them, or use tryAcquire`;
 
 /**
@@ -37,6 +39,10 @@ export interface RequestDetails {
   readonly ownLease?: boolean | undefined;
   /** Whether the permits of a semaphore are numbered. */
   readonly slots?: boolean | undefined;
+  /** The limit of a semaphore, if this process knows it. */
+  readonly limit?: number | undefined;
+  /** An adoption cannot start over, since an unanswered attempt may have replaced the detached lease. */
+  readonly adopts?: true;
 }
 
 export class Request implements Claim, PendingAcquire {
@@ -53,6 +59,8 @@ export class Request implements Claim, PendingAcquire {
   /** Set while it waits. */
   private stopWaiting: ((end: WaitEnd) => void) | undefined;
   private forgetSignal: (() => void) | undefined;
+  private backlog: Backlog | undefined;
+  private stopOutageWatch: (() => void) | undefined;
 
   constructor(
     readonly session: Session,
@@ -80,6 +88,21 @@ export class Request implements Claim, PendingAcquire {
     return this.session.clock.now() - this.startedAt;
   }
 
+  get isCancelled(): boolean {
+    return this.cancelled !== undefined;
+  }
+
+  get outage(): Outage | undefined {
+    return this.backlog?.outage;
+  }
+
+  get callTimeoutMs(): number {
+    const { maxOutageMs } = this.settings;
+    // An infinite wait has to see its failures in order to warn of them.
+    const isInfinite = this.deadlineAt === Infinity && !this.details.adopts;
+    return isInfinite ? Math.min(maxOutageMs, this.session.commandTimeoutMs) : maxOutageMs;
+  }
+
   newHolderId(): string {
     const { renew, maxHoldMs, renewEveryMs, ttlMs } = this.settings;
     // The ttl in the holderId tells others when a renewal is overdue, which only holds for the default schedule.
@@ -87,15 +110,19 @@ export class Request implements Claim, PendingAcquire {
     return newHolderId(this.session.clientId, isRegular ? ttlMs : undefined, this.details.identity);
   }
 
-  begin(): void {
+  /** @throws QueueFullError */
+  begin(backlogs: Backlogs): void {
     const { session, signal } = this;
     if (this.queues && session.acquires.size >= MAX_WAITERS) throw rangeError(TOO_MANY);
+    const { maxWaiters, maxOutageMs } = this.settings;
+    if (backlogs.isEnabled || maxWaiters < Infinity || maxOutageMs < Infinity) this.applyLimits(backlogs);
     session.acquireBegan(this);
     if (signal !== undefined) this.forgetSignal = onAbort(signal, () => this.cancel(signal.reason));
   }
 
   end(): void {
     this.forgetSignal?.();
+    this.leaveBacklog();
     this.session.acquireEnded(this);
   }
 
@@ -103,6 +130,13 @@ export class Request implements Claim, PendingAcquire {
   onCancel(cancelStage: (error: unknown) => void): void {
     this.cancelStage = cancelStage;
     if (this.cancelled !== undefined) cancelStage(this.cancelled.error);
+  }
+
+  cancel(error: unknown): void {
+    if (this.cancelled !== undefined) return;
+    this.cancelled = { error };
+    this.leaveBacklog();
+    this.cancelStage?.(error);
   }
 
   close(): void {
@@ -113,12 +147,14 @@ export class Request implements Claim, PendingAcquire {
     this.hasWaited = true;
   }
 
-  beginWait(): void {
+  /** @param isBlocked false while it only waits for a reply to another local caller, which does not count for `maxWaiters` */
+  beginWait(isBlocked: boolean): void {
+    if (isBlocked) this.backlog?.waits(this);
     if (this.stopWaiting !== undefined) return;
     const { session, target, within: holds } = this;
     this.hasWaited = true;
     const leftMs = Math.min(this.settings.waitMs, Math.max(0, this.deadlineAt - session.clock.now()));
-    const timer = setTimeout(afterPendingIo, leftMs, () => this.timeOut());
+    const timer = leftMs < Infinity ? setTimeout(afterPendingIo, leftMs, () => this.timeOut()) : undefined;
     // Only a caller that holds something can be part of a deadlock.
     const watch =
       holds.length === 0
@@ -154,10 +190,33 @@ export class Request implements Claim, PendingAcquire {
     this.cancel(this.obstacles.timeoutError(this.target, this.session.clock.now(), this.waitedMs));
   }
 
-  private cancel(error: unknown): void {
-    if (this.cancelled !== undefined) return;
-    this.cancelled = { error };
-    this.cancelStage?.(error);
+  private applyLimits(backlogs: Backlogs): void {
+    const { session, target, settings, details } = this;
+    if (!backlogs.isEnabled) {
+      backlogs.isEnabled = true;
+      for (const earlier of session.acquires.all())
+        if (earlier instanceof Request && !earlier.isCancelled)
+          earlier.enter(backlogs.of(earlier.target.key));
+    }
+    const backlog = backlogs.of(target.key);
+    backlog.assertRoom(this, target.shared ? (details.limit ?? Infinity) : 1);
+    this.enter(backlog);
+    if (settings.maxOutageMs < Infinity)
+      this.stopOutageWatch = backlog.outage.watch(settings.maxOutageMs, () =>
+        this.cancel(failureOfAll(backlog.outage.error, target, settings.maxOutageMs)),
+      );
+  }
+
+  private enter(backlog: Backlog): void {
+    this.backlog = backlog;
+    backlog.add(this);
+    if (this.stopWaiting !== undefined) backlog.waits(this);
+  }
+
+  private leaveBacklog(): void {
+    this.stopOutageWatch?.();
+    this.backlog?.remove(this);
+    this.backlog = undefined;
   }
 
   private outcomeOf(end: WaitEnd): HoldfastEvents['waited']['outcome'] {

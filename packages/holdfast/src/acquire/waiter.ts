@@ -7,7 +7,7 @@
  * grant, but the caller of the release that made it has to get its reply first. Any state can lead to `settled`, even with a request still in flight.
  */
 import { AcquireTimeoutError, ServerRefusedError } from '../errors.ts';
-import { failureOfAll, isTransient } from '../failure.ts';
+import { failureOfAll, isTemporary, isTransient } from '../failure.ts';
 import { StuckRelease } from '../lease/stuck-release.ts';
 import type { Granted, QueueEntry } from '../protocol/grant.ts';
 import { handedOffAt, validUntil } from '../protocol/validity.ts';
@@ -16,12 +16,14 @@ import type { Session } from '../session/session.ts';
 import {
   type Acquirable,
   type AcquireReply,
+  type AcquireRequest,
   type CallLimits,
   type GrantedReply,
   isGrant,
 } from '../store/store.ts';
 import { withResolvers } from '../util/resolvers.ts';
 import type { Obstacles } from './obstacles.ts';
+import type { Outage } from './outage.ts';
 import type { ServerClocks } from './server-clocks.ts';
 
 /** A healthy server's reply may take this long. An acquire settles no later than its `waitMs` plus this. */
@@ -45,11 +47,14 @@ export interface Claim {
   readonly deadlineAt: number;
   readonly waitedMs: number;
   readonly obstacles: Obstacles;
+  readonly outage: Outage | undefined;
+  /** How long one call to the store may take, with its retries. */
+  readonly callTimeoutMs: number;
   /** Other callers of this process are waiting, so this counts as a wait even if the first request succeeds. */
   countAsWait(): void;
   newHolderId(): string;
   /** The first request has not got the lease. From now on, the claim enforces its own deadline. */
-  beginWait(): void;
+  beginWait(isBlocked: boolean): void;
 }
 
 /** What a waiter that queues needs from `Waiters`. */
@@ -134,7 +139,7 @@ export class Waiter {
     }
     this.state = 'requesting';
     const request = { holderId, ttlMs: claim.ttlMs, entry: this.firstEntry, contended };
-    this.inFlight = this.target.acquire(request, this.limits(), this.lateGrant).then(
+    this.inFlight = this.send(request, startedAt + claim.callTimeoutMs).then(
       (reply) => this.firstReply(reply),
       (error: unknown) => this.firstFailure(error),
     );
@@ -154,16 +159,14 @@ export class Waiter {
       offer,
       contended: true,
     };
-    const handled = this.target
-      .acquire(request, this.limits(sentAt + session.commandTimeoutMs), this.lateGrant)
-      .then(
-        async (reply) => {
-          // The reply to a local release may have come in the same read, and its caller goes first.
-          if (isGrant(reply)) await afterMicrotasks();
-          return this.pollReply(reply, sentAt, epoch);
-        },
-        (error: unknown) => this.pollFailure(error),
-      );
+    const handled = this.send(request, sentAt + Math.min(session.commandTimeoutMs, claim.callTimeoutMs)).then(
+      async (reply) => {
+        // The reply to a local release may have come in the same read, and its caller goes first.
+        if (isGrant(reply)) await afterMicrotasks();
+        return this.pollReply(reply, sentAt, epoch);
+      },
+      (error: unknown) => this.pollFailure(error),
+    );
     this.inFlight = handled;
     const hasPosition = await handled;
     this.inFlight = undefined;
@@ -214,13 +217,26 @@ export class Waiter {
     return this.host !== undefined && (this.contended || !this.target.manyQueues) ? this.entry : undefined;
   }
 
-  private limits(atLatest = Number.POSITIVE_INFINITY): CallLimits {
+  private send(request: AcquireRequest, atLatest: number): Promise<AcquireReply> {
+    const { claim, session } = this;
+    const reply = this.target.acquire(request, this.limits(atLatest), this.lateGrant);
+    claim.outage?.track(
+      reply,
+      () => this.state !== 'settled' && claim.deadlineAt - session.clock.now() > REPLY_GRACE_MS,
+    );
+    return reply;
+  }
+
+  private limits(atLatest: number): CallLimits {
     const { claim, session } = this;
     const atLeast = this.startedAt + Math.min(REPLY_GRACE_MS, session.commandTimeoutMs);
     return {
       deadlineAt: Math.min(Math.max(claim.deadlineAt, atLeast), atLatest),
       unwanted: () => this.state === 'settled',
-      refused: () => claim.obstacles.othersHoldIt(session.clock.now()),
+      refused: () => {
+        claim.obstacles.othersHoldIt(session.clock.now());
+        claim.outage?.answered();
+      },
     };
   }
 
@@ -255,12 +271,15 @@ export class Waiter {
     const { claim, session, target } = this;
     const now = session.clock.now();
     // Over a quorum, the message of a grant can also end a request early.
-    if (isTransient(error) && this.host !== undefined && now < claim.deadlineAt) {
+    if (this.host !== undefined && now < claim.deadlineAt && this.outlasts(error)) {
       claim.obstacles.failed(error, now);
       this.enqueue();
       return;
     }
-    const isTaken = isTransient(error) && claim.obstacles.isHeld(now, session.commandTimeoutMs);
+    const isTaken =
+      claim.deadlineAt < Infinity &&
+      isTransient(error) &&
+      claim.obstacles.isHeld(now, session.commandTimeoutMs);
     this.cancel(
       isTaken ? new AcquireTimeoutError(target, claim.waitedMs) : failureOfAll(error, target, claim.waitedMs),
     );
@@ -272,7 +291,7 @@ export class Waiter {
       return;
     }
     this.state = state;
-    this.claim.beginWait();
+    this.claim.beginWait(state === 'queued');
     this.host.add(this);
   }
 
@@ -294,8 +313,16 @@ export class Waiter {
     // A server that is out of memory refuses the poll, but its releases still serve the queue.
     const staysQueued =
       error instanceof ServerRefusedError && error.reply === 'OOM' && this.seen !== undefined;
-    if (!isTransient(error) && !staysQueued) this.cancel(error);
+    if (!this.outlasts(error) && !staysQueued) this.cancel(error);
     return false;
+  }
+
+  /** Whether the wait goes on after this failure. An infinite wait warns, since its caller would never learn of it. */
+  private outlasts(error: unknown): boolean {
+    if (this.claim.deadlineAt < Infinity) return isTransient(error);
+    if (!isTemporary(error)) return false;
+    this.session.warnStillTrying(error);
+    return true;
   }
 
   private refused(reply: AcquireReply, sentAt: number, epoch: number): void {

@@ -40,7 +40,10 @@ export async function adopt(
   // An earlier attempt may still be undone.
   const undoing = context.session.pendingRelease(stored);
   if (undoing !== undefined) await undoing;
-  const request = prepare(context, cooled(adopting(stored, detached), own), own, undefined, { mode });
+  const request = prepare(context, cooled(adopting(stored, detached), own), own, undefined, {
+    mode,
+    adopts: true,
+  });
   const lease = await acquire(context, request, (granted) => {
     const settings = withMinHold(own, detached, granted);
     if (own.minHoldMs > 0 && own.minHoldFrom !== settings.minHoldFrom)

@@ -7,7 +7,13 @@
 import { acquire, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
-import { AcquireTimeoutError, longScriptText, rangeError, WrongTypeError } from '../errors.ts';
+import {
+  AcquireTimeoutError,
+  LeaseLostError,
+  longScriptText,
+  rangeError,
+  WrongTypeError,
+} from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
@@ -158,7 +164,11 @@ export class LockSet {
     const left = () => Math.max(Math.min(1, waitMs), Math.ceil(startedAt + waitMs - clock.now()));
     const next = (part: Part, more: NextPartOptions) => part.acquire({ ...options, ...more, waitMs: left() });
     return this.#allOrNone(options, next, startedAt + waitMs + REPLY_GRACE_MS).catch((error: unknown) => {
-      if (!(error instanceof AcquireTimeoutError) || error === options.signal?.reason) throw error;
+      if (error === options.signal?.reason) throw error;
+      // An outage ends the leases of the earlier parts, and an infinite wait has to survive it.
+      if (waitMs === Infinity && error instanceof LeaseLostError && error.reason !== 'closed')
+        return this.#oneByOne(options, startedAt, waitMs);
+      if (!(error instanceof AcquireTimeoutError)) throw error;
       const busy = this.#parts.find(({ name }) => name === error.lockName);
       const kind = busy?.lock === undefined ? 'semaphore' : 'lock';
       throw new AcquireTimeoutError({ kind, name: busy?.name ?? '' }, clock.now() - startedAt);

@@ -125,10 +125,17 @@ export class ReadWriteSide<L extends ReadWriteLease> {
     const settings = withLeaseOptions(this.#place.settings, options);
     const target = cooling(side, settings, context.session.clock);
     const request = prepare(context, target, settings, options, { mode });
-    // A later upgrade waits for the `waitMs` of the lock, not for that of this acquire.
+    // A later upgrade waits for the `waitMs` of the lock, not for that of this acquire. It goes first, so a full queue does not stop it.
     const { waitMs } = this.#place.settings;
     const toLease = (granted: Granted) =>
-      this.#lease({ context, stored, side, target, granted, settings: { ...settings, waitMs } });
+      this.#lease({
+        context,
+        stored,
+        side,
+        target,
+        granted,
+        settings: { ...settings, waitMs, maxWaiters: Infinity },
+      });
     return (await acquire(context, request, toLease)) ?? ifTaken(request);
   }
 }

@@ -170,7 +170,8 @@ export class Semaphore {
     const settings = withLeaseOptions(this.#settings, options);
     const permits = this.#stored.permits(this.#checked(options.permits));
     const target = cooling(permits, settings, this.#context.session.clock);
-    return prepare(this.#context, target, settings, options, { mode, identity, slots: this.#slots });
+    const limit = this.#overruled ? undefined : this.#limit;
+    return prepare(this.#context, target, settings, options, { mode, identity, slots: this.#slots, limit });
   }
 
   /** Refuses too many permits without asking the server, unless `#limit` is known to be out of date. */

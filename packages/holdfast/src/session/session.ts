@@ -1,6 +1,6 @@
 /** What the parts of one Holdfast instance share. */
 
-import { ClosedError, type LeaseLostReason, prefixed, quote, type Subject } from '../errors.ts';
+import { ClosedError, GivenUpError, type LeaseLostReason, prefixed, quote, type Subject } from '../errors.ts';
 import type { Events } from '../events.ts';
 import type { QueueEntry } from '../protocol/grant.ts';
 import type { Acquirable, CallLimits, ReleaseReply, Store, TrackedLimits } from '../store/store.ts';
@@ -11,6 +11,8 @@ import { ReconnectWatch } from './reconnect-watch.ts';
 import { RenewalScheduler } from './renewal-scheduler.ts';
 import { ReplicaAcks } from './replica-acks.ts';
 import { Running } from './running.ts';
+
+const STILL_TRYING_EVERY_MS = 30_000;
 
 /** Something that `close()` has to end: a hold, or a release that is being tried again. */
 export interface Endable extends Registered {
@@ -41,6 +43,7 @@ export class Session {
   private readonly acquiring = new Running();
   /** While `draining`, only callers that hold something may acquire more. */
   private state: 'open' | 'draining' | 'closed' = 'open';
+  private stillTryingAt = -Infinity;
   private observing: readonly Observer[] = [];
   private readonly background = new Set<Promise<unknown>>();
   private readonly releasing = new Map<string, Promise<unknown>>();
@@ -116,6 +119,14 @@ export class Session {
   /** Warns once for each `rule`, with the first name that it has applied to. */
   warnIgnored(subject: Subject, rule: string): void {
     this.events.warn('HOLDFAST_OPTION_IGNORED', prefixed(subject, rule), rule);
+  }
+
+  /** Reports a failure that an infinite wait outlasts. */
+  warnStillTrying(error: unknown): void {
+    const now = this.clock.now();
+    if (error instanceof GivenUpError || now - this.stillTryingAt < STILL_TRYING_EVERY_MS) return;
+    this.stillTryingAt = now;
+    this.events.warnEachTime('HOLDFAST_STILL_TRYING', `still trying to acquire: ${(error as Error).message}`);
   }
 
   warnOfKeyCollision({ key, name }: Acquirable): void {

@@ -8,6 +8,7 @@ import type { Session } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
 import { type Resolvers, withResolvers } from '../../util/resolvers.ts';
 import { Obstacles } from '../obstacles.ts';
+import type { Outage } from '../outage.ts';
 import type { Request } from '../request.ts';
 import { type Claim, Waiter } from '../waiter.ts';
 import type { Waiters } from '../waiters.ts';
@@ -21,6 +22,8 @@ export class CohortQueue implements Cohort, Claim {
   readonly ttlMs: number;
   readonly obstacles = new Obstacles();
   private readonly callers = new Map<Request, Resolvers<CohortGrant>>();
+  /** The callers that may still get a free lease. */
+  private readonly unblocked = new Set<Request>();
   private pending: { readonly waiter: Waiter; readonly settled: Promise<void> } | undefined;
   private timer: NodeJS.Timeout | undefined;
 
@@ -54,6 +57,14 @@ export class CohortQueue implements Cohort, Claim {
     return this.head.waitedMs;
   }
 
+  get outage(): Outage | undefined {
+    return this.head.outage;
+  }
+
+  get callTimeoutMs(): number {
+    return this.head.callTimeoutMs;
+  }
+
   countAsWait(): void {
     this.head.countAsWait();
   }
@@ -62,15 +73,20 @@ export class CohortQueue implements Cohort, Claim {
     return this.head.newHolderId();
   }
 
-  beginWait(): void {
-    this.first?.beginWait();
+  beginWait(isBlocked: boolean): void {
+    this.first?.beginWait(isBlocked);
+    if (!isBlocked) return;
+    for (const request of this.unblocked) request.beginWait(true);
+    this.unblocked.clear();
   }
 
   join(request: Request): Promise<CohortGrant> {
     const outcome = withResolvers<CohortGrant>();
     // It never talks to the server, so its timeout blames other holders, unless `leave` knows better.
     request.obstacles.othersHoldIt(request.startedAt);
-    if (this.callers.size > 0 || this.isHeldHere) request.beginWait();
+    const isBlocked = this.isHeldHere || this.pending?.waiter.state === 'queued';
+    if (this.callers.size > 0 || isBlocked) request.beginWait(isBlocked);
+    if (!isBlocked) this.unblocked.add(request);
     this.callers.set(request, outcome);
     this.update();
     request.onCancel((error) => this.leave(request, error));
@@ -80,6 +96,7 @@ export class CohortQueue implements Cohort, Claim {
   serve(request: Request, grant: CohortGrant): void {
     this.callers.get(request)?.resolve(grant);
     this.callers.delete(request);
+    this.unblocked.delete(request);
     this.update();
   }
 
@@ -101,6 +118,7 @@ export class CohortQueue implements Cohort, Claim {
         ? this.obstacles.timeoutError(request.target, session.clock.now(), request.waitedMs, true)
         : reason;
     this.callers.delete(request);
+    this.unblocked.delete(request);
     this.update();
     // The last caller settles once the waiter has left the server's queue.
     if (pending !== undefined && this.callers.size === 0)
@@ -151,6 +169,7 @@ export class CohortQueue implements Cohort, Claim {
     const lease = new SharedLease(session, waiter.target, this, grant);
     this.leases.add(lease);
     this.serve(head, lease.grant);
+    if (this.isHeldHere) this.beginWait(true);
   }
 
   /** The first caller gets the error, and the next one tries for itself. */

@@ -1,0 +1,39 @@
+/** What follows when a stage of an acquire has failed: another attempt, or the caller's error. */
+import { ConnectionError, QuorumError } from '../errors.ts';
+import { isTemporary } from '../failure.ts';
+import { pollAfterFailureMs } from './poll-delay.ts';
+import type { Request } from './request.ts';
+
+/** A queued waiter retries by itself. In every other stage, an infinite wait starts over after a temporary failure. */
+export function backOffOrThrow(request: Request, error: unknown, attempt: number): Promise<void> {
+  if (request.deadlineAt < Infinity || !isTemporary(error)) throw explained(request, error);
+  if (!request.isCancelled) request.session.warnStillTrying(error);
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, pollAfterFailureMs(attempt, Math.random()));
+    request.onCancel((reason) => {
+      clearTimeout(timer);
+      reject(reason);
+    });
+  });
+}
+
+/** A healthy server that is far away looks like a dead one to a short wait. */
+function explained({ settings, session, details, obstacles, signal }: Request, error: unknown): unknown {
+  const { waitMs, maxOutageMs } = settings;
+  const isShort =
+    details.mode !== 'try' && waitMs > 0 && waitMs < Math.min(session.commandTimeoutMs, maxOutageMs);
+  if (!isShort || signal?.aborted || (obstacles.wasRefused && !settings.localTurns) || !isUnanswered(error))
+    return error;
+  const message = `${error.message} If the server is up, waitMs (${waitMs} ms) was shorter than one round trip: raise it, or use tryAcquire()`;
+  return Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
+}
+
+/** Whether our own deadline ended the request, rather than an error of the client. */
+function isUnanswered(error: unknown): error is Error {
+  if (error instanceof QuorumError)
+    return error.votes.every(({ reason }) => reason === undefined || isUnanswered(reason));
+  return (
+    error instanceof ConnectionError &&
+    (!(error.cause instanceof Error) || error.cause.name === 'DeadlineError')
+  );
+}

@@ -1,0 +1,57 @@
+/** Since when the requests for one name have gone unanswered. Its callers share this, because only the first of them polls. */
+import { MAX_WAIT_MS } from '../options.ts';
+import type { Clock } from '../util/clock.ts';
+import { afterPendingIo } from '../util/deadline.ts';
+
+/** Lets the request that is in flight time out first, since its error names the cause. */
+const GRACE_MS = 25;
+
+export class Outage {
+  /** The last failure since the last reply. */
+  error: unknown;
+  private since = Infinity;
+  private inFlight = 0;
+
+  constructor(private readonly clock: Clock) {}
+
+  /** @param counts whether a failure says something about the server, rather than about a caller that has given up */
+  track(request: Promise<unknown>, counts: () => boolean): void {
+    this.inFlight++;
+    this.since = Math.min(this.since, this.clock.now());
+    request.then(
+      () => {
+        this.inFlight--;
+        this.answered();
+      },
+      (error: unknown) => {
+        this.inFlight--;
+        if (counts()) this.error = error;
+        else if (this.inFlight === 0 && this.error === undefined) this.since = Infinity;
+      },
+    );
+  }
+
+  answered(): void {
+    this.error = undefined;
+    this.since = this.inFlight > 0 ? this.clock.now() : Infinity;
+  }
+
+  /** Calls `exceeded` once an outage has lasted for `maxMs`, counted from now at the earliest. Returns a function that cancels this. */
+  watch(maxMs: number, exceeded: () => void): () => void {
+    let timer: NodeJS.Timeout | undefined;
+    const checkAfter = (ms: number) => {
+      timer = setTimeout(afterPendingIo, Math.min(MAX_WAIT_MS, ms + GRACE_MS), check);
+    };
+    const check = () => {
+      if (timer === undefined) return;
+      const leftMs = this.since + maxMs - this.clock.now();
+      if (leftMs <= 0) exceeded();
+      else checkAfter(Math.min(maxMs, leftMs));
+    };
+    checkAfter(maxMs);
+    return () => {
+      clearTimeout(timer);
+      timer = undefined;
+    };
+  }
+}

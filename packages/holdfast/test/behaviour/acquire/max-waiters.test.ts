@@ -1,0 +1,108 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
+import { Holdfast, QueueFullError } from '../../../src/index.ts';
+import { withResolvers } from '../../../src/util/resolvers.ts';
+import { fresh } from '../../suites/backend.ts';
+import { open } from '../support/instance.ts';
+import { intercepted } from '../support/intercept.ts';
+
+let server: RedisProcess;
+beforeAll(async () => {
+  server = await startServer();
+});
+afterAll(() => server.shutdown());
+
+/** Makes ten calls in one tick. Their functions run until `finish`. */
+function burst(use: (fn: () => Promise<void>) => Promise<void>) {
+  const gate = withResolvers<void>();
+  const rejected: number[] = [];
+  const calls = Array.from({ length: 10 }, (_, i) =>
+    use(() => gate.promise).catch((error) => {
+      expect(error).toBeInstanceOf(QueueFullError);
+      rejected.push(i);
+    }),
+  );
+  return {
+    rejections: (count: number) => eventually(() => rejected.length >= count),
+    async finish() {
+      gate.resolve();
+      await Promise.all(calls);
+      return rejected.sort();
+    },
+  };
+}
+
+describe.each([false, true])('maxWaiters with localTurns: %s', (localTurns) => {
+  it.each([0, 1, 3])('admits the holder and %d waiters of a burst on a free lock', async (maxWaiters) => {
+    await using one = await open(server.port, { localTurns });
+    const name = fresh('free');
+    const calls = burst((fn) => one.holdfast.lock(name, { maxWaiters }).use(fn));
+    await calls.rejections(9 - maxWaiters);
+    expect(await calls.finish()).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9].slice(maxWaiters));
+  });
+
+  it('admits the oldest of a burst on a held lock, and ignores the waiters of other instances', async () => {
+    await using one = await open(server.port, { localTurns });
+    await using other = await open(server.port);
+    const name = fresh('held');
+    const held = await other.holdfast.lock(name).acquire();
+    const foreign = other.holdfast.lock(name).use(() => {});
+    const calls = burst((fn) => one.holdfast.lock(name, { maxWaiters: 2 }).use(fn));
+    await calls.rejections(8);
+    await held.release();
+    expect(await calls.finish()).toEqual([2, 3, 4, 5, 6, 7, 8, 9]);
+    await foreign;
+  });
+
+  it('does not count the callers that get free permits', async () => {
+    await using one = await open(server.port, { localTurns });
+    const semaphore = one.holdfast.semaphore(fresh('permits'), { limit: 5, maxWaiters: 2 });
+    const calls = burst((fn) => semaphore.use(fn));
+    await calls.rejections(3);
+    expect(await calls.finish()).toEqual([7, 8, 9]);
+  });
+});
+
+it('rejects without the server, also while it does not answer', async () => {
+  await using one = intercepted(server.port);
+  const resume = one.wire.pause();
+  const lock = one.holdfast.lock(fresh('silent'), { maxWaiters: 1 });
+  const calls = burst((fn) => lock.use(fn));
+  await calls.rejections(8);
+  resume();
+  expect(await calls.finish()).toHaveLength(8);
+});
+
+it('counts callers without the option, and frees the place of one that gives up', async () => {
+  await using holdfast = Holdfast.inMemory();
+  const held = await holdfast.lock('job').acquire();
+  const abort = new AbortController();
+  const first = holdfast
+    .lock('job')
+    .acquire({ signal: abort.signal })
+    .catch(() => 'aborted');
+  await eventually(async () => (await holdfast.inspect('job')).queueLength === 1);
+  const bounded = holdfast.lock('job', { maxWaiters: 1 });
+  await expect(bounded.acquire()).rejects.toMatchObject({
+    code: 'HOLDFAST_QUEUE_FULL',
+    lockName: 'job',
+    maxWaiters: 1,
+  });
+  expect(await bounded.tryAcquire()).toBeUndefined();
+  abort.abort();
+  const second = bounded.use(() => 'done');
+  await held.release();
+  expect(await Promise.all([first, second])).toEqual(['aborted', 'done']);
+});
+
+it('never rejects a reentrant call or an upgrade', async () => {
+  await using holdfast = Holdfast.inMemory({ maxWaiters: 0 });
+  const lock = holdfast.lock('job', { reentrant: true });
+  expect(await lock.use(() => lock.use(() => 'inner'))).toBe('inner');
+  const table = holdfast.readWrite('table');
+  const [reader, upgradeable] = [await table.read.acquire(), await table.upgradeable.acquire()];
+  const upgrade = upgradeable.upgrade();
+  await eventually(async () => (await table.inspect()).queueLength === 1);
+  await reader.release();
+  await upgrade;
+});
