@@ -31,14 +31,9 @@ export class AcquireTimeoutError extends HoldfastError {
   constructor(
     subject: Subject,
     readonly waitedMs: number,
+    why = 'others hold it; wait longer (waitMs) or try later',
   ) {
-    super(
-      prefixed(
-        subject,
-        `not acquired within ${Math.round(waitedMs)} ms, others hold it; wait longer (waitMs) or try later`,
-      ),
-      subject,
-    );
+    super(prefixed(subject, `not acquired within ${Math.round(waitedMs)} ms, ${why}`), subject);
   }
 }
 
@@ -171,6 +166,15 @@ export class GuardedWriteError extends HoldfastError {
     readonly replies: readonly unknown[],
   ) {
     super(prefixed(subject, `${what}; whatever did not fail was applied`), subject);
+  }
+}
+
+/** The result of `singleFlight` is too large, or its codec could not encode or decode it. The error never contains the result. */
+export class ResultError extends HoldfastError {
+  override readonly name = 'ResultError';
+  readonly code = 'HOLDFAST_RESULT';
+  constructor(subject: Subject, what: string) {
+    super(prefixed(subject, what), subject);
   }
 }
 

@@ -23,6 +23,8 @@ import { LockSet } from './primitives/lock-set.ts';
 import type { AllPart } from './primitives/lock-set-parts.ts';
 import { ReadWrite } from './primitives/read-write.ts';
 import { Semaphore } from './primitives/semaphore.ts';
+import { type LeadOptions, lead, type Term } from './recipes/lead.ts';
+import { SingleFlight, type SingleFlightOptions } from './recipes/single-flight.ts';
 import { CompleteStore } from './store/complete-store.ts';
 import { MemoryServer } from './store/memory/memory-server.ts';
 import { MemoryStore } from './store/memory/memory-store.ts';
@@ -39,6 +41,7 @@ export class Holdfast extends HoldfastLocks {
   readonly #context: Context;
   readonly #settings: LeaseSettings;
   readonly #holdTimes: HoldTimes;
+  readonly #singleFlight: SingleFlight;
 
   /**
    * @param client your own ioredis, node-redis, iovalkey or GLIDE client (a cluster or Sentinel one too), or an adapter for another
@@ -51,6 +54,7 @@ export class Holdfast extends HoldfastLocks {
     const { context, settings } = partsOf(this);
     this.#context = context;
     this.#settings = settings;
+    this.#singleFlight = new SingleFlight(context, settings);
     this.#holdTimes = new HoldTimes(context.session);
   }
 
@@ -92,6 +96,33 @@ export class Holdfast extends HoldfastLocks {
     checkLeaseOptions(options);
     const stored = this.#context.session.store.readWrite(name);
     return new ReadWrite(this.#context, stored, withLeaseOptions(this.#settings, options));
+  }
+
+  /**
+   * Runs `fn` under the lock `name`, once for all concurrent callers in all processes. Each caller gets its own decoded copy of the result
+   * (JSON by default, so a `Date` becomes a string). If the runner dies or throws, a waiting process takes over. Five round trips for the
+   * runner's process, and one for a kept result.
+   *
+   * Rejects with `fn`'s error or a `LeaseLostError` if this process ran it, with `AcquireTimeoutError` after `waitMs`, with `ResultError` if
+   * the result is above 1 MiB or cannot be encoded, with a `TypeError` over a quorum, and otherwise as `acquire` does.
+   */
+  async singleFlight<T, Encoded extends string | Uint8Array = string>(
+    name: string,
+    fn: (lease: Lease) => T | PromiseLike<T>,
+    options?: SingleFlightOptions<T, Encoded>,
+  ): Promise<T> {
+    return (await this.#singleFlight.call(checkName(name), fn, options)) as T;
+  }
+
+  /**
+   * Campaigns for the lock `name`, and calls `fn` for each term as the leader. A term lasts until `fn` settles, so `fn` has to stop when its
+   * signal aborts. After a lost lease, an outage, a return or an error (reported as a `warning` event), it campaigns again with back-off.
+   *
+   * Resolves once `options.signal` has aborted or the instance has closed, and `fn` has settled. `close({ drainMs })` aborts the term's signal
+   * first, and keeps the lease until `fn` settles or the drain ends. Rejects only for a bad argument or an unusable client, e.g. a closed one.
+   */
+  async lead(name: string, fn: (term: Term) => unknown, options?: LeadOptions): Promise<void> {
+    await lead(this.#context, this.#settings, checkName(name), fn, options);
   }
 
   /**

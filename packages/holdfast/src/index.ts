@@ -24,6 +24,7 @@ export {
   NotAdoptedError,
   QueueFullError,
   QuorumError,
+  ResultError,
   ServerRefusedError,
   type Subject,
   type WaitLink,
@@ -70,5 +71,8 @@ export type { ReadWriteLease, UpgradeableLease, WriteLease } from './primitives/
 export type { Semaphore } from './primitives/semaphore.ts';
 export type { ForceReleaseOutcome, ReleaseOutcome } from './protocol/grant.ts';
 export type { GuardedCommand } from './protocol/guard.ts';
+export type { Codec } from './recipes/codec.ts';
+export type { LeadOptions, Term } from './recipes/lead.ts';
+export type { SingleFlightOptions } from './recipes/single-flight.ts';
 export type { ProcessCard } from './session/process-info.ts';
 export { MemoryServer } from './store/memory/memory-server.ts';

@@ -454,7 +454,13 @@ function checkKeys(options: object | undefined, allowed: readonly string[]): voi
   }
 }
 
-function integer(what: string, value: unknown, min: number, max: number, unit = 'milliseconds'): number {
+export function integer(
+  what: string,
+  value: unknown,
+  min: number,
+  max: number,
+  unit = 'milliseconds',
+): number {
   if (typeof value !== 'number')
     throw argumentError(`${what}: expected a number of ${unit}, got ${shown(value)}`);
   if (!Number.isSafeInteger(value) || value < min || value > max) {

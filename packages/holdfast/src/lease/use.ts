@@ -8,9 +8,9 @@ interface Usable extends HeldLease, AsyncDisposable {
   readonly lost: LeaseLostError | undefined;
 }
 
-export function checkFunction(fn: unknown): void {
+export function checkFunction(fn: unknown, call = 'use(fn)'): void {
   if (typeof fn !== 'function')
-    throw argumentError('use(fn): expected a function to run under the lease as the first argument');
+    throw argumentError(`${call}: expected a function to run under the lease, got ${typeof fn}`);
 }
 
 /**

@@ -94,6 +94,11 @@ export function guardKey(name: string, rules: KeyRules): string {
   return helperKeys(mainKey(name, rules), rules)('guard');
 }
 
+/** The key with the last result of `singleFlight`. */
+export function resultKey(name: string, rules: KeyRules): string {
+  return helperKeys(mainKey(name, rules), rules)('result');
+}
+
 /** The key of the process info: its host, pid and label. */
 export function processKey(clientId: string, prefix: string): string {
   return `${prefix}${RESERVED}process:${clientId}`;

@@ -32,4 +32,6 @@ export interface Observer {
   waitBegan?(target: Acquirable): (end: WaitEnd) => void;
   /** The server may have lost all its data. */
   dataLost?(): void;
+  /** `close()` was called. No lease has been released yet. */
+  closing?(): void;
 }

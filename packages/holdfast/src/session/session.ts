@@ -101,6 +101,7 @@ export class Session {
   /** Cancels every acquire that the new state does not admit. */
   shutDown(state: 'draining' | 'closed'): void {
     this.state = state;
+    for (const observer of this.observing) observer.closing?.();
     for (const acquire of this.acquires.all()) if (!this.admits(acquire.within)) acquire.close();
   }
 

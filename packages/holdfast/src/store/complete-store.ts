@@ -12,6 +12,7 @@ import type { TableServer } from './redis/lease-table.ts';
 import { RedisLock } from './redis/redis-lock.ts';
 import { RedisLocks } from './redis/redis-locks.ts';
 import { RedisReadWrite } from './redis/redis-read-write.ts';
+import { redisResult } from './redis/redis-result.ts';
 import { RedisSemaphore } from './redis/redis-semaphore.ts';
 import { RedisSlots } from './redis/redis-slots.ts';
 import { RedisStore, type RedisStoreOptions } from './redis/redis-store.ts';
@@ -23,6 +24,7 @@ import type {
   StoredLock,
   StoredLocks,
   StoredReadWrite,
+  StoredResult,
   StoredSemaphore,
 } from './store.ts';
 
@@ -81,6 +83,10 @@ export class CompleteStore extends RedisStore {
   override semaphore(name: string, rules: SemaphoreRules): StoredSemaphore {
     const keys = semaphoreKeys(name, this.rules);
     return new RedisSemaphore(this.tableServer, keys, rules);
+  }
+
+  result(name: string): StoredResult {
+    return redisResult(this.runner, name, this.rules);
   }
 
   override readWrite(name: string): StoredReadWrite {

@@ -8,6 +8,7 @@ import type { Subject } from '../errors.ts';
 import type { QueueEntry, RenewReply } from '../protocol/grant.ts';
 import type { Guarded } from '../protocol/guard.ts';
 import type { PublicHolder } from '../protocol/holder-id.ts';
+import type { LastRun, NewResult } from './results.ts';
 
 export interface AcquireRequest {
   /** Each acquire has its own. The value of the lease will be `holderId:fencingToken`. */
@@ -187,6 +188,13 @@ export interface StoredLock extends Acquirable {
   forceRelease(fencingToken: number | undefined, limits: CallLimits): Promise<ReleaseReply>;
 }
 
+export interface StoredResult {
+  /** Includes the result if it is from another run than `known` or, without `known`, if it is still kept. */
+  read(known: string | undefined, limits: CallLimits): Promise<LastRun>;
+  /** Stores the result and makes the lock's waiters poll. Resolves with `false` unless the lease `value` holds the lock. */
+  publish(value: string, result: NewResult, limits: CallLimits): Promise<boolean>;
+}
+
 /** Several locks, for one acquire. */
 export interface StoredLocks extends Acquirable {
   /** The name of one that was held by somebody else. */
@@ -335,6 +343,8 @@ export interface Store {
   semaphore(name: string, rules: SemaphoreRules): StoredSemaphore;
   /** These locks as one that is acquired in one step and never waited for; `undefined` where they have to be taken one by one. */
   together?(locks: readonly StoredLock[]): StoredLocks | undefined;
+  /** The result slot of the lock `name`. A quorum has none. */
+  result?(name: string): StoredResult;
   /** @throws TypeError over a quorum */
   readWrite(name: string): StoredReadWrite;
   /** Writes this process's info, for `inspect`. */

@@ -4,6 +4,7 @@ import type { Backend } from './backend.ts';
 import { cooldownContract } from './cooldown-contract.ts';
 import { lockContract } from './lock-contract.ts';
 import { readWriteContract } from './read-write-contract.ts';
+import { recipesContract } from './recipes-contract.ts';
 import { semaphoreContract } from './semaphore-contract.ts';
 import { severalContract } from './several-contract.ts';
 
@@ -18,6 +19,7 @@ export function contract(
   severalContract(title, start);
   adoptionContract(title, start, slots !== 'any' && readsAndWrites);
   cooldownContract(title, start);
+  recipesContract(title, start, slots === 'any');
   // Over a quorum there is none.
   if (slots !== 'any' && readsAndWrites) readWriteContract(title, start);
 }

@@ -10,6 +10,11 @@ export class MemoryServer {
   /** @internal */
   readonly listeners = new Map<string, (text: string) => void>();
   /** @internal */
+  readonly results = new Map<
+    string,
+    { id: string; payload: string; keptUntil: number; expiry: NodeJS.Timeout }
+  >();
+  /** @internal */
   readonly processInfos = new Map<string, string>();
   /** @internal */
   readonly notes = new Map<string, { readonly text: string; readonly until: number }>();

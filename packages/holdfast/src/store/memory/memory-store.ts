@@ -8,11 +8,13 @@ import type {
   Store,
   StoredLock,
   StoredReadWrite,
+  StoredResult,
   StoredSemaphore,
 } from '../store.ts';
 import type { MemoryName } from './memory-acquirable.ts';
 import { MemoryLock } from './memory-lock.ts';
 import { memoryReadWrite } from './memory-read-write.ts';
+import { memoryResult } from './memory-result.ts';
 import { memorySemaphore } from './memory-semaphore.ts';
 import type { MemoryServer } from './memory-server.ts';
 import { MemoryWaits } from './memory-waits.ts';
@@ -43,6 +45,10 @@ export class MemoryStore implements Store {
 
   readWrite(name: string): StoredReadWrite {
     return memoryReadWrite(this.server, this.named({ kind: 'read-write lock', name }));
+  }
+
+  result(name: string): StoredResult {
+    return memoryResult(this.server, this.named({ kind: 'lock', name }));
   }
 
   async announce(clientId: string, info: string): Promise<void> {

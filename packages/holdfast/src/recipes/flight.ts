@@ -1,0 +1,158 @@
+/** The callers of one instance that share one result. They cost the server as much as a single caller. */
+import type { AsyncResource } from 'node:async_hooks';
+import type { Context } from '../acquire/context.ts';
+import { AcquireTimeoutError } from '../errors.ts';
+import { isTemporary } from '../failure.ts';
+import { Lease } from '../lease/lease.ts';
+import { runUnder } from '../lease/use.ts';
+import { type AcquireOptions, type LeaseSettings, MAX_WAIT_MS } from '../options.ts';
+import type { StoredLock, StoredResult } from '../store/store.ts';
+import { onAbort } from '../util/abort.ts';
+import type { Resolvers } from '../util/resolvers.ts';
+import { type Codec, encode } from './codec.ts';
+import { ResultOrLease, type Shared } from './result-or-lease.ts';
+
+/** How long the server has a result for processes that are slow to fetch it. One that misses it runs the function again. */
+const MIN_RESULT_TTL_MS = 10_000;
+
+export interface Caller {
+  readonly fn: (lease: Lease) => unknown;
+  readonly codec: Codec<unknown>;
+  readonly keepMs: number;
+  readonly settings: LeaseSettings;
+  readonly within: AcquireOptions['within'];
+  readonly startedAt: number;
+  readonly scope: AsyncResource;
+  readonly payload: Resolvers<string>;
+  flight?: Flight;
+  timer?: NodeJS.Timeout;
+}
+
+type Outcome = Shared | { readonly error: unknown; readonly until: number };
+
+export class Flight {
+  private readonly callers = new Set<Caller>();
+  private readonly waiting: ResultOrLease;
+  private state: 'new' | 'requesting' | 'queued' | 'running' | 'ended' = 'new';
+
+  /** @param ended gets the callers that need another flight */
+  constructor(
+    private readonly context: Context,
+    private readonly lock: StoredLock,
+    private readonly result: StoredResult,
+    private readonly ended: (remaining: readonly Caller[]) => void,
+  ) {
+    this.waiting = new ResultOrLease(context, lock, result, () => {
+      if (this.state === 'requesting') this.becomeBusy('queued');
+    });
+  }
+
+  join(caller: Caller): void {
+    caller.flight = this;
+    this.callers.add(caller);
+    if (this.state === 'new') void caller.scope.runInAsyncScope(() => this.start(caller));
+    else if (this.state !== 'requesting' && caller.settings.waitMs === 0) this.timeOut(caller);
+  }
+
+  /** A run goes on without callers, but none starts without one. */
+  leave(caller: Caller, error: unknown): void {
+    if (!this.callers.delete(caller)) return;
+    caller.payload.reject(error);
+    if (this.callers.size > 0 || this.state === 'running') return;
+    this.waiting.cancel();
+    this.end(() => true);
+  }
+
+  timeOut(caller: Caller): void {
+    const now = this.context.session.clock.now();
+    const waitedMs = now - caller.startedAt;
+    const obstacles = this.waiting.request?.obstacles;
+    const error = obstacles?.timeoutError(this.lock, now, waitedMs, this.state !== 'requesting');
+    const running = 'the run is still in progress; raise waitMs, or retry later';
+    const isRunning = this.state === 'running' || error instanceof AcquireTimeoutError;
+    this.leave(caller, isRunning ? new AcquireTimeoutError(this.lock, waitedMs, running) : error);
+  }
+
+  private async start({ settings, within }: Caller): Promise<void> {
+    this.state = 'requesting';
+    // Each caller has its own deadline.
+    const waitMs = Math.max(settings.waitMs, MAX_WAIT_MS);
+    try {
+      const found = await this.waiting.wait({ ...settings, waitMs }, within);
+      const [runner] = this.callers;
+      if (!(found instanceof Lease)) this.settle(found);
+      else if (runner === undefined) await found[Symbol.asyncDispose]();
+      else await runner.scope.runInAsyncScope(() => this.run(runner, found));
+    } catch (error) {
+      this.end(({ settings: own, payload }) => {
+        const isMorePatient = own.waitMs > waitMs || own.maxOutageMs > settings.maxOutageMs;
+        if (isMorePatient && isTemporary(error)) return false;
+        payload.reject(error);
+        return true;
+      });
+    }
+  }
+
+  /** Callers with a `waitMs` of 0 only wait for a run of their own. */
+  private becomeBusy(state: 'queued' | 'running', runner?: Caller): void {
+    this.state = state;
+    for (const caller of this.callers) {
+      if (caller.settings.waitMs > 0) continue;
+      if (caller === runner) clearTimeout(caller.timer);
+      else this.timeOut(caller);
+    }
+  }
+
+  private async run(runner: Caller, lease: Lease): Promise<void> {
+    const { clock } = this.context.session;
+    this.becomeBusy('running', runner);
+    let outcome: Outcome | undefined;
+    // A function that ignores its signal must not block this name.
+    const forget = onAbort(lease.signal, () =>
+      this.settle(outcome ?? { error: lease.lost, until: Infinity }),
+    );
+    await runUnder(lease, async () => {
+      outcome = await this.produce(runner, lease).then(
+        (payload) => ({ payload, until: clock.now() + runner.keepMs }),
+        (error: unknown) => ({ error, until: clock.now() }),
+      );
+    });
+    forget();
+    if (outcome !== undefined) this.settle(outcome);
+  }
+
+  private async produce({ fn, codec, keepMs }: Caller, lease: Lease): Promise<string> {
+    const { session } = this.context;
+    const payload = await encode(this.lock, codec, await fn(lease));
+    lease.signal.throwIfAborted();
+    const result = { payload, keepMs, ttlMs: Math.max(keepMs, MIN_RESULT_TTL_MS) };
+    const isHeld = await this.result
+      .publish(lease.holderId, result, session.limits())
+      .catch((error: Error) => {
+        // The work is done, and may be impossible to repeat. So the local callers still get its result.
+        const message = `a singleFlight result could not be published, so other processes may run it again: ${error.message}`;
+        session.events.warn('HOLDFAST_RESULT_NOT_SHARED', message, this.lock.key);
+        return true;
+      });
+    if (!isHeld) throw Lease.holdOf(lease).refused('lost');
+    return payload;
+  }
+
+  private settle(outcome: Outcome): void {
+    this.end(({ startedAt, payload }) => {
+      if (startedAt > outcome.until) return false;
+      if ('error' in outcome) payload.reject(outcome.error);
+      else payload.resolve(outcome.payload);
+      return true;
+    });
+  }
+
+  /** @param settles settles a caller, or returns `false` if it needs another flight */
+  private end(settles: (caller: Caller) => boolean): void {
+    if (this.state === 'ended') return;
+    this.state = 'ended';
+    const remaining = [...this.callers].filter((caller) => !settles(caller));
+    this.callers.clear();
+    this.ended(remaining);
+  }
+}

@@ -1,0 +1,121 @@
+/** `holdfast.lead()`: leader election as a loop around `lock.use()`. */
+import type { Context } from '../acquire/context.ts';
+import { ClosedError, prefixed, withoutSecrets } from '../errors.ts';
+import type { Lease } from '../lease/lease.ts';
+import { checkFunction } from '../lease/use.ts';
+import { checkAcquireOptions, checkLockOptions, type LeaseSettings, type LockOptions } from '../options.ts';
+import { Lock } from '../primitives/lock.ts';
+import type { Session } from '../session/session.ts';
+import { looksFirst, onAbort } from '../util/abort.ts';
+import { backoffMs } from '../util/backoff.ts';
+import { pause } from '../util/deadline.ts';
+import { recipeSettings } from './settings.ts';
+
+/** One period of leadership. */
+export interface Term {
+  /** Aborts when the lease is lost, the campaign's signal aborts or the instance begins to close, and at the latest when the term ends. */
+  readonly signal: AbortSignal;
+  /** Greater than that of every earlier term of this name. */
+  readonly fencingToken: number;
+}
+
+export interface LeadOptions extends Pick<LockOptions, 'ttlMs' | 'renewEveryMs' | 'cooldownMs'> {
+  /** Ends the campaign. A leader keeps its lease until its function has settled. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+type Work = (term: Term) => unknown;
+
+const OPTIONS = ['ttlMs', 'renewEveryMs', 'cooldownMs', 'signal'];
+/** Between two campaigns. It grows while terms end early or the lock cannot be used. */
+const BACKOFF = { firstMs: 100, maxMs: 5_000 };
+
+export async function lead(
+  context: Context,
+  { ttlMs, renewEveryMs }: LeaseSettings,
+  name: string,
+  fn: Work,
+  options: LeadOptions = {},
+): Promise<void> {
+  checkFunction(fn, 'lead(name, fn)');
+  checkAcquireOptions(options, OPTIONS);
+  const { session } = context;
+  const { signal, ...lockOptions } = options;
+  const stored = session.store.lock(name);
+  const settings = recipeSettings({ ttlMs, renewEveryMs, waitMs: Infinity }, lockOptions);
+  const lock = new Lock(context, stored, settings, checkLockOptions(lockOptions));
+  if (!session.admits([])) return;
+
+  const stop = new AbortController();
+  const forget = onAbort(signal, () => stop.abort(signal?.reason));
+  const unobserve = session.observe({
+    closing: () => stop.abort(new ClosedError('this Holdfast instance is closing', stored)),
+  });
+  try {
+    for (let attempt = 0; !stop.signal.aborted; attempt++) {
+      // A closed client does not come back, and retrying would keep the process alive.
+      session.store.assertUsable(stored);
+      if (await campaign(session, lock, fn, stop.signal)) attempt = 0;
+      await pause(backoffMs(attempt, BACKOFF, Math.random()), stop.signal);
+    }
+  } finally {
+    forget();
+    unobserve();
+  }
+}
+
+/** Waits for the lock and serves one term. Resolves with whether the back-off starts over, because `fn` has not ended early by itself. */
+async function campaign(
+  { clock, events }: Session,
+  lock: Lock,
+  fn: Work,
+  stop: AbortSignal,
+): Promise<boolean> {
+  let term: { readonly lease: Lease; readonly startedAt: number } | undefined;
+  try {
+    await lock.use(
+      (lease) => {
+        term = { lease, startedAt: clock.now() };
+        return serve(lease, fn, stop);
+      },
+      { signal: stop },
+    );
+  } catch (error) {
+    const lost = term?.lease.lost;
+    if (lost !== undefined && isCausedBy(error, lost)) {
+      if (!stop.aborted)
+        events.warnEachTime('HOLDFAST_LEADERSHIP_LOST', `${lost.message}; campaigning again`);
+    } else if (!(stop.aborted && isCausedBy(error, stop.reason))) {
+      const what = `${term === undefined ? 'the campaign' : "the leader's function"} failed: ${describe(error)}`;
+      events.warnEachTime('HOLDFAST_LEADER_FAILED', prefixed({ kind: 'lock', name: lock.name }, what));
+    }
+  }
+  return (
+    term !== undefined && (term.lease.lost !== undefined || clock.now() - term.startedAt > BACKOFF.maxMs)
+  );
+}
+
+async function serve(lease: Lease, fn: Work, stop: AbortSignal): Promise<void> {
+  const term = new AbortController();
+  const forgets = [stop, lease.signal].map((source) => onAbort(source, () => term.abort(source.reason)));
+  // Like the lease's own signal, it is right even while the event loop is blocked.
+  const signal = looksFirst(term.signal, () => lease.signal.aborted);
+  try {
+    if (!signal.aborted) await fn({ signal, fencingToken: lease.fencingToken });
+  } finally {
+    for (const forget of forgets) forget();
+    term.abort();
+  }
+}
+
+/** Node's APIs wrap the reason of a signal in an `AbortError`. */
+function isCausedBy(error: unknown, reason: unknown): boolean {
+  return error === reason || (error as Error | undefined)?.name === 'AbortError';
+}
+
+/** Without the error's other properties, which often hold credentials. */
+function describe(error: unknown): string {
+  const { stack, message } = Object(error) as Partial<Error>;
+  const text = stack ?? message ?? error;
+  return withoutSecrets(typeof text === 'object' ? 'an object that is not an Error' : String(text));
+}

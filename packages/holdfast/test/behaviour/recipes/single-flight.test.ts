@@ -1,0 +1,214 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { inspect } from 'node:util';
+import { deserialize, serialize } from 'node:v8';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
+import {
+  AcquireTimeoutError,
+  ClosedError,
+  ConnectionError,
+  DeadlockError,
+  Holdfast,
+  ResultError,
+  type SingleFlightOptions,
+} from '../../../src/index.ts';
+import { scripts } from '../../../src/lua/generated-all.ts';
+import { withResolvers } from '../../../src/util/resolvers.ts';
+import { FOREVER_MS, fresh } from '../../suites/backend.ts';
+import { open } from '../support/instance.ts';
+import { intercepted } from '../support/intercept.ts';
+
+const PATIENT = { ttlMs: FOREVER_MS, waitMs: FOREVER_MS, commandTimeoutMs: 30_000 };
+let server: RedisProcess;
+beforeAll(async () => {
+  server = await startServer();
+  for (const { body } of Object.values(scripts)) await server.command('SCRIPT', 'LOAD', body);
+});
+afterAll(() => server.shutdown());
+
+const queued = (holdfast: Holdfast, name: string, length = 1) =>
+  eventually(async () => (await holdfast.inspect(name)).queueLength === length);
+const resultTtl = async (name: string) => Number(await server.command('PTTL', `holdfast:{${name}}:result:`));
+
+/** Starts a run that lasts until `finish`. Its `outcome` is the result or the error. */
+async function running(holdfast: Holdfast, options?: SingleFlightOptions) {
+  const name = fresh('flight');
+  const [started, gate] = [withResolvers<void>(), withResolvers<unknown>()];
+  const fn = () => {
+    started.resolve();
+    return gate.promise;
+  };
+  const outcome = holdfast.singleFlight(name, fn, options).catch((error) => error);
+  await started.promise;
+  return { name, outcome, finish: gate.resolve };
+}
+
+it('sends as many commands for 1,000 callers as for one, and one for a kept result', async () => {
+  await using one = intercepted(server.port, PATIENT);
+  const commands = async (name: string, callers: number) => {
+    one.wire.sent.length = 0;
+    await Promise.all(
+      Array.from({ length: callers }, () => one.holdfast.singleFlight(name, () => 1, { keepMs: FOREVER_MS })),
+    );
+    return one.wire.sent.filter(({ keys }) => keys.some((key) => key.includes(name))).length;
+  };
+  expect([await commands('lone', 1), await commands('burst', 1_000), await commands('burst', 1_000)]).toEqual(
+    [5, 5, 1],
+  );
+});
+
+it('notifies every waiting process, without passing the lock along', async () => {
+  await using runner = await open(server.port, PATIENT);
+  await using follower = await open(server.port, PATIENT);
+  await using spy = await open(server.port);
+  const messages: string[] = [];
+  const subscriber = spy.client as import('ioredis').Redis;
+  await subscriber
+    .on('pmessage', (_pattern, _channel, text) => messages.push(text))
+    .psubscribe('holdfast:grants:*');
+  const { name, finish } = await running(runner.holdfast);
+  // The next holder never releases.
+  const blocker = runner.holdfast.lock(name).acquire();
+  await queued(runner.holdfast, name);
+  const result = follower.holdfast.singleFlight(name, () => 'again');
+  await queued(runner.holdfast, name, 2);
+  finish('once');
+  expect(await result).toBe('once');
+  await blocker;
+  await eventually(() => messages.filter((text) => text.endsWith(' ask')).length === 2);
+  await queued(runner.holdfast, name, 0);
+  expect(await resultTtl(name)).toBeGreaterThan(0);
+});
+
+it('starts a new run for a caller that came after the end, although its process was still waiting', async () => {
+  await using runner = await open(server.port, PATIENT);
+  await using slow = intercepted(server.port, PATIENT);
+  const { name, finish, outcome } = await running(runner.holdfast);
+  const early = slow.holdfast.singleFlight(name, () => 'new');
+  await queued(runner.holdfast, name);
+  const resume = slow.wire.pause();
+  finish('old');
+  await outcome;
+  // The end of a run is only known to within the latency of a reply.
+  await eventually(async () => (await resultTtl(name)) < 9_000);
+  const late = slow.holdfast.singleFlight(name, () => 'new');
+  resume();
+  expect(await Promise.all([early, late])).toEqual(['old', 'new']);
+});
+
+it('takes over from a runner that is cut off, whose callers do not wait for its function', async () => {
+  await using proxy = await startProxy(server);
+  await using runner = await open(proxy.port, PATIENT);
+  await using follower = await open(server.port, PATIENT);
+  const { name, outcome } = await running(runner.holdfast, { ttlMs: 1_000 });
+  proxy.silence('both');
+  expect(await follower.holdfast.singleFlight(name, () => 'taken over')).toBe('taken over');
+  expect(await outcome).toMatchObject({ name: 'LeaseLostError' });
+  proxy.heal();
+});
+
+it("ends one caller's wait by its signal or waitMs, but not the run", async () => {
+  await using holdfast = Holdfast.inMemory();
+  const abort = new AbortController();
+  const { name, outcome, finish } = await running(holdfast, { signal: abort.signal });
+  abort.abort('gone');
+  expect(await outcome).toBe('gone');
+  for (const waitMs of [0, 5])
+    await expect(holdfast.singleFlight(name, () => 'again', { waitMs })).rejects.toThrow(AcquireTimeoutError);
+  const patient = holdfast.singleFlight(name, () => 'again');
+  finish('once');
+  expect(await patient).toBe('once');
+  expect(await holdfast.singleFlight(name, () => 'own', { waitMs: 0 })).toBe('own');
+});
+
+it('runs the function of a caller that still waits, in its context, and none if all have left', async () => {
+  await using holdfast = Holdfast.inMemory();
+  const held = await holdfast.lock('job').acquire();
+  const abandoned = vi.fn();
+  await expect(holdfast.singleFlight('job', abandoned, { waitMs: 0 })).rejects.toThrow(AcquireTimeoutError);
+  await queued(holdfast, 'job', 0);
+  const storage = new AsyncLocalStorage();
+  const first = holdfast.singleFlight('job', abandoned, { waitMs: 5 });
+  const second = storage.run('second', () => holdfast.singleFlight('job', () => storage.getStore()));
+  await expect(first).rejects.toThrow(AcquireTimeoutError);
+  await held.release();
+  expect(await second).toBe('second');
+  expect(abandoned).not.toHaveBeenCalled();
+  storage.disable();
+});
+
+it('gives each caller its own copy, and supports undefined and binary codecs', async () => {
+  await using one = await open(server.port);
+  const name = fresh('flight');
+  const value = new Map([[1n, new Date(5)]]);
+  const call = () =>
+    one.holdfast.singleFlight(name, () => value, {
+      keepMs: FOREVER_MS,
+      codec: { encode: serialize, decode: deserialize },
+    });
+  const copies = [...(await Promise.all([call(), call()])), await call()];
+  expect(copies).toEqual([value, value, value]);
+  expect(new Set([value, ...copies]).size).toBe(4);
+  expect(await one.holdfast.singleFlight(fresh('void'), () => {})).toBeUndefined();
+});
+
+it.each([
+  ['is too large', 's3cret'.repeat(200_000), undefined],
+  ['cannot be encoded as JSON', { s3cret: 1n }, undefined],
+  ['cannot be encoded as JSON', () => 's3cret', undefined],
+  ['cannot be encoded', 's3cret', { encode: JSON.parse, decode: String }],
+  ['cannot be decoded', 's3cret', { encode: String, decode: JSON.parse }],
+])('rejects a result that %s, without quoting it', async (why, value, codec) => {
+  await using holdfast = Holdfast.inMemory();
+  const error = await holdfast.singleFlight<unknown>('job', () => value, { codec }).catch((error) => error);
+  expect(error).toBeInstanceOf(ResultError);
+  expect(inspect(error)).toContain(why);
+  expect(inspect(error)).not.toContain('s3cret');
+});
+
+it('returns a result that the server refuses to store, with a warning', async () => {
+  await using full = await startServer();
+  await using one = await open(full.port);
+  const warnings: object[] = [];
+  one.holdfast.on('warning', (warning) => warnings.push(warning));
+  const fn = () => full.command('CONFIG', 'SET', 'maxmemory', 1).then(() => 's3cret');
+  expect(await one.holdfast.singleFlight('job', fn)).toBe('s3cret');
+  expect(warnings).toMatchObject([
+    { code: 'HOLDFAST_RESULT_NOT_SHARED', message: expect.not.stringContaining('s3cret') },
+  ]);
+});
+
+it('reports an outage to the impatient callers only', async () => {
+  await using one = intercepted(server.port, PATIENT);
+  const resume = one.wire.pause();
+  const name = fresh('flight');
+  const [outage, timeout, patient] = [{ maxOutageMs: 50 }, { waitMs: 50 }, {}].map((options) =>
+    one.holdfast.singleFlight(name, () => 'done', options).catch((error) => error),
+  );
+  expect([await outage, await timeout]).toEqual([expect.any(ConnectionError), expect.any(ConnectionError)]);
+  resume();
+  expect(await patient).toBe('done');
+});
+
+it('finishes and publishes a run during a drain, and refuses new callers', async () => {
+  await using runner = await open(server.port, PATIENT);
+  await using follower = await open(server.port, PATIENT);
+  const { name, outcome, finish } = await running(runner.holdfast);
+  const result = follower.holdfast.singleFlight(name, () => 'again');
+  await queued(follower.holdfast, name);
+  const closing = runner.holdfast.close({ drainMs: FOREVER_MS });
+  await expect(runner.holdfast.singleFlight(name, () => 'late')).rejects.toThrow(ClosedError);
+  finish('once');
+  expect(await Promise.all([outcome, result, closing])).toEqual(['once', 'once', undefined]);
+});
+
+it('rejects a recursive call and bad arguments', async () => {
+  await using holdfast = Holdfast.inMemory(PATIENT);
+  await expect(holdfast.singleFlight('job', () => holdfast.singleFlight('job', () => 1))).rejects.toThrow(
+    DeadlockError,
+  );
+  for (const options of [{ keepMs: '5' }, { codec: JSON }, { codec: null }, { keep: 5 }, null])
+    await expect(holdfast.singleFlight('job', () => 1, options as never)).rejects.toMatchObject({
+      code: 'ERR_HOLDFAST_ARGUMENT',
+    });
+});

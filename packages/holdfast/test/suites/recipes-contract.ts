@@ -1,0 +1,118 @@
+/** `singleFlight` and `lead` on every store and client. */
+import { describe, expect, it, vi } from 'vitest';
+import { aborted, eventually } from '../../../testkit/src/index.ts';
+import type { Holdfast, Term } from '../../src/index.ts';
+import { withResolvers } from '../../src/util/resolvers.ts';
+import { type Backend, FOREVER_MS, fresh, withInstances } from './backend.ts';
+
+export function recipesContract(title: string, start: () => Promise<Backend>, isQuorum: boolean): void {
+  describe.concurrent(`recipes: ${title}`, () => {
+    let here: Holdfast;
+    let there: Holdfast;
+    const open = withInstances(start, (opened) => {
+      ({ here, there } = opened);
+    });
+    const queued = (name: string) => eventually(async () => (await here.inspect(name)).queueLength === 1);
+
+    it('a closing leader keeps its lease until its function ends, and then the standby takes over', async () => {
+      const name = fresh('leader');
+      const leader = await open({ label: 'first' });
+      const [first, second, cleanup] = [withResolvers<Term>(), withResolvers<Term>(), withResolvers<void>()];
+      const leading = leader.lead(
+        name,
+        (term) => {
+          first.resolve(term);
+          return cleanup.promise;
+        },
+        { ttlMs: FOREVER_MS },
+      );
+      const { signal, fencingToken } = await first.promise;
+      const stop = new AbortController();
+      const standby = there.lead(
+        name,
+        (term) => {
+          second.resolve(term);
+          return aborted(term.signal);
+        },
+        { signal: stop.signal },
+      );
+      await queued(name);
+      const closing = leader.close({ drainMs: FOREVER_MS });
+      expect(signal.aborted).toBe(true);
+      expect(await here.inspect(name)).toMatchObject({ fencingToken, holder: { label: 'first' } });
+      cleanup.resolve();
+      await Promise.all([closing, leading]);
+      expect((await second.promise).fencingToken).toBeGreaterThan(fencingToken);
+      stop.abort();
+      await standby;
+    });
+
+    if (isQuorum) {
+      it('singleFlight is refused', async () => {
+        await expect(here.singleFlight('any', () => 1)).rejects.toThrow(/not supported over a quorum/);
+      });
+      return;
+    }
+
+    /** Starts a run here, and a waiting call there. */
+    async function inFlight(name: string) {
+      const [started, gate] = [withResolvers<void>(), withResolvers<unknown>()];
+      const other = vi.fn(() => 'second run');
+      const runner = here.singleFlight(
+        name,
+        () => {
+          started.resolve();
+          return gate.promise;
+        },
+        { ttlMs: FOREVER_MS },
+      );
+      await started.promise;
+      const results = Promise.allSettled([
+        runner,
+        here.singleFlight(name, other),
+        there.singleFlight(name, other),
+      ]);
+      await queued(name);
+      return { gate, other, results };
+    }
+
+    it('concurrent callers share one run, and a later caller starts another', async () => {
+      const name = fresh('half}flight');
+      const { gate, other, results } = await inFlight(name);
+      gate.resolve({ at: new Date(0), text: '🔒 \0\n' });
+      const value = { at: '1970-01-01T00:00:00.000Z', text: '🔒 \0\n' };
+      expect(await results).toEqual(Array(3).fill({ status: 'fulfilled', value }));
+      expect(other).not.toHaveBeenCalled();
+      expect(await here.singleFlight(name, other)).toBe('second run');
+    });
+
+    it("an error reaches the runner's process only, and another process takes over", async () => {
+      const { gate, results } = await inFlight(fresh('flight'));
+      const reason = new Error('upstream is down');
+      gate.reject(reason);
+      expect(await results).toMatchObject([{ reason }, { reason }, { value: 'second run' }]);
+    });
+
+    it('a runner that has lost its lease publishes nothing', async () => {
+      const name = fresh('flight');
+      const options = { keepMs: FOREVER_MS };
+      const stale = here.singleFlight(
+        name,
+        async () => {
+          await there.lock(name).forceRelease();
+          await there.singleFlight(name, () => 'fresh', options);
+          return 'stale';
+        },
+        { ...options, ttlMs: FOREVER_MS },
+      );
+      await expect(stale).rejects.toMatchObject({ name: 'LeaseLostError' });
+      expect(await here.singleFlight(name, () => 'third', options)).toBe('fresh');
+    });
+
+    it('a kept result expires', async () => {
+      const name = fresh('flight');
+      await here.singleFlight(name, () => 1, { keepMs: 50 });
+      await eventually(async () => (await there.singleFlight(name, () => 2)) === 2);
+    });
+  });
+}
