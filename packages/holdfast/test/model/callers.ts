@@ -69,7 +69,12 @@ export class Callers {
     const { method, abortAfterMs } = request;
     const { target, names, ...specific } = this.#targetOf(instance, request);
     const waitMs = method === 'tryAcquire' ? 0 : request.waitMs;
-    const options = { ...(request.options ?? this.world.scenario.options), ...specific, waitMs };
+    const options = {
+      ...(request.options ?? this.world.scenario.options),
+      ...this.world.scenario.waitLimits,
+      ...specific,
+      waitMs,
+    };
     const signal = abortAfterMs === undefined ? undefined : abortAfter(abortAfterMs);
     const attempt = this.#recorder.ask({
       instance,

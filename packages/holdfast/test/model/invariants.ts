@@ -159,7 +159,10 @@ function* deadlines(history: History): Violations {
     const { id, from, to, outcome = '', options } = attempt;
     if (overran(from, to, options.waitMs)) yield [`${describe(attempt)} missed its deadline`, `#${id}`];
     const timedOut = ['AcquireTimeoutError', 'ConnectionError', 'QuorumError'].includes(outcome);
-    if (timedOut && to < closeOf(history, attempt).from && to - from + SETTLED_MS < options.waitMs)
+    const maxOutageMs =
+      outcome === 'AcquireTimeoutError' ? undefined : history.scenario.waitLimits?.maxOutageMs;
+    const minMs = Math.min(options.waitMs, maxOutageMs ?? Infinity);
+    if (timedOut && to < closeOf(history, attempt).from && to - from + SETTLED_MS < minMs)
       yield [`${describe(attempt)} gave up before waitMs`, `#${id}`];
   }
   for (const { from, to, drainMs, instance } of history.closes)
@@ -193,6 +196,10 @@ function isPossible(history: History, attempt: Attempt): boolean {
     case 'ConnectionError':
     case 'QuorumError':
       return close.from <= to || history.disturbedMs(history.from, to) > 0;
+    case 'QueueFullError': {
+      const local = rivals.filter((other) => other.instance === attempt.instance && other.to >= attempt.from);
+      return local.length >= (attempt.options.maxWaiters ?? Infinity);
+    }
     case 'ClosedError':
       return close.from <= to;
     case 'DeadlockError':

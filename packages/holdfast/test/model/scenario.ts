@@ -105,6 +105,11 @@ export const scenarios = fc.record({
   /** How many of the instances have `localTurns`. */
   withTurns: oneOf(0, 0, 1, INSTANCES),
   commandTimeoutMs: oneOf(3_000, 400),
+  /** For every call. Released commits do not know these options. */
+  waitLimits: oneIn(
+    4,
+    fc.record({ maxWaiters: oneOf(0, 1, 2, undefined), maxOutageMs: oneOf(500, undefined) }),
+  ).map((limits) => (process.env.HOLDFAST_MODEL_COMMIT ? undefined : limits)),
 });
 
 export type Scenario = ValueOf<typeof scenarios>;
