@@ -1,4 +1,5 @@
 /** Random numbers from a seed. The same seed gives the same numbers. */
+import { seededRandom } from '@holdfast/testkit';
 
 export interface Random {
   /** From 0 to 1, 1 excluded. */
@@ -9,15 +10,8 @@ export interface Random {
   pick<T>(list: readonly T[]): T;
 }
 
-/** mulberry32 */
 export function seeded(seed: number): Random {
-  let state = seed | 0;
-  const next = () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let t = Math.imul(state ^ (state >>> 15), 1 | state);
-    t = (t + Math.imul(t ^ (t >>> 7), 61 | t)) ^ t;
-    return ((t ^ (t >>> 14)) >>> 0) / 4294967296;
-  };
+  const next = seededRandom(seed);
   const below = (n: number) => Math.floor(next() * n);
   return {
     next,

@@ -7,6 +7,7 @@ export { type Postgres, startPostgres } from './postgres.ts';
 export { descendantsOf, isAlive, listProcesses, type ProcessEntry } from './process-table.ts';
 export type { Exit } from './processes.ts';
 export { type Direction, type ProxyStats, startProxy, type TcpProxy } from './proxy.ts';
+export { seededRandom } from './random.ts';
 export type { RedisProcess, RestartOptions } from './redis-process.ts';
 export { RELEASES, type Release, releaseOf, whyMissing } from './released.ts';
 export { startReplica } from './replica.ts';

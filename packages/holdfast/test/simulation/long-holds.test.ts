@@ -4,9 +4,9 @@
  * @module-tag extended
  */
 import { expect, test } from 'vitest';
+import { seededRandom } from '../../../testkit/src/random.ts';
 import { Holdfast } from '../../src/index.ts';
 import { Connection } from './connection.ts';
-import { seeded } from './random.ts';
 import { ModelServer } from './server/model-server.ts';
 import { VirtualTime } from './virtual-time.ts';
 
@@ -18,7 +18,7 @@ test('whoever holds a lock for hours has its host, pid and label in inspect()', 
   try {
     const owner = { pausedUntil: 0, isDead: false };
     const server = new ModelServer(() => 1_797_000_000_000 + time.now);
-    const connection = new Connection({ time, server, random: seeded(1), log: () => {} }, owner, true);
+    const connection = new Connection({ time, server, random: seededRandom(1), log: () => {} }, owner, true);
     const shown: object[] = [];
     let isOver = false;
     void time.as(owner, async () => {

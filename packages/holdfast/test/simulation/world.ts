@@ -1,12 +1,12 @@
 /** One run: some processes contend for one name, their network and they themselves are broken, and everybody is checked at every grant. */
 
 import crypto from 'node:crypto';
+import { seededRandom } from '../../../testkit/src/random.ts';
 import type { Holdfast as HoldfastClass, Lease } from '../../src/index.ts';
 import { Believed, type Hold } from './believed.ts';
 import { Connection } from './connection.ts';
 import { type AnyLease, CONTESTS, type Contest, type Kind, type Stage, type Way } from './contest.ts';
 import { ExpiryCheck } from './expiry-check.ts';
-import { seeded } from './random.ts';
 import { ModelServer } from './server/model-server.ts';
 import { type Owner, VirtualTime } from './virtual-time.ts';
 
@@ -46,13 +46,13 @@ export async function simulate(
   libraries: readonly Library[],
   edit?: (body: string) => string,
 ): Promise<Run> {
-  const random = seeded(seed);
+  const random = seededRandom(seed);
   const time = new VirtualTime();
   const real = { random: Math.random, fill: crypto.randomFillSync };
   const uninstall = time.install();
   Math.random = random;
   // Drawn apart: each copy of the library has a pool that outlives a run.
-  const noise = seeded(~seed);
+  const noise = seededRandom(~seed);
   crypto.randomFillSync = ((bytes: Buffer) => {
     for (let i = 0; i < bytes.length; i++) bytes[i] = noise() * 256;
     return bytes;

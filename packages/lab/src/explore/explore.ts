@@ -3,7 +3,7 @@
  * stateless model checkers (VeriSoft, Godefroid 1997). If there are more orders than the bound, it runs a random sample from a seed, and
  * estimates the number of orders from it (Knuth, "Estimating the efficiency of backtrack programs", 1975).
  */
-import { random } from './random.ts';
+import { seededRandom } from '@holdfast/testkit';
 import type { Found, Scenario } from './scenario.ts';
 import { type Connections, type Run, Stage } from './stage.ts';
 
@@ -88,7 +88,7 @@ function next(choices: readonly Choice[]): number[] | undefined {
 
 /** Runs `maxOrders` random orders. Returns an estimate of which part of all orders was run. */
 async function sample(runOrder: RunOrder, { maxOrders, seed }: Bounds, tally: Tally): Promise<number> {
-  const draw = random(seed);
+  const draw = seededRandom(seed);
   let sum = 0;
   for (let i = 0; i < maxOrders; i++) {
     const choices = await runOrder((_, count) => Math.floor(draw() * count));

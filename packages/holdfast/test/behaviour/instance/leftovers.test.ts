@@ -6,7 +6,13 @@
 import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { eventually, type RedisProcess, startServer, startWorker } from '../../../../testkit/src/index.ts';
+import {
+  eventually,
+  type RedisProcess,
+  seededRandom,
+  startServer,
+  startWorker,
+} from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError, type Lease } from '../../../src/index.ts';
 import { type Instance, KINDS, open } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
@@ -37,17 +43,6 @@ async function expectOnlyDocumentedKeys(): Promise<void> {
   const known = /^holdfast:(\{[^}]+\}:(fence|offers):|process:[\w-]{12}(:holds)?$)/;
   expect(keys.filter((key) => !known.test(key))).toEqual([]);
   for (const key of keys) expect(Number(await server.command('PTTL', key)), key).toBeGreaterThan(0);
-}
-
-/** A seeded generator (mulberry32), so that a failure can be run again. */
-function seeded(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let t = Math.imul(state ^ (state >>> 15), 1 | state);
-    t = (t + Math.imul(t ^ (t >>> 7), 61 | t)) ^ t;
-    return ((t ^ (t >>> 14)) >>> 0) / 4294967296;
-  };
 }
 
 /** Whoever waits so long in vain hears that it was taken. */
@@ -180,7 +175,7 @@ describe.each(KINDS)('%s', (kind) => {
 
   test('1,000 rounds of aborts at random moments leave no key, no place and no listener', async () => {
     const seed = Number(process.env.HOLDFAST_SEED ?? Date.now() % 1_000_000);
-    const random = seeded(seed);
+    const random = seededRandom(seed);
     const why = `HOLDFAST_SEED=${seed}`;
     await using one = await open(server.port, { kind });
     await using two = await open(server.port, { kind });

@@ -1,4 +1,5 @@
 /** What the contenders of each round do: everything that is left to chance is drawn here, from one seed. */
+import { seededRandom } from '../../../../testkit/src/random.ts';
 
 export interface ContenderPlan {
   readonly permits: number;
@@ -31,22 +32,11 @@ export interface Crowd {
   readonly faults: boolean;
 }
 
-/** mulberry32 */
-function seeded(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let t = Math.imul(state ^ (state >>> 15), 1 | state);
-    t = (t + Math.imul(t ^ (t >>> 7), 61 | t)) ^ t;
-    return ((t ^ (t >>> 14)) >>> 0) / 4294967296;
-  };
-}
-
 /** Each hits all rounds that are under way, so that about every sixth is hit by a kill, and every fourth by a stop. */
 const faultOf = (round: number) => (round % 24 === 0 ? 'kill' : round % 16 === 1 ? 'stop' : undefined);
 
 export function planRound(round: number, crowd: Crowd): RoundPlan {
-  const random = seeded(crowd.seed * 10_007 + round);
+  const random = seededRandom(crowd.seed * 10_007 + round);
   const below = (n: number) => Math.floor(random() * n);
   const fresh = below(2) === 0;
   const fault = crowd.faults ? faultOf(round) : undefined;
