@@ -49,8 +49,9 @@ function checkHeader(file, source) {
 /**
  * For these a second try may come too late, so their text is sent until the server is known to have it: a program may release without
  * waiting for the answer, and then close its connection; or work for long at once, while the answer to its first renewal waits to be read.
+ * A distant node's vote has to arrive within the ttl.
  */
-const isSentOnce = (file) => /(^|-)(release|renew)\.lua$/.test(file);
+const isSentOnce = (file) => /(^|-)(release|renew|vote)\.lua$/.test(file);
 
 function entryOf(file) {
   const source = readFileSync(new URL(file, folder), 'utf8');

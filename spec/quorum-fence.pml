@@ -11,6 +11,7 @@
    -DTIMED=1     the vote of an attempt or lease that is not over goes by a restart only
    -DPAIR=n      the first n nodes may be asked the short way: SET NX, then ZADD GT CH, two steps; then vote.lua unless both
                  said yes (XX, that the fence is there, only makes it say no more often)
+   -DRESERVE=1   a stale vote sets the key, but neither counts nor changes the fence
    -DTOPUP=1     a holder renews, and a node that has nobody is topped up if a majority renewed: key := its value,
                  fence := max(fence, token). A round of renewals is one step
    -DTOPUP=2     … and the top-up is on its way for as long as it likes
@@ -18,6 +19,7 @@
    -DKEPT=1      … but with their fence
    Wrong on purpose:
    -DSTRICT=0    a node also takes a stamp that equals its fence
+   -DRESERVE=2   a reservation counts as a vote
    -DOWN=1       the script behind the pair takes its own value that it finds for a vote, whatever the fence
    -DRELEARN=1   a restarted node takes the highest fence of the others for its own
    -DAWAY=1      a restarted node has forgotten its fence, but stays away until nobody holds or tries
@@ -30,6 +32,9 @@
 #endif
 #ifndef STAMPS
 #define STAMPS 3
+#endif
+#ifndef RESERVE
+#define RESERVE 0
 #endif
 #ifndef PAIR
 #define PAIR 0
@@ -137,6 +142,14 @@ active [CLIENTS * NODES] proctype node() {
 end: do
   :: d_step { vote[AT(c, n)] == SENT && isFor(n, c) && above(stamp[c], n) ->          /* vote.lua */
        key[n] = value(c, stamp[c]); fence[n] = stamp[c]; said(c, n); vote[AT(c, n)] = 0 }
+#if RESERVE
+  :: d_step { vote[AT(c, n)] == SENT && isFor(n, c) && stamp[c] < fence[n] ->
+       key[n] = value(c, stamp[c]); vote[AT(c, n)] = 0;
+       if
+       :: RESERVE == 2 -> said(c, n)
+       :: else
+       fi }
+#endif
 #if PAIR
   :: d_step { n < PAIR && vote[AT(c, n)] == SENT && key[n] == 0 ->                                /* SET NX GET */
        key[n] = value(c, stamp[c]); vote[AT(c, n)] = TAKEN }

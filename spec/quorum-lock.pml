@@ -15,6 +15,7 @@
    -DCOUNTED=1   a reservation's message counts as a vote
    -DBYHOLDER=1  a failed attempt is released by holderId instead of by its value
    -DSTRICT=0    a late vote of an earlier attempt overwrites that of the later one
+   -DDUPLICATE=1 a duplicate of a vote deletes the key that the original has set
    -DMAJ=n       so many votes are enough
    Not here: stamps and fences (quorum-fence), who is woken and when (quorum-wait), renewal, top-up (quorum-fence), drift. */
 #ifndef NODES
@@ -40,6 +41,9 @@
 #endif
 #ifndef BYHOLDER
 #define BYHOLDER 0
+#endif
+#ifndef DUPLICATE
+#define DUPLICATE 0
 #endif
 #ifndef STRICT
 #define STRICT 1
@@ -94,6 +98,9 @@ end: do
        fi }
   :: d_step { !away[n] && key[n] == 0 -> key[n] = c + 1; asks[AT(c, n)] = COUNTED }     /* a reservation, a late vote */
   :: d_step { !away[n] && key[n] == c + 1 && !vote[n] -> key[n] = 0 }                   /* a release, an expiry */
+#if DUPLICATE
+  :: d_step { key[n] == c + 1 && vote[n] -> key[n] = 0; vote[n] = false }
+#endif
 #if COUNTED
   :: d_step { asks[AT(c, n)] -> asks[AT(c, n)] = false; yes[c] = yes[c] + (live[c] && !holds[c]) }
 #endif

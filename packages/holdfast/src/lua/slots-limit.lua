@@ -5,12 +5,12 @@
 -- ARGV[1] limit
 -- ARGV[2] stamp     orders the limits; the first waiter's token
 -- ARGV[3] version   optional; this is what other nodes have, with that version ('' = none), and nobody is served
--- Returns 'set' or 'older'
+-- Returns 'set', or the stamp of the later limit
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 local stored, setAt = string.match(redis.call('hget', KEYS[1], 'limit') or '', '^(%d+) (%d+)$')
 local version = ARGV[3] and (tonumber(ARGV[3]) or -1) - tonumber(redis.call('hget', KEYS[1], 'version') or -1) or 0
-if version < 0 or (version == 0 and tonumber(setAt or -1) >= tonumber(ARGV[2])) then return 'older' end
+if version < 0 or (version == 0 and tonumber(setAt or -1) >= tonumber(ARGV[2])) then return setAt or '0' end
 local limit = tonumber(ARGV[1])
 local high = math.max(limit, tonumber(stored or 0), tonumber(redis.call('hget', KEYS[1], 'high') or 0))
 redis.call('hset', KEYS[1], 'limit', ARGV[1] .. ' ' .. ARGV[2], 'high', high)

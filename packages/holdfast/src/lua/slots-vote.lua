@@ -1,5 +1,5 @@
 -- The vote of one node of a quorum on one attempt to take slots of a semaphore, one vote per slot, and the place in this node's
--- queue when not all are accepted. Queued waiters come first.
+-- queue when not all are accepted. Queued waiters come first. A stale stamp reserves a free slot for the caller's next attempt, as in vote.lua.
 -- KEYS[1] permits
 -- KEYS[2] waiters
 -- KEYS[3] offers
@@ -8,12 +8,12 @@
 -- ARGV[3] stamp         becomes the fencing token of the slots that a majority accepts
 -- ARGV[4] limit         the caller's, for a node that has none stored; '' = it knows none
 -- ARGV[5] permits       how many are wanted
--- ARGV[6] slots         which are proposed: '3,7'
+-- ARGV[6] slots         which are proposed: '3,7'; '*' = none, but reserve any free ones
 -- ARGV[7] member        the waiter's queue entry; '' = does not wait
 -- ARGV[8] ticket
 -- ARGV[9] queueTtlMs
 -- ARGV[10] version      optional; of the caller's limit, as in parts/limit-version.lua
--- Returns {'voted' or 'too many' or 'no limit', nowUs, limit, setting, accepted, free, fence, remainingMs, rank, isNew}; the setting is
+-- Returns {'voted' or 'too many' or 'no limit', nowUs, limit, setting, accepted, free, fence, remainingMs, rank, isNew, reserved}; the setting is
 -- 'limit stamp version' as this node had it, or '' when it had none
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
@@ -30,7 +30,7 @@ local stored = string.match(its or '', '^%d+')
 local limit = tonumber(stored or ARGV[4])
 local permits = tonumber(ARGV[5])
 local nowText = string.format('%.0f', nowUs)
-local answer = { 'voted', nowText, tostring(limit or ''), had and its .. ' ' .. (version or '') or '', '', '', '0', '-1', '0', '0' }
+local answer = { 'voted', nowText, tostring(limit or ''), had and its .. ' ' .. (version or '') or '', '', '', '0', '-1', '0', '0', '' }
 if not limit or permits > limit then
   answer[1] = limit and 'too many' or 'no limit'
   return answer
@@ -40,15 +40,22 @@ end
 --! offers
 --! serve-slots
 -- What an earlier attempt or a release gave it here has found no majority, or it would not ask any more.
+local kept, isLate = 0, false
 for slot in slotsOf(ARGV[1]) do
-  local _, its = slotAt(slot)
-  if tonumber(its) < tonumber(ARGV[3]) then drop(slot, ARGV[1]) end
+  local _, its, ends = slotAt(slot)
+  if tonumber(its) < tonumber(ARGV[3]) then
+    drop(slot, ARGV[1])
+    if ends > nowUs and string.find(',' .. ARGV[6] .. ',', ',' .. slot .. ',', 1, true) then kept = kept + 1 end
+  else
+    isLate = true
+  end
 end
 local waits = ARGV[7] ~= ''
 --! alive
 if waits then markAlive(KEYS[3], ARGV[7]) end
 local served = 'empty'
-if redis.call('exists', KEYS[2]) == 1 then
+-- A caller that already had all of its slots is ahead of the queue.
+if kept < permits and redis.call('exists', KEYS[2]) == 1 then
   if waits then redis.call('zadd', KEYS[2], 'nx', ARGV[8], ARGV[7]) end
   served = serve(ARGV[1], ARGV[3] + 1)
 end
@@ -61,7 +68,13 @@ local high = tonumber(redis.call('hget', KEYS[1], 'high'))
 local mayVote = served ~= 'full' and served ~= 'more'
 if mayVote and high > limit then mayVote = #freeFor(ARGV[1]) > 0 end
 local isDuplicate = mayVote and isUsed(tonumber(ARGV[3]))
-local accepted, fence = {}, 0
+local accepted, reserved, fence = {}, {}, 0
+local function reserve(slot)
+  if isDuplicate or isLate then return end
+  fence = math.max(fence, fenceOf(slot))
+  take(slot, ARGV[1], ARGV[3], math.min(ARGV[2], 5000))
+  reserved[#reserved + 1] = slot
+end
 for slot in string.gmatch(mayVote and ARGV[6] or '', '%d+') do
   local holder, _, ends = slotAt(slot)
   if tonumber(slot) < limit and (not holder or holder == ARGV[1] or ends <= nowUs) then
@@ -72,17 +85,22 @@ for slot in string.gmatch(mayVote and ARGV[6] or '', '%d+') do
       accepted[#accepted + 1] = slot
     else
       fence = math.max(fence, last)
+      reserve(slot)
     end
   end
 end
 
-answer[5], answer[7] = table.concat(accepted, ','), string.format('%.0f', fence)
+answer[5] = table.concat(accepted, ',')
 if #accepted == permits then
   if waits then redis.call('zrem', KEYS[2], ARGV[7]) end
   return answer
 end
 
 local free, remainingMs = freeFor(ARGV[1])
+if ARGV[6] == '*' and mayVote and #free >= permits then
+  for i = 1, permits do reserve(free[i]) end
+end
+answer[7], answer[11] = string.format('%.0f', fence), table.concat(reserved, ',')
 answer[6] = mayVote and table.concat(free, ',') or ''
 answer[8] = tostring(remainingMs)
 if not waits then return answer end

@@ -1,5 +1,6 @@
 -- The vote of one node of a quorum on one attempt. If the node refuses, the waiter gets a place in its queue.
 -- If the lock is free but others wait, the first caller reserves it for the first waiter.
+-- A stale stamp reserves a free lock for the caller's next attempt, so that nearer callers cannot keep raising the fence in between.
 -- KEYS[1] lock
 -- KEYS[2] fence
 -- KEYS[3] queue
@@ -20,11 +21,14 @@ if waits then markAlive(KEYS[4], ARGV[4]) end
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 local value = redis.call('get', KEYS[1])
--- The value is from an earlier attempt of the same acquire, or a reservation for it. Without a majority, neither is a lease.
+-- The value belongs to an attempt of the same acquire, or is a reservation for it.
 local mine = value and string.sub(value, 1, #ARGV[1] + 1) == ARGV[1] .. ':'
 
--- The value was set by the two plain commands, which check neither the queue nor the fence.
-if value == ARGV[1] .. ':' .. ARGV[3] then
+if mine and tonumber(string.sub(value, #ARGV[1] + 2)) >= tonumber(ARGV[3]) then
+  local fence = lastToken()
+  -- A delayed or duplicated vote may arrive while the caller holds the lease, so it changes nothing.
+  if tonumber(ARGV[3]) <= fence or value ~= ARGV[1] .. ':' .. ARGV[3] then return { 'stale', now, string.format('%.0f', fence) } end
+  -- take.lua has set the value without raising the fence or checking the queue.
   redis.call('del', KEYS[1])
   value, mine = false, false
 end
@@ -43,6 +47,13 @@ if not value or mine then
     if served == 'self' then
       redis.call('zadd', KEYS[3], ARGV[5], ARGV[4])
       redis.call('pexpire', KEYS[3], ARGV[6])
+    end
+    -- An equal stamp is most likely a duplicate that arrives after its release.
+    if tonumber(ARGV[3]) < fence then
+      redis.call('set', KEYS[1], ARGV[1] .. ':' .. ARGV[3], 'px', math.min(ARGV[2], 5000))
+      -- While the fence is 'alone', the plain ZADD of an earlier version raises it even if the lock is taken.
+      keepToken(string.format('%.0f', fence), 'queued', member)
+      redis.call('pexpire', KEYS[2], '172800000')
     end
     return { 'stale', now, string.format('%.0f', fence) }
   end

@@ -137,6 +137,7 @@ describe('the deadline', () => {
       [1, true],
       [2, false],
     ]);
-    expect(nodes.map((node) => node.silent)).toEqual([false, true, true]);
+    // They are slow, not silent.
+    expect(nodes.map((node) => node.silent)).toEqual([false, false, false]);
   });
 });

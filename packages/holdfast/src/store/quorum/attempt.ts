@@ -37,6 +37,10 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
     return this.rules.subject;
   }
 
+  get ttlMs(): number {
+    return this.ballot.ttlMs;
+  }
+
   send(node: number): Promise<V> {
     const unknown = this.quorum.nodes[node]?.identify(this.limits);
     return unknown === undefined ? this.vote(node) : this.voteAfter(unknown, node);

@@ -1,4 +1,7 @@
-/** Sends one request to all nodes at once. It is over when the replies so far decide the outcome, or no node can reply any more. */
+/**
+ * Sends one request to all nodes at once, and ends as soon as the replies decide the outcome. Until a majority has replied, every node has
+ * until the deadline. After that, the others are awaited only until they are overdue, so that a silent minority does not hold up the call.
+ */
 
 import { ConnectionError, GivenUpError, type Subject } from '../../errors.ts';
 import { failureError } from '../../failure.ts';
@@ -8,8 +11,12 @@ import { LazyTimeout, type Timed } from '../../util/lazy-timeout.ts';
 import type { QuorumNode } from './node.ts';
 import { majoritySettled, type NodeReply } from './votes.ts';
 
-/** How long to wait for nodes that were silent the last time once all others have replied; twice the time of those is added. */
-const SILENT_GRACE_MS = 5;
+/** An overdue node still gets twice the time that the others took, within these bounds. */
+const GRACE = { minMs: 5, maxMs: 100 };
+/** A node is overdue after its usual round trips plus a tenth of the ttl, within these bounds. */
+const SLACK = { minMs: 50, maxMs: 1_000 };
+/** One request may take this many: the fast path, the script's hash, and its body. */
+const ROUND_TRIPS = 3;
 const PENDING = { state: 'pending' } as const;
 
 export interface BroadcastRequest<T> {
@@ -17,12 +24,13 @@ export interface BroadcastRequest<T> {
   decided(replies: readonly NodeReply<T>[]): boolean;
   /** The deadline of all nodes, with a single timer, for calls that are `untimed` themselves. */
   readonly deadlineAt?: number;
+  readonly ttlMs?: number;
   readonly subject?: Subject;
   /** Called with each reply that comes before the deadline. */
   onReply?(node: number, value: T): void;
   /** Called once for each node, when it has replied, failed or timed out. */
   settled?(): void;
-  /** Called when the deadline's timer fires. That may be up to a millisecond before the deadline by the clock. */
+  /** Called when the remaining nodes time out. That may be up to a millisecond before the deadline by the clock. */
   expired?(): void;
   /** Waits until the deadline even for nodes that were silent the last time, since their reply decides if the others differ. */
   readonly waitsForSilent?: boolean;
@@ -40,6 +48,7 @@ export class Broadcast<T> implements Timed {
   private timeout: LazyTimeout | undefined;
   private grace: NodeJS.Timeout | undefined;
   private over = false;
+  private isLastCheck = false;
   private resolve!: (replies: readonly NodeReply<T>[]) => void;
 
   constructor(
@@ -54,14 +63,32 @@ export class Broadcast<T> implements Timed {
     this.replies = nodes.map(() => PENDING);
     this.open = nodes;
     for (const node of nodes) this.sendTo(node);
-    const { deadlineAt } = request;
     // Make the timer after sending, so that it does not delay the commands.
-    if (deadlineAt !== undefined) this.timeout = new LazyTimeout(this, deadlineAt, true);
+    this.checkLater(this.startedAt);
+  }
+
+  private checkLater(now: number): void {
+    const { deadlineAt } = this.request;
+    if (deadlineAt === undefined) return;
+    this.isLastCheck = deadlineAt <= now + SLACK.maxMs;
+    this.timeout = new LazyTimeout(this, Math.min(deadlineAt, now + SLACK.maxMs), true);
   }
 
   /** @internal */
   timeUp(): void {
-    afterPendingIo(() => this.giveUp());
+    afterPendingIo(() => {
+      const now = this.clock.now();
+      // Decided requests to a silent node must not pile up, or keep the process alive, until their deadlines.
+      const isAwaited = !this.over || this.open.some((node) => this.overdueAt(node) > now + GRACE.maxMs);
+      if (isAwaited && !this.isLastCheck) this.checkLater(now);
+      else this.giveUp();
+    });
+  }
+
+  private overdueAt({ roundTripMs, unansweredSince = this.startedAt }: QuorumNode): number {
+    if (roundTripMs === undefined) return unansweredSince + SLACK.maxMs;
+    const { ttlMs = Number.POSITIVE_INFINITY } = this.request;
+    return unansweredSince + ROUND_TRIPS * roundTripMs + clamp(ttlMs / 10, SLACK);
   }
 
   private giveUp(): void {
@@ -72,6 +99,7 @@ export class Broadcast<T> implements Timed {
   }
 
   private sendTo(node: QuorumNode): void {
+    node.unansweredSince ??= this.startedAt;
     this.request.send(node.index).then(
       (value) => this.onReply(node, value),
       (error: unknown) => this.failed(node, error),
@@ -79,11 +107,11 @@ export class Broadcast<T> implements Timed {
   }
 
   private onReply(node: QuorumNode, value: T): void {
+    node.roundTripMs = this.clock.now() - this.startedAt;
+    node.unansweredSince = undefined;
+    node.silent = false;
     const inTime = this.settle(node);
-    if (inTime) {
-      node.silent = false;
-      this.request.onReply?.(node.index, value);
-    }
+    if (inTime) this.request.onReply?.(node.index, value);
     if (this.over || !inTime) {
       this.request.straggler?.(node.index, value);
     } else {
@@ -96,6 +124,7 @@ export class Broadcast<T> implements Timed {
     if (!this.settle(node)) return;
     // A call that was given up before its deadline says nothing about the node.
     node.silent = error instanceof ConnectionError && !(error instanceof GivenUpError);
+    if (!(error instanceof ConnectionError)) node.unansweredSince = undefined;
     if (this.over) return;
     this.replies[node.index] = { state: 'failed', error };
     this.look();
@@ -112,24 +141,24 @@ export class Broadcast<T> implements Timed {
 
   private look(): void {
     if (this.open.length === 0 || this.request.decided(this.replies)) this.end();
-    else if (this.grace === undefined && !this.request.waitsForSilent && this.canDoWithout(this.open))
-      this.grace = setTimeout(end, SILENT_GRACE_MS + 2 * (this.clock.now() - this.startedAt), this);
+    else if (!this.request.waitsForSilent && majoritySettled(this.replies)) this.endWhenOverdue();
   }
 
-  /** True if all these nodes were silent the last time, and there is a majority of replies without them. */
-  private canDoWithout(nodes: readonly QuorumNode[]): boolean {
-    return nodes.every(({ silent }) => silent) && majoritySettled(this.replies);
+  private endWhenOverdue(): void {
+    const now = this.clock.now();
+    const leftMs = this.open.map((node) => (node.silent ? 0 : this.overdueAt(node) - now));
+    const ms = Math.max(clamp(2 * (now - this.startedAt), GRACE), ...leftMs);
+    clearTimeout(this.grace);
+    this.grace = setTimeout(afterPendingIo, ms, () => this.end());
   }
 
-  /** @internal */
-  end(): void {
+  private end(): void {
     this.over = true;
     clearTimeout(this.grace);
     this.resolve(this.replies);
   }
 }
 
-/** One function for all timers, instead of a closure for each. */
-function end(broadcast: { end(): void }): void {
-  broadcast.end();
+function clamp(ms: number, { minMs, maxMs }: typeof GRACE): number {
+  return Math.min(maxMs, Math.max(minMs, ms));
 }

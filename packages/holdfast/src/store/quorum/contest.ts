@@ -19,11 +19,11 @@ import type { NodeReply } from './votes.ts';
  * How many attempts one call makes. `stale`: again at once, since a greater stamp could win. `splits`: after a random time, since nobody
  * had a majority. A caller that waits in the queues makes fewer, because it learns its rank and polls again later.
  */
-const REPEATS = { once: { stale: 5, splits: 5 }, waiting: { stale: 1, splits: 0 } };
+const REPEATS = { once: { stale: 5, splits: 5 }, waiting: { stale: 2, splits: 0 } };
 const MAX_CORRECTIONS = 3;
 /**
  * The range of the random time after a split. It makes it likely that one caller is first at a majority next time. It doubles with each
- * split.
+ * split, up to `mostMs` plus a round trip.
  */
 const SPLIT = { leastMs: 2, mostMs: 50 };
 /** PTTL's reply for a missing key: nobody holds the lock, so the waiter polls again soon. */
@@ -49,19 +49,27 @@ export async function contest<B extends Ballot, V>(
   let stale = 0;
   let corrections = 0;
   let last: readonly NodeReply<V>[] | undefined;
+  /** Releases what the previous attempt has kept for this one, wherever this one has not replaced it. */
+  let releaseKept: (() => void) | undefined;
   const most = entry === undefined ? REPEATS.once : REPEATS.waiting;
   for (let failures = 0; ; ) {
     const startedAt = clock.now();
     const stamp = stamps.next(above);
     const granted = entry !== undefined && !proposals.propose(holderId, stamp);
-    if (granted || limits.unwanted?.()) throw new GivenUpError(rules.subject);
+    if (granted || limits.unwanted?.()) {
+      releaseKept?.();
+      throw new GivenUpError(rules.subject);
+    }
     ticket ??= entry && String(stamp);
     const value = `${holderId}:${stamp}`;
-    const plain = stamps.fresh;
+    // If the fast path fails, it costs another round trip.
+    const plain = releaseKept === undefined && stamps.fresh && !stamps.isDistant;
     const offered = last === undefined ? offer?.slots : undefined;
     const ballot = rules.ballot({ holderId, value, ttlMs, stamp, entry, ticket, plain }, last, offered);
     const attempt = new Attempt(parts, rules, ballot, startedAt, limits);
     const replies = await quorum.broadcast(attempt);
+    releaseKept?.();
+    releaseKept = undefined;
     const outcome = rules.outcome(replies, ballot);
     if (outcome.kind === 'won') {
       // Else the next acquire could win a majority of nodes that do not know the limit yet.
@@ -69,20 +77,27 @@ export async function contest<B extends Ballot, V>(
       return rules.won(ballot, replies, startedAt);
     }
     attempt.failed();
-    takeBack(parts, rules, ballot, replies, limits.unwanted?.() === true);
+    const isOver = limits.unwanted?.() === true;
+    const retriesNow =
+      outcome.kind === 'stale' && !isOver && stale++ < most.stale && clock.now() < limits.deadlineAt;
+    // The votes and reservations stay in place, so nobody can raise the fences before the next attempt arrives.
+    if (retriesNow)
+      releaseKept = () => takeBack(parts, rules, { ...ballot, entry: undefined }, replies, false);
+    else takeBack(parts, rules, ballot, replies, isOver);
     last = replies;
     if (outcome.kind !== 'unreachable') limits.refused?.();
     above = Math.max(above, outcome.above);
     if ((await rules.corrected?.(ballot)) && corrections++ < MAX_CORRECTIONS) continue;
+    if (retriesNow) continue;
     const impossible = rules.impossible?.(replies);
     if (impossible !== undefined) throw impossible;
-    if (outcome.kind === 'stale' && stale++ < most.stale && clock.now() < limits.deadlineAt) continue;
     if (outcome.kind === 'unreachable') {
       await quorum.pauseOrThrow(quorum.error(rules.subject, replies, rules.describe), failures++, limits);
       continue;
     }
-    const delay = splitDelayMs(splits, clock.now() - startedAt);
-    if (outcome.kind === 'held' || splits++ >= most.splits || clock.now() + delay >= limits.deadlineAt) {
+    const delay = splitDelayMs(splits, clock.now() - startedAt, stamps.roundTripMs);
+    const isTooLate = clock.now() + delay + stamps.roundTripMs >= limits.deadlineAt;
+    if (outcome.kind === 'held' || splits++ >= most.splits || isTooLate) {
       const { foreign } = outcome;
       if (entry === undefined) return { status: 'busy', remainingMs: outcome.remainingMs, foreign };
       const remainingMs = outcome.kind === 'held' ? outcome.remainingMs : FREE_MS;
@@ -138,6 +153,6 @@ async function retract<B extends Ballot, V>(
   if (call.over) giveBackAt(quorum, rules, ballot, node, placeOnly(ballot), entry);
 }
 
-function splitDelayMs(round: number, tookMs: number): number {
-  return Math.random() * Math.min(SPLIT.mostMs, (SPLIT.leastMs + tookMs) * 2 ** round);
+function splitDelayMs(round: number, tookMs: number, roundTripMs: number): number {
+  return Math.random() * Math.min(SPLIT.mostMs + roundTripMs, (SPLIT.leastMs + tookMs) * 2 ** round);
 }

@@ -7,6 +7,10 @@ import type { CallLimits } from '../store.ts';
 export class QuorumNode {
   /** True if it did not reply the last time. Then calls wait for it only if they need its reply. */
   silent = false;
+  /** How long its last reply took. */
+  roundTripMs: number | undefined;
+  /** When the first request since its last reply was sent. */
+  unansweredSince: number | undefined;
   /**
    * The server's `run_id`, by which a server that was passed twice is found. `undefined` until it is known, or if the user may not ask for
    * it.

@@ -28,6 +28,7 @@ import type { QuorumParts, Rules } from './rules.ts';
 import {
   heldVotes,
   isDecided,
+  isFree,
   isYes,
   type NodeReply,
   never,
@@ -54,7 +55,7 @@ export class QuorumLock implements StoredLock {
       vote: (i, ballot, limits) => this.voter(i).vote(ballot, limits),
       refused: ({ kind }) => kind === 'held',
       clockOf: ({ serverUs }) => serverUs,
-      decided: (replies) => isDecided(replies, isYes),
+      decided: (replies) => isDecided(replies, isYes) && isDecided(replies, isFree),
       outcome: outcomeOf,
       position: (replies) => positionOf(heldVotes(valuesOf(replies)), replies.length),
       won: grantOf,
@@ -116,7 +117,7 @@ export class QuorumLock implements StoredLock {
     const nodeLimits = this.quorum.nodeLimits(limits);
     const renewed = (reply: RenewReply) => reply === 'renewed';
     const { confirmed, replies } = await renewOnAllNodes(this.parts, value, {
-      renew: (i) => this.voter(i).lock.renew(value, ttlMs, nodeLimits, shortens),
+      renew: (i) => this.voter(i).renew(value, ttlMs, nodeLimits, shortens),
       confirmed: (sofar) => verdict(sofar, renewed) || undefined,
       decided: (sofar) => isDecided(sofar, renewed),
       lacks: (reply: RenewReply) => reply === 'expired',

@@ -30,6 +30,7 @@ import type { QuorumParts, Rules } from './rules.ts';
 import {
   chosenSlots,
   couldStill,
+  keptSlots,
   limitOf,
   MAX_SLOTS,
   proposed,
@@ -40,7 +41,7 @@ import {
   wonSlots,
 } from './slots.ts';
 import { StoredLimits } from './stored-limits.ts';
-import { isClear, type NodeReply, never, positionOf, valuesOf, verdict } from './votes.ts';
+import { majoritySettled, type NodeReply, never, positionOf, valuesOf } from './votes.ts';
 
 export class QuorumSemaphore implements StoredSemaphore {
   readonly kind = 'semaphore';
@@ -61,14 +62,17 @@ export class QuorumSemaphore implements StoredSemaphore {
     const { quorum } = this.parts;
     if (limit > MAX_SLOTS) throw tooManySlots(limit);
     await quorum.ready(this, limits);
-    const stamp = quorum.stamps.next(0);
-    const nodeLimits = quorum.nodeLimits(limits);
-    const set = async (i: number) => {
-      await this.node(i).setLimit(limit, stamp, nodeLimits);
-      return true;
+    const write = async (above: number) => {
+      const stamp = quorum.stamps.next(above);
+      const nodeLimits = quorum.nodeLimits(limits);
+      const send = (i: number) => this.node(i).setLimit(limit, stamp, nodeLimits);
+      const replies = await quorum.broadcast({ send, decided: majoritySettled });
+      if (valuesOf(replies).length < quorum.majority) throw quorum.error(this, replies, () => 'set');
+      return Math.max(...valuesOf(replies));
     };
-    const replies = await quorum.broadcast({ send: set, decided: isClear });
-    if (verdict(replies, Boolean) !== true) throw quorum.error(this, replies, () => 'set');
+    // A distant caller's stamp may be older than that of a completed call. Only a concurrent call can beat the second one.
+    const later = await write(0);
+    if (later > 0) await write(later);
   }
 
   async inspect(limits: CallLimits): Promise<SemaphoreState> {
@@ -124,11 +128,20 @@ class QuorumPermits implements Acquirable {
     this.rules = {
       subject: semaphore,
       ballot: (ballot, last, offered) => {
-        const [slots, storedLimits] = [offered ?? this.choose(last), semaphore.storedLimits()];
-        return { ...ballot, limit, limitVersion, permits, slots, storedLimits };
+        const slots = offered ?? this.choose(last);
+        const storedLimits = semaphore.storedLimits();
+        return {
+          ...ballot,
+          limit,
+          limitVersion,
+          permits,
+          slots: slots ?? [],
+          reservesAny: slots === undefined,
+          storedLimits,
+        };
       },
       vote: async (i, ballot, limits) => ballot.storedLimits.collect(i, await node(i).vote(ballot, limits)),
-      refused: ({ accepted }) => accepted.length === 0,
+      refused: ({ accepted, reserved }) => accepted.length + reserved.length === 0,
       clockOf: ({ serverUs }) => serverUs,
       decided: slotsDecided,
       outcome: slotsOutcome,
@@ -192,7 +205,9 @@ class QuorumPermits implements Acquirable {
         const slots = proposed(replies, (kept) => kept);
         return slots.length >= this.permits ? slots : undefined;
       },
-      decided: () => false,
+      decided: (replies) =>
+        majoritySettled(replies) &&
+        !couldStill(replies, this.permits, replies.length - valuesOf(replies).length),
       lacks: (kept, slots) => slots.some((slot) => !kept.includes(slot)),
       topUp: (i, slots) => node(i).topUp(value, ttlMs, slots, quorum.nodeLimits()),
       giveBack: (i) => node(i).release(value, quorum.stamps.next(0), this.permits, quorum.giveBackLimits()),
@@ -208,8 +223,13 @@ class QuorumPermits implements Acquirable {
     return 'expired';
   }
 
-  private choose(last: readonly NodeReply<SlotsVote>[] | undefined): readonly number[] {
-    return chosenSlots(this.permits, this.semaphore.limits.limit, last);
+  /** The slots to propose. `undefined` lets the nodes choose: what a distant caller knows about free slots is out of date. */
+  private choose(last: readonly NodeReply<SlotsVote>[] | undefined): readonly number[] | undefined {
+    const { limits, parts } = this.semaphore;
+    const kept = last === undefined ? [] : keptSlots(last);
+    if (kept.length >= this.permits) return kept.slice(0, this.permits);
+    if (parts.quorum.stamps.isDistant && (last !== undefined || limits.limit === undefined)) return undefined;
+    return chosenSlots(this.permits, limits.limit, last);
   }
 
   private impossible(replies: readonly NodeReply<SlotsVote>[]): Error | undefined {

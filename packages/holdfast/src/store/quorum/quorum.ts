@@ -12,8 +12,7 @@ import { QuorumNode } from './node.ts';
 import { Stamps } from './stamps.ts';
 import { majorityOf, type NodeReply, verdict } from './votes.ts';
 
-/** How long one node may take for a reply, at most. Long for a server, but short compared to a ttl. */
-const NODE_MS = 1_000;
+/** A node has at least this long for its vote, however short the ttl is. */
 const MIN_NODE_MS = 50;
 /** For commands that give things back after the caller's deadline: only the node's own deadline counts. */
 const FOR_EVER: CallLimits = { deadlineAt: Number.POSITIVE_INFINITY };
@@ -38,9 +37,9 @@ export class Quorum {
     this.nodes = stores.map((store, i) => new QuorumNode(i, store, clock, this.identified));
   }
 
-  /** The deadline for one node's reply to a call that starts now: a tenth of the ttl, but 50 ms to 1 s. */
+  /** The deadline for one node's reply to a call that starts now: `commandTimeoutMs`, or the ttl, after which a vote is useless. */
   nodeDeadline({ deadlineAt }: CallLimits, ttlMs = Number.POSITIVE_INFINITY): number {
-    const ms = Math.min(this.commandTimeoutMs, NODE_MS, Math.max(MIN_NODE_MS, ttlMs / 10));
+    const ms = Math.min(this.commandTimeoutMs, Math.max(MIN_NODE_MS, ttlMs));
     return Math.min(deadlineAt, this.clock.now() + ms);
   }
 

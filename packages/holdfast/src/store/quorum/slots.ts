@@ -50,6 +50,14 @@ function possible(replies: readonly NodeReply<SlotsVote>[]): number[] {
   return belowLimit(replies, proposed(replies, availableSlots));
 }
 
+/** The slots that a majority keeps for the next attempt. */
+export function keptSlots(replies: readonly NodeReply<SlotsVote>[]): number[] {
+  return belowLimit(
+    replies,
+    proposed(replies, ({ accepted, reserved }) => [...accepted, ...reserved]),
+  );
+}
+
 /** Only slots below the limit count: a node that does not know the limit may have accepted others. */
 function belowLimit(replies: readonly NodeReply<SlotsVote>[], slots: number[]): number[] {
   const limit = slots.length > 0 ? (limitOf(replies) ?? 0) : 0;
@@ -113,6 +121,9 @@ export function slotsOutcome(replies: readonly NodeReply<SlotsVote>[], ballot: S
   if (wonSlots(replies).length >= ballot.permits) return outcome('won');
   if (votes.length < majority) return outcome('unreachable');
   if (possible(replies).length >= ballot.permits) return outcome('stale');
+  // A majority has room, but in different slots.
+  if (votes.filter(({ reserved }) => reserved.length >= ballot.permits).length >= majority)
+    return outcome('split');
   return outcome('held', firstEnd(votes, majority));
 }
 

@@ -11,6 +11,8 @@ import type { Clock } from '../../util/clock.ts';
 const DRIFT = 1 / 1000;
 /** The estimate falls behind with the age of a reading, so older ones are not used. */
 const MAX_AGE_MS = 1_000;
+/** From this round-trip time on, saving a round trip matters more than saving work. */
+const DISTANT_MS = 25;
 
 interface Reading {
   readonly serverUs: number;
@@ -25,6 +27,8 @@ interface Reading {
 }
 
 export class Stamps {
+  /** How long the nearest majority took for its last readings. */
+  roundTripMs = 0;
   private readonly readings = new Map<number, Reading>();
   private last = 0;
   /** The median of the nodes' clocks, minus our own. */
@@ -47,6 +51,13 @@ export class Stamps {
     const ahead = [...this.readings.values()].map((one) => one.aheadUs);
     ahead.sort((a, b) => a - b);
     this.aheadUs = ahead[(ahead.length - 1) >> 1] ?? this.aheadUs;
+    const roundTrips = [...this.readings.values()].map((one) => one.readAt - one.sentAt);
+    this.roundTripMs = roundTrips.sort((a, b) => a - b)[this.majority - 1] ?? 0;
+  }
+
+  /** Whether other callers are likely to overtake a request on its way to the nodes. */
+  get isDistant(): boolean {
+    return this.roundTripMs >= DISTANT_MS;
   }
 
   /**

@@ -72,6 +72,11 @@ export function isYes(vote: Vote): boolean {
   return vote.kind === 'yes';
 }
 
+/** Whether the node has accepted the stamp, or would accept a greater one. */
+export function isFree(vote: Vote): boolean {
+  return vote.kind !== 'held';
+}
+
 const WON: Outcome = { kind: 'won', above: 0, remainingMs: -1, foreign: false };
 
 export function outcomeOf(replies: readonly NodeReply<Vote>[]): Outcome {
@@ -80,8 +85,7 @@ export function outcomeOf(replies: readonly NodeReply<Vote>[]): Outcome {
   const votes = valuesOf(replies);
   const above = Math.max(0, ...votes.map((vote) => (vote.kind === 'stale' ? vote.fence : 0)));
   const outcome = (kind: Outcome['kind']) => ({ kind, above, remainingMs: -1, foreign: false });
-  const yes = votes.filter(isYes).length;
-  if (yes + votes.filter(({ kind }) => kind === 'stale').length >= majority) return outcome('stale');
+  if (votes.filter(isFree).length >= majority) return outcome('stale');
   const holder = heldByMajority(votes, majority);
   if (holder !== undefined) return { ...outcome('held'), ...holder };
   return outcome(votes.length < majority ? 'unreachable' : 'split');

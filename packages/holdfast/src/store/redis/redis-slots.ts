@@ -18,6 +18,8 @@ export interface SlotsBallot extends Ballot {
   readonly permits: number;
   /** The slots that are proposed. */
   readonly slots: readonly number[];
+  /** Instead of proposing slots, asks the node to reserve any free ones for the next attempt. */
+  readonly reservesAny?: boolean;
 }
 
 /** The limit that a node has stored. */
@@ -35,6 +37,8 @@ export interface SlotsVote {
   /** The stored limit; `undefined` if there was none. */
   readonly setting: LimitSetting | undefined;
   readonly accepted: readonly number[];
+  /** Not accepted, but kept for the caller's next attempt. */
+  readonly reserved: readonly number[];
   /** If not all slots were accepted: those that this holder could have here. */
   readonly free: readonly number[];
   /** The highest fencing token that was in the way. */
@@ -88,16 +92,22 @@ export class RedisSlots implements Subject {
     const { holderId, ttlMs, stamp, limit, limitVersion, permits, slots, entry, ticket = '' } = ballot;
     const args = [
       ...[holderId, String(ttlMs), String(stamp), limit === undefined ? '' : String(limit), String(permits)],
-      ...[slots.join(','), this.member(entry, permits), ticket, String(QUEUE_TTL_MS)],
+      ...[
+        ballot.reservesAny ? '*' : slots.join(','),
+        this.member(entry, permits),
+        ticket,
+        String(QUEUE_TTL_MS),
+      ],
       ...(limitVersion === undefined ? [] : [String(limitVersion)]),
     ];
     const reply = texts(await this.run(scripts.slotsVote, args, limits));
-    const [, nowUs, itsLimit, setting, accepted, free, fence, remainingMs, rank, isNew] = reply;
+    const [, nowUs, itsLimit, setting, accepted, free, fence, remainingMs, rank, isNew, reserved] = reply;
     return {
       serverUs: Number(nowUs),
       limit: Number(itsLimit) || undefined,
       setting: parseSetting(setting),
       accepted: parseSlots(accepted) ?? [],
+      reserved: parseSlots(reserved) ?? [],
       free: parseSlots(free) ?? [],
       fence: Number(fence),
       remainingMs: Number(remainingMs),
@@ -184,8 +194,9 @@ export class RedisSlots implements Subject {
     return String(value) || undefined;
   }
 
-  async setLimit(limit: number, stamp: number, limits: CallLimits): Promise<void> {
-    await this.run(scripts.slotsLimit, [String(limit), String(stamp)], limits);
+  /** Resolves with 0, or with the stamp of a later limit that the node keeps instead. */
+  async setLimit(limit: number, stamp: number, limits: CallLimits): Promise<number> {
+    return Number(String(await this.run(scripts.slotsLimit, [String(limit), String(stamp)], limits))) || 0;
   }
 
   /** Stores the limit that the other nodes have. */

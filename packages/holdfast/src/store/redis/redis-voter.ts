@@ -2,7 +2,7 @@
 
 import { GivenUpError } from '../../errors.ts';
 import { scripts } from '../../lua/generated-all.ts';
-import type { QueueEntry } from '../../protocol/grant.ts';
+import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import { HOLDER_MARK, valueParts } from '../../protocol/holder-id.ts';
 import { crypto } from '../../util/crypto.ts';
 import type { CallLimits, HandedOver, ReleaseReply } from '../store.ts';
@@ -31,7 +31,7 @@ export type Vote = { readonly serverUs?: number | undefined } & (
       /** True if the node had reserved the lock for this waiter. */
       readonly kept: boolean;
     }
-  /** The stamp is not newer than the fence of the node. */
+  /** The stamp is not newer than the fence of the node, which may have reserved the lock for the next attempt. */
   | { readonly kind: 'stale'; readonly fence: number }
   | {
       readonly kind: 'held';
@@ -50,6 +50,8 @@ export type Vote = { readonly serverUs?: number | undefined } & (
 const YES: Vote = { kind: 'yes', kept: false };
 
 export class RedisVoter {
+  private lastRenewed: string | undefined;
+
   constructor(readonly lock: RedisLock) {}
 
   async vote(ballot: Ballot, limits: CallLimits): Promise<Vote> {
@@ -57,7 +59,8 @@ export class RedisVoter {
     if (ballot.plain && ballot.entry === undefined && lock.fastPath.canTake(lock.keys)) {
       const found = await lock.fastPath.read(this.take(ballot, limits), ballot.holderId);
       if (found !== undefined) return found === TAKEN ? YES : heldBy(found);
-      if (limits.unwanted?.()) throw new GivenUpError(lock);
+      // The other nodes may have granted the lease by now. If a renewal counts on this key, vote.lua must not replace it.
+      if (limits.unwanted?.() || this.lastRenewed === ballot.value) throw new GivenUpError(lock);
     }
     const { holderId, ttlMs, stamp, entry, ticket = '' } = ballot;
     const member = entry === undefined ? '' : lock.member(entry);
@@ -80,6 +83,11 @@ export class RedisVoter {
     const { lock } = this;
     const call = lock.adoption(from, holderId, ttlMs, String(stamp));
     return adoptVote(texts(await lock.runner.run({ ...call, limits, subject: lock })));
+  }
+
+  renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
+    this.lastRenewed = value;
+    return this.lock.renew(value, ttlMs, limits, shortens);
   }
 
   /** Releases the lock. The next waiter gets it with the token `stamp`. */
