@@ -1,30 +1,30 @@
 /* The lock on one server: acquire, renew, release, expiry, and the fencing token.
 
-   ACQUIRES calls of acquire(), each with a holderId of its own and up to ASKS asks. A script is one step of the
-   server; between any two steps the clock may tick, so that requests, replies and programs are as slow as they like:
+   ACQUIRES calls of acquire(), each with a holderId of its own and up to ASKS requests. A script is one step of the
+   server; between any two steps the clock may tick, so that requests, replies and programs are arbitrarily slow:
    a paused holder is one whose next step comes late. `rem` is what is left of the key's ttl on the server, `left[c]` what c
    trusts by its own clock, counted from before its request. Both clocks run at the same speed (drift is taken off in
    validity.ts). Time is relative, so the model has no last moment. `us` is the server's wall clock, which tokens come from.
 
-   Properties: one holder at a time, by what each may trust; no write reaches the resource after one with a greater
+   Properties: no two valid leases overlap; no write reaches the resource after one with a greater
    token; each grant's token is greater than that of every grant before it (with RESTARTS: than that of every grant that
    was answered before this one was asked for); no invalid end state (nobody waits for ever).
 
-   -DPAIR=1      an ask may take the short way: SET NX GET and ZADD XX GT CH, two steps, the script when not both said yes
+   -DPAIR=1      a request may take the fast path: SET NX GET and ZADD XX GT CH, two steps, the script when not both said yes
    -DCRASH=1     a holder may die
    -DRESTARTS=n  the server restarts without its data (then two may hold: not asserted)
-   Wrong on purpose:
+   Deliberately broken:
    -DFENCED=0    the resource does not look at the token
    -DCOMPARE=0   release is a plain DEL
    -DEXPIRY=0    the key has no ttl
    -DFROMREPLY=1 validity counts from the reply instead of from before the request
    -DLATE=1      a grant that outlived its own lease is used
-   -DBYHOLDER=1  … is given back by holderId instead of by token
+   -DBYHOLDER=1  … is released by holderId instead of by token
    -DBLIND=1     the pair is accepted although its ZADD did not raise the fence
    -DSWAPPED=1   the pair's two commands in the other order
    -DCOUNTER=1   token = last + 1, without the clock
    -DBACK=1      the server's clock steps back in a restart that loses the data (documented as not covered)
-   Not here: the queue (queue), aborts of a try (like BYHOLDER, but nothing follows), drift, fail-over. */
+   Not modelled: the queue (queue), aborts of a try (like BYHOLDER, but nothing follows), drift, fail-over. */
 #ifndef ACQUIRES
 #define ACQUIRES 2
 #endif
@@ -75,10 +75,10 @@
 
 byte owner = 0; byte ownToken = 0; byte rem = 0;  /* the key: holder + 1, its token, what is left of the ttl */
 byte fence = 0; byte us = 1;
-byte left[ACQUIRES];      /* of the lease, or of the ask under way, by c's clock */
-byte renewed[ACQUIRES];   /* of the renewal under way */
+byte left[ACQUIRES];      /* of the lease, or of the request in flight, by c's clock */
+byte renewed[ACQUIRES];   /* of the renewal in flight */
 bool holds[ACQUIRES];
-byte undo[ACQUIRES];      /* a release on its way: a token, or ANY */
+byte undo[ACQUIRES];      /* a release in flight: a token, or ANY */
 byte done = 0;            /* highest token of a grant that was used */
 byte seen = 0;            /* the resource: highest token that wrote */
 byte restarts = 0;

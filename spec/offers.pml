@@ -14,7 +14,7 @@
    -DSILENCES=n  the process falls silent n times
    -DSLOW=n      n offers expire although their process runs
    -DLOSS=n      n messages are lost; waiters then also poll when they hold the lock or have lost their place
-   Wrong on purpose:
+   Deliberately broken:
    -DCONFIRM=0   user code starts on an offer
    -DEXTEND=0    a confirmation does not extend the offer
    -DOFFERS=0    every waiter gets its full lease

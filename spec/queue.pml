@@ -1,34 +1,34 @@
 /* The queue and the hand-off on one server.
 
-   WAITERS calls of acquire() that wait, each alone in its process. A script is one step; asks, releases and messages are
-   on their way for as long as they like and overtake each other. A waiter has one ask under way at most. `live[c]` is the
-   token of the lease of c that is not over by c's own clock; the server's key runs out only when that lease is over by
-   its holder's clock, or its holder does not know of it, or is dead. It runs out silently. Tokens only tell grants apart.
+   WAITERS calls of acquire() that wait, each alone in its process. A script is one step; requests, releases and messages are
+   in flight for arbitrarily long and overtake each other. A waiter has one request in flight at most. `live[c]` is the
+   token of the lease of c that is not over by c's own clock; the server's key expires only when that lease is over by
+   its holder's clock, or its holder does not know of it, or is dead. It expires silently. Tokens only tell grants apart.
 
-   Properties: one holder at a time, by what each may trust; no invalid end state: nobody waits for ever (at a free
+   Properties: no two valid leases overlap; no invalid end state: nobody waits for ever (at a free
    lock, behind a dead or departed waiter, for a message that does not come).
 
-   -DTIMER=0     no timer behind the messages. Else it asks when that can help: the lock is free, or mine, or my place is gone
+   -DTIMER=0     no fallback poll. Otherwise it polls when that can help: the lock is free, or mine, or my place is gone
    -DLOSS=n      n messages get lost
-   -DLATES=n     n leases end before their holder has heard of them (then it asks again) or has
-                 released them. Else a lease ends by itself only when nothing about it is on its way
+   -DLATES=n     n leases end before their holder has heard of them (then it polls again) or has
+                 released them. Else a lease ends by itself only when nothing about it is in flight
    -DGIVEUPS=n   n waiters give up, at any moment of the wait
    -DCRASH=n     n waiters or holders die
-   -DDEAF=n      n subscriptions break and are made again; what comes meanwhile is lost; then the waiter asks anew
+   -DDEAF=n      n subscriptions drop and are restored; messages in between are lost; then the waiter polls
    -DUNHEARD=1   no message ever reaches anybody
-   -DEARLY=n     n times a hand-off gives the lock to somebody who does not listen, as it may have only begun to wait
+   -DEARLY=n     n times a hand-off gives the lock to an unsubscribed waiter, as it may have only begun to wait
    -DLOST=n      n times the server loses the queue
-   -DORDERED=1   releases do not overtake the ask before them (one connection, the scripts known to the server)
-   Wrong on purpose:
-   -DLEAVEONLY=1 who gives up leaves the queue, and does not release what it may have been granted meanwhile
+   -DORDERED=1   releases do not overtake the request before them (one connection, the scripts known to the server)
+   Deliberately broken:
+   -DLEAVEONLY=1 a waiter that gives up leaves the queue, and does not release what it may have been granted meanwhile
    -DFORGETS=1   a grant message for somebody who gave up is ignored
    -DTIDY=0      a grant reply for somebody who gave up is ignored
-   -DBYHOLDER=1  a late grant is given back by holderId before the waiter asks again
-   -DTRUST=1     a grant message is believed without looking whether its lease is over
-   -DANEW=0      nobody asks after a subscription was made again
-   -DLISTENS=0   the hand-off does not ask whether the waiter's process listens
-   Not here: offers (offers.pml), tickets of equal rank, the bound of 500 dead waiters a call, one timer for many waiters of
-   one process (group.ts), another library's lock, a user without the right to publish, sharded messages. */
+   -DBYHOLDER=1  a late grant is released by holderId before the waiter polls again
+   -DTRUST=1     a grant message is trusted without checking its expiry
+   -DANEW=0      nobody polls after resubscribing
+   -DLISTENS=0   the hand-off does not check that the waiter's process is subscribed
+   Not modelled: offers (offers.pml), tickets of equal rank, the bound of 500 dead waiters a call, one timer for many waiters of
+   one process (poller.ts), another library's lock, a user without permission to publish, sharded messages. */
 #ifndef WAITERS
 #define WAITERS 3
 #endif
@@ -90,12 +90,12 @@
 byte owner = 0; byte ownToken = 0; byte last = 0;   /* the key: holder + 1 and token; the last token */
 byte ticket[WAITERS]; byte tail = 0;                /* the queue; 0 = not in it */
 bool deaf[WAITERS];                                 /* PUBSUB NUMSUB says nobody */
-int msgs[WAITERS];                                  /* grant messages on their way: a bit for each token */
+int msgs[WAITERS];                                  /* grant messages in flight: a bit for each token */
 
-bool again[WAITERS];         /* will ask as soon as no ask is under way */
-bool asks[WAITERS];          /* an ask on its way to the server … */
+bool again[WAITERS];         /* will ask as soon as no request is in flight */
+bool asks[WAITERS];          /* a request in flight to the server … */
 byte reply[WAITERS];         /* … and its answer on the way back: QUEUED or a token */
-byte back[WAITERS];          /* a release on its way: a token, or ANY */
+byte back[WAITERS];          /* a release in flight: a token, or ANY */
 bool leaves[WAITERS];        /* the release of one that gives up, with its member */
 
 byte live[WAITERS]; byte held[WAITERS];
@@ -161,7 +161,7 @@ inline passOn(to, i) {
   to = 0
 }
 
-/* The server, the network and the clocks, as far as they are about c. */
+/* The server, the network and the clocks, as they concern c. */
 active [WAITERS] proctype world() {
   byte c = _pid; byte to; byte i; byte place;
 end: do
@@ -264,7 +264,7 @@ active [WAITERS] proctype waiter() {
   :: crashes < CRASH -> goto crash
 #endif
   fi;
-  /* What arrives now is nobody's, unless it is the grant that was held. */
+  /* Anything that arrives now is orphaned, unless it is the grant that was held. */
 end1: do
   :: atomic { reply[me] != 0 && back[me] == 0 ->
        back[me] = (reply[me] == QUEUED || reply[me] == token -> 0 : reply[me]); reply[me] = 0 }

@@ -1,32 +1,32 @@
 /* The quorum's fencing token, without any assumption about time.
 
-   Each of CLIENTS makes attempts without end, with any stamp from 1 to STAMPS. A node takes a vote only if its key is free
+   Each of CLIENTS retries indefinitely, with any stamp from 1 to STAMPS. A node takes a vote only if its key is free
    or the voter's own and the stamp is above its fence, which it then raises. A majority of votes = acquired, token = stamp. A key
-   runs out at any time at any node. Votes that land after their attempt, and pairs that find the lock taken, do one
+   expires at any time at any node. Votes that land after their attempt, and pairs that find the lock taken, do one
    thing of interest, they raise a fence: any node's fence may rise to anything at any time.
 
    Properties: an acquisition that starts after another was complete has a greater token; no two have the same.
    With TIMED: no renewal succeeds when somebody with a greater token has acquired since.
 
-   -DTIMED=1     the vote of an attempt or lease that is not over goes by a restart only
-   -DPAIR=n      the first n nodes may be asked the short way: SET NX, then ZADD GT CH, two steps; then vote.lua unless both
+   -DTIMED=1     the vote of an attempt or lease that is not over is lost only in a restart
+   -DPAIR=n      the first n nodes may use the fast path: SET NX, then ZADD GT CH, two steps; then vote.lua unless both
                  said yes (XX, that the fence is there, only makes it say no more often)
    -DRESERVE=1   a stale vote sets the key, but neither counts nor changes the fence
    -DTOPUP=1     a holder renews, and a node that has nobody is topped up if a majority renewed: key := its value,
                  fence := max(fence, token). A round of renewals is one step
-   -DTOPUP=2     … and the top-up is on its way for as long as it likes
+   -DTOPUP=2     … and the top-up is in flight for arbitrarily long
    -DRESTARTS=n  nodes restart without their key …
    -DKEPT=1      … but with their fence
-   Wrong on purpose:
+   Deliberately broken:
    -DSTRICT=0    a node also takes a stamp that equals its fence
    -DRESERVE=2   a reservation counts as a vote
-   -DOWN=1       the script behind the pair takes its own value that it finds for a vote, whatever the fence
+   -DOWN=1       after the fast path, the script counts its own value as a vote, whatever the fence
    -DRELEARN=1   a restarted node takes the highest fence of the others for its own
    -DAWAY=1      a restarted node has forgotten its fence, but stays away until nobody holds or tries
    -DTOPUP=3     nodes are topped up without a majority
    -DTOPUP=4     nodes are topped up during an attempt, and counted as votes
    -DLOWERS=1    a top-up sets the fence to its token
-   Not here: mutual exclusion (quorum-lock), where stamps come from (any stamp will do), a fence that expires (a day). */
+   Not modelled: mutual exclusion (quorum-lock), where stamps come from (any stamp will do), a fence that expires (a day). */
 #ifndef CLIENTS
 #define CLIENTS 2
 #endif
@@ -75,11 +75,11 @@
 #define majority(bits) ((bits) == 3 || (bits) > 4)
 #define SENT 1
 #define TAKEN 2                  /* the pair's SET has said yes */
-#define DECIDE 3                 /* … and its ZADD no: the script is on its way */
+#define DECIDE 3                 /* … and its ZADD no: the script is in flight */
 
 byte key[NODES]; byte fence[NODES];
 byte vote[CLIENTS * NODES];
-bool top[CLIENTS * NODES];       /* a top-up on its way */
+bool top[CLIENTS * NODES];       /* a top-up in flight */
 byte stamp[CLIENTS];             /* of the attempt or the lease; 0 = none */
 byte floor[CLIENTS];             /* `done` when it started */
 byte yes[CLIENTS];               /* a bit for each node */

@@ -7,12 +7,12 @@
    Properties: a write that starts after another was complete has a greater stamp, or does not become complete.
    An attempt that starts after a write was complete gets slot 1 only if that write or one with a greater stamp says 2.
 
-   Wrong on purpose:
+   Deliberately broken:
    -DLAST=1      a node keeps what came last, whatever the stamp
    -DSTRICT=0    … or a write with the same stamp
    -DMAJ=1       a write is complete when one node has it
-   -DBELIEF=1    the client goes by the limit that some node once told it, and nodes do not check
-   Not here: how long a node remembers (30 days), a node that forgets, who is woken by a greater limit. */
+   -DBELIEF=1    the client relies on the limit that some node once told it, and nodes do not check
+   Not modelled: how long a node remembers (30 days), a node that loses its data, who is woken by a greater limit. */
 #ifndef WRITERS
 #define WRITERS 2
 #endif

@@ -1,23 +1,23 @@
 /* The quorum lock: NODES independent servers, votes, reservations, restarts.
 
-   Each of CLIENTS makes attempts without end. An attempt sends a vote to every node, which lands at any time. `live[c]`: c has
+   Each of CLIENTS retries indefinitely. An attempt sends a vote to every node, which lands at any time. `live[c]`: c has
    an attempt or a lease whose validity is not over by its own clock. A key that is c's is a vote of that attempt
    (`vote[n]`), or it is not: a reservation, the vote of an attempt that is over, a vote that landed too late. The latter three
    only keep others out, so they are one thing here, and come and go at any time: more often than release, expiry,
-   reservation and late votes would have it. A vote of a live attempt goes by a restart only.
+   reservation and late votes would have it. A vote of a live attempt is lost only in a restart.
 
-   Property: one holder at a time, by what each may trust.
+   Property: no two valid leases overlap.
 
    -DRESTARTS=n  nodes restart …
    -DKEPT=1      … with their data (appendfsync always)
    -DAWAY=1      … without, but stay away until every lease that they had voted for is over
-   Wrong on purpose:
+   Deliberately broken:
    -DCOUNTED=1   a reservation's message counts as a vote
    -DBYHOLDER=1  a failed attempt is released by holderId instead of by its value
    -DSTRICT=0    a late vote of an earlier attempt overwrites that of the later one
    -DDUPLICATE=1 a duplicate of a vote deletes the key that the original has set
    -DMAJ=n       so many votes are enough
-   Not here: stamps and fences (quorum-fence), who is woken and when (quorum-wait), renewal, top-up (quorum-fence), drift. */
+   Not modelled: stamps and fences (quorum-fence), who is woken and when (quorum-wait), renewal, top-up (quorum-fence), drift. */
 #ifndef NODES
 #define NODES 3
 #endif
@@ -53,7 +53,7 @@
 byte key[NODES];                 /* 0 free, else client + 1 */
 bool vote[NODES];                /* … and a vote of its live attempt */
 byte away[NODES];                /* 0 up, else client + 1: for whose attempt it had voted */
-bool sent[CLIENTS * NODES];      /* the attempt's vote is on its way */
+bool sent[CLIENTS * NODES];      /* the attempt's vote is in flight */
 bool undo[CLIENTS * NODES];      /* BYHOLDER: a release; STRICT=0: the vote of an earlier attempt */
 bool asks[CLIENTS * NODES];      /* COUNTED: the message of a reservation */
 bool live[CLIENTS]; bool holds[CLIENTS];

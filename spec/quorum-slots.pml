@@ -1,15 +1,15 @@
 /* The quorum semaphore: LIMIT slots, each a quorum lock; a lease of k permits is k slots.
 
-   Each of CLIENTS makes attempts without end, at slots of its choice; client 0 wants PERMITS of them, the others one. A vote is
+   Each of CLIENTS retries indefinitely, at slots of its choice; client 0 wants PERMITS of them, the others one. A vote is
    one step for all its slots. What a lock's model shows (quorum-lock) is not repeated: a vote of an attempt that is not over
-   stays; whatever else keeps a slot shut is a vote that does not land yet.
+   stays; whatever else blocks a slot is modelled as a delayed vote.
 
    Property: never more permits held than LIMIT, no slot held twice.
 
    -DPERMITS=n
-   Wrong on purpose:
+   Deliberately broken:
    -DCOUNTS=1    nodes count: each takes any LIMIT holders, in the order in which they come; a majority of nodes is enough
-   Not here: fences (quorum-fence, one for each slot), the choice of slots, waiting (quorum-wait), setLimit (quorum-limit). */
+   Not modelled: fences (quorum-fence, one for each slot), the choice of slots, waiting (quorum-wait), setLimit (quorum-limit). */
 #ifndef NODES
 #define NODES 3
 #endif

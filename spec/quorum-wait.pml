@@ -1,11 +1,11 @@
-/* Waiting at a quorum: what wakes a waiter, and how often it asks in vain while the lock is somebody's.
+/* Waiting at a quorum: what wakes a waiter, and how often it polls in vain while the lock is held.
 
    K holds nodes 1 and 2 of three; node 0 is free: it was away when K voted, or its fence was ahead of K's stamp.
    WAITERS want the lock. A vote is one step of its node (vote.lua); a failed attempt is released with "stay" and is
    back in the queue at its ticket; a node reserves for the first of its queue and sends `ask` (hand-off, kind q).
-   A reservation ends at any time. With HELD=1, K never lets go.
+   A reservation ends at any time. With HELD=1, K never releases.
 
-   Properties: HELD=1: nobody makes more than MOST attempts (no storm of commands that cannot win anything).
+   Properties: HELD=1: nobody makes more than MOST attempts (no retry storm).
                HELD=0: no invalid end state (nobody waits for ever at a free lock).
 
    -DWAITERS=n
@@ -13,8 +13,8 @@
    -DSTAY=0     a failed attempt goes back into the queue and frees the node: nothing else
    -DSTAY=1     … and the node reserves for the first of its queue, whoever that is
    -DSTAY=2     … for the first other one
-   -DTIMER=0    no timer at the end of the lease in the way
-   Not here: fences and stamps (quorum-fence), restarts and votes in flight (quorum-lock), lost messages (queue). */
+   -DTIMER=0    no timer at the end of the blocking lease
+   Not modelled: fences and stamps (quorum-fence), restarts and votes in flight (quorum-lock), lost messages (queue). */
 #ifndef WAITERS
 #define WAITERS 2
 #endif

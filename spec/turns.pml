@@ -2,14 +2,14 @@
 
    PROCESSES get the lock LEASES times each. The first turn has the token of the grant, the others have those that follow it. With the first renewal
    the server keeps TURNS more tokens for the lease. The lock may become free between any two steps: by a release, or since the process has died
-   and its lease has run out; whoever is alive knows that by then, so it begins no turn. `us` is the server's clock.
+   and its lease has expired; whoever is alive knows that by then, so it begins no turn. `us` is the server's clock.
 
    A turn may begin once the server has answered that it keeps the tokens; or before, where the lease came from the queue with the time as its token,
    and the token of the turn is less than the time now. While the fence is not `alone`, only scripts grant.
 
    Property: each turn's token is greater than those of all turns before it, in any process.
 
-   Wrong on purpose:
+   Deliberately broken:
    -DKEPT=0   the server keeps no tokens, and nobody waits for that
    -DEARLY=1  a lease that was found free begins its second turn before the answer, too
    -DNOW=0    a turn that does not wait may have a token beyond the time
@@ -78,7 +78,7 @@ active [PROCESSES] proctype process() {
         atomic { if :: owner == _pid -> fence = max(fence, first + TURNS); kept = true :: else fi }
      :: atomic { turns < TURNS && owner == _pid && (kept || !KEPT || (!WAITS && isTime && (!NOW || first + turns + 1 < us))) ->
           turns++; begin(first + turns) }
-     :: atomic { owner == _pid -> owner = 0 }; break   /* released, or dead and run out */
+     :: atomic { owner == _pid -> owner = 0 }; break   /* released, or dead and expired */
      od
   :: else -> break
   od

@@ -1,4 +1,4 @@
-/** What is no quorum is told at once, and what was amiss at each node is told for each. */
+/** Invalid lists of clients are refused early, and errors give each node's reason. */
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -19,7 +19,7 @@ afterAll(() => nodes[Symbol.asyncDispose]());
 
 const addresses = (...indexes: number[]) => indexes.map((i) => ({ port: nodes.server(i).port }));
 
-describe('a list that is no quorum', () => {
+describe('an invalid list of clients', () => {
   const closed = () => new Redis({ lazyConnect: true });
 
   it.each<[string, RegExp, () => unknown[]]>([
@@ -31,17 +31,17 @@ describe('a list that is no quorum', () => {
       /number 2 of the list: it is a list within the list/,
       () => [closed(), [closed()]],
     ],
-  ])('%s is refused when it is made', (_, message, list) => {
+  ])('%s is refused by the constructor', (_, message, list) => {
     expect(() => new Holdfast(list())).toThrow(message);
     expect(() => new Holdfast(list())).toThrow(TypeError);
   });
 
-  it('with the same client twice is refused when it is made', () => {
+  it('with the same client twice is refused by the constructor', () => {
     const one = closed();
     expect(() => new Holdfast([one, closed(), one])).toThrow(/number 3 of the list is in it twice/);
   });
 
-  it('with two clients of one server is refused at first use, whatever that is', async () => {
+  it('with two clients of one server is refused by the first call of any kind', async () => {
     const name = freshName();
     const uses: ((holdfast: Holdfast) => Promise<unknown>)[] = [
       (holdfast) => holdfast.lock(name).tryAcquire(),
@@ -68,7 +68,7 @@ describe('a list that is no quorum', () => {
 });
 
 describe('a read-write lock', () => {
-  it('is refused at once, with what can be used instead', async () => {
+  it('is refused immediately, with an alternative', async () => {
     await using one = await openQuorum(addresses(0, 1, 2));
     expect(() => one.holdfast.readWrite('doc')).toThrow(TypeError);
     expect(() => one.holdfast.readWrite('doc')).toThrow(
@@ -148,7 +148,7 @@ describe('servers that cannot be used', () => {
   });
 });
 
-describe('a number of servers that is not sensible', () => {
+describe('an inadvisable number of servers', () => {
   const warningsOf = async (count: number) => {
     await using one = await openQuorum(addresses(...Array(count).keys()));
     const warnings: HoldfastEvents['warning'][] = [];
@@ -161,7 +161,7 @@ describe('a number of servers that is not sensible', () => {
   it.each([
     [2, /a quorum of two stops when one of them does/],
     [4, /a quorum of 4 bears no more failures than one of 3/],
-  ])('%i: one warning says so', async (count, message) => {
+  ])('%i: warns once', async (count, message) => {
     expect(await warningsOf(count)).toEqual([
       { code: 'HOLDFAST_QUORUM_SIZE', message: expect.stringMatching(message) },
     ]);
@@ -172,7 +172,7 @@ describe('a number of servers that is not sensible', () => {
     expect(await warningsOf(1)).toEqual([]);
   });
 
-  it('without a listener it is a warning of the process', async () => {
+  it('emits a process warning if there is no listener', async () => {
     const warned = once(process, 'warning');
     await using one = await openQuorum(addresses(0, 1));
     await one.holdfast.lock(freshName()).use(() => {});

@@ -1,4 +1,4 @@
-/** When a question to all nodes ends, and what becomes of what comes later. No server: the nodes reply by hand. */
+/** When a broadcast ends, and what happens to late replies. The test supplies the replies; there is no server. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ConnectionError } from '../../src/index.ts';
 import { Broadcast, type BroadcastRequest } from '../../src/store/quorum/broadcast.ts';
@@ -14,7 +14,7 @@ interface Reply {
 const DEADLINE_MS = 100;
 /** What had arrived by then is read first; a fake `setImmediate` takes a millisecond. */
 const PAST_IT_MS = DEADLINE_MS + 1;
-/** More than any grace: that is 5 ms and twice what the others took. */
+/** More than any grace: twice what the others took, at least 5 ms. */
 const LONG_MS = 50;
 
 let nodes: QuorumNode[];
@@ -40,7 +40,7 @@ function send(more: Partial<BroadcastRequest<boolean>> = {}): void {
   });
 }
 
-/** That node says so, and everybody hears it. */
+/** Delivers that node's reply. */
 async function says(node: number, value: boolean): Promise<void> {
   replies[node]?.resolve(value);
   await pass(0);
@@ -108,7 +108,7 @@ describe('the deadline', () => {
     expect(settled).toHaveBeenCalledTimes(3);
   });
 
-  it('goes on after the decision: whoever has still not answered then is silent', async () => {
+  it('still applies after the decision, and marks the remaining nodes as silent', async () => {
     send({ deadlineAt: monotonicClock.now() + DEADLINE_MS });
     await says(0, true);
     await says(1, true);
@@ -121,12 +121,12 @@ describe('the deadline', () => {
   it('leaves no timer behind once all have answered', async () => {
     send({ deadlineAt: monotonicClock.now() + DEADLINE_MS });
     for (const node of [0, 1, 2]) await says(node, true);
-    // The one that all young timeouts share.
+    // The shared timer of LazyTimeout.
     vi.advanceTimersByTime(20);
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  it('what comes after it, or after the decision, is told to whoever has to give it back', async () => {
+  it('passes late replies to the straggler callback', async () => {
     const straggler = vi.fn();
     send({ deadlineAt: monotonicClock.now() + DEADLINE_MS, straggler });
     await says(0, true);

@@ -33,7 +33,7 @@ describe.skipIf('unavailable' in shift).each([30_000, -60_000])('one clock at %i
     await nodes[Symbol.asyncDispose]();
   });
 
-  it('one holds at a time, by renewals too, and tokens grow', async () => {
+  it('leases never overlap, even with renewals, and tokens increase', async () => {
     const name = freshName();
     await nodes.server(1).shiftClock(ms);
     let holders = 0;

@@ -1,5 +1,5 @@
 /**
- * One node of three does not answer: stopped, or out of reach. It delays nobody, but once whoever has to notice it.
+ * One node of three is stopped or unreachable. It delays each process at most once.
  *
  * @module-tag extended
  */
@@ -11,7 +11,7 @@ import { freshName, Nodes, openQuorum, type Peer, queueKey } from './support/nod
 import { took } from './support/outcomes.ts';
 
 const TURNS = 30;
-/** The node's deadline; whoever waited for it more than once would be far above. */
+/** After this long, a silent node is overdue. */
 const NODE_MS = 1_000;
 
 let nodes: Nodes;
@@ -29,7 +29,7 @@ afterEach(async () => {
 const HOW: Record<string, (node: number) => void> = {
   'a stopped server': (node) => nodes.server(node).stop(),
   'a black hole': (node) => {
-    for (const { ways } of peers) ways[node]?.silence('both');
+    for (const { proxies } of peers) proxies[node]?.silence('both');
   },
 };
 
@@ -95,12 +95,12 @@ for (const how of Object.keys(HOW))
       });
     });
 
-    it('counts again when it is back: then another may be gone', async () => {
+    it('votes again after it recovers, so another node may fail', async () => {
       const name = freshName();
       HOW[how]?.(1);
       await turns(one(), name, 3);
       nodes.server(1).cont();
-      for (const { ways } of peers) ways[1]?.heal();
+      for (const { proxies } of peers) proxies[1]?.heal();
       await turns(one(), name, 3);
       await nodes.server(2).kill9();
       const times = await turns(one(), name, 10);
@@ -116,12 +116,12 @@ it('a process that starts meanwhile is not held up either', async () => {
   expect(median(times)).toBeLessThan(250);
 });
 
-it('where all are silent at first use, the acquire goes on asking until one half and one more are back', async () => {
+it('if all nodes are silent at first use, acquire retries until a majority is back', async () => {
   for (const server of nodes.servers) server.stop();
   const name = freshName();
-  await using early = await openQuorum(nodes.servers);
+  await using early = await openQuorum(nodes.servers, { commandTimeoutMs: NODE_MS });
   const asked = early.holdfast.lock(name).acquire({ waitMs: 15_000 });
-  // Longer than the deadline of a node: the first question has failed by then.
+  // Longer than the deadline of a node: the first request has failed by then.
   setTimeout(() => [0, 2].forEach((node) => void nodes.server(node).cont()), NODE_MS + 300);
   expect(await (await asked).release()).toBe('released');
 });

@@ -1,5 +1,5 @@
 /**
- * Whoever gives up, or is done, leaves nothing at any node, however late some of its messages come: no key and no place in a queue.
+ * A caller that gives up or releases leaves no key and no queue entry at any node, however late its messages arrive.
  * The leases here would last a minute.
  *
  * @module-tag extended
@@ -18,14 +18,14 @@ const OPTIONS = { ttlMs: 60_000, waitMs: 10_000 } as const;
 let nodes: Nodes;
 let far: Peer;
 let near: Peer;
-/** Of `far`, to the third node. */
+/** The proxy between `far` and the third node. */
 let third: TcpProxy;
 let name: string;
 beforeAll(async () => {
   nodes = await Nodes.start(3);
   far = await nodes.openFar(OPTIONS);
   near = await nodes.open(OPTIONS);
-  third = far.ways[2] as TcpProxy;
+  third = far.proxies[2] as TcpProxy;
 });
 beforeEach(async () => {
   name = freshName();
@@ -39,7 +39,7 @@ afterAll(async () => {
 });
 
 const forgetScripts = () => nodes.server(2).command('SCRIPT', 'FLUSH');
-/** All but one script, by the third node. */
+/** Makes the third node forget all scripts but one. */
 const forgetVotes = async () => {
   const others = Object.values(scripts).filter((script) => script !== scripts.vote);
   await nodes
@@ -53,13 +53,13 @@ it('a node whose votes are late is sent one release for each lease, not two', as
   const [, , slow] = nodes.servers;
   const calls = async () =>
     Number(/cmdstat_evalsha:calls=(\d+)/.exec(String(await slow?.command('INFO', 'commandstats')))?.[1]);
-  // The nodes know the lock afterwards, and all the scripts.
+  // Warms up the fence and the script cache.
   for (let i = 0; i < 2; i++) await far.holdfast.lock(name).use(() => far.holdfast.inspect(name));
   await far.drain();
   third.delay({ downMs: 30 });
   const before = await calls();
   for (let i = 0; i < 5; i++) await (await far.holdfast.lock(name).acquire()).release();
-  // All that was sent because of an answer that came before its own is at the node when the second has been answered.
+  // After two round trips, the node has run every command that an earlier reply has triggered.
   for (let i = 0; i < 2; i++) await far.holdfast.inspect(name);
   third.delay({});
   const [votes, releases, inspections] = [5, 5, 2];
@@ -70,8 +70,8 @@ it('a node whose votes are late is sent one release for each lease, not two', as
 describe.each([
   ['that knows the script', async () => {}],
   ['that has forgotten the script, so that it is sent twice', forgetScripts],
-] as const)('a node %s and hears late', (_, before) => {
-  it('of a vote, when the lease is released already', async () => {
+] as const)('a node %s and receives a late', (_, before) => {
+  it('vote after the release', async () => {
     third.silence('up');
     const lease = await far.holdfast.lock(name).acquire();
     expect(await lease.release()).toBe('released');
@@ -81,7 +81,7 @@ describe.each([
     await nodes.nothingLeft(name);
   });
 
-  it('of a vote, when the try has failed already', async () => {
+  it('vote after tryAcquire has failed', async () => {
     const held = await near.holdfast.lock(name).acquire();
     await near.drain();
     await nodes.server(2).command('DEL', name);
@@ -93,7 +93,7 @@ describe.each([
     await nodes.nothingLeft(name);
   });
 
-  it('of a vote of a waiter, when that has given up', async () => {
+  it('vote after the waiter has given up', async () => {
     const held = await near.holdfast.lock(name).acquire();
     await near.drain();
     await nodes.server(2).command('DEL', name);
@@ -106,7 +106,7 @@ describe.each([
     await nodes.nothingLeft(name);
   });
 
-  it('that it has lost a lease, when that is released already', async () => {
+  it('renewal of a missing lease after the release', async () => {
     const lease = await far.holdfast.lock(name).acquire();
     await eventually(async () => (await nodes.values(name)).every(Boolean));
     await nodes.server(2).command('DEL', name);
@@ -121,7 +121,7 @@ describe.each([
     await nodes.nothingLeft(name);
   });
 
-  it('that it is given a lease back, when that is released at the same time', async () => {
+  it('top-up concurrently with the release', async () => {
     const lease = await far.holdfast.lock(name).acquire();
     await eventually(async () => (await nodes.values(name)).every(Boolean));
     await nodes.server(2).command('DEL', name);
@@ -133,28 +133,28 @@ describe.each([
   });
 });
 
-it('a node that hears late of a try, when its time was over a moment before the clock says so, is not asked again', async () => {
+it('a vote is not resent after its timeout has fired early', async () => {
   await using hasty = await nodes.openFar({ ...OPTIONS, commandTimeoutMs: SHORT_WAIT_MS });
   await hasty.holdfast.lock(freshName()).use(() => {});
-  // The first node is somebody else's, the second votes for it, the third does not know that script, and says so late.
+  // The first node has another holder, the second votes yes, and the third replies NOSCRIPT late.
   await nodes.server(0).command('SET', name, 'foreign');
   await forgetVotes();
-  hasty.ways[2]?.silence('down');
-  // A timer may be early. Here it is so by 20 ms, and the try is not repeated.
+  hasty.proxies[2]?.silence('down');
+  // Timers may fire early, here by 20 ms.
   let now = performance.now();
   using _clock = vi.spyOn(monotonicClock, 'now').mockImplementation(() => now);
   using _random = vi.spyOn(Math, 'random').mockReturnValue(0.99);
   const trying = hasty.holdfast.lock(name).tryAcquire();
   now += SHORT_WAIT_MS - 20;
   expect(await trying).toBeUndefined();
-  hasty.ways[2]?.heal();
+  hasty.proxies[2]?.heal();
   await nodes.server(0).command('DEL', name);
-  // The answer that it does not know the script, and the script.
+  // The NOSCRIPT reply, then the script.
   await hasty.drain();
   await nodes.nothingLeft(name);
 });
 
-describe('whoever gives up', () => {
+describe('a caller that gives up', () => {
   it('while all nodes have it in their queues leaves all of them', async () => {
     const held = await near.holdfast.lock(name).acquire();
     await near.drain();
@@ -169,8 +169,8 @@ describe('whoever gives up', () => {
     await nodes.nothingLeft(name);
   });
 
-  it('while its vote is under way, at a node that would give it, leaves no place and no key', async () => {
-    // The first node is somebody else's, the second is free, the third answers late: the attempt is open.
+  it('while a successful vote is in flight leaves no queue entry and no key', async () => {
+    // The first node has another holder, the second is free, and the third is slow, so the attempt is undecided.
     await nodes.server(0).command('SET', name, 'foreign');
     third.silence('up');
     const abort = new AbortController();
@@ -187,8 +187,8 @@ describe('whoever gives up', () => {
     await nodes.nothingLeft(name);
   });
 
-  it('while a node is sent a retraction for the second time leaves no place', async () => {
-    const second = far.ways[1] as TcpProxy;
+  it('while a retraction is resent leaves no queue entry', async () => {
+    const second = far.proxies[1] as TcpProxy;
     const unknown = async () =>
       /errorstat_NOSCRIPT:count=(\d+)/.exec(String(await nodes.server(1).command('INFO', 'errorstats')))?.[1];
     for (const i of [0, 2]) await nodes.server(i).command('SET', name, 'foreign');
@@ -196,7 +196,7 @@ describe('whoever gives up', () => {
     const before = await unknown();
     const abort = new AbortController();
     const waiting = failureOf(far.holdfast.lock(name).acquire({ signal: abort.signal }));
-    // It waits: the second node has voted for it, the third will not, a little later.
+    // The second node has voted yes; the third will refuse shortly.
     await eventually(
       async () => (await nodes.queues(name))[0] === 1 && Boolean((await nodes.values(name))[1]),
       { everyMs: 1 },
@@ -211,19 +211,19 @@ describe('whoever gives up', () => {
     second.delay({});
     third.delay({});
     for (const i of [0, 2]) await nodes.server(i).command('DEL', name);
-    // The answer that it does not know the script, and the script.
+    // The NOSCRIPT reply, then the script.
     await far.drain();
     await nodes.nothingLeft(name);
   });
 
-  it('a try that is called off gives back what it gets', async () => {
-    for (const way of far.ways) way.silence('down');
+  it('by aborting tryAcquire releases its late grant', async () => {
+    for (const proxy of far.proxies) proxy.silence('down');
     const abort = new AbortController();
     const trying = failureOf(far.holdfast.lock(name).tryAcquire({ signal: abort.signal }));
     await eventually(async () => (await nodes.values(name)).every(Boolean));
     abort.abort();
     expect((await trying).error.name).toBe('AbortError');
-    for (const way of far.ways) way.heal();
+    for (const proxy of far.proxies) proxy.heal();
     await nodes.nothingLeft(name);
   });
 
@@ -238,7 +238,7 @@ describe('whoever gives up', () => {
   });
 });
 
-it('a waiter that was granted by two nodes is in the queue of none after its release', async () => {
+it('a waiter granted by two nodes has left every queue after its release', async () => {
   const held = await near.holdfast.lock(name).acquire();
   await near.drain();
   const waiting = far.holdfast.lock(name).acquire();
@@ -251,7 +251,7 @@ it('a waiter that was granted by two nodes is in the queue of none after its rel
   await nodes.nothingLeft(name);
 });
 
-it('a node that gives something to a waiter that has released already gets it back at once', async () => {
+it('a grant to a waiter that has already released is released immediately', async () => {
   const held = await near.holdfast.lock(name).acquire();
   await near.drain();
   const waiting = far.holdfast.lock(name).acquire();
@@ -263,20 +263,20 @@ it('a node that gives something to a waiter that has released already gets it ba
   await nodes.nothingLeft(name);
   const next = await near.holdfast.lock(name).acquire();
   await near.drain();
-  // As a message that was late would have put it back.
+  // Simulates a late message that requeues it.
   await nodes.server(0).command('ZADD', queue, '1', member);
   await next.release();
   // Less than the three seconds that the node would keep the lock for it.
   await nodes.nothingLeft(name, 1_500);
 });
 
-it('a crowd of waits, short waits, tries and calls that are called off, over ways of any delay, at a node that forgets scripts, leaves nothing', async () => {
+it('waits, timeouts, tries and aborts leave nothing behind under random delays and script flushes', async () => {
   const peers = await Promise.all(Array.from({ length: 4 }, () => nodes.openFar(OPTIONS)));
   const below = (n: number) => Math.floor(Math.random() * n);
   let grants = 0;
-  const act = async ({ holdfast, ways }: Peer, round: string) => {
+  const act = async ({ holdfast, proxies }: Peer, round: string) => {
     const lock = holdfast.lock(round);
-    for (const way of ways) way.delay({ upMs: below(4), downMs: below(4) });
+    for (const proxy of proxies) proxy.delay({ upMs: below(4), downMs: below(4) });
     if (below(20) === 0) await forgetScripts();
     const signal = AbortSignal.timeout(1 + below(30));
     const ask = [
@@ -287,7 +287,7 @@ it('a crowd of waits, short waits, tries and calls that are called off, over way
       () => lock.tryAcquire(),
     ][below(5)];
     const lease = await ask?.().catch((error: Error): undefined => {
-      // The last two where the first answer was not there in time.
+      // The last two occur if the first reply is late.
       expect(error.name, error.message).toMatch(/^(AcquireTimeout|Timeout|Quorum|Connection)Error$/);
     });
     if (lease === undefined) return;

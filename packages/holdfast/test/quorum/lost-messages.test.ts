@@ -1,6 +1,6 @@
 /**
- * Each node is reachable, or loses requests, replies or both: all 64 combinations of that on three nodes. Once what is lost never comes
- * (the connection breaks at the end), and once it only comes late.
+ * Each node is reachable, or loses requests, replies or both: all 64 combinations of that on three nodes. Messages are either dropped
+ * (the connection breaks at the end), or delayed.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Direction, eventually } from '../../../testkit/src/index.ts';
@@ -12,7 +12,7 @@ import { failureOf, took } from './support/outcomes.ts';
 /** The longest timeout that a node can have: the reachable ones must reply within it. */
 const DEADLINE_MS = 1_000;
 const GRACE_MS = 600;
-/** Nothing here is waited for until it ends by itself. */
+/** No lease expires during a test. */
 const TTL_MS = 60_000;
 
 const LOST = { none: undefined, requests: 'up', replies: 'down', both: 'both' } as const;
@@ -41,9 +41,9 @@ describe.each([
     it.concurrent(`at the three nodes: ${lost.join(', ')}`, extendedUnless(isQuick(lost)), async () => {
       await using one = await nodes.openFar({ commandTimeoutMs: DEADLINE_MS, ttlMs: TTL_MS });
       const name = freshName('lost');
-      for (const [i, way] of one.ways.entries()) {
+      for (const [i, proxy] of one.proxies.entries()) {
         const direction: Direction | undefined = LOST[lost[i] ?? 'none'];
-        if (direction !== undefined) way.silence(direction, how);
+        if (direction !== undefined) proxy.silence(direction, how);
       }
       const trying = one.holdfast.lock(name).tryAcquire();
       if (lost.filter((what) => what === 'none').length >= 2) {
@@ -56,18 +56,18 @@ describe.each([
         expect(ms).toBeLessThan(DEADLINE_MS + GRACE_MS);
         expectVotes(error, lost);
       }
-      for (const way of one.ways) {
-        way.heal();
-        if (how === 'drop') way.cut();
+      for (const proxy of one.proxies) {
+        proxy.heal();
+        if (how === 'drop') proxy.cut();
       }
       await nodes.nothingLeft(name);
-      // What the client sends again when it is connected anew is given back a moment later.
+      // Votes that the client resends after reconnecting are released shortly afterwards.
       const next = await eventually(() => other.holdfast.lock(name).tryAcquire());
       expect(await next.release()).toBe('released');
     });
 });
 
-/** Too few votes: of each node what it said, or why it did not. Whoever is not needed any more may still be pending. */
+/** Expects each node's vote or failure. Nodes that could not change the outcome may still be pending. */
 function expectVotes(error: Error, lost: readonly Lost[]): void {
   expect(error).toBeInstanceOf(QuorumError);
   const { votes, majority } = error as QuorumError;

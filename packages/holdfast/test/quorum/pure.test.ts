@@ -1,4 +1,4 @@
-/** The pure decisions about what several nodes say: tables, and properties against a simple model. */
+/** The pure functions that combine the nodes' replies: tables, and properties against a simple model. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { majorityState } from '../../src/store/quorum/majority-state.ts';
@@ -36,7 +36,7 @@ const count = (answers: readonly NodeReply<Vote>[], ...kinds: string[]) =>
   answers.filter((one) => kinds.includes(one.state === 'replied' ? one.value.kind : one.state)).length;
 
 describe('a majority', () => {
-  it('is more than half, so that two of them meet', () => {
+  it('is more than half, so any two intersect', () => {
     expect([1, 2, 3, 4, 5, 6, 7].map(majorityOf)).toEqual([1, 2, 2, 3, 3, 4, 4]);
     for (let n = 1; n < 50; n++) expect(2 * majorityOf(n)).toBeGreaterThan(n);
   });
@@ -75,7 +75,7 @@ describe('an outcome', () => {
     );
   });
 
-  it('tells the highest fence, and how long the other has a majority at least', () => {
+  it('reports the highest fence, and how long the holder keeps its majority', () => {
     expect(outcomeOf([stale(5), stale(9), YES]).above).toBe(9);
     expect(outcomeOf([held('a', 300), held('a', 100), held('a', 200)]).remainingMs).toBe(200);
     expect(outcomeOf([held('a', 300), held('a', 100), YES]).remainingMs).toBe(100);
@@ -84,7 +84,7 @@ describe('an outcome', () => {
 });
 
 describe('a decision', () => {
-  it('agrees with every way in which the open answers may come', () => {
+  it('is consistent with all possible pending replies', () => {
     const rest = [YES, held('a'), FAILED];
     fc.assert(
       fc.property(fc.array(anAnswer, { minLength: 1, maxLength: 5 }), (answers) => {
@@ -101,7 +101,7 @@ describe('a decision', () => {
     );
   });
 
-  it('to stop waiting is only taken when it is certain, and a majority has spoken or cannot', () => {
+  it('to stop waiting requires a certain outcome, and a majority that has replied or failed', () => {
     fc.assert(
       fc.property(someAnswers, (answers) => {
         const open = count(answers, 'pending');
@@ -126,8 +126,8 @@ describe('a decision', () => {
   });
 });
 
-describe('a standing', () => {
-  it('is the place at a majority', () => {
+describe('a queue position', () => {
+  it('is the rank at a majority', () => {
     const votes = (...ranks: number[]) => ranks.map((rank) => ({ rank, isNew: rank === 0 }));
     expect(positionOf(votes(0, 3, 7), 3)).toEqual({ rank: 3, isNew: false });
     expect(positionOf(votes(0, 0, 7), 3)).toEqual({ rank: 0, isNew: true });
@@ -138,7 +138,7 @@ describe('a standing', () => {
 describe('stamps', () => {
   const clock = { at: 0, now: () => clock.at };
 
-  it('strictly grow, and are above what they have to be above', () => {
+  it('strictly increase, and exceed the given bound', () => {
     const step = fc.record({
       passMs: fc.integer({ min: 0, max: 5_000 }),
       above: fc.integer({ min: 0, max: 2e15 }),
@@ -185,7 +185,7 @@ describe('stamps', () => {
     );
   });
 
-  it('do not lag because the last answers were late, or read late: who asks first is to be first', () => {
+  it('do not lag after delayed replies, so tickets keep the order of arrival', () => {
     const nowUs = 1.8e15;
     const stamps = new Stamps(clock, 2);
     for (const node of [0, 1, 2]) stamps.learn(node, nowUs, clock.at);
@@ -252,8 +252,8 @@ describe('a state', () => {
   });
 });
 
-describe('who is in the way', () => {
-  it('is who holds at a majority', () => {
+describe('the blocking holders', () => {
+  it('are those with a majority', () => {
     expect(holdersByMajority([['a'], ['a'], ['a']], 3)).toEqual(['a']);
     expect(holdersByMajority([['a', 'b'], ['a'], ['b']], 3)).toEqual(['a', 'b']);
     expect(holdersByMajority([['a', 'c'], ['a'], ['a']], 3)).toEqual(['a']);
@@ -261,7 +261,7 @@ describe('who is in the way', () => {
     expect(holdersByMajority([['a'], ['a']], 3)).toEqual(['a']);
   });
 
-  it('is not known where a silent node may make the majority of another one, or too few answer', () => {
+  it('are unknown if a silent node could complete a majority, or too few reply', () => {
     expect(holdersByMajority([['a', 'b'], ['a']], 3)).toBeUndefined();
     expect(holdersByMajority([['a'], ['b'], []], 3)).toBeUndefined();
     expect(holdersByMajority([['a']], 3)).toBeUndefined();

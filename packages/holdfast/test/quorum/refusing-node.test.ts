@@ -1,11 +1,11 @@
-/** One node of three refuses, and does so before the others answer: their majority decides, as it does without it. */
+/** One node of three returns an error before the others reply. Their majority still decides. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { withoutLongTimers } from '../suites/long-timers.mjs';
 import { fenceKey, freshName, Nodes, type Peer } from './support/nodes.ts';
 import { failureOf } from './support/outcomes.ts';
 
-/** Long enough that the refusal is there first. */
+/** Long enough for the error to arrive first. */
 const OTHERS_MS = 15;
 /** Half of the time for which a transient error would be retried. */
 const PROMPT_MS = 1_500;
@@ -17,7 +17,7 @@ beforeAll(async () => {
   nodes = await Nodes.start(3);
   far = await nodes.openFar();
   near = await nodes.open();
-  for (const way of far.ways.slice(1)) way.delay({ upMs: OTHERS_MS });
+  for (const proxy of far.proxies.slice(1)) proxy.delay({ upMs: OTHERS_MS });
 });
 afterAll(async () => {
   await far[Symbol.asyncDispose]();
@@ -25,7 +25,7 @@ afterAll(async () => {
   await nodes[Symbol.asyncDispose]();
 });
 
-/** From the first node, for this name. */
+/** Makes the first node refuse this name. */
 async function refuse(what: 'OOM' | 'WRONGTYPE', name: string): Promise<void> {
   if (what === 'OOM') await nodes.server(0).command('CONFIG', 'SET', 'maxmemory', 1);
   else await nodes.server(0).command('LPUSH', name, 'something else');
@@ -39,7 +39,7 @@ async function relent(name: string): Promise<void> {
 }
 
 describe.each(['OOM', 'WRONGTYPE'] as const)('with %s', (what) => {
-  it('a lock that another holds is busy, at once', async () => {
+  it('a held lock is reported as busy immediately', async () => {
     const name = freshName();
     await refuse(what, name);
     const held = await near.holdfast.lock(name).acquire();
@@ -63,7 +63,7 @@ describe.each(['OOM', 'WRONGTYPE'] as const)('with %s', (what) => {
     await nodes.nothingLeft(name);
   });
 
-  it('a lease is renewed; when the others have lost it that is told as its loss', async () => {
+  it('a lease is renewed, and reported lost once the other nodes lose it', async () => {
     const name = freshName();
     const lease = await far.holdfast.lock(name, { ttlMs: 60_000 }).acquire();
     await far.drain();
@@ -88,7 +88,7 @@ describe.each(['OOM', 'WRONGTYPE'] as const)('with %s', (what) => {
   });
 });
 
-it('what a majority refuses is told with its reason, and the third gives back what it gave', async () => {
+it('a refusal by a majority is reported with its reason, and the third vote is released', async () => {
   const name = freshName();
   for (const i of [0, 1]) await nodes.server(i).command('LPUSH', name, 'something else');
   expect((await failureOf(near.holdfast.lock(name).tryAcquire())).error).toMatchObject({
@@ -107,7 +107,7 @@ it('what a majority refuses is told with its reason, and the third gives back wh
   await nodes.nothingLeft(name);
 });
 
-it('a client that was closed is one node less', async () => {
+it('a closed client counts as a failed node', async () => {
   const name = freshName();
   await using three = await nodes.open();
   await using closed = await nodes.open();

@@ -26,14 +26,14 @@ afterAll(async () => {
 /** A peer with these round-trip times to the nodes. */
 async function openAt(...roundTripsMs: number[]): Promise<Peer> {
   const peer = await nodes.openFar(OPTIONS);
-  for (const [i, ms] of roundTripsMs.entries()) peer.ways[i]?.delay({ upMs: ms / 2, downMs: ms / 2 });
+  for (const [i, ms] of roundTripsMs.entries()) peer.proxies[i]?.delay({ upMs: ms / 2, downMs: ms / 2 });
   return peer;
 }
 
 /** Runs `interfere` between the sending and the arrival of each round of requests of `call`. */
 async function overtaken<T>(far: Peer, call: () => Promise<T>, interfere: () => Promise<void>): Promise<T> {
   let isDone = false;
-  for (const way of far.ways) way.silence('both', 'hold');
+  for (const proxy of far.proxies) proxy.silence('both', 'hold');
   const result = call().finally(() => {
     isDone = true;
   });
@@ -43,14 +43,14 @@ async function overtaken<T>(far: Peer, call: () => Promise<T>, interfere: () => 
     await interfere();
     for (const direction of ['down', 'up'] as const) {
       await near.drain();
-      for (const way of far.ways) {
-        way.heal();
-        way.silence(direction, 'hold');
+      for (const proxy of far.proxies) {
+        proxy.heal();
+        proxy.silence(direction, 'hold');
       }
     }
     await near.drain();
   }
-  for (const way of far.ways) way.heal();
+  for (const proxy of far.proxies) proxy.heal();
   return result;
 }
 
@@ -78,7 +78,7 @@ describe.each(Object.entries(KINDS))('a %s', (_, open) => {
   it('is granted if the round trip exceeds a tenth of the ttl', async () => {
     await using far = await openAt(0, 600, 600);
     const lease = await open(far, freshName(), { ttlMs: 5_000 }).tryAcquire();
-    for (const way of far.ways) way.delay({});
+    for (const proxy of far.proxies) proxy.delay({});
     expect(await lease?.release()).toBe('released');
   });
 });

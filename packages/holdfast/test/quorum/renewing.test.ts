@@ -1,4 +1,4 @@
-/** A lease lives as long as a majority renews it; its holder is told in time when none does. */
+/** A lease lasts while a majority renews it. Otherwise its holder is notified in time. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -18,7 +18,7 @@ let nodes: Nodes;
 let far: Peer;
 let near: Peer;
 let lease: Lease;
-/** Of `far`, since the lease began. */
+/** The events of `far` since the lease began. */
 let seen: HoldfastEventName[];
 beforeAll(async () => {
   nodes = await Nodes.start(3);
@@ -45,11 +45,11 @@ const count = (name: HoldfastEventName) => seen.filter((one) => one === name).le
 /** Holds renewals back at the first two nodes meanwhile: one that found only a single node changed would restore the lease there. */
 async function betweenRenewals(change: () => Promise<unknown>): Promise<void> {
   const before = count('renewed');
-  const ways = far.ways.slice(0, 2);
+  const proxies = far.proxies.slice(0, 2);
   await eventually(() => count('renewed') > before, { everyMs: 1 });
-  for (const way of ways) way.silence('up');
+  for (const proxy of proxies) proxy.silence('up');
   await change();
-  for (const way of ways) way.heal();
+  for (const proxy of proxies) proxy.heal();
 }
 
 async function expectToExpireAt(node: number): Promise<void> {
@@ -79,9 +79,9 @@ describe('a majority that has lost it', () => {
     await nodes.nothingLeft(lease.name);
   });
 
-  it('as seen by those who answer, while the third does not', async () => {
+  it('is detected while the third node is silent', async () => {
     await everywhere();
-    far.ways[2]?.silence('both');
+    far.proxies[2]?.silence('both');
     await betweenRenewals(() => Promise.all([0, 1].map((i) => nodes.server(i).command('DEL', lease.name))));
     await aborted(lease.signal);
     expect(lease.lost?.reason).toBe('lost');
@@ -89,10 +89,10 @@ describe('a majority that has lost it', () => {
 });
 
 describe('a majority that cannot be reached', () => {
-  it('is told as unknown, until the validity ends the lease, and not later', async () => {
+  it('makes renewals unknown, and the lease ends with its validity', async () => {
     await lease.release();
     lease = await far.holdfast.lock(freshName(), { ttlMs: SHORT_TTL_MS }).acquire();
-    for (const i of [0, 1]) far.ways[i]?.silence('both');
+    for (const i of [0, 1]) far.proxies[i]?.silence('both');
     const { signal } = lease;
     expect(lease.remainingMs()).toBeLessThan(SHORT_TTL_MS);
     // Timers fire in the order in which they are due, however late.
@@ -105,10 +105,10 @@ describe('a majority that cannot be reached', () => {
     expect(count('lost')).toBe(1);
   });
 
-  it('and comes back in time has not ended it', async () => {
-    for (const i of [0, 1]) far.ways[i]?.silence('both');
+  it('does not end the lease if it returns in time', async () => {
+    for (const i of [0, 1]) far.proxies[i]?.silence('both');
     await eventually(() => count('renewalUnknown') > 0);
-    for (const way of far.ways) way.heal();
+    for (const proxy of far.proxies) proxy.heal();
     const renewals = count('renewed');
     await eventually(() => count('renewed') > renewals + 1);
     expect(lease.signal.aborted).toBe(false);
@@ -117,8 +117,8 @@ describe('a majority that cannot be reached', () => {
     await nodes.nothingLeft(lease.name);
   });
 
-  it('fails the release in time, with what each node said; what was not released ends by itself', async () => {
-    for (const i of [0, 1]) far.ways[i]?.silence('up', 'drop');
+  it('fails the release in time with the reason of each node, and the lease expires', async () => {
+    for (const i of [0, 1]) far.proxies[i]?.silence('up', 'drop');
     const { error, ms } = await failureOf(lease.release());
     expect(error).toBeInstanceOf(QuorumError);
     expect((error as QuorumError).votes[2]).toMatchObject({ vote: 'released', reason: undefined });
@@ -128,8 +128,8 @@ describe('a majority that cannot be reached', () => {
 });
 
 describe('one node that cannot be reached', () => {
-  it.each([0, 1, 2])('number %i: the lease is renewed again and again, and released', async (node) => {
-    far.ways[node]?.silence('both');
+  it.each([0, 1, 2])('node %i: the lease is renewed repeatedly, and released', async (node) => {
+    far.proxies[node]?.silence('both');
     const validUntil = performance.now() + lease.remainingMs();
     const renewals = count('renewed');
     await withoutLongTimers(() => eventually(() => count('renewed') > renewals + 6));
@@ -144,26 +144,26 @@ describe('one node that cannot be reached', () => {
   });
 });
 
-describe('time that answers take', () => {
+describe('latency', () => {
   it('counts against the validity, from before the request', async () => {
     const ttlMs = 10_000;
     const name = freshName();
-    for (const way of far.ways) way.delay({ downMs: 150 });
+    for (const proxy of far.proxies) proxy.delay({ downMs: 150 });
     const slow = await far.holdfast.lock(name, { ttlMs }).acquire();
     expect(slow.remainingMs()).toBeLessThan(ttlMs - 150);
     expect(await slow.renew()).toBe('renewed');
     expect(slow.remainingMs()).toBeLessThan(ttlMs - 150);
-    // The majority's: one that answers sooner does not count.
-    far.ways[0]?.delay({});
+    // The latency of the majority counts, not that of the fastest node.
+    far.proxies[0]?.delay({});
     expect(await slow.renew()).toBe('renewed');
     expect(slow.remainingMs()).toBeLessThan(ttlMs - 150);
     expect(await slow.release()).toBe('released');
     await nodes.nothingLeft(name);
   });
 
-  it('longer than the lease lasts gives no lease', async () => {
+  it('longer than the ttl yields no lease', async () => {
     const name = freshName();
-    for (const way of far.ways) way.delay({ upMs: 60, downMs: 60 });
+    for (const proxy of far.proxies) proxy.delay({ upMs: 60, downMs: 60 });
     const got = await far.holdfast
       .lock(name, { ttlMs: 100, renew: false })
       .tryAcquire()

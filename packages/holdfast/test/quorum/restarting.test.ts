@@ -1,5 +1,5 @@
 /**
- * Nodes that come back with their data, and without: the one thing that the promise needs of them.
+ * Nodes that restart with and without their data, on which the guarantee depends.
  *
  * @module-tag extended
  */
@@ -8,17 +8,17 @@ import { eventually } from '../../../testkit/src/index.ts';
 import type { Lease } from '../../src/index.ts';
 import { fenceKey, freshName, Nodes, type Peer } from './support/nodes.ts';
 
-/** No renewal by itself, no expiry while a test runs. */
+/** No automatic renewal and no expiry during a test. */
 const LONG = { ttlMs: 120_000 } as const;
 
-/** A node that was not part of its majority is told at a renewal. Nothing that was sent to a node before is under way afterwards. */
+/** Renews until every node has the lease and no command is in flight. */
 async function heldEverywhere(nodes: Nodes, { holdfast }: Peer, lease: Lease): Promise<void> {
   const everywhere = async () => {
     expect(await lease.renew()).toBe('renewed');
     return (await nodes.values(lease.name)).every((value) => value === lease.holderId);
   };
   await eventually(everywhere, { what: 'all nodes have the lease' });
-  // A node that has answered the first has been sent all that follows from earlier answers, and has done it when it answers the second.
+  // After two round trips, a node has run every command that an earlier reply has triggered.
   for (let i = 0; i < 2; i++) await holdfast.inspect(lease.name);
 }
 
@@ -56,7 +56,7 @@ describe('nodes that keep their data', () => {
     }
   }, 60_000);
 
-  it('may all crash at once: the lease is there again', async () => {
+  it('may all crash at once without losing the lease', async () => {
     await using nodes = await Nodes.start(3, { appendonly: true });
     await using one = await nodes.open(LONG);
     await using two = await nodes.open(LONG);
@@ -70,7 +70,7 @@ describe('nodes that keep their data', () => {
   });
 });
 
-describe('nodes that forget', () => {
+describe('nodes that lose their data', () => {
   it.each([
     ['name another limit', { limit: 5 }, true],
     ['name another limit, and come after both', { limit: 5 }, false],
@@ -84,7 +84,7 @@ describe('nodes that forget', () => {
     await one.drain();
     for (const node of [1, 2]) {
       await nodes.server(node).restart();
-      // Another process each time: it knows no more than the servers do.
+      // A new process each time, with no cached state.
       if (between) {
         await using other = await nodes.open(LONG);
         const limits = async () => {
@@ -105,18 +105,18 @@ describe('nodes that forget', () => {
     for (const lease of leases) expect(await lease.release()).toBe('released');
   });
 
-  it('know the limit again when the first acquire after that is over, even if the third node is slow to tell it', async () => {
+  it('relearn the limit during the next acquire, even if the third node is slow', async () => {
     await using nodes = await Nodes.start(3);
     await using one = await nodes.open(LONG);
-    // It shows where the first acquire draws the one slot that there is, which is every second time.
+    // The bug shows only if the first acquire picks the one valid slot, which is half of the time.
     const names = Array.from({ length: 10 }, () => freshName('seats'));
     for (const name of names) await one.holdfast.semaphore(name).setLimit(1);
     await one.drain();
     for (const node of [1, 2]) await nodes.server(node).restart();
     await using far = await nodes.openFar(LONG);
-    far.ways[0]?.delay({ downMs: 20 });
+    far.proxies[0]?.delay({ downMs: 20 });
     for (const name of names) {
-      // The node then gets the text of the script that tells it the limit in a second command.
+      // The script that sets the limit then has to be resent after NOSCRIPT.
       for (const node of [1, 2]) await nodes.server(node).command('SCRIPT', 'FLUSH');
       const seats = far.holdfast.semaphore(name, { limit: 2 });
       const lease = await seats.acquire();
@@ -126,13 +126,13 @@ describe('nodes that forget', () => {
     }
   });
 
-  it('break the promise, as documented: two hold. The tokens still tell who is the later one', async () => {
+  it('allow two holders, as documented, whose tokens are still ordered', async () => {
     await using nodes = await Nodes.start(3);
     await using one = await nodes.openFar(LONG);
     await using two = await nodes.open(LONG);
     const name = freshName();
-    // The first holds by two of three; one of these forgets.
-    one.ways[2]?.silence('both');
+    // The first holder has two of three nodes, and one of them loses its data.
+    one.proxies[2]?.silence('both');
     const first = await one.holdfast.lock(name).acquire();
     expect(await nodes.values(name)).toEqual([first.holderId, first.holderId, null]);
     await nodes.server(1).restart();
@@ -144,8 +144,8 @@ describe('nodes that forget', () => {
     }
     expect(second.fencingToken).toBeGreaterThan(first.fencingToken);
     // The first finds out as soon as it reaches the third node again.
-    one.ways[2]?.heal();
-    one.ways[2]?.cut();
+    one.proxies[2]?.heal();
+    one.proxies[2]?.cut();
     await eventually(async () => expect(await first.renew()).toBe('lost'));
     expect(first.lost?.reason).toBe('lost');
     expect(await first.release()).toBe('lost');
@@ -154,7 +154,7 @@ describe('nodes that forget', () => {
     await nodes.nothingLeft(name);
   });
 
-  it('are told again at the next renewal, so that one after the other may forget', async () => {
+  it('are topped up by the next renewal, so the lease survives a rolling restart', async () => {
     await using nodes = await Nodes.start(3);
     await using one = await nodes.open(LONG);
     await using two = await nodes.open(LONG);
@@ -176,7 +176,7 @@ describe('nodes that forget', () => {
     await nodes.nothingLeft(name);
   });
 
-  it('are not told again when a majority is not ours any more', async () => {
+  it('are not topped up once the majority is lost', async () => {
     await using nodes = await Nodes.start(3);
     await using one = await nodes.open(LONG);
     const name = freshName();
@@ -189,7 +189,7 @@ describe('nodes that forget', () => {
     await nodes.nothingLeft(name);
   });
 
-  it('give greater tokens afterwards, although all of them have forgotten the last one', async () => {
+  it('issue greater tokens even if all of them have lost the fence', async () => {
     await using nodes = await Nodes.start(3);
     await using one = await nodes.open(LONG);
     const name = freshName();

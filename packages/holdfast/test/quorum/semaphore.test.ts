@@ -8,7 +8,7 @@ const LIMIT = 10;
 const TRIERS = 24;
 const ROUNDS = 300;
 
-/** What is held now, by the holders' own belief; each slot once. */
+/** The slots that holders currently believe they own. None may appear twice. */
 class Held {
   readonly slots = new Map<number, number>();
   most = 0;
@@ -40,8 +40,8 @@ describe('a semaphore over three nodes', () => {
   });
 
   function shake(): void {
-    for (const way of peers.flatMap(({ ways }) => ways))
-      way.delay({ upMs: Math.random() * 4, downMs: Math.random() * 4 });
+    for (const proxy of peers.flatMap(({ proxies }) => proxies))
+      proxy.delay({ upMs: Math.random() * 4, downMs: Math.random() * 4 });
   }
 
   it(`${ROUNDS} rounds of random delays with limit ${LIMIT} never admit ${LIMIT + 1}`, {
@@ -70,16 +70,16 @@ describe('a semaphore over three nodes', () => {
       for (const lease of leases) held.leave(lease);
       expect(await Promise.all(leases.map((lease) => lease.release()))).toEqual(leases.map(() => 'released'));
     }
-    // Else it would say nothing.
+    // Otherwise the test would be vacuous.
     expect(fullRounds).toBeGreaterThan(ROUNDS / 10);
   });
 
-  // Whose votes gave each slot a majority, but not both at every node, still stands in the queues of the others; so does whoever was put back by an ask
-  // that was held up on its way.
+  // A holder stays queued at nodes that granted only some of its slots. A delayed poll can
+  // also requeue it.
   it.each([
     ['all of it', []],
     ['a part of it', [1, 2]],
-  ])('a holder of whom a node has %s, and an entry in its queue, keeps what it has', async (_, parts) => {
+  ])('a holder keeps its lease if a node has %s and still queues it', async (_, parts) => {
     const [first, second, third] = peers.map(({ holdfast }) => holdfast);
     const name = freshName('late');
     const queue = `holdfast:{${name}}:waiters:`;
@@ -110,7 +110,7 @@ describe('a semaphore over three nodes', () => {
     expect(await lease?.release()).toBe('released');
   });
 
-  it('a node that has another slot of a lease than the majority gets that one with a renewal', async () => {
+  it('a renewal corrects a node whose slot differs from that of the majority', async () => {
     const name = freshName('stray');
     const lease = await peers[0]?.holdfast.semaphore(name, { limit: 2, ttlMs: 60_000 }).acquire();
     await peers[0]?.drain();
@@ -126,7 +126,7 @@ describe('a semaphore over three nodes', () => {
     await lease?.release();
   });
 
-  it('those who wait are all served, and no slot is lost', {
+  it('all waiters are served, and no slot leaks', {
     tags: ['extended'],
     timeout: 300_000,
   }, async () => {

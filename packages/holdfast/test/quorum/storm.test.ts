@@ -1,8 +1,8 @@
 /**
- * The promise of the lock over a quorum, put to the test: several processes take it by turns on three nodes, while holders are killed,
- * stopped for longer than their leases last, and cut off from some of the nodes in one direction or both. By their own belief no two
- * ever hold at once; tokens are in real-time order; a resource that refuses older tokens never refuses a holder, nor accepts the work of
- * a former one after that of a later one.
+ * Stress test of the quorum lock: several processes contend on three nodes, while holders are killed,
+ * paused beyond their ttl, and partitioned from some nodes in one or both directions. No two valid leases
+ * overlap; tokens are in real-time order; a fenced resource never refuses the current holder, nor accepts a write of
+ * an earlier holder after that of a later one.
  *
  * HOLDFAST_QUORUM_GRANTS sets the minimum number of grants.
  *
@@ -15,8 +15,8 @@ import { describe, expect, it } from 'vitest';
 import { eventually, readHistory } from '../../../testkit/src/index.ts';
 import { violations } from '../suites/storm/observer.ts';
 import { FencedResource } from '../suites/storm/resource.ts';
-import { Crew } from './support/crew.ts';
 import { Nodes } from './support/nodes.ts';
+import { WorkerPool } from './support/worker-pool.ts';
 
 const GRANTS = Number(process.env.HOLDFAST_QUORUM_GRANTS ?? 1_000);
 const NAMES = ['storm:a', 'storm:b', 'storm:c'];
@@ -25,14 +25,17 @@ const SETTINGS = { processes: 4, names: NAMES, ttlMs: 500, waitMs: 5_000 };
 async function storm(nodes: Nodes, grants: number, { control = false, faults = true } = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-quorum-'));
   const resource = new FencedResource();
-  await using crew = await Crew.start({ ...SETTINGS, ports: nodes.ports, folder, control, faults }, resource);
-  await crew.until(grants, 200_000);
+  await using pool = await WorkerPool.start(
+    { ...SETTINGS, ports: nodes.ports, folder, control, faults },
+    resource,
+  );
+  await pool.until(grants, 200_000);
   const sawEveryFault = () =>
-    Object.values(crew.inflicted).every((count) => count > 3) &&
+    Object.values(pool.inflicted).every((count) => count > 3) &&
     resource.operations.some(({ accepted }) => !accepted);
   if (faults) await eventually(sawEveryFault, { withinMs: 120_000, what: 'every kind of fault happened' });
-  await crew.end();
-  const history = readHistory(crew.files);
+  await pool.end();
+  const history = readHistory(pool.files);
   const { operations } = resource;
   const found = violations({ history, operations, limit: 1 });
   const count = (type: string) => history.filter((event) => event.type === type).length;
@@ -43,12 +46,12 @@ async function storm(nodes: Nodes, grants: number, { control = false, faults = t
     renewals: count('renewed'),
     lost: count('lost'),
   };
-  const all = { ...counts, unreleased: count('unreleased'), refused, ...crew.inflicted };
-  return { folder, found: [...crew.faults, ...found], all };
+  const all = { ...counts, unreleased: count('unreleased'), refused, ...pool.inflicted };
+  return { folder, found: [...pool.faults, ...found], all };
 }
 
-describe('a storm over three nodes', () => {
-  it(`never lets two hold, nor a token go back, in ${GRANTS} grants`, async () => {
+describe('a stress test on three nodes', () => {
+  it(`has no overlap and no decreasing token in ${GRANTS} grants`, async () => {
     await using nodes = await Nodes.start(3);
     const from = performance.now();
     const { found, all, folder } = await storm(nodes, GRANTS);
@@ -57,7 +60,7 @@ describe('a storm over three nodes', () => {
       `\nStorm over a quorum: ${numbers.join(', ')}; ${((performance.now() - from) / 1000).toFixed(1)} s\n`,
     );
     expect(found, `histories in ${folder}`).toEqual([]);
-    // A storm that was none proves nothing.
+    // A run without faults proves nothing.
     for (const kind of ['kill', 'stop', 'cut', 'renewals'] as const)
       expect(all[kind], kind).toBeGreaterThan(3);
     expect(all.refused).toBeGreaterThan(0);
@@ -65,7 +68,7 @@ describe('a storm over three nodes', () => {
     rmSync(folder, { recursive: true });
   }, 240_000);
 
-  it('finds a lock out that takes one node for enough', async () => {
+  it('detects a broken lock that settles for one node', async () => {
     await using nodes = await Nodes.start(3);
     const wanted = [
       /storm:\w: 2 permits of 1 are held/,
@@ -73,7 +76,7 @@ describe('a storm over three nodes', () => {
     ];
     const seen = new Set<string>();
     const missing = () => wanted.filter((one) => !one.test([...seen].join('\n')));
-    // What goes wrong in one storm is chance: on a slow machine each kind may need another.
+    // Violations are random, so a slow machine may need several runs to see each kind.
     for (let storms = 0; storms < 5 && missing().length > 0; storms++) {
       const { found, folder } = await storm(nodes, 300, { control: true, faults: false });
       for (const one of found) seen.add(one);

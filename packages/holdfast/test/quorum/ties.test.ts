@@ -1,5 +1,5 @@
 /**
- * Many want one name at the same moment, of an even number of nodes too, where half and half is a tie: one gets it, and nobody waits
+ * Simultaneous callers, also on an even number of nodes, where votes can tie: one wins, and nobody waits
  * for long.
  *
  * @module-tag extended
@@ -25,7 +25,7 @@ for (const count of [2, 3, 4])
       await nodes[Symbol.asyncDispose]();
     });
 
-    it(`of ${PEERS} that try at once never two get it, and nearly always one`, async () => {
+    it(`of ${PEERS} simultaneous tries at most one wins, and nearly always one does`, async () => {
       const winners: number[] = [];
       const times: number[] = [];
       for (let round = 0; round < ROUNDS; round++) {
@@ -67,7 +67,7 @@ for (const count of [2, 3, 4])
       await nodes.nothingLeft(name);
     });
 
-    it('those who only try, again and again, get through beside those who wait', async () => {
+    it('callers that loop on tryAcquire make progress beside waiters', async () => {
       const name = freshName('mixed');
       let holders = 0;
       const hold = async (release: () => Promise<unknown>) => {
@@ -98,8 +98,8 @@ for (const count of [2, 3, 4])
     });
   });
 
-/** A tie that is sure: each of two has one half of the nodes before it hears of the other half. */
-describe('a made tie', () => {
+/** Each of two callers reaches its half of the nodes first. */
+describe('a forced tie', () => {
   it.each([2, 4])('on %i nodes settles in a round or two', async (count) => {
     await using nodes = await Nodes.start(count);
     await using left = await nodes.openFar();
@@ -108,8 +108,8 @@ describe('a made tie', () => {
     for (let round = 0; round < 10; round++) {
       const name = freshName('made');
       for (let i = 0; i < count; i++) {
-        left.ways[i]?.delay({ upMs: i < half ? 0 : 25 });
-        right.ways[i]?.delay({ upMs: i < half ? 25 : 0 });
+        left.proxies[i]?.delay({ upMs: i < half ? 0 : 25 });
+        right.proxies[i]?.delay({ upMs: i < half ? 25 : 0 });
       }
       const tries = [left, right].map(({ holdfast }) => holdfast.lock(name).acquire({ waitMs: 5_000 }));
       const { value: first, ms } = await took(Promise.race(tries));

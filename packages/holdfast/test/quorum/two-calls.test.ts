@@ -1,4 +1,4 @@
-/** Nodes that were told of different releases call a waiter at different moments. What they say after it has been told to ask counts too. */
+/** Nodes that saw different releases notify a waiter at different times. Messages after a request to poll still count. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { withoutLongTimers } from '../suites/long-timers.mjs';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
@@ -17,7 +17,7 @@ afterAll(async () => {
   await nodes[Symbol.asyncDispose]();
 });
 
-it('a waiter that has just been told to ask hears of its grant', async () => {
+it('a waiter that has just been told to poll receives its grant', async () => {
   const [one, other] = peers;
   const name = freshName();
   // A waiter that has missed its grant would find it only by polling.
@@ -30,7 +30,7 @@ it('a waiter that has just been told to ask hears of its grant', async () => {
       const [[entry]] = (await nodes.each('ZRANGE', `holdfast:{${name}}:queue:`, '0', '-1')) as [[string]];
       const [, holder = '', channel = ''] = /^(\S+) .* (\S+)$/.exec(entry) ?? [];
       await nodes.each('PUBLISH', channel, `${holder} ask`);
-      // Answered when it has asked.
+      // Resolves once it has polled.
       await other?.holdfast.inspect(name);
       await lease?.release();
       expect(await (await waiting)?.release()).toBe('released');

@@ -1,4 +1,4 @@
-/** N independent servers, and peers that reach each of them over a way of their own, which can be disturbed. */
+/** N independent servers, and peers that can reach them through fault-injecting proxies. */
 import {
   eventually,
   type RedisProcess,
@@ -19,8 +19,8 @@ export const queueKey = (name: string) => `holdfast:{${name}}:queue:`;
 /** One "process" of the tests. */
 export interface Peer extends AsyncDisposable {
   readonly holdfast: Holdfast;
-  /** To each node; none where it is connected straight. */
-  readonly ways: readonly TcpProxy[];
+  /** One for each node; empty for direct connections. */
+  readonly proxies: readonly TcpProxy[];
   /** Closes its client of that node, for good. */
   leave(node: number): Promise<void>;
   /** Resolves when every node has run the commands in flight and those that their replies cause. A call itself waits for a majority only. */
@@ -31,7 +31,7 @@ export interface PeerOptions extends HoldfastOptions {
   readonly kind?: ClientName;
 }
 
-/** ioredis is back soon after a connection was cut; node-redis is so by itself. */
+/** Makes ioredis reconnect quickly, as node-redis does by default. */
 const RECONNECT = { retryStrategy: () => 20 };
 
 /** The longest chain of background commands: a renewal, a top-up and its release, each sent again after NOSCRIPT. */
@@ -50,7 +50,7 @@ export async function openQuorum(
   );
   return {
     holdfast,
-    ways: [],
+    proxies: [],
     leave: async (node) => made[node]?.end(),
     async drain() {
       for (let i = 0; i < DRAIN_ROUND_TRIPS; i++) {
@@ -82,21 +82,21 @@ export class Nodes implements AsyncDisposable {
     return server;
   }
 
-  /** Straight to the servers. */
+  /** Connects directly. */
   async open(options?: PeerOptions): Promise<Peer> {
-    return this.#introduced(await openQuorum(this.servers, options));
+    return this.#warmUp(await openQuorum(this.servers, options));
   }
 
-  /** Over a proxy to each. */
+  /** Connects through one proxy per node. */
   async openFar(options?: PeerOptions): Promise<Peer> {
-    const ways = await Promise.all(this.servers.map((server) => startProxy(server)));
-    const peer = await this.#introduced(await openQuorum(ways, options));
+    const proxies = await Promise.all(this.servers.map((server) => startProxy(server)));
+    const peer = await this.#warmUp(await openQuorum(proxies, options));
     return {
       ...peer,
-      ways,
+      proxies,
       async [Symbol.asyncDispose]() {
         await peer[Symbol.asyncDispose]();
-        await Promise.all(ways.map((way) => way.shutdown()));
+        await Promise.all(proxies.map((proxy) => proxy.shutdown()));
       },
     };
   }
@@ -106,7 +106,7 @@ export class Nodes implements AsyncDisposable {
     return this.each('GET', name);
   }
 
-  /** How many wait at each node. */
+  /** The queue length at each node. */
   queues(name: string): Promise<unknown[]> {
     return this.each('ZCARD', queueKey(name));
   }
@@ -115,7 +115,7 @@ export class Nodes implements AsyncDisposable {
     return Promise.all(this.servers.map((server) => server.command(...(command as [string]))));
   }
 
-  /** No node keeps it for anybody, and nobody waits at any: long before the ttl of any test's lease is over. */
+  /** Waits until no node has the key or a waiter. Times out long before any lease would expire. */
   async nothingLeft(name: string, withinMs = 4_000): Promise<void> {
     const left = async () => [...(await this.values(name)), ...(await this.queues(name))];
     const nothing = async () => {
@@ -126,8 +126,8 @@ export class Nodes implements AsyncDisposable {
     await eventually(nothing, { withinMs, everyMs: 10, what: `nothing is left of ${name}` });
   }
 
-  /** It has met every node, as a process has that used them before; a majority would be enough for the library. */
-  async #introduced(peer: Peer): Promise<Peer> {
+  /** Uses a lock until every node, not just a majority, has served the peer. */
+  async #warmUp(peer: Peer): Promise<Peer> {
     peer.holdfast.on('warning', () => {});
     const name = freshName('introduction');
     const known = async () => {

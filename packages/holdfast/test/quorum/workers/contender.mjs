@@ -1,7 +1,7 @@
 /**
- * A process of the storm over a quorum: takes its turns until it is told to end. It shows every lease to the resource at its
- * beginning and again right before its release, without looking whether it still holds, and writes down what it knows when it knows it.
- * A stamp that begins a hold is taken late, one that ends it early.
+ * A worker of the stress test, which contends until it is told to stop. It presents each lease to the resource after the
+ * grant and again before the release, without checking its validity, and logs each event as it happens.
+ * The start of a hold is timestamped late, and its end early.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Holdfast } from 'holdfast';
@@ -23,7 +23,7 @@ const lockOf = (name) => (control ? majorityOfOne(clients, name, { ttlMs }) : ho
 const { held, keyOf } = heldLeases(holdfast, record);
 
 const below = (n) => Math.floor(Math.random() * n);
-/** While a node or the way to it is gone an answer may be missing; nobody gets a lease by that. */
+/** Errors that are expected during a crash or partition. */
 const FINE = ['AcquireTimeoutError', 'QuorumError', 'ConnectionError', 'TimeoutError'];
 const ASK = [
   (lock) => lock.tryAcquire(),

@@ -1,4 +1,4 @@
-/** The control: a lock on several servers that takes one of them for enough. */
+/** The negative control: a lock on several servers that settles for one vote. */
 import { randomUUID } from 'node:crypto';
 
 const RELEASE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1]) or 0";

@@ -1,4 +1,4 @@
-/** The processes of the storm over a quorum, each with its own way to each node: killed, stopped and cut off while they hold. */
+/** The workers of the stress test, each with its own proxy to each node. They are killed, paused and partitioned while they hold a lock. */
 import { join } from 'node:path';
 import {
   eventually,
@@ -10,12 +10,12 @@ import {
 import type { FencedResource, Shown } from '../../suites/storm/resource.ts';
 
 const SCRIPT = new URL('../workers/contender.mjs', import.meta.url);
-/** One lease of so many hits somebody, beginning with the first. */
+/** Every Nth lease triggers a fault, starting with the first. */
 const FAULT_EVERY = 12;
-/** Each five hits are these, in any order: left to chance alone, some storms would hardly kill. */
+/** Each round of faults is a shuffle of these, so that every run has every kind. */
 const ROUND = ['kill', 'stop', 'cut', 'cut', 'cut'] as const;
 
-export interface CrewOptions {
+export interface WorkerPoolOptions {
   readonly ports: readonly number[];
   readonly processes: number;
   readonly names: readonly string[];
@@ -24,40 +24,40 @@ export interface CrewOptions {
   readonly ttlMs: number;
   readonly waitMs: number;
   readonly faults: boolean;
-  /** Not the library's lock but one that takes one node for enough. */
+  /** Uses the broken control lock, which settles for one vote. */
   readonly control: boolean;
 }
 
 interface Member {
-  readonly ways: readonly TcpProxy[];
+  readonly proxies: readonly TcpProxy[];
   worker: Worker;
   stopped: boolean;
 }
 
-export class Crew implements AsyncDisposable {
+export class WorkerPool implements AsyncDisposable {
   readonly files: string[] = [];
   readonly inflicted = { kill: 0, stop: 0, cut: 0 };
   readonly faults: string[] = [];
   #entered = 0;
   #left: (typeof ROUND)[number][] = [];
   #ending = false;
-  readonly #options: CrewOptions;
+  readonly #options: WorkerPoolOptions;
   readonly #resource: FencedResource;
   readonly #members: Member[] = [];
 
-  private constructor(options: CrewOptions, resource: FencedResource) {
+  private constructor(options: WorkerPoolOptions, resource: FencedResource) {
     this.#options = options;
     this.#resource = resource;
   }
 
-  static async start(options: CrewOptions, resource: FencedResource): Promise<Crew> {
-    const crew = new Crew(options, resource);
+  static async start(options: WorkerPoolOptions, resource: FencedResource): Promise<WorkerPool> {
+    const pool = new WorkerPool(options, resource);
     for (let i = 0; i < options.processes; i++) {
-      const ways = await Promise.all(options.ports.map((port) => startProxy({ port })));
-      crew.#members.push({ ways, worker: crew.#launch(ways), stopped: false });
+      const proxies = await Promise.all(options.ports.map((port) => startProxy({ port })));
+      pool.#members.push({ proxies, worker: pool.#launch(proxies), stopped: false });
     }
-    for (const member of crew.#members) void crew.#hear(member, member.worker);
-    return crew;
+    for (const member of pool.#members) void pool.#listen(member, member.worker);
+    return pool;
   }
 
   /** Resolves when that many leases have been shown. */
@@ -65,11 +65,11 @@ export class Crew implements AsyncDisposable {
     await eventually(() => this.#entered >= grants, { withinMs, what: `${grants} grants` });
   }
 
-  /** Lets its processes end by themselves. */
+  /** Stops the workers gracefully. */
   async end(): Promise<void> {
     this.#ending = true;
     for (const member of this.#members) {
-      this.#mend(member);
+      this.#heal(member);
       if (member.stopped) this.#continue(member);
       member.worker.send('end');
     }
@@ -83,14 +83,14 @@ export class Crew implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#ending = true;
     await Promise.all(this.#members.map(({ worker }) => worker.kill9()));
-    await Promise.all(this.#members.flatMap(({ ways }) => ways.map((way) => way.shutdown())));
+    await Promise.all(this.#members.flatMap(({ proxies }) => proxies.map((proxy) => proxy.shutdown())));
   }
 
-  #launch(ways: readonly TcpProxy[]): Worker {
+  #launch(proxies: readonly TcpProxy[]): Worker {
     const { folder, names, ttlMs, waitMs, control } = this.#options;
     const file = join(folder, `${this.files.length}.jsonl`);
     this.files.push(file);
-    const ports = ways.map(({ port }) => port);
+    const ports = proxies.map(({ port }) => port);
     // Warnings go to the journal, which knows the expected ones; anything on stderr is a fault.
     return startWorker(SCRIPT, {
       execArgv: ['--no-warnings'],
@@ -98,25 +98,25 @@ export class Crew implements AsyncDisposable {
     });
   }
 
-  async #hear(member: Member, worker: Worker): Promise<void> {
+  async #listen(member: Member, worker: Worker): Promise<void> {
     for await (const message of worker.messages as AsyncIterable<Shown & { readonly n: number }>) {
       this.#resource.take(message);
-      if (message.what === 'enter' && this.#entered++ % FAULT_EVERY === 0) this.#inflict(member);
-      // Whoever is stopped reads it later, and then still believes that he holds.
+      if (message.what === 'enter' && this.#entered++ % FAULT_EVERY === 0) this.#injectFault(member);
+      // A paused worker reads this later, still believing that it holds the lock.
       if (worker.running) worker.send({ n: message.n });
     }
   }
 
-  /** It certainly holds: it waits for the resource's answer. */
-  #inflict(member: Member): void {
+  /** The worker holds the lock, since it is waiting for the resource's reply. */
+  #injectFault(member: Member): void {
     if (!this.#options.faults || this.#ending || member.stopped) return;
     if (this.#left.length === 0) this.#left = [...ROUND];
     const [fault = 'cut'] = this.#left.splice(Math.floor(Math.random() * this.#left.length), 1);
     this.inflicted[fault]++;
     if (fault === 'kill') {
       void member.worker.kill9();
-      member.worker = this.#launch(member.ways);
-      void this.#hear(member, member.worker);
+      member.worker = this.#launch(member.proxies);
+      void this.#listen(member, member.worker);
     } else if (fault === 'stop') {
       member.stopped = true;
       member.worker.stop();
@@ -129,20 +129,20 @@ export class Crew implements AsyncDisposable {
   /** From one node, two or all, in any direction, for up to twice the ttl. */
   #cut(member: Member): void {
     const any = <T>(list: readonly T[]) => list[Math.floor(Math.random() * list.length)] as T;
-    const certain = any(member.ways);
-    for (const way of member.ways) {
-      if (way === certain || Math.random() < 0.25)
-        way.silence(any(['up', 'down', 'both']), any(['hold', 'drop']));
+    const certain = any(member.proxies);
+    for (const proxy of member.proxies) {
+      if (proxy === certain || Math.random() < 0.25)
+        proxy.silence(any(['up', 'down', 'both']), any(['hold', 'drop']));
     }
-    setTimeout(() => this.#mend(member), Math.random() * 2 * this.#options.ttlMs);
+    setTimeout(() => this.#heal(member), Math.random() * 2 * this.#options.ttlMs);
   }
 
-  #mend({ ways }: Member): void {
-    for (const way of ways) {
-      const { droppedUpBytes, droppedDownBytes } = way.stats;
-      way.heal();
-      // What lost something never recovers by itself.
-      if (droppedUpBytes + droppedDownBytes > 0) way.cut();
+  #heal({ proxies }: Member): void {
+    for (const proxy of proxies) {
+      const { droppedUpBytes, droppedDownBytes } = proxy.stats;
+      proxy.heal();
+      // A connection that has dropped bytes never recovers.
+      if (droppedUpBytes + droppedDownBytes > 0) proxy.cut();
     }
   }
 
