@@ -94,6 +94,36 @@ describe('silent nodes', () => {
   });
 });
 
+describe('a slow node', () => {
+  it('has until the deadline if there is no majority without it', async () => {
+    send({ deadlineAt: monotonicClock.now() + 10_000 });
+    await says(0, true);
+    await pass(9_000);
+    expect(decision).toBeUndefined();
+    await pass(1_010);
+    expect(decision?.map(({ state }) => state)).toEqual(['replied', 'failed', 'failed']);
+  });
+
+  it('may break a tie until it is overdue by its own round-trip time', async () => {
+    for (const node of nodes) node.roundTripMs = 600;
+    send({ deadlineAt: monotonicClock.now() + 10_000, ttlMs: 5_000 });
+    await says(0, true);
+    await says(1, false);
+    await pass(2_290);
+    expect(decision).toBeUndefined();
+    await pass(20);
+    expect(decision).toBeDefined();
+  });
+
+  it('keeps no timer running until the deadline once the outcome is decided', async () => {
+    send({ deadlineAt: Number.POSITIVE_INFINITY });
+    await says(0, true);
+    await says(1, true);
+    await pass(1_010);
+    expect(vi.getTimerCount()).toBe(0);
+  });
+});
+
 describe('the deadline', () => {
   it('fails the nodes that have not answered, and they count as silent', async () => {
     const settled = vi.fn();

@@ -25,12 +25,12 @@ it('polling does not forfeit a lease that was won during a pending release', asy
   // Subscribes.
   await expect(lock.acquire({ waitMs: SHORT_WAIT_MS })).rejects.toThrow('not acquired within');
   await far.drain();
+  const from = performance.now();
   far.proxies[2]?.silence('both', 'hold');
   // It gives up before its first reply, so its release waits for every node in order to leave every queue.
   const abort = new AbortController();
   const waiting = lock.acquire({ signal: abort.signal });
   await eventually(async () => String(await nodes.queues(name)) === '1,1,0', { everyMs: 1 });
-  const from = performance.now();
   abort.abort(new Error('enough'));
   await expect(waiting).rejects.toThrow('enough');
   await first.release();
