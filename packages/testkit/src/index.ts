@@ -23,5 +23,6 @@ export { type ClusterOptions, startCluster } from './start-cluster.ts';
 export { type SentinelOptions, startSentinel } from './start-sentinel.ts';
 export { startServer, startServers } from './start-server.ts';
 export type { Certificate } from './tls-cert.ts';
+export { hasTwemproxy, startTwemproxy, type Twemproxy } from './twemproxy.ts';
 export { aborted, closedPort, type EventuallyOptions, eventually, freePort } from './wait.ts';
 export { startWorker, type Worker, type WorkerOptions } from './workers.ts';

@@ -39,6 +39,14 @@ export const scripts = {
     body: "local value = redis.call('get', KEYS[1])\nif value ~= ARGV[1] then return value and 'lost' or 'expired' end\nlocal excessMs = ARGV[3] and 0 or redis.call('pttl', KEYS[1]) - ARGV[2]\nif excessMs <= 0 then redis.call('pexpire', KEYS[1], ARGV[2]) end\nreturn excessMs > 1000 and 'renewed+' or 'renewed'",
     once: true,
   },
+  serverInfo: {
+    sha: 'ae924c99c56f0b2a3c18c4f3728e5642a6e22ec2',
+    body: "local function optional(...)\nlocal ok, reply = pcall(redis.call, ...)\nreturn ok and type(reply) == 'string' and reply or ''\nend\nlocal info = optional('info', ARGV[1])\nlocal time = redis.call('time')\nreturn { time[1], time[2], info, string.find(info, 'cluster_enabled:1', 1, true) and optional('cluster', 'info') or '' }",
+  },
+  shardProbe: {
+    sha: 'cc5c733e97b9d5b481c2da153e7cf5ad31c73db9',
+    body: "for _, key in ipairs(KEYS) do redis.call('set', key, '', 'px', ARGV[1]) end\nreturn #KEYS",
+  },
   take: {
     sha: 'd3fc408ccabdbb0ab4bcb25798c4e1a761733034',
     body: "local before = redis.call('set', KEYS[1], ARGV[1], 'nx', 'px', ARGV[2], 'get')\nreturn { before, before and 0 or redis.call('zadd', KEYS[2], 'xx', 'gt', 'ch', ARGV[3], 'alone') }",

@@ -12,6 +12,7 @@ import {
   LeaseLostError,
   longScriptText,
   rangeError,
+  ServerRefusedError,
   WrongTypeError,
 } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
@@ -152,6 +153,7 @@ export class LockSet {
         plain.map((one, i) => new Lease(new Hold(session, one.stored, granted, each[i] ?? settings))),
       );
     const leases = await acquire(this.#context, request, lease).catch((error: unknown) => {
+      if (error instanceof ServerRefusedError && error.reply === 'CROSSSLOT') return;
       // One of the keys is no lock. Acquiring them one by one finds out which, and rejects with its name.
       if (!(error instanceof WrongTypeError)) throw error;
     });

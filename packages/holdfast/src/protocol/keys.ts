@@ -104,6 +104,11 @@ export function processKey(clientId: string, prefix: string): string {
   return `${prefix}${RESERVED}process:${clientId}`;
 }
 
+/** A throwaway key of the shard probe. The index comes early, because FNV hashes barely spread keys that differ only at the end. */
+export function probeKey(index: number, clientId: string, prefix: string): string {
+  return `${prefix}${RESERVED}probe:${index}:${clientId}`;
+}
+
 /** The key of the note that says what the holder of a lease waits for. */
 export function waitsKey(digest: string, prefix: string): string {
   return `${prefix}${RESERVED}waits:${digest}`;

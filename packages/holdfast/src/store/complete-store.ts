@@ -2,7 +2,6 @@
  * Adds to `RedisStore` everything that `holdfast/lock` does not need: semaphores, read-write locks, several locks in one step, and a node
  * of a quorum.
  */
-import { ServerRefusedError } from '../errors.ts';
 import { scripts } from '../lua/generated-all.ts';
 import { keySlot } from '../protocol/hash-slot.ts';
 import { readWriteKeys, semaphoreKeys } from '../protocol/keys.ts';
@@ -17,7 +16,6 @@ import { RedisSemaphore } from './redis/redis-semaphore.ts';
 import { RedisSlots } from './redis/redis-slots.ts';
 import { RedisStore, type RedisStoreOptions } from './redis/redis-store.ts';
 import { RedisVoter } from './redis/redis-voter.ts';
-import { texts } from './redis/replies.ts';
 import type {
   CallLimits,
   SemaphoreRules,
@@ -49,13 +47,15 @@ export class CompleteStore extends RedisStore {
     super(options, BATCHABLE);
   }
 
-  /** Not possible for locks in different slots of a Cluster, and with `minReplicas`, where each lock needs its own WAIT. */
+  /** Not possible for locks in different slots of a Cluster, behind a sharding proxy, and with `minReplicas`, where each lock needs its own WAIT. */
   together(locks: readonly StoredLock[]): StoredLocks | undefined {
     const [first, ...others] = locks.filter((lock) => lock instanceof RedisLock);
     if (first === undefined || others.length !== locks.length - 1 || this.minReplicas > 0) return undefined;
     const slotOf = ({ key }: RedisLock) => keySlot(this.rules.clientPrefix + key);
-    if (this.client.cluster && others.some((one) => slotOf(one) !== slotOf(first))) return undefined;
-    return new RedisLocks(this.runner, [first, ...others]);
+    const { checksSlots, state } = this.sharding;
+    if (checksSlots ? others.some((one) => slotOf(one) !== slotOf(first)) : state === 'sharded')
+      return undefined;
+    return new RedisLocks(this.runner, this.sharding, [first, ...others]);
   }
 
   /** This server as one node of a quorum. */
@@ -70,14 +70,8 @@ export class CompleteStore extends RedisStore {
 
   /** Reads the server's `run_id`, if the user may, and its clock. */
   async identify(limits: CallLimits): Promise<Identity> {
-    const info = String(
-      await this.runner.command({ name: 'INFO', head: ['server'], keys: [] }, { limits }).catch(orNothing),
-    );
-    const runId = /^run_id:(\S+)/m.exec(info)?.[1];
-    const serverUs = /^server_time_usec:(\d+)/m.exec(info)?.[1];
-    if (serverUs !== undefined) return { runId, serverUs: Number(serverUs) };
-    const [seconds, us] = texts(await this.runner.command({ name: 'TIME', keys: [] }, { limits }));
-    return { runId, serverUs: Number(seconds) * 1e6 + Number(us) };
+    const { info, serverUs } = await this.serverInfo('server', limits);
+    return { runId: /^run_id:(\S+)/m.exec(info)?.[1], serverUs };
   }
 
   override semaphore(name: string, rules: SemaphoreRules): StoredSemaphore {
@@ -97,10 +91,4 @@ export class CompleteStore extends RedisStore {
 export interface Identity {
   readonly runId: string | undefined;
   readonly serverUs: number;
-}
-
-/** Ignores a missing permission for INFO, since locks work without it. */
-function orNothing(error: unknown): string {
-  if (error instanceof ServerRefusedError && error.reply === 'NOPERM') return '';
-  throw error;
 }

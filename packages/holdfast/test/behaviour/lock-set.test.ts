@@ -71,7 +71,7 @@ test('whoever waited for one of them and died is in no way of theirs', async () 
   const names = [freshName(), freshName()];
   const dead = `hf1-${'x'.repeat(22)}.dead 3000 p holdfast:grants:dead`;
   await server.command('ZADD', `holdfast:{${names[1]}}:queue:`, 1, dead);
-  await one.holdfast.lock('warm').use(() => {});
+  await one.holdfast.all(['warm', 'up']).use(() => {});
   const trying = async () =>
     expect(await (await one.holdfast.all(names).tryAcquire())?.release()).toBe('released');
   // The two releases go together.

@@ -3,14 +3,15 @@
  * loop are collected and sent as one script call, which is one command to write, to run and to parse instead of many. Each call still gets its own
  * reply or error. Nothing waits for a timer or a socket.
  *
- * In a Cluster, calls are not batched, because the keys of a script have to share a slot. The same applies as soon as a server turns out to be a proxy
- * for several servers.
+ * In a Cluster, calls are not batched, because the keys of a script have to share a slot. Calls for different names are batched only once
+ * the server is known not to be a sharding proxy.
  */
 
 import type { Client, Command } from '../../clients/client.ts';
 import { classify } from '../../failure.ts';
 import { crypto } from '../../util/crypto.ts';
 import { Deferred } from '../../util/deadline.ts';
+import type { Sharding } from './sharding.ts';
 
 export interface Script {
   readonly sha: string;
@@ -88,14 +89,12 @@ export class Batcher {
   private inFlight = 0;
   /** True if the server has the batch script, as far as we know. It forgets its scripts when it restarts. */
   private known = false;
-  private disabled: boolean;
 
   constructor(
     private readonly client: Client,
     private readonly batchable: Batchable,
-  ) {
-    this.disabled = client.cluster;
-  }
+    private readonly sharding: Sharding,
+  ) {}
 
   /** Sends a command, or calls a script by its SHA. Settles `reply` with the outcome, and returns its promise. */
   send(call: ScriptCall | Command, reply: Deferred, dequeued = false): Promise<unknown> {
@@ -127,7 +126,7 @@ export class Batcher {
 
   /** Adds the call to the next batch. Returns false if it has to be sent on its own. */
   private enqueue(call: ScriptCall, reply: Deferred): boolean {
-    const most = this.disabled || this.inFlight === 0 ? 0 : this.batchable.most(call.script);
+    const most = this.inFlight === 0 || this.sharding.checksSlots ? 0 : this.batchable.most(call.script);
     if (most === 0) return false;
     if (this.waiting.length === 0) process.nextTick(flush, this);
     this.waiting.push({ call, reply });
@@ -141,7 +140,11 @@ export class Batcher {
     const calls = this.waiting;
     this.waiting = [];
     if (calls.length === 1) this.sendSeparately(calls);
-    else this.sendBatch(calls);
+    else if (this.sharding.state === 'single' || haveOneName(calls)) this.sendBatch(calls);
+    else {
+      this.sendSeparately(calls);
+      void this.sharding.detect();
+    }
   }
 
   private sendSeparately(calls: readonly Waiting[]): void {
@@ -177,11 +180,15 @@ export class Batcher {
     const { kind, word } = classify(error);
     if (kind === 'no script') this.known = false;
     // The keys of the batched calls are on different servers.
-    if (word === 'CROSSSLOT') this.disabled = true;
+    if (word === 'CROSSSLOT') this.sharding.refusedCrossSlot();
     // The server refused the whole script because of one call, for example for its keys. The other calls are sent again, each alone.
     if (kind === 'refused') this.sendSeparately(calls);
     else for (const { reply } of calls) reply.reject(error);
   }
+}
+
+function haveOneName(calls: readonly Waiting[]): boolean {
+  return calls.every(({ call }) => call.keys[0] === calls[0]?.call.keys[0]);
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Several locks of one server, or of one slot of a Cluster, that are taken in one step. They are renewed and released one by one. */
 
+import { GivenUpError, ServerRefusedError } from '../../errors.ts';
 import { scripts } from '../../lua/generated-all.ts';
 import type { RenewReply } from '../../protocol/grant.ts';
 import {
@@ -14,6 +15,7 @@ import {
 import { acquireReply, type RedisLock } from './redis-lock.ts';
 import { texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';
+import type { Sharding } from './sharding.ts';
 
 export class RedisLocks implements StoredLocks {
   readonly kind = 'lock';
@@ -26,6 +28,7 @@ export class RedisLocks implements StoredLocks {
 
   constructor(
     private readonly runner: ScriptRunner,
+    private readonly sharding: Sharding,
     private readonly locks: readonly [RedisLock, ...RedisLock[]],
   ) {
     this.names = locks.map(({ name }) => name);
@@ -39,6 +42,7 @@ export class RedisLocks implements StoredLocks {
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
+    if (!this.isAllowed) await this.awaitProbe(limits);
     const keys = this.locks.flatMap(({ scriptKeys }) => scriptKeys);
     const args = [holderId, String(ttlMs)];
     const raw = await this.runner.run({
@@ -55,6 +59,18 @@ export class RedisLocks implements StoredLocks {
     // A lock that is free but has waiters is not held by anybody.
     else if (reply.remainingMs !== FREE_MS) this.taken = this.names[Number(texts(raw)[3]) - 1];
     return reply;
+  }
+
+  private get isAllowed(): boolean {
+    return this.sharding.checksSlots || this.sharding.state === 'single';
+  }
+
+  /** Rejects with CROSSSLOT, as a Cluster would, unless the locks are known to be on one server. */
+  private async awaitProbe(limits: CallLimits): Promise<void> {
+    await this.runner.withTimeout(this.sharding.detect(), { limits, subject: this });
+    if (limits.unwanted?.()) throw new GivenUpError(this, undefined);
+    if (!this.isAllowed)
+      throw new ServerRefusedError('the locks may be on different shards', this, 'CROSSSLOT');
   }
 
   async release(value: string, limits: CallLimits): Promise<ReleaseReply> {

@@ -3,7 +3,7 @@ import type { Client, Subscriber } from '../../clients/client.ts';
 import { argumentError, type Subject } from '../../errors.ts';
 import { ClusterNeededError } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
-import { grantChannel, type KeyRules, lockKeys, processKey } from '../../protocol/keys.ts';
+import { grantChannel, type KeyRules, lockKeys, probeKey, processKey } from '../../protocol/keys.ts';
 import { entryKind } from '../../protocol/wire-format.ts';
 import type { Clock } from '../../util/clock.ts';
 import type {
@@ -15,13 +15,15 @@ import type {
   StoredReadWrite,
   StoredSemaphore,
 } from '../store.ts';
-import { Batchable, Batcher } from './batcher.ts';
+import { Batchable, Batcher, byBody } from './batcher.ts';
 import { FastPath } from './fast-path.ts';
 import { LocalDelivery } from './local-delivery.ts';
 import { RedisGuard } from './redis-guard.ts';
 import { RedisLock } from './redis-lock.ts';
 import { RedisWaits } from './redis-waits.ts';
+import { texts } from './replies.ts';
 import { ScriptRunner } from './script-runner.ts';
+import { Sharding } from './sharding.ts';
 
 /** The process info outlives its last lease by at most this. */
 const PROCESS_INFO_TTL_MS = 3_600_000;
@@ -37,9 +39,17 @@ export interface RedisStoreOptions {
   readonly minReplicas: number;
 }
 
+interface ServerInfo {
+  readonly serverUs: number;
+  /** The reply to INFO, or `''` if the server refuses it. */
+  readonly info: string;
+  readonly clusterSize: number;
+}
+
 export class RedisStore implements Store {
   protected readonly client: Client;
   protected readonly runner: ScriptRunner;
+  protected readonly sharding: Sharding;
   private readonly fastPath: FastPath;
   protected readonly rules: KeyRules;
   private readonly clientId: string;
@@ -59,7 +69,8 @@ export class RedisStore implements Store {
     this.client = client;
     this.clientId = clientId;
     this.rules = { prefix, clientPrefix: client.keyPrefix };
-    const batcher = new Batcher(client, batchable);
+    this.sharding = new Sharding(client, clock, (index) => probeKey(index, clientId, prefix));
+    const batcher = new Batcher(client, batchable, this.sharding);
     this.localDelivery = new LocalDelivery(client);
     this.runner = new ScriptRunner(client, batcher, clock, commandTimeoutMs);
     this.fastPath = new FastPath(client, batcher, clock, commandTimeoutMs);
@@ -125,21 +136,31 @@ export class RedisStore implements Store {
   }
 
   async advice(limits: CallLimits): Promise<readonly Advice[]> {
-    const reply = this.runner.command({ name: 'INFO', keys: [] }, { limits }).then(String);
-    if (!this.client.cluster) this.doubt = this.detectCluster(reply, limits);
+    const reply = this.serverInfo('default', limits);
+    if (!this.client.cluster) this.doubt = this.detectCluster(reply);
     this.doubt?.catch(() => {});
-    const info = await reply;
+    const { info } = await reply;
     return [...evictionAdvice(info), ...plainTextAdvice(this.client.endpoint)];
   }
 
+  /**
+   * Runs INFO and TIME in a script with a key. A proxy may close the user's connection on a command without a key, and ioredis would resend
+   * that command after every reconnect.
+   */
+  protected async serverInfo(section: string, limits: CallLimits): Promise<ServerInfo> {
+    const command = byBody(
+      scripts.serverInfo.body,
+      [processKey(this.clientId, this.rules.prefix)],
+      [section],
+    );
+    const [seconds, us, info = '', cluster = ''] = texts(await this.runner.command(command, { limits }));
+    const clusterSize = Number(/^cluster_size:(\d+)/m.exec(cluster)?.[1] ?? 1);
+    return { serverUs: Number(seconds) * 1e6 + Number(us), info, clusterSize };
+  }
+
   /** A Cluster with one node has all names. If the user has no permission to check, the first MOVED error reveals the Cluster. */
-  private async detectCluster(info: Promise<string>, limits: CallLimits): Promise<void> {
-    const size = async () => {
-      if (!/^cluster_enabled:1/m.test(await info)) return 1;
-      const told = await this.runner.command({ name: 'CLUSTER', head: ['INFO'], keys: [] }, { limits });
-      return Number(/^cluster_size:(\d+)/m.exec(String(told))?.[1] ?? 1);
-    };
-    const found = await size().catch(() => 1);
+  private async detectCluster(reply: Promise<ServerInfo>): Promise<void> {
+    const found = (await reply.catch(() => undefined))?.clusterSize ?? 1;
     this.runner.misplaced ||= found > 1;
     if (this.runner.misplaced) throw new ClusterNeededError(undefined);
     this.doubt = undefined;

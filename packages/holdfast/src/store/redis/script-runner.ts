@@ -99,6 +99,16 @@ export class ScriptRunner {
       .catch((error: unknown) => this.retry(error, { first: command, call, startedAt, late: undefined }));
   }
 
+  /** Waits for `work` as long as for the reply to a command. */
+  async withTimeout(work: Promise<void> | undefined, call: Call): Promise<void> {
+    const startedAt = this.clock.now();
+    const done = this.pendingReply(call, undefined, startedAt);
+    void Promise.allSettled([work]).then(() => done.resolve(undefined));
+    await done.promise.catch((error: unknown) => {
+      throw failureError(error, call.subject, this.clock.now() - startedAt);
+    });
+  }
+
   /** Limits for one of several calls, each of which may take as long as a command. */
   limits(): CallLimits {
     return { deadlineAt: this.clock.now() + this.commandTimeoutMs };

@@ -1,0 +1,11 @@
+-- Reads the server's clock and settings. The caller passes one key, only for routing: a proxy such as twemproxy closes the connection on a
+-- command without a key.
+-- ARGV[1] section  of INFO
+-- Returns {seconds, microseconds, INFO, CLUSTER INFO}; the last two are '' if the server refuses them
+local function optional(...)
+  local ok, reply = pcall(redis.call, ...)
+  return ok and type(reply) == 'string' and reply or ''
+end
+local info = optional('info', ARGV[1])
+local time = redis.call('time')
+return { time[1], time[2], info, string.find(info, 'cluster_enabled:1', 1, true) and optional('cluster', 'info') or '' }

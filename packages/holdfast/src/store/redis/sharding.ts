@@ -1,0 +1,79 @@
+/**
+ * Decides whether one script may touch several names. A sharding proxy such as twemproxy routes a script by its first key and reports no error,
+ * so the other locks would be taken on the wrong server, and could have two holders.
+ *
+ * The probe writes throwaway keys with one script and deletes them with a plain DEL, which a proxy splits by key. DEL finds all of them only if
+ * they belong on one server. It runs on first need, and again after a reconnect.
+ */
+import type { Client } from '../../clients/client.ts';
+import { classify } from '../../failure.ts';
+import { scripts } from '../../lua/generated.ts';
+import type { Clock } from '../../util/clock.ts';
+
+/** The probe misses a second shard with a probability of 2^-63 if both are the same size, and 10^-8 if it has a quarter of the keys. */
+const PROBE_KEYS = 64;
+const PROBE_TTL_MS = 60_000;
+/** The delay before a failed probe is repeated. */
+const RETRY_MS = 10_000;
+
+export class Sharding {
+  private sharded: boolean;
+  private crossSlot = false;
+  /** The client's `drops` when a probe last found a single server. */
+  private singleAtDrops = -1;
+  private probing: Promise<void> | undefined;
+  private retryAt = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly client: Client,
+    private readonly clock: Clock,
+    private readonly probeKey: (index: number) => string,
+  ) {
+    this.sharded = client.cluster;
+  }
+
+  get state(): 'single' | 'sharded' | 'unknown' {
+    if (this.sharded) return 'sharded';
+    return this.singleAtDrops === this.client.drops ? 'single' : 'unknown';
+  }
+
+  /** True if the server checks slots itself, as a Cluster does. A script may then touch all names of one slot. */
+  get checksSlots(): boolean {
+    return this.client.cluster || this.crossSlot;
+  }
+
+  /** Records a CROSSSLOT error. */
+  refusedCrossSlot(): void {
+    this.sharded = true;
+    this.crossSlot = true;
+  }
+
+  /** Starts a probe if one is due, and returns the one in flight. Never rejects, and has no timeout. */
+  detect(): Promise<void> | undefined {
+    if (this.state === 'unknown' && this.clock.now() >= this.retryAt)
+      this.probing ??= this.probe().finally(() => {
+        this.probing = undefined;
+      });
+    return this.probing;
+  }
+
+  private async probe(): Promise<void> {
+    const { client } = this;
+    const { drops } = client;
+    const keys = Array.from({ length: PROBE_KEYS }, (_, index) => this.probeKey(index));
+    const head = [scripts.shardProbe.body, String(keys.length)];
+    try {
+      await client.send({ name: 'EVAL', head, keys, tail: [String(PROBE_TTL_MS)] });
+      const deleted = Number(await client.send({ name: 'DEL', keys }));
+      if (deleted === keys.length) {
+        this.singleAtDrops = drops;
+        return;
+      }
+      // The first key is always on the right server, so 0 means that the keys have expired or that DEL ran twice.
+      this.sharded ||= deleted > 0;
+    } catch (error) {
+      if (classify(error).word === 'CROSSSLOT') this.refusedCrossSlot();
+    }
+    this.retryAt = this.clock.now() + RETRY_MS;
+  }
+}
