@@ -1,7 +1,7 @@
 /**
  * Sends the calls to one server, in order. A call is sent at once if no other is in flight. Otherwise, the calls of the current turn of the event
  * loop are collected and sent as one script call, which is one command to write, to run and to parse instead of many. Each call still gets its own
- * reply or error. Nothing waits for a timer or a socket.
+ * reply or error. Nothing waits for a timer.
  *
  * In a Cluster, calls are not batched, because the keys of a script have to share a slot. Calls for different names are batched only once
  * the server is known not to be a sharding proxy.
@@ -86,6 +86,8 @@ interface Waiting {
 
 export class Batcher {
   private waiting: Waiting[] = [];
+  /** Batches that wait for the shard probe. Any call that cannot wait sends them first, which keeps the order. */
+  private held: Waiting[][] = [];
   private inFlight = 0;
   /** True if the server has the batch script, as far as we know. It forgets its scripts when it restarts. */
   private known = false;
@@ -130,15 +132,35 @@ export class Batcher {
     if (most === 0) return false;
     if (this.waiting.length === 0) process.nextTick(flush, this);
     this.waiting.push({ call, reply });
-    if (this.waiting.length >= most) this.flush();
+    if (this.waiting.length >= most) this.flush(true);
     return true;
   }
 
   /** @internal */
-  flush(): void {
-    if (this.waiting.length === 0) return;
+  flush(mayHold = false): void {
+    if (this.waiting.length === 0 && (mayHold || this.held.length === 0)) return;
     const calls = this.waiting;
     this.waiting = [];
+    if (mayHold && this.hold(calls)) return;
+    const { held } = this;
+    this.held = [];
+    for (const batch of held) this.dispatch(batch);
+    if (calls.length > 0) this.dispatch(calls);
+  }
+
+  /** For a burst of acquires, waiting for the probe is cheaper than sending each alone. Releases and renewals never wait. */
+  private hold(calls: Waiting[]): boolean {
+    if (this.sharding.state !== 'unknown' || calls.some(({ call }) => call.script.once)) return false;
+    if (this.held.length === 0) {
+      const probe = calls.length < MAX_OTHERS || haveOneName(calls) ? undefined : this.sharding.detect();
+      if (probe === undefined) return false;
+      void probe.then(() => this.flush());
+    }
+    this.held.push(calls);
+    return true;
+  }
+
+  private dispatch(calls: readonly Waiting[]): void {
     if (calls.length === 1) this.sendSeparately(calls);
     else if (this.sharding.state === 'single' || haveOneName(calls)) this.sendBatch(calls);
     else {
@@ -162,7 +184,7 @@ export class Batcher {
     }
     args[0] = plan;
     const command = this.known ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
-    this.send(command, new Deferred(undefined))
+    this.send(command, new Deferred(undefined), true)
       .then((replies) => this.settleBatch(replies as readonly [done: unknown, reply: unknown][], calls))
       .catch((error) => this.failed(error, calls));
   }
@@ -234,7 +256,7 @@ function openTransaction(): Error {
 
 /** One function for all turns of the event loop, so that none has to make a closure. */
 function flush(batcher: Batcher): void {
-  batcher.flush();
+  batcher.flush(true);
 }
 
 function bySha(sha: string, keys: readonly string[], args: readonly string[]): Command {

@@ -62,9 +62,11 @@ export class Sharding {
     const { drops } = client;
     const keys = Array.from({ length: PROBE_KEYS }, (_, index) => this.probeKey(index));
     const head = [scripts.shardProbe.body, String(keys.length)];
+    const write = { name: 'EVAL', head, keys, tail: [String(PROBE_TTL_MS)] };
+    const remove = { name: 'DEL', keys };
     try {
-      await client.send({ name: 'EVAL', head, keys, tail: [String(PROBE_TTL_MS)] });
-      const deleted = Number(await client.send({ name: 'DEL', keys }));
+      const replies = client.sendPair?.(write, remove) ?? [await client.send(write), client.send(remove)];
+      const deleted = Number((await Promise.all(replies))[1]);
       if (deleted === keys.length) {
         this.singleAtDrops = drops;
         return;

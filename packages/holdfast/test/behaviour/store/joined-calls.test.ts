@@ -1,7 +1,7 @@
 /** Calls of one turn travel as one script call, and each of them is answered as if it were alone, in their order. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RedisProcess, startCluster, startServer } from '../../../../testkit/src/index.ts';
-import { type Holdfast, WrongTypeError } from '../../../src/index.ts';
+import { WrongTypeError } from '../../../src/index.ts';
 import type { ClientName } from '../../suites/clients.ts';
 import { open } from '../support/instance.ts';
 import { callsDuring, freshName } from '../support/server.ts';
@@ -24,15 +24,12 @@ afterAll(() => server.shutdown());
 
 const freshNames = () => Array.from({ length: MANY }, () => freshName('joined'));
 const scriptsDuring = (work: () => Promise<unknown>) => callsDuring(server, ['eval', 'evalsha'], work);
-/** Calls for different names are batched only after the shard probe, which `all()` waits for. */
-const detectSharding = (holdfast: Holdfast) =>
-  holdfast.all([holdfast.lock(freshName()), holdfast.lock(freshName())]).use(() => {});
 
 describeClients(CLIENTS, (kind) => {
   test('many acquires, renewals and releases of one turn are a few script calls', async () => {
     await using one = await open(server.port, { kind });
     const locks = freshNames().map((name) => one.holdfast.lock(name));
-    await detectSharding(one.holdfast);
+    await (await one.holdfast.lock(freshName()).acquire()).release();
     const calls = await scriptsDuring(async () => {
       const leases = await Promise.all(locks.map((lock) => lock.acquire()));
       expect(await Promise.all(leases.map((lease) => lease.renew()))).toEqual(Array(MANY).fill('renewed'));
@@ -55,7 +52,6 @@ describeClients(CLIENTS, (kind) => {
 
   test('many renewals of one turn are a few script calls', async () => {
     await using one = await open(server.port, { kind });
-    await detectSharding(one.holdfast);
     const leases = await Promise.all(freshNames().map((name) => one.holdfast.lock(name).acquire()));
     const calls = await scriptsDuring(async () => {
       expect(await Promise.all(leases.map((lease) => lease.renew()))).toEqual(Array(MANY).fill('renewed'));
