@@ -1,5 +1,7 @@
 /** The entry `holdfast/opentelemetry`: metrics and spans of a Holdfast instance, for any OpenTelemetry SDK. */
-import { type MeterProvider, metrics, type TracerProvider, trace } from '@opentelemetry/api';
+import type { MeterProvider, TracerProvider } from '@opentelemetry/api';
+// A named import of `metrics` would be a syntax error with an old version, before the check below.
+import * as api from '@opentelemetry/api';
 import type { Context } from '../../acquire/context.ts';
 import { templatesOf } from '../../hold-times/templates.ts';
 import { type HoldfastLocks, partsOf } from '../../holdfast-locks.ts';
@@ -24,6 +26,8 @@ const instrumented = new WeakMap<Context, () => void>();
  * Sends no commands, with one exception: if a traced wait lasts more than 10 ms, it asks the server once who holds the lock.
  */
 export function instrument(holdfast: HoldfastLocks, options: InstrumentOptions = {}): () => void {
+  if (api.metrics === undefined)
+    throw new TypeError('holdfast/opentelemetry needs @opentelemetry/api 1.3 or later; upgrade that package');
   const { context } = partsOf(holdfast);
   const stop = instrumented.get(context) ?? begin(context, options);
   instrumented.set(context, stop);
@@ -32,8 +36,8 @@ export function instrument(holdfast: HoldfastLocks, options: InstrumentOptions =
 
 function begin(context: Context, { meterProvider, tracerProvider }: InstrumentOptions): () => void {
   const { session } = context;
-  const measured = metricsOf((meterProvider ?? metrics).getMeter(SCOPE));
-  const spans = new Spans(session, (tracerProvider ?? trace).getTracer(SCOPE));
+  const measured = metricsOf((meterProvider ?? api.metrics).getMeter(SCOPE));
+  const spans = new Spans(session, (tracerProvider ?? api.trace).getTracer(SCOPE));
   const templates = templatesOf(session);
   const stopObserving = session.observe({
     holdBegan(hold) {

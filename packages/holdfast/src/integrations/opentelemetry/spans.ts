@@ -64,7 +64,8 @@ export class Spans {
       'holdfast.holder.token': holder.fencingToken,
     });
     const link = linkTo(holder, target);
-    if (link !== undefined) span.addLink({ context: link });
+    // `addLink` is new in version 1.9 of the API.
+    if (link !== undefined) span.addLink?.({ context: link });
   }
 }
 
