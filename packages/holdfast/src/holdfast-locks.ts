@@ -38,6 +38,7 @@ export interface StoreSettings {
   readonly clientId: string;
   readonly commandTimeoutMs: number;
   readonly minReplicas: number;
+  readonly warn: (code: string, message: string) => void;
 }
 
 export interface Parts {
@@ -56,7 +57,7 @@ export class HoldfastLocks implements AsyncDisposable {
   }
 
   /**
-   * @param client your own ioredis, node-redis, iovalkey or GLIDE client (a cluster or Sentinel one too), or an adapter for another client.
+   * @param client your own ioredis, node-redis, iovalkey, GLIDE, Bun or Upstash client (a cluster or Sentinel one too), or an adapter for another client.
    *   Holdfast never closes the client that you pass. While one of its callers waits, it opens one more connection like it.
    * @throws TypeError or RangeError that names the wrong argument
    */
@@ -75,9 +76,11 @@ export class HoldfastLocks implements AsyncDisposable {
     const commandTimeoutMs = options?.commandTimeoutMs ?? DEFAULT_COMMAND_TIMEOUT_MS;
     const minReplicas = options?.minReplicas ?? 0;
     const clock = monotonicClock;
-    const store = open(client, { clock, prefix, clientId, commandTimeoutMs, minReplicas });
+    const events = new Events();
+    const warn = events.warn.bind(events);
+    const store = open(client, { clock, prefix, clientId, commandTimeoutMs, minReplicas, warn });
     assertTurns(settings, store.lock('any'));
-    const session = new Session(store, clock, clientId, new Events(), commandTimeoutMs, options?.template);
+    const session = new Session(store, clock, clientId, events, commandTimeoutMs, options?.template);
     this.#parts = { context: new Context(session, options?.label), settings };
   }
 

@@ -1,5 +1,6 @@
 export type { Client, Command, Subscriber, SubscriberEvents } from './clients/client.ts';
 export {
+  fromBun,
   fromGlide,
   fromGlideCluster,
   fromIoredis,
@@ -10,6 +11,7 @@ export {
   fromNodeRedis4,
   fromNodeRedisCluster,
   fromNodeRedisSentinel,
+  fromUpstash,
 } from './clients/index.ts';
 export {
   AcquireTimeoutError,

@@ -5,6 +5,7 @@
 
 export type { Client, Command, Subscriber, SubscriberEvents } from './clients/client.ts';
 export {
+  fromBun,
   fromGlide,
   fromGlideCluster,
   fromIoredis,
@@ -15,6 +16,7 @@ export {
   fromNodeRedis4,
   fromNodeRedisCluster,
   fromNodeRedisSentinel,
+  fromUpstash,
 } from './clients/index.ts';
 export {
   AcquireTimeoutError,

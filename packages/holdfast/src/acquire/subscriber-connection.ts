@@ -1,10 +1,10 @@
 /**
- * The connection over which this process is told of its grants. All waits share it, and it is closed when nobody has waited for a while. In a
+ * The subscriber connection on which this process receives its grants. All waits share it, and it is closed when nobody has waited for a while. In a
  * cluster there is one channel for each slot. No wait depends on this connection: until a channel works, the waiters poll the server at
  * intervals. Each poll also calls `listen`, so that a connection that failed is tried again.
  */
 
-import type { Subscriber } from '../clients/client.ts';
+import { PollingOnlyError, type Subscriber } from '../clients/client.ts';
 import { isTransient } from '../failure.ts';
 import type { QueueEntry } from '../protocol/grant.ts';
 import type { Session } from '../session/session.ts';
@@ -31,7 +31,7 @@ export interface ConnectionEvents {
 
 interface Channel {
   /** `subscribed`: messages arrive. `interrupted`: they did, and will again when the connection is back. */
-  state: 'opening' | 'subscribed' | 'interrupted' | 'unsubscribed';
+  state: 'opening' | 'subscribed' | 'interrupted' | 'unsubscribed' | 'unsupported';
   /** How many attempts in a row have failed. */
   failures: number;
   /** When the next attempt may begin. */
@@ -72,7 +72,7 @@ export class SubscriberConnection {
   /** Notes that the server has replied to a waiter that no message here would reach. Returns for how many ms that has been so. */
   silentMs(channel: string): number {
     const its = this.channels.get(channel);
-    if (its === undefined) return 0;
+    if (its === undefined || its.state === 'unsupported') return 0;
     const now = this.session.clock.now();
     if (now - its.silentUntil > PAUSE_MS) its.silentSince = now;
     its.silentUntil = now;
@@ -146,6 +146,10 @@ export class SubscriberConnection {
       this.events.subscribed(channel);
     } catch (error) {
       if (!isCurrent()) return;
+      if (error instanceof PollingOnlyError) {
+        its.state = 'unsupported';
+        return;
+      }
       // A busy process may only have read the reply too late. If it unsubscribed then, releases would pass its waiters over.
       if (!isTransient(error)) await this.leave(channel);
       its.state = 'unsubscribed';
@@ -164,7 +168,7 @@ export class SubscriberConnection {
       next: (key) => this.events.next(key),
       resubscribed: () => {
         for (const [channel, its] of this.channels) {
-          if (its.state === 'opening' || its.state === 'unsubscribed') continue;
+          if (its.state !== 'subscribed' && its.state !== 'interrupted') continue;
           its.state = 'subscribed';
           its.subscribedAt = this.session.clock.now();
           this.events.missed(channel);

@@ -36,6 +36,9 @@ export interface Subscriber {
   close(): Promise<void>;
 }
 
+/** A subscriber rejects with this if its client never receives messages. Waiters then poll without a warning. */
+export class PollingOnlyError extends Error {}
+
 export interface Client {
   /** The name of the client library, for error messages: `ioredis`, `node-redis`, … */
   readonly kind: string;
@@ -43,6 +46,8 @@ export interface Client {
   readonly keyPrefix: string;
   /** True if the keys are spread over several nodes by slot. Then the channels are sharded ones. */
   readonly cluster: boolean;
+  /** Optional: true if the client cannot be behind a sharding proxy, which saves the probe for one. */
+  readonly unsharded?: true;
   /** `closed`: its owner has closed it for good, so every call would fail. */
   readonly state: 'usable' | 'not connected' | 'closed';
   /**
@@ -59,6 +64,11 @@ export interface Client {
   sendPair?(first: Command, second: Command): [Promise<unknown>, Promise<unknown>];
   /** Optional, in a cluster: the address of the node that has this key. Without it, the text of a script is sent once for each slot. */
   nodeOf?(key: string): string | undefined;
+  /**
+   * Optional: what the user can do about a silently dropped connection, for a warning. `undefined` while the client knows that it is
+   * disconnected, or if it replaces such a connection by itself.
+   */
+  deadConnectionRemedy?(): string | undefined;
   /** @deprecated Has no effect. */
   readonly writesLate?: true;
   /** Opens a separate subscriber connection, with the client's own address, TLS options and credentials. */

@@ -1,3 +1,4 @@
+export { fromBun } from './bun.ts';
 export { fromGlide, fromGlideCluster, type GlideClusterLike, type GlideLike } from './glide.ts';
 export { fromIoredis, type IoredisLike } from './ioredis.ts';
 export { fromIoredisCluster, type IoredisClusterLike } from './ioredis-cluster.ts';
@@ -13,3 +14,4 @@ export { fromNodeRedis4, type NodeRedis4Like } from './node-redis-4.ts';
 export { fromNodeRedisCluster, type NodeRedisClusterLike } from './node-redis-cluster.ts';
 export { fromNodeRedisSentinel, type NodeRedisSentinelLike } from './node-redis-sentinel.ts';
 export { recogniseClient } from './recognise.ts';
+export { fromUpstash } from './upstash.ts';

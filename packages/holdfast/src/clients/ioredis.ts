@@ -25,6 +25,7 @@ export interface IoredisOptions {
   readonly path?: string | undefined;
   readonly tls?: unknown;
   readonly sentinels?: unknown;
+  readonly socketTimeout?: number | undefined;
 }
 
 export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
@@ -55,12 +56,19 @@ export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
         stream?.uncork?.();
       }
     },
+    deadConnectionRemedy: () => (client.status === 'ready' ? remedyFor(client) : undefined),
     async openSubscriber(events) {
       const open = openIoredisLink((override) => client.duplicate(override));
       return new Subscriptions({ open: (_, link) => open(link) }, events);
     },
     detach: () => drops.detach(),
   };
+}
+
+function remedyFor(client: IoredisLike): string | undefined {
+  const remedy = 'set the option `socketTimeout` (for example to 5000), so that the client reconnects';
+  if (!('setSocketTimeout' in client)) return `upgrade the client and ${remedy}`;
+  return client.options.socketTimeout === undefined ? remedy : undefined;
 }
 
 /** The client adds its `keyPrefix` to the keys itself. It finds them by the command's name, which iovalkey knows only in lower case. */

@@ -10,6 +10,7 @@ type Callback = (error: Error | null, reply?: unknown) => void;
 export interface NodeRedis3Like extends Emitter {
   /** True once its owner has closed it for good. */
   readonly closing: boolean;
+  readonly ready?: boolean;
   readonly times_connected: number;
   readonly options: NodeRedis3Options;
   selected_db?: unknown;
@@ -46,6 +47,10 @@ export function fromNodeRedis3(client: NodeRedis3Like): Client {
     },
     send,
     sendPair: (first, second) => [send(first), send(second)],
+    deadConnectionRemedy: () =>
+      client.ready
+        ? 'node-redis 3 has no option for this; `client.stream.destroy()` makes it reconnect'
+        : undefined,
     async openSubscriber(events) {
       return new Subscriptions({ open: (_, link) => openNodeRedis3Link(client, link) }, events);
     },

@@ -1,6 +1,6 @@
 import type { Client, Command } from './client.ts';
 import { type Emitter, watchDrops } from './drops.ts';
-import { endpointOf, wireCommand } from './node-redis.ts';
+import { endpointOf, reconnectRemedy, wireCommand } from './node-redis.ts';
 import { type NodeRedisConnection, oneShot, openNodeRedisLink } from './node-redis-link.ts';
 import { Subscriptions } from './subscriptions.ts';
 
@@ -11,6 +11,8 @@ interface Sending {
 /** A client of node-redis 4, from `createClient`. */
 export interface NodeRedis4Like extends Emitter, Sending {
   readonly isOpen: boolean;
+  /** Missing in early versions. */
+  readonly isReady?: boolean;
   readonly options?:
     | { readonly socket?: object | undefined; readonly legacyMode?: boolean | undefined }
     | undefined;
@@ -24,7 +26,11 @@ export function fromNodeRedis4(client: NodeRedis4Like): Client {
   const send = (command: Command) => sending.sendCommand(wireCommand(command, ''));
   const template = {
     options: client.options,
-    duplicate: (overrides: object) => withDestroy(client.duplicate({ ...overrides, legacyMode: false })),
+    duplicate(overrides: { socket?: object }) {
+      // Early versions accept only a function here, and stop reconnecting when it returns an error.
+      const socket = { ...overrides.socket, reconnectStrategy: () => new Error('the connection was closed') };
+      return asConnection(client.duplicate({ ...overrides, socket, legacyMode: false }));
+    },
   };
   const drops = watchDrops(client, 'reconnecting');
   let wasOpen = client.isOpen;
@@ -42,6 +48,7 @@ export function fromNodeRedis4(client: NodeRedis4Like): Client {
     },
     send,
     sendPair: (first, second) => [send(first), send(second)],
+    deadConnectionRemedy: () => (client.isReady ? reconnectRemedy('disconnect') : undefined),
     async openSubscriber(events) {
       const open = openNodeRedisLink(() => oneShot(template));
       return new Subscriptions({ open: (_, link) => open(link) }, events);
@@ -50,9 +57,15 @@ export function fromNodeRedis4(client: NodeRedis4Like): Client {
   };
 }
 
-/** Adds `destroy`, which later versions have. */
-function withDestroy(made: object): NodeRedisConnection {
+/** Adds the methods that later versions have. */
+function asConnection(made: object): NodeRedisConnection {
   const connection = made as NodeRedisConnection & { disconnect(): Promise<void> };
-  connection.destroy = () => void connection.disconnect().catch(() => {});
+  const disconnect = () => void connection.disconnect().catch(() => {});
+  connection.unref ??= () => {};
+  connection.destroy = () => {
+    disconnect();
+    // After a socket error, early versions reconnect once even if they have been disconnected.
+    connection.on('ready', disconnect);
+  };
   return connection;
 }

@@ -8,6 +8,7 @@ import { sendOn } from './unwritten.ts';
 /** A client of node-redis 5 or 6, from `createClient`. */
 export interface NodeRedisLike extends NodeRedisTemplate, Emitter {
   readonly isOpen: boolean;
+  readonly isReady?: boolean;
   /** How often the client has connected so far. */
   readonly socketEpoch: number;
   sendCommand(args: string[], options?: object): Promise<unknown>;
@@ -39,6 +40,7 @@ export function fromNodeRedis(client: NodeRedisLike): Client {
     send,
     // node-redis sends all commands of one turn of the event loop in one write, in their order.
     sendPair: (first, second) => [send(first), send(second)],
+    deadConnectionRemedy: () => (client.isReady ? reconnectRemedy('destroy') : undefined),
     async openSubscriber(events) {
       const open = openNodeRedisLink(() => oneShot(client));
       return new Subscriptions({ open: (_, link) => open(link) }, events);
@@ -70,6 +72,10 @@ export function fromNodeRedisPool(pool: NodeRedisPoolLike): Client {
     },
     detach() {},
   };
+}
+
+export function reconnectRemedy(close: 'destroy' | 'disconnect'): string {
+  return `set the option \`pingInterval\`, so that the connection is never idle; to replace a dead one, call \`${close}()\` and \`connect()\` (\`socketTimeout\` is not enough, because every write resets it)`;
 }
 
 /** Adds the client's prefix to the keys, since `sendCommand` does not (`client.get(key)` does). */

@@ -1,3 +1,4 @@
+import { type BunRedisLike, fromBun } from './bun.ts';
 import type { Client } from './client.ts';
 import { clientError } from './client-error.ts';
 import { fromGlide, fromGlideCluster, type GlideClusterLike, type GlideLike } from './glide.ts';
@@ -14,8 +15,9 @@ import { fromNodeRedis4, type NodeRedis4Like } from './node-redis-4.ts';
 import { fromNodeRedisCluster, type NodeRedisClusterLike } from './node-redis-cluster.ts';
 import { fromNodeRedisSentinel, type NodeRedisSentinelLike } from './node-redis-sentinel.ts';
 import { sharingSubscriber } from './shared-subscriber.ts';
+import { fromUpstash, type UpstashLike } from './upstash.ts';
 
-const PASS = 'pass a connected client of ioredis, iovalkey, node-redis or GLIDE';
+const PASS = 'pass a connected client of ioredis, iovalkey, node-redis, GLIDE, Bun or @upstash/redis';
 
 /**
  * The adapters for one client, or for a list of clients.
@@ -41,9 +43,7 @@ export function recogniseClient(value: unknown, what = 'client: '): Client {
   const has = (...names: string[]) =>
     names.every((name) => typeof (value as Record<string, unknown>)[name] === 'function');
   if (has('send', 'openSubscriber', 'detach')) return value as Client;
-  if (looksMocked(value))
-    throw clientError(`${what}this looks like a mock, which cannot run the lock scripts; ${PASS}`);
-  const adapter = adapterOf(value, has);
+  const adapter = isImitation(value) ? undefined : adapterOf(value, has);
   if (adapter !== undefined) return sharingSubscriber(value, adapter);
   throw clientError(`${what}${otherObject(value, has)}`);
 }
@@ -62,6 +62,8 @@ function adapterOf(value: object, has: (...names: string[]) => boolean): Client 
   if (has('send_command', 'duplicate', 'end')) return fromNodeRedis3(value as NodeRedis3Like);
   if (has('customCommand', 'ssubscribe')) return fromGlideCluster(value as GlideClusterLike);
   if (has('customCommand', 'subscribe')) return fromGlide(value as GlideLike);
+  if (has('send', 'hmget') && 'bufferedAmount' in value) return fromBun(value as unknown as BunRedisLike);
+  if (has('createScript', 'evalsha', 'use')) return fromUpstash(value as UpstashLike);
   return undefined;
 }
 
@@ -74,6 +76,8 @@ function notAnObject(value: unknown): string {
 }
 
 function otherObject(value: object, has: (...names: string[]) => boolean): string {
+  if (/mock/i.test(value.constructor?.name ?? '') || hasSpies(value))
+    return `this looks like a mock, which cannot run the lock scripts; ${PASS}, or use Holdfast.inMemory()`;
   if (has('then'))
     return `it is a promise; await it first, as in \`await createClient().connect()\`, then ${PASS}`;
   if (value instanceof URL) return `it is a URL; make a client from that address first, then ${PASS}`;
@@ -88,8 +92,17 @@ function otherObject(value: object, has: (...names: string[]) => boolean): strin
   return `it is ${what} that is no known client; ${PASS}, or write an adapter as docs/adapters.md shows`;
 }
 
-/** Recognises ioredis-mock and similar libraries, and objects made of `vi.fn()` or `jest.fn()`. */
-function looksMocked(value: object): boolean {
-  if (/mock/i.test(value.constructor?.name ?? '')) return true;
-  return Object.values(value).some((member) => typeof member === 'function' && 'mock' in member);
+/** Every real client has at least one of these properties. */
+const STATE = ['options', 'isOpen', 'config', 'connected', 'client'];
+
+/** Recognises mocks that may have all the methods of a client: ioredis-mock, and automatic mocks. A real client with spies still has its state. */
+function isImitation(value: object): boolean {
+  if (/RedisMock/.test(value.constructor?.name ?? '')) return true;
+  const isState = (name: string) => ['object', 'boolean'].includes(typeof Reflect.get(value, name));
+  return hasSpies(value) && !STATE.some(isState);
+}
+
+function hasSpies(value: object): boolean {
+  const members = [...Object.values(value), Reflect.get(value, 'duplicate')];
+  return members.some((member) => typeof member === 'function' && 'mock' in member);
 }

@@ -27,11 +27,18 @@ describe('recogniseClient', () => {
     ['node-redis cluster', redis5.createCluster({ rootNodes: [] }), 'a cluster of version 5'],
     ['node-redis sentinel', redis6.createSentinel(sentinel), 'a sentinel'],
     ['node-redis sentinel', redis5.createSentinel(sentinel), 'a sentinel of version 5'],
-  ])('%s: %#', (kind, raw) => {
+  ])('%s, with and without spies: %#', (kind, raw) => {
     const client = recogniseClient(raw);
     expect(client.kind).toBe(kind);
     expect(recogniseClient(client)).toBe(client);
     client.detach();
+
+    const methods = raw as Record<string, () => unknown>;
+    for (const name of ['get', 'call', 'sendCommand', 'duplicate', 'pipeline', 'destroy'])
+      if (methods[name]) methods[name] = vi.fn(methods[name]);
+    const spiedOn = recogniseClient(raw);
+    expect(spiedOn.kind).toBe(kind);
+    spiedOn.detach();
   });
 
   test.runIf(glide)('GLIDE, alone and for a cluster', async () => {
@@ -64,6 +71,7 @@ describe('recogniseClient', () => {
     ['an old GLIDE', { customCommand() {} }, /of an older GLIDE; Holdfast needs version 2\.5/],
     ['a GLIDE that hides its configuration', { customCommand() {}, subscribe() {} }, /does not tell how/],
     ['a mock', { get: vi.fn(), set: vi.fn() }, /looks like a mock/],
+    ['an automatic mock', { call: vi.fn(), duplicate: vi.fn(), pipeline: vi.fn() }, /looks like a mock/],
     ['a mock by name', new (class RedisMock {})(), /looks like a mock/],
     [
       'a cluster client of node-redis 4',

@@ -85,6 +85,8 @@ interface Waiting {
 }
 
 export class Batcher {
+  /** How many replies have arrived, including errors of the server. */
+  replies = 0;
   private waiting: Waiting[] = [];
   /** Batches that wait for the shard probe. Any call that cannot wait sends them first, which keeps the order. */
   private held: Waiting[][] = [];
@@ -107,11 +109,13 @@ export class Batcher {
     this.inFlight++;
     const resolve = (value: unknown) => {
       this.inFlight--;
+      this.replies++;
       if (isQueued(value)) reply.reject(openTransaction());
       else reply.resolve(value);
     };
     const reject = (error: unknown) => {
       this.inFlight--;
+      if (classify(error).kind !== 'unreachable') this.replies++;
       reply.reject(error);
     };
     const { client } = this;

@@ -16,6 +16,7 @@ import type {
   StoredSemaphore,
 } from '../store.ts';
 import { Batchable, Batcher, byBody } from './batcher.ts';
+import { DeadConnectionWatch } from './dead-connection.ts';
 import { FastPath } from './fast-path.ts';
 import { LocalDelivery } from './local-delivery.ts';
 import { RedisGuard } from './redis-guard.ts';
@@ -37,6 +38,7 @@ export interface RedisStoreOptions {
   readonly clientId: string;
   readonly commandTimeoutMs: number;
   readonly minReplicas: number;
+  readonly warn?: (code: string, message: string) => void;
 }
 
 interface ServerInfo {
@@ -50,6 +52,7 @@ export class RedisStore implements Store {
   protected readonly client: Client;
   protected readonly runner: ScriptRunner;
   protected readonly sharding: Sharding;
+  private readonly deadConnection: DeadConnectionWatch;
   private readonly fastPath: FastPath;
   protected readonly rules: KeyRules;
   private readonly clientId: string;
@@ -61,7 +64,7 @@ export class RedisStore implements Store {
   protected readonly localDelivery: LocalDelivery;
 
   constructor(
-    { client, clock, prefix, clientId, commandTimeoutMs, minReplicas }: RedisStoreOptions,
+    { client, clock, prefix, clientId, commandTimeoutMs, minReplicas, warn }: RedisStoreOptions,
     batchable = BATCHABLE,
   ) {
     if (minReplicas > 0 && (client.cluster || client.sendPair === undefined)) throw notWithReplicas();
@@ -72,7 +75,13 @@ export class RedisStore implements Store {
     this.sharding = new Sharding(client, clock, (index) => probeKey(index, clientId, prefix));
     const batcher = new Batcher(client, batchable, this.sharding);
     this.localDelivery = new LocalDelivery(client);
-    this.runner = new ScriptRunner(client, batcher, clock, commandTimeoutMs);
+    this.deadConnection = new DeadConnectionWatch(client, clock, batcher, (remedy) =>
+      warn?.(
+        'HOLDFAST_DEAD_CONNECTION',
+        `the client (${this.where}) is connected but gets no replies. Unless the server is stalled or a blocking command is running on this client, a NAT or firewall has dropped the connection: ${remedy}`,
+      ),
+    );
+    this.runner = new ScriptRunner(client, batcher, clock, commandTimeoutMs, this.deadConnection);
     this.fastPath = new FastPath(client, batcher, clock, commandTimeoutMs);
     this.waits = new RedisWaits(this.runner, this.rules);
     this.guarded = new RedisGuard(this.runner, this.rules, client.cluster);
@@ -172,6 +181,7 @@ export class RedisStore implements Store {
   }
 
   detach(): void {
+    this.deadConnection.stop();
     this.client.detach();
   }
 
@@ -198,7 +208,7 @@ function notInThisEntry(): Error {
 
 export function notWithReplicas(): TypeError {
   return argumentError(
-    'minReplicas: expected a client with one connection to one server, since WAIT counts what its own connection wrote; leave it out for GLIDE, a Cluster, a pool or a list of servers',
+    'minReplicas: expected a client with one connection to one server, since WAIT counts what its own connection wrote; leave it out for Bun, Upstash, GLIDE, a Cluster, a pool or a list of servers',
   );
 }
 

@@ -10,6 +10,7 @@ import type { Clock } from '../../util/clock.ts';
 import { Deferred, pause } from '../../util/deadline.ts';
 import { type AcquireReply, type CallLimits, type GrantedReply, isGrant } from '../store.ts';
 import { type Batcher, byBody, type Script, type ScriptCall } from './batcher.ts';
+import type { DeadConnectionWatch } from './dead-connection.ts';
 
 /** Every command gets at least this long for its reply, even if the process was busy or the wait is nearly over. */
 const MIN_TIMEOUT_MS = 20;
@@ -49,6 +50,7 @@ export class ScriptRunner {
     private readonly batcher: Batcher,
     private readonly clock: Clock,
     private readonly commandTimeoutMs: number,
+    private readonly deadConnection: DeadConnectionWatch,
   ) {}
 
   /** One round trip if the server knows the script. Otherwise two, or one for scripts with `once`. */
@@ -161,6 +163,7 @@ export class ScriptRunner {
 
   private async pauseOrThrow(error: unknown, attempt: number, startedAt: number, call: Call): Promise<void> {
     const { kind, word } = classify(error);
+    if (kind === 'unreachable') this.deadConnection.unanswered(startedAt);
     this.misplaced ||= word === 'MOVED' && !this.client.cluster;
     this.assertUsable(call.subject);
     if (kind === 'no script' && call.limits.unwanted?.()) throw new GivenUpError(call.subject, error);

@@ -34,7 +34,7 @@ export class Sharding {
 
   get state(): 'single' | 'sharded' | 'unknown' {
     if (this.sharded) return 'sharded';
-    return this.singleAtDrops === this.client.drops ? 'single' : 'unknown';
+    return this.client.unsharded || this.singleAtDrops === this.client.drops ? 'single' : 'unknown';
   }
 
   /** True if the server checks slots itself, as a Cluster does. A script may then touch all names of one slot. */

@@ -1,0 +1,69 @@
+import { type Client, PollingOnlyError, type Subscriber, wireArguments } from './client.ts';
+import { clientError } from './client-error.ts';
+
+/** A `Redis` client of `@upstash/redis`. */
+export interface UpstashLike {
+  createScript(script: string): unknown;
+}
+
+/** The client's HTTP layer, below JSON parsing and automatic pipelining. */
+interface Requester {
+  request(request: { body: string[] }): Promise<{ result?: unknown; error?: string }>;
+  readonly options?: { readonly signal?: { readonly aborted?: boolean } };
+}
+
+const NO_RETRIES = { attempts: 0, backoff: () => 0 };
+
+const NO_SUBSCRIBER: Subscriber = {
+  subscribe: () => Promise.reject(new PollingOnlyError('@upstash/redis waits by polling')),
+  async unsubscribe() {},
+  async close() {},
+};
+
+/** Sends each command as one HTTP request. Requests may overtake each other, so there is no `sendPair`. */
+export function fromUpstash(client: UpstashLike): Client {
+  const own = (client as { client?: Requester }).client;
+  if (typeof own?.request !== 'function')
+    throw clientError(
+      'client: this version of @upstash/redis is not supported; Holdfast is tested with 1.41',
+    );
+  const requester = withoutRetries(own);
+  const isAborted = () => own.options?.signal?.aborted === true;
+  return {
+    kind: '@upstash/redis',
+    keyPrefix: '',
+    cluster: false,
+    unsharded: true,
+    get state() {
+      return isAborted() ? 'closed' : 'usable';
+    },
+    drops: 0,
+    async send(command) {
+      const body = [command.name, ...wireArguments(command)];
+      const { result, error } = await requester.request({ body }).catch(rethrowWithoutCommand);
+      // The client reports an aborted request as a successful reply.
+      if (isAborted()) throw new Error("the client's signal was aborted");
+      if (error || result === undefined) throw new Error(error || 'the HTTP response has no result');
+      return result;
+    },
+    openSubscriber: async () => NO_SUBSCRIBER,
+    detach() {},
+  };
+}
+
+/**
+ * Holdfast retries by itself, because it has to know when a command may have run twice. Unlike a copy, a proxy shares the read-your-writes
+ * token with the user's own commands.
+ */
+function withoutRetries(requester: Requester): Requester {
+  if (!('retry' in requester)) return requester;
+  return new Proxy(requester, {
+    get: (target, key) => (key === 'retry' ? NO_RETRIES : Reflect.get(target, key)),
+  });
+}
+
+/** The client appends the whole command to a server error, including the holderId and the user's data. */
+function rethrowWithoutCommand(error: unknown): never {
+  const [reply, command] = error instanceof Error ? error.message.split(', command was: ') : [];
+  throw command === undefined ? error : new Error(reply);
+}

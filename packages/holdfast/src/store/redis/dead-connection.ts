@@ -1,0 +1,44 @@
+/** Warns if a client reports that it is connected but gets no replies, as after a NAT has silently dropped its connection. Sends nothing. */
+import type { Client } from '../../clients/client.ts';
+import type { Clock } from '../../util/clock.ts';
+import { afterPendingIo } from '../../util/deadline.ts';
+
+const SILENCE_MS = 2_000;
+/** A busy process may have written the command only just before its timeout. */
+const GRACE_MS = 250;
+
+export class DeadConnectionWatch {
+  private timer: NodeJS.Timeout | undefined;
+  private stopped = false;
+
+  constructor(
+    private readonly client: Client,
+    private readonly clock: Clock,
+    private readonly traffic: { readonly replies: number },
+    private readonly warn: (remedy: string) => void,
+  ) {}
+
+  /** Called when a command that was sent at `sentAt` has failed without a reply. */
+  unanswered(sentAt: number): void {
+    const { client, traffic } = this;
+    const { drops } = client;
+    const { replies } = traffic;
+    const remedyIfSilent = () =>
+      this.stopped || traffic.replies !== replies || client.drops !== drops
+        ? undefined
+        : client.deadConnectionRemedy?.();
+    if (this.timer !== undefined || remedyIfSilent() === undefined) return;
+    const check = () => {
+      this.timer = undefined;
+      const remedy = remedyIfSilent();
+      if (remedy !== undefined) this.warn(remedy);
+    };
+    const delayMs = Math.max(GRACE_MS, sentAt + SILENCE_MS - this.clock.now());
+    this.timer = setTimeout(() => afterPendingIo(check), delayMs).unref();
+  }
+
+  stop(): void {
+    this.stopped = true;
+    clearTimeout(this.timer);
+  }
+}

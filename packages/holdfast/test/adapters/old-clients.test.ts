@@ -1,0 +1,59 @@
+/** @module-tag extended */
+import { createRequire } from 'node:module';
+import { beforeAll, expect, test } from 'vitest';
+import { eventually, installPackages, startServer } from '../../../testkit/src/index.ts';
+import { instanceOf } from '../behaviour/support/instance.ts';
+import { queued } from '../behaviour/support/server.ts';
+
+const VERSIONS = ['redis@2.8.0', 'redis@4.0.0', 'redis@4.0.6', 'redis@4.1.1', 'redis@4.5.1', 'ioredis@3.2.2'];
+const alias = (version: string) => version.replace('@', '-');
+
+let load: NodeJS.Require;
+beforeAll(async () => {
+  const directory = await installPackages(
+    Object.fromEntries(VERSIONS.map((one) => [alias(one), `npm:${one}`])),
+  );
+  load = createRequire(`${directory}/`);
+}, 300_000);
+
+async function open(version: string, port: number) {
+  const Library = load(alias(version));
+  const url = `redis://127.0.0.1:${port}`;
+  const client = version.startsWith('io') ? new Library(url) : Library.createClient({ url });
+  client.on('error', () => {});
+  if (version.startsWith('redis@4')) await client.connect();
+  const end = () => (client.disconnect ? client.disconnect() : client.end(true));
+  return instanceOf({ client, end }, { waitMs: 45_000, commandTimeoutMs: 30_000 });
+}
+
+test.each(VERSIONS)('%s serves waiters in order, resubscribes, and leaves no connection', async (version) => {
+  await using server = await startServer();
+  const connections = async () =>
+    String(await server.command('CLIENT', 'LIST'))
+      .trim()
+      .split('\n').length;
+  const before = await connections();
+  {
+    await using here = await open(version, server.port);
+    await using there = await open(version, server.port);
+    const lease = await here.holdfast.lock('old').acquire();
+    const order: number[] = [];
+    const waits: Promise<unknown>[] = [];
+    for (let i = 0; i < 6; i++) {
+      waits.push((i % 2 ? here : there).holdfast.lock('old').use(() => order.push(i)));
+      await queued(server, 'old', i + 1);
+    }
+    await lease.release();
+    await Promise.all(waits);
+    expect(order).toEqual([0, 1, 2, 3, 4, 5]);
+
+    const again = await here.holdfast.lock('old').acquire();
+    const waiting = there.holdfast.lock('old').acquire();
+    await queued(server, 'old', 1);
+    await server.command('CLIENT', 'KILL', 'TYPE', 'pubsub');
+    await queued(server, 'old', 1);
+    await again.release();
+    await waiting;
+  }
+  await eventually(async () => (await connections()) === before, { what: 'all connections are closed' });
+});
