@@ -47,8 +47,8 @@ export const scripts = {
     body: "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end\nredis.call('set', KEYS[3], table.concat({ string.match(ARGV[1], '%d+$'), ARGV[2], ARGV[3], ARGV[4] }, ' '), 'px', ARGV[3])\nfor _, member in ipairs(redis.call('zrange', KEYS[2], '0', '4999')) do\nlocal holder, kind, channel = string.match(member, '^(%S+) .* ([ps]) (%S+)$')\nif channel then redis.pcall(kind == 's' and 'spublish' or 'publish', channel, holder .. ' ask') end\nend\nreturn 1",
   },
   resultRead: {
-    sha: 'a780a62293a6ee016fb075c0bc45bc93427aa9e8',
-    body: "local stored = redis.call('get', KEYS[1])\nlocal token, keepMs, ttlMs, start = string.match(stored or '', '^(%d+) (%d+) (%d+) ()')\nif not token then return { '0' } end\nlocal keptMs = keepMs - math.max(0, ttlMs - redis.call('pttl', KEYS[1]))\nif token == ARGV[1] or (ARGV[1] == '' and keptMs <= 0) then return { token } end\nreturn { token, keptMs, string.sub(stored, start) }",
+    sha: 'a6e87f6fe1191d51f472bd04535aaa9db4a40155',
+    body: "local result = KEYS[#KEYS]\nlocal stored = redis.call('get', result)\nlocal token, keepMs, ttlMs, start = string.match(stored or '', '^(%d+) (%d+) (%d+) ()')\nif not token then return { '0' } end\nlocal keptMs = keepMs - math.max(0, ttlMs - redis.call('pttl', result))\nif token == ARGV[1] or (ARGV[1] == '' and keptMs <= 0) then return { token } end\nreturn { token, keptMs, string.sub(stored, start) }",
   },
   retract: {
     sha: '95ab0668cb2b3d3d493e1fdb34a649f51b4ce9a8',

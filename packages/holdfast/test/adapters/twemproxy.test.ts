@@ -85,6 +85,16 @@ describe.skipIf(!hasTwemproxy())('twemproxy', () => {
       }
     });
 
+    test('singleFlight finds its result on the shard of its lock', async () => {
+      const [here, there] = [await open(), await open()];
+      const options = { keepMs: 600_000 };
+      for (let i = 0; i < 10; i++) {
+        const name = fresh(`${i}:flight`);
+        await here.singleFlight(name, () => 'first', options);
+        expect(await there.singleFlight(name, () => 'second', options)).toBe('first');
+      }
+    });
+
     test('a quorum of proxied servers works', async () => {
       const [here, there] = [await open(nodes), await open(nodes)];
       for (const { of } of PRIMITIVES.slice(0, 2)) {

@@ -8,14 +8,14 @@ import type { ScriptRunner } from './script-runner.ts';
 export function redisResult(runner: ScriptRunner, name: string, rules: KeyRules): StoredResult {
   const subject = { kind: 'lock', name } as const;
   const key = resultKey(name, rules);
+  const { lock, queue } = lockKeys(name, rules);
   return {
     async read(known, limits) {
-      const reply = await runner.script(scripts.resultRead, [key], [known ?? ''], { limits, subject });
+      const reply = await runner.script(scripts.resultRead, [lock, key], [known ?? ''], { limits, subject });
       const [id = '0', keptMs, payload] = texts(reply);
       return payload === undefined ? { id } : { id, result: { payload, keptMs: Number(keptMs) } };
     },
     async publish(value, { payload, keepMs, ttlMs }, limits) {
-      const { lock, queue } = lockKeys(name, rules);
       const args = [value, String(keepMs), String(ttlMs), payload];
       return (
         Number(await runner.script(scripts.resultPublish, [lock, queue, key], args, { limits, subject })) ===
