@@ -27,7 +27,7 @@ describe.skipIf(!hasTwemproxy())('twemproxy', () => {
   let sharded: Twemproxy;
   let nodes: Twemproxy[];
   beforeAll(async () => {
-    servers = await startServers(3);
+    servers = await startServers(3, {});
     sharded = await startTwemproxy(servers);
     nodes = await Promise.all(servers.map((server) => startTwemproxy([server])));
   });
