@@ -77,7 +77,8 @@ export class HoldfastLocks implements AsyncDisposable {
     const clock = monotonicClock;
     const store = open(client, { clock, prefix, clientId, commandTimeoutMs, minReplicas });
     assertTurns(settings, store.lock('any'));
-    const session = new Session(store, clock, clientId, new Events(), commandTimeoutMs, options?.template);
+    const { template, asyncContext } = options ?? {};
+    const session = new Session(store, clock, clientId, new Events(), commandTimeoutMs, template, asyncContext);
     this.#parts = { context: new Context(session, options?.label), settings };
   }
 

@@ -128,6 +128,11 @@ export interface HoldfastOptions extends LeaseOptions, TurnOptions {
    * `(name) => name.replace(/^user:[^:]+/, 'user:*')`.
    */
   readonly template?: ((name: string) => string) | undefined;
+  /**
+   * Whether calls inside a `use` function know its lease, for deadlock detection, `reentrant` and `drainMs`. This needs `AsyncLocalStorage`,
+   * which slows down every `await` in the process before Node 24. With `false`, pass the lease as `within` instead. Default true.
+   */
+  readonly asyncContext?: boolean | undefined;
 }
 
 export interface SemaphoreOptions extends LeaseOptions, TurnOptions {
@@ -228,7 +233,7 @@ const PART_KEYS = ['semaphore', 'permits'];
 const PERMIT_KEYS = [...ACQUIRE_KEYS, 'permits'];
 const HOLDFAST_KEYS = [
   ...LEASE_KEYS,
-  ...['localTurns', 'prefix', 'label', 'commandTimeoutMs', 'minReplicas', 'template'],
+  ...['localTurns', 'prefix', 'label', 'commandTimeoutMs', 'minReplicas', 'template', 'asyncContext'],
 ];
 
 /**
@@ -383,6 +388,7 @@ export function checkHoldfastOptions(options: HoldfastOptions | undefined): void
   if (options?.commandTimeoutMs !== undefined)
     integer('commandTimeoutMs', options.commandTimeoutMs, 10, 600_000);
   if (options?.minReplicas !== undefined) integer('minReplicas', options.minReplicas, 0, 100, 'replicas');
+  if (options?.asyncContext !== undefined) boolean('asyncContext', options.asyncContext);
   if (options?.template !== undefined && typeof options.template !== 'function')
     throw argumentError(
       `template: expected a function from a name to its group, got ${shown(options.template)}`,

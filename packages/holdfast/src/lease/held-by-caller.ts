@@ -15,6 +15,7 @@ const NOTHING: readonly never[] = [];
 
 /** Runs `fn`, and everything that it starts, as a holder of this lease. */
 export function runAsHolder<T>(lease: HeldLease, fn: () => T): T {
+  if (!sessionOf(lease).asyncContext) return fn();
   const around = (here.getStore() ?? NOTHING).filter(({ hold }) => hold?.isHeld);
   return here.run([...around, ...holdsOf(lease).map(({ reference }) => reference)], fn);
 }

@@ -56,6 +56,8 @@ export class Session {
     readonly commandTimeoutMs: number,
     /** The user's function that groups names. */
     readonly template: ((name: string) => string) | undefined,
+    /** Whether `use` records its lease in the async context. */
+    readonly asyncContext = true,
   ) {
     this.renewals = new RenewalScheduler(clock, (tookMs, ttlMs, leases) =>
       events.warn(
