@@ -5,3 +5,8 @@ export interface Clock {
 }
 
 export const monotonicClock: Clock = { now: () => performance.now() };
+
+/** The wall-clock time at which the monotonic clock was 0, in ms. The fake `performance` of Jest 29 has no such number. */
+export const TIME_ORIGIN: number = Number.isFinite(performance.timeOrigin)
+  ? performance.timeOrigin
+  : Date.now() - performance.now();

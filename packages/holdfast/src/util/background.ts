@@ -1,0 +1,17 @@
+/**
+ * Runs background work outside the async context of the caller that happens to start it. Otherwise a shared timer or connection would keep
+ * that request's data in memory, and tracing would attribute other callers' commands to it.
+ */
+import { AsyncResource } from 'node:async_hooks';
+
+/** The context in which Holdfast was loaded. Node has no API for an empty one. Unlike `AsyncLocalStorage`, this enables no hooks. */
+const root = new AsyncResource('Holdfast');
+
+export function inRootContext<T>(work: () => T): T {
+  return root.runInAsyncScope(work);
+}
+
+/** `setTimeout` in the root context. */
+export function backgroundTimeout(callback: () => void, ms: number): NodeJS.Timeout {
+  return inRootContext(() => setTimeout(callback, ms));
+}
