@@ -2,7 +2,7 @@
  * One call of `acquire`, `tryAcquire`, `upgrade` or `adopt`. Its deadline, its signal, a deadlock and `close()` all end it in the same way:
  * they cancel whichever stage is running (a waiter, a place in a cohort, the wait for replicas).
  */
-import { DeadlockWatch } from '../deadlock/deadlock-watch.ts';
+import { watchForDeadlock } from '../deadlock/deadlock-watch.ts';
 import { AcquireTimeoutError, ClosedError, DeadlockError, rangeError } from '../errors.ts';
 import type { HoldfastEvents } from '../events.ts';
 import { failureOfAll } from '../failure.ts';
@@ -151,26 +151,15 @@ export class Request implements Claim, PendingAcquire {
   beginWait(isBlocked: boolean): void {
     if (isBlocked) this.backlog?.waits(this);
     if (this.stopWaiting !== undefined) return;
-    const { session, target, within: holds } = this;
+    const { session, target } = this;
     this.hasWaited = true;
     const leftMs = Math.min(this.settings.waitMs, Math.max(0, this.deadlineAt - session.clock.now()));
     const timer = leftMs < Infinity ? setTimeout(afterPendingIo, leftMs, () => this.timeOut()) : undefined;
-    // Only a caller that holds something can be part of a deadlock.
-    const watch =
-      holds.length === 0
-        ? undefined
-        : new DeadlockWatch({
-            session,
-            subject: target,
-            holderId: this.newHolderId(),
-            holds,
-            changes: this.details.upgrades,
-          });
-    if (watch !== undefined) onAbort(watch.signal, () => this.cancel(watch.signal.reason));
+    const unwatch = watchForDeadlock(this, (error) => this.cancel(error));
     const observers = session.observers.map((observer) => observer.waitBegan?.(target));
     this.stopWaiting = (end) => {
       clearTimeout(timer);
-      watch?.end();
+      unwatch?.();
       for (const ended of observers) ended?.(end);
     };
   }

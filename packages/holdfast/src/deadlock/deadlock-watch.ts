@@ -1,133 +1,201 @@
 /**
- * Finds out whether a wait is part of a deadlock. Only a caller that holds something can be in one. Its process writes a note on the server for
- * each of its leases, which says what the caller waits for. Then it reads who holds that, what those holders wait for, and so on. The last
- * caller to join a cycle finds all of it, since the others have written their notes before.
+ * Detects whether a wait is part of a deadlock. Only a caller that holds something can be in one. Each of its leases gets a note on the
+ * server, which lists what the holder waits for. A watch then reads who holds that, what those holders wait for, and so on.
  *
- * The notes are read one after the other, so a cycle may consist of waits that never existed at the same time. It therefore counts only if
- * a second reading finds the same waits and holders: a wait that has ended never comes back, so all of them existed between the two
- * readings (a double collect: Afek et al., "Atomic Snapshots of Shared Memory", 1993). All processes that see the cycle choose the same
- * victim, the caller that has held something for the shortest time, and only its wait is given up.
+ * Equal waits under one lease are one entry of its note, and all waits for one target share a watch. So a fan-out of any size under a lock
+ * costs as much as a single wait.
  *
- * Each check costs a round trip for each lease of the caller, and two for each step of the chain. It is repeated after 20, 40 and 80 ms,
- * and then every 150 ms. A caller that holds nothing, or does not wait, costs nothing.
+ * Notes are read one after the other, so a cycle may consist of waits that never existed at the same time. It therefore counts only if
+ * a second reading finds the same waits and holders: the id of a wait is never reused, so all of them existed between the two
+ * readings (a double collect: Afek et al., "Atomic Snapshots of Shared Memory", 1993). All processes choose the same victim.
  */
 
-import { DeadlockError, ServerRefusedError } from '../errors.ts';
+import { DeadlockError, type WaitLink } from '../errors.ts';
 import type { Hold } from '../lease/hold.ts';
-import { processInfoOf } from '../session/process-info.ts';
+import { processInfosOf } from '../session/process-info.ts';
 import type { Session } from '../session/session.ts';
-import type { Acquirable, CallLimits } from '../store/store.ts';
-import { pause } from '../util/deadline.ts';
+import type { Acquirable } from '../store/store.ts';
+import { backgroundTimeout, inRootContext } from '../util/background.ts';
+import { TIME_ORIGIN } from '../util/clock.ts';
 import { cycleOf, type Graph, sameCycle, shortestCycle, victimOf } from './graph.ts';
-import { lookFrom } from './look.ts';
-import { digestOf, note, unnote, type Wait } from './notes.ts';
+import { LeaseNote, warnIfForbidden } from './lease-note.ts';
+import { readGraph } from './look.ts';
+import { digestOf, type Wait, type WaitTarget, waitTargetKey } from './notes.ts';
 
-const LOOK_MS = 150;
-/** The first pause between two checks. It doubles up to `LOOK_MS`, since most deadlocks arise soon after a wait began. */
-const SECOND_LOOK_MS = 20;
+const MIN_INTERVAL_MS = 20;
+const USUAL_INTERVAL_MS = 150;
+const MAX_INTERVAL_MS = 1_000;
 
-export interface Watched {
-  readonly session: Session;
-  readonly subject: Acquirable;
-  /** The holderId of the waiting acquire. */
-  readonly holderId: string;
-  readonly holds: readonly Hold[];
-  /** For an upgrade: the hold that it would change. */
-  readonly changes: Hold | undefined;
+/** Most deadlocks arise soon after a wait began. The interval doubles up to the usual one, and later is a tenth of the time waited. */
+function intervalMs(waitedMs: number): number {
+  const early = Math.min(waitedMs + MIN_INTERVAL_MS, USUAL_INTERVAL_MS);
+  return Math.max(MIN_INTERVAL_MS, early, Math.min(waitedMs / 10, MAX_INTERVAL_MS));
 }
 
-export class DeadlockWatch {
-  private readonly over = new AbortController();
-  private readonly found = new AbortController();
-  private readonly wait: Wait;
+type OnVictim = (cycle: readonly WaitLink[]) => void;
 
-  constructor(private readonly watched: Watched) {
-    const { session, subject, holderId, holds, changes } = watched;
-    const { kind, name, permits = 1 } = subject;
-    const { clientId } = session;
-    const own = changes && { own: digestOf(changes.holderId, name) };
-    const heldSince = performance.timeOrigin + Math.min(...holds.map(({ startedAt }) => startedAt));
-    this.wait = {
-      id: digestOf(holderId, name),
-      kind,
-      name,
-      permits,
-      ...own,
+/** The equal waits under one lease. */
+interface MergedWait {
+  readonly key: string;
+  readonly wait: Wait;
+  readonly note: LeaseNote;
+  readonly callers: Set<OnVictim>;
+}
+
+export interface Waiting {
+  readonly session: Session;
+  readonly target: Acquirable;
+  /** The leases that the caller holds. */
+  readonly within: readonly Hold[];
+  /** For an upgrade: the hold that it would change. */
+  readonly details: { readonly upgrades?: Hold | undefined };
+}
+
+/** By instance and target. */
+const watches = new Map<string, DeadlockWatch>();
+let lastWaitId = 0;
+
+/**
+ * Calls `onDeadlock` if this wait is the victim of a deadlock. Returns a function to call when the wait ends, before the caller continues:
+ * if it released a lock first, the next holder could still read the note, and see a cycle that does not exist.
+ */
+export function watchForDeadlock(
+  { session, target, within, details: { upgrades } }: Waiting,
+  onDeadlock: (error: DeadlockError) => void,
+): (() => void) | undefined {
+  if (within.length === 0) return undefined;
+  const { kind, name, permits = 1 } = target;
+  const wanted = { kind, name, permits, ...(upgrades && { own: digestOf(upgrades.holderId, name) }) };
+  const key = `${session.clientId} ${waitTargetKey(wanted)}`;
+  const heldSince =
+    TIME_ORIGIN +
+    within.reduce((first, { startedAt }) => Math.min(first, startedAt), Number.POSITIVE_INFINITY);
+  const onVictim: OnVictim = (cycle) => {
+    onDeadlock(new DeadlockError(target, cycle));
+    stop();
+  };
+  const watch = watches.get(key) ?? new DeadlockWatch(session, wanted, key);
+  const joined = inRootContext(() => within.map((hold) => watch.join(hold, heldSince, onVictim)));
+  const stop = (): void =>
+    inRootContext(() => {
+      for (const merged of joined) watch.leave(merged, onVictim);
+    });
+  return stop;
+}
+
+class DeadlockWatch {
+  private readonly waits = new Map<string, MergedWait>();
+  /** When the latest wait was added. */
+  private changedAt = 0;
+  /** `undefined` during a check. */
+  private next: { readonly timer: NodeJS.Timeout; readonly at: number } | undefined;
+
+  constructor(
+    private readonly session: Session,
+    private readonly target: WaitTarget,
+    private readonly key: string,
+  ) {
+    watches.set(key, this);
+  }
+
+  join(hold: Hold, heldSince: number, caller: OnVictim): MergedWait {
+    const note = LeaseNote.of(hold);
+    const key = `${note.digest} ${heldSince}`;
+    const merged = this.waits.get(key) ?? this.add(key, note, heldSince);
+    merged.callers.add(caller);
+    return merged;
+  }
+
+  leave({ key, wait, note, callers }: MergedWait, caller: OnVictim): void {
+    if (!callers.delete(caller) || callers.size > 0) return;
+    note.delete(wait);
+    this.waits.delete(key);
+    if (this.waits.size > 0) return;
+    clearTimeout(this.next?.timer);
+    watches.delete(this.key);
+  }
+
+  private add(key: string, note: LeaseNote, heldSince: number): MergedWait {
+    const { clientId, clock } = this.session;
+    const wait = {
+      id: `${clientId}.${++lastWaitId}`,
+      ...this.target,
       clientId,
       since: Date.now(),
       heldSince,
     };
-    void session.inBackground(this.run());
+    const merged = { key, wait, note, callers: new Set<OnVictim>() };
+    this.waits.set(key, merged);
+    note.add(wait);
+    this.changedAt = clock.now();
+    if (this.waits.size === 1) void this.session.inBackground(this.run(note.written));
+    else if (this.next !== undefined && this.next.at > this.changedAt + MIN_INTERVAL_MS) this.schedule();
+    return merged;
   }
 
-  /** Aborts with a `DeadlockError` if this wait is the victim of a deadlock. */
-  get signal(): AbortSignal {
-    return this.found.signal;
+  private schedule(): void {
+    const { session } = this;
+    const now = session.clock.now();
+    const ms = Math.round(intervalMs(now - this.changedAt));
+    clearTimeout(this.next?.timer);
+    this.next = {
+      timer: backgroundTimeout(() => void session.inBackground(this.run()), ms).unref(),
+      at: now + ms,
+    };
   }
 
-  /**
-   * Removes the notes when the wait is over. This is sent before anything else that the caller does next: if it released a lock first, the
-   * next holder of that lock could still read the note, and see a cycle that does not exist.
-   */
-  end(): void {
-    if (this.isOver) return;
-    this.over.abort();
-    const { session } = this.watched;
-    void session.inBackground(this.eachHold((hold) => unnote(hold, this.wait, session.limits())));
-  }
-
-  private get isOver(): boolean {
-    return this.over.signal.aborted;
-  }
-
-  private async run(): Promise<void> {
-    for (let delay = SECOND_LOOK_MS; !this.isOver; delay = Math.min(2 * delay, LOOK_MS)) {
-      await this.look().catch((error: unknown) => this.failed(error));
-      await pause(delay, this.over.signal);
+  private async run(after?: Promise<void>): Promise<void> {
+    this.next = undefined;
+    await after;
+    try {
+      // A cycle can only lead back here through a note.
+      if (this.find(({ note }) => note.isPublished)) await this.check();
+    } catch (error) {
+      if (warnIfForbidden(this.session, error)) return;
     }
+    if (this.waits.size > 0) this.schedule();
   }
 
-  private async look(): Promise<void> {
-    const { session } = this.watched;
-    await this.eachHold((hold) => note(hold, this.wait, this.limits()));
-    const first = await lookFrom(session.store, this.wait, this.limits());
-    const cycle = cycleOf(first, this.wait.id);
-    if (this.isOver || victimOf(cycle)?.id !== this.wait.id) return;
-    const second = await lookFrom(session.store, this.wait, this.limits());
-    const lasts = sameCycle(first, second, cycle) && cycleOf(second, this.wait.id).length > 0;
-    if (this.isOver || !lasts) return;
-    this.found.abort(await this.deadlock(second, cycle));
-    this.end();
+  private async check(): Promise<void> {
+    const first = await this.read();
+    // Our waits have the same holders in their way, so all that the graph leads back to are in the same cycle.
+    const reached = this.find(({ wait }) => first.has(wait.id));
+    if (reached === undefined) return;
+    const cycle = cycleOf(first, reached.wait.id);
+    const victimId = victimOf(cycle)?.id;
+    const victim = this.find(({ wait }) => wait.id === victimId);
+    if (victim === undefined) return;
+    const callers = [...victim.callers];
+    const second = await this.read();
+    if (!sameCycle(first, second, cycle) || cycleOf(second, victim.wait.id).length === 0) return;
+    const links = await this.linksOf(shortestCycle(second, cycle, victim.wait.id));
+    for (const caller of callers) if (victim.callers.has(caller)) caller(links);
   }
 
-  private async deadlock(graph: Graph, cycle: readonly Wait[]): Promise<DeadlockError> {
-    const { session, subject } = this.watched;
+  private find(matches: (merged: MergedWait) => boolean): MergedWait | undefined {
+    for (const merged of this.waits.values()) if (matches(merged)) return merged;
+    return undefined;
+  }
+
+  private read(): Promise<Graph> {
+    const { session, target, waits } = this;
+    return readGraph(session.store, target, { ...session.limits(), unwanted: () => waits.size === 0 }).then(
+      ({ graph }) => graph,
+    );
+  }
+
+  private async linksOf(cycle: readonly Wait[]): Promise<WaitLink[]> {
     const now = Date.now();
-    const waits = shortestCycle(graph, cycle, this.wait.id);
-    const links = waits.map(async ({ clientId, name, kind, since }, i) => {
-      const { name: holds } = waits.at(i - 1) ?? this.wait;
-      const process = await processInfoOf(session, clientId);
-      return { process, holds, waitsFor: name, kind, waitedMs: Math.max(0, now - since) };
-    });
-    return new DeadlockError(subject, await Promise.all(links));
-  }
-
-  private async eachHold(what: (hold: Hold) => Promise<void>): Promise<void> {
-    await Promise.all(this.watched.holds.map(what));
-  }
-
-  /** The wait goes on if a check fails. Only a missing permission ends the checks, with a warning. */
-  private failed(error: unknown): void {
-    if (!(error instanceof ServerRefusedError) || error.reply !== 'NOPERM') return;
-    this.watched.session.events.warn('HOLDFAST_NO_DEADLOCK_DETECTION', NO_PERMISSION);
-    this.end();
-  }
-
-  private limits(): CallLimits {
-    // Do not send a note again once the wait is over: it would say that the wait goes on.
-    return { ...this.watched.session.limits(), unwanted: () => this.isOver };
+    const infoFor = await processInfosOf(
+      this.session,
+      cycle.map(({ clientId }) => clientId),
+    );
+    return cycle.map(({ clientId, name, kind, since }, i) => ({
+      process: infoFor(clientId),
+      holds: (cycle.at(i - 1) ?? this.target).name,
+      waitsFor: name,
+      kind,
+      waitedMs: Math.max(0, now - since),
+    }));
   }
 }
-
-const NO_PERMISSION =
-  'the user of this connection may not ask who holds what, or not note what it waits for, so deadlocks are not found; grant +type, and +get +set +del on the keys behind the prefix that begin with holdfast:waits:';

@@ -4,10 +4,8 @@ import type { Wait } from './notes.ts';
 /** A wait, with the holders that are in its way. */
 export interface Edges {
   readonly wait: Wait;
-  /** For each holder, what it waits for itself; an empty list if it does not wait. */
+  /** For each holder, what it waits for itself; an empty list if it does not wait. No entries if the holders are unknown. */
   readonly inTheWay: ReadonlyMap<string, readonly Wait[]>;
-  /** True if not all holders in its way are known. */
-  readonly unknown: boolean;
 }
 
 /** The waits by their id. */
@@ -37,7 +35,7 @@ function stuckIn(graph: Graph): Set<string> {
 }
 
 function isStuck(edges: Edges | undefined, stuck: ReadonlySet<string>): boolean {
-  if (edges === undefined || edges.unknown || edges.inTheWay.size === 0) return false;
+  if (edges === undefined || edges.inTheWay.size === 0) return false;
   return [...edges.inTheWay.values()].every(
     (waits) => waits.length > 0 && waits.every(({ id }) => stuck.has(id)),
   );

@@ -1,36 +1,55 @@
-/** Reads from the server who waits for whom, starting from one wait. Two round trips for each step of the chain. */
-import type { CallLimits, Store } from '../store/store.ts';
+/** Reads the wait-for graph from the server. Two round trips for each step of the chain. */
+import type { CallLimits, Store, WantedBy } from '../store/store.ts';
 import type { Edges, Graph } from './graph.ts';
-import { digestOf, type Wait, waitsOf } from './notes.ts';
+import { digestOf, type Wait, waitsOf, waitTargetKey } from './notes.ts';
 
 /** A bound on the work. The waits of a larger deadlock end by their `waitMs`. */
 const MAX_WAITS = 500;
 
-export async function lookFrom(store: Store, start: Wait, limits: CallLimits): Promise<Graph> {
+type Target = WantedBy & Pick<Wait, 'own'>;
+type Holders = Edges['inTheWay'];
+
+/** Resolves with the waits of the holders of `start` (`direct`), and the graph of all waits that they lead to. Each target is read once. */
+export async function readGraph(
+  store: Store,
+  start: Target,
+  limits: CallLimits,
+): Promise<{ direct: readonly Wait[]; graph: Graph }> {
+  const cache = new Map<string, Promise<Holders>>();
+  const holdersOf = (target: Target): Promise<Holders> => {
+    const key = waitTargetKey(target);
+    const holders = cache.get(key) ?? readHolders(store, target, limits);
+    cache.set(key, holders);
+    return holders;
+  };
+  const edgesOf = async (wait: Wait): Promise<Edges> => {
+    const holders = await holdersOf(wait);
+    // Earlier versions name a wait after the lease that it wants. If that is among the holders, it has just been granted.
+    return { wait, inTheWay: holders.has(wait.id) ? new Map() : holders };
+  };
   const graph = new Map<string, Edges>();
-  let open: readonly Wait[] = [start];
-  while (open.length > 0 && graph.size < MAX_WAITS) {
-    const found = await Promise.all(open.map((wait) => edgesOf(store, wait, limits)));
+  const direct = unseen([await holdersOf(start)], graph);
+  for (let open = direct; open.length > 0; ) {
+    const found = await Promise.all(open.map(edgesOf));
     for (const edges of found) graph.set(edges.wait.id, edges);
-    const next = found.flatMap(({ inTheWay }) => [...inTheWay.values()].flat());
-    open = unseen(next, graph);
+    open = unseen(
+      found.map(({ inTheWay }) => inTheWay),
+      graph,
+    );
   }
-  return graph;
+  return { direct, graph };
 }
 
-function unseen(waits: readonly Wait[], graph: Graph): readonly Wait[] {
+function unseen(holders: readonly Holders[], graph: Graph): readonly Wait[] {
+  const waits = [...new Set(holders)].flatMap((one) => [...one.values()].flat());
   const byId = new Map(waits.map((wait) => [wait.id, wait]));
-  return [...byId.values()].filter(({ id }) => !graph.has(id));
+  return [...byId.values()].filter(({ id }) => !graph.has(id)).slice(0, MAX_WAITS - graph.size);
 }
 
-async function edgesOf(store: Store, wait: Wait, limits: CallLimits): Promise<Edges> {
-  const holders = await store.waits.holders(wait, limits);
-  const digests = (holders ?? [])
-    .map((one) => digestOf(one, wait.name))
-    .filter((digest) => digest !== wait.own);
-  // If the waiter itself is among the holders, it has just been granted the lock.
-  if (holders === undefined || digests.includes(wait.id))
-    return { wait, inTheWay: new Map(), unknown: holders === undefined };
-  const waits = await Promise.all(digests.map((digest) => waitsOf(store, digest, limits)));
-  return { wait, inTheWay: new Map(digests.map((digest, i) => [digest, waits[i] ?? []])), unknown: false };
+async function readHolders(store: Store, target: Target, limits: CallLimits): Promise<Holders> {
+  const holders = (await store.waits.holders(target, limits)) ?? [];
+  const digests = holders.map((one) => digestOf(one, target.name)).filter((digest) => digest !== target.own);
+  return new Map(
+    await Promise.all(digests.map(async (digest) => [digest, await waitsOf(store, digest, limits)] as const)),
+  );
 }

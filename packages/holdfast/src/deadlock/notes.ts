@@ -4,17 +4,13 @@
  */
 
 import type { Subject } from '../errors.ts';
-import type { Hold } from '../lease/hold.ts';
-import type { Session } from '../session/session.ts';
-import type { CallLimits, Store } from '../store/store.ts';
+import type { CallLimits, Store, WantedBy } from '../store/store.ts';
 import { crypto } from '../util/crypto.ts';
 
-/** How long a note lives, and so how long others believe the note of a process that has died. */
-const NOTE_MS = 2_000;
 const MAX_TEXT = 100_000;
 
 export interface Wait {
-  /** Unique: the digest of the waiting acquire's holderId. */
+  /** Never reused. Equal waits under one lease share it for as long as any of them lasts. */
   readonly id: string;
   readonly kind: Subject['kind'];
   readonly name: string;
@@ -41,39 +37,11 @@ export function digestOf(holderId: string, name: string): string {
   return crypto().createHash('sha256').update(`${holderId} ${name}`).digest('base64url').slice(0, 22);
 }
 
-/** The waits of this process, by the digest of each lease that their callers hold. */
-const noted = new Map<string, Set<Wait>>();
+export type WaitTarget = Pick<Wait, 'kind' | 'name' | 'permits' | 'own'>;
 
-/** Whether the holder of this lease, which must belong to this process, waits for something. */
-export function isWaiting(holderId: string, name: string): boolean {
-  return noted.size > 0 && noted.has(digestOf(holderId, name));
-}
-
-/** Writes or refreshes the note that the holder of `hold` waits. One round trip. */
-export function note(hold: Hold, wait: Wait, limits: CallLimits): Promise<void> {
-  const digest = digestOf(hold.holderId, hold.target.name);
-  const all = noted.get(digest) ?? new Set();
-  noted.set(digest, all.add(wait));
-  return write(hold.session, digest, all, limits);
-}
-
-/** Removes the wait from the note, and the note with its last wait. */
-export function unnote(hold: Hold, wait: Wait, limits: CallLimits): Promise<void> {
-  const digest = digestOf(hold.holderId, hold.target.name);
-  const all = noted.get(digest);
-  if (!all?.delete(wait)) return Promise.resolve();
-  if (all.size === 0) noted.delete(digest);
-  return write(hold.session, digest, all, limits);
-}
-
-function write(
-  { store }: Session,
-  digest: string,
-  waits: ReadonlySet<Wait>,
-  limits: CallLimits,
-): Promise<void> {
-  const text = waits.size === 0 ? undefined : JSON.stringify([...waits]);
-  return store.waits.note(digest, text, NOTE_MS, limits);
+/** Waits with the same key have the same holders in their way. */
+export function waitTargetKey({ kind, permits, own, name }: WantedBy & Pick<Wait, 'own'>): string {
+  return `${kind} ${permits} ${own} ${name}`;
 }
 
 /** Reads what the holder of a lease waits for. */

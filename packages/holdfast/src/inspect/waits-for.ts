@@ -1,10 +1,10 @@
 /** Reads what the holders of a lock or semaphore wait for, from the notes that their processes write for finding deadlocks. */
 
 import type { Graph } from '../deadlock/graph.ts';
-import { lookFrom } from '../deadlock/look.ts';
-import { digestOf, type Wait, waitsOf } from '../deadlock/notes.ts';
+import { readGraph } from '../deadlock/look.ts';
+import type { Wait } from '../deadlock/notes.ts';
 import type { Subject, WaitLink } from '../errors.ts';
-import { type ProcessCard, processInfoOf } from '../session/process-info.ts';
+import { processInfosOf } from '../session/process-info.ts';
 import type { Session } from '../session/session.ts';
 
 /**
@@ -22,25 +22,24 @@ interface Link {
 }
 
 async function linksFrom(session: Session, subject: Subject): Promise<WaitLink[]> {
-  const { store } = session;
-  const limits = session.limits();
-  const holders = (await store.waits.holders(subject, limits)) ?? [];
-  const digests = holders.map((one) => digestOf(one, subject.name));
-  const first = (await Promise.all(digests.map((digest) => waitsOf(store, digest, limits)))).flat();
-  const graphs = await Promise.all(first.map((wait) => lookFrom(store, wait, limits)));
-  const links = [...first.map((wait) => ({ holds: subject.name, wait })), ...graphs.flatMap(linksOf)];
-  const each = new Map(links.map((link) => [`${link.wait.id} ${link.holds}`, link]));
-  return Promise.all([...each.values()].map((link) => told(session, link)));
+  const { direct, graph } = await readGraph(session.store, subject, session.limits());
+  const links = [...direct.map((wait) => ({ holds: subject.name, wait })), ...linksOf(graph)];
+  const distinct = [...new Map(links.map((link) => [`${link.wait.id} ${link.holds}`, link])).values()];
+  const infoFor = await processInfosOf(
+    session,
+    distinct.map(({ wait }) => wait.clientId),
+  );
+  return distinct.map(({ holds, wait: { clientId, name, kind, since } }) => ({
+    process: infoFor(clientId),
+    holds,
+    waitsFor: name,
+    kind,
+    waitedMs: Math.max(0, Date.now() - since),
+  }));
 }
 
 function linksOf(graph: Graph): Link[] {
   return [...graph.values()].flatMap(({ wait: { name }, inTheWay }) =>
     [...inTheWay.values()].flat().map((wait) => ({ holds: name, wait })),
   );
-}
-
-async function told(session: Session, { holds, wait }: Link): Promise<WaitLink> {
-  const process: ProcessCard = await processInfoOf(session, wait.clientId);
-  const waitedMs = Math.max(0, Date.now() - wait.since);
-  return { process, holds, waitsFor: wait.name, kind: wait.kind, waitedMs };
 }

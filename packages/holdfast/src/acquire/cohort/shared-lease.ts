@@ -7,11 +7,13 @@
  * this process crashes. The second turn often need not wait for that: a lease from the queue has the time of its grant, in µs, as its token,
  * and while the fence is marked `queued`, so does the next one. A turn may therefore use any token below the present time.
  */
-import { setImmediate } from 'node:timers';
-import { isWaiting } from '../../deadlock/notes.ts';
+
+import { isWaiting } from '../../deadlock/lease-note.ts';
 import type { Granted, QueueEntry, RenewReply, Turn } from '../../protocol/grant.ts';
 import type { Session } from '../../session/session.ts';
 import type { Acquirable, CallLimits, Guarding, ReleaseReply } from '../../store/store.ts';
+import { inRootContext } from '../../util/background.ts';
+import { realImmediate } from '../../util/real-timers.ts';
 import type { Request } from '../request.ts';
 import { MAX_GRANT_AGE } from '../waiter.ts';
 
@@ -135,7 +137,7 @@ export class SharedLease implements Acquirable, Round {
     if (this.state === 'held' && this.next !== undefined) {
       this.state = 'passing';
       if (this.isConfirmed || (await this.confirm())) {
-        void this.session.inBackground(this.pass());
+        void this.session.inBackground(inRootContext(() => this.pass()));
         return 'given';
       }
     }
@@ -187,7 +189,7 @@ export class SharedLease implements Acquirable, Round {
 
   private async pass(): Promise<void> {
     const reserved = this.isBehindTheClock ? this.firstToken + 1 : await this.reserved;
-    await new Promise<void>((resolve) => setImmediate(resolve));
+    await new Promise<void>((resolve) => realImmediate(resolve));
     const next = this.isConfirmed || (await this.confirm()) ? this.next : undefined;
     if (next === undefined || reserved === undefined) {
       void this.session.undo(this, this.value);

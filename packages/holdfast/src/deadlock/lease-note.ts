@@ -1,0 +1,113 @@
+/** Keeps the note of one held lease up to date on the server while its holder waits. */
+import { ServerRefusedError } from '../errors.ts';
+import type { Hold } from '../lease/hold.ts';
+import type { Session } from '../session/session.ts';
+import { backgroundTimeout } from '../util/background.ts';
+import { digestOf, type Wait } from './notes.ts';
+
+/** Also how long others believe the note of a process that has died. */
+const TTL_MS = 2_000;
+const REFRESH_MS = 1_000;
+/** A note with more waits is not rewritten on every change, which would cost quadratic traffic. */
+const MAX_EAGER_WAITS = 4;
+const REWRITE_AFTER_MS = 100;
+/** A holder with more distinct waits has no note. A partial list could make it look stuck. */
+const MAX_WAITS = 100;
+
+const notes = new Map<string, LeaseNote>();
+const keyOf = (holderId: string, name: string): string => `${holderId} ${name}`;
+
+/** Whether the holder of this lease, which must belong to this process, waits for something. */
+export function isWaiting(holderId: string, name: string): boolean {
+  return notes.size > 0 && notes.has(keyOf(holderId, name));
+}
+
+export class LeaseNote {
+  /** Whether the server may have the note. */
+  isPublished = false;
+  /** Resolves when the latest write has settled. */
+  written: Promise<void> | undefined;
+  readonly digest: string;
+  private readonly waits = new Set<Wait>();
+  private version = 0;
+  private isForbidden = false;
+  private timer: NodeJS.Timeout | undefined;
+
+  static of(hold: Hold): LeaseNote {
+    const key = keyOf(hold.holderId, hold.target.name);
+    return notes.get(key) ?? new LeaseNote(hold, key);
+  }
+
+  private constructor(
+    private readonly hold: Hold,
+    private readonly key: string,
+  ) {
+    this.digest = digestOf(hold.holderId, hold.target.name);
+    notes.set(key, this);
+  }
+
+  add(wait: Wait): void {
+    this.waits.add(wait);
+    this.changed();
+  }
+
+  delete(wait: Wait): void {
+    this.waits.delete(wait);
+    if (this.waits.size === 0) notes.delete(this.key);
+    this.changed();
+  }
+
+  /** An outdated note could show a cycle that does not exist, so it is replaced or deleted at once. A missing one only delays detection. */
+  private changed(): void {
+    if (this.waits.size <= MAX_EAGER_WAITS) this.publish();
+    else {
+      this.withdraw();
+      this.timer ??= backgroundTimeout(this.publish, REWRITE_AFTER_MS).unref();
+    }
+  }
+
+  private readonly publish = (): void => {
+    const { waits, hold } = this;
+    this.stopTimer();
+    if (waits.size === 0 || waits.size > MAX_WAITS || hold.reference.hold === undefined || this.isForbidden)
+      this.withdraw();
+    else {
+      this.write(JSON.stringify([...waits]));
+      this.timer = backgroundTimeout(this.publish, REFRESH_MS).unref();
+    }
+  };
+
+  private withdraw(): void {
+    if (!this.isPublished) return;
+    this.stopTimer();
+    this.write(undefined);
+  }
+
+  private write(text: string | undefined): void {
+    const { session } = this.hold;
+    const version = ++this.version;
+    this.isPublished = text !== undefined;
+    // A retry must not overwrite a later version.
+    const limits = { ...session.limits(), unwanted: () => this.version !== version };
+    this.written = session.inBackground(
+      session.store.waits.note(this.digest, text, TTL_MS, limits).catch((error: unknown) => {
+        this.isForbidden ||= warnIfForbidden(session, error);
+      }),
+    );
+  }
+
+  private stopTimer(): void {
+    clearTimeout(this.timer);
+    this.timer = undefined;
+  }
+}
+
+/** Returns whether the error is a missing permission, which ends deadlock detection. No error ends the wait itself. */
+export function warnIfForbidden({ events }: Session, error: unknown): boolean {
+  if (!(error instanceof ServerRefusedError) || error.reply !== 'NOPERM') return false;
+  events.warn(
+    'HOLDFAST_NO_DEADLOCK_DETECTION',
+    'the Redis user lacks the permissions for deadlock detection; grant +type, and +get +set +del on the keys holdfast:waits:* (after the prefix)',
+  );
+  return true;
+}
