@@ -1,23 +1,17 @@
 /** Finds out what the calling code holds already: the leases of the `use` calls around it, and those that it names in `within`. */
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { argumentError } from '../errors.ts';
 import type { HeldLease } from '../options.ts';
 import type { Session } from '../session/session.ts';
-import type { Hold, HoldReference } from './hold.ts';
+import { enclosingHolds, runWithHolds } from './async-context.ts';
+import type { Hold } from './hold.ts';
 import { Lease } from './lease.ts';
 
-/**
- * The holds of the `use` calls around the running code. A program may start each of its rounds from within the one before, so the contexts can
- * nest without end. Therefore holds that are over are left out of new contexts, and `HoldReference` keeps none in memory.
- */
-const here = new AsyncLocalStorage<readonly HoldReference[]>();
 const NOTHING: readonly never[] = [];
 
 /** Runs `fn`, and everything that it starts, as a holder of this lease. */
 export function runAsHolder<T>(lease: HeldLease, fn: () => T): T {
-  if (!sessionOf(lease).asyncContext) return fn();
-  const around = (here.getStore() ?? NOTHING).filter(({ hold }) => hold?.isHeld);
-  return here.run([...around, ...holdsOf(lease).map(({ reference }) => reference)], fn);
+  const holds = holdsOf(lease);
+  return holds[0]?.session.asyncContext ? runWithHolds(holds, fn) : fn();
 }
 
 /**
@@ -28,7 +22,7 @@ export function heldByCaller(
   session: Session,
   within: HeldLease | readonly HeldLease[] | undefined,
 ): readonly Hold[] {
-  const around = here.getStore();
+  const around = enclosingHolds();
   if (around === undefined && within === undefined) return NOTHING;
   const named = within === undefined ? NOTHING : [within].flat().flatMap(holdsOf);
   if (named.some((hold) => hold.session !== session))

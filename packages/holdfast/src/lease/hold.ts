@@ -41,6 +41,8 @@ export class Hold implements Endable, ObservedHold {
   private abort: AbortController | undefined;
   /** Called when the hold is lost. Costs a hundredth of a listener on the signal. */
   onLost: (() => void) | undefined;
+  /** Set while an async context refers to the hold, and called when it ends. */
+  untrack: (() => void) | undefined;
   private whyLost: LeaseLostError | undefined;
   private releasing: Promise<ReleaseOutcome> | undefined;
   private stuck: StuckRelease | undefined;
@@ -236,6 +238,8 @@ export class Hold implements Endable, ObservedHold {
     this.session.leases.delete(this);
     this.target.ended?.();
     this.reference.hold = undefined;
+    this.untrack?.();
+    this.untrack = undefined;
     this.workEnds?.();
     this.workEnds = undefined;
   }

@@ -1,0 +1,42 @@
+/**
+ * Tracks the holds of the `use` calls around the running code. Before Node 24, an enabled `AsyncLocalStorage` slows down every `await` in
+ * the process, so it is disabled when no tracked hold is left.
+ */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { inRootContext } from '../util/background.ts';
+import { realTimeout } from '../util/real-timers.ts';
+import type { Hold, HoldReference } from './hold.ts';
+
+/** A delay, so that a loop of `use` calls does not toggle Node's hooks each time. */
+const DISABLE_AFTER_MS = 100;
+
+const storage = new AsyncLocalStorage<readonly HoldReference[]>();
+let tracked = 0;
+let isScheduled = false;
+
+export function enclosingHolds(): readonly HoldReference[] | undefined {
+  return storage.getStore();
+}
+
+export function runWithHolds<T>(holds: readonly Hold[], fn: () => T): T {
+  // A program may start each round from within the previous one. Dropping ended holds keeps such a context from growing.
+  const references = storage.getStore()?.filter(({ hold }) => hold?.isHeld) ?? [];
+  for (const hold of holds) {
+    if (hold.reference.hold === undefined) continue;
+    references.push(hold.reference);
+    if (hold.untrack === undefined) tracked++;
+    hold.untrack = untrack;
+  }
+  return references.length === 0 ? fn() : storage.run(references, fn);
+}
+
+function untrack(): void {
+  if (--tracked > 0 || isScheduled) return;
+  isScheduled = true;
+  inRootContext(() => realTimeout(disableIfIdle, DISABLE_AFTER_MS).unref());
+}
+
+function disableIfIdle(): void {
+  isScheduled = false;
+  if (tracked === 0) storage.disable();
+}
