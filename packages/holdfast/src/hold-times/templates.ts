@@ -3,21 +3,18 @@
  * a chart.
  */
 
-const UUID = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
-const HEX = '(?=[a-f]*\\d)[0-9a-f]{8,}';
-/** Ids that mix letters and digits, like `01ARZ3NDEKTSV4RRFFQ69G5FAV`, but not words with a number, like `customer42`. */
-const MIXED = '(?=\\w{8})\\w*?\\d[a-z]\\w*';
-/** A number, or a date with or without a time. */
-const NUMBER = '\\d+(?:[-.]\\d+)*(?:T[\\d:.]+Z?)?';
-const VARIABLE = new RegExp(`\\b(?:${UUID}|${HEX}|${MIXED})\\b|${NUMBER}`, 'gi');
+import { looksRandom, maskMixedCase, maskNumericIds, maskUuids } from './ids.ts';
+
 /**
  * The bound on the number of groups. Names may differ in words, like `user:alice` and `user:bob`. After 100 groups, further names are
  * grouped by their first word, as `user:*`; after another 100, all further names are in the group `*`.
  */
-const MOST = 100;
+const MAX_GROUPS = 100;
 
 export class Templates {
   private readonly known = new Set<string>();
+  /** The group and id length of names that had a random id. */
+  private readonly randomShapes = new Set<string>();
   /** A cache of one entry, since the same name mostly comes several times in a row. */
   private last = { name: '', template: '' };
 
@@ -30,10 +27,22 @@ export class Templates {
   }
 
   private find(name: string): string {
-    const template = this.ownOf(name) ?? name.replace(VARIABLE, '*');
-    if (this.admits(template, MOST)) return template;
+    const template = this.ownOf(name) ?? this.maskIds(maskUuids(name));
+    if (this.admits(template, MAX_GROUPS)) return template;
     const family = template.replace(/^([^:/.|#_-]*[:/.|#_-]?).*$/s, '$1*');
-    return this.admits(family, 2 * MOST) ? family : '*';
+    return this.admits(family, 2 * MAX_GROUPS) ? family : '*';
+  }
+
+  /** A few random ids look like words. They still join the group of the others, which have the same position and length. */
+  private maskIds(name: string): string {
+    if (!/[A-Z]/.test(name)) return maskNumericIds(name);
+    const masked = maskMixedCase(name, () => true);
+    const template = maskNumericIds(masked);
+    const shape = `${name.length - masked.length} ${template}`;
+    if (masked === name || this.randomShapes.has(shape)) return template;
+    const certain = maskMixedCase(name, looksRandom);
+    if (certain === masked && this.randomShapes.size < MAX_GROUPS) this.randomShapes.add(shape);
+    return maskNumericIds(certain);
   }
 
   private admits(template: string, most: number): boolean {

@@ -1,0 +1,70 @@
+/** Finds the ids in a lock's name, and replaces them with `*`. */
+
+const UUID = /[0-9a-f]{8}(?:[-_][0-9a-f]{4}){3}[-_][0-9a-f]{12}/gi;
+const UUID_LENGTH = 36;
+const HEX = '(?=[a-f]*\\d)[0-9a-f]{8,}';
+/** Ids that mix letters and digits, like `01ARZ3NDEKTSV4RRFFQ69G5FAV`, but not words with a number, like `customer42`. */
+const MIXED = '(?=[a-z\\d]{8})[a-z]*\\d+[a-z][a-z\\d]*';
+/** A number, or a date with or without a time. */
+const NUMBER = '\\d+(?:[-.]\\d+)*(?:T[\\d:.]+Z?)?';
+const NUMERIC = new RegExp(`(?<![a-z\\d])(?:${HEX}|${MIXED})(?![a-z\\d])|${NUMBER}`, 'gi');
+
+const MIN_LENGTH = 8;
+const BASE64URL = /[\w-]{8,}/g;
+const WORD = /^[A-Z]?[a-z]{3,}(?:[A-Z][a-z]{2,})*$/;
+/** A nanoid, and 16 and 32 bytes in base64url. */
+const COMMON_LENGTHS = [21, 22, 43];
+
+export function maskUuids(name: string): string {
+  return name.length < UUID_LENGTH ? name : name.replace(UUID, '*');
+}
+
+export function maskNumericIds(name: string): string {
+  return name.replace(NUMERIC, '*');
+}
+
+/** Masks the mixed-case parts that `isId` accepts. Such ids may contain `-` and `_`, which also separate them from the words around them. */
+export function maskMixedCase(name: string, isId: (part: string) => boolean): string {
+  return name.replace(BASE64URL, (run) => {
+    const [start, end] = idBounds(run);
+    const part = run.slice(start, end);
+    const isCandidate = part.length >= MIN_LENGTH && /[a-z]/.test(part) && /[A-Z]/.test(part);
+    return isCandidate && isId(part) ? `${run.slice(0, start)}*${run.slice(end)}` : run;
+  });
+}
+
+/** Leaves out the words at both ends. An id may begin or end like a word by chance, so a common length takes precedence. */
+function idBounds(run: string): readonly [start: number, end: number] {
+  if (run.length === COMMON_LENGTHS[0]) return [0, run.length];
+  const parts = run.split(/[-_]/);
+  const starts = wordOffsets(parts);
+  const ends = wordOffsets(parts.reverse()).map((offset) => run.length - offset);
+  for (const length of COMMON_LENGTHS) {
+    const start = starts.findLast((offset) => ends.includes(offset + length));
+    if (start !== undefined) return [start, start + length];
+  }
+  return [Math.max(...starts), Math.max(0, Math.min(...ends))];
+}
+
+/** 0, and the offset after each leading word and its separator. */
+function wordOffsets(parts: readonly string[]): number[] {
+  const offsets = [0];
+  let offset = 0;
+  for (const part of parts) {
+    if (!WORD.test(part)) break;
+    offset += part.length + 1;
+    offsets.push(offset);
+  }
+  return offsets;
+}
+
+/** Tells `V1StGXR8_Z5jdHi6B` from `exportCSVToBucket`: split at its capitals, a random string has many pieces that are not syllables. */
+export function looksRandom(part: string): boolean {
+  const pieces = part.match(/[A-Z]?[a-z]+|[A-Z]+(?![a-z])/g) ?? [];
+  const odd = pieces.filter(
+    (piece) =>
+      !/.[a-z]/.test(piece) || !/[aeiouy]/i.test(piece) || /q(?!u)|[jvz][^aeiouy]|[^aeiouy]{5}/i.test(piece),
+  );
+  const isWords = part.split(/[-_]/).every((word) => /^(?:[A-Z]*|[A-Z]?[a-z]*)\d*$/.test(word));
+  return !isWords && odd.length >= 3 && odd.length >= pieces.length / 3;
+}
