@@ -2,6 +2,7 @@
 
 import type { Context } from './acquire/context.ts';
 import { pause } from './util/deadline.ts';
+import { realImmediate } from './util/real-timers.ts';
 
 /** Added to the deadline, so that a release that times out can still report that before `close` settles. */
 const GRACE_MS = 50;
@@ -24,7 +25,7 @@ export async function close(context: Context, drainMs: number): Promise<void> {
 async function drain({ session }: Context, drainMs: number): Promise<void> {
   session.shutDown('draining');
   // The function of a `use` whose lease has just arrived begins in this turn, and counts as running.
-  await new Promise(setImmediate);
+  await new Promise<void>((resolve) => realImmediate(resolve));
   await atMost(drainMs, session.running.none());
 }
 

@@ -91,7 +91,8 @@ export class Events {
     const once = `${code} ${about}`;
     if (this.warned.has(once)) return;
     const isFirst = !this.warned.has(code);
-    if (this.warned.size < MAX_WARNED) this.warned.add(once).add(code);
+    if (this.warned.size < MAX_WARNED) this.warned.add(once);
+    this.warned.add(code);
     // Only the first of each code becomes a process warning: there may be one for each lock name.
     if (isFirst && this.emitter.listenerCount('warning') === 0)
       process.emitWarning(message, { type: 'HoldfastWarning', code });

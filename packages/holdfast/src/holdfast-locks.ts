@@ -78,7 +78,15 @@ export class HoldfastLocks implements AsyncDisposable {
     const store = open(client, { clock, prefix, clientId, commandTimeoutMs, minReplicas });
     assertTurns(settings, store.lock('any'));
     const { template, asyncContext } = options ?? {};
-    const session = new Session(store, clock, clientId, new Events(), commandTimeoutMs, template, asyncContext);
+    const session = new Session(
+      store,
+      clock,
+      clientId,
+      new Events(),
+      commandTimeoutMs,
+      template,
+      asyncContext,
+    );
     this.#parts = { context: new Context(session, options?.label), settings };
   }
 

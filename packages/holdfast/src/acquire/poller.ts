@@ -4,6 +4,7 @@
  */
 
 import type { Acquirable } from '../store/store.ts';
+import { backgroundTimeout, inRootContext } from '../util/background.ts';
 import type { Clock } from '../util/clock.ts';
 import { nextPollMs, pollAfterFailureMs } from './poll-delay.ts';
 import type { QueuePosition, Waiter } from './waiter.ts';
@@ -99,7 +100,7 @@ export class Poller {
 
   private async poll(waiter: Waiter): Promise<void> {
     const before = waiter.joined ? waiter.seen : undefined;
-    const hasPosition = await waiter.poll();
+    const hasPosition = await inRootContext(() => waiter.poll());
     if (waiter.state === 'settled') return this.served(waiter);
     if (!hasPosition || waiter.seen === undefined) return this.scheduleRetry();
     // It was invalidated in the meantime, and this reply may be older than the reason.
@@ -179,13 +180,13 @@ export class Poller {
     if (dueAt >= this.dueAt || this.waiters.size === 0) return;
     clearTimeout(this.timer);
     this.dueAt = dueAt;
-    this.timer = setTimeout(this.onTimer, Math.ceil(delay));
+    this.timer = backgroundTimeout(this.onTimer, Math.ceil(delay));
   }
 
   private readonly onTimer = (): void => {
     const early = this.dueAt - this.clock.now();
     if (early > 1) {
-      this.timer = setTimeout(this.onTimer, Math.ceil(early));
+      this.timer = backgroundTimeout(this.onTimer, Math.ceil(early));
       return;
     }
     this.pollNow();

@@ -9,6 +9,7 @@ import { isTransient } from '../failure.ts';
 import type { QueueEntry } from '../protocol/grant.ts';
 import type { Session } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
+import { backgroundTimeout, inRootContext } from '../util/background.ts';
 import { backoffMs } from '../util/backoff.ts';
 
 /** A connection that nobody has used for this long is closed. Its timer never keeps the process alive. */
@@ -82,9 +83,9 @@ export class SubscriberConnection {
   /** Subscribes to the channel of that target, unless that is done, in flight, or has failed a moment ago. */
   listen(target: Acquirable): void {
     const known = this.channels.get(target.channel);
-    if (known === undefined) void this.open(target, { ...UNKNOWN });
+    if (known === undefined) void inRootContext(() => this.open(target, { ...UNKNOWN }));
     else if (known.state === 'unsubscribed' && this.session.clock.now() >= known.retryAt)
-      void this.open(target, known);
+      void inRootContext(() => this.open(target, known));
   }
 
   /**
@@ -94,7 +95,7 @@ export class SubscriberConnection {
   refresh(target: Acquirable, joinedAt: number): void {
     const known = this.channels.get(target.channel);
     if (known?.state === 'subscribed' && joinedAt >= known.subscribedAt)
-      void this.leave(target.channel).then(() => this.open(target, known));
+      void inRootContext(() => this.leave(target.channel).then(() => this.open(target, known)));
   }
 
   /** A wait begins. The connection stays open until `left` is called. */
@@ -105,7 +106,7 @@ export class SubscriberConnection {
   left(): void {
     this.users--;
     this.lastUsed = performance.now();
-    this.idleTimer ??= setTimeout(this.closeIfIdle, IDLE_MS).unref();
+    this.idleTimer ??= backgroundTimeout(this.closeIfIdle, IDLE_MS).unref();
   }
 
   async close(): Promise<void> {
@@ -125,7 +126,8 @@ export class SubscriberConnection {
     this.idleTimer = undefined;
     const idleMs = performance.now() - this.lastUsed;
     if (this.users === 0 && idleMs >= IDLE_MS) void this.close();
-    else if (this.users === 0) this.idleTimer = setTimeout(this.closeIfIdle, IDLE_MS - idleMs + 1).unref();
+    else if (this.users === 0)
+      this.idleTimer = backgroundTimeout(this.closeIfIdle, IDLE_MS - idleMs + 1).unref();
   };
 
   /** Subscribes, and checks that the message of a release would arrive. Never rejects. */

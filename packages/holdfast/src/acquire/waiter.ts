@@ -21,6 +21,7 @@ import {
   type GrantedReply,
   isGrant,
 } from '../store/store.ts';
+import { nextTick } from '../util/real-timers.ts';
 import { withResolvers } from '../util/resolvers.ts';
 import type { Obstacles } from './obstacles.ts';
 import type { Outage } from './outage.ts';
@@ -34,10 +35,8 @@ export const MAX_GRANT_AGE = 0.1;
 const MIN_RETRY_MS = 1_000;
 /** No lease has this token, so a release with it only leaves the queue. */
 const NO_TOKEN = 0;
-/** Node's own function, even if a user's test replaces it with a fake. */
-const { nextTick } = process;
 /** Resolves when all pending microtasks have run. */
-const afterMicrotasks = (): Promise<void> => new Promise((resolve) => nextTick(resolve));
+const afterMicrotasks = (): Promise<void> => new Promise((resolve) => nextTick<[]>(resolve));
 
 /** On whose behalf a waiter acts. */
 export interface Claim {

@@ -8,12 +8,13 @@ import type { HoldfastEvents } from '../events.ts';
 import { isTransient } from '../failure.ts';
 import type { HoldEnd, ObservedHold } from '../session/observer.ts';
 import type { Session } from '../session/session.ts';
+import { inRootContext } from '../util/background.ts';
 import { Group, merged, summaryOf } from './group.ts';
 import { type Templates, templatesOf } from './templates.ts';
 
 const PERIOD_MS = 12 * 3_600_000;
-const FIRST_TOLD_MS = 10_000;
-const TOLD_EVERY_MS = 300_000;
+const FIRST_REPORT_MS = 10_000;
+const REPORT_EVERY_MS = 300_000;
 /** An unrenewed lease that is released with less than this part of its ttl left has come close to its end. */
 const CLOSE = 1 / 5;
 /** This many such leases cause a warning, since a single one may be chance. */
@@ -24,14 +25,14 @@ export class HoldTimes {
   private earlier = new Map<string, Group>();
   private readonly close = new Map<string, number>();
   private readonly templates: Templates;
-  private turnAt: number;
-  private tellAt: number;
+  private rotateAt: number;
+  private reportAt: number;
 
   constructor(private readonly session: Session) {
     this.templates = templatesOf(session);
     const now = session.clock.now();
-    this.turnAt = now + PERIOD_MS;
-    this.tellAt = now + FIRST_TOLD_MS;
+    this.rotateAt = now + PERIOD_MS;
+    this.reportAt = now + FIRST_REPORT_MS;
     const ended = (end: HoldEnd, hold: ObservedHold) => this.ended(hold, end);
     session.observe({ holdBegan: () => ended });
     session.events.on('waited', (event) => this.waited(event));
@@ -52,7 +53,7 @@ export class HoldTimes {
     else if (how === 'lost') group.gone++;
     else if (how === 'max-hold') group.tooLong++;
     else if (how === 'released' && !isRenewed && leftMs < ttlMs * CLOSE) this.cameClose(group);
-    this.tell();
+    this.report();
   }
 
   private waited({ name, waitedMs, outcome }: HoldfastEvents['waited']): void {
@@ -63,10 +64,10 @@ export class HoldTimes {
 
   private group(name: string): Group {
     const now = this.session.clock.now();
-    if (now >= this.turnAt) {
+    if (now >= this.rotateAt) {
       this.earlier = this.groups;
       this.groups = new Map();
-      this.turnAt = now + PERIOD_MS;
+      this.rotateAt = now + PERIOD_MS;
     }
     const template = this.templates.of(name);
     const group = this.groups.get(template) ?? new Group(template, 'lock');
@@ -83,15 +84,17 @@ export class HoldTimes {
   }
 
   /** Writes the summary if it is due. If the user may not write that key, it is not tried again. */
-  private tell(): void {
+  private report(): void {
     const { session } = this;
     const now = session.clock.now();
-    if (now < this.tellAt || session.closed) return;
-    this.tellAt = now + TOLD_EVERY_MS;
-    const told = session.store.announce(`${session.clientId}:holds`, summaryOf(this.all()), session.limits());
+    if (now < this.reportAt || session.closed) return;
+    this.reportAt = now + REPORT_EVERY_MS;
+    const written = inRootContext(() =>
+      session.store.announce(`${session.clientId}:holds`, summaryOf(this.all()), session.limits()),
+    );
     const refused = (error: unknown) => {
-      if (!isTransient(error)) this.tellAt = Number.POSITIVE_INFINITY;
+      if (!isTransient(error)) this.reportAt = Number.POSITIVE_INFINITY;
     };
-    void session.inBackground(told.catch(refused));
+    void session.inBackground(written.catch(refused));
   }
 }

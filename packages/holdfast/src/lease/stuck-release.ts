@@ -7,6 +7,7 @@ import { isTransient } from '../failure.ts';
 import type { ReleaseOutcome } from '../protocol/grant.ts';
 import type { Endable, Session } from '../session/session.ts';
 import type { CallLimits, ReleaseReply } from '../store/store.ts';
+import { backgroundTimeout } from '../util/background.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { goneOutcome } from './release-outcome.ts';
 
@@ -64,7 +65,7 @@ export class StuckRelease implements Endable {
   private later(round: number): void {
     const ms = backoffMs(round, RETRY, Math.random());
     if (this.session.clock.now() + ms >= this.stuck.endsAt) this.over();
-    if (!this.isOver) setTimeout(() => void this.retry(round), ms).unref();
+    if (!this.isOver) backgroundTimeout(() => void this.retry(round), ms).unref();
   }
 
   private async retry(round: number): Promise<void> {

@@ -1,5 +1,7 @@
 /** At its first use of a server, a process writes its process info, and checks the server's settings for problems to warn of. */
-import { hostname } from 'node:os';
+
+import { inRootContext } from '../util/background.ts';
+import { hostName } from '../util/host-name.ts';
 import type { Renewing } from './renewal-scheduler.ts';
 import type { Session } from './session.ts';
 
@@ -30,7 +32,10 @@ export class Heartbeat implements Renewing {
 
   /** Called before each acquire. At most once a minute, it writes the process info in the background. */
   renew(): void {
-    if (this.session.clock.now() < this.renewAt) return;
+    if (this.session.clock.now() >= this.renewAt) inRootContext(() => this.beat());
+  }
+
+  private beat(): void {
     if (this.writtenAt === Number.NEGATIVE_INFINITY) void this.session.inBackground(this.advise());
     this.queued();
     void this.refresh();
@@ -43,7 +48,7 @@ export class Heartbeat implements Renewing {
 
   refresh(): Promise<void> {
     const { session } = this;
-    const info = JSON.stringify({ host: hostname(), pid: process.pid, label: this.label });
+    const info = JSON.stringify({ host: hostName(), pid: process.pid, label: this.label });
     return session.inBackground(session.store.announce(session.clientId, info, session.limits()));
   }
 

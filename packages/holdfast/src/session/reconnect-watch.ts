@@ -4,6 +4,7 @@
  */
 
 import type { Store } from '../store/store.ts';
+import { backgroundTimeout } from '../util/background.ts';
 import type { RenewalScheduler } from './renewal-scheduler.ts';
 
 const SAMPLE_MS = 100;
@@ -22,7 +23,7 @@ export class ReconnectWatch {
   start(): void {
     if (this.timer !== undefined || this.store.isLocal) return;
     this.drops = this.store.drops;
-    this.timer = setTimeout(this.sample, SAMPLE_MS).unref();
+    this.timer = backgroundTimeout(this.sample, SAMPLE_MS).unref();
   }
 
   private readonly sample = (): void => {

@@ -4,6 +4,7 @@
  */
 
 import type { Store } from '../store/store.ts';
+import { inRootContext } from '../util/background.ts';
 import type { Clock } from '../util/clock.ts';
 import type { RenewalScheduler } from './renewal-scheduler.ts';
 
@@ -32,7 +33,7 @@ export class ReplicaAcks {
   acknowledged(timeoutMs: number): Promise<number> {
     return new Promise((resolve, reject) => {
       this.pending.push({ timeoutMs, leftMs: timeoutMs, resolve, reject });
-      if (!this.inFlight) void this.drain();
+      if (!this.inFlight) void inRootContext(() => this.drain());
     });
   }
 

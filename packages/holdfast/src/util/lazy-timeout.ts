@@ -3,6 +3,9 @@
  * timer of its own. One shared timer fires after 20 ms, and only timeouts that still exist then get a timer. Making and clearing a timer
  * each time, three for each free lock, took a tenth of the time of acquire and release.
  */
+
+import { backgroundTimeout } from './background.ts';
+import { isFake } from './real-timers.ts';
 import { type Registered, Registry } from './registry.ts';
 
 const SHARED_TIMER_MS = 20;
@@ -35,8 +38,9 @@ export class LazyTimeout implements Registered {
     private readonly dueAt: number,
     private readonly keepsAlive: boolean,
   ) {
-    if (sharedMadeBy !== setTimeout) startShared();
-    if (dueAt > sharedAt) withoutTimer.add(this);
+    // A test may clear its fake timers at any time. Losing the shared one would stop the timeouts of all later tests.
+    if (sharedMadeBy !== setTimeout && !isFake(setTimeout)) startShared();
+    if (sharedMadeBy === setTimeout && dueAt > sharedAt) withoutTimer.add(this);
     else this.start(dueAt - performance.now());
   }
 
@@ -54,7 +58,7 @@ export class LazyTimeout implements Registered {
   }
 
   private start(ms: number): void {
-    this.timer = setTimeout(timeUp, Math.min(MAX_TIMER_MS, Math.max(1, ms)), this.timed);
+    this.timer = backgroundTimeout(() => this.timed.timeUp(), Math.min(MAX_TIMER_MS, Math.max(1, ms)));
     if (!this.keepsAlive) this.timer.unref();
   }
 }
@@ -62,7 +66,7 @@ export class LazyTimeout implements Registered {
 function startShared(): void {
   sharedMadeBy = setTimeout;
   sharedAt = performance.now() + SHARED_TIMER_MS;
-  setTimeout(sharedTimeUp, SHARED_TIMER_MS);
+  backgroundTimeout(sharedTimeUp, SHARED_TIMER_MS);
 }
 
 function sharedTimeUp(): void {
@@ -70,9 +74,4 @@ function sharedTimeUp(): void {
   const now = performance.now();
   // A `timeUp` may clear other timeouts of this list.
   for (const one of withoutTimer.all()) if (one.place >= 0) one.startOwn(now);
-}
-
-/** One function for all timers, instead of a closure for each. */
-function timeUp(timed: Timed): void {
-  timed.timeUp();
 }

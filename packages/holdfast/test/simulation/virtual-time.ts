@@ -2,7 +2,7 @@
  * Time that passes only when nothing else is left to do: whatever is due next happens next. Timers belong to the process that made them, and
  * a process that is paused has its own later, in the order in which an event loop has them: timers, then what has arrived, then the rest.
  */
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 
 export interface Owner {
   pausedUntil: number;
@@ -91,9 +91,16 @@ export class VirtualTime {
         later('check', run, 0, args) ?? real.setImmediate(run, ...args),
     };
     Object.assign(globalThis, fakes);
+    // Background work leaves its caller's async context, but stays in its simulated process.
+    const { runInAsyncScope } = AsyncResource.prototype;
+    AsyncResource.prototype.runInAsyncScope = function (work, self, ...args) {
+      const bound = () => Reflect.apply(work, self, args);
+      return running.getStore() === undefined ? runInAsyncScope.call(this, bound) : bound();
+    };
     Object.defineProperty(performance, 'now', { value: () => this.now, configurable: true });
     return () => {
       Object.assign(globalThis, real);
+      Object.assign(AsyncResource.prototype, { runInAsyncScope });
       Reflect.deleteProperty(performance, 'now');
     };
   }

@@ -6,6 +6,12 @@ import { LazyTimeout } from '../../src/util/lazy-timeout.ts';
 
 afterEach(() => void vi.useRealTimers());
 
+/** Hides that the timers are fake, so that the shared timer is used. */
+function controlTime(): void {
+  vi.useFakeTimers();
+  Reflect.deleteProperty(setTimeout, 'clock');
+}
+
 /** Resolves with how long after `ms` it came. */
 function late(ms: number): Promise<number> {
   const startedAt = performance.now();
@@ -15,14 +21,14 @@ function late(ms: number): Promise<number> {
 }
 
 it.each([1, 19, 21, 60])('one of %i ms comes after that time', async (ms) => {
-  vi.useFakeTimers();
+  controlTime();
   const lateMs = late(ms);
   vi.runAllTimers();
   expect(await lateMs).toBe(0);
 });
 
 it('one that is cleared never comes, before or after it has a timer of its own, nor when another one clears it at that moment', () => {
-  vi.useFakeTimers();
+  controlTime();
   const told: string[] = [];
   const timeout = (name: string, ms: number) =>
     new LazyTimeout({ timeUp: () => void told.push(name) }, performance.now() + ms, false);
@@ -61,7 +67,7 @@ it('one whose time has passed when it begins comes at once, and asks Node for no
 });
 
 it('comes although somebody has given up the fake timers under which another began', async () => {
-  vi.useFakeTimers();
+  controlTime();
   new LazyTimeout({ timeUp: () => {} }, performance.now() + 100, false);
   vi.useRealTimers();
   expect(await Promise.race([late(300), sleep(800, 'too late')])).not.toBe('too late');

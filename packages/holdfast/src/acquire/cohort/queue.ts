@@ -6,6 +6,7 @@ import { AcquireTimeoutError } from '../../errors.ts';
 import type { Granted } from '../../protocol/grant.ts';
 import type { Session } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
+import { inRootContext } from '../../util/background.ts';
 import { type Resolvers, withResolvers } from '../../util/resolvers.ts';
 import { Obstacles } from '../obstacles.ts';
 import type { Outage } from '../outage.ts';
@@ -146,7 +147,7 @@ export class CohortQueue implements Cohort, Claim {
     this.stopTimer();
     const { session, target } = this;
     const waiter = new Waiter(session, this, this.waiters, target);
-    const settled = waiter.start().then(
+    const settled = inRootContext(() => waiter.start()).then(
       (grant) => this.granted(waiter, grant as Granted),
       (error: unknown) => this.failed(waiter, error),
     );

@@ -1,5 +1,5 @@
 /** The details of one lock, and its release by a button. */
-import { hostname } from 'node:os';
+
 import { type AuditEntry, appendAuditLog, readAuditLog } from '../../admin/audit-log.ts';
 import type { Kind } from '../../admin/keyspace.ts';
 import type { Client } from '../../clients/client.ts';
@@ -8,6 +8,7 @@ import type { HoldAdvice } from '../../hold-times/advice.ts';
 import type { Holdfast } from '../../holdfast.ts';
 import type { ForceReleaseOutcome } from '../../protocol/grant.ts';
 import type { ProcessCard } from '../../session/process-info.ts';
+import { hostName } from '../../util/host-name.ts';
 import type { HttpRequest } from './access.ts';
 import type { History, Interval } from './history.ts';
 import { HoldTimesReader } from './hold-times-reader.ts';
@@ -118,7 +119,7 @@ export class Details {
       outcome,
       holder,
       token: String(fencingToken),
-      by: `${by(request)}, by the page of ${hostname()}`,
+      by: `${by(request)}, by the page of ${hostName() ?? 'an unknown host'}`,
     };
     await appendAuditLog(client, prefix, entry);
     return { outcome };

@@ -2,6 +2,7 @@
 
 import type { Client } from '../../clients/client.ts';
 import type { ProcessCard } from '../../session/process-info.ts';
+import { backgroundTimeout } from '../../util/background.ts';
 import { History } from './history.ts';
 import { NodeWatch, type WatchBounds, type WatchedLock } from './node-watch.ts';
 import { nodesOf } from './nodes.ts';
@@ -108,7 +109,7 @@ export class Watch {
   }
 
   private next(ms: number): void {
-    this.timer = setTimeout(() => void this.poll(), ms);
+    this.timer = backgroundTimeout(() => void this.poll(), ms);
     this.timer.unref();
   }
 

@@ -1,7 +1,8 @@
 /** What several `Holdfast.inMemory({ server })` share, as clients share a server. */
-// Not the global one: a user's test may have fake timers, and a hand-off takes no time.
-import { setImmediate } from 'node:timers';
+
 import { type Subject, WrongTypeError } from '../../errors.ts';
+import { inRootContext } from '../../util/background.ts';
+import { realImmediate } from '../../util/real-timers.ts';
 import { WeightedSemaphore } from './weighted-semaphore.ts';
 
 export class MemoryServer {
@@ -36,6 +37,6 @@ export class MemoryServer {
   /** Notifies the subscriber asynchronously, like a real message. @internal */
   tell(channel: string, text: string): void {
     const listener = this.listeners.get(channel);
-    setImmediate(() => listener?.(text));
+    inRootContext(() => realImmediate(() => listener?.(text)));
   }
 }

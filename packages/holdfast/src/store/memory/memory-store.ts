@@ -88,6 +88,7 @@ export class MemoryStore implements Store {
 
   detach(): void {
     this.server.processInfos.delete(this.clientId);
+    this.server.processInfos.delete(`${this.clientId}:holds`);
   }
 
   private named({ kind, name }: Subject): MemoryName {

@@ -6,7 +6,7 @@
 import type { Subject } from '../../errors.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
 import { publicHolderOf, valueParts } from '../../protocol/holder-id.ts';
-import { monotonicClock } from '../../util/clock.ts';
+import { monotonicClock, TIME_ORIGIN } from '../../util/clock.ts';
 import type { GrantedReply } from '../store.ts';
 
 /** The pub/sub side of the in-memory server. */
@@ -183,7 +183,7 @@ export function leftMs({ expiresAt }: Lease): number {
 
 /** The clock of the simulated server, in µs since the epoch. */
 export function serverUs(): number {
-  return Math.floor((performance.timeOrigin + monotonicClock.now()) * 1000);
+  return Math.floor((TIME_ORIGIN + monotonicClock.now()) * 1000);
 }
 
 function grantText(holderId: string, { fencingToken, leaseMs, slots = [] }: Grant): string {

@@ -9,8 +9,10 @@
 
 import type { Client, Command } from '../../clients/client.ts';
 import { classify } from '../../failure.ts';
+import { inRootContext } from '../../util/background.ts';
 import { crypto } from '../../util/crypto.ts';
 import { Deferred } from '../../util/deadline.ts';
+import { nextTick } from '../../util/real-timers.ts';
 
 export interface Script {
   readonly sha: string;
@@ -129,20 +131,29 @@ export class Batcher {
   private enqueue(call: ScriptCall, reply: Deferred): boolean {
     const most = this.disabled || this.inFlight === 0 ? 0 : this.batchable.most(call.script);
     if (most === 0) return false;
-    if (this.waiting.length === 0) process.nextTick(flush, this);
+    if (this.waiting.length === 0) nextTick(this.endOfTurn, this.waiting);
     this.waiting.push({ call, reply });
     if (this.waiting.length >= most) this.flush();
     return true;
   }
 
-  /** @internal */
-  flush(): void {
-    if (this.waiting.length === 0) return;
+  /** Runs in the async context of the first of `calls`. If that is the only one, it stays in its caller's trace. */
+  private readonly endOfTurn = (calls: readonly Waiting[]): void => {
+    if (calls !== this.waiting) return;
+    if (calls.length === 1) this.sendWaiting();
+    else this.flush();
+  };
+
+  private flush(): void {
+    if (this.waiting.length > 0) inRootContext(this.sendWaiting);
+  }
+
+  private readonly sendWaiting = (): void => {
     const calls = this.waiting;
     this.waiting = [];
     if (calls.length === 1) this.sendSeparately(calls);
     else this.sendBatch(calls);
-  }
+  };
 
   private sendSeparately(calls: readonly Waiting[]): void {
     for (const { call, reply } of calls) void this.send(call, reply, true);
@@ -223,11 +234,6 @@ function whenBoth(
 
 function openTransaction(): Error {
   return new Error('QUEUED by an open MULTI');
-}
-
-/** One function for all turns of the event loop, so that none has to make a closure. */
-function flush(batcher: Batcher): void {
-  batcher.flush();
 }
 
 function bySha(sha: string, keys: readonly string[], args: readonly string[]): Command {
