@@ -85,8 +85,8 @@ function giveBack({ session, target }: Request, grant: CohortGrant | undefined):
 }
 
 /** For an `acquire` with a `waitMs` of 0 that found others in the way. */
-export function timedOut({ target, waitedMs }: Request): never {
-  throw new AcquireTimeoutError(target, waitedMs);
+export function timedOut({ target, waitedMs, obstacles }: Request): never {
+  throw new AcquireTimeoutError(target, waitedMs, obstacles.why);
 }
 
 function emitAcquired({ session }: Context, { target, settings: { ttlMs } }: Request, grant: Granted): void {

@@ -5,7 +5,11 @@ import { failureOfAll } from '../failure.ts';
 /** If failures began less than this before the end of the wait, they were not the reason why it failed. */
 const FAILING_MS = 250;
 
+export const FOREIGN_VALUE = `its Redis key holds a value that Holdfast did not write and that has no expiry; if that is your application's data, set a prefix or use a name like "lock:..."`;
+
 export class Obstacles {
+  /** The reason for the last refusal, unless it was ordinary contention. */
+  why: string | undefined;
   /** True if the last reply was that others are in the way. */
   private refused = false;
   private refusedAt = Number.NEGATIVE_INFINITY;
@@ -44,7 +48,8 @@ export class Obstacles {
   timeoutError(subject: Subject, now: number, waitedMs: number, isBehindOthers = false): unknown {
     // A caller behind others of its process blames them, unless all that the server has done is fail.
     const isTaken = this.refused || (isBehindOthers && this.lastError === undefined);
-    if (isTaken && now - this.failingSince <= FAILING_MS) return new AcquireTimeoutError(subject, waitedMs);
+    if (isTaken && now - this.failingSince <= FAILING_MS)
+      return new AcquireTimeoutError(subject, waitedMs, this.why);
     return failureOfAll(this.lastError, subject, waitedMs);
   }
 }

@@ -23,7 +23,7 @@ import {
 } from '../store/store.ts';
 import { nextTick } from '../util/real-timers.ts';
 import { withResolvers } from '../util/resolvers.ts';
-import type { Obstacles } from './obstacles.ts';
+import { FOREIGN_VALUE, type Obstacles } from './obstacles.ts';
 import type { Outage } from './outage.ts';
 import type { ServerClocks } from './server-clocks.ts';
 
@@ -327,6 +327,8 @@ export class Waiter {
   private refused(reply: AcquireReply, sentAt: number, epoch: number): void {
     const { session, target } = this;
     this.claim.obstacles.othersHoldIt(session.clock.now());
+    const neverExpires = !isGrant(reply) && reply.foreign && reply.remainingMs === -1;
+    this.claim.obstacles.why = neverExpires ? FOREIGN_VALUE : undefined;
     if (reply.status !== 'queued') return;
     this.host?.clocks.learn(target.channel, {
       ours: sentAt,

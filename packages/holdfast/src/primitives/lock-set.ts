@@ -6,6 +6,7 @@
 
 import { acquire, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
+import { FOREIGN_VALUE } from '../acquire/obstacles.ts';
 import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
 import {
   AcquireTimeoutError,
@@ -171,7 +172,11 @@ export class LockSet {
       if (!(error instanceof AcquireTimeoutError)) throw error;
       const busy = this.#parts.find(({ name }) => name === error.lockName);
       const kind = busy?.lock === undefined ? 'semaphore' : 'lock';
-      throw new AcquireTimeoutError({ kind, name: busy?.name ?? '' }, clock.now() - startedAt);
+      throw new AcquireTimeoutError(
+        { kind, name: busy?.name ?? '' },
+        clock.now() - startedAt,
+        error.message.endsWith(FOREIGN_VALUE) ? FOREIGN_VALUE : undefined,
+      );
     }) as Promise<LeaseSet>;
   }
 

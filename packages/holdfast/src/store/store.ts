@@ -26,7 +26,7 @@ export interface AcquireRequest {
 
 /** What a refused acquire learns about the lease in its way (of a semaphore: the one that ends first). */
 interface Blocker {
-  /** Remaining time of the lease; below 0 when there is none, it has no expiry, or it was not requested. */
+  /** Remaining time of the lease; below 0 when there is none, it has no expiry, or it was not requested. With `foreign`, -1 means no expiry. */
   readonly remainingMs: number;
   /** Held by another library, whose release hands nothing over. */
   readonly foreign: boolean;

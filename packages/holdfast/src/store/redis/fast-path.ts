@@ -119,7 +119,7 @@ export class FastPath {
       const prompt = this.isPrompt(this.clock.now() - sentAt) && this.client.drops === drops;
       if (found === undefined || (found === TAKEN && !prompt)) return undefined;
       if (found === TAKEN) return granted;
-      return { status: 'busy', remainingMs: -1, foreign: !found.startsWith(HOLDER_MARK) };
+      return { status: 'busy', remainingMs: -2, foreign: !found.startsWith(HOLDER_MARK) };
     });
   }
 

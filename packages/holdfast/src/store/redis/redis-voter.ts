@@ -153,5 +153,5 @@ function voteOf([kind, nowUs, ...rest]: readonly string[]): Vote {
 function heldBy(value: string): Vote {
   const who = crypto().createHash('sha1').update(value).digest('hex').slice(0, 12);
   const foreign = !value.startsWith(HOLDER_MARK);
-  return { kind: 'held', who, remainingMs: -1, foreign, rank: 0, isNew: false };
+  return { kind: 'held', who, remainingMs: -2, foreign, rank: 0, isNew: false };
 }
