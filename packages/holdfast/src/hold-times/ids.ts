@@ -1,7 +1,9 @@
 /** Finds the ids in a lock's name, and replaces them with `*`. */
 
 const UUID = /[0-9a-f]{8}(?:[-_][0-9a-f]{4}){3}[-_][0-9a-f]{12}/gi;
-const UUID_LENGTH = 36;
+/** A cuid that happens to have no digit before its last letter. */
+const CUID = /(?<![A-Za-z\d])(?=[a-z]{18})[a-z\d]{24,25}(?![A-Za-z\d])/g;
+const LONG_ID_LENGTH = 24;
 const HEX = '(?=[a-f]*\\d)[0-9a-f]{8,}';
 /** Ids that mix letters and digits, like `01ARZ3NDEKTSV4RRFFQ69G5FAV`, but not words with a number, like `customer42`. */
 const MIXED = '(?=[a-z\\d]{8})[a-z]*\\d+[a-z][a-z\\d]*';
@@ -15,8 +17,8 @@ const WORD = /^[A-Z]?[a-z]{3,}(?:[A-Z][a-z]{2,})*$/;
 /** A nanoid, and 16 and 32 bytes in base64url. */
 const COMMON_LENGTHS = [21, 22, 43];
 
-export function maskUuids(name: string): string {
-  return name.length < UUID_LENGTH ? name : name.replace(UUID, '*');
+export function maskLongIds(name: string): string {
+  return name.length < LONG_ID_LENGTH ? name : name.replace(UUID, '*').replace(CUID, '*');
 }
 
 export function maskNumericIds(name: string): string {
@@ -40,8 +42,9 @@ function idBounds(run: string): readonly [start: number, end: number] {
   const starts = wordOffsets(parts);
   const ends = wordOffsets(parts.reverse()).map((offset) => run.length - offset);
   for (const length of COMMON_LENGTHS) {
-    const start = starts.findLast((offset) => ends.includes(offset + length));
-    if (start !== undefined) return [start, start + length];
+    const fitting = starts.filter((offset) => ends.includes(offset + length));
+    // If several positions fit, all are masked, so that no part of the id gets into a group's name.
+    if (fitting.length > 0) return [Math.min(...fitting), Math.max(...fitting) + length];
   }
   return [Math.max(...starts), Math.max(0, Math.min(...ends))];
 }

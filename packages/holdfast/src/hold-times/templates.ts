@@ -3,7 +3,7 @@
  * a chart.
  */
 
-import { looksRandom, maskMixedCase, maskNumericIds, maskUuids } from './ids.ts';
+import { looksRandom, maskLongIds, maskMixedCase, maskNumericIds } from './ids.ts';
 
 /**
  * The bound on the number of groups. Names may differ in words, like `user:alice` and `user:bob`. After 100 groups, further names are
@@ -27,7 +27,7 @@ export class Templates {
   }
 
   private find(name: string): string {
-    const template = this.ownOf(name) ?? this.maskIds(maskUuids(name));
+    const template = this.ownOf(name) ?? this.maskIds(maskLongIds(name));
     if (this.admits(template, MAX_GROUPS)) return template;
     const family = template.replace(/^([^:/.|#_-]*[:/.|#_-]?).*$/s, '$1*');
     return this.admits(family, 2 * MAX_GROUPS) ? family : '*';

@@ -18,11 +18,22 @@ const ids: Record<string, (seed: Buffer) => string> = {
 };
 
 test.each(Object.entries(ids))('names that differ in a %s are one group', (_, id) => {
-  for (const template of ['*', 'order:*', 'order_*', 'order-item-*-pay', 'tenant/*/sendInvoice']) {
+  for (const template of [
+    '*',
+    'order:*',
+    'order_*',
+    'order-item-*',
+    'order-*-shipping',
+    'tenant/*/sendInvoice',
+  ]) {
     const templates = new Templates();
     const groups = new Set(seeds.map((seed) => templates.of(template.replace('*', id(seed)))));
     expect.soft([...groups]).toEqual([template]);
   }
+});
+
+test('an id whose position is ambiguous does not get a group of its own', () => {
+  expect(new Templates().of('order-kac_GXR8Z5jdHi6BxmyTq-pay')).toBe('order-*');
 });
 
 test.each([
