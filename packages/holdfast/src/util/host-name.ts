@@ -1,4 +1,4 @@
-import { hostname } from 'node:os';
+import os from 'node:os';
 
 declare const Deno: { permissions: { querySync(permission: object): { state: string } } } | undefined;
 
@@ -11,7 +11,7 @@ export function hostName(): string | undefined {
       Deno.permissions.querySync({ name: 'sys', kind: 'hostname' }).state !== 'granted'
     )
       return undefined;
-    return hostname();
+    return os.hostname();
   } catch {
     return undefined;
   }

@@ -1,12 +1,14 @@
 /** Context tracking is on only while it is needed, and background work belongs to no caller. */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { DeadlockError, Holdfast } from '../../../src/index.ts';
 import { ioredis } from '../support/instance.ts';
 import { intercepted } from '../support/intercept.ts';
 import { freshName } from '../support/server.ts';
-import { pass } from '../support/time.ts';
 
 let server: RedisProcess;
 beforeAll(async () => {
@@ -18,19 +20,9 @@ afterEach(() => void vi.restoreAllMocks());
 const request = new AsyncLocalStorage<string>();
 
 test('tracking is disabled after the last use, and works again in the next one', async () => {
-  await using holdfast = Holdfast.inMemory();
-  const disable = vi.spyOn(AsyncLocalStorage.prototype, 'disable');
-  const lock = holdfast.lock('a', { reentrant: true, waitMs: 0 });
-  for (const round of [1, 2]) {
-    await lock.use(() => {});
-    await lock.use(async () => {
-      // The timer that the previous use has started fires in this time.
-      await pass(120);
-      await lock.use(() => {});
-    });
-    await eventually(() => disable.mock.calls.length === round);
-  }
-  expect(disable).toHaveBeenCalledTimes(2);
+  const program = join(import.meta.dirname, '../workers/context-tracking.mjs');
+  const { stdout } = await promisify(execFile)(process.execPath, [program], { timeout: 30_000 });
+  expect(stdout.trim()).toBe('reentered disabled reentered disabled');
 });
 
 test('asyncContext: false never enables tracking, and within still works', async () => {

@@ -1,14 +1,12 @@
+import os from 'node:os';
 import { expect, test, vi } from 'vitest';
 import { Events } from '../../../src/events.ts';
 import { Holdfast } from '../../../src/index.ts';
 
-vi.mock('node:os', () => ({
-  hostname: () => {
-    throw new Error('permission denied');
-  },
-}));
-
 test('a lock works without permission to read the host name', async () => {
+  using _denied = vi.spyOn(os, 'hostname').mockImplementation(() => {
+    throw new Error('permission denied');
+  });
   await using holdfast = Holdfast.inMemory({ label: 'worker' });
   const { holder } = await holdfast.lock('a').use(() => holdfast.inspect('a'));
   expect(holder).toMatchObject({ host: undefined, pid: process.pid, label: 'worker' });
