@@ -162,6 +162,25 @@ function sharingWith(commit: string): void {
     },
   );
 
+  test.each([
+    ['released', 'new'],
+    ['new', 'released'],
+  ] as const)(
+    'in a deadlock with the %s version, the %s one finds that it is the victim',
+    async (...versions) => {
+      const its = { use: 'lock', where: 'one server' };
+      const [older, younger] = [both[versions[0]][0], both[versions[1]][1]];
+      const [a, b] = [freshName('cycle'), freshName('cycle')];
+      await older.does('acquire', { ...its, name: a });
+      await younger.does('acquire', { ...its, name: b });
+      const ends = await Promise.all([
+        older.does('fan out', { ...its, name: a, wanted: b }),
+        younger.does('fan out', { ...its, name: b, wanted: a }),
+      ]);
+      expect(ends).toEqual([Array(3).fill('acquired'), Array(3).fill('DeadlockError')]);
+    },
+  );
+
   test('and their programs end by themselves', async () => {
     for (const { worker } of both.all) worker.send({ order: 'end' });
     for (const { worker } of both.all) expect(await worker.exited).toEqual({ code: 0, signal: null });

@@ -29,6 +29,14 @@ const ORDERS = {
     return { handedOff, token: lease.fencingToken, remainingMs: lease.remainingMs() };
   },
   release: ({ name }) => leases.get(name).release(),
+  /** Waits three times for `wanted` under the lease of `name`, and releases that. Returns how the waits ended. */
+  async 'fan out'({ where, name, wanted }) {
+    const within = leases.get(name);
+    const wait = () => on[where].lock(wanted).use(() => 'acquired', { within, waitMs: 60_000 });
+    const ends = await Promise.all([1, 2, 3].map(() => wait().catch((error) => error.name)));
+    await within.release();
+    return ends;
+  },
   detach: async ({ name }) => leases.get(name).detach(),
   /** Returns the token, or the code of the error. */
   async adopt({ where, name, text }) {
