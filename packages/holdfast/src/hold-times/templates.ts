@@ -35,7 +35,9 @@ export class Templates {
 
   /** A few random ids look like words. They still join the group of the others, which have the same position and length. */
   private maskIds(name: string): string {
-    if (!/[A-Z]/.test(name)) return maskNumericIds(name);
+    const simple = maskNumericIds(name);
+    // The search for mixed-case ids takes several times as long.
+    if (this.known.has(simple) || !/[A-Z]/.test(name)) return simple;
     const masked = maskMixedCase(name, () => true);
     const template = maskNumericIds(masked);
     const shape = `${name.length - masked.length} ${template}`;
