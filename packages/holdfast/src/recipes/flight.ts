@@ -68,9 +68,10 @@ export class Flight {
     const waitedMs = now - caller.startedAt;
     const obstacles = this.waiting.request?.obstacles;
     const error = obstacles?.timeoutError(this.lock, now, waitedMs, this.state !== 'requesting');
-    const running = 'the run is still in progress; raise waitMs, or retry later';
+    const blocked = this.state === 'running' ? undefined : obstacles?.why;
+    const why = blocked ?? 'the run is still in progress; raise waitMs, or retry later';
     const isRunning = this.state === 'running' || error instanceof AcquireTimeoutError;
-    this.leave(caller, isRunning ? new AcquireTimeoutError(this.lock, waitedMs, running) : error);
+    this.leave(caller, isRunning ? new AcquireTimeoutError(this.lock, waitedMs, why) : error);
   }
 
   private async start({ settings, within }: Caller): Promise<void> {

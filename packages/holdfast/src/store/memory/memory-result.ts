@@ -1,4 +1,5 @@
 /** The result of `singleFlight` in memory. */
+import { backgroundTimeout } from '../../util/background.ts';
 import { monotonicClock } from '../../util/clock.ts';
 import type { StoredResult } from '../store.ts';
 import type { MemoryName } from './memory-acquirable.ts';
@@ -19,7 +20,7 @@ export function memoryResult(server: MemoryServer, lock: MemoryName): StoredResu
       const state = server.at(lock);
       if (![...state.leases].some(([holderId, { token }]) => value === `${holderId}:${token}`)) return false;
       clearTimeout(results.get(lock.key)?.expiry);
-      const expiry = setTimeout(() => results.delete(lock.key), ttlMs).unref();
+      const expiry = backgroundTimeout(() => results.delete(lock.key), ttlMs).unref();
       results.set(lock.key, { id: value, payload, keptUntil: monotonicClock.now() + keepMs, expiry });
       state.pollAgain();
       return true;

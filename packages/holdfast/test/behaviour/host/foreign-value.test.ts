@@ -20,6 +20,7 @@ test.each([
   { how: 'waitMs: 0', nodes: 1, options: { waitMs: 0 } },
   { how: 'localTurns', nodes: 1, options: { localTurns: true } },
   { how: 'all()', nodes: 1, options: {} },
+  { how: 'singleFlight', nodes: 1, options: {} },
   { how: 'a quorum', nodes: 3, options: {} },
 ])('the timeout of $how names a foreign value only if it has no expiry', async ({ how, nodes, options }) => {
   const clients = servers.slice(0, nodes).map(({ port }) => new Redis(port, '127.0.0.1'));
@@ -32,7 +33,8 @@ test.each([
   const name = freshName();
   const lock = how === 'all()' ? holdfast.all([name, freshName()]) : holdfast.lock(name);
   await onAll('SET', name, 'cached');
-  await expect(lock.acquire()).rejects.toMatchObject({
+  const blocked = how === 'singleFlight' ? holdfast.singleFlight(name, () => 1) : lock.acquire();
+  await expect(blocked).rejects.toMatchObject({
     code: 'HOLDFAST_ACQUIRE_TIMEOUT',
     message: expect.stringMatching(/Holdfast did not write.*no expiry.*prefix/),
   });
