@@ -80,7 +80,8 @@ export class HoldfastLocks implements AsyncDisposable {
     const warn = events.warn.bind(events);
     const store = open(client, { clock, prefix, clientId, commandTimeoutMs, minReplicas, warn });
     assertTurns(settings, store.lock('any'));
-    const session = new Session(store, clock, clientId, events, commandTimeoutMs, options?.template);
+    const { template, asyncContext } = options ?? {};
+    const session = new Session(store, clock, clientId, events, commandTimeoutMs, template, asyncContext);
     this.#parts = { context: new Context(session, options?.label), settings };
   }
 

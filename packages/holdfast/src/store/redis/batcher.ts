@@ -9,8 +9,10 @@
 
 import type { Client, Command } from '../../clients/client.ts';
 import { classify } from '../../failure.ts';
+import { inRootContext } from '../../util/background.ts';
 import { crypto } from '../../util/crypto.ts';
 import { Deferred } from '../../util/deadline.ts';
+import { nextTick } from '../../util/real-timers.ts';
 import type { Sharding } from './sharding.ts';
 
 export interface Script {
@@ -134,15 +136,24 @@ export class Batcher {
   private enqueue(call: ScriptCall, reply: Deferred): boolean {
     const most = this.inFlight === 0 || this.sharding.checksSlots ? 0 : this.batchable.most(call.script);
     if (most === 0) return false;
-    if (this.waiting.length === 0) process.nextTick(flush, this);
+    if (this.waiting.length === 0) nextTick(this.endOfTurn, this.waiting);
     this.waiting.push({ call, reply });
     if (this.waiting.length >= most) this.flush(true);
     return true;
   }
 
-  /** @internal */
-  flush(mayHold = false): void {
-    if (this.waiting.length === 0 && (mayHold || this.held.length === 0)) return;
+  /** Runs in the async context of the first of `calls`. If that is the only one, it stays in its caller's trace. */
+  private readonly endOfTurn = (calls: readonly Waiting[]): void => {
+    if (calls !== this.waiting) return;
+    if (calls.length === 1) this.sendWaiting(true);
+    else this.flush(true);
+  };
+
+  private flush(mayHold = false): void {
+    if (this.waiting.length > 0 || this.held.length > 0) inRootContext(() => this.sendWaiting(mayHold));
+  }
+
+  private sendWaiting(mayHold: boolean): void {
     const calls = this.waiting;
     this.waiting = [];
     if (mayHold && this.hold(calls)) return;
@@ -256,11 +267,6 @@ function whenBoth(
 
 function openTransaction(): Error {
   return new Error('QUEUED by an open MULTI');
-}
-
-/** One function for all turns of the event loop, so that none has to make a closure. */
-function flush(batcher: Batcher): void {
-  batcher.flush(true);
 }
 
 function bySha(sha: string, keys: readonly string[], args: readonly string[]): Command {

@@ -1,5 +1,6 @@
 /** Warns if a client reports that it is connected but gets no replies, as after a NAT has silently dropped its connection. Sends nothing. */
 import type { Client } from '../../clients/client.ts';
+import { backgroundTimeout } from '../../util/background.ts';
 import type { Clock } from '../../util/clock.ts';
 import { afterPendingIo } from '../../util/deadline.ts';
 
@@ -34,7 +35,7 @@ export class DeadConnectionWatch {
       if (remedy !== undefined) this.warn(remedy);
     };
     const delayMs = Math.max(GRACE_MS, sentAt + SILENCE_MS - this.clock.now());
-    this.timer = setTimeout(() => afterPendingIo(check), delayMs).unref();
+    this.timer = backgroundTimeout(() => afterPendingIo(check), delayMs).unref();
   }
 
   stop(): void {
