@@ -111,7 +111,7 @@ export class Holdfast extends HoldfastLocks {
     fn: (lease: Lease) => T | PromiseLike<T>,
     options?: SingleFlightOptions<T, Encoded>,
   ): Promise<T> {
-    return (await this.#singleFlight.call(checkName(name), fn, options)) as T;
+    return (await this.#singleFlight.call(checkName(name), fn, options as SingleFlightOptions)) as T;
   }
 
   /**

@@ -10,12 +10,12 @@ const MAX_RESULT_BYTES = 1024 * 1024;
 /** Serializes the result of `singleFlight`. `decode` gets the type that `encode` returned: a string, or bytes as a `Buffer`. */
 export interface Codec<T, Encoded extends string | Uint8Array = string | Uint8Array> {
   encode(value: T): Encoded | PromiseLike<Encoded>;
-  decode(encoded: Encoded): T | PromiseLike<T>;
+  decode(encoded: Encoded extends string ? string : Buffer): T | PromiseLike<T>;
 }
 
-const JSON_CODEC: Codec<unknown, string> = {
+const JSON_CODEC: Codec<unknown> = {
   encode: (value) => (value === undefined ? '' : JSON.stringify(value)),
-  decode: (text) => (text === '' ? undefined : JSON.parse(text)),
+  decode: (text: string) => (text === '' ? undefined : JSON.parse(text)),
 };
 
 export function checkCodec(codec: Codec<unknown> = JSON_CODEC): Codec<unknown> {

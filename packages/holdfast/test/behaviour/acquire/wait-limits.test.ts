@@ -180,7 +180,7 @@ describe.concurrent('maxOutageMs', () => {
   });
 
   it('reports a lost majority as a QuorumError', async () => {
-    const servers = await startServers(3);
+    const servers = await startServers(3, {});
     const nodes = servers.map(({ port }) => ioredis(port));
     const holdfast = new Holdfast(
       nodes.map(({ client }) => client),
