@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { argumentError } from '../../errors.ts';
 import { Lease } from '../../lease/lease.ts';
-import { acquireWithRetries } from '../retry.ts';
+import { acquireWithRetries } from '../drop-in/retry.ts';
 import { LostLockError, TimeoutError } from './errors.ts';
 import { defaultTimeoutOptions, isRetryable, retryPolicyOf, type TimeoutOptions } from './options.ts';
 

@@ -1,7 +1,7 @@
 /** The timeout options, and the retry policy that follows from them. */
 import { AcquireTimeoutError, QuorumError } from '../../errors.ts';
 import { isTransient } from '../../failure.ts';
-import type { RetryPolicy } from '../retry.ts';
+import type { RetryPolicy } from '../drop-in/retry.ts';
 
 export interface TimeoutOptions {
   /** How long the server keeps the lock without a renewal, in ms. Default 10,000. */

@@ -1,7 +1,7 @@
 /** How long an acquire tries, and which errors its `attempts` list. */
 import { AcquireTimeoutError, ClosedError, HoldfastError, QuorumError } from '../../errors.ts';
 import { isTransient } from '../../failure.ts';
-import type { RetryPolicy } from '../retry.ts';
+import type { RetryPolicy } from '../drop-in/retry.ts';
 import type { FullSettings } from './settings.ts';
 
 /**

@@ -6,7 +6,7 @@ import { detachedText } from '../../lease/detached.ts';
 import { LeaseSet } from '../../lease/lease-set.ts';
 import { Lock } from '../../primitives/lock.ts';
 import { tokenIn } from '../../protocol/holder-id.ts';
-import { acquireWithRetries, type RetryPolicy } from '../retry.ts';
+import { acquireWithRetries, type RetryPolicy } from '../drop-in/retry.ts';
 
 /** `leases` is `undefined` once they are released. */
 export interface LockLeases {

@@ -1,5 +1,5 @@
 /** How long the replacements of other libraries try to acquire a lock: in Holdfast's queue, or by polling, as those libraries do. */
-import { pause } from '../util/deadline.ts';
+import { pause } from '../../util/deadline.ts';
 
 /** Node's timers cannot wait for longer. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
