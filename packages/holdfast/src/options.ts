@@ -1,9 +1,9 @@
 /** The options of all calls, and their checks. A wrong option throws at once, with a message that names it and says what to pass. */
 import { argumentError, quote, rangeError, type Subject } from './errors.ts';
 
-const MAX_TTL_MS = 24 * 60 * 60 * 1000;
+export const MAX_TTL_MS = 24 * 60 * 60 * 1000;
 /** For plain locks, which are one key with an expiry. Added to the time of day in ms, it is still an exact number in JavaScript. */
-const MAX_LOCK_TTL_MS = 4e15;
+export const MAX_LOCK_TTL_MS = 4e15;
 /** Node's timers cannot wait for longer. */
 export const MAX_WAIT_MS = 2 ** 31 - 1;
 /** The most pending acquires of one instance. */
@@ -209,7 +209,7 @@ export const DEFAULT_SETTINGS: LeaseSettings = {
 };
 export const DEFAULT_COMMAND_TIMEOUT_MS = 3_000;
 
-const MAX_LIMIT = 1_000_000;
+export const MAX_LIMIT = 1_000_000;
 /** A hand-off names all slots of the lease in one message. */
 const MAX_SLOTS = 1_000;
 
