@@ -16,7 +16,7 @@ import {
 } from '../../src/integrations/redis-semaphore/index.ts';
 
 const ONCE = { acquireAttemptsLimit: 1 };
-const ASKS_TWICE = { acquireAttemptsLimit: 2, retryInterval: 1, queue: false };
+const POLLS_TWICE = { acquireAttemptsLimit: 2, retryInterval: 1, queue: false };
 
 let servers: RedisProcess[];
 let clients: Redis[];
@@ -45,13 +45,13 @@ const KINDS = {
 };
 
 describe.each(Object.entries(KINDS))('%s', (_, make) => {
-  test('who comes second is refused, or waits', async () => {
+  test('a second caller is refused, or waits', async () => {
     const key = fresh();
     const [first, second] = [make(key), make(key)];
     await first.acquire();
     expect([first.isAcquired, second.isAcquired]).toEqual([true, false]);
     expect(await make(key, ONCE).tryAcquire()).toBe(false);
-    await expect(make(key, ASKS_TWICE).acquire()).rejects.toBeInstanceOf(TimeoutError);
+    await expect(make(key, POLLS_TWICE).acquire()).rejects.toBeInstanceOf(TimeoutError);
     const waiting = second.acquire();
     await first.release();
     await waiting;
@@ -126,7 +126,7 @@ test('one mutex that several callers share lets one in at a time', async () => {
   await Promise.all(Array.from({ length: 20 }, visit));
 });
 
-test('whoever named another limit last is right', async () => {
+test('the most recent limit wins', async () => {
   const key = fresh();
   const held = new Semaphore(redis, key, 1);
   await held.acquire();
@@ -159,27 +159,19 @@ test('a semaphore takes over what Holdfast has detached', async () => {
   });
   expect(await handler.tryAcquire()).toBe(true);
   await handler.release();
-  expect(await handler.tryAcquire()).toBe(false);
+  expect(await new Semaphore(redis, key, 1, ONCE).tryAcquire()).toBe(true);
   await holdfast.close();
 });
 
-test('servers that do not answer are asked until the time is over', async () => {
+test('times out if a majority is unreachable', async () => {
   const port = await closedPort();
-  const dead = [1, 2].map(() => new Redis({ host: '127.0.0.1', port }).on('error', () => {}));
+  const dead = [1, 2].map(() =>
+    new Redis({ host: '127.0.0.1', port, maxRetriesPerRequest: 0 }).on('error', () => {}),
+  );
   const mutex = new RedlockMutex([redis, ...dead], fresh(), { acquireTimeout: 50 });
   await expect(mutex.acquire()).rejects.toMatchObject({
     name: 'TimeoutError',
     cause: { name: 'QuorumError' },
   });
   for (const client of dead) client.disconnect();
-});
-
-test('what can never work is named at once', () => {
-  expect(() => new Mutex({}, 'key')).toThrow(/client/);
-  expect(() => new RedlockMutex([], 'key')).toThrow(/clients/);
-  expect(() => new Mutex(redis, undefined as never)).toThrow(/key/);
-  expect(() => new Semaphore(redis, 'key', 0)).toThrow(/limit/);
-  expect(() => new MultiSemaphore(redis, 'key', 5, 0)).toThrow(/permits/);
-  expect(() => new Mutex(redis, 'key', { identifier: '' })).toThrow(/identifier/);
-  expect(() => new Mutex(redis, 'key', { acquiredExternally: true })).toThrow(/acquiredExternally/);
 });

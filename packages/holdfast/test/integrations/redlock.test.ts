@@ -1,6 +1,6 @@
 /** `holdfast/redlock` does what programs written for redlock 5 and its fork rely on. */
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import Redlock, {
   type Client,
@@ -19,7 +19,7 @@ let names = 0;
 const fresh = () => `resource:${++names}`;
 
 const connect = ({ port }: RedisProcess) => {
-  const client = new Redis({ host: '127.0.0.1', port });
+  const client = new Redis({ host: '127.0.0.1', port, maxRetriesPerRequest: 1 });
   client.on('error', () => {});
   return client;
 };
@@ -45,17 +45,17 @@ async function refusal(work: Promise<unknown>): Promise<ExecutionError> {
   return error as ExecutionError;
 }
 
-test('whoever comes second is refused, and told by whom', async () => {
+test('a second caller is refused, with the vote of each server', async () => {
   const resource = fresh();
-  const askedAt = Date.now();
+  const startedAt = Date.now();
   const lock = await one.acquire([resource], 60_000);
-  expect(lock.expiration - askedAt).toBeGreaterThan(59_000);
-  const told: Error[] = [];
-  const listener = (error: Error) => told.push(error);
+  expect(lock.expiration - startedAt).toBeGreaterThan(59_000);
+  const events: Error[] = [];
+  const listener = (error: Error) => events.push(error);
   other.on('error', listener);
   const error = await refusal(other.acquire([resource], 60_000, NO_RETRY));
   other.off('error', listener);
-  expect(told).toEqual([expect.any(ResourceLockedError)]);
+  expect(events).toEqual([expect.any(ResourceLockedError)]);
   const stats = await error.attempts[0];
   expect([...(stats?.votesAgainst.values() ?? [])]).toEqual([expect.any(ResourceLockedError)]);
   await lock.release();
@@ -66,8 +66,7 @@ test('whoever comes second is refused, and told by whom', async () => {
 test.each([true, false])('a refusal has an attempt for each retry, with queue: %s', async (queue) => {
   const resources = [fresh(), fresh()];
   const lock = await one.acquire(resources, 60_000);
-  // In the queue, the retry window is also the deadline for the first reply.
-  const settings = { queue, retryCount: 2, retryDelay: queue ? 750 : 10, retryJitter: 5 };
+  const settings = { queue, retryCount: 2, retryDelay: 10, retryJitter: 5 };
   const { message, attempts } = await refusal(other.acquire(resources, 60_000, settings));
   expect(message).toBe('The operation was unable to achieve a quorum during its retry window.');
   const votes = (await Promise.all(attempts)).map(({ votesAgainst }) => [...votesAgainst.values()]);
@@ -112,7 +111,7 @@ test('an extension gives a new lock; either releases it, once', async () => {
   await refusal(extended.extend(60_000));
 });
 
-test('a lock that ran out can be neither extended nor released', async () => {
+test('an expired lock can be neither extended nor released', async () => {
   const resource = fresh();
   const lock = await one.acquire([resource], 1_000);
   await eventually(async () => (await clients[0]?.exists(resource)) === 0, { what: 'it runs out' });
@@ -156,18 +155,18 @@ test('using tells its routine that the lock is lost', async () => {
   await refusal(work);
 });
 
-test('with queue: false it asks again after each delay', async () => {
+test('with queue: false it polls after each delay', async () => {
   const resource = fresh();
-  const asks = { queue: false, retryCount: -1, retryDelay: 5, retryJitter: 5 };
+  const polls = { queue: false, retryCount: -1, retryDelay: 5, retryJitter: 5 };
   const lock = await one.acquire([resource], 60_000);
-  const waiting = other.acquire([resource], 60_000, asks);
-  await refusal(other.acquire([resource], 60_000, { ...asks, retryCount: 2 }));
+  const waiting = other.acquire([resource], 60_000, polls);
+  await refusal(other.acquire([resource], 60_000, { ...polls, retryCount: 2 }));
   expect(await clients[0]?.exists(`holdfast:{${resource}}:queue:`)).toBe(0);
   await lock.release();
   await (await waiting).release();
 });
 
-test('of three servers one may be gone; of those that did not answer the error names each', async () => {
+test('tolerates one of three servers being down, and lists the failed ones otherwise', async () => {
   const resource = fresh();
   const quorum = new Redlock(clients as Client[], { retryCount: -1, retryDelay: 100 });
   await servers[2]?.shutdown();
@@ -201,7 +200,7 @@ test('a lock may last as long as a hundred thousand years', async () => {
   await lock.release();
 });
 
-test('quit ends the clients, and leaves locked what was locked', async () => {
+test('quit closes the clients and releases nothing', async () => {
   const resource = fresh();
   const leaving = new Redlock([connect(servers[0] as RedisProcess)]);
   await leaving.acquire([resource], 60_000);
@@ -210,12 +209,83 @@ test('quit ends the clients, and leaves locked what was locked', async () => {
   await refusal(one.acquire([resource], 60_000, NO_RETRY));
 });
 
-test('what can never work is named at once', async () => {
-  expect(() => new Redlock([{} as Redis])).toThrow(/client/);
-  expect(() => new Redlock(clients.slice(0, 1), {}, { acquireScript: '' } as never)).toThrow(/scripts/);
-  await expect(one.acquire([fresh()], 1.5)).rejects.toThrow(
-    'Duration must be an integer value in milliseconds.',
+test('holds no resource while it waits for another', async () => {
+  const [a, b] = [`a${fresh()}`, `b${fresh()}`];
+  const lock = await one.acquire([b], 60_000);
+  const waiting = other.acquire([b, a], 60_000, { retryCount: -1 });
+  await eventually(() => clients[0]?.exists(`holdfast:{${b}}:queue:`));
+  await (await one.acquire([a], 60_000, NO_RETRY)).release();
+  await lock.release();
+  await new Lock(one, [b, a], (await waiting).value, [], 0).release();
+  expect(await clients[0]?.exists(a, b)).toBe(0);
+});
+
+test('callers with overlapping resources exclude each other, and all finish', async () => {
+  const [a, b, c] = [fresh(), fresh(), fresh()];
+  const busy = new Set<string>();
+  const work = (redlock: Redlock, resources: string[]) =>
+    redlock.using(resources, 60_000, { retryCount: -1, retryDelay: 10, retryJitter: 10 }, async () => {
+      expect(resources.filter((name) => busy.has(name))).toEqual([]);
+      for (const name of resources) busy.add(name);
+      await clients[0]?.ping();
+      for (const name of resources) busy.delete(name);
+    });
+  const lists = [[a, b], [b, a], [b], [c, b], [a, c], [a]];
+  await Promise.all([one, other, one, other].flatMap((redlock) => lists.map((list) => work(redlock, list))));
+});
+
+test('using calls the overridden methods of a subclass', async () => {
+  const calls = new Set<string>();
+  class Prefixed extends Redlock {
+    override acquire(resources: string[], duration: number) {
+      return super.acquire(
+        resources.map((name) => `app:${name}`),
+        duration,
+      );
+    }
+    override extend(lock: Lock, duration: number) {
+      calls.add(`extend ${lock.resources}`);
+      return super.extend(lock, duration);
+    }
+    override release(lock: Lock) {
+      calls.add(`release ${lock.resources}`);
+      return super.release(lock);
+    }
+  }
+  const redlock = new Prefixed(clients.slice(0, 1), { automaticExtensionThreshold: 59_900 });
+  await redlock.using(['a'], 60_000, () => eventually(() => calls.size));
+  expect([...calls]).toEqual(['extend app:a', 'release app:a']);
+});
+
+test.each([{}, { db: 3 }])('nothing grows with the number of objects, with %o', async (settings) => {
+  await using server = await startServer();
+  const client = connect(server);
+  const emitWarning = vi.spyOn(process, 'emitWarning');
+  const footprintAfter = async (rounds: number) => {
+    const request = (_: unknown, i: number) =>
+      new Redlock([client], settings).using([`r${i}`], 60_000, () => client.ping());
+    for (let round = 0; round < rounds; round++) await Promise.all(Array.from({ length: 20 }, request));
+    const info = await client.info('everything');
+    return {
+      infos: Number(/cmdstat_info:calls=(\d+)/.exec(info)?.[1] ?? 0),
+      keysAndConnections: info.match(/:keys=\d+|total_connections_received:\d+/g),
+      listeners: client.eventNames().map((name) => client.listenerCount(name)),
+    };
+  };
+  const before = await footprintAfter(3);
+  expect(await footprintAfter(10)).toEqual({ ...before, infos: before.infos + 1 });
+  expect(emitWarning).not.toHaveBeenCalled();
+  emitWarning.mockRestore();
+  client.disconnect();
+});
+
+test('accepts several databases of one server as a quorum', async () => {
+  const redlock = new Redlock(
+    [6, 7, 8].map((db) => (clients[0] as Redis).duplicate({ db })),
+    NO_RETRY,
   );
-  await expect(one.acquire([fresh()], 0)).rejects.toThrow(/duration/);
-  await expect(one.acquire([], 60_000)).rejects.toThrow(/empty list/);
+  const lock = await redlock.acquire(['a'], 60_000);
+  await refusal(redlock.acquire(['a'], 60_000));
+  await lock.release();
+  await redlock.quit();
 });

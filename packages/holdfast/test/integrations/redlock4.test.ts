@@ -37,7 +37,7 @@ test.each(['one', 'several'])('with promises, %s', async (count) => {
   await expect(lock.extend(1_000)).rejects.toBeInstanceOf(Redlock.LockError);
 });
 
-test('options of one lock, and how many tries went by', async () => {
+test('takes options for one call, and counts attempts', async () => {
   const resource = fresh();
   const first = await redlock.lock(resource, 60_000);
   const waiting = busy.lockWithOptions(resource, 5_000, { retryCount: 1_000, retryDelay: 10 });
@@ -51,19 +51,19 @@ test('options of one lock, and how many tries went by', async () => {
   await lock.unlock();
 });
 
-test('what a server refuses is told at each try', async () => {
+test('emits a server error at each attempt', async () => {
   const resource = fresh();
   const redis = connect();
   await redis.sadd(resource, 'no lock');
-  const told: Error[] = [];
-  const patient = new Redlock([redis], { retryCount: 2, retryDelay: 750, retryJitter: 0 });
-  patient.on('clientError', (error: Error) => told.push(error));
+  const events: Error[] = [];
+  const patient = new Redlock([redis], { retryCount: 2, retryDelay: 10, retryJitter: 0 });
+  patient.on('clientError', (error: Error) => events.push(error));
   await expect(patient.lock(resource, 5_000)).rejects.toMatchObject({ attempts: 3 });
-  expect(told.map(({ name }) => name)).toEqual(Array(3).fill('WrongTypeError'));
+  expect(events.map(({ name }) => name)).toEqual(Array(3).fill('WrongTypeError'));
   await patient.quit();
 });
 
-test('a lock of which the program says that it is another one is not unlocked', async () => {
+test('does not unlock a lock whose resource was changed', async () => {
   const resource = fresh();
   const lock = await redlock.lock(resource, 5_000);
   const [was] = lock.resource.splice(0, 1, fresh());

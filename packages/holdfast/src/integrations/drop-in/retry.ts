@@ -1,34 +1,49 @@
-/** How long the replacements of other libraries try to acquire a lock: in Holdfast's queue, or by polling, as those libraries do. */
+/** Turns the originals' retry settings into a wait in Holdfast's queue, or polls as they do. */
+import { MAX_WAIT_MS } from '../../options.ts';
 import { pause } from '../../util/deadline.ts';
-
-/** Node's timers cannot wait for longer. */
-const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+import { type Failure, isFailure, Refused } from './handle.ts';
+import type { Servers } from './servers.ts';
 
 export interface RetryPolicy {
-  /** Whether to wait in the queue; `false` polls. */
+  /** `false` polls. */
   readonly queue: boolean;
-  /** How long to wait in the queue. */
-  readonly waitMs: number;
-  /** How long to pause after a number of tries, the last of which has failed with `error`. `undefined` = give up. */
-  pauseMs(tries: number, error: unknown): number | undefined;
+  readonly maxAttempts: number;
+  readonly delayMs: number;
+  readonly jitterMs?: number;
+  /** No attempt starts later than this after the first. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal | undefined;
+  /** Called for each failed attempt. Returns whether another one may follow. */
+  onFailure(failure: Failure): boolean;
 }
 
-/** @param take acquires the lock, and may wait in the queue for `waitMs` */
-export async function acquireWithRetries<T>(
-  take: (waitMs: number) => Promise<T>,
+/**
+ * The wait in the queue lasts as long as the original's pauses together. Stalls do not count, since they cost the original no attempts.
+ * @param attempt may wait in the queue for `waitMs`
+ */
+export async function withRetries<T>(
+  servers: Servers,
   policy: RetryPolicy,
-  signal?: AbortSignal,
+  attempt: (waitMs: number) => Promise<T>,
 ): Promise<T> {
-  const endsAt = performance.now() + policy.waitMs;
-  let waitMs = policy.queue ? policy.waitMs : 0;
-  for (let tries = 1; ; tries++) {
+  const { queue, maxAttempts, delayMs, jitterMs = 0, timeoutMs = Number.POSITIVE_INFINITY, signal } = policy;
+  const startedAt = performance.now();
+  const stalledMs = servers.watchStalls();
+  // A pause cannot be negative, so a jitter above the delay raises the mean.
+  const meanDelayMs = jitterMs > Math.abs(delayMs) ? (delayMs + jitterMs) ** 2 / (4 * jitterMs) : delayMs;
+  const windowMs = (maxAttempts - 1) * Math.max(1, meanDelayMs);
+  const leftOf = (ms: number) => Math.min(ms, timeoutMs) - (performance.now() - startedAt);
+  let waitMs = Math.min(windowMs, timeoutMs);
+  for (let attempts = 1; ; attempts++) {
+    signal?.throwIfAborted();
     try {
-      return await take(Math.min(MAX_TIMEOUT_MS, Math.ceil(waitMs)));
+      return await attempt(queue && waitMs > 0 ? Math.min(MAX_WAIT_MS, Math.ceil(waitMs)) : 0);
     } catch (error) {
-      const pauseMs = policy.pauseMs(tries, error);
-      if (pauseMs === undefined) throw error;
-      await pause(pauseMs, signal);
-      if (policy.queue) waitMs = Math.max(0, endsAt - performance.now());
+      if (!isFailure(error) || !policy.onFailure(error)) throw error;
+      const leftMs = leftOf(queue && error instanceof Refused ? windowMs + stalledMs() : timeoutMs);
+      if (!(attempts < maxAttempts && leftMs > 0)) throw error;
+      await pause(Math.max(0, Math.min(leftMs, delayMs + (2 * Math.random() - 1) * jitterMs)), signal);
+      waitMs = leftOf(windowMs + stalledMs());
     }
   }
 }

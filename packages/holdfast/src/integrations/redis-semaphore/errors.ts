@@ -1,9 +1,9 @@
 /** Others held the lock for all of `acquireTimeout`, or at every attempt. */
 export class TimeoutError extends Error {
-  override readonly name = 'TimeoutError';
+  override name = 'TimeoutError';
 }
 
-/** The lock was lost, and somebody else may hold it now. `cause` is Holdfast's own error. */
+/** The lock was lost, and somebody else may hold it now. `cause` says why. */
 export class LostLockError extends Error {
-  override readonly name = 'LostLockError';
+  override name = 'LostLockError';
 }

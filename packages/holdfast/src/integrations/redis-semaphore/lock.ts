@@ -1,165 +1,225 @@
-/** The base class of all mutexes and semaphores. */
+/** The base class of all mutexes and semaphores. Error messages and protected fields are redis-semaphore's, since programs rely on them. */
 import { randomUUID } from 'node:crypto';
-import { argumentError } from '../../errors.ts';
-import { Lease } from '../../lease/lease.ts';
-import { acquireWithRetries } from '../drop-in/retry.ts';
+import { argumentError, LeaseLostError } from '../../errors.ts';
+import { type Failure, type Handle, isFailure, Refused, succeeds } from '../drop-in/handle.ts';
+import { KeepAlive } from '../drop-in/keep-alive.ts';
+import { withRetries } from '../drop-in/retry.ts';
+import type { Backend } from './backends.ts';
 import { LostLockError, TimeoutError } from './errors.ts';
-import { defaultTimeoutOptions, isRetryable, retryPolicyOf, type TimeoutOptions } from './options.ts';
+import { defaultTimeoutOptions, type TimeoutOptions } from './options.ts';
 
 export type LockLostCallback = (this: Lock, error: LostLockError) => void;
 
 export interface LockOptions extends TimeoutOptions {
-  /** A secret name for what is acquired, with which another process can take it over. Default: a random one. */
+  /** A secret with which any process can renew or release the lock. Default: a random one. */
   identifier?: string;
-  /** With `identifier`: takes over what was acquired under it, instead of acquiring. */
+  /** The lock is already held under `identifier`: the first `acquire` only renews it, and `release` works without an `acquire`. */
   acquiredExternally?: true;
   /** Short for `identifier` and `acquiredExternally: true`. */
   externallyAcquiredIdentifier?: string;
   /** Appended to the random identifier. */
   identifierSuffix?: string;
-  /**
-   * Called if the lock is lost: a renewal found it gone, or no renewal succeeded in time. Default: the error becomes an unhandled
-   * rejection.
-   */
+  /** Called if a renewal finds the lock gone, or none succeeds before it expires. Default: the error becomes an unhandled rejection. */
   onLockLost?: LockLostCallback;
   /**
-   * `false` tries again after each `retryInterval`, as redis-semaphore does, instead of waiting in Holdfast's queue. Use it while processes
-   * with the original library use the same mutex: Holdfast hands a mutex from one waiter to the next, so it would never be free for them.
-   * Default true.
+   * `false` polls every `retryInterval`, as redis-semaphore does. Use it while the original library shares the mutex: Holdfast hands a mutex
+   * directly to the next waiter, which starves pollers. Default true.
    */
   queue?: boolean;
 }
 
-/** The lease options that follow from the user's options. */
-export interface Rules {
-  readonly ttlMs: number;
-  readonly renew: boolean;
-  readonly renewEveryMs: number | undefined;
-}
-
-interface AcquiredLease {
-  readonly lease: Lease;
-  /** Whether it is renewed. If so, its loss is reported. */
-  isRefreshed: boolean;
+interface Held {
+  handle: Handle;
+  keepAlive?: KeepAlive;
 }
 
 export abstract class Lock {
-  /** A secret. With it, another process can take over what is held: `{ identifier, acquiredExternally: true }`. */
-  readonly identifier: string;
-  /** The name of the class in error messages. */
-  protected abstract readonly kind: string;
-  /** If true, a request that gets no reply is retried, as long as the options allow. */
-  protected readonly isRedlock: boolean = true;
-  readonly #options: LockOptions;
-  readonly #isExternal: boolean;
-  /** Mostly one lease. A semaphore that is acquired several times has several. */
-  readonly #held: AcquiredLease[] = [];
+  protected abstract _kind: string;
+  protected abstract _key: string;
+  protected _identifier: string;
+  protected _acquireOptions: typeof defaultTimeoutOptions & { identifier: string };
+  protected _acquiredExternally: boolean;
+  /** Whether client errors count as refusals instead of rejecting the call. */
+  protected readonly _toleratesErrors: boolean = false;
+  private readonly _lockOptions: LockOptions;
+  /** One entry, unless a semaphore object is acquired several times. */
+  private _held: Held[] = [];
+  /** Kept after a failed release, so that the caller can retry. */
+  private _unreleased: Handle | undefined;
+  private _lastFailure: unknown;
 
-  /** @param key the key in error messages */
-  constructor(
-    private readonly key: string,
-    options: LockOptions = {},
-  ) {
-    checkIdentifiers(options);
-    this.#options = options;
-    this.identifier = identifierOf(options);
-    this.#isExternal =
-      options.acquiredExternally === true || options.externallyAcquiredIdentifier !== undefined;
+  constructor(options: LockOptions = {}) {
+    this._lockOptions = { ...options };
+    this._identifier = identifierOf(options);
+    this._acquiredExternally = Boolean(options.acquiredExternally || options.externallyAcquiredIdentifier);
+    const number = (name: keyof typeof defaultTimeoutOptions) =>
+      Number(options[name] ?? defaultTimeoutOptions[name]);
+    this._acquireOptions = {
+      lockTimeout: number('lockTimeout'),
+      acquireTimeout: number('acquireTimeout'),
+      acquireAttemptsLimit: number('acquireAttemptsLimit'),
+      retryInterval: number('retryInterval'),
+      identifier: this._identifier,
+    };
   }
 
-  protected abstract take(rules: Rules, waitMs: number, signal: AbortSignal | undefined): Promise<Lease>;
-  /** Takes over what is held under the identifier; `undefined` if there is nothing. */
-  protected abstract takeOver(rules: Rules): Promise<Lease | undefined>;
+  protected abstract _backend(): Backend;
 
+  /** A secret. Any process can renew or release the lock with `{ identifier, acquiredExternally: true }`. */
+  get identifier(): string {
+    return this._identifier;
+  }
+
+  /** Whether this object has acquired the lock, and its last renewal is still valid. */
   get isAcquired(): boolean {
-    return this.#held.some(({ lease }) => lease.isHeld);
+    return this._held.some(isValid);
   }
 
   /**
-   * Waits for the lock. Rejects with a `TimeoutError` if others hold it for too long, or if it was to be taken over and is gone. One round
+   * Waits for the lock. Rejects with a `TimeoutError` if others hold it for too long, or if it was acquired externally and is gone. One round
    * trip if it is free.
    */
   async acquire(abortSignal?: AbortSignal): Promise<void> {
-    const failure = await this.#try(abortSignal);
-    // The same text as in redis-semaphore, since programs may compare it.
-    if (failure !== undefined)
-      throw new TimeoutError(`Acquire ${this.kind} ${this.key} timeout`, { cause: failure });
+    if (!(await this.tryAcquire(abortSignal)))
+      throw new TimeoutError(`Acquire ${this._kind} ${this._key} timeout`, { cause: this._lastFailure });
   }
 
   /** Like `acquire`, but resolves with `false` instead of rejecting with a `TimeoutError`. */
   async tryAcquire(abortSignal?: AbortSignal): Promise<boolean> {
-    return (await this.#try(abortSignal)) === undefined;
+    const backend = this._backend();
+    let handle: Handle;
+    try {
+      handle = await (this._acquiredExternally
+        ? this._renewByIdentifier()
+        : this._wait(backend, abortSignal));
+    } catch (error) {
+      const failure = this._tolerate(error);
+      this._lastFailure = failure.cause ?? failure;
+      return false;
+    }
+    this._acquiredExternally = false;
+    this._unreleased = undefined;
+    // An earlier hold that has ended must not absorb the next release.
+    if (backend.shared) this._held = this._held.filter(isValid);
+    else this._held.pop()?.keepAlive?.stop();
+    const held = { handle };
+    this._held.push(held);
+    this._keepAlive(held);
+    return true;
   }
 
-  /** Ends the renewals, so that the lock ends by itself after the rest of its `lockTimeout`. */
+  /** Stops the renewals, so that the lock expires after the rest of its `lockTimeout`. */
   stopRefresh(): void {
-    for (const held of this.#held) {
-      held.isRefreshed = false;
-      held.lease.stopRenewing();
-    }
+    for (const { keepAlive } of this._held) keepAlive?.stop();
   }
 
   /** Releases the lock. Does nothing if it is not held. */
   async release(): Promise<void> {
-    const held = this.#held.shift();
-    const lease = held === undefined && this.#isExternal ? await this.takeOver(this.#rules) : held?.lease;
-    await lease?.release();
-  }
-
-  get #rules(): Rules {
-    const { lockTimeout: ttlMs = defaultTimeoutOptions.lockTimeout, refreshInterval } = this.#options;
-    const renew = refreshInterval === undefined || refreshInterval > 0;
-    return { ttlMs, renew, renewEveryMs: renew && refreshInterval ? Math.ceil(refreshInterval) : undefined };
-  }
-
-  /** Tries to acquire or take over the lock. Resolves with `undefined` on success, else with the reason. */
-  async #try(signal: AbortSignal | undefined): Promise<Error | undefined> {
-    const lease = this.#isExternal ? await this.takeOver(this.#rules) : await this.#acquire(signal);
-    if (lease === undefined) return new Error('nothing is held with this identifier (any more)');
-    if (lease instanceof Error) return lease;
-    const held = { lease, isRefreshed: this.#rules.renew };
-    this.#held.push(held);
-    // As in redis-semaphore, an error in `onLockLost` becomes an unhandled rejection.
-    if (held.isRefreshed) Lease.holdOf(lease).onLost = () => void this.#lost(held);
-    return undefined;
-  }
-
-  async #acquire(signal: AbortSignal | undefined): Promise<Lease | Error> {
-    const rules = this.#rules;
-    const policy = retryPolicyOf(this.#options, this.isRedlock);
+    const held = this._held.shift();
+    held?.keepAlive?.stop();
+    const handle = held?.handle ?? this._unreleased;
+    this._unreleased = undefined;
     try {
-      return await acquireWithRetries((waitMs) => this.take(rules, waitMs, signal), policy, signal);
+      if (this._acquiredExternally) await this._releaseByIdentifier();
+      else
+        await handle
+          ?.release()
+          .catch((error: unknown) => this._ifReacquired(error, () => this._releaseByIdentifier()));
     } catch (error) {
-      if (isRetryable(error, this.isRedlock)) return error;
-      throw error;
+      if (!(error instanceof Refused)) this._unreleased = handle;
+      this._tolerate(error);
     }
+    this._acquiredExternally = false;
   }
 
-  async #lost(held: AcquiredLease): Promise<void> {
-    const index = this.#held.indexOf(held);
-    if (index < 0 || !held.isRefreshed) return;
-    this.#held.splice(index, 1);
-    const error = new LostLockError(`Lost ${this.kind} for key ${this.key}`, { cause: held.lease.lost });
-    const { onLockLost } = this.#options;
-    if (onLockLost === undefined) throw error;
+  private _wait(backend: Backend, signal: AbortSignal | undefined): Promise<Handle> {
+    const { lockTimeout, acquireTimeout, acquireAttemptsLimit, retryInterval } = this._acquireOptions;
+    const isNative = signal instanceof AbortSignal;
+    const policy = {
+      // The queue accepts no polyfilled signal.
+      queue: this._lockOptions.queue !== false && (isNative || !signal),
+      maxAttempts: Math.floor(acquireAttemptsLimit),
+      delayMs: retryInterval || 0,
+      timeoutMs: acquireTimeout,
+      signal: signal ?? undefined,
+      onFailure: (failure: Failure) => this._toleratesErrors || failure instanceof Refused,
+    };
+    return withRetries(backend.servers, policy, (waitMs) =>
+      backend.acquire(lockTimeout, waitMs, isNative ? signal : undefined),
+    );
+  }
+
+  private async _renewByIdentifier(): Promise<Handle> {
+    for (const handle of await this._backend().find())
+      if (await succeeds(handle.renew(this._acquireOptions.lockTimeout))) return handle;
+    throw new Refused();
+  }
+
+  private async _releaseByIdentifier(): Promise<void> {
+    const handles = await this._backend().find();
+    // Another caller of this object may have acquired it meanwhile.
+    if (this._held.length === 0) await Promise.all(handles.map((handle) => succeeds(handle.release())));
+  }
+
+  /** A mutex whose lease is gone may be held again under the same custom identifier. For redis-semaphore, that is the same lock. */
+  private _ifReacquired<T>(error: unknown, retry: () => Promise<T>): Promise<T> {
+    const { identifier, externallyAcquiredIdentifier } = this._lockOptions;
+    const isCustom = identifier || externallyAcquiredIdentifier;
+    if (!(error instanceof Refused) || !isCustom || this._backend().shared) throw error;
+    return retry();
+  }
+
+  /** Throws what redis-semaphore would reject with, and returns any other failure. */
+  private _tolerate(error: unknown): Failure {
+    if (!isFailure(error)) throw error;
+    if (error instanceof Refused || this._toleratesErrors) return error;
+    throw error.errors[0];
+  }
+
+  private _keepAlive(held: Held): void {
+    const { lockTimeout } = this._acquireOptions;
+    const { refreshInterval = lockTimeout } = this._lockOptions;
+    if (!(refreshInterval > 0)) return;
+    held.keepAlive = new KeepAlive({
+      intervalMs: refreshInterval < lockTimeout ? Number(refreshInterval) : lockTimeout / 3,
+      ref: false,
+      remainingMs: () => held.handle.expiresAt - performance.now(),
+      renew: () =>
+        held.handle.renew(lockTimeout).catch(async (error: unknown) => {
+          held.handle = await this._ifReacquired(error, () => this._renewByIdentifier());
+        }),
+      isLoss: (error) => error instanceof Refused,
+      lost: (error) => void this._lose(held, error instanceof Refused ? 'lost' : 'expired'),
+    });
+  }
+
+  /** Asynchronous, so that an error becomes an unhandled rejection, as in redis-semaphore. */
+  private async _lose(held: Held, reason: 'lost' | 'expired'): Promise<void> {
+    this._held = this._held.filter((one) => one !== held);
+    // The server may have applied a renewal whose reply is late.
+    if (reason === 'expired') this._unreleased = held.handle;
+    const kind = this._backend().shared ? 'semaphore' : 'lock';
+    const cause = new LeaseLostError({ kind, name: this._key }, reason);
+    const error = new LostLockError(`Lost ${this._kind} for key ${this._key}`, { cause });
+    const { onLockLost } = this._lockOptions;
+    if (!onLockLost) throw error;
     onLockLost.call(this, error);
   }
 }
 
-/** @throws TypeError for options that contradict each other */
-function checkIdentifiers(options: LockOptions): void {
-  const { identifier, acquiredExternally, externallyAcquiredIdentifier } = options;
-  if (identifier !== undefined && (typeof identifier !== 'string' || identifier === ''))
-    throw argumentError(`identifier: expected a string that is not empty, got ${JSON.stringify(identifier)}`);
-  if (externallyAcquiredIdentifier ? identifier || acquiredExternally : acquiredExternally && !identifier)
-    throw argumentError(
-      'acquiredExternally: expected it together with `identifier`, and without `externallyAcquiredIdentifier`',
-    );
+function isValid({ handle }: Held): boolean {
+  return handle.expiresAt > performance.now();
 }
 
-/** The identifier that the user has set, or a random one. */
+/** @throws TypeError for options that contradict each other */
 function identifierOf(options: LockOptions): string {
-  const { identifier, externallyAcquiredIdentifier, identifierSuffix } = options;
-  const random = () => [randomUUID(), identifierSuffix].filter(Boolean).join('-');
-  return identifier ?? externallyAcquiredIdentifier ?? random();
+  const { identifier, acquiredExternally, externallyAcquiredIdentifier, identifierSuffix } = options;
+  if (identifier !== undefined && (typeof identifier !== 'string' || identifier === ''))
+    throw argumentError('identifier must be not empty random string');
+  if (acquiredExternally && !identifier)
+    throw argumentError('acquiredExternally=true meanless without custom identifier');
+  if (externallyAcquiredIdentifier && identifier)
+    throw argumentError('Invalid usage. Use custom identifier and acquiredExternally: true');
+  const given = identifier || externallyAcquiredIdentifier;
+  return given ? String(given) : [randomUUID(), identifierSuffix].filter(Boolean).join('-');
 }

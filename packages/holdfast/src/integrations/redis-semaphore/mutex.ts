@@ -1,41 +1,42 @@
-/** The mutexes. They are locks of Holdfast at the keys that redis-semaphore uses, so mutexes of both libraries exclude each other. */
-import type { Lease } from '../../lease/lease.ts';
-import { Lock as HoldfastLock } from '../../primitives/lock.ts';
-import { checkKey, holdfastOf } from './instances.ts';
-import { Lock, type LockOptions, type Rules } from './lock.ts';
+/** The mutexes. They use redis-semaphore's keys, so mutexes of both libraries exclude each other. */
+import { argumentError } from '../../errors.ts';
+import { type Backend, mutexBackend } from './backends.ts';
+import { Lock, type LockOptions } from './lock.ts';
+import { required } from './options.ts';
 
-/** A mutex that is held at a majority of independent servers. */
-export class RedlockMutex extends Lock {
-  protected readonly kind: string = 'redlock-mutex';
-  readonly #lock: HoldfastLock;
+export class Mutex extends Lock {
+  protected _kind = 'mutex';
+  protected _key: string;
+  protected _client: object;
 
-  /** @throws TypeError for a bad client or key */
-  constructor(clients: readonly object[], key: string, options?: LockOptions) {
-    super(`mutex:${checkKey(key)}`, options);
-    this.#lock = holdfastOf(clients).lock(`mutex:${key}`);
+  /** @throws TypeError for a missing client or key */
+  constructor(client: object, key: string, options?: LockOptions) {
+    super(options);
+    this._client = required('client', client);
+    this._key = `mutex:${required('key', key, 'string')}`;
   }
 
-  protected take(
-    { ttlMs, renew, renewEveryMs }: Rules,
-    waitMs: number,
-    signal?: AbortSignal,
-  ): Promise<Lease> {
-    const { identifier } = this;
-    const options = { ttlMs, renew, renewEveryMs, waitMs, signal, identifier };
-    return HoldfastLock.acquireAs(this.#lock, options);
-  }
-
-  protected takeOver(rules: Rules): Promise<Lease | undefined> {
-    return HoldfastLock.takeOver(this.#lock, this.identifier, rules);
+  protected _backend(): Backend {
+    return mutexBackend([this._client], this._key, this._identifier);
   }
 }
 
-export class Mutex extends RedlockMutex {
-  protected override readonly kind = 'mutex';
-  protected override readonly isRedlock = false;
+/** A mutex on a majority of independent servers. */
+export class RedlockMutex extends Lock {
+  protected _kind = 'redlock-mutex';
+  protected _key: string;
+  protected _clients: readonly object[];
+  protected override readonly _toleratesErrors = true;
 
-  /** @throws TypeError for a bad client or key */
-  constructor(client: object, key: string, options?: LockOptions) {
-    super([client], key, options);
+  /** @throws TypeError for missing clients or a missing key */
+  constructor(clients: readonly object[], key: string, options?: LockOptions) {
+    super(options);
+    if (!Array.isArray(clients)) throw argumentError('"clients" array is required');
+    this._clients = clients;
+    this._key = `mutex:${required('key', key, 'string')}`;
+  }
+
+  protected _backend(): Backend {
+    return mutexBackend(this._clients, this._key, this._identifier);
   }
 }

@@ -1,7 +1,5 @@
-/** The timeout options, and the retry policy that follows from them. */
-import { AcquireTimeoutError, QuorumError } from '../../errors.ts';
-import { isTransient } from '../../failure.ts';
-import type { RetryPolicy } from '../drop-in/retry.ts';
+/** The timeout options, and the checks of the constructors. Their messages are redis-semaphore's. */
+import { argumentError } from '../../errors.ts';
 
 export interface TimeoutOptions {
   /** How long the server keeps the lock without a renewal, in ms. Default 10,000. */
@@ -23,32 +21,8 @@ export const defaultTimeoutOptions = {
   retryInterval: 10,
 };
 
-/** Whether trying again may help: others hold the lock, or (with several servers) too few have replied. */
-export function isRetryable(error: unknown, isRedlock: boolean): error is Error {
-  if (error instanceof AcquireTimeoutError) return true;
-  return isRedlock && (error instanceof QuorumError || isTransient(error));
-}
-
-/** How long an acquire that begins now may try. */
-export function retryPolicyOf(
-  options: TimeoutOptions & { queue?: boolean },
-  isRedlock: boolean,
-): RetryPolicy {
-  const {
-    acquireTimeout = defaultTimeoutOptions.acquireTimeout,
-    acquireAttemptsLimit = defaultTimeoutOptions.acquireAttemptsLimit,
-    retryInterval = defaultTimeoutOptions.retryInterval,
-  } = options;
-  const endsAt = performance.now() + acquireTimeout;
-  return {
-    queue: options.queue ?? true,
-    waitMs: Math.min(acquireTimeout, (acquireAttemptsLimit - 1) * Math.max(1, retryInterval)),
-    pauseMs: (tries, error) => {
-      const hasWaited = options.queue !== false && error instanceof AcquireTimeoutError;
-      const shouldRetry = !hasWaited && isRetryable(error, isRedlock);
-      return shouldRetry && tries < acquireAttemptsLimit && performance.now() < endsAt
-        ? retryInterval
-        : undefined;
-    },
-  };
+export function required<T>(name: string, value: T, type?: 'string' | 'number'): T {
+  if (!value) throw argumentError(`"${name}" is required`);
+  if (type !== undefined && typeof value !== type) throw argumentError(`"${name}" must be a ${type}`);
+  return value;
 }

@@ -1,5 +1,13 @@
 /** The entry `holdfast/redlock`: the interface of redlock 5 and its fork `@sesamecare-oss/redlock`, on locks of Holdfast. */
-export { ExecutionError, type ExecutionResult, type ExecutionStats, ResourceLockedError } from './errors.ts';
+
+export type { Client } from './database.ts';
+export {
+  type ClientExecutionResult,
+  ExecutionError,
+  type ExecutionResult,
+  type ExecutionStats,
+  ResourceLockedError,
+} from './errors.ts';
 export {
   Lock,
   Redlock,
@@ -7,4 +15,4 @@ export {
   type RedlockAbortSignal,
   type RedlockUsingContext,
 } from './redlock.ts';
-export type { Client, Settings } from './settings.ts';
+export type { Settings } from './settings.ts';

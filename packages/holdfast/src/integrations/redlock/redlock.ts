@@ -1,42 +1,49 @@
-/** `Redlock`, which passes its calls to one Holdfast instance, and its `Lock`. Their public types refer to each other. */
+/** `Redlock` and `Lock`, whose public types refer to each other. They have no private state, so they work behind proxies and as copies. */
 import { EventEmitter } from 'node:events';
-import { argumentError, HoldfastError } from '../../errors.ts';
-import type { HoldfastEvents } from '../../events.ts';
-import { Holdfast } from '../../holdfast.ts';
-import type { LeaseSet } from '../../lease/lease-set.ts';
-import { retryPolicyOf } from './attempts.ts';
+import { argumentError } from '../../errors.ts';
+import type { Evaluate } from '../drop-in/connection.ts';
+import { type Handle, isFailure, Refused } from '../drop-in/handle.ts';
+import { KeepAlive } from '../drop-in/keep-alive.ts';
+import { LOCK_SCRIPTS } from '../drop-in/plain.ts';
+import { withRetries } from '../drop-in/retry.ts';
+import { serversOf } from '../drop-in/servers.ts';
+import { type Client, databaseOf, inDatabase } from './database.ts';
 import {
+  ExecutionError,
   type ExecutionResult,
   type ExecutionStats,
-  executionError,
-  NO_INTEGER,
-  OverError,
+  expiredError,
   statsOf,
-  votesOf,
 } from './errors.ts';
-import { jointValue, type LockLeases, take, takeOver } from './leases.ts';
-import { type Client, type FullSettings, inDatabase, type Settings, withDefaults } from './settings.ts';
+import { expirationOf, Resources } from './resources.ts';
+import {
+  type FullSettings,
+  retryPolicyOf,
+  type Script,
+  type ScriptOption,
+  type Settings,
+  scriptOf,
+  withDefaults,
+} from './settings.ts';
+
+/** Bounds `attempts` for endless retries. */
+const MAX_LISTED_ATTEMPTS = 10_000;
 
 /** Aborts when the lock is lost; `error` says why. */
 export type RedlockAbortSignal = AbortSignal & { error?: Error };
 
 export interface RedlockUsingContext {
   lock: Lock;
-  /** How often the lock was renewed so far. */
+  /** How often the lock has been extended. */
   extensions: number;
 }
 
 type Routine<T> = (signal: RedlockAbortSignal, context: RedlockUsingContext) => Promise<T>;
+type ScriptName = 'acquireScript' | 'extendScript' | 'releaseScript';
 
 /** The lock that `acquire` resolves with. */
 export class Lock {
-  /** Its leases, if this process has acquired it. */
-  #held: LockLeases | undefined;
-
-  /**
-   * Another process may construct a `Lock` from the `resources` and the `value` of this one, and extend or release it. The value is a
-   * secret, and changes when another process extends the lock.
-   */
+  /** Any process can rebuild a lock from its `resources`, secret `value` and `expiration`, and extend or release it. */
   constructor(
     readonly redlock: Redlock,
     readonly resources: string[],
@@ -47,24 +54,12 @@ export class Lock {
     readonly settings?: Partial<Settings>,
   ) {}
 
-  /** @internal */
-  static heldBy(lock: Lock): LockLeases | undefined {
-    // A program may pass an object that only looks like a `Lock`.
-    return #held in lock ? lock.#held : undefined;
-  }
-
-  /** @internal */
-  static attach(lock: Lock, held: LockLeases): Lock {
-    lock.#held = held;
-    return lock;
-  }
-
-  /** Releases the lock. Rejects with an `ExecutionError` if it has already ended. */
+  /** Releases the lock. Rejects with an `ExecutionError` if it has expired. */
   release(): Promise<ExecutionResult> {
-    return this.redlock.release(this, this.settings);
+    return this.redlock.release(this);
   }
 
-  /** Extends the lock to `duration` ms from now. Use the `Lock` that it resolves with in place of this one. */
+  /** Extends the lock to `duration` ms from now. The result replaces this `Lock`. */
   extend(duration: number): Promise<Lock> {
     return this.redlock.extend(this, duration, this.settings);
   }
@@ -73,64 +68,62 @@ export class Lock {
 export class Redlock extends EventEmitter {
   readonly clients: Set<Client>;
   readonly settings: FullSettings;
-  readonly #holdfast: Holdfast;
-  /** The `attempts` of a successful call. */
-  readonly #attempts: readonly Promise<ExecutionStats>[];
+  readonly scripts: Readonly<Record<ScriptName, Script>>;
 
   /**
+   * Sends no command. All objects on the same clients share one Holdfast instance.
    * @param clients one client for each independent server or cluster
-   * @throws TypeError for a value that is not a client
+   * @param scripts with a custom script, waiters poll
    */
-  constructor(clients: Iterable<Client>, settings?: Partial<Settings>, scripts?: undefined) {
+  constructor(
+    clients: Iterable<Client>,
+    settings?: Partial<Settings>,
+    scripts?: { readonly [K in ScriptName]?: ScriptOption },
+  ) {
     super();
-    if (scripts !== undefined)
-      throw argumentError('scripts: Holdfast has its own scripts, which cannot be replaced; leave them out');
+    // An `error` event without a listener would throw.
+    this.on('error', () => {});
     this.clients = new Set(clients);
-    this.settings = withDefaults(settings, this.clients);
-    this.#attempts = [Promise.resolve(statsOf(this.clients, []))];
-    const db = settings?.db === undefined ? undefined : this.settings.db;
-    // Redlock promises no order, and passing a lock on within the process is quicker.
-    this.#holdfast = new Holdfast(inDatabase(this.clients, db), { localTurns: this.clients.size === 1 });
+    if (this.clients.size === 0)
+      throw argumentError('Redlock must be instantiated with at least one redis client.');
+    this.settings = { ...withDefaults(settings ?? {}), db: databaseOf(this.clients, settings?.db) };
+    this.scripts = {
+      acquireScript: scriptOf(scripts?.acquireScript, LOCK_SCRIPTS.acquire),
+      extendScript: scriptOf(scripts?.extendScript, LOCK_SCRIPTS.renew),
+      releaseScript: scriptOf(scripts?.releaseScript, LOCK_SCRIPTS.release),
+    };
   }
 
-  /** Locks all resources for `duration` ms. Rejects with an `ExecutionError` if that takes longer than the settings allow. */
-  acquire(resources: string[], duration: number, settings?: Partial<Settings>): Promise<Lock> {
-    return this.#acquire(resources, duration, settings, false);
+  /** Locks all resources for `duration` ms. Rejects with an `ExecutionError` when the retries are used up. One round trip if they are free. */
+  async acquire(resources: string[], duration: number, settings?: Partial<Settings>): Promise<Lock> {
+    checkDuration(duration);
+    const call = new Call(this, resources, settings);
+    const handle = await call.run((waitMs) => call.resources.acquire(duration, waitMs), true);
+    return call.lock(handle, duration);
   }
 
-  /** Releases the lock. Rejects with an `ExecutionError` if it has already ended. */
-  async release(lock: Lock, _settings?: Partial<Settings>): Promise<ExecutionResult> {
+  /** Releases the lock. Rejects with an `ExecutionError` if it has expired. One round trip. */
+  async release(lock: Lock, settings?: Partial<Settings>): Promise<ExecutionResult> {
     const start = Date.now();
-    const held = Lock.heldBy(lock);
     lock.expiration = 0;
-    return await this.#execute(lock.resources, async () => {
-      const leases = held ? held.leases : await this.#takeOver(lock, 10_000);
-      const outcome = await leases?.release();
-      if (held) held.leases = undefined;
-      if (outcome !== 'released') throw over(lock, 'released');
-      return { attempts: this.#attempts, start };
-    });
+    const call = new Call(this, lock.resources, settings);
+    await call.run(() => call.resources.handleOf(lock).release());
+    return { attempts: call.attempts, start };
   }
 
-  /**
-   * Extends the lock to `duration` ms from now, and resolves with a new `Lock` for it. Rejects with an `ExecutionError` if it was over
-   * already.
-   */
+  /** Extends the lock to `duration` ms from now, and resolves with a new `Lock`. Rejects with an `ExecutionError` if it has expired. */
   async extend(existing: Lock, duration: number, settings?: Partial<Settings>): Promise<Lock> {
     checkDuration(duration);
-    const held = Lock.heldBy(existing);
-    return await this.#execute(existing.resources, async () => {
-      const leases = held ? held.leases : await this.#takeOver(existing, duration);
-      if (leases === undefined || (held && (await leases.renew(duration)) !== 'renewed'))
-        throw over(existing, 'extended');
-      existing.expiration = 0;
-      return this.#lock(existing.resources, held ?? { leases }, leases, settings ?? existing.settings);
-    });
+    if (existing.expiration < Date.now()) throw expiredError();
+    const call = new Call(this, existing.resources, settings);
+    const handle = await call.run(() => call.resources.renew(existing, duration));
+    existing.expiration = 0;
+    return call.lock(handle, duration);
   }
 
   /**
-   * Acquires the lock, runs `routine` while the lock is renewed, and releases it. Rejects with the error of `routine` if it has one, and
-   * otherwise with an `ExecutionError` if the lock was lost before `routine` had finished.
+   * Runs `routine` under the lock, by calling `acquire`, `extend` and `release`. Rejects with the routine's error if there is one, and
+   * otherwise with an `ExecutionError` if the lock was lost.
    */
   async using<T>(
     resources: string[],
@@ -145,115 +138,106 @@ export class Redlock extends EventEmitter {
     second: Partial<Settings> | Routine<T>,
     third?: Routine<T>,
   ): Promise<T> {
-    const routine = typeof second === 'function' ? second : third;
-    if (routine === undefined) throw argumentError('routine: expected a function, got undefined');
-    const settings = typeof second === 'function' ? undefined : second;
-    const lock = await this.#acquire(resources, duration, settings, true);
-    const leases = Lock.heldBy(lock)?.leases as LeaseSet;
-    const context: RedlockUsingContext = { lock, extensions: 0 };
-    const renewed = ({ name, fencingToken }: HoldfastEvents['renewed']) => {
-      if (name !== leases.leases[0]?.name || fencingToken !== leases.fencingTokens[name]) return;
-      context.extensions++;
-      lock.expiration = Date.now() + leases.remainingMs();
+    checkDuration(duration);
+    const routine = third ?? second;
+    if (typeof routine !== 'function') throw argumentError('INVARIANT: routine is not a function.');
+    const settings = typeof second === 'function' ? this.settings : { ...this.settings, ...second };
+    const context = { lock: await this.acquire(resources, duration, settings), extensions: 0 };
+    const controller = new AbortController();
+    const untilThresholdMs = duration - settings.automaticExtensionThreshold;
+    const keepAlive = new KeepAlive({
+      intervalMs: Math.min(duration / 3, untilThresholdMs >= 100 ? untilThresholdMs : duration),
+      ref: true,
+      remainingMs: () => context.lock.expiration - Date.now(),
+      async renew() {
+        context.lock = await context.lock.extend(duration);
+        context.extensions++;
+      },
+      isLoss: (error) => error instanceof ExecutionError && error.cause instanceof Refused,
+      lost(error = expiredError()) {
+        Object.assign(controller.signal, { error });
+        controller.abort(error);
+      },
+    });
+    const release = async () => {
+      keepAlive.stop();
+      await keepAlive.renewal;
+      await context.lock.release();
     };
-    this.#holdfast.on('renewed', renewed);
-    let failed = true;
+    let result: T;
     try {
-      const result = await routine(withError(leases.signal), context);
-      failed = false;
-      return result;
-    } finally {
-      this.#holdfast.off('renewed', renewed);
-      const released = this.release(lock);
-      await (failed ? released.catch(() => {}) : released);
+      result = await routine(controller.signal, context);
+    } catch (error) {
+      await release().catch(() => {});
+      throw error;
     }
+    await release();
+    return result;
   }
 
-  /** Calls `quit` of every client. Locks are not released, and end after their duration. */
+  /** Calls `quit` on every client. Locks are not released; they expire. */
   async quit(): Promise<void> {
     await Promise.all([...this.clients].map((client) => client.quit()));
   }
-
-  async #acquire(
-    resources: string[],
-    duration: number,
-    given: Partial<Settings> | undefined,
-    renew: boolean,
-  ): Promise<Lock> {
-    checkDuration(duration);
-    const settings = given === undefined ? this.settings : { ...this.settings, ...given };
-    const failures: Error[] = [];
-    const work = async () => {
-      const policy = retryPolicyOf(settings, failures, (failure) => this.#emit(failure, resources.length));
-      const leases = await take(this.#holdfast, resources, { ttlMs: duration, renew }, policy);
-      return this.#lock(resources, { leases }, leases, given);
-    };
-    return await this.#execute(resources, work, failures);
-  }
-
-  #lock(
-    resources: string[],
-    held: LockLeases,
-    leases: LeaseSet,
-    settings: Partial<Settings> | undefined,
-  ): Lock {
-    const expiration = Date.now() + Math.floor(leases.remainingMs());
-    const lock = new Lock(this, resources, jointValue(leases), this.#attempts, expiration, settings);
-    return Lock.attach(lock, held);
-  }
-
-  #takeOver({ resources, value }: Lock, ttlMs: number): Promise<LeaseSet> {
-    return takeOver(this.#holdfast, resources, value, { ttlMs, renew: false });
-  }
-
-  /** Emits an `error` event for each server that replied with an error. */
-  #emit(failure: Error, resources: number): void {
-    // An EventEmitter throws an `error` event that has no listener.
-    if (this.listenerCount('error') === 0) return;
-    for (const vote of votesOf(failure, resources)) if (vote !== undefined) this.emit('error', vote);
-  }
-
-  /**
-   * Runs `work`. If it fails, emits an `error` event for each server that replied with an error, and rejects with an `ExecutionError`.
-   * @param failures the errors of all tries, if there can be more than one; their events have been emitted already
-   */
-  async #execute<T>(
-    { length }: readonly string[],
-    work: () => Promise<T>,
-    failures: readonly Error[] = [],
-  ): Promise<T> {
-    try {
-      return await work();
-    } catch (error) {
-      if (!(error instanceof HoldfastError || error instanceof OverError)) throw error;
-      if (failures.length === 0) this.#emit(error, length);
-      const tries = failures.length > 0 ? failures : [error];
-      const statsByError = new Map<Error, Promise<ExecutionStats>>();
-      for (const one of new Set(tries))
-        statsByError.set(one, Promise.resolve(statsOf(this.clients, votesOf(one, length))));
-      throw executionError(
-        error,
-        tries.flatMap((one) => statsByError.get(one) ?? []),
-      );
-    }
-  }
 }
 
-function over({ resources }: Lock, what: string): OverError {
-  return new OverError(
-    `${resources.join(', ')}: not ${what}, since this lock had ended; somebody else may hold it now`,
-  );
+const evaluate: Evaluate = (client, method, script, keyCount, args) => client[method](script, keyCount, args);
+
+/** One acquire, extension or release, with its retries and `error` events. */
+class Call {
+  readonly resources: Resources;
+  readonly attempts: Promise<ExecutionStats>[] = [];
+
+  constructor(
+    private readonly redlock: Redlock,
+    private readonly names: string[],
+    private readonly settings: Partial<Settings> | undefined,
+  ) {
+    const { acquireScript, extendScript, releaseScript } = redlock.scripts;
+    const scripts = { acquire: acquireScript.value, renew: extendScript.value, release: releaseScript.value };
+    const servers = serversOf(inDatabase(redlock.clients, redlock.settings.db));
+    this.resources = new Resources(servers, { scripts, evaluate }, names);
+  }
+
+  /** @param acquires only an acquire can succeed after a refusal */
+  async run<T>(attempt: (waitMs: number) => Promise<T>, acquires = false): Promise<T> {
+    const { redlock, attempts, settings } = this;
+    const { servers, keys } = this.resources;
+    const policy = retryPolicyOf(
+      settings ? { ...redlock.settings, ...settings } : redlock.settings,
+      (failure) => {
+        const stats = statsOf(redlock.clients, keys.length, failure);
+        if (attempts.push(Promise.resolve(stats)) > MAX_LISTED_ATTEMPTS) attempts.shift();
+        if (redlock.listenerCount('error') > 0)
+          for (const error of stats.votesAgainst.values()) redlock.emit('error', error);
+        return acquires || !(failure instanceof Refused);
+      },
+    );
+    try {
+      const result = await withRetries(servers, policy, attempt);
+      attempts.push(Promise.resolve(statsOf(redlock.clients, keys.length)));
+      return result;
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      // The last reply stands for the retries that were not needed.
+      if (policy.maxAttempts <= MAX_LISTED_ATTEMPTS)
+        while (attempts.length < policy.maxAttempts) attempts.push(...attempts.slice(-1));
+      const message = 'The operation was unable to achieve a quorum during its retry window.';
+      throw new ExecutionError(message, attempts, { cause: error.cause ?? error });
+    }
+  }
+
+  lock(handle: Handle, duration: number): Lock {
+    const { redlock, names, attempts, settings } = this;
+    const expiration = expirationOf(handle, duration, settings?.driftFactor ?? redlock.settings.driftFactor);
+    return this.resources.attach(
+      new Lock(redlock, names, handle.value, attempts, expiration, settings),
+      handle,
+    );
+  }
 }
 
 function checkDuration(duration: number): void {
-  if (Math.floor(duration) !== duration) throw argumentError(NO_INTEGER);
-  if (!Number.isSafeInteger(duration) || duration < 1)
-    throw argumentError(`duration: expected a whole number of ms from 1, got ${String(duration)}`);
-}
-
-function withError(signal: AbortSignal): RedlockAbortSignal {
-  return Object.defineProperty(signal, 'error', {
-    configurable: true,
-    get: () => (signal.aborted ? signal.reason : undefined),
-  });
+  if (Math.floor(duration) !== duration)
+    throw argumentError('Duration must be an integer value in milliseconds.');
 }

@@ -1,69 +1,69 @@
-import type { Cluster, Redis } from 'ioredis';
-
-export type Client = Redis | Cluster;
+/** The settings of redlock 4 and 5, and the retry policy that follows from them. */
+import { sha1 } from '../drop-in/connection.ts';
+import type { RetryPolicy } from '../drop-in/retry.ts';
 
 export interface Settings {
-  /** Has no effect: Holdfast has its own allowance for the drift of clocks. */
+  /** `lock.expiration` is earlier than the key's expiry by this fraction of the duration, plus 2 ms. Default 0.01. */
   readonly driftFactor?: number;
   /** An acquire waits in the queue for this many times `retryDelay`; -1 waits forever. Default 10. */
   readonly retryCount?: number;
-  /** The pause between two tries, in ms. Default 200. */
+  /** The pause between two attempts, in ms. Default 200. */
   readonly retryDelay?: number;
-  /** By how much that pause varies at random if `queue` is false, in ms. Default 100. */
+  /** The maximum random variation of that pause, in ms. Default 100. */
   readonly retryJitter?: number;
-  /** Has no effect: `using` renews the lock after a third of the duration. */
+  /** `using` extends the lock after a third of its duration, or earlier if only this many ms are left. Default 500. */
   readonly automaticExtensionThreshold?: number;
   /**
-   * `false` tries again after each `retryDelay`, as redlock does, instead of waiting in Holdfast's queue. Use it while processes with the
-   * original library use the same locks: Holdfast hands a lock from one waiter to the next, so it would never be free for them. Default
-   * true.
+   * `false` polls every `retryDelay`, as redlock does. Use it while the original library shares the locks: Holdfast hands a lock directly to
+   * the next waiter, which starves pollers. Default true.
    */
   readonly queue?: boolean;
   /**
-   * The number of the database for the locks, 0 to 15; any other number counts as 0. Only with a single client of a single server. Default:
-   * the client's own database. (The fork of redlock uses database 0 by default, even if the client has another one.)
+   * The database of the locks, 0 to 15; any other value counts as 0. Only for one client of one server. Default: the client's own database,
+   * whereas the fork of redlock defaults to 0.
    */
   readonly db?: number;
 }
 
-/** The settings with every default filled in. */
 export type FullSettings = Required<Settings>;
 
-const DEFAULTS: Omit<FullSettings, 'db'> = {
-  driftFactor: 0.01,
-  retryCount: 10,
-  retryDelay: 200,
-  retryJitter: 100,
-  automaticExtensionThreshold: 500,
-  queue: true,
-};
-
-export function withDefaults(
-  settings: Partial<Settings> | undefined,
-  clients: ReadonlySet<Client>,
-): FullSettings {
-  const { db } = settings ?? {};
-  return { ...DEFAULTS, ...settings, db: db === undefined ? databaseOf(clients) : known(db) };
+/** As in redlock, a setting that is not a number gets its default. */
+export function withDefaults(given: { readonly [K in keyof Settings]?: unknown }): Omit<FullSettings, 'db'> {
+  const number = (value: unknown, fallback: number) => (typeof value === 'number' ? value : fallback);
+  return {
+    driftFactor: number(given.driftFactor, 0.01),
+    retryCount: number(given.retryCount, 10),
+    retryDelay: number(given.retryDelay, 200),
+    retryJitter: number(given.retryJitter, 100),
+    automaticExtensionThreshold: number(given.automaticExtensionThreshold, 500),
+    queue: given.queue !== false,
+  };
 }
 
-const known = (db: number) => (Number.isInteger(db) && db >= 0 && db <= 15 ? db : 0);
-
-function databaseOf([first]: Iterable<Client>): number {
-  return (!first?.isCluster && (first as Redis | undefined)?.options?.db) || 0;
+/** Redlock does not check the settings of a single call, so they may be strings or `undefined`. */
+export function retryPolicyOf(
+  { retryCount, retryDelay, retryJitter, queue }: Settings,
+  onFailure: RetryPolicy['onFailure'],
+): RetryPolicy {
+  const retries = retryCount === -1 ? Number.POSITIVE_INFINITY : Math.ceil(Number(retryCount)) || 0;
+  return {
+    queue: queue !== false,
+    maxAttempts: 1 + Math.max(0, retries),
+    delayMs: Number(retryDelay) || 0,
+    jitterMs: Number(retryJitter) || 0,
+    onFailure,
+  };
 }
 
-/** A duplicate of the client for another database. It is closed with the client. */
-function clientOf(client: Redis, db: number): Redis {
-  const other = client.duplicate({ db });
-  other.on('error', () => {}); // the commands reject, and the user's own client emits the same errors
-  client.once('end', () => other.disconnect());
-  return other;
+/** A function that rewrites a Lua script. As in redlock, a string is ignored. */
+export type ScriptOption = string | ((script: string) => string) | undefined;
+
+export interface Script {
+  value: string;
+  hash: string;
 }
 
-/** The clients to use for the locks: the given ones, or a duplicate for database `db`. */
-export function inDatabase(clients: ReadonlySet<Client>, db: number | undefined): Client[] {
-  const [only, ...others] = clients;
-  if (db === undefined || only === undefined || others.length > 0 || only.isCluster) return [...clients];
-  const client = only as Redis;
-  return [client.options.db === db ? client : clientOf(client, db)];
+export function scriptOf(option: ScriptOption, standard: string): Script {
+  const value = typeof option === 'function' ? option(standard) : standard;
+  return { value, hash: sha1(value) };
 }

@@ -1,12 +1,38 @@
-/** Version 4 returns promises, and also calls a callback if there is one. */
-export type Callback<T = void> = (error: Error | null | undefined, value?: T) => unknown;
+/** Version 4 returns bluebird's promises, and also calls a callback if there is one. */
+import { createRequire } from 'node:module';
+import { dirname } from 'node:path';
 
-/** Calls the callback outside of the promise, so that an error in it becomes an uncaught exception. */
+// biome-ignore lint/suspicious/noExplicitAny: programs rely on the `any` of @types/redlock, and Holdfast cannot import bluebird's types
+export type Untyped = any;
+
+export type Callback<T = void> = (error: Untyped, value?: T) => void;
+
+interface Bluebird {
+  resolve<T>(value: PromiseLike<T>): Promise<T> & { disposer(dispose: (value: T) => unknown): unknown };
+}
+
+let loaded: { readonly bluebird?: Bluebird } | undefined;
+
+/** The program's own copy of bluebird, if it has one. */
+export function findBluebird(): Bluebird | undefined {
+  if (loaded !== undefined) return loaded.bluebird;
+  try {
+    const load = createRequire(import.meta.url);
+    const paths = [dirname(process.argv[1] ?? ''), process.cwd()];
+    loaded = { bluebird: load(load.resolve('bluebird', { paths })) };
+  } catch {
+    loaded = {};
+  }
+  return loaded.bluebird;
+}
+
+/** Calls the callback outside the promise chain, so that an error in it becomes an uncaught exception. */
 export function withCallback<T>(work: Promise<T>, callback: Callback<T> | undefined): Promise<T> {
-  if (callback !== undefined)
-    work.then(
-      (value) => process.nextTick(callback, null, value),
+  const promise = findBluebird()?.resolve(work) ?? work;
+  if (typeof callback === 'function')
+    promise.then(
+      (value) => process.nextTick(callback, null, ...(value === undefined ? [] : [value])),
       (error: unknown) => process.nextTick(callback, error),
     );
-  return work;
+  return promise;
 }

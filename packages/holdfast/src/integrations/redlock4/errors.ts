@@ -1,12 +1,11 @@
-/** A resource was not locked, extended or unlocked. `cause` is Holdfast's own error. */
+/** A resource was not locked, extended or unlocked. `cause` says why. */
 export class LockError extends Error {
   override readonly name = 'LockError';
-  constructor(
-    message?: string,
-    /** How many tries a `lock` has made, or would have made in that time by polling. 0 for other calls. */
-    readonly attempts = 0,
-    options?: { readonly cause?: unknown },
-  ) {
-    super(message, options);
+  /** How many attempts polling would have made. Not set by `unlock`. */
+  attempts: number;
+
+  constructor(message?: string, attempts?: number, options?: { readonly cause?: unknown }) {
+    super(message || 'Failed to lock the resource.', options);
+    this.attempts = attempts as number;
   }
 }

@@ -1,183 +1,306 @@
-/** `Redlock` and `Lock` of version 4, whose public types refer to each other. They add callbacks and disposers to those of version 5. */
+/** `Redlock` and `Lock` of version 4, whose public types refer to each other. The error messages are redlock's, since programs compare them. */
 import { EventEmitter } from 'node:events';
-import { createRequire } from 'node:module';
-import { dirname } from 'node:path';
-import { ExecutionError, ResourceLockedError } from '../redlock/errors.ts';
-import { Redlock as Inner, type Lock as InnerLock } from '../redlock/redlock.ts';
-import type { Client, Settings } from '../redlock/settings.ts';
-import { type Callback, withCallback } from './callback.ts';
+import { argumentError } from '../../errors.ts';
+import type { Evaluate } from '../drop-in/connection.ts';
+import { type Failure, isFailure, Refused, Unavailable } from '../drop-in/handle.ts';
+import { LOCK_SCRIPTS } from '../drop-in/plain.ts';
+import { withRetries } from '../drop-in/retry.ts';
+import { serversOf } from '../drop-in/servers.ts';
+import { expirationOf, Resources } from '../redlock/resources.ts';
+import {
+  retryPolicyOf,
+  type Script,
+  type ScriptOption,
+  type Settings,
+  scriptOf,
+  withDefaults,
+} from '../redlock/settings.ts';
+import { type Callback, findBluebird, type Untyped, withCallback } from './callback.ts';
 import { LockError } from './errors.ts';
 
-/** A lock that comes faster than this was free at the first try, however short `retryDelay` is. */
+/** A lock that is granted faster than this was free at the first attempt, however short `retryDelay` is. */
 const SLOW_REPLY_MS = 50;
 
-export type Options = Pick<Settings, 'driftFactor' | 'retryCount' | 'retryDelay' | 'retryJitter' | 'queue'>;
+type ScriptName = 'lockScript' | 'unlockScript' | 'extendScript';
+type SettingName = 'driftFactor' | 'retryCount' | 'retryDelay' | 'retryJitter' | 'queue';
 
-/** The part of bluebird that makes disposers for its `using`. */
-interface Bluebird {
-  resolve<T>(value: PromiseLike<T>): { disposer(end: (value: T) => PromiseLike<unknown>): unknown };
+export type Options = { [K in SettingName]?: Settings[K] | undefined } & { [K in ScriptName]?: ScriptOption };
+export type LockScriptFunction = (script: string) => string;
+export type EvalArg = string | number;
+export interface CompatibleRedisClient {
+  eval(...args: Untyped[]): Untyped;
 }
 
-/** The lock that `lock()` resolves with. `extend` changes this object, and resolves with it. */
+/** The lock that `lock()` resolves with. Any process can rebuild it from its fields, and extend or unlock it. */
 export class Lock {
+  /** `lock()` sets a list, which @types/redlock declares as a string. */
+  resource: string & string[];
   value: string;
-  /** Until when the lock is valid, by `Date.now()`. */
-  expiration: number;
-  /** The `Lock` of `holdfast/redlock` that does the work. */
-  #inner: InnerLock;
+  /** How many attempts polling would have made. */
+  attempts: number;
+  attemptsRemaining: number;
 
-  /** @internal */
   constructor(
-    readonly redlock: Redlock,
-    readonly resource: string[],
-    lock: InnerLock,
-    /** How many tries it would have taken by polling. */
-    readonly attempts: number,
-    /** How many retries were left. */
-    readonly attemptsRemaining: number,
+    public redlock: Redlock,
+    resource: string | string[],
+    value: string | null,
+    /** Until when the lock is valid, by `Date.now()`. */
+    public expiration: number,
+    attempts?: number,
+    attemptsRemaining?: number,
   ) {
-    this.value = lock.value;
-    this.expiration = lock.expiration;
-    this.#inner = lock;
+    this.resource = resource as string & string[];
+    this.value = value as string;
+    this.attempts = attempts as number;
+    this.attemptsRemaining = attemptsRemaining as number;
   }
 
-  /** @internal */
-  static innerOf(lock: Lock): InnerLock | undefined {
-    return #inner in lock ? lock.#inner : undefined;
-  }
-
-  /** @internal */
-  static extended(lock: Lock, inner: InnerLock): Lock {
-    lock.#inner = inner;
-    return Object.assign(lock, { value: inner.value, expiration: inner.expiration });
-  }
-
-  /** Releases the lock. Rejects with a `LockError` if it has already ended. */
+  /** Releases the lock. Rejects with a `LockError` if it has expired. */
   unlock(callback?: Callback): Promise<void> {
     return this.redlock.unlock(this, callback);
   }
 
-  /** Extends the lock to `ttl` ms from now. Rejects with a `LockError` if it has already ended. */
+  /** Extends the lock to `ttl` ms from now, and resolves with this object. Rejects with a `LockError` if it has expired. */
   extend(ttl: number, callback?: Callback<Lock>): Promise<Lock> {
     return this.redlock.extend(this, ttl, callback);
   }
 }
 
 export class Redlock extends EventEmitter {
+  // `require` returns this class, so it carries the other exports.
   static readonly LockError = LockError;
   static readonly Lock = Lock;
+  static readonly Redlock = Redlock;
+  static readonly default = Redlock;
   readonly LockError = LockError;
-  readonly servers: readonly object[];
-  readonly #redlock: Inner;
+  readonly Lock = Lock;
+  servers: CompatibleRedisClient[];
+  driftFactor: number;
+  retryCount: number;
+  retryDelay: number;
+  retryJitter: number;
+  lockScript: string;
+  unlockScript: string;
+  extendScript: string;
+  scripts: Record<ScriptName, Script>;
 
   /**
+   * Sends no command. All objects on the same clients share one Holdfast instance.
    * @param clients one client for each independent server or cluster
-   * @throws TypeError for a value that is not a client
    */
   constructor(clients: readonly object[], options?: Options) {
     super();
-    this.servers = clients;
-    this.#redlock = new Inner(clients as Client[], options);
-    this.#redlock.on('error', (error) => {
-      if (!(error instanceof ResourceLockedError)) this.emit('clientError', error);
-    });
+    if (clients.length === 0)
+      throw argumentError('Redlock must be instantiated with at least one redis server.');
+    const settings = withDefaults(options ?? {});
+    this.servers = clients as CompatibleRedisClient[];
+    this.driftFactor = settings.driftFactor;
+    this.retryCount = settings.retryCount;
+    this.retryDelay = settings.retryDelay;
+    this.retryJitter = settings.retryJitter;
+    Reflect.set(this, QUEUE, settings.queue);
+    this.scripts = {
+      lockScript: scriptOf(options?.lockScript, LOCK_SCRIPTS.acquire),
+      unlockScript: scriptOf(options?.unlockScript, LOCK_SCRIPTS.release),
+      extendScript: scriptOf(options?.extendScript, LOCK_SCRIPTS.renew),
+    };
+    this.lockScript = this.scripts.lockScript.value;
+    this.unlockScript = this.scripts.unlockScript.value;
+    this.extendScript = this.scripts.extendScript.value;
   }
 
-  /** Locks one resource, or all of a list, for `ttl` ms. Rejects with a `LockError` if that takes longer than the options allow. */
+  /** Locks one resource, or all of a list, for `ttl` ms. Rejects with a `LockError` when the retries are used up. */
   lock(resource: string | string[], ttl: number, callback?: Callback<Lock>): Promise<Lock> {
-    return this.lockWithOptions(resource, ttl, undefined, callback);
+    return withCallback(acquire(this, resource, ttl), callback);
   }
 
-  /** Like `lock`, with options for this call. */
+  /** An alias of `lock`. */
+  acquire(resource: string | string[], ttl: number, callback?: Callback<Lock>): Promise<Lock> {
+    return withCallback(acquire(this, resource, ttl), callback);
+  }
+
+  /** Like `lock`, with `retryCount`, `retryDelay` or `queue` for this call. As in redlock, 0 means the constructor's value. */
   lockWithOptions(
     resource: string | string[],
     ttl: number,
-    options: Options | undefined,
+    options: Options | Callback<Lock> | undefined,
     callback?: Callback<Lock>,
   ): Promise<Lock> {
-    const resources = typeof resource === 'string' ? [resource] : resource;
-    return withCallback(this.#lock(resources, ttl, options), callback);
+    if (typeof options === 'function') return withCallback(acquire(this, resource, ttl), callback ?? options);
+    return withCallback(acquire(this, resource, ttl, options), callback);
   }
 
-  /** Releases the lock. Rejects with a `LockError` if it has already ended. */
+  /** An alias of `lockWithOptions`. */
+  acquireWithOptions(...args: Parameters<Redlock['lockWithOptions']>): Promise<Lock> {
+    return Redlock.prototype.lockWithOptions.apply(this, args);
+  }
+
+  /** Releases the lock. Rejects with a `LockError` if it has expired. */
   unlock(lock: Lock, callback?: Callback): Promise<void> {
-    return withCallback(this.#unlock(lock), callback);
+    return withCallback(release(this, lock), callback);
   }
 
-  /** Extends the lock to `ttl` ms from now. Rejects with a `LockError` if it has already ended. */
+  /** An alias of `unlock`. */
+  release(lock: Lock, callback?: Callback): Promise<void> {
+    return withCallback(release(this, lock), callback);
+  }
+
+  /** Extends the lock to `ttl` ms from now. Rejects with a `LockError` if it has expired. */
   extend(lock: Lock, ttl: number, callback?: Callback<Lock>): Promise<Lock> {
-    return withCallback(this.#extend(lock, ttl), callback);
+    return withCallback(extend(this, lock, ttl), callback);
   }
 
   /**
-   * Makes a disposer for the `using` of bluebird, which your program has to have installed.
-   * @param failed called with the error if releasing the lock fails; without it, such errors are ignored
+   * Creates a disposer for bluebird's `using`.
+   * @param onError called if the release fails; by default that error is ignored
+   * @throws TypeError if bluebird is not installed
    */
-  disposer(resource: string | string[], ttl: number, failed?: (error: Error) => unknown): unknown {
-    const bluebird = bluebirdOfProgram();
-    const end = (lock: Lock) => lock.unlock().catch((error: Error) => void failed?.(error));
-    return bluebird.resolve(this.lock(resource, ttl)).disposer(end);
+  disposer(resource: string | string[], ttl: number, onError?: Callback): Untyped {
+    const bluebird = findBluebird();
+    if (bluebird === undefined) throw argumentError('disposer: needs bluebird; run `npm install bluebird`');
+    const dispose = (lock: Lock) => lock.unlock().catch((error: unknown) => onError?.(error));
+    return bluebird.resolve(acquire(this, resource, ttl)).disposer(dispose);
   }
 
-  /** Calls `quit` of every client. Locks are not released, and end after their `ttl`. */
-  quit(callback?: Callback<unknown[]>): Promise<unknown[]> {
-    const quits = [...this.#redlock.clients].map((client) => client.quit());
-    return withCallback(Promise.all(quits), callback);
-  }
-
-  async #lock(resources: string[], ttl: number, options: Options | undefined): Promise<Lock> {
-    const { settings } = this.#redlock;
-    const { retryCount = settings.retryCount, retryDelay = settings.retryDelay } = options ?? {};
-    const startedAt = performance.now();
-    try {
-      const lock = await this.#redlock.acquire(resources, ttl, options);
-      const waitedMs = performance.now() - startedAt;
-      const retries = waitedMs < SLOW_REPLY_MS ? 0 : Math.floor(waitedMs / Math.max(1, retryDelay));
-      const attempts = 1 + (retryCount < 0 ? retries : Math.min(retries, retryCount));
-      return new Lock(this, [...resources], lock, attempts, retryCount - attempts);
-    } catch (error) {
-      if (!(error instanceof ExecutionError)) throw error;
-      // The same text as in redlock, since programs may compare it.
-      const text = `Exceeded ${retryCount} attempts to lock the resource "${resources}".`;
-      throw new LockError(text, error.attempts.length, { cause: error.cause });
-    }
-  }
-
-  async #unlock(lock: Lock): Promise<void> {
-    lock.expiration = 0;
-    try {
-      await innerOf(lock).release();
-    } catch (error) {
-      throw lockErrorOf(error);
-    }
-  }
-
-  async #extend(lock: Lock, ttl: number): Promise<Lock> {
-    try {
-      return Lock.extended(lock, await innerOf(lock).extend(ttl));
-    } catch (error) {
-      throw lockErrorOf(error);
-    }
+  /** Calls `quit` on every client, and resolves with their replies. Locks are not released; they expire. */
+  quit(callback?: Callback<Untyped>): Promise<Untyped> {
+    return withCallback(Promise.all(this.servers.map(async (client: Untyped) => client.quit())), callback);
   }
 }
 
-function innerOf(lock: Lock) {
-  const known = Lock.innerOf(lock);
-  // A program may have changed `resource`.
-  if (known === undefined || String(lock.resource) !== String(known.resources))
-    throw new LockError('lock: expected what lock() gave');
-  return known;
+// The namespace shadows these names.
+type OuterCallback<T> = Callback<T>;
+interface Outer {
+  Redlock: Redlock;
+  Options: Options;
+  Client: CompatibleRedisClient;
 }
 
-function lockErrorOf(error: unknown): unknown {
-  if (!(error instanceof ExecutionError)) return error;
-  const cause = error.cause as Error;
-  return new LockError(cause.message, 0, { cause });
+export declare namespace Redlock {
+  type Redlock = Outer['Redlock'];
+  type Lock = InstanceType<typeof Lock>;
+  type LockError = InstanceType<typeof LockError>;
+  type Options = Outer['Options'];
+  type Callback<T> = OuterCallback<T>;
+  type CompatibleRedisClient = Outer['Client'];
+  type EvalArg = string | number;
+  type LockScriptFunction = (script: string) => string;
+  type UnlockScriptFunction = LockScriptFunction;
+  type ExtendScriptFunction = LockScriptFunction;
 }
 
-/** Loads the program's own copy of bluebird, since `using` accepts only disposers of the same copy. */
-function bluebirdOfProgram(): Bluebird {
-  const load = createRequire(import.meta.url);
-  const paths = [dirname(process.argv[1] ?? ''), process.cwd()];
-  return load(load.resolve('bluebird', { paths }));
+/** A symbol, since a subclass may have a `queue` of its own. */
+const QUEUE = Symbol('queue');
+
+const evaluate: Evaluate = (client, method, script, keyCount, args) =>
+  new Promise((resolve, reject) => {
+    const done = (error: unknown, reply: unknown) => (error ? reject(error) : resolve(reply));
+    if (method === 'evalsha') client.evalsha(script, [keyCount, ...args], done);
+    else client.eval([script, keyCount, ...args], done);
+  });
+
+function resourcesOf(redlock: Redlock, resource: string | string[]): Resources {
+  const { lockScript, extendScript, unlockScript } = redlock.scripts;
+  const scripts = { acquire: lockScript.value, renew: extendScript.value, release: unlockScript.value };
+  return new Resources(serversOf(redlock.servers), { scripts, evaluate }, listOf(resource));
+}
+
+const listOf = (resource: string | string[]) => (Array.isArray(resource) ? resource : [resource]);
+
+async function acquire(
+  redlock: Redlock,
+  resource: string | string[],
+  ttl: number,
+  options?: Options,
+): Promise<Lock> {
+  const resources = resourcesOf(redlock, resource);
+  const retryCount = options?.retryCount || redlock.retryCount;
+  const retryDelay = options?.retryDelay || redlock.retryDelay;
+  const queue = options?.queue ?? Reflect.get(redlock, QUEUE);
+  let failures = 0;
+  const policy = retryPolicyOf(
+    { retryCount, retryDelay, retryJitter: redlock.retryJitter, queue },
+    (failure) => {
+      failures++;
+      emitClientErrors(redlock, failure);
+      return true;
+    },
+  );
+  const startedAt = performance.now();
+  const stalledMs = resources.servers.watchStalls();
+  try {
+    return await withRetries(resources.servers, policy, async (waitMs) => {
+      const handle = await resources.acquire(Number(ttl), waitMs);
+      const expiration = expirationOf(handle, ttl, redlock.driftFactor);
+      if (expiration <= Date.now()) {
+        await handle.release();
+        throw new Refused();
+      }
+      const waitedMs = performance.now() - startedAt - stalledMs();
+      const polls = queue && waitedMs >= SLOW_REPLY_MS ? Math.floor(waitedMs / Math.max(1, retryDelay)) : 0;
+      const attempts = Math.min(policy.maxAttempts, 1 + Math.max(failures, polls));
+      const lock = new Lock(
+        redlock,
+        listOf(resource),
+        handle.value,
+        expiration,
+        attempts,
+        retryCount - attempts,
+      );
+      return resources.attach(lock, handle);
+    });
+  } catch (error) {
+    throw lockErrorOf(error, exceeded(retryCount, resource), policy.maxAttempts);
+  }
+}
+
+async function extend(redlock: Redlock, lock: Lock, ttl: number): Promise<Lock> {
+  const { resource } = lock;
+  if (lock.expiration < Date.now())
+    throw new LockError(
+      `Cannot extend lock on resource "${resource}" because the lock has already expired.`,
+      0,
+    );
+  const resources = resourcesOf(redlock, resource);
+  const policy = retryPolicyOf(redlock, (failure) => {
+    emitClientErrors(redlock, failure);
+    return failure instanceof Unavailable;
+  });
+  try {
+    const handle = await withRetries(resources.servers, policy, () => resources.renew(lock, Number(ttl)));
+    const expiration = expirationOf(handle, ttl, redlock.driftFactor);
+    if (expiration <= Date.now()) throw new Refused();
+    return Object.assign(lock, { expiration });
+  } catch (error) {
+    // In version 4, a failed extension gives up the lock.
+    await resources
+      .handleOf(lock)
+      .release()
+      .catch(() => {});
+    throw lockErrorOf(error, exceeded(redlock.retryCount, resource), policy.maxAttempts);
+  }
+}
+
+async function release(redlock: Redlock, lock: Lock): Promise<void> {
+  lock.expiration = 0;
+  try {
+    await resourcesOf(redlock, lock.resource).handleOf(lock).release();
+  } catch (error) {
+    if (isFailure(error)) emitClientErrors(redlock, error);
+    throw lockErrorOf(error, `Unable to fully release the lock on resource "${lock.resource}".`);
+  }
+}
+
+function emitClientErrors(redlock: Redlock, failure: Failure): void {
+  if (failure instanceof Refused) return;
+  for (const error of failure.errors)
+    if (error && !(error instanceof Refused)) redlock.emit('clientError', error);
+}
+
+function exceeded(retryCount: number, resource: string | string[]): string {
+  return `Exceeded ${retryCount} attempts to lock the resource "${listOf(resource)}".`;
+}
+
+function lockErrorOf(error: unknown, message: string, attempts?: number): unknown {
+  return isFailure(error) ? new LockError(message, attempts, { cause: error.cause ?? error }) : error;
 }

@@ -1,0 +1,169 @@
+/** Handles on Holdfast's leases. The core gives up at a deadline; these functions wait for a slow server for as long as its client does. */
+import { AcquireTimeoutError, HoldfastError, LeaseLostError, QuorumError } from '../../errors.ts';
+import { isTransient } from '../../failure.ts';
+import type { Parts } from '../../holdfast-locks.ts';
+import { Lease } from '../../lease/lease.ts';
+import { checkLockOptions, MAX_LOCK_TTL_MS, MAX_TTL_MS } from '../../options.ts';
+import { Lock } from '../../primitives/lock.ts';
+import type { Session } from '../../session/session.ts';
+import type { Acquirable } from '../../store/store.ts';
+import { clientErrorOf, holdfastErrorOf } from './connection.ts';
+import { type Handle, Refused, succeeds, Unavailable } from './handle.ts';
+import type { Servers } from './servers.ts';
+
+/** After a stall, a late grant has to be undone before the next request: its reply, the release, and the release again after NOSCRIPT. */
+const ROUND_TRIPS_TO_UNDO = 3;
+/** If requests time out this often although the servers reply in between, every round trip takes longer than the core allows. */
+const MAX_TIMEOUTS = 5;
+const DEFAULT_RULES = checkLockOptions(undefined);
+
+/** Like `holdfast.lock(name)`, without the limits on the name. */
+export function lockOf({ context, settings }: Parts, name: string): Lock {
+  return new Lock(context, context.session.store.lock(name.toWellFormed()), settings, DEFAULT_RULES);
+}
+
+export function isTtl(ttlMs: number): boolean {
+  return Number.isInteger(ttlMs) && ttlMs > 0;
+}
+
+/** One or more locks, or the permits of one semaphore. */
+export class LeaseHandle implements Handle {
+  expiresAt = 0;
+  /** Only in the handle that acquired them. While they are valid, calls go through them, which feeds events and hold-time statistics. */
+  private leases: readonly Lease[] = [];
+  private readonly session: Session;
+
+  /** @param values one for each target, or one for all */
+  constructor(
+    private readonly servers: Servers,
+    private readonly targets: readonly Acquirable[],
+    private values: readonly string[] = [],
+  ) {
+    this.session = (servers.instance as Parts).context.session;
+  }
+
+  get value(): string {
+    const [first = ''] = this.values;
+    return this.values.every((value) => value === first) ? first : this.values.join(' ');
+  }
+
+  /**
+   * Rejects with `Refused` only for a fresh reply of the server.
+   * @param request resolves with unrenewed leases, in the order of the targets
+   */
+  async acquire(
+    ttlMs: number,
+    waitMs: number,
+    request: (ttlMs: number, waitMs: number) => Promise<readonly Lease[]>,
+  ): Promise<this> {
+    let leaseMs = ttlMs;
+    let queueMs = waitMs;
+    for (let timeouts = 0; ; queueMs = 0) {
+      const sentAt = performance.now();
+      try {
+        this.hold(await request(this.capped(leaseMs), queueMs));
+        if (leaseMs === ttlMs || (await this.shorten(ttlMs + Math.ceil(performance.now() - sentAt))))
+          return this;
+        leaseMs = ttlMs + Math.ceil(3 * (performance.now() - sentAt));
+      } catch (error) {
+        const tookMs = performance.now() - sentAt;
+        // The core also reports contention when it discards a grant that expired in transit. A longer lease survives the trip.
+        const wasSlow = queueMs === 0 && tookMs >= leaseMs / 2;
+        if (wasSlow) leaseMs = ttlMs + Math.ceil(3 * tookMs);
+        if (!(error instanceof AcquireTimeoutError || error instanceof LeaseLostError))
+          await this.outlast(error, ++timeouts);
+        else if (queueMs === 0 && !wasSlow) throw new Refused(0, { cause: error });
+        await Promise.all(this.targets.map((target) => this.session.pendingRelease(target)));
+      }
+    }
+  }
+
+  async renew(requestedMs: number): Promise<void> {
+    const ttlMs = this.capped(requestedMs);
+    const sentAt = performance.now();
+    const renewed = await this.count(async (target, value, lease) => {
+      const hold = lease && Lease.holdOf(lease);
+      // Another handle may have set a later expiry, which a renewal replaces.
+      const outcome = await (hold?.ttlMs === ttlMs ? hold.shortenToTtl() : hold?.renew(ttlMs));
+      return (
+        outcome === 'renewed' || (await target.renew(value, ttlMs, this.session.limits(), true)) === 'renewed'
+      );
+    });
+    if (renewed < this.targets.length) throw new Refused();
+    this.expiresAt = sentAt + ttlMs;
+  }
+
+  async release(): Promise<void> {
+    const hadExpired = this.leases.length > 0 && this.expiresAt <= performance.now();
+    const released = await this.count(async (target, value, lease, isRetry) => {
+      const reply = await (lease?.release() ?? this.session.release(target, value));
+      // The request that timed out has released it.
+      return (isRetry && !hadExpired) || (reply !== 'lost' && reply !== 'expired');
+    });
+    if (released < this.targets.length) throw new Refused(released);
+  }
+
+  private hold(leases: readonly Lease[]): void {
+    this.leases = leases;
+    this.values = leases.map(({ holderId }) => holderId);
+    this.expiresAt = performance.now() + Math.min(...leases.map((lease) => lease.remainingMs()));
+  }
+
+  /** Resolves with whether the leases are still valid afterwards, and releases them if not. */
+  private async shorten(ttlMs: number): Promise<boolean> {
+    let isValid = false;
+    try {
+      isValid = (await succeeds(this.renew(ttlMs))) && this.expiresAt > performance.now();
+      return isValid;
+    } finally {
+      if (!isValid) await this.release().catch(() => {});
+    }
+  }
+
+  private capped(ttlMs: number): number {
+    return Math.min(ttlMs, this.targets[0]?.shared ? MAX_TTL_MS : MAX_LOCK_TTL_MS);
+  }
+
+  /** Resolves with the number of targets on which `operation` succeeds. */
+  private async count(
+    operation: (
+      target: Acquirable,
+      value: string,
+      lease: Lease | undefined,
+      isRetry: boolean,
+    ) => Promise<boolean>,
+  ): Promise<number> {
+    const outcomes = this.targets.map(async (target, i) => {
+      const lease = this.leases[i];
+      const value = this.values[i] ?? this.value;
+      for (let timeouts = 0; ; ) {
+        try {
+          return await operation(target, value, lease?.isHeld ? lease : undefined, timeouts > 0);
+        } catch (error) {
+          await this.outlast(error, ++timeouts);
+        }
+      }
+    });
+    return (await Promise.all(outcomes)).filter(Boolean).length;
+  }
+
+  /** After a timeout, resolves when the servers reply again. Rejects for any other error. */
+  private async outlast(error: unknown, timeouts: number): Promise<void> {
+    if (!(error instanceof HoldfastError) || timeouts > MAX_TIMEOUTS) throw error;
+    if (!isTransient(error)) {
+      const errors = this.servers.connections.map((_, i) => {
+        const reason = error instanceof QuorumError ? error.votes[i]?.reason : error;
+        return reason && clientErrorOf(reason);
+      });
+      throw new Unavailable(errors, holdfastErrorOf(error, this.targets[0]));
+    }
+    // A script with the lock's key reaches the same Cluster node, and waits for CLIENT PAUSE WRITE.
+    const probe = { script: 'return 1', keys: this.targets.slice(0, 1).map(({ key }) => key), args: [] };
+    for (let i = 0; i < ROUND_TRIPS_TO_UNDO; i++)
+      await this.servers
+        .onMajority((connection) => connection.run(probe))
+        .catch(({ errors }: Unavailable) => {
+          throw new Unavailable(errors, error);
+        });
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Locks in the original libraries' own format, with no queue and no fencing token. They cover what a lease cannot: locks that an original
+ * acquired, mocks, custom scripts, and arguments that only the server can judge.
+ */
+import type { Connection, Evaluate } from './connection.ts';
+import { type Handle, Refused } from './handle.ts';
+import type { Servers } from './servers.ts';
+
+/** Each script gets the value as ARGV[1] and the ttl as ARGV[2], and returns the number of keys that it has changed. */
+export type Scripts = Readonly<Record<'acquire' | 'renew' | 'release', string>>;
+
+export const LOCK_SCRIPTS: Scripts = {
+  acquire: `
+for n = 1, #KEYS do if redis.call('exists', KEYS[n]) > 0 then return 0 end end
+for n = 1, #KEYS do redis.call('set', KEYS[n], ARGV[1], 'PX', ARGV[2]) end
+return #KEYS`,
+  // Not PEXPIRE, which would delete the key for a ttl of 0 and report success.
+  renew: `
+for n = 1, #KEYS do if redis.call('get', KEYS[n]) ~= ARGV[1] then return 0 end end
+for n = 1, #KEYS do redis.call('set', KEYS[n], ARGV[1], 'PX', ARGV[2]) end
+return #KEYS`,
+  // In ioredis-mock, DEL raises an error for the empty key.
+  release: `
+local deleted = 0
+for n = 1, #KEYS do
+  if redis.call('get', KEYS[n]) == ARGV[1] then deleted = deleted + 1 redis.pcall('del', KEYS[n]) end
+end
+return deleted`,
+};
+
+export interface PlainFormat {
+  readonly scripts: Scripts;
+  readonly evaluate: Evaluate;
+  /** Whether several attempts use the same value. */
+  readonly reusesValues?: boolean;
+  /** From ARGV[3] on. */
+  readonly moreArgs?: () => string[];
+}
+
+export class PlainHandle implements Handle {
+  expiresAt = 0;
+
+  constructor(
+    private readonly servers: Servers,
+    private readonly format: PlainFormat,
+    private readonly keys: readonly string[],
+    readonly value: string,
+  ) {}
+
+  async acquire(ttlMs: number): Promise<this> {
+    const votes = new Map<Connection, Promise<void>>();
+    try {
+      await this.run('acquire', ttlMs, votes);
+      return this;
+    } catch (error) {
+      const undone = [...votes].map(([connection, vote]) => {
+        const undo = () => this.send(connection, 'release', 0).catch(() => {});
+        // A server that refused may hold another caller's lock with the same identifier.
+        return vote.then(undo, (reason: unknown) => (reason instanceof Refused ? undefined : undo()));
+      });
+      // Otherwise a late undo could release what the next attempt acquires under the same value.
+      if (this.format.reusesValues) await Promise.all(undone);
+      throw error;
+    }
+  }
+
+  renew(ttlMs: number): Promise<void> {
+    return this.run('renew', ttlMs);
+  }
+
+  release(): Promise<void> {
+    return this.run('release', 0);
+  }
+
+  private async run(
+    operation: keyof Scripts,
+    ttlMs: number,
+    votes?: Map<Connection, Promise<void>>,
+  ): Promise<void> {
+    const sentAt = performance.now();
+    await this.servers.onMajority((connection) => {
+      const vote = this.send(connection, operation, ttlMs);
+      votes?.set(connection, vote);
+      return vote;
+    });
+    this.expiresAt = sentAt + ttlMs;
+  }
+
+  private async send(connection: Connection, operation: keyof Scripts, ttlMs: number): Promise<void> {
+    const { keys } = this;
+    const { scripts, moreArgs, evaluate } = this.format;
+    const args = [this.value, String(ttlMs), ...(moreArgs?.() ?? [])];
+    const applied = Number(await connection.run({ script: scripts[operation], keys, args }, evaluate));
+    if (applied !== keys.length) throw new Refused(applied);
+  }
+}

@@ -1,0 +1,92 @@
+/** What all drop-in objects on the same list of clients share. It lives as long as those clients. */
+import { Holdfast } from '../../holdfast.ts';
+import { type Parts, partsOf } from '../../holdfast-locks.ts';
+import { Connection, clientErrorOf } from './connection.ts';
+import { Refused, Unavailable } from './handle.ts';
+
+/**
+ * The longest round trip that works with one server; a stall may be longer (see `leases.ts`). It is finite because a command that the client
+ * never settles keeps the process alive for this long.
+ */
+const COMMAND_TIMEOUT_MS = 20_000;
+
+export class Servers {
+  readonly connections: readonly Connection[];
+  readonly majority: number;
+  /** `undefined` if Holdfast cannot run on these clients: mocks, or several databases of one server. */
+  readonly instance: Parts | undefined;
+
+  constructor(clients: readonly object[]) {
+    this.connections = clients.map((client) => new Connection(client));
+    this.majority = Math.floor(clients.length / 2) + 1;
+    const adapters = this.connections.flatMap(({ adapter }) => adapter ?? []);
+    if (clients.length === 0 || adapters.length < clients.length || shareAServer(clients)) return;
+    // The originals promise no order, and a hand-off within the process is faster.
+    const options = clients.length === 1 ? { localTurns: true, commandTimeoutMs: COMMAND_TIMEOUT_MS } : {};
+    this.instance = partsOf(new Holdfast(adapters, { ...options, asyncContext: false }));
+  }
+
+  /** Returns a function that tells for how long, since this call, stalled servers have prevented a majority. */
+  watchStalls(): () => number {
+    const before = this.connections.map(({ stalledMs }) => stalledMs);
+    return () => {
+      const since = this.connections.map(({ stalledMs }, i) => stalledMs - (before[i] ?? 0));
+      return since.sort((a, b) => a - b)[this.majority - 1] ?? 0;
+    };
+  }
+
+  /** Resolves with the results of the first majority. Rejects with `Refused` or `Unavailable` once there can be none. Has no timeout. */
+  onMajority<T>(send: (connection: Connection) => Promise<T>): Promise<T[]> {
+    const { connections, majority } = this;
+    const results: T[] = [];
+    const errors: (Error | undefined)[] = connections.map(() => undefined);
+    return new Promise((resolve, reject) => {
+      const decide = () => {
+        if (results.length >= majority) resolve([...results]);
+        const failures = errors.filter(Boolean);
+        if (connections.length - failures.length >= majority) return;
+        const isRefused = failures.length > 0 && failures.every((error) => error instanceof Refused);
+        reject(isRefused ? failures[0] : new Unavailable([...errors]));
+      };
+      decide();
+      connections.forEach(async (connection, i) => {
+        try {
+          results.push(await send(connection));
+        } catch (error) {
+          errors[i] = clientErrorOf((error as Error) || new Error('the client rejected the command'));
+        }
+        decide();
+      });
+    });
+  }
+}
+
+/** Whether two ioredis clients use different databases at one address. The originals count them as two servers; Holdfast refuses to. */
+function shareAServer(clients: readonly { options?: Record<string, unknown> }[]): boolean {
+  const countBy = (...names: string[]) =>
+    new Set(clients.map(({ options }) => JSON.stringify(names.map((name) => options?.[name])))).size;
+  const address = ['host', 'port', 'path', 'sentinels', 'name'];
+  return countBy(...address) < countBy(...address, 'db');
+}
+
+/** A trie with one level per client, so that no entry outlives any of its clients. */
+interface Cache {
+  readonly next: WeakMap<object, Cache>;
+  servers?: Servers;
+}
+
+const cache: Cache = { next: new WeakMap() };
+
+export function serversOf(clients: readonly object[]): Servers {
+  let node = cache;
+  for (const client of clients) {
+    let child = node.next.get(client);
+    if (child === undefined) {
+      child = { next: new WeakMap() };
+      node.next.set(Object(client), child);
+    }
+    node = child;
+  }
+  node.servers ??= new Servers(clients);
+  return node.servers;
+}

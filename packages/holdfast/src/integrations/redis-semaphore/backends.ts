@@ -1,0 +1,131 @@
+/**
+ * How mutexes and semaphores are stored. A mutex has the same key as in redis-semaphore. A semaphore does not, since that library would
+ * delete Holdfast's entries; docs/migrating.md says what to do while both are in use.
+ */
+import { WrongTypeError } from '../../errors.ts';
+import { parseDetached } from '../../lease/detached.ts';
+import { MAX_LIMIT } from '../../options.ts';
+import { Lock } from '../../primitives/lock.ts';
+import { Semaphore } from '../../primitives/semaphore.ts';
+import { identityOf } from '../../protocol/holder-id.ts';
+import { MAX_SLOTS } from '../../store/quorum/slots.ts';
+import type { Acquirable } from '../../store/store.ts';
+import { type Evaluate, sha1 } from '../drop-in/connection.ts';
+import { type Handle, Refused } from '../drop-in/handle.ts';
+import { isTtl, LeaseHandle, lockOf } from '../drop-in/leases.ts';
+import { LOCK_SCRIPTS, PlainHandle } from '../drop-in/plain.ts';
+import { type Servers, serversOf } from '../drop-in/servers.ts';
+import { FIND_LEASES, SEMAPHORE_SCRIPTS } from './scripts.ts';
+
+export interface Backend {
+  readonly servers: Servers;
+  /** Whether one object can hold it several times. */
+  readonly shared: boolean;
+  /** One attempt. */
+  acquire(ttlMs: number, waitMs: number, signal: AbortSignal | undefined): Promise<Handle>;
+  /** Everything that Holdfast or redis-semaphore may hold under the identifier. */
+  find(): Promise<Handle[]>;
+}
+
+/** The longest identifier that a lock accepts. */
+const MAX_IDENTIFIER_LENGTH = 512;
+/** The result of `lease.detach()` is accepted as an identifier, too. It starts with this. */
+const DETACHED = '{"holdfast":';
+
+const evaluate: Evaluate = (client, method, script, keyCount, args) =>
+  client[method](script, keyCount, ...args);
+const MUTEX_FORMAT = { scripts: LOCK_SCRIPTS, evaluate, reusesValues: true };
+
+export function mutexBackend(clients: readonly object[], key: string, given: string): Backend {
+  const servers = serversOf(clients);
+  const plain = new PlainHandle(servers, MUTEX_FORMAT, [key], given);
+  if (servers.instance === undefined) return plainBackend(servers, plain);
+  const identifier = given.length > MAX_IDENTIFIER_LENGTH ? sha1(given) : given;
+  const lock = lockOf(servers.instance, key);
+  const { stored } = Lock.partOf(lock);
+  return {
+    servers,
+    shared: false,
+    acquire(lockTimeout, queueMs, signal) {
+      if (!isTtl(lockTimeout)) return plain.acquire(lockTimeout);
+      return new LeaseHandle(servers, [stored]).acquire(lockTimeout, queueMs, async (ttlMs, waitMs) => {
+        try {
+          return [await Lock.acquireAs(lock, { ttlMs, waitMs, renew: false, signal, identifier })];
+        } catch (error) {
+          // For SET NX, a key of any type is taken.
+          throw error instanceof WrongTypeError ? new Refused(0, { cause: error }) : error;
+        }
+      });
+    },
+    find: async () => [...(await findLeases(servers, stored, identifier)), plain],
+  };
+}
+
+/** @param weight the permits of a multi-semaphore */
+export function semaphoreBackend(
+  clients: readonly object[],
+  key: string,
+  identifier: string,
+  { maxCount, weight }: { readonly maxCount: number; readonly weight?: number },
+): Backend {
+  const servers = serversOf(clients);
+  const permits = Math.ceil(weight ?? 1);
+  const limit = Math.min(MAX_LIMIT, weight === undefined ? Math.ceil(maxCount) : Math.floor(maxCount));
+  const moreArgs = () => [Date.now(), limit, weight === undefined ? '' : permits].map(String);
+  const format = { scripts: SEMAPHORE_SCRIPTS, evaluate, reusesValues: true, moreArgs };
+  const plain = new PlainHandle(servers, format, [key], identifier);
+  const isSupported = permits > 0 && permits <= limit && (clients.length === 1 || limit <= MAX_SLOTS);
+  if (servers.instance === undefined || !isSupported) return plainBackend(servers, plain);
+  const { context, settings } = servers.instance;
+  const name = `holdfast-${key}`.toWellFormed();
+  const target = context.session.store
+    .semaphore(name, { limit, slots: false, limitDiffers() {} })
+    .permits(permits);
+  return {
+    servers,
+    shared: true,
+    acquire(lockTimeout, queueMs, signal) {
+      const limitVersion = versionOf(servers, name, limit);
+      const semaphore = new Semaphore(context, name, { limit, limitVersion }, settings);
+      return new LeaseHandle(servers, [target]).acquire(lockTimeout, queueMs, async (ttlMs, waitMs) => [
+        await Semaphore.acquireAs(semaphore, identifier, { ttlMs, waitMs, renew: false, signal, permits }),
+      ]);
+    },
+    find: async () => [...(await findLeases(servers, target, identifier)), plain],
+  };
+}
+
+function plainBackend(servers: Servers, plain: PlainHandle): Backend {
+  return { servers, shared: false, acquire: (ttlMs) => plain.acquire(ttlMs), find: async () => [plain] };
+}
+
+async function findLeases(servers: Servers, target: Acquirable, identifier: string): Promise<Handle[]> {
+  const call = { script: FIND_LEASES, keys: [target.key], args: [identityOf(identifier)] };
+  // Every majority includes a server that has the lease.
+  const values = identifier.startsWith(DETACHED)
+    ? [parseDetached(identifier).lease]
+    : (await servers.onMajority((connection) => connection.run(call))).flat().map(String);
+  return [...new Set(values)].map((value) => new LeaseHandle(servers, [target], [value]));
+}
+
+interface Limit {
+  readonly limit: number;
+  readonly version: number;
+}
+
+/** The last limit that this process has used for each name. */
+const limits = new WeakMap<Servers, Map<string, Limit>>();
+const MAX_LIMITS = 10_000;
+
+/** In redis-semaphore, each caller's own limit applies. So a new limit gets a higher version, and replaces the stored one. */
+function versionOf(servers: Servers, name: string, limit: number): number {
+  const known = limits.get(servers) ?? new Map<string, Limit>();
+  limits.set(servers, known);
+  const last = known.get(name);
+  if (last?.limit === limit) return last.version;
+  const version = Math.max(Date.now(), (last?.version ?? 0) + 1);
+  known.set(name, { limit, version });
+  const [oldest] = known.keys();
+  if (known.size > MAX_LIMITS && oldest !== undefined) known.delete(oldest);
+  return version;
+}

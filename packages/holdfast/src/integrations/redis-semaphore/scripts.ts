@@ -1,0 +1,45 @@
+/** The Lua that only this entry needs. */
+import type { Scripts } from '../drop-in/plain.ts';
+
+/** Returns the values of the leases in KEYS[1] that start with ARGV[1]. The key is a lock, a semaphore, or one node's part of a quorum semaphore. */
+export const FIND_LEASES = `
+local kind, found = redis.call('type', KEYS[1]).ok, {}
+local function consider(value)
+  if string.sub(value, 1, #ARGV[1]) == ARGV[1] then found[#found + 1] = value end
+end
+if kind == 'string' then
+  consider(redis.call('get', KEYS[1]))
+elseif kind == 'hash' then
+  for _, slot in ipairs(redis.call('hvals', KEYS[1])) do consider(string.match(slot, '^%S*')) end
+elseif kind == 'zset' then
+  local tokens = redis.call('zrange', KEYS[1], '-inf', '(0', 'byscore', 'withscores')
+  for n = 1, #tokens, 2 do consider(string.format('%s:%.0f', string.sub(tokens[n], 2), -tokens[n + 1])) end
+end
+return found`;
+
+/**
+ * redis-semaphore stores a sorted set with one member per permit, scored by the client's time of the last renewal.
+ * ARGV: identifier, ttl, that time, limit, and the permits of a multi-semaphore or ''.
+ */
+const PRELUDE = `
+local count = tonumber(ARGV[5]) or 1
+local function member(n) return ARGV[5] == '' and ARGV[1] or ARGV[1] .. '_' .. (n - 1) end
+local function prune() redis.call('zremrangebyscore', KEYS[1], '-inf', ARGV[3] - ARGV[2]) end
+local function stamp()
+  for n = 1, count do redis.call('zadd', KEYS[1], ARGV[3], member(n)) end
+  redis.call('pexpire', KEYS[1], ARGV[2])
+  return 1
+end`;
+
+export const SEMAPHORE_SCRIPTS: Scripts = {
+  acquire: `${PRELUDE}
+prune()
+return count > 0 and count <= ARGV[4] - redis.call('zcard', KEYS[1]) and stamp() or 0`,
+  renew: `${PRELUDE}
+local renewedAt = tonumber(redis.call('zscore', KEYS[1], member(1)) or '')
+return renewedAt and renewedAt > ARGV[3] - ARGV[2] and stamp() or 0`,
+  release: `${PRELUDE}
+local n = 1
+while n <= count and redis.call('zrem', KEYS[1], member(n)) > 0 do n = n + 1 end
+return 1`,
+};

@@ -1,0 +1,118 @@
+/** The keys of one lock of redlock 4 or 5, and the choice between leases and plain locks for them. */
+import { AcquireTimeoutError } from '../../errors.ts';
+import type { Parts } from '../../holdfast-locks.ts';
+import type { Lease } from '../../lease/lease.ts';
+import { Lock } from '../../primitives/lock.ts';
+import { LockSet } from '../../primitives/lock-set.ts';
+import { tokenIn } from '../../protocol/holder-id.ts';
+import { crypto } from '../../util/crypto.ts';
+import type { Handle } from '../drop-in/handle.ts';
+import { isTtl, LeaseHandle, lockOf } from '../drop-in/leases.ts';
+import { LOCK_SCRIPTS, type PlainFormat, PlainHandle } from '../drop-in/plain.ts';
+import type { Servers } from '../drop-in/servers.ts';
+
+/** `all()` warns about more locks than this. */
+const MAX_LEASES = 10_000;
+
+/** A program may change a lock's fields, or build a lock from them, so a handle only counts while they match. */
+const handles = new WeakMap<object, { readonly keys: readonly string[]; readonly handle: Handle }>();
+
+export class Resources {
+  readonly keys: readonly string[];
+
+  constructor(
+    readonly servers: Servers,
+    private readonly format: PlainFormat,
+    names: Iterable<unknown>,
+  ) {
+    // The same conversion as in the clients, which send a Buffer unchanged.
+    this.keys = [...names].map((name) => (Buffer.isBuffer(name) ? (name as never) : String(name ?? '')));
+  }
+
+  /** One attempt to acquire all keys, or none. */
+  acquire(ttlMs: number, waitMs: number): Promise<Handle> {
+    const locks = isTtl(ttlMs) ? this.locks() : undefined;
+    if (locks === undefined) return this.plain(crypto().randomBytes(16).toString('hex')).acquire(ttlMs);
+    return new LeaseHandle(this.servers, locks.map(storedOf)).acquire(ttlMs, waitMs, (leaseMs, queueMs) =>
+      this.request(locks, leaseMs, queueMs),
+    );
+  }
+
+  attach<L extends object>(lock: L, handle: Handle): L {
+    handles.set(lock, { keys: this.keys, handle });
+    return lock;
+  }
+
+  async renew(lock: { readonly value: unknown }, ttlMs: number): Promise<Handle> {
+    const handle = isTtl(ttlMs) ? this.handleOf(lock) : this.plain(String(lock.value));
+    await handle.renew(ttlMs);
+    return handle;
+  }
+
+  handleOf(lock: { readonly value: unknown }): Handle {
+    const value = String(lock.value);
+    const { keys, handle } = handles.get(lock) ?? {};
+    const hasSameKeys = keys?.length === this.keys.length && keys.every((key, i) => key === this.keys[i]);
+    if (hasSameKeys && handle?.value === value) return handle;
+    const values = value.split(' ');
+    const locks = values.every((one) => tokenIn(one) !== undefined) ? this.locks() : undefined;
+    return locks ? new LeaseHandle(this.servers, locks.map(storedOf), values) : this.plain(value);
+  }
+
+  private plain(value: string): PlainHandle {
+    return new PlainHandle(this.servers, this.format, this.keys, value);
+  }
+
+  /** In the order of `all()`. `undefined` if the keys need plain locks. */
+  private locks(): Lock[] | undefined {
+    const { keys } = this;
+    const { instance } = this.servers;
+    const { acquire, renew, release } = this.format.scripts;
+    if (acquire !== LOCK_SCRIPTS.acquire || renew !== LOCK_SCRIPTS.renew || release !== LOCK_SCRIPTS.release)
+      return undefined;
+    if (instance === undefined || keys.length === 0 || keys.length > MAX_LEASES) return undefined;
+    if (keys.some((key) => typeof key !== 'string' || key === '')) return undefined;
+    const locks = [...new Set(keys)].map((key) => lockOf(instance, key));
+    return locks.sort((a, b) => (storedOf(a).key < storedOf(b).key ? -1 : 1));
+  }
+
+  /** Like redlock, it holds no key while it waits for another: it queues for the one that is taken, and then tries the rest. */
+  private async request(locks: readonly Lock[], ttlMs: number, waitMs: number): Promise<readonly Lease[]> {
+    const queueFor = (lock: Lock) => Lock.acquireAs(lock, { ttlMs, waitMs, renew: false });
+    if (locks.length === 1) return [await queueFor(locks[0] as Lock)];
+    let taken: number;
+    try {
+      return await this.tryAll(locks, ttlMs);
+    } catch (error) {
+      taken = locks.findIndex(({ name }) => error instanceof AcquireTimeoutError && name === error.lockName);
+      if (waitMs === 0 || taken < 0) throw error;
+    }
+    const lease = await queueFor(locks[taken] as Lock);
+    try {
+      return (await this.tryAll(locks.toSpliced(taken, 1), ttlMs)).toSpliced(taken, 0, lease);
+    } catch (error) {
+      await lease.release();
+      throw error;
+    }
+  }
+
+  private async tryAll(locks: readonly Lock[], ttlMs: number): Promise<readonly Lease[]> {
+    const instance = this.servers.instance as Parts;
+    const options = { ttlMs, waitMs: 0, renew: false };
+    const all = new LockSet(
+      instance.context,
+      locks,
+      (name) => lockOf(instance, name),
+      options,
+      instance.settings,
+    );
+    return (await all.acquire()).leases;
+  }
+}
+
+const storedOf = (lock: Lock) => Lock.partOf(lock).stored;
+
+/** The `expiration` of a lock, by `Date.now()`, with redlock's allowance for clock drift. */
+export function expirationOf({ expiresAt }: Handle, ttlMs: number, driftFactor: number): number {
+  return Date.now() + Math.floor(expiresAt - performance.now()) - Math.round(driftFactor * ttlMs) - 2;
+}
