@@ -1,0 +1,211 @@
+/** Runs the same calls on each original library and on our entry. differences.test.ts has what may differ. */
+import { describe, expect, test } from 'vitest';
+import { eventually } from '../../../../testkit/src/index.ts';
+import { observe, PROGRAMS, seeded, UNIT_MS } from './programs.ts';
+import {
+  type Any,
+  duringStall,
+  type Libraries,
+  ORIGINALS,
+  OURS,
+  outcomeOf,
+  useWorlds,
+  type World,
+} from './support.ts';
+
+const STEPS = 30;
+const EXTENDED = { tags: ['extended'] };
+const newWorld = useWorlds();
+
+async function locksIn({ redis, keys }: World): Promise<unknown[]> {
+  const locks = (await keys()).filter((key) => !/^(holdfast|semaphore:)/.test(key));
+  return await Promise.all(locks.map(async (key) => [key, Math.round((await redis.pttl(key)) / UNIT_MS)]));
+}
+
+describe.each(Object.entries(PROGRAMS))('%s', (_, program) => {
+  async function trace(libraries: Libraries, seed: number, serverCount: number): Promise<unknown[]> {
+    await using world = await newWorld(serverCount);
+    const pick = seeded(seed);
+    const events = new Set<string>();
+    const step = program(libraries, world.clients, pick, events);
+    const seen: unknown[] = [];
+    for (let i = 0; i < STEPS; i++) {
+      // Longer than the retry windows.
+      const outcome = await (i % 15 === seed % 15
+        ? duringStall(world, 70, () => observe(step), pick('up', 'down'))
+        : observe(step));
+      // A call returns on a majority. The last server may still need a NOSCRIPT round trip and an undo.
+      for (let trip = 0; trip < serverCount; trip++)
+        await Promise.all(world.clients.map((client) => client.ping()));
+      seen.push({ step: i, ...outcome, events: [...events], locks: await locksIn(world) });
+      events.clear();
+    }
+    return seen;
+  }
+
+  async function compare(firstSeed: number, seeds: number, serverCount: number): Promise<void> {
+    for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+      const [ours, original] = await Promise.all(
+        [OURS, ORIGINALS].map((one) => trace(one, seed, serverCount)),
+      );
+      for (let i = 0; i < STEPS; i++) expect(ours?.[i], `seed ${seed}`).toEqual(original?.[i]);
+    }
+  }
+
+  test.concurrent('has the same results, errors, events and keys', () => compare(1, 2, 1));
+  test.concurrent('with more seeds', EXTENDED, () => compare(100, 20, 1));
+  test.concurrent('on three servers', EXTENDED, () => compare(200, 8, 3));
+});
+
+/** Sets up one call of every kind, each of which should succeed. */
+async function callsOf({ redlock, redlock4, semaphore }: Libraries, { clients, redis }: World) {
+  const v5 = new redlock.default(clients, { retryCount: 0 });
+  const v4 = new redlock4(clients, { retryCount: 0 });
+  const calls: Record<string, () => Promise<unknown>> = {
+    'shorter than the stall': () => v5.acquire(['short'], 1_000),
+    queued: () => v5.acquire(['queued'], UNIT_MS, { retryCount: 1, retryDelay: 1 }),
+    using: () => v5.using(['x', 'y'], UNIT_MS, () => {}),
+  };
+  for (const [name, locker] of Object.entries({ v4, v5 })) {
+    const [first, second] = await Promise.all([1, 2].map((i) => locker.acquire([name + i], UNIT_MS)));
+    calls[`${name} acquire`] = () => locker.acquire([name], UNIT_MS);
+    calls[`${name} extend`] = () => first.extend(2 * UNIT_MS);
+    calls[`${name} release`] = () => locker.release(second);
+  }
+  for (const [kind, ...sizes] of [['Mutex'], ['Semaphore', 1]] as const) {
+    const [Class, client] =
+      clients.length > 1 ? [semaphore[`Redlock${kind}`], clients] : [semaphore[kind], redis];
+    const create = (key: string, options?: object) =>
+      new Class(client, key, ...sizes, { lockTimeout: UNIT_MS, refreshInterval: 0, ...options });
+    const held = create('held');
+    await Promise.all([held.acquire(), create('job', { identifier: 'id' }).acquire()]);
+    calls[`${kind} acquire`] = () => create('free', { acquireTimeout: 2_000 }).acquire();
+    calls[`${kind} release`] = () => held.release();
+    calls[`${kind} external`] = () => create('job', { identifier: 'id', acquiredExternally: true }).acquire();
+  }
+  return () =>
+    Promise.all(Object.entries(calls).map(async ([name, call]) => `${name}: ${await outcomeOf(call)}`));
+}
+
+describe('a slow server', () => {
+  async function expectSuccess(
+    serverCount: number,
+    run: (world: World, calls: () => Promise<string[]>) => Promise<string[]>,
+  ) {
+    const failures = [OURS, ORIGINALS].map(async (libraries) => {
+      await using world = await newWorld(serverCount);
+      return (await run(world, await callsOf(libraries, world))).filter(
+        (outcome) => !outcome.endsWith(': ok'),
+      );
+    });
+    expect(await Promise.all(failures)).toEqual([[], []]);
+  }
+
+  test.concurrent.for([
+    [1, 21_000, 'up'],
+    [1, 4_000, 'up'],
+    [1, 4_000, 'down'],
+    [3, 7_000, 'up'],
+    [3, 7_000, 'down'],
+  ] as const)(
+    'every call outlasts a stall: %i servers, %i ms, %s',
+    EXTENDED,
+    ([serverCount, ms, direction]) =>
+      expectSuccess(serverCount, (world, calls) => duringStall(world, ms, calls, direction)),
+  );
+
+  test.concurrent.for([
+    [1, 3_200],
+    [3, 300],
+  ] as const)('every call works on %i servers with a latency of %i ms', EXTENDED, ([serverCount, ms]) =>
+    expectSuccess(serverCount, (world, calls) => {
+      world.delayReplies(ms);
+      return calls();
+    }),
+  );
+
+  test.concurrent('a stall does not use up the retries', EXTENDED, async () => {
+    await using world = await newWorld();
+    const redlock = new OURS.redlock.default(world.clients, { retryCount: 10, retryDelay: 500 });
+    const work = () => outcomeOf(() => redlock.using(['a'], UNIT_MS, () => world.redis.ping()));
+    expect(await duringStall(world, 5_500, () => Promise.all([work(), work(), work()]))).toEqual([
+      'ok',
+      'ok',
+      'ok',
+    ]);
+  });
+
+  test.concurrent('a stall does not lengthen the lock', EXTENDED, async () => {
+    await using world = await newWorld();
+    const redlock = new OURS.redlock.default(world.clients, { retryCount: 0 });
+    await duringStall(world, 15_000, () => redlock.acquire(['a'], 1_000));
+    expect(await world.redis.pttl('a')).toBeLessThan(15_000);
+  });
+
+  test('a grant that expires in transit is not reported as taken', async () => {
+    await using world = await newWorld();
+    const redlock = new OURS.redlock.default(world.clients, { retryCount: 0 });
+    expect(await duringStall(world, 200, () => outcomeOf(() => redlock.acquire(['a'], 100)))).toBe('ok');
+  });
+
+  test.for([1, 3])(
+    'a client that fails fast gives the same errors on %i servers',
+    EXTENDED,
+    async (serverCount) => {
+      const outcomes = [OURS, ORIGINALS].map(async (libraries) => {
+        await using world = await newWorld(serverCount, {
+          enableOfflineQueue: false,
+          retryStrategy: () => UNIT_MS,
+        });
+        const calls = await callsOf(libraries, world);
+        for (const client of world.clients) client.disconnect(true);
+        await eventually(() => world.clients.every(({ status }) => status === 'reconnecting'));
+        return await calls();
+      });
+      const [ours, original] = await Promise.all(outcomes);
+      expect(ours).toEqual(original);
+    },
+  );
+});
+
+describe.each([1, 3])('during a rollout on %i servers', (serverCount) => {
+  const kinds = [['Mutex'], ['Semaphore', 1], ['MultiSemaphore', 3, 2]] as const;
+
+  test.for(kinds)(
+    'renews and releases a %s of another process by its identifier',
+    async ([kind, ...sizes]) => {
+      for (const holder of [ORIGINALS, OURS]) {
+        await using world = await newWorld(serverCount);
+        await using other = await newWorld(serverCount, {
+          keyPrefix: world.redis.options.keyPrefix as string,
+        });
+        const create = ({ semaphore }: Libraries, { clients }: World, options: object): Any =>
+          new semaphore[`Redlock${kind}`](clients, 'job', ...sizes, {
+            lockTimeout: UNIT_MS,
+            refreshInterval: 0,
+            ...options,
+          });
+        await create(holder, world, { identifier: 'run:1' }).acquire();
+        expect(
+          await create(OURS, other, { identifier: 'run:2', acquiredExternally: true }).tryAcquire(),
+        ).toBe(false);
+        const external = { identifier: 'run:1', acquiredExternally: true };
+        await create(OURS, other, external).acquire();
+        expect(await create(holder, world, { acquireAttemptsLimit: 1 }).tryAcquire()).toBe(false);
+        await create(OURS, other, external).release();
+        expect(await create(holder, world, {}).tryAcquire()).toBe(true);
+      }
+    },
+  );
+
+  test.for([
+    [ORIGINALS, OURS],
+    [OURS, ORIGINALS],
+  ] as const)('extends and releases a redlock by its value (%#)', async ([from, to]) => {
+    await using world = await newWorld(serverCount);
+    const { value, expiration } = await new from.redlock.default(world.clients).acquire(['a'], UNIT_MS);
+    const lock = new to.redlock.Lock(new to.redlock.default(world.clients), ['a'], value, [], expiration);
+    await (await lock.extend(UNIT_MS)).release();
+    await eventually(async () => (await world.redis.exists('a')) === 0);
+  });
+});

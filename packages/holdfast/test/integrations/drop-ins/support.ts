@@ -1,0 +1,90 @@
+/** The original libraries beside our entries, and an isolated key space for each side of a comparison. */
+import { createRequire } from 'node:module';
+import { setTimeout } from 'node:timers/promises';
+import { Redis, type RedisOptions } from 'ioredis';
+import { afterAll, beforeAll } from 'vitest';
+import { type RedisProcess, startProxy, startServers } from '../../../../testkit/src/index.ts';
+import * as semaphore from '../../../src/integrations/redis-semaphore/index.ts';
+import * as redlock from '../../../src/integrations/redlock/index.ts';
+import redlock4 from '../../../src/integrations/redlock4/index.ts';
+
+// biome-ignore lint/suspicious/noExplicitAny: these tests pass what untyped programs pass
+export type Any = any;
+export type Libraries = Record<'redlock' | 'fork' | 'redlock4' | 'semaphore', Any>;
+
+const require = createRequire(import.meta.url);
+
+export const OURS: Libraries = { redlock, fork: redlock, redlock4, semaphore };
+export const ORIGINALS: Libraries = {
+  redlock: require('redlock'),
+  fork: require('@sesamecare-oss/redlock'),
+  redlock4: require('redlock4'),
+  semaphore: require('redis-semaphore'),
+};
+
+export interface World extends AsyncDisposable {
+  readonly clients: Redis[];
+  readonly redis: Redis;
+  /** Holds back requests or replies until the result is called. */
+  stall(direction?: 'up' | 'down'): () => void;
+  delayReplies(ms: number): void;
+  /** The keys on the first server, without the prefix. */
+  keys(): Promise<string[]>;
+}
+
+/** Starts three servers for the test file. */
+export function useWorlds(): (serverCount?: number, options?: RedisOptions) => Promise<World> {
+  let servers: RedisProcess[] = [];
+  let worlds = 0;
+  beforeAll(async () => {
+    servers = await startServers(3, {});
+  });
+  afterAll(() => Promise.all(servers.map((server) => server.shutdown())));
+  return async (serverCount = 1, options = {}) => {
+    const keyPrefix = `world${++worlds}:`;
+    const proxies = await Promise.all(servers.slice(0, serverCount).map(startProxy));
+    const clients = proxies.map(
+      ({ port }) => new Redis({ host: '127.0.0.1', port, keyPrefix, lazyConnect: true, ...options }),
+    );
+    await Promise.all(clients.map((client) => client.on('error', () => {}).connect()));
+    const redis = clients[0] as Redis;
+    return {
+      clients,
+      redis,
+      stall(direction = 'up') {
+        for (const proxy of proxies) proxy.silence(direction);
+        return () => {
+          for (const proxy of proxies) proxy.heal();
+        };
+      },
+      delayReplies(downMs) {
+        for (const proxy of proxies) proxy.delay({ downMs });
+      },
+      keys: async () => (await redis.keys(`${keyPrefix}*`)).map((key) => key.slice(keyPrefix.length)).sort(),
+      async [Symbol.asyncDispose]() {
+        for (const client of clients) client.disconnect();
+        await Promise.all(proxies.map((proxy) => proxy.shutdown()));
+      },
+    };
+  };
+}
+
+export async function duringStall<T>(
+  world: World,
+  ms: number,
+  call: () => Promise<T>,
+  direction?: 'up' | 'down',
+): Promise<T> {
+  const resumed = setTimeout(ms).then(world.stall(direction));
+  return await call().finally(() => resumed);
+}
+
+/** `ok`, or the error's message. */
+export async function outcomeOf(call: () => unknown): Promise<string> {
+  try {
+    await call();
+    return 'ok';
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
