@@ -14,7 +14,7 @@ export function replacing(stored: Acquirable, from: HandedOver): Acquirable {
 }
 
 /** Takes over the lease that is held under the request's identity, unless it has expired and is cooling down. One round trip. */
-export function takeHeld(stored: Acquirable, cooldownMs = 0): Obtain {
+function takeHeld(stored: Acquirable, cooldownMs = 0): Obtain {
   return ({ session }, request) => {
     const from = {
       value: request.details.identity as string,

@@ -39,8 +39,6 @@ export class Hold implements Endable, ObservedHold {
   readonly waitedMs: number;
   private readonly watchdog: Watchdog;
   private abort: AbortController | undefined;
-  /** Called when the hold is lost. Costs a hundredth of a listener on the signal. */
-  onLost: (() => void) | undefined;
   /** Set while an async context refers to the hold, and called when it ends. */
   untrack: (() => void) | undefined;
   private whyLost: LeaseLostError | undefined;
@@ -248,7 +246,6 @@ export class Hold implements Endable, ObservedHold {
     this.ended();
     this.whyLost = new LeaseLostError(this.target, reason);
     this.abort?.abort(this.whyLost);
-    this.onLost?.();
     if (reason === 'lost') this.session.suspectDataLoss();
     this.session.events.emit('lost', () => ({ ...this.nameAndToken(), heldMs: this.heldMs(), reason }));
     this.over(reason, this.heldMs());

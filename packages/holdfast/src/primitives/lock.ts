@@ -3,12 +3,11 @@ import { acquire, type Obtain, prepare, timedOut } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import type { Mode, Request } from '../acquire/request.ts';
-import { takeFreeOrHeld, takeHeld } from '../acquire/take-over.ts';
+import { takeFreeOrHeld } from '../acquire/take-over.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import { checkFunction, runUnder } from '../lease/use.ts';
 import {
-  type AcquireOptions,
   checkLockAcquireOptions,
   checkToken,
   type LeaseSettings,
@@ -86,12 +85,6 @@ export class Lock {
   static async acquireAs(lock: Lock, options: LockAcquireOptions): Promise<Lease> {
     const request = lock.#prepare(options, 'wait', true);
     return (await acquire(lock.#context, request, toLease)) ?? timedOut(request);
-  }
-
-  /** @internal Takes over the lease that was acquired with that identifier; `undefined` if there is none. */
-  static async takeOver(lock: Lock, identifier: string, options: AcquireOptions): Promise<Lease | undefined> {
-    const request = lock.#prepare({ ...options, identifier }, 'try');
-    return await acquire(lock.#context, request, toLease, takeHeld(lock.#stored, lock.#rules.cooldownMs));
   }
 
   /** @internal What `holdfast.all()` needs to know. */

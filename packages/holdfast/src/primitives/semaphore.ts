@@ -4,7 +4,6 @@ import { assertTurns } from '../acquire/cohort/cohorts.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import type { Mode, Request } from '../acquire/request.ts';
-import { takeHeld } from '../acquire/take-over.ts';
 import { inspectSemaphore, type SemaphoreInspection } from '../inspect/inspect-semaphore.ts';
 import { Hold } from '../lease/hold.ts';
 import { SemaphoreLease } from '../lease/semaphore-lease.ts';
@@ -122,7 +121,7 @@ export class Semaphore {
     return await inspectSemaphore(this.#context, this.#stored);
   }
 
-  /** @internal Acquires under an identifier, with which `takeOver` can take over the lease. */
+  /** @internal Acquires under an identifier, by which another process can find the lease. */
   static async acquireAs(
     semaphore: Semaphore,
     identifier: string,
@@ -130,17 +129,6 @@ export class Semaphore {
   ): Promise<SemaphoreLease> {
     const request = semaphore.#prepare(options, 'wait', identityOf(identifier));
     return (await acquire(semaphore.#context, request, toLease)) ?? timedOut(request);
-  }
-
-  /** @internal Takes over a lease of as many permits that was acquired with that identifier; `undefined` if there is none. */
-  static async takeOver(
-    semaphore: Semaphore,
-    identifier: string,
-    options: SemaphoreAcquireOptions,
-  ): Promise<SemaphoreLease | undefined> {
-    const request = semaphore.#prepare(options, 'try', identityOf(identifier));
-    const permits = semaphore.#stored.permits(request.target.permits ?? 1);
-    return await acquire(semaphore.#context, request, toLease, takeHeld(permits));
   }
 
   /** @internal What `holdfast.all()` needs to know. */
