@@ -266,9 +266,11 @@ test.each([{}, { db: 3 }])('nothing grows with the number of objects, with %o', 
       new Redlock([client], settings).using([`r${i}`], 60_000, () => client.ping());
     for (let round = 0; round < rounds; round++) await Promise.all(Array.from({ length: 20 }, request));
     const info = await client.info('everything');
+    // One fence for each name, the process info, and its hold times.
+    expect(Number(/:keys=(\d+)/.exec(info)?.[1])).toBeLessThanOrEqual(22);
     return {
       infos: Number(/cmdstat_info:calls=(\d+)/.exec(info)?.[1] ?? 0),
-      keysAndConnections: info.match(/:keys=\d+|total_connections_received:\d+/g),
+      connections: info.match(/total_connections_received:\d+/g),
       listeners: client.eventNames().map((name) => client.listenerCount(name)),
     };
   };
