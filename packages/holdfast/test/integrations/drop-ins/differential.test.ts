@@ -43,18 +43,16 @@ describe.each(Object.entries(PROGRAMS))('%s', (_, program) => {
     return seen;
   }
 
-  async function compare(firstSeed: number, seeds: number, serverCount: number): Promise<void> {
-    for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
-      const [ours, original] = await Promise.all(
-        [OURS, ORIGINALS].map((one) => trace(one, seed, serverCount)),
-      );
-      for (let i = 0; i < STEPS; i++) expect(ours?.[i], `seed ${seed}`).toEqual(original?.[i]);
-    }
+  async function compare(seed: number, serverCount: number): Promise<void> {
+    const [ours, original] = await Promise.all([OURS, ORIGINALS].map((one) => trace(one, seed, serverCount)));
+    for (let i = 0; i < STEPS; i++) expect(ours?.[i]).toEqual(original?.[i]);
   }
 
-  test.concurrent('has the same results, errors, events and keys', () => compare(1, 2, 1));
-  test.concurrent('with more seeds', EXTENDED, () => compare(100, 20, 1));
-  test.concurrent('on three servers', EXTENDED, () => compare(200, 8, 3));
+  const seeds = (first: number, length: number) => Array.from({ length }, (_, i) => first + i);
+  const title = 'has the same results, errors, events and keys: seed %i';
+  test.concurrent.for(seeds(1, 2))(title, (seed) => compare(seed, 1));
+  test.concurrent.for(seeds(100, 20))(title, EXTENDED, (seed) => compare(seed, 1));
+  test.concurrent.for(seeds(200, 8))('on three servers: seed %i', EXTENDED, (seed) => compare(seed, 3));
 });
 
 /** Sets up one call of every kind, each of which should succeed. */
