@@ -1,4 +1,4 @@
-/** Runs `holdfast bench`, `holdfast lab` and `holdfast review`, which are programs of other packages that may not be installed. */
+/** Delegates `bench`, `lab` and `review` to their optional packages. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
@@ -8,15 +8,15 @@ import { unavailable } from './say/failure.ts';
 
 type Verb = 'bench' | 'lab' | 'review';
 
-const IN_A_CLONE = "in a clone of Holdfast's repository: npm ci && npm run";
+const IN_A_CLONE = 'from a clone of the Holdfast repository: npm ci && npm run';
 /** Only the reviewer is published. The lab and the benchmark need the repository's test servers. */
 const ADVICE: Readonly<Record<Verb, string>> = {
   bench: `It is not on npm. Run it ${IN_A_CLONE} bench -- --quick`,
   lab: `It is not on npm. Run it ${IN_A_CLONE} lab -- list`,
-  review: `Install it beside holdfast: npm install @holdfast/review (with --global if holdfast is global). Or run it ${IN_A_CLONE} holdfast -- review /path/to/code`,
+  review: `Install it alongside holdfast: npm install @holdfast/review (with --global if holdfast is global). Or run it ${IN_A_CLONE} holdfast -- review /path/to/code`,
 };
 
-/** Runs the program with the input and output of this one, and resolves with its exit code. */
+/** Runs the program with inherited stdio, and resolves with its exit code. */
 export async function handOver(verb: Verb, args: readonly string[]): Promise<number> {
   const child = spawn(process.execPath, [programOf(verb), ...args], { stdio: 'inherit' });
   // Ctrl-C on a terminal reaches the child directly. Forwarding it would be a second one, which means "quit now" for many programs.

@@ -1,4 +1,4 @@
-/** The program `holdfast`. */
+/** The CLI entry point. */
 import { ignoreEarlyEnd, written } from './output.ts';
 import { asMeant, cli, jsonWanted } from './program.ts';
 import { note, report } from './say/report.ts';
@@ -7,7 +7,7 @@ const words = asMeant(process.argv.slice(2));
 const json = jsonWanted(words);
 ignoreEarlyEnd(json);
 
-// ioredis prints warnings by `console.warn`, e.g. if the server did not need the password. Print them in the format of this program.
+// ioredis logs through `console.warn`, e.g. about an unnecessary password. Reformat those messages.
 console.warn = (text: unknown) => note(String(text).replace(/^\[WARN\] /, ''), json);
 
 const code = await cli(words).catch((error: unknown) => report(error, json));

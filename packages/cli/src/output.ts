@@ -1,20 +1,17 @@
-/** Handles the errors and the end of the program's output, which may be a pipe, a file or a terminal. */
+/** Handles write errors on stdout and stderr, and flushes them before exit. */
 import { EXIT } from './say/exit.ts';
 import { Failure } from './say/failure.ts';
 import { report } from './say/report.ts';
 
-/** The errors of a pipe whose reader has ended (`holdfast ls | head`), and of a terminal that was closed. */
+/** A broken pipe (`holdfast ls | head`), or a closed terminal. */
 const NOBODY_READS = new Set(['EPIPE', 'EIO']);
 
-/**
- * If nobody reads the output any more, the rest of it is dropped, and the program goes on: `run` must not leave its command only because
- * nobody reads its messages. Any other error of stdout, such as a full disk, ends the program.
- */
+/** Ignores broken pipes, so that `run` does not abandon its command. Any other stdout error, such as a full disk, is fatal. */
 export function ignoreEarlyEnd(json: boolean): void {
   process.stderr.on('error', () => {});
   process.stdout.on('error', ({ code = '', message }: NodeJS.ErrnoException) => {
     if (NOBODY_READS.has(code)) return;
-    process.exit(report(new Failure(`the output could not be written: ${message}`, EXIT.output), json));
+    process.exit(report(new Failure(`cannot write to stdout: ${message}`, EXIT.output), json));
   });
 }
 

@@ -1,4 +1,4 @@
-/** Defines the verbs and their options. The module of a verb is loaded only when the verb runs, so `--help` loads no client. */
+/** Defines the verbs. Their implementations load lazily, so `--help` does not load a Redis client. */
 import { Command, CommanderError } from 'commander';
 import { EXIT } from './say/exit.ts';
 import { usage } from './say/failure.ts';
@@ -9,19 +9,22 @@ import type { Ended } from './verbs/options.ts';
 import { addBenchAndLab, addCompletion } from './verbs/rest.ts';
 import { addAudit, addDoctor, addTop, addUi } from './verbs/whole-server.ts';
 
-const ABOUT = `Distributed locks and semaphores on Redis and Valkey: run things under a lock,
-see who holds what, and find the locks that never come back.`;
+const ABOUT = `Distributed locks and semaphores on Redis and Valkey: run commands under a lock,
+inspect holders and waiters, and find stuck locks.`;
 
 const EXAMPLES = `
 Examples:
-  holdfast run nightly-report --ttl 1m --no-wait -- ./report.sh
+  holdfast run nightly-report --no-wait --at-least 1m -- ./report.sh
   holdfast run api --limit 5 --wait 1m -- ./call-the-api
   holdfast ls 'invoice:*'
   holdfast audit
 
-The server: --url, else REDIS_URL, else redis://127.0.0.1:6379. NO_COLOR switches
-colours off. Exit codes: 75 busy, 76 lost, 64 wrong usage, 69 no server; all are in
-the man page and in docs/cli.md.`;
+Environment:
+  REDIS_URL  server URL, unless --url is given (default: redis://127.0.0.1:6379)
+  NO_COLOR   disable coloured output
+
+Exit status: 75 lock busy, 76 lease lost, 64 usage error, 69 server unavailable.
+See "man holdfast" or docs/cli.md for the full list.`;
 
 /** Runs the program with these arguments. Resolves with the exit code. */
 export async function cli(words: readonly string[]): Promise<number> {
@@ -38,7 +41,7 @@ export async function cli(words: readonly string[]): Promise<number> {
   return code;
 }
 
-/** The definition of the whole program. The shell completion and the test of the man page also read it. */
+/** Builds the command tree, which also drives shell completion and the man page test. */
 export function programOf(ended: Ended, words: readonly string[] = []): Command {
   const program = new Command('holdfast').description(ABOUT).exitOverride();
   program
@@ -46,9 +49,9 @@ export function programOf(ended: Ended, words: readonly string[] = []): Command 
       outputError: (text) => void report(usage(wrongUsage(text, words)), jsonWanted(words)),
     })
     .enablePositionalOptions()
-    .helpOption('-h, --help', 'print this')
-    .helpCommand('help [verb]', 'prints this, or what a verb can do')
-    .version('1.0.0', '-V, --version', 'print the version')
+    .helpOption('-h, --help', 'show help')
+    .helpCommand('help [command]', 'show help for a command')
+    .version('1.0.0', '-V, --version', 'show the version')
     .addHelpText('after', EXAMPLES);
   addRun(program, ended, words);
   addLs(program, ended);
@@ -67,7 +70,7 @@ export function programOf(ended: Ended, words: readonly string[] = []): Command 
 function wrongUsage(text: string, words: readonly string[]): string {
   const what = text.replace(/^error: /, '').trim();
   const early = /unknown option/.test(what) && words[0]?.startsWith('-');
-  return `${what} (${early ? 'options stand behind the verb, as in: holdfast ls --json; ' : ''}--help says more)`;
+  return `${what} (${early ? 'options go after the subcommand, as in: holdfast ls --json; ' : ''}see --help)`;
 }
 
 /** Normalises the arguments: `help run` becomes `run --help`, and `--` is added before the command of `run`. */

@@ -1,4 +1,4 @@
-/** `holdfast audit` on a server that is filled by the libraries themselves, and by hand as people do it. */
+/** `holdfast audit` against locks from real libraries and common hand-written patterns. */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
@@ -62,17 +62,17 @@ afterEach(async () => {
 
 const TABLE: readonly Row[] = [
   {
-    title: 'redlock: a lock of 10 s',
+    title: 'redlock: 10 s TTL',
     fill: () => redlockOn(redis).acquire(['locks:account:1'], 10_000),
     flagged: [],
   },
   {
-    title: 'redlock: a lock of three days',
+    title: 'redlock: three-day TTL',
     fill: () => redlockOn(redis).acquire(['lock:deploy'], 3 * DAY),
     flagged: ['long expiry, likely'],
   },
   {
-    title: 'redlock: one that somebody made permanent',
+    title: 'redlock: TTL removed with PERSIST',
     fill: async () => {
       await redlockOn(redis).acquire(['lock:deploy'], 60_000);
       await redis.persist('lock:deploy');
@@ -114,73 +114,73 @@ const TABLE: readonly Row[] = [
     flagged: [],
   },
   {
-    title: 'by hand: SET NX PX with a random value',
+    title: 'hand-written: SET NX PX with a random value',
     fill: () => redis.set('lock:import', randomBytes(20).toString('hex'), 'PX', 10_000, 'NX'),
     flagged: [],
   },
   {
-    title: 'by hand: SETNX 1',
+    title: 'hand-written: SETNX 1',
     fill: () => redis.setnx('lock:import', '1'),
     flagged: ['no expiry, likely', 'no owner, likely'],
     never: true,
   },
   {
-    title: 'by hand: SETNX with a pid',
+    title: 'hand-written: SETNX with a pid',
     fill: () => redis.setnx('import-lock', '4242'),
     flagged: ['no expiry, likely', 'no owner, likely'],
     never: true,
   },
   {
-    title: 'by hand: SETNX with a UUID',
+    title: 'hand-written: SETNX with a UUID',
     fill: () => redis.setnx('importMutex', randomUUID()),
     flagged: ['no expiry, likely'],
     never: true,
   },
   {
-    title: 'by hand: SETNX with host and pid',
+    title: 'hand-written: SETNX with host and pid',
     fill: () => redis.setnx('cronlock:nightly', 'web-1:4242'),
     flagged: ['no expiry, likely'],
     never: true,
   },
   {
-    title: 'by hand: somebody signed, without an expiry',
+    title: 'hand-written: a username without an expiry',
     fill: () => redis.set('lock:deploy', 'alice'),
     flagged: ['no expiry, likely'],
     never: true,
   },
   {
-    title: 'by hand: somebody signed, for a minute',
+    title: 'hand-written: a username with an expiry',
     fill: () => redis.set('lock:deploy', 'alice', 'EX', 60),
     flagged: [],
   },
   {
-    title: 'by hand: a hash with its owner',
+    title: 'hand-written: a hash with its owner',
     fill: () => redis.hset('lock:import', { owner: 'alice', reason: 'the import of today' }),
     flagged: ['no expiry, likely'],
     never: true,
   },
   {
-    title: 'by hand: a constant with an expiry',
+    title: 'hand-written: a constant with an expiry',
     fill: () => redis.set('nightly:lock', 'locked', 'EX', 60, 'NX'),
     flagged: ['no owner, likely'],
   },
   {
-    title: 'by hand: a time with an expiry',
+    title: 'hand-written: a timestamp with an expiry',
     fill: () => redis.set('nightly:lock', String(Date.now()), 'EX', 60, 'NX'),
     flagged: ['no owner, likely'],
   },
   {
-    title: 'by hand: an expiry of a week',
+    title: 'hand-written: an expiry of a week',
     fill: () => redis.set('nightly:lock', randomUUID(), 'EX', 7 * 86_400, 'NX'),
     flagged: ['long expiry, likely'],
   },
   {
-    title: 'by hand: a semaphore with fresh entries',
+    title: 'hand-written: a semaphore with fresh entries',
     fill: () => redis.zadd('semaphore:remote', Date.now() / 1000, randomUUID()),
     flagged: [],
   },
   {
-    title: 'by hand: a semaphore with entries of last week',
+    title: 'hand-written: a semaphore with week-old entries',
     fill: () =>
       redis.zadd(
         'semaphore:remote',
@@ -193,19 +193,19 @@ const TABLE: readonly Row[] = [
     never: true,
   },
   {
-    title: 'by hand: a fair semaphore, ranks for scores',
+    title: 'hand-written: a fair semaphore scored by rank',
     fill: () => redis.zadd('semaphore:remote:owner', 1, randomUUID(), 2, randomUUID()),
     flagged: ['permits without time, likely'],
     never: true,
   },
   {
-    title: 'by hand: a semaphore that counts',
+    title: 'hand-written: a counter semaphore',
     fill: () => redis.set('semaphore:api', '3'),
     flagged: ['permits without time, likely'],
     never: true,
   },
   {
-    title: 'by hand: a counting one that nobody holds',
+    title: 'hand-written: a counter semaphore at zero',
     fill: () => redis.set('semaphore:api', '0'),
     flagged: [],
   },
@@ -224,7 +224,7 @@ const TABLE: readonly Row[] = [
     never: true,
   },
   {
-    title: 'Redisson: the queue of a fair lock that nobody holds',
+    title: 'Redisson: a queue for a free fair lock',
     fill: () => redis.rpush('redisson_lock_queue:{fair}', `${randomUUID()}:1`),
     flagged: ['dead queue, likely'],
   },
@@ -235,14 +235,14 @@ const TABLE: readonly Row[] = [
     never: true,
   },
   {
-    title: 'Laravel: a unique job without an end',
+    title: 'Laravel: a unique job without an expiry',
     fill: () =>
       redis.set('laravel_database_laravel_unique_job:App\\Jobs\\Import1', 's:16:"aB3dE5gH7jK9mN1p";'),
     flagged: ['no expiry, certain'],
     never: true,
   },
   {
-    title: 'Laravel: withoutOverlapping of a day',
+    title: 'Laravel: withoutOverlapping with a one-day TTL',
     fill: () => redis.set(`laravel_cache:framework/schedule-${'0a'.repeat(20)}`, 'b:1;', 'EX', 86_400),
     flagged: [],
   },
@@ -267,11 +267,11 @@ const TABLE: readonly Row[] = [
     flagged: [],
   },
   {
-    title: 'BullMQ: an active job without',
+    title: 'BullMQ: an active job without a worker',
     fill: () => redis.rpush('bull:mail:active', '1'),
     flagged: ['dead queue, likely'],
   },
-  { title: 'a UUID that may be anything', fill: () => redis.set('something', randomUUID()), flagged: [] },
+  { title: 'a UUID under an unrelated name', fill: () => redis.set('something', randomUUID()), flagged: [] },
 ];
 
 async function check({ fill, flagged, never }: Row): Promise<void> {
@@ -283,12 +283,17 @@ async function check({ fill, flagged, never }: Row): Promise<void> {
     for (const text of [why, todo, what]) expect(text.length).toBeGreaterThan(10);
 }
 
-describe('what it must flag, and what it must not', () => {
+describe('detection', () => {
   test.each(TABLE)('$title', { tags: ['extended'] }, check);
 
   test.for([
     { title: 'redis-py: Lock with a timeout', timeoutS: 30, flagged: [] },
-    { title: 'redis-py: Lock without', timeoutS: 0, flagged: ['no expiry, likely'], never: true as const },
+    {
+      title: 'redis-py: Lock without a timeout',
+      timeoutS: 0,
+      flagged: ['no expiry, likely'],
+      never: true as const,
+    },
   ])('$title', { tags: ['extended'], timeout: 240_000 }, async (row, { skip }) => {
     await using python = await RedisPy.start(server.port).catch((error: Error) => skip(error.message));
     const fill = async (): Promise<void> =>
@@ -296,7 +301,7 @@ describe('what it must flag, and what it must not', () => {
     await check({ ...row, fill });
   });
 
-  test('all of them at once are found beside 1,000 ordinary keys, and none of those', async () => {
+  test('finds locks among 1,000 ordinary keys without false positives', async () => {
     await fillCache(redis, 1_000);
     const clean = await audit();
     expect(told(clean.findings)).toEqual([]);
@@ -315,7 +320,7 @@ describe('what it must flag, and what it must not', () => {
   });
 });
 
-test('with --all it also tells of what has no more than the name of a lock, and no expiry', async () => {
+test('--all includes persistent keys that only have a lock-like name', async () => {
   await redis.set('lock:deploy', 'the deployment of Monday runs, please wait until it is over');
   await redis.hset('deploy:lock', { reason: 'a deployment', since: 'Monday' });
   await redis.sadd('lock:users', 'alice');
@@ -329,12 +334,12 @@ test('with --all it also tells of what has no more than the name of a lock, and 
   ]);
   expect(code).toBe(0);
   expect((await run(server.url, ['audit'])).stdout).toBe(
-    'Looked at 4 keys: none looks like a lock.\n4 more may be locks that never come back, or come back late: --all shows them.\n',
+    'Scanned 4 keys: no locks found.\n4 low-confidence findings hidden; use --all to show everything.\n',
   );
 });
 
-describe('how it looks', () => {
-  test('it reads only', async () => {
+describe('scanning and output', () => {
+  test('sends no write commands', async () => {
     await fillCache(redis, 330);
     await redis.setnx('lock:import', '1');
     await redis.zadd('semaphore:remote', 1, 'x');
@@ -350,7 +355,7 @@ describe('how it looks', () => {
     expect(called).not.toContain('keys');
   });
 
-  test('of Holdfast it counts the locks, and not the keys beside them', async () => {
+  test('counts Holdfast locks but not their helper keys', async () => {
     const holdfast = new Holdfast(redis);
     await holdfast.lock('mine:lock').acquire();
     await holdfast.lock('order:1').acquire();
@@ -366,7 +371,7 @@ describe('how it looks', () => {
     await waiting;
   });
 
-  test('values are never shown', async () => {
+  test('never prints values', async () => {
     const secret = randomBytes(16).toString('hex');
     await redis.setnx('lock:import', secret);
     const { stdout } = await run(server.url, ['audit', '--all']);
@@ -375,47 +380,47 @@ describe('how it looks', () => {
     expect((await run(server.url, ['audit', '--json'])).stdout).not.toContain(secret);
   });
 
-  test('for people: how sure it is, why it matters, what to do', async () => {
+  test('prints the confidence, impact and fix of each finding', async () => {
     await redis.setnx('lock:import', '10000');
     const { code, stdout } = await run(server.url, ['audit']);
     expect(code).toBe(1);
     expect(stdout).toMatch(
-      /NEVER COMES BACK {2}lock:import {2}\(string, no expiry, idle .*\)\n {2}no expiry, likely: .*\n {2}why: .*\n {2}do: {2}.*DEL/,
+      /NEVER EXPIRES {2}lock:import {2}\(string, no expiry, idle .*\)\n {2}no expiry, likely: .*\n {2}why: .*\n {2}fix: .*DEL/,
     );
-    expect(stdout).toMatch(/Looked at 1 keys: 1 hand-written[\s\S]*1 never come back\.\n$/);
+    expect(stdout).toMatch(/Scanned 1 key: 1 hand-written[\s\S]*1 will never expire\.\n$/);
   });
 
-  test('it names the guide for locks that can move to Holdfast, and for no others', async () => {
+  test('links to the migration guide only for libraries that it covers', async () => {
     await new Holdfast(redis).lock('order:1').acquire();
     await redis.set('unacked_mutex', '1', 'EX', 300);
     expect((await run(server.url, ['audit'])).stdout).not.toContain('migrating');
     await redlockOn(redis).acquire(['locks:account:1'], 10_000);
     expect((await run(server.url, ['audit'])).stdout).toMatch(
-      /1 Redlock.*\ndocs\/migrating\.md says how such locks move to Holdfast\.\n/,
+      /1 Redlock.*\nTo migrate these locks to Holdfast, see docs\/migrating\.md\.\n/,
     );
   });
 
-  test('--prefix, more than once, and --sample bound what is looked at', { tags: ['extended'] }, async () => {
+  test('--prefix and --sample restrict the scan', { tags: ['extended'] }, async () => {
     await redis.mset('a:lock', '1', 'b:lock', '1', 'c:lock', '1', 'a*:lock', '1');
     const keys = async (...args: string[]) =>
       [...new Set((await audit(...args)).findings.map(({ key }) => key))].sort();
     expect(await keys('--prefix', 'a:', 'b:')).toEqual(['a:lock', 'b:lock']);
     expect(await keys('--prefix', 'a*')).toEqual(['a*:lock']);
-    // No key begins with "*:": then it is a pattern.
+    // No key starts with "*:", so it is treated as a glob.
     expect(await keys('--prefix', '*:lock')).toEqual(['a*:lock', 'a:lock', 'b:lock', 'c:lock']);
     expect((await run(server.url, ['audit', '--prefix', 'lock:', 'x*'])).stdout).toBe(
-      'No key begins with lock: or x*: nothing was looked at.\n',
+      'Nothing to audit: no key starts with lock: or x*.\n',
     );
     await fillCache(redis, 1_000);
     const { looked, complete } = await audit('--sample', '300');
     expect(complete).toBe(false);
     expect(looked).toBeLessThan(400);
     expect((await run(server.url, ['audit', '--sample', '300'])).stdout).toContain(
-      '(not all of them; --sample looks further)',
+      '(incomplete; raise --sample to scan more)',
     );
   });
 
-  test('of a small number as its value no idle time is told: the server has one for all keys with it', async () => {
+  test('omits the idle time of shared integer values', async () => {
     await redis.mset('lock:numbered', '1', 'lock:named', '10000');
     const { findings } = await audit();
     const idle = (key: string) =>
@@ -424,7 +429,7 @@ describe('how it looks', () => {
     expect(new Set(idle('lock:named'))).toEqual(new Set(['number']));
   });
 
-  test('a lock that nobody has touched for hours is told with its idle time', async () => {
+  test('reports a lock that has been idle for hours', async () => {
     await redis.set('lock:import', randomUUID(), 'EX', 7_200);
     const dump = await redis.dumpBuffer('lock:import');
     await redis.call('RESTORE', 'lock:import', '7200000', dump, 'REPLACE', 'IDLETIME', '7200');

@@ -1,5 +1,5 @@
 /**
- * Many `holdfast run` at once.
+ * Many concurrent `holdfast run` processes.
  *
  * @module-tag extended
  */
@@ -27,7 +27,7 @@ async function counted(once: () => Promise<{ code: number | null; stderr: string
   return Number(readFileSync(counter, 'utf8'));
 }
 
-test('50 at once of a script that is not safe by itself: nothing is lost under the lock, and much without', async () => {
+test('50 concurrent increments lose updates without the lock, and none with it', async () => {
   const words = ['run', 'count', '--wait', '150s', '--shell', '--', UNSAFE];
   expect(await counted(() => run(server.url, words))).toBe(50);
   const bare = promisify(execFile);

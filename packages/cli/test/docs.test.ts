@@ -1,5 +1,5 @@
 /**
- * Every example for the shell in docs/cli.md is run, against a real server, with the built program.
+ * Runs every shell example in docs/cli.md against a real server.
  *
  * @module-tag extended
  */
@@ -34,10 +34,10 @@ beforeAll(async () => {
 });
 afterAll(() => server?.shutdown());
 
-test('there are some', () => expect(examples.length).toBeGreaterThan(6));
+test('finds the examples', () => expect(examples.length).toBeGreaterThan(6));
 
 test.each(examples)(
-  '$title runs without a failure',
+  '$title succeeds',
   async ({ code }) => {
     // Another page may have taken the same lock `--at-least` for a minute.
     await server.command('FLUSHALL');

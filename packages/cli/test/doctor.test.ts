@@ -1,4 +1,4 @@
-/** `holdfast doctor`: what it finds on servers that are set up in ways that matter. */
+/** `holdfast doctor` against well-configured and misconfigured servers. */
 import { randomUUID } from 'node:crypto';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
@@ -46,7 +46,7 @@ async function doctor(url: string, ...args: string[]): Promise<Told> {
   };
 }
 
-test('a server as it should be', async () => {
+test('passes a well-configured server', async () => {
   const { url, binary } = await started({ appendonly: true });
   const { code, checks, missing } = await doctor(url);
   expect(code).toBe(0);
@@ -67,7 +67,7 @@ test('a server as it should be', async () => {
     expect(Math.min(means.length, found.length)).toBeGreaterThan(1);
 });
 
-test('an eviction policy that throws locks away, and no persistence', async () => {
+test('fails an evicting policy, and warns about missing persistence', async () => {
   const { url } = await started({ args: ['--maxmemory', '64mb', '--maxmemory-policy', 'volatile-lru'] });
   const { code, checks } = await doctor(url);
   expect(code).toBe(1);
@@ -76,7 +76,7 @@ test('an eviction policy that throws locks away, and no persistence', async () =
   expect(checks.persistence).toMatchObject({ status: 'warn', found: 'none' });
 });
 
-test('a server that is full, and one that is nearly full', async () => {
+test('warns near maxmemory, and fails above it', async () => {
   const server = await started({ args: ['--maxmemory', '200mb'] });
   await server.command('SETRANGE', 'big', '20000000', 'x');
   const info = String(await server.command('INFO', 'memory'));
@@ -88,10 +88,10 @@ test('a server that is full, and one that is nearly full', async () => {
   const { code, checks } = await doctor(server.url);
   expect(code).toBe(1);
   expect(checks.memory).toMatchObject({ status: 'bad', found: expect.stringContaining('OOM') });
-  expect(checks.memory?.means).toMatch(/^no lock can be acquired now; the server is full/);
+  expect(checks.memory?.means).toMatch(/^locks cannot be acquired; the server is out of memory/);
 });
 
-test('too few replicas for a write', async () => {
+test('fails when min-replicas-to-write is not met', async () => {
   const { url } = await started({ args: ['--min-replicas-to-write', '1'] });
   expect((await doctor(url)).checks.replicas).toMatchObject({
     status: 'bad',
@@ -99,7 +99,7 @@ test('too few replicas for a write', async () => {
   });
 });
 
-test('a Cluster: nothing is recommended that it has not', {
+test('tests locks in a Cluster, and does not recommend minReplicas there', {
   tags: ['extended'],
   timeout: 120_000,
 }, async () => {
@@ -113,7 +113,7 @@ test('a Cluster: nothing is recommended that it has not', {
   }
 });
 
-test('a name behind a prefix that is the same key as a name without one', async () => {
+test('warns when a prefixed name collides with an unprefixed one', async () => {
   const { url } = await started();
   const redis = new Redis(url);
   const [plain, app, other] = [undefined, 'app', 'other'].map(
@@ -126,13 +126,13 @@ test('a name behind a prefix that is the same key as a name without one', async 
   const { names } = (await doctor(url)).checks;
   expect(names).toMatchObject({
     status: 'warn',
-    found: 'app:n is used without a prefix and behind the prefix app',
+    found: 'app:n is used without a prefix and with the prefix app',
   });
   await Promise.all([plain, app, other].map((one) => one?.close()));
   redis.disconnect();
 });
 
-test('replicas, and the address of a replica', async () => {
+test('warns about a master with replicas, and fails a replica', async () => {
   const master = await started();
   const replica = await startReplica(master);
   servers.push(replica);
@@ -145,7 +145,7 @@ test('replicas, and the address of a replica', async () => {
   expect(checks.replicas).toMatchObject({ status: 'bad', found: 'this is a replica' });
 });
 
-test('rights that are missing are named, and the line that it prints gives all of them', async () => {
+test('lists missing permissions, and prints an ACL rule that grants them', async () => {
   const { url, port } = await started({
     aclLines: ['user app on >pw-of-app ~x:* resetchannels -@all +ping +get +set +eval'],
   });
@@ -169,7 +169,7 @@ test('rights that are missing are named, and the line that it prints gives all o
   expect(url).not.toContain('app');
 });
 
-test('the line for audits gives what audit needs, and nothing that writes', {
+test('the audit ACL rule is sufficient and read-only', {
   tags: ['extended'],
 }, async () => {
   const server = await started();
@@ -194,7 +194,7 @@ test('the line for audits gives what audit needs, and nothing that writes', {
   expect(refused).toMatchObject({ code: 77, stdout: '' });
 });
 
-test('a user who may do nothing is told what to grant, and nothing that nobody could see', {
+test('reports unknown settings and the ACL rule for a user without permissions', {
   tags: ['extended'],
 }, async () => {
   const server = await started({ aclLines: ['user app on >pw resetchannels -@all'] });
@@ -203,23 +203,23 @@ test('a user who may do nothing is told what to grant, and nothing that nobody c
   expect(code).toBe(1);
   expect(missing).toContain('+ping');
   for (const check of ['server', 'memory', 'persistence', 'replicas', 'clocks'])
-    expect(checks[check]).toMatchObject({ status: 'warn', found: 'not told' });
+    expect(checks[check]).toMatchObject({ status: 'warn', found: 'unknown' });
   expect(checks.capabilities).toEqual((await doctor(server.url)).checks.capabilities);
   expect((await run(mine, ['run', 'x', '--', 'true'])).stderr).toMatch(
-    /^holdfast: the user of this connection lacks a right: NOPERM [^:(]*'evalsha' command; "holdfast doctor"/,
+    /^holdfast: permission denied: NOPERM [^:(]*'evalsha' command; run "holdfast doctor"/,
   );
   await server.command(...(acl[0] ?? '').split(' '));
   expect((await doctor(mine)).missing).toEqual([]);
 });
 
-test('keys or channels that the user may not use', async () => {
+test('reports missing key and channel patterns', async () => {
   const { port } = await started({ aclLines: ['user app on >pw ~mine:* resetchannels +@all'] });
   const { missing } = await doctor(`redis://app:pw@127.0.0.1:${port}`);
   expect(missing).toEqual(['~*', '&holdfast:*']);
 });
 
 test.runIf(canShiftClock())(
-  'a quorum whose nodes keep no data, and whose clocks differ',
+  'fails a quorum without persistence, and warns about clock skew',
   { tags: ['extended'] },
   async () => {
     const nodes = [await started({ clockShift: true }), await started(), await started()];
@@ -231,17 +231,17 @@ test.runIf(canShiftClock())(
   },
 );
 
-test('leaves nothing behind', async () => {
+test('leaves no keys behind', async () => {
   const { url } = await started();
   await doctor(url);
   expect(await servers[0]?.command('DBSIZE')).toBe(0);
 });
 
-test('for people: a line for each check, with what it means, and the ACL line', async () => {
+test('prints each check with an explanation, then the ACL rule', async () => {
   const { url } = await started();
   const { code, stdout } = await run(url, ['doctor']);
   expect(code).toBe(0);
-  expect(stdout).toMatch(/warn {2}persistence +none\n +a restart forgets the locks/);
+  expect(stdout).toMatch(/warn {2}persistence +none\n +a restart loses held locks/);
   expect(stdout).toMatch(/ACL SETUSER default on ~\* &holdfast:\* \+eval/);
 });
 

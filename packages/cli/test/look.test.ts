@@ -31,11 +31,11 @@ const json = async (...args: string[]) => JSON.parse((await run(server.url, [...
 const queueOf = (name: string, length: number) =>
   eventually(async () => (await holdfast.inspect(name)).queueLength === length);
 
-test('limit sets how many permits there are, and says what that means now', async () => {
+test('limit sets the number of permits and reports the effect', async () => {
   const three = await holdfast.semaphore('api', { limit: 4 }).acquire(3);
   const set = await run(server.url, ['limit', 'api', '2']);
   expect(set.stdout).toBe(
-    'api: the limit is 2 (it was 4); 3 held, 0 waiting; nobody gets in until 2 have left\n',
+    'api: limit set to 2 (was 4); 3 held, 0 waiting; new acquires block until at most 1 held\n',
   );
   await three.release();
   expect(await json('limit', 'api', '5')).toEqual({
@@ -48,17 +48,17 @@ test('limit sets how many permits there are, and says what that means now', asyn
   expect((await run(server.url, ['limit', 'api', '0'])).code).toBe(64);
 });
 
-test('show and top tell how long locks are held, as processes have measured it', {
+test('show and top report published hold times', {
   tags: ['extended'],
 }, async () => {
   const now = performance.now.bind(performance);
-  // It has been running for a while, so it tells others.
+  // Only long-running processes publish summaries.
   vi.spyOn(performance, 'now').mockImplementation(() => now() + 60_000);
   await holdfast.lock('invoice:1:pdf').use(() => {});
   vi.restoreAllMocks();
   await eventually(async () => (await redis.keys('holdfast:process:*:holds')).length === 1);
   expect((await run(server.url, ['show', 'invoice:2:pdf'])).stdout).toMatch(
-    /HOLD TIMES of invoice:\*:pdf\nThe only hold took .*\nA ttl of 10 s is enough\./,
+    /HOLD TIMES for invoice:\*:pdf\nThe only hold took .*\nA ttl of 10 s is enough\./,
   );
   expect(await json('show', 'invoice:2:pdf')).toMatchObject({
     holdTimes: { template: 'invoice:*:pdf', holds: 1, lost: 0 },
@@ -83,7 +83,9 @@ describe('ls', () => {
     const { code, stdout } = await run(server.url, ['ls']);
     expect(code).toBe(0);
     const lines = stdout.trimEnd().split('\n');
-    expect(lines[0]).toMatch(/^NAME {2,}KIND {2,}HELD {2,}HOLDER {2,}FOR {2,}ENDS IN {2,}WAITING {2,}TOKEN$/);
+    expect(lines[0]).toMatch(
+      /^NAME {2,}KIND {2,}HELD {2,}HOLDER {2,}AGE {2,}EXPIRES IN {2,}WAITING {2,}TOKEN$/,
+    );
     expect(lines.slice(1).map((line) => line.split(/ {2,}/)[0])).toEqual(['holdfast:odd', 'orders', 'seats']);
     expect(stdout).toMatch(
       new RegExp(`orders +lock +1/1 +\\S+/${process.pid} \\(tester\\) .* 1 +${lease.fencingToken}`),
@@ -97,7 +99,7 @@ describe('ls', () => {
     await (await waiting).release();
   });
 
-  test('shows read-write locks: who reads or writes, who waits for what', {
+  test('shows the readers, writers and waiters of read-write locks', {
     tags: ['extended'],
   }, async () => {
     const doc = holdfast.readWrite('doc');
@@ -111,13 +113,13 @@ describe('ls', () => {
     expect(stdout).toMatch(/^page +read-write lock +writing /m);
     const shown = (await run(server.url, ['show', 'doc'])).stdout;
     expect(shown).toMatch(
-      /State: +2 reading[\s\S]*HOLDER +ID +MODE[\s\S]* read [\s\S]*WANTS +WAITED\n1 .* write /,
+      /State: +2 reading[\s\S]*HOLDER +ID +MODE[\s\S]* read [\s\S]*MODE +WAITED\n1 .* write /,
     );
     await holdfast.close();
     await writing;
   });
 
-  test('takes a pattern, and a prefix', { tags: ['extended'] }, async () => {
+  test('filters by pattern and prefix', { tags: ['extended'] }, async () => {
     const billing = new Holdfast(redis, { prefix: 'billing' });
     await billing.lock('invoice:1').acquire();
     await holdfast.lock('invoice:2').acquire();
@@ -131,14 +133,14 @@ describe('ls', () => {
     await billing.close();
   });
 
-  test('looks at no more keys than it may, and says so', { tags: ['extended'] }, async () => {
+  test('stops at --max-keys with a warning', { tags: ['extended'] }, async () => {
     const pipeline = redis.pipeline();
     for (let i = 0; i < 5_000; i++) pipeline.set(`cache:${i}`, 'x');
     await pipeline.exec();
     const before = await calls();
     const { code, stderr } = await run(server.url, ['ls', '--max-keys', '2000']);
     expect(code).toBe(0);
-    expect(stderr).toMatch(/not complete: stopped after 2\d{3} keys; look further with --max-keys/);
+    expect(stderr).toMatch(/incomplete: scan stopped after 2\d{3} keys; raise --max-keys/);
     const after = await calls();
     expect(after.scan - before.scan).toBe(2);
     expect(after.keys).toBe(before.keys);
@@ -148,12 +150,12 @@ describe('ls', () => {
     expect([like.cut, like.locks]).toMatchObject([undefined, [{ name: 'found' }]]);
     const { looked, cut } = await json('ls');
     expect(cut).toBe(undefined);
-    // SCAN may tell of a key twice.
+    // SCAN may return duplicates.
     expect(looked).toBeGreaterThanOrEqual(5_000);
     expect(looked).toBeLessThan(5_500);
   });
 
-  test('marks a holder that has missed a renewal: it is dead, paused or stuck', {
+  test('flags a holder that has missed a renewal', {
     tags: ['extended'],
     timeout: 60_000,
   }, async () => {
@@ -167,12 +169,12 @@ describe('ls', () => {
     expect(stdout).toMatch(/^job .*\(run sleep\) NO RENEWAL for \S+ s /m);
     expect(stdout.match(/NO RENEWAL/g)).toHaveLength(1);
     expect((await run(server.url, ['show', 'job'])).stdout).toMatch(
-      /\nNO RENEWAL by \S+\/\d+ \(run sleep\) for \S+ s: it is dead, paused or stuck, and its lease ends in /,
+      /\nNO RENEWAL by \S+\/\d+ \(run sleep\) for \S+ s: the process is dead, paused or stuck; its lease expires in /,
     );
     job.child.kill('SIGKILL');
   });
 
-  test('a name is shown so that one sees where it ends, and show says when nobody knows it', {
+  test('quotes names with trailing whitespace, and show warns about unknown names', {
     tags: ['extended'],
   }, async () => {
     await holdfast.lock('job ').acquire();
@@ -180,12 +182,12 @@ describe('ls', () => {
     expect((await run(server.url, ['ls', '--names'])).stdout).toBe('job \n');
     expect((await run(server.url, ['show', 'job '])).stderr).toBe('');
     const mistyped = await run(server.url, ['show', 'job']);
-    expect(mistyped).toMatchObject({ code: 0, stderr: expect.stringMatching(/no lock called job is known/) });
+    expect(mistyped).toMatchObject({ code: 0, stderr: expect.stringMatching(/no lock named job is held/) });
     await (await holdfast.lock('past').acquire()).release();
     expect((await run(server.url, ['show', 'past'])).stderr).toBe('');
   });
 
-  test('names with control characters do not reach the terminal', { tags: ['extended'] }, async () => {
+  test('escapes control characters in names', { tags: ['extended'] }, async () => {
     await holdfast.lock('evil\u001b[31m\nname').acquire();
     const { stdout } = await run(server.url, ['ls']);
     expect(stdout).not.toContain('\u001b');
@@ -228,7 +230,7 @@ describe('ls', () => {
 describe('show', () => {
   test('shows a free lock, a held one with its queue, and a semaphore', async () => {
     expect((await run(server.url, ['show', 'nothing'])).stdout).toMatch(/State: +free/);
-    expect((await run(server.url, ['ls', 'nothing*'])).stderr).toBe('holdfast: no locks like nothing*\n');
+    expect((await run(server.url, ['ls', 'nothing*'])).stderr).toBe('holdfast: no locks matching nothing*\n');
     await holdfast.lock('orders').acquire();
     const waiting = holdfast
       .lock('orders')
@@ -237,8 +239,8 @@ describe('show', () => {
     await queueOf('orders', 1);
     const { stdout } = await run(server.url, ['show', 'orders']);
     expect(stdout).toMatch(/State: +held/);
-    expect(stdout).toMatch(/HOLDER +ID +FOR +ENDS IN +TOKEN/);
-    expect(stdout).toMatch(/PLACE +WAITER +ID +PERMITS +WAITED\n1 +\S+\/\d+ \(tester\)/);
+    expect(stdout).toMatch(/HOLDER +ID +AGE +EXPIRES IN +TOKEN/);
+    expect(stdout).toMatch(/POSITION +WAITER +ID +PERMITS +WAITED\n1 +\S+\/\d+ \(tester\)/);
     await holdfast.semaphore('seats', { limit: 5, slots: true }).acquire({ permits: 2 });
     expect((await run(server.url, ['show', 'seats'])).stdout).toMatch(
       /2 of 5 permits held[\s\S]*PERMITS +SLOTS[\s\S]*2 +0,1/,
@@ -247,7 +249,7 @@ describe('show', () => {
     await waiting;
   });
 
-  test('tells what its holder waits for meanwhile', { tags: ['extended'] }, async () => {
+  test('shows what the holder is waiting for', { tags: ['extended'] }, async () => {
     const lease = await holdfast.lock('orders').acquire();
     await holdfast.lock('stock').acquire();
     const waiting = holdfast
@@ -256,16 +258,18 @@ describe('show', () => {
       .catch(() => {});
     await eventually(async () => (await holdfast.inspect('orders')).waits.length === 1);
     const { stdout } = await run(server.url, ['show', 'orders']);
-    expect(stdout).toMatch(/WHO HOLDS +WAITS FOR +PROCESS +WAITED\norders +stock +\S+\/\d+ \(tester\)/);
+    expect(stdout).toMatch(/HOLDER OF +WAITS FOR +PROCESS +WAITED\norders +stock +\S+\/\d+ \(tester\)/);
     await holdfast.close();
     await waiting;
   });
 
-  test('tells of a lock of another library, and of a key that is none', { tags: ['extended'] }, async () => {
+  test("recognises another library's lock, and rejects a key of the wrong type", {
+    tags: ['extended'],
+  }, async () => {
     await redis.set('foreign', 'abc', 'PX', 60_000, 'NX');
     await redis.rpush('list', 'x');
     expect((await run(server.url, ['show', 'foreign'])).stdout).toMatch(
-      /held by another library, for \d+ ms more/,
+      /held by another library, expires in \d+ ms/,
     );
     const { code, stderr } = await run(server.url, ['show', 'list']);
     expect(code).toBe(65);
@@ -280,7 +284,7 @@ describe('release', () => {
   });
   const idOf = async () => (await json('show', 'orders')).holders[0].holder.clientId as string;
 
-  test('wants to be told whose', async () => {
+  test('requires --holder or --force', async () => {
     const { code, stderr } = await run(server.url, ['release', 'orders']);
     expect(code).toBe(64);
     expect(stderr).toContain('--holder ID');
@@ -290,17 +294,19 @@ describe('release', () => {
   test('leaves another holder alone', { tags: ['extended'] }, async () => {
     const { code, stderr } = await run(server.url, ['release', 'orders', '--holder', 'somebody']);
     expect(code).toBe(1);
-    expect(stderr).toContain('it is not held by somebody');
+    expect(stderr).toContain('not held by somebody');
     expect((await holdfast.inspect('orders')).state).toBe('held');
   });
 
-  test('by the ID that show tells: says what it does, hands on to the next waiter, and leaves a trace', async () => {
+  test('releases by holder ID, hands off to the next waiter and writes the audit log', async () => {
     const waiting = holdfast.lock('orders').acquire({ waitMs: 60_000 });
     await queueOf('orders', 1);
     const { code, stdout, stderr } = await run(server.url, ['release', 'orders', '--holder', await idOf()]);
     expect(code).toBe(0);
     expect(stdout).toContain('released, and handed to the next waiter');
-    expect(stderr).toMatch(/This releases orders, held by .*token \d+\.\nThen .* gets it \(1 waiting\)\./);
+    expect(stderr).toMatch(
+      /About to release orders, held by .*token \d+\.\nNext in the queue: .* \(1 waiting\)\./,
+    );
     const next = await waiting;
     expect(next.fencingToken).toBeGreaterThan(lease.fencingToken);
     const { trace } = await json('show', 'orders');
@@ -313,7 +319,7 @@ describe('release', () => {
     await next.release();
   });
 
-  test('by host/pid, by token, and by force', { tags: ['extended'] }, async () => {
+  test('releases by host/pid, by fencing token and with --force', { tags: ['extended'] }, async () => {
     const { host, pid } = (await json('show', 'orders')).holders[0].holder;
     expect((await run(server.url, ['release', 'orders', '--holder', `${host}/${pid}`])).code).toBe(0);
     const second = await holdfast.lock('orders').acquire();
@@ -327,17 +333,17 @@ describe('release', () => {
     expect(JSON.parse(again.stdout)).toEqual({ name: 'orders', released: [] });
   });
 
-  test('frees a lock of another library by force only', { tags: ['extended'] }, async () => {
+  test("requires --force for another library's lock", { tags: ['extended'] }, async () => {
     await redis.set('foreign', '1');
     expect((await run(server.url, ['release', 'foreign', '--holder', '1'])).code).toBe(1);
     const { code, stderr } = await run(server.url, ['release', 'foreign', '--force']);
     expect(code).toBe(0);
     expect(stderr).toContain('WITHOUT an expiry');
-    expect(stderr).toContain('The holder is not told');
+    expect(stderr).toContain('The holder will not be notified');
     expect(await redis.exists('foreign')).toBe(0);
   });
 
-  test('of a semaphore: the leases of that holder only', { tags: ['extended'] }, async () => {
+  test('releases only the given holder of a semaphore', { tags: ['extended'] }, async () => {
     const seats = holdfast.semaphore('seats', { limit: 5 });
     const mine = await seats.acquire({ permits: 2 });
     const other = await seats.acquire();
@@ -346,7 +352,7 @@ describe('release', () => {
     expect(await seats.inspect()).toMatchObject({ held: 1, leases: [{ fencingToken: other.fencingToken }] });
   });
 
-  describe.skipIf(!hasTmux('the question of holdfast release'))(
+  describe.skipIf(!hasTmux('the confirmation prompt of holdfast release'))(
     'on a terminal',
     { tags: ['extended'] },
     () => {
@@ -361,36 +367,40 @@ describe('release', () => {
         ['Enter alone', ['Enter']],
         ['Ctrl-C', ['C-c']],
         ['Ctrl-D', ['C-d']],
-      ])('it asks first; %s leaves all as it was', async (_, keys) => {
+      ])('%s at the prompt cancels', async (_, keys) => {
         terminal.holdfast(server.url, 'release orders --force');
-        await terminal.shows(/This releases orders, held by .*\nNobody waits: [\s\S]*Release it\? \[y\/N\]/);
+        await terminal.shows(
+          /About to release orders, held by .*\nThere are no waiters[\s\S]*Release it\? \[y\/N\]/,
+        );
         terminal.type(...keys);
-        await terminal.shows(/nothing was done\s+ended with 1/);
+        await terminal.shows(/nothing released\s+exited with 1/);
         expect((await holdfast.inspect('orders')).fencingToken).toBe(lease.fencingToken);
       });
 
-      test('y releases it', async () => {
+      test('y confirms', async () => {
         terminal.holdfast(server.url, 'release orders --force --json');
         await terminal.shows(/Release it\?/);
         terminal.type('y', 'Enter');
-        await terminal.shows(/"outcome": "released"[\s\S]*ended with 0/);
+        await terminal.shows(/"outcome": "released"[\s\S]*exited with 0/);
         expect((await holdfast.inspect('orders')).state).toBe('free');
       });
     },
   );
 
-  test('of a read-write lock: a writer, then all its readers', { tags: ['extended'] }, async () => {
+  test('releases the writer of a read-write lock, then all readers', { tags: ['extended'] }, async () => {
     const doc = holdfast.readWrite('doc');
     const writer = await doc.write.acquire({ ttlMs: 60_000 });
     const reading = [doc.read.acquire(), doc.read.acquire()];
     await eventually(async () => (await doc.inspect()).queueLength === 2);
     const one = await run(server.url, ['release', 'doc', '--holder', String(writer.fencingToken)]);
-    expect(one.stdout).toMatch(/^write of doc, held by \S+ .*: released, and handed to the next waiter\n$/);
-    expect(one.stderr).toMatch(/^This releases write of doc, /);
+    expect(one.stdout).toMatch(
+      /^write lock on doc, held by \S+ .*: released, and handed to the next waiter\n$/,
+    );
+    expect(one.stderr).toMatch(/^About to release write lock on doc, /);
     await Promise.all(reading);
     const all = await run(server.url, ['release', 'doc', '--force']);
     expect([one.code, all.code]).toEqual([0, 0]);
-    expect(all.stdout).toMatch(/^(read of doc, held by .*: released\n){2}$/);
+    expect(all.stdout).toMatch(/^(read lock on doc, held by .*: released\n){2}$/);
     expect((await doc.inspect()).state).toBe('free');
   });
 });

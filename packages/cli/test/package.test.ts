@@ -1,5 +1,5 @@
 /**
- * What a user gets: the packed package, installed in another folder, without any other.
+ * Installs the packed tarball into an empty project.
  *
  * @module-tag extended
  */
@@ -35,12 +35,12 @@ beforeAll(async () => {
   const [{ filename }] = JSON.parse(told) as [{ filename: string }];
   packed = filename;
   writeFileSync(join(place, 'package.json'), '{ "private": true }');
-  // Nothing else is needed, so nothing has to be fetched.
+  // The package has no dependencies, so this works offline.
   execute('npm', 'install', '--offline', '--no-audit', '--no-fund', join(place, filename));
 }, 60_000);
 afterAll(() => server?.shutdown());
 
-test('has all that it needs, the licences of what is in it, and nothing else', () => {
+test('contains only the required files and the bundled licences', () => {
   const files = readdirSync(installed, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => relative(installed, join(parentPath, name)));
@@ -61,7 +61,7 @@ test('has all that it needs, the licences of what is in it, and nothing else', (
   expect(existsSync(join(installed, 'node_modules'))).toBe(false);
 });
 
-test('works, by npx and as a program', () => {
+test('runs through npx and directly', () => {
   const npx = (...args: string[]) => execute('npx', '--no-install', 'holdfast', ...args);
   expect(npx('--version')).toBe(`${version}\n`);
   expect(npx('run', 'x', '--', 'echo', 'mine')).toBe('mine\n');
@@ -70,12 +70,12 @@ test('works, by npx and as a program', () => {
     expect(() => JSON.parse(execute(program, verb, '--json'))).not.toThrow();
 }, 60_000);
 
-test('installed for everybody, it has its man page where man looks', () => {
+test('a global install includes the man page', () => {
   execute('npm', 'install', '--offline', '--global', '--prefix', join(place, 'global'), join(place, packed));
   expect(existsSync(join(place, 'global/share/man/man1/holdfast.1'))).toBe(true);
 });
 
-test('says what is missing where it hands over', () => {
+test('explains how to get missing optional packages', () => {
   const program = join(place, 'node_modules/.bin/holdfast');
   expect(() => execute(program, 'lab')).toThrow(/@holdfast\/lab is not installed/);
   const { scripts } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));

@@ -1,5 +1,5 @@
 /**
- * What a verb prints reaches its reader, however slowly that reads; a reader that has seen enough ends the program quietly.
+ * Output reaches slow readers in full, and a closed pipe is not an error.
  *
  * @module-tag extended
  */
@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../testkit/src/index.ts';
 import { PROGRAM } from './support/cli.ts';
 
-/** More than twice what a pipe holds, for each of the verbs. */
+/** Enough for each verb to fill the pipe buffer twice. */
 const LOCKS = 700;
 let server: RedisProcess;
 
@@ -26,7 +26,7 @@ beforeAll(async () => {
 });
 afterAll(() => server?.shutdown());
 
-/** In a shell, as a user writes it; behind what it prints stands the program's own exit code. */
+/** Runs a bash command line, with the CLI in $HOLDFAST. */
 async function shell(line: string): Promise<{ stdout: string; stderr: string }> {
   const env = { ...process.env, REDIS_URL: server.url, HOLDFAST: `${process.execPath} ${PROGRAM}` };
   return await promisify(execFile)('bash', ['-c', line], { env, maxBuffer: 1e8 });
@@ -36,7 +36,7 @@ test.each([
   ['ls --json', 0],
   ['top --once', 0],
   ['audit', 1],
-])('%s is whole, also for a slow reader', async (words, code) => {
+])('%s is not truncated for a slow reader', async (words, code) => {
   const { stdout } = await shell(`$HOLDFAST ${words} | (sleep 1; cat); echo "ended \${PIPESTATUS[0]}"`);
   expect(stdout.length).toBeGreaterThan(131_072);
   expect(new Set(stdout.match(/x:\d+/g)).size).toBe(LOCKS);
@@ -46,18 +46,21 @@ test.each([
 test.each([
   ['ls', 0],
   ['audit', 1],
-])('%s ends quietly, with its own exit code, when nobody reads on', async (words, code) => {
+])('%s exits quietly with its own code on a broken pipe', async (words, code) => {
   const line = `$HOLDFAST ${words} | head -c 1 >/dev/null; echo "ended \${PIPESTATUS[0]}"`;
   expect(await shell(line)).toEqual({ stdout: `ended ${code}\n`, stderr: '' });
 });
 
-test.runIf(existsSync('/dev/full'))('output that cannot be written is a failure of one line', async () => {
-  const { stdout, stderr } = await shell('$HOLDFAST ls > /dev/full; echo "ended $?"');
-  expect(stdout).toBe('ended 74\n');
-  expect(stderr).toMatch(/^holdfast: the output could not be written: ENOSPC.*\n$/);
-});
+test.runIf(existsSync('reports a write error in one line'))(
+  'output that cannot be written is a failure of one line',
+  async () => {
+    const { stdout, stderr } = await shell('$HOLDFAST ls > /dev/full; echo "ended $?"');
+    expect(stdout).toBe('ended 74\n');
+    expect(stderr).toMatch(/^holdfast: cannot write to stdout: ENOSPC.*\n$/);
+  },
+);
 
-test('when nobody reads what holdfast says, the command under the lock runs on', async () => {
+test('keeps the command running when stderr is closed', async () => {
   const command = `sh -c 'sleep 0.5; echo done'`;
   const { stdout } = await shell(`$HOLDFAST run job --verbose -- ${command} 2> >(true); echo "ended $?"`);
   expect(stdout).toBe('done\nended 0\n');

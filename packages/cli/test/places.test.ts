@@ -1,5 +1,5 @@
 /**
- * Addresses: every form reaches its server, and no password is ever printed.
+ * Every URL format connects, and passwords are never printed.
  *
  * @module-tag extended
  */
@@ -27,7 +27,7 @@ async function works(url: string, env?: Record<string, string>): Promise<void> {
   expect(Number(stdout)).toBeGreaterThan(1.7e15);
 }
 
-describe('every form works', () => {
+describe('URL formats', () => {
   test('redis:// with a password and a database', async () => {
     const server = await startServer({ password: SECRET });
     ends.push(() => server.shutdown());
@@ -35,7 +35,7 @@ describe('every form works', () => {
     await works(`redis://default:${ENCODED}@127.0.0.1:${server.port}`);
   });
 
-  test('as it stands in .env files and CI settings', async () => {
+  test('quoted, padded and abbreviated URLs from .env files', async () => {
     const server = await startServer();
     ends.push(() => server.shutdown());
     const where = `127.0.0.1:${server.port}`;
@@ -48,7 +48,7 @@ describe('every form works', () => {
       await works(typed);
   });
 
-  test('in the database that was asked for, or not at all', async () => {
+  test('uses the requested database or fails', async () => {
     const server = await startServer();
     ends.push(() => server.shutdown());
     const url = (path: string, login = '') => `redis://${login}127.0.0.1:${server.port}${path}`;
@@ -70,7 +70,7 @@ describe('every form works', () => {
     expect((await run(url('/2'), ['doctor'])).stdout).toMatch(/ACL SETUSER default .*\+select/);
   });
 
-  test('rediss://, whose certificate is checked', async () => {
+  test('rediss:// with certificate verification', async () => {
     const server = await startServer({ tls: true });
     ends.push(() => server.shutdown());
     const url = `rediss://127.0.0.1:${server.port}`;
@@ -109,11 +109,11 @@ describe('every form works', () => {
     await cluster.nodes[0]?.server.command('ACL', 'SETUSER', 'app', 'on', '>pw');
     const { code, stderr } = await run(`redis-cluster://app:pw@127.0.0.1:${cluster.ports[0]}`, ['doctor']);
     expect(code).toBe(77);
-    expect(stderr).toMatch(/grant \+cluster, then "holdfast doctor" prints/);
+    expect(stderr).toMatch(/grant \+cluster, then run "holdfast doctor"/);
   });
 });
 
-describe('what does not work is told in one line, without the password', () => {
+describe('errors take one line and omit the password', () => {
   const one = async (url: string, code: number, sentence: RegExp, verb = TOKEN) => {
     for (const json of [false, true]) {
       const ended = await run(url, json ? [...verb.slice(0, 1), '--json', ...verb.slice(1)] : verb);
@@ -124,62 +124,62 @@ describe('what does not work is told in one line, without the password', () => {
     }
   };
 
-  test('nobody listens', async () => {
+  test('connection refused', async () => {
     const port = await closedPort();
     await one(
       `redis://:${ENCODED}@127.0.0.1:${port}`,
       69,
-      /cannot connect to redis:\/\/127\.0\.0\.1:\d+ \(from REDIS_URL\): nobody listens there/,
+      /cannot connect to redis:\/\/127\.0\.0\.1:\d+ \(from REDIS_URL\): connection refused/,
     );
     await one(`redis-cluster://:${ENCODED}@127.0.0.1:${port}`, 69, /cannot connect to/);
     await one(`unix:///nowhere/redis.sock`, 69, /no such socket/);
   });
 
-  test('a wrong password, a missing one', async () => {
+  test('wrong or missing password', async () => {
     const server = await startServer({ password: SECRET });
     ends.push(() => server.shutdown());
-    await one(`redis://:hunter2@127.0.0.1:${server.port}`, 77, /does not accept this user and password/);
-    await one(`redis://hunter2@127.0.0.1:${server.port}`, 77, /the address has a user only/);
-    await one(`redis://127.0.0.1:${server.port}`, 77, /wants a password, and the address has none/);
-    await one(`redis://127.0.0.1:${server.port}`, 77, /wants a password, and the address has none/, ['ls']);
+    await one(`redis://:hunter2@127.0.0.1:${server.port}`, 77, /rejected the username or password/);
+    await one(`redis://hunter2@127.0.0.1:${server.port}`, 77, /the URL has only a username/);
+    await one(`redis://127.0.0.1:${server.port}`, 77, /requires a password, but the URL has none/);
+    await one(`redis://127.0.0.1:${server.port}`, 77, /requires a password, but the URL has none/, ['ls']);
   });
 
-  test('somebody else listens', async () => {
-    // A web server's answer. It leaves the connection open: what is cut at once may never be read.
+  test('not a Redis server', async () => {
+    // An HTTP response. Keep the connection open, or the client might never read it.
     const web = createServer((socket) =>
       socket.once('data', () => socket.write('HTTP/1.1 400 Bad Request\r\n\r\n')),
     );
     web.listen(0, '127.0.0.1');
     await once(web, 'listening');
     ends.push(async () => web.close());
-    await one(`redis://127.0.0.1:${(web.address() as AddressInfo).port}`, 69, /is no Redis server/);
+    await one(`redis://127.0.0.1:${(web.address() as AddressInfo).port}`, 69, /is not a Redis server/);
   });
 
-  test('an address that is none', async () => {
+  test('malformed URL', async () => {
     const port = await closedPort();
-    await one(`http://me:hunter2@127.0.0.1:${port}`, 64, /is no address of a server/);
-    await one(`redis://me:hunter2@:${port}`, 64, /a host is missing/);
+    await one(`http://me:hunter2@127.0.0.1:${port}`, 64, /invalid server URL/);
+    await one(`redis://me:hunter2@:${port}`, 64, /missing host/);
     await one(
       `me:hunter2@127.0.0.1:${port}`,
       64,
-      /is redis:\/\/ missing at its beginning\? Write redis:\/\/\[USER:PASSWORD@\]HOST/,
+      /missing scheme, such as redis:\/\/; expected redis:\/\/\[USER:PASSWORD@\]HOST/,
     );
-    await one(`hunter2@127.0.0.1:${port}`, 64, /none of the known forms/);
-    await one('redis://me:a@hunter2@127.0.0.1:99999', 64, /a port is a number/);
-    await one(`redis://127.0.0.1:${port}?password=hunter2`, 64, /a password stands before an @/);
+    await one(`hunter2@127.0.0.1:${port}`, 64, /missing scheme/);
+    await one('redis://me:a@hunter2@127.0.0.1:99999', 64, /the port must be between/);
+    await one(`redis://127.0.0.1:${port}?password=hunter2`, 64, /password must come before the @/);
     await one(
       'redis://127.0.0.1:hunter2',
       64,
-      /redis:\/\/127\.0\.0\.1\*\*\* \(from REDIS_URL\) is no .*a password stands before an @/,
+      /redis:\/\/127\.0\.0\.1\*\*\* \(from REDIS_URL\) : invalid port; a password must come before the @/,
     );
     await one(
       `127.0.0.1:${port},password=hunter2,ssl=True`,
       64,
-      /127\.0\.0\.1:\d+\*\*\* \(from REDIS_URL\) is no/,
+      /127\.0\.0\.1:\d+\*\*\* \(from REDIS_URL\) : missing scheme/,
     );
   });
 
-  test('a word of the command line that is none', async () => {
+  test('a URL in an invalid argument', async () => {
     for (const words of [
       ['redis://:hunter2@h'],
       ['ls', 'x', 'redis://:a@hunter2@h'],
@@ -223,17 +223,17 @@ describe('parsePlace', () => {
   });
 
   test.each([
-    ['redis://h?db=2', /write the database as \/2 behind the host/],
-    ['redis://h/2/', /behind the number of the database stands nothing more/],
-    ['redis://h?keyPrefix=a:', /some clients read \?keyPrefix=/],
-    ['redis-cluster://h/2', /a Cluster has database 0 only/],
+    ['redis://h?db=2', /put \/2 after the host/],
+    ['redis://h/2/', /unexpected path after the database number/],
+    ['redis://h?keyPrefix=a:', /some clients ignore \?keyPrefix=/],
+    ['redis-cluster://h/2', /supports only database 0/],
     ['unix:///s?database=2', /\?db=N/],
-    // ioredis takes /2 for a socket.
-    ['localhost:6379/2', /is redis:\/\/ missing at its beginning/],
-    ['redis://$REDIS_HOST:6379', /nobody has filled in \$REDIS_HOST/],
-    ['redis://:$REDIS_PASSWORD@h', /nobody has filled in its password/],
-    ['https://h', /https:\/\/ is none of the known forms/],
-  ])('what the clients read differently, or nobody can mean: %s', (url, why) =>
+    // ioredis would treat /2 as a socket path.
+    ['localhost:6379/2', /missing scheme/],
+    ['redis://$REDIS_HOST:6379', /unexpanded placeholder \$REDIS_HOST/],
+    ['redis://:$REDIS_PASSWORD@h', /the password is an unexpanded placeholder/],
+    ['https://h', /unsupported scheme https:/],
+  ])('explains why %s is ambiguous or invalid', (url, why) =>
     expect(() => parsePlace(url, 'from .env')).toThrow(why),
   );
 
@@ -248,11 +248,11 @@ describe('parsePlace', () => {
     'redis-sentinel://a',
     'unix://x',
     'redis://%zz:p@h',
-  ])('%j is refused', (url) =>
-    expect(() => parsePlace(url, 'from .env')).toThrow(/ \(from \.env\) is no address of a server: /),
+  ])('rejects %j', (url) =>
+    expect(() => parsePlace(url, 'from .env')).toThrow(/^invalid server URL .* \(from \.env\): /),
   );
 
-  test('a list is parted between addresses, not within', () => {
+  test('splits a list between URLs, not inside them', () => {
     expect(splitUrls('redis://a,redis-sentinel://b:1,c:2/m,/run/x.sock')).toEqual([
       'redis://a',
       'redis-sentinel://b:1,c:2/m',

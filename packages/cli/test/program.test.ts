@@ -1,4 +1,4 @@
-/** Help, wrong usage, the man page, completion. */
+/** Help, usage errors, the man page and completion. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ afterAll(() => server?.shutdown());
 
 describe('help', () => {
   test.each(verbs.filter(({ name }) => !['bench', 'lab', 'review'].includes(name)))(
-    'of $name',
+    'lists every option of $name',
     { tags: ['extended'] },
     async ({ name, options }) => {
       const { code, stdout, stderr } = await run(NOWHERE, [name, '--help']);
@@ -35,12 +35,18 @@ describe('help', () => {
     },
   );
 
-  test('of the program names every verb', async () => {
+  test('lists every verb', async () => {
     const { stdout } = await run(NOWHERE, ['--help']);
     for (const { name } of verbs) expect(stdout).toContain(`\n  ${name} `);
   });
 
-  test('is also what `help VERB` prints', async () => {
+  test('uses --at-least in every cron example', async () => {
+    const { stdout } = await run(NOWHERE, ['--help']);
+    for (const text of [stdout, page.replaceAll('\\-', '-'), docs])
+      expect(text.match(/holdfast run nightly-report.*/g)).toEqual([expect.stringContaining('--at-least')]);
+  });
+
+  test('`help COMMAND` equals `COMMAND --help`', async () => {
     const asked = await run(NOWHERE, ['help', 'run']);
     expect(asked).toEqual(await run(NOWHERE, ['run', '--help']));
     expect((await run(NOWHERE, ['help'])).stdout).toContain('Examples:');
@@ -56,35 +62,39 @@ describe('help', () => {
   });
 });
 
-describe('wrong usage ends with 64', { tags: ['extended'] }, () => {
+describe('usage errors exit with 64', { tags: ['extended'] }, () => {
   test.each([
     ['an unknown verb', ['walk'], /unknown command 'walk'/],
     ['an unknown option', ['ls', '--walk'], /unknown option '--walk'/],
-    ['no command', ['run', 'x'], /which command\?/],
-    ['no name', ['run', '--', 'true'], /before -- stands one name/],
-    ['two names', ['run', 'x', 'y', '--', 'true'], /before -- stands one name/],
-    ["a -- that may be the command's", ['run', 'x', 'npm', 'test', '--', '-a'], /run x -- npm … -- …/],
-    ['an option before the verb', ['--url', 'x', 'ls'], /stand behind the verb/],
-    ['help of an unknown verb', ['help', 'walk'], /unknown command 'walk'/],
-    ['a duration that is none', ['run', 'x', '--ttl', 'soon', '--', 'true'], /500ms, 30s, 1m30s/],
-    ['a ttl of three days', ['run', 'x', '--ttl', '3d', '--', 'true'], /a day \(1d\) at most/],
+    ['no command', ['run', 'x'], /missing command/],
+    ['no name', ['run', '--', 'true'], /exactly one name before --/],
+    ['two names', ['run', 'x', 'y', '--', 'true'], /exactly one name before --/],
+    ['an ambiguous --', ['run', 'x', 'npm', 'test', '--', '-a'], /run x -- npm … -- …/],
+    ['an option before the verb', ['--url', 'x', 'ls'], /go after the subcommand/],
+    ['help for an unknown verb', ['help', 'walk'], /unknown command 'walk'/],
+    ['an invalid duration', ['run', 'x', '--ttl', 'soon', '--', 'true'], /500ms, 30s, 1m30s/],
+    ['a ttl of three days', ['run', 'x', '--ttl', '3d', '--', 'true'], /at most 1d/],
     ['permits without a limit', ['run', 'x', '--permits', '2', '--', 'true'], /--limit/],
     [
-      'more permits than there are',
+      'more permits than the limit',
       ['run', 'x', '--limit', '2', '--permits', '3', '--', 'true'],
-      /more than --limit 2/,
+      /exceeds --limit 2/,
     ],
-    ['several addresses as one', ['ls', '--url', `${NOWHERE},${NOWHERE}`], /belong to --quorum/],
-    ['two addresses', ['ls', '--url', NOWHERE, '--quorum', `${NOWHERE},${NOWHERE}`], /one of them/],
-    ['a quorum of one', ['ls', '--quorum', NOWHERE], /several addresses/],
-    ['top without a terminal', ['top'], /needs a terminal/],
-    ['a shell that there is not', ['completion', 'csh'], /bash, zsh, fish/],
+    ['multiple URLs in --url', ['ls', '--url', `${NOWHERE},${NOWHERE}`], /require --quorum/],
+    [
+      'both --url and --quorum',
+      ['ls', '--url', NOWHERE, '--quorum', `${NOWHERE},${NOWHERE}`],
+      /mutually exclusive/,
+    ],
+    ['a quorum of one', ['ls', '--quorum', NOWHERE], /multiple comma-separated URLs/],
+    ['top without a terminal', ['top'], /requires a terminal/],
+    ['an unsupported shell', ['completion', 'csh'], /bash, zsh, fish/],
   ])('%s', async (_, args, sentence) => {
     const { code, stderr } = await run(NOWHERE, args);
     expect(stderr).toMatch(sentence);
     expect(code).toBe(64);
     expect(stderr).toMatch(/^holdfast: .*\n$/);
-    if (args[0] === 'top') return; // with --json it needs none
+    if (args[0] === 'top') return; // --json works without a terminal
     if (args[0] === 'help' || args[0]?.startsWith('-')) return;
     const told = await run(NOWHERE, [args[0] ?? '', '--json', ...args.slice(1)]);
     expect(told.code).toBe(64);
@@ -106,28 +116,28 @@ test.each([
   ['1 m', 60_000],
   [' 1 Hour 30 minutes\r', 5_400_000],
 ])('%s is %d ms', (text, ms) => expect(duration(text)).toBe(ms));
-test.each(['', 's', '-1s', '1m30', '1x', '1 fortnight', '1,5s', 'm1'])('%j is no duration', (text) =>
+test.each(['', 's', '-1s', '1m30', '1x', '1 fortnight', '1,5s', 'm1'])('rejects the duration %j', (text) =>
   expect(() => duration(text)).toThrow(),
 );
 
 describe('the man page', () => {
   const plain = page.replaceAll('\\-', '-').replaceAll('\\(aq', "'");
 
-  test('has every verb and every option', () => {
+  test('documents every verb and option', () => {
     for (const { name, options } of verbs) {
       expect(plain).toContain(`holdfast ${name}`);
       for (const { flag } of options) expect(plain, `${name} ${flag}`).toContain(flag);
     }
   });
 
-  test('and docs/cli.md have every exit code', () => {
+  test('lists every exit code, as does docs/cli.md', () => {
     for (const code of Object.values(EXIT)) {
       expect(plain).toMatch(new RegExp(`^\\.B ${code}\\b`, 'm'));
       expect(docs).toMatch(new RegExp(`^\\| ${code}\\b`, 'm'));
     }
   });
 
-  test('is understood by man without a complaint', ({ skip }) => {
+  test('renders without warnings', ({ skip }) => {
     const help = spawnSync('man', ['--help'], { encoding: 'utf8' });
     if (!help.stdout?.includes('--warnings')) skip('needs man from man-db');
     const { status, stderr } = spawnSync(
@@ -143,7 +153,7 @@ describe('completion', () => {
   const script = (shell: string) =>
     execFileSync(process.execPath, [PROGRAM, 'completion', shell], { encoding: 'utf8' });
 
-  test.each(['bash', 'zsh', 'fish'])('for %s knows every verb and option', (shell) => {
+  test.each(['bash', 'zsh', 'fish'])('covers every verb and option in %s', (shell) => {
     const text = script(shell);
     for (const { name, options } of verbs) {
       expect(text).toContain(name);
@@ -173,17 +183,17 @@ COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(
     expect(completer({ holdfast, sleep: '' })('show', '')).toEqual(['']);
   });
 
-  test('in bash completes verbs, options, names of locks, and commands behind --; a name is text, never run', async () => {
+  test('completes verbs, options, lock names and commands in bash, without evaluating names', async () => {
     const trap = join(folder(), 'ran');
     const redis = new Redis(server.url);
-    // The shell below runs while this process does not, and cannot renew.
+    // The synchronous shell calls below block renewals.
     const holdfast = new Holdfast(redis, { ttlMs: 600_000 });
     await holdfast.lock('orders').acquire();
     await holdfast.lock('invoices').acquire();
     await holdfast.lock('job:7').acquire();
     await holdfast.lock(`$(touch ${trap})`).acquire();
     await holdfast.lock('two words').acquire();
-    // The real program is asked only once: starting it takes longer than all the rest.
+    // Cache the CLI's output, since its start-up dominates the test.
     const names = join(folder(), 'names');
     const complete = completer({
       holdfast: `[ -e ${names} ] || "${process.execPath}" "${PROGRAM}" "$@" --within 1m > ${names}; /bin/cat ${names}`,
@@ -197,14 +207,14 @@ COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(
       [`\\$\\(touch\\ ${trap}\\)`, 'invoices', 'job:7', 'orders', 'two\\ words'].sort(),
     );
     expect(existsSync(trap)).toBe(false);
-    // As bash parts it; what stands before the colon is written already.
+    // Bash splits at the colon, and replaces only the last part.
     expect(complete('show', 'job', ':')).toEqual(['7']);
     expect(complete('show', 'job', ':', '7')).toEqual(['7']);
     expect(complete('release', 'or')).toEqual(['orders']);
     expect(complete('run', '--ttl', '5s', 'or')).toEqual(['orders']);
     expect(complete('run', 'orders', '--', 'printen')).toContain('printenv');
     expect(complete('run', 'orders', 'printen')).toContain('printenv');
-    // Where no name belongs, none is offered.
+    // No names are offered in other positions.
     for (const words of [
       ['run', '--ttl', ''],
       ['show', 'orders', ''],
@@ -217,7 +227,7 @@ COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(
   });
 });
 
-test('bench and lab hand over to their packages', async () => {
+test('bench and lab delegate to their packages', async () => {
   const lab = await run(server.url, ['lab', '--help']);
   expect(lab.code).toBe(0);
   expect(lab.stdout).toContain('holdfast-lab run');

@@ -33,26 +33,26 @@ afterAll(async () => {
   await server?.shutdown();
 });
 
-/** For a command that goes on; not for ever, whatever becomes of the test. */
+/** A long-running command, bounded in case the test fails. */
 const ON = 'i=0; while [ $((i += 1)) -lt 600 ]; do sleep 0.1; done';
 
 /** Shell code that waits until `file` exists, or until the test folder is removed. */
 const untilExists = (file: string): string => `while [ -d ${dir} ] && [ ! -e ${file} ]; do sleep 0.05; done`;
 const ttlOf = (name: string) => redis.pttl(name);
 
-/** Starts a command that says `ready` when it is, and holds the lock until it is ended. */
+/** Starts a command that calls `ready`, then holds the lock until it is terminated. */
 async function holder(name: string, options: readonly string[] = [], script = 'ready; exec sleep 100') {
   const file = freshFile();
   const line = `ready() { echo $$ > ${file}; }; ${script}`;
   const held = start(server.url, ['run', name, '--verbose', ...options, '--shell', '--', line]);
   const pid = Number(await lineIn(file));
-  // Said when the guard knows it.
+  // Logged once the guard has the process group.
   await eventually(() => held.text.stderr.includes(`process group ${pid}\n`));
   return { ...held, command: pid };
 }
 
 describe('the command', () => {
-  test('gets name, token and time; its input, output and exit code are its own', async () => {
+  test('receives the lease variables, inherits stdio and sets the exit code', async () => {
     const name = fresh();
     const script =
       'cat; printf "%s|%s|%s" "$HOLDFAST_NAME" "$HOLDFAST_FENCING_TOKEN" "$HOLDFAST_EXPIRES_IN_MS"; printf err >&2; exit 7';
@@ -72,7 +72,7 @@ describe('the command', () => {
     expect(await redis.exists(name)).toBe(0);
   });
 
-  test('holds the lock as long as it runs, renewed, and no longer', async () => {
+  test('keeps the lock renewed until it exits', async () => {
     const name = fresh();
     const file = freshFile();
     const held = await holder(name, ['--ttl', '4s'], `ready; ${untilExists(file)}`);
@@ -85,8 +85,13 @@ describe('the command', () => {
   });
 
   test.each([
-    ['that is not there', ['no-such-command-anywhere'], 127, /no-such-command-anywhere: command not found/],
-    ['that may not be executed', [join(dir, 'plain')], 126, /permission denied/],
+    [
+      'exits with 127 if not found',
+      ['no-such-command-anywhere'],
+      127,
+      /no-such-command-anywhere: command not found/,
+    ],
+    ['exits with 126 if not executable', [join(dir, 'plain')], 126, /permission denied/],
   ])('%s', async (_, words, code, sentence) => {
     writeFileSync(join(dir, 'plain'), 'no program');
     const name = fresh();
@@ -97,12 +102,12 @@ describe('the command', () => {
     expect(await redis.exists(name)).toBe(0);
   });
 
-  test('that a signal ends gives 128 and its number', { tags: ['extended'] }, async () => {
+  test('exits with 128+N if killed by signal N', { tags: ['extended'] }, async () => {
     const { code } = await run(server.url, ['run', fresh(), '--', 'sh', '-c', 'kill -USR1 $$']);
     expect(code).toBe(128 + constants.signals.SIGUSR1);
   });
 
-  test('may be one line for the shell, and only one', { tags: ['extended'] }, async () => {
+  test('must be a single argument with --shell', { tags: ['extended'] }, async () => {
     const { code, stdout } = await run(server.url, [
       'run',
       fresh(),
@@ -117,29 +122,25 @@ describe('the command', () => {
   });
 
   test.each([
-    ['a pipe in quotes', 'date | wc -c', 127, /use --shell for a line/],
-    ['a setting before the command', 'A=1', 127, /write env A=1 COMMAND…, or use --shell/],
-    ['a word of the shell', 'cd', 127, /only a shell knows it: use --shell/],
-    ['a space at the end', 'date ', 127, /"date ": .*white space stands/],
-    ['a script of Windows', join(dir, 'crlf'), 127, /Windows line ends.*#!\/bin\/sh\\r; .*sed -i/],
-    ['one that env starts', join(dir, 'crlf-env'), 127, /Windows line ends/],
-    ['a script of a program that is not there', join(dir, 'nowhere'), 127, /not there: #!\/nowhere\/sh/],
-    ['a folder', dir, 126, /it is a folder/],
-  ])(
-    'that cannot be run for %s: says what to do',
-    { tags: ['extended'] },
-    async (_, word, code, sentence) => {
-      const script = (name: string, line: string) => writeFileSync(join(dir, name), line, { mode: 0o755 });
-      script('crlf', '#!/bin/sh\r\ndate\r\n');
-      script('crlf-env', '#!/usr/bin/env sh\r\ndate\r\n');
-      script('nowhere', '#!/nowhere/sh\ndate\n');
-      const ended = await run(server.url, ['run', fresh(), word, 'env']);
-      expect(ended.stderr).toMatch(sentence);
-      expect(ended).toMatchObject({ code, stdout: '' });
-    },
-  );
+    ['a pipe in quotes', 'date | wc -c', 127, /use --shell for pipes/],
+    ['a variable assignment', 'A=1', 127, /use env A=1 COMMAND… or --shell/],
+    ['a shell builtin', 'cd', 127, /shell builtin: use --shell/],
+    ['a trailing space', 'date ', 127, /"date ": .*trailing whitespace/],
+    ['a CRLF script', join(dir, 'crlf'), 127, /CRLF.*#!\/bin\/sh\\r; .*sed -i/],
+    ['a CRLF script run through env', join(dir, 'crlf-env'), 127, /CRLF/],
+    ['a missing interpreter', join(dir, 'nowhere'), 127, /bad interpreter: #!\/nowhere\/sh/],
+    ['a directory', dir, 126, /is a directory/],
+  ])('fails with a hint for %s', { tags: ['extended'] }, async (_, word, code, sentence) => {
+    const script = (name: string, line: string) => writeFileSync(join(dir, name), line, { mode: 0o755 });
+    script('crlf', '#!/bin/sh\r\ndate\r\n');
+    script('crlf-env', '#!/usr/bin/env sh\r\ndate\r\n');
+    script('nowhere', '#!/nowhere/sh\ndate\n');
+    const ended = await run(server.url, ['run', fresh(), word, 'env']);
+    expect(ended.stderr).toMatch(sentence);
+    expect(ended).toMatchObject({ code, stdout: '' });
+  });
 
-  test('keeps its options when -- was forgotten, whatever they look like', {
+  test('keeps its own options when -- is omitted', {
     tags: ['extended'],
   }, async () => {
     const name = fresh();
@@ -151,21 +152,21 @@ describe('the command', () => {
     expect(await run(server.url, second)).toEqual({ code: 0, stdout: '--limit 1000 -h\n', stderr: '' });
   });
 
-  test('keeps options of its own that look like ours', { tags: ['extended'] }, async () => {
+  test('keeps options that holdfast also has', { tags: ['extended'] }, async () => {
     const { stdout } = await run(server.url, ['run', fresh(), '--', 'echo', '--ttl', '1s', '--json', '--']);
     expect(stdout).toBe('--ttl 1s --json --\n');
   });
 });
 
-test('a name of another kind: says with which option it works', { tags: ['extended'] }, async () => {
+test('suggests the right option when a name is of another kind', { tags: ['extended'] }, async () => {
   const [lock, seats] = [fresh(), fresh()];
   await run(server.url, ['run', seats, '--limit', '2', '--', 'true']);
   expect((await run(server.url, ['run', seats, '--', 'true'])).stderr).toMatch(
-    /; say --limit, or use another/,
+    /; pass --limit, or use another/,
   );
   await holder(lock);
   expect((await run(server.url, ['run', lock, '--limit', '2', '--', 'true'])).stderr).toMatch(
-    /; leave out --limit, or use another/,
+    /; omit --limit, or use another/,
   );
 });
 
@@ -176,18 +177,18 @@ describe('busy', () => {
     await holder(name, ['--label', 'the first']);
   });
 
-  test('a name with a space at its end is shown so that one sees it', { tags: ['extended'] }, async () => {
+  test('quotes a name with a trailing space', { tags: ['extended'] }, async () => {
     const ended = await run(server.url, ['run', `${name} `, '--verbose', '--', 'true']);
     expect(ended.stderr).toMatch(/^holdfast: "job:\d+ ": acquired/);
   });
 
-  test('ends at once with 75 and says who holds it', async () => {
+  test('--no-wait exits with 75 and names the holder', async () => {
     const { code, stdout, stderr } = await run(server.url, ['run', name, '--no-wait', '--', 'echo', 'ran']);
     expect({ code, stdout }).toEqual({ code: 75, stdout: '' });
     expect(stderr).toMatch(/^holdfast: job:\d+ is busy \(.+\/\d+ \(the first\), for .+\)\n$/);
   });
 
-  test('--wait waits so long, --busy-exit says with which code, --quiet says nothing', {
+  test('honours --wait, --busy-exit and --quiet', {
     tags: ['extended'],
   }, async () => {
     const startedAt = performance.now();
@@ -206,21 +207,21 @@ describe('busy', () => {
     await told.ended;
   });
 
-  test.runIf(hasTmux('the line that a long wait prints on a terminal'))(
+  test.runIf(hasTmux('the progress message of holdfast run'))(
     'a long wait is reported on a terminal',
     { tags: ['extended'] },
     async () => {
       const terminal = new Terminal('run');
       try {
         terminal.holdfast(server.url, `run ${name} --wait 4s -- true`);
-        await terminal.shows(/waiting for job:\d+ \([\s\S]*is busy[\s\S]*ended with 75/);
+        await terminal.shows(/waiting for job:\d+ \([\s\S]*is busy[\s\S]*exited with 75/);
       } finally {
         terminal.shut();
       }
     },
   );
 
-  test('a quick job with --at-least runs once, on machines whose clocks differ; ls and show say when it is free again', {
+  test('--at-least runs a short job once across staggered starts, and ls and show report the cooldown', {
     tags: ['extended'],
   }, async () => {
     const [job, file] = [fresh(), freshFile()];
@@ -238,21 +239,19 @@ describe('busy', () => {
     ];
     const machines = [await run(server.url, args), await run(server.url, args), await run(server.url, args)];
     expect(machines.map(({ code }) => code)).toEqual([0, 75, 75]);
-    expect(machines[1]?.stderr).toMatch(/is busy \(held by nobody, free again in \d+ s\)/);
+    expect(machines[1]?.stderr).toMatch(/is busy \(cooling down, available in \d+ s\)/);
     expect(readFileSync(file, 'utf8')).toBe('ran\n');
-    expect((await run(server.url, ['ls', job])).stdout).toMatch(/held by nobody, free again in \d+ s/);
-    expect((await run(server.url, ['show', job])).stdout).toMatch(
-      /State: +held by nobody, free again in \d+ s/,
-    );
+    expect((await run(server.url, ['ls', job])).stdout).toMatch(/cooling down, available in \d+ s/);
+    expect((await run(server.url, ['show', job])).stdout).toMatch(/State: +cooling down, available in \d+ s/);
     expect(await ttlOf(job)).toBeGreaterThan(10_000);
   });
 
-  test('--json tells it as one JSON document on stderr', async () => {
+  test('--json prints the message as JSON on stderr', async () => {
     const { stderr } = await run(server.url, ['run', name, '--no-wait', '--json', '--', 'true']);
     expect(JSON.parse(stderr)).toEqual({ note: expect.stringContaining('is busy') });
   });
 
-  test('a wait that a signal ends leaves no place in the queue', { tags: ['extended'] }, async () => {
+  test('an interrupted waiter leaves the queue', { tags: ['extended'] }, async () => {
     const waiting = start(server.url, ['run', name, '--wait', 'forever', '--', 'echo', 'ran']);
     const queue = `holdfast:{${name}}:queue:`;
     await eventually(async () => (await redis.zcard(queue)) === 1);
@@ -262,7 +261,7 @@ describe('busy', () => {
   });
 });
 
-test('who waited starts with a full lease as soon as the holder has ended', async () => {
+test('a waiter starts with a full lease when the holder exits', async () => {
   const name = fresh();
   const first = await holder(name, ['--ttl', '20s']);
   const next = start(server.url, [
@@ -283,7 +282,7 @@ test('who waited starts with a full lease as soon as the holder has ended', asyn
   expect(Number(stdout)).toBeGreaterThan(15_000);
 });
 
-test('--wait counts for a server that is away, too; what was missing in the end is in the exit code', {
+test('--wait also covers an unreachable server, and exits with 69 on timeout', {
   tags: ['extended'],
 }, async () => {
   const away = await startServer();
@@ -295,7 +294,7 @@ test('--wait counts for a server that is away, too; what was missing in the end 
     expect(await waiting.ended).toMatchObject({ code: 0, stdout: 'ran\n' });
     await away.kill9();
     const gone = await run(away.url, ['run', 'x', '--wait', '500ms', '--', 'echo', 'ran']);
-    expect(gone).toMatchObject({ code: 69, stdout: '', stderr: expect.stringMatching(/; tried for /) });
+    expect(gone).toMatchObject({ code: 69, stdout: '', stderr: expect.stringMatching(/; gave up after /) });
   } finally {
     await away.shutdown();
   }
@@ -303,7 +302,7 @@ test('--wait counts for a server that is away, too; what was missing in the end 
 
 describe('signals', () => {
   test('SIGTERM to all processes of a unit reaches the command once', { tags: ['extended'] }, async () => {
-    // A shell that waits hears each signal at once.
+    // The `wait` builtin lets the shell run traps immediately.
     const script = 'ready; while :; do sleep 20 > /dev/null 2>&1 & wait; done';
     const held = await holder(fresh(), [], `trap 'echo term' TERM; trap 'exit 3' USR1; ${script}`);
     const { pid } = held;
@@ -316,16 +315,16 @@ describe('signals', () => {
     expect(unit).toHaveLength(3);
     for (const one of unit) process.kill(one, 'SIGTERM');
     await eventually(() => held.text.stdout.includes('term'));
-    // The guard that was hit has a successor.
+    // The killed guard is respawned.
     await eventually(() => children().some((one) => !unit.includes(one)));
-    // One to us alone goes on, and after what became of the first.
+    // A signal to holdfast alone is forwarded, after the first one has been handled.
     process.kill(pid, 'SIGTERM');
     await eventually(() => held.text.stdout.split('term').length > 2);
     process.kill(pid, 'SIGUSR1');
     expect(await held.ended).toMatchObject({ code: 3, stdout: 'term\nterm\n' });
   });
 
-  test('SIGTERM of ours goes to the command, whose exit code counts, and the lock is released', async () => {
+  test("forwards SIGTERM, returns the command's exit code and releases the lock", async () => {
     const name = fresh();
     const held = await holder(name, [], `trap 'echo bye; exit 3' TERM; ready; ${ON}`);
     held.child.kill('SIGTERM');
@@ -333,7 +332,7 @@ describe('signals', () => {
     expect(await redis.exists(name)).toBe(0);
   });
 
-  test('SIGTERM reaches what the command has started, too', { tags: ['extended'] }, async () => {
+  test("SIGTERM also reaches the command's children", { tags: ['extended'] }, async () => {
     const file = freshFile();
     const held = await holder(fresh(), [], `sleep 100 & echo $! > ${file}; ready; wait`);
     const grandchild = Number(await lineIn(file));
@@ -342,7 +341,7 @@ describe('signals', () => {
     await eventually(() => !isAlive(grandchild));
   });
 
-  test('as long as a command ignores SIGTERM it holds the lock', { tags: ['extended'] }, async () => {
+  test('holds the lock while the command ignores SIGTERM', { tags: ['extended'] }, async () => {
     const name = fresh();
     const file = freshFile();
     const held = await holder(name, [], `trap 'echo ignored' TERM; ready; ${untilExists(file)}; exit 4`);
@@ -354,7 +353,7 @@ describe('signals', () => {
     expect(await redis.exists(name)).toBe(0);
   });
 
-  test('SIGUSR1 goes to the command alone', { tags: ['extended'] }, async () => {
+  test('forwards SIGUSR1 to the command only', { tags: ['extended'] }, async () => {
     const held = await holder(
       fresh(),
       [],
@@ -366,18 +365,18 @@ describe('signals', () => {
   });
 });
 
-describe('a lease that is lost', () => {
-  test('ends the command with SIGTERM, and us with 76', async () => {
+describe('a lost lease', () => {
+  test('terminates the command and exits with 76', async () => {
     const name = fresh();
     const held = await holder(name, ['--ttl', '4s']);
     await redis.del(name);
     const { code, stderr } = await held.ended;
     expect(code).toBe(76);
-    expect(stderr).toMatch(/the lease is lost: .*; ending the command\n$/);
+    expect(stderr).toMatch(/the lease is lost: .*; terminating the command\n$/);
     expect(isAlive(held.command)).toBe(false);
   });
 
-  test('ends a whole group that ignores SIGTERM, after --kill-after', { tags: ['extended'] }, async () => {
+  test('kills a process group that ignores SIGTERM after --kill-after', { tags: ['extended'] }, async () => {
     const name = fresh();
     const file = freshFile();
     const stubborn = `trap '' TERM; ready; sh -c 'trap "" TERM; echo $$ > ${file}; ${ON}' & ${ON}`;
@@ -389,7 +388,7 @@ describe('a lease that is lost', () => {
     expect(await redis.get(name)).toBe('somebody-else');
   });
 
-  test('that nobody can renew any more ends the command, --kill-after included, before the next one has the lock', {
+  test('kills the command before the next holder starts if renewals fail', {
     tags: ['extended'],
   }, async () => {
     await using proxy = await startProxy(server);
@@ -405,14 +404,16 @@ describe('a lease that is lost', () => {
     expect(statSync(file).mtimeMs).toBeLessThan(statSync(`${file}-next`).mtimeMs);
     const { code, stderr } = await held.ended;
     expect(code).toBe(76);
-    expect(stderr).toMatch(/nobody could renew the lease, which ends in .*; ending the command$/m);
+    expect(stderr).toMatch(/could not renew the lease, which expires in .*; terminating the command$/m);
   });
 
-  test('is told with 76 also when the command ended by itself after it', { tags: ['extended'] }, async () => {
+  test('exits with 76 even if the command finishes before the loss is detected', {
+    tags: ['extended'],
+  }, async () => {
     const name = fresh();
     const held = await holder(name, ['--ttl', '20s'], 'ready; read line; exit 0');
     await held.ended.then(
-      ({ code }) => expect(code).toBe(0), // its input is at its end: it ends at once
+      ({ code }) => expect(code).toBe(0), // stdin is at EOF, so it exits immediately
     );
     const late = fresh();
     const file = freshFile();
@@ -426,7 +427,7 @@ describe('a lease that is lost', () => {
 });
 
 describe('kill -9 of holdfast itself', () => {
-  test('the guard ends the command at once; the lock is free when its ttl has run out', {
+  test('the guard terminates the command, and the lock expires after its TTL', {
     tags: ['extended'],
   }, async () => {
     const name = fresh();
@@ -440,13 +441,13 @@ describe('kill -9 of holdfast itself', () => {
     expect(code).toBe(0);
   });
 
-  test('the guard ends a group that ignores SIGTERM too', { tags: ['extended'] }, async () => {
+  test('the guard kills a process group that ignores SIGTERM', { tags: ['extended'] }, async () => {
     const held = await holder(fresh(), ['--kill-after', '1s'], `trap '' TERM; ready; ${ON}`);
     held.child.kill('SIGKILL');
     await eventually(() => !isAlive(held.command), { withinMs: 15_000 });
   });
 
-  test('with --no-guard the command runs on', { tags: ['extended'] }, async () => {
+  test('--no-guard leaves the command running', { tags: ['extended'] }, async () => {
     const file = freshFile();
     const held = await holder(fresh(), ['--no-guard'], `ready; ${untilExists(file)}; echo on > ${file}2`);
     held.child.kill('SIGKILL');
@@ -455,7 +456,7 @@ describe('kill -9 of holdfast itself', () => {
     expect(await lineIn(`${file}2`)).toBe('on');
   });
 
-  test('nothing of the guard is left after a run', { tags: ['extended'] }, async () => {
+  test('the guard exits after a normal run', { tags: ['extended'] }, async () => {
     const seconds = server.port; // identifies this guard among those of other test runs
     const held = await holder(fresh(), ['--kill-after', `${seconds}s`], 'ready; read line');
     await held.ended;
@@ -466,13 +467,13 @@ describe('kill -9 of holdfast itself', () => {
 });
 
 describe('a semaphore', () => {
-  test('lets in as many as there are permits', async () => {
+  test('admits commands up to its limit', async () => {
     const name = fresh();
     const first = await holder(name, ['--limit', '3', '--permits', '2']);
     await holder(name, ['--limit', '3']);
     const { code, stderr } = await run(server.url, ['run', name, '--limit', '3', '--no-wait', '--', 'true']);
     expect(code).toBe(75);
-    expect(stderr).toContain('3 of 3 permits are held');
+    expect(stderr).toContain('3 of 3 permits held');
     first.child.kill('SIGTERM');
     await first.ended;
     expect(
@@ -483,7 +484,7 @@ describe('a semaphore', () => {
 });
 
 describe('a quorum', () => {
-  test('runs with a minority down, and says which servers when there is no majority', async () => {
+  test('tolerates a minority outage, and lists the unreachable servers without a majority', async () => {
     const nodes = await Promise.all([startServer(), startServer(), startServer()]);
     const urls = nodes.map(({ url }) => url).join(',');
     try {
@@ -503,11 +504,11 @@ describe('a quorum', () => {
       expect(code).toBe(0);
       expect(Number(stdout)).toBeGreaterThan(1.7e15);
       const audited = await run(server.url, ['audit', '--quorum', urls]);
-      expect(audited).toMatchObject({ code: 0, stderr: expect.stringMatching(/^\S+ \S+ does not answer/) });
+      expect(audited).toMatchObject({ code: 0, stderr: expect.stringMatching(/^\S+ \S+ is unreachable/) });
       await nodes[1]?.kill9();
       const refused = await run(server.url, args);
       expect(refused).toMatchObject({ code: 69, stdout: '' });
-      expect(refused.stderr).toMatch(/2 of 3 servers are needed: .*nobody listens there/);
+      expect(refused.stderr).toMatch(/2 of 3 servers are required: .*connection refused/);
     } finally {
       await Promise.all(nodes.map((node) => node.shutdown()));
     }

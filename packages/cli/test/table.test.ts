@@ -1,4 +1,4 @@
-/** Tables and lines on a terminal: by the columns that a text takes there. */
+/** Table layout by display width. */
 import { expect, test } from 'vitest';
 import { printable } from '../src/say/printable.ts';
 import { table } from '../src/say/table.ts';
@@ -8,7 +8,7 @@ import { START } from '../src/top/state.ts';
 
 const NAMES = ['invoice:1', '注文:四十二', 'ロック', '주문', '🔒 deploy 👩‍👩‍👧', 'café', 'e\u0301clair'];
 
-test('columns stand below each other whatever the names are written in', () => {
+test('aligns columns with wide and combining characters', () => {
   const lines = table(
     ['NAME', 'KIND'],
     NAMES.map((name) => [name, 'lock']),
@@ -37,11 +37,11 @@ test('a line of the live view is never wider than the terminal', () => {
   expect(cutTo('\u001b[7mロックロック\u001b[27m', 6)).toBe('\u001b[7mロッ…\u001b[0m');
 });
 
-test('the time of a table grows with its rows: 50,000 are no matter', () => {
+test('formats 50,000 rows', () => {
   const rows = Array.from({ length: 50_000 }, (_, i) => [`invoice:${i}`, 'lock', '1/1', 'web-1/4242', '0']);
   expect(table(['NAME', 'KIND', 'HELD', 'HOLDER', 'WAITING'], rows).split('\n')).toHaveLength(50_002);
 });
 
-test('what would turn the rest of the line around does not reach the terminal', () => {
+test('escapes bidirectional overrides', () => {
   expect(printable('safe\u202etxt.exe\u2066')).toBe('safe\\u202etxt.exe\\u2066');
 });

@@ -1,4 +1,4 @@
-/** `holdfast top`: under tmux as a user has it, and its pure parts. */
+/** `holdfast top`: end-to-end tests in tmux, and unit tests. */
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -31,7 +31,7 @@ beforeAll(async () => {
   await eventually(
     async () => (await a.inspect('stock')).queueLength + (await a.inspect('orders')).queueLength === 2,
   );
-  // Whoever renews while it waits does hold what it seems to hold.
+  // A renewal during the wait proves that the lease is still in use.
   await Promise.all([orders.renew(), stock.renew()]);
 });
 afterAll(async () => {
@@ -51,25 +51,23 @@ describe.skipIf(!hasTmux('holdfast top on a terminal'))('on a terminal', { tags:
   });
   afterAll(() => terminal?.shut());
 
-  test('shows locks, semaphores, queues, and who waits for whom', async () => {
+  test('shows locks, semaphores, queues and wait chains', async () => {
     await shows(/holdfast top {2}3 held, 2 waiting, sorted by NAME/);
     await shows(/orders +lock +1\/1 +\S+\/\d+ \(worker a\).* 1 /);
     await shows(/seats +semaphore +2\/3/);
-    await shows(
-      /WHO WAITS FOR WHOM[\s\S]*worker a\) → stock .*worker b\)\) → orders .*worker a\)\) DEADLOCK\?/,
-    );
+    await shows(/WAIT CHAINS[\s\S]*worker a\) → stock .*worker b\)\) → orders .*worker a\)\) DEADLOCK\?/);
   });
 
-  test('follows what happens', async () => {
+  test('refreshes as locks change', async () => {
     const lease = await a.lock('passing').acquire();
     await shows(/^passing /m);
     await lease.release();
     await eventually(() => !/passing/.test(terminal.text), { withinMs: 10_000 });
   });
 
-  test('sorts, filters, shows one, goes back, pauses, quits, and gives the screen back', async () => {
+  test('sorts, filters, shows details, pauses, and restores the screen on quit', async () => {
     type('s');
-    await shows(/sorted by FOR/);
+    await shows(/sorted by AGE/);
     type('/');
     type('sea');
     await shows(/\/sea_/);
@@ -86,28 +84,28 @@ describe.skipIf(!hasTmux('holdfast top on a terminal'))('on a terminal', { tags:
     type('p');
     await shows(/PAUSED/);
     type('q');
-    await shows(/ended with 0/);
-    expect(terminal.text).not.toContain('WHO WAITS');
+    await shows(/exited with 0/);
+    expect(terminal.text).not.toContain('WAIT CHAINS');
   });
 
-  test('tells that the server is gone, and goes on when it is back', async () => {
+  test('reports an outage and recovers from it', async () => {
     const own = await startServer();
     try {
       terminal.holdfast(own.url, 'top --interval 200ms');
-      await shows(/Nothing is held/);
+      await shows(/No locks held/);
       const client = new Redis(own.url);
       const holdfast = new Holdfast(client);
       await holdfast.lock('later', { ttlMs: 60_000 }).acquire();
       await shows(/^later /m);
       own.stop();
-      await shows(/no answer from the server/);
+      await shows(/no (answer|reply) from the server/);
       own.cont();
-      await eventually(() => !/no answer/.test(terminal.text), { withinMs: 10_000 });
+      await eventually(() => !/no (answer|reply)/.test(terminal.text), { withinMs: 10_000 });
       await shows(/^later /m);
       await holdfast.close();
       client.disconnect();
       type('C-c');
-      await shows(/ended with 0/);
+      await shows(/exited with 0/);
     } finally {
       await own.shutdown();
     }
@@ -115,7 +113,7 @@ describe.skipIf(!hasTmux('holdfast top on a terminal'))('on a terminal', { tags:
 });
 
 describe('without a terminal', () => {
-  test('--once prints one look, with --json as a document', async () => {
+  test('--once and --json print a snapshot', async () => {
     const { code, stdout } = await run(server.url, ['top', '--once']);
     expect(code).toBe(0);
     expect(stdout).toMatch(/orders[\s\S]*seats[\s\S]*stock[\s\S]*DEADLOCK\?/);
@@ -123,9 +121,7 @@ describe('without a terminal', () => {
     expect(locks).toMatchObject([{ name: 'orders', queueLength: 1 }]);
     expect(waits).toHaveLength(1);
     const cut = await run(server.url, ['top', '--once', '--max-keys', '1']);
-    expect(cut.stderr).toMatch(
-      /^holdfast: not complete: stopped after \d+ keys; look further with --max-keys/,
-    );
+    expect(cut.stderr).toMatch(/^holdfast: incomplete: scan stopped after \d+ keys; raise --max-keys/);
   });
 });
 
@@ -136,24 +132,24 @@ describe('keys', () => {
 
   test.each<[string, string[], Partial<State> | 'quit']>([
     ['q quits', ['q'], 'quit'],
-    ['Ctrl-C quits, also while a filter is typed', ['/', 'a', '\u0003'], 'quit'],
-    ['q is a letter of a filter', ['/', 'q', '\r'], { filter: 'q', typing: false }],
+    ['Ctrl-C quits even while typing a filter', ['/', 'a', '\u0003'], 'quit'],
+    ['q is literal in a filter', ['/', 'q', '\r'], { filter: 'q', typing: false }],
     ['the arrows stay within the list', ['\u001b[A', 'j', 'j', 'j', 'j'], { selected: 2 }],
-    ['Enter shows the selected one, Esc goes back', ['j', '\r'], { shown: 'b' }],
+    ['Enter opens the selected lock', ['j', '\r'], { shown: 'b' }],
     ['Esc goes back', ['j', '\r', '\u001b'], { shown: undefined, selected: 1 }],
     ['backspace', ['/', 'a', 'b', '\u007f'], { filter: 'a', typing: true }],
-    ['s goes round', ['s', 's', 's', 's'], { sort: 'NAME' }],
+    ['s cycles through the sort columns', ['s', 's', 's', 's'], { sort: 'NAME' }],
   ])('%s', (_, keys, state) => {
     if (state === 'quit') expect(after(keys)).toBe('quit');
     else expect(after(keys)).toMatchObject(state);
   });
 
-  test('several that come at once are parted', () => {
+  test('splits a chunk into keystrokes', () => {
     expect(keysIn('ab\u001b[A\u001b[6~é\u001b')).toEqual(['a', 'b', '\u001b[A', '\u001b[6~', 'é', '\u001b']);
   });
 });
 
-test('a chain of waits is followed to its end, and tells of nobody twice', () => {
+test('follows a wait chain to its end without repeating a process', () => {
   const card = (id: string) => ({ clientId: id, host: id, pid: 1 });
   const entry = (name: string, holder: string, waiter: string, sinceRenewalMs = 0): Entry => ({
     name,
@@ -183,7 +179,7 @@ test('a chain of waits is followed to its end, and tells of nobody twice', () =>
   ]);
   const round = [entry('x', 'b', 'a'), entry('y', 'c', 'b'), entry('z', 'b', 'c')];
   expect(waitChains(round, 1)).toEqual(['a/1 → x (b/1) → y (c/1) → z (b/1)']);
-  // Another request of the process that holds it waits, too.
+  // The holder's process also has a waiter for the same lock.
   const shared = entry('x', 'a', 'b');
   const both = { ...shared, queue: [...shared.queue, ...entry('x', 'a', 'a').queue] };
   expect(waitChains([both], 9)).toEqual(['b/1 → x (a/1)', 'a/1 → x (a/1)']);
@@ -192,7 +188,7 @@ test('a chain of waits is followed to its end, and tells of nobody twice', () =>
     entry('y', 'a', 'b', sinceRenewalMs),
   ];
   expect(waitChains(circle(1_000), 1)).toEqual(['a/1 → x (b/1) → y (a/1) DEADLOCK?']);
-  // What an outage left behind is renewed by nobody, and its process waits for something else since.
+  // A lease orphaned by an outage is not renewed, so it is not part of a deadlock.
   expect(waitChains(circle(6_000), 1)).toEqual(['a/1 → x (b/1) → y (a/1)']);
   expect(waitChains([entry('x', 'a', 'a')], 9)).toEqual(['a/1 → x (a/1)']);
 });

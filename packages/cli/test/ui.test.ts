@@ -32,7 +32,7 @@ afterAll(async () => {
   await server?.shutdown();
 });
 
-test('listens on 127.0.0.1 alone, and ends with Ctrl-C', async () => {
+test('listens on 127.0.0.1 only, and stops on Ctrl-C', async () => {
   expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/#token=[\w-]{32}$/);
   const own = start(server.url, ['ui', '--port', '0']);
   await eventually(() => own.text.stdout.includes('Ctrl-C'), { withinMs: 20_000 });
@@ -41,7 +41,7 @@ test('listens on 127.0.0.1 alone, and ends with Ctrl-C', async () => {
   const taken = await run(server.url, ['ui', '--port', new URL(url).port]);
   expect(taken).toMatchObject({
     code: 69,
-    stderr: expect.stringMatching(/is taken by another program.*--port/),
+    stderr: expect.stringMatching(/is already in use.*--port/),
   });
 });
 

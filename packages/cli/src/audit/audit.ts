@@ -10,7 +10,7 @@ import { visible } from '../say/printable.ts';
 import { note } from '../say/report.ts';
 import { jsonDocument } from '../say/table.ts';
 import type { Finding } from './finding.ts';
-import { judge, type Rules } from './judge.ts';
+import { judge, libraryLabel, type Rules } from './judge.ts';
 import { canMigrate } from './layouts.ts';
 import { observe } from './observe.ts';
 import { deadQueues } from './queues.ts';
@@ -25,7 +25,7 @@ export interface AuditOptions extends Omit<ConnectionOptions, 'prefix'> {
 interface Audited {
   looked: number;
   complete: boolean;
-  /** Keys that are locks, by library. */
+  /** Lock counts by library. */
   readonly locks: Map<string, number>;
   readonly findings: Finding[];
 }
@@ -36,7 +36,7 @@ export async function audit(options: AuditOptions): Promise<number> {
   for (const { redis, shown } of servers(connections)) {
     if (connections.length === 1 || redis.status === 'ready') await auditServer(redis, options, result);
     else {
-      note(`${shown} does not answer; its keys were not looked at`, options.json);
+      note(`${shown} is unreachable; its keys were not scanned`, options.json);
       result.complete = false;
     }
   }
@@ -53,7 +53,7 @@ export async function audit(options: AuditOptions): Promise<number> {
 }
 
 async function auditServer(redis: Redis, options: AuditOptions, result: Audited): Promise<void> {
-  // Servers from 7.2 on have this. With it, reading a key does not reset its idle time.
+  // Since Redis 7.2: keeps our reads from resetting idle times.
   await redis.call('CLIENT', 'NO-TOUCH', 'ON').catch(() => {});
   const rules: Rules = { nowMs: await serverNowMs(redis), maxTtlMs: options.maxTtl };
   const seen = new Set<string>();
@@ -72,7 +72,7 @@ async function auditServer(redis: Redis, options: AuditOptions, result: Audited)
   };
   for (const prefix of options.prefix ?? ['']) {
     const found = await look(`${escapeGlob(prefix)}*`);
-    // For `--prefix 'lock:*'`: take it as a pattern if no key begins with these characters literally.
+    // Treat `--prefix 'lock:*'` as a glob if no key has that literal prefix.
     if (found === 0 && /[*?[]/.test(prefix)) await look(prefix);
   }
 }
@@ -92,7 +92,7 @@ async function auditKeys(
   result.findings.push(...(await deadQueues(redis, observed)));
 }
 
-/** The server's clock. Times in keys were mostly written by clients, but the clock of the machine that runs the audit may be wrong. */
+/** Uses the server's clock, because the local one may be wrong. */
 async function serverNowMs(redis: Redis): Promise<number> {
   const [seconds] = await redis.time();
   return Number(seconds) * 1_000;
@@ -117,22 +117,22 @@ function text(
   return [...shown.flatMap(block), ...end, ''].join('\n');
 }
 
-/** The message if no key was examined. It must not sound as if all were well. */
+/** An empty scan must not read like a clean bill of health. */
 function noKeys({ complete }: Audited, { prefix, sample }: AuditOptions): string {
-  if (prefix === undefined) return 'There are no keys in this database: nothing was looked at.';
-  const where = complete ? '' : ` among the first ${sample}; --sample looks further`;
-  return `No key begins with ${prefix.map(visible).join(' or ')}${where}: nothing was looked at.`;
+  if (prefix === undefined) return 'Nothing to audit: the database is empty.';
+  const where = complete ? '' : ` among the first ${sample}; raise --sample to scan more`;
+  return `Nothing to audit: no key starts with ${prefix.map(visible).join(' or ')}${where}.`;
 }
 
 function block({ key, type, problem, severity, sure, what, ttlMs, idleMs, why, todo }: Finding): string[] {
-  const mark = severity === 'never' ? bad('NEVER COMES BACK') : warn('RISK');
-  const expiry = ttlMs === undefined ? 'no expiry' : `ends in ${shortly(ttlMs)}`;
+  const mark = severity === 'never' ? bad('NEVER EXPIRES') : warn('RISK');
+  const expiry = ttlMs === undefined ? 'no expiry' : `expires in ${shortly(ttlMs)}`;
   const idle = idleMs === undefined ? '' : `, idle ${shortly(idleMs)}`;
   return [
     `${mark}  ${bold(visible(key))}  ${dim(`(${type}, ${expiry}${idle})`)}`,
     `  ${problem}, ${sure}: ${what}`,
     `  why: ${why}`,
-    `  do:  ${todo}`,
+    `  fix: ${todo}`,
     '',
   ];
 }
@@ -143,18 +143,20 @@ function summary(
   hidden: number,
   never: number,
 ): string[] {
-  const libraries = [...locks].map(([library, count]) => `${count} ${library}`).join(', ');
-  const more = complete ? '' : ' (not all of them; --sample looks further)';
+  const libraries = [...locks].map(([library, count]) => `${count} ${libraryLabel(library)}`).join(', ');
+  const more = complete ? '' : ' (incomplete; raise --sample to scan more)';
   return [
-    `Looked at ${looked} keys${more}: ${libraries || 'none looks like a lock'}.`,
+    `Scanned ${looked} ${looked === 1 ? 'key' : 'keys'}${more}: ${libraries || 'no locks found'}.`,
     ...([...locks.keys()].some(canMigrate)
-      ? ['docs/migrating.md says how such locks move to Holdfast.']
+      ? ['To migrate these locks to Holdfast, see docs/migrating.md.']
       : []),
     ...(hidden > 0
-      ? [`${hidden} more may be locks that never come back, or come back late: --all shows them.`]
+      ? [
+          `${hidden} low-confidence ${hidden === 1 ? 'finding' : 'findings'} hidden; use --all to show everything.`,
+        ]
       : []),
-    ...(never > 0 ? [bad(`${never} never come back.`)] : []),
-    ...(never === 0 && shown > 0 ? [good('All come back by themselves.')] : []),
-    ...(shown + hidden === 0 && locks.size > 0 ? [good('Nothing is wrong with them.')] : []),
+    ...(never > 0 ? [bad(`${never} will never expire.`)] : []),
+    ...(never === 0 && shown > 0 ? [good('All confirmed locks will expire.')] : []),
+    ...(shown + hidden === 0 && locks.size > 0 ? [good('No problems found.')] : []),
   ];
 }

@@ -1,8 +1,8 @@
 export type Sure = 'certain' | 'likely' | 'possible';
 
 /**
- * - `never`: the lock is never free again by itself
- * - `risk`: the lock is free again late, or may be taken from its owner
+ * - `never`: the lock never expires
+ * - `risk`: the lock expires late, or can be released by the wrong process
  */
 export type Severity = 'never' | 'risk';
 
@@ -21,7 +21,7 @@ export interface Finding {
   readonly problem: Problem;
   readonly severity: Severity;
   readonly sure: Sure;
-  /** The library that made the lock, and how that is known. */
+  /** The library that created the lock, and the evidence for that. */
   readonly what: string;
   readonly ttlMs: number | undefined;
   readonly idleMs: number | undefined;
@@ -35,37 +35,37 @@ export const TEXTS: Record<
 > = {
   'no expiry': {
     severity: 'never',
-    why: 'when its holder dies, nobody ever gets this lock again',
-    todo: 'make sure that its holder is gone, then DEL it; set it with an expiry in the same command (SET … NX PX)',
+    why: 'if the holder crashes, the lock is stuck forever',
+    todo: 'check that the holder has exited, then DEL the key; set the expiry atomically (SET … NX PX)',
   },
   'long expiry': {
     severity: 'risk',
-    why: 'when its holder dies, everybody waits for all of that time',
-    todo: 'use an expiry of seconds, and renew it while the work lasts',
+    why: 'if the holder crashes, all waiters block until the lock expires',
+    todo: 'use a short TTL and renew it while the job runs',
   },
   'no owner': {
     severity: 'risk',
-    why: 'no release can check whose lock it is: one that comes late deletes the lock of the next holder',
-    todo: 'store a random value, and delete it only if it is still the same (a script, DELEX or DELIFEQ)',
+    why: "a release cannot verify ownership, so a late one deletes the next holder's lock",
+    todo: 'store a random token and release with compare-and-delete (a script, DELEX or DELIFEQ)',
   },
   idle: {
     severity: 'risk',
-    why: 'nobody has touched it for long, so nobody renews it; its holder may be dead, and it is still taken',
-    todo: 'look for its holder; use a short expiry that is renewed',
+    why: 'the lock is not being renewed; its holder may have crashed',
+    todo: 'check that the holder is alive; use a short TTL and renew it',
   },
   'stale permits': {
     severity: 'never',
-    why: 'entries are far older than any work: their holders died, and nothing has taken the entries out',
-    todo: 'remove the old entries (ZREMRANGEBYSCORE), give the key an expiry, and drop ended entries in each acquire',
+    why: 'entries over a day old suggest permits leaked by crashed holders',
+    todo: 'remove the stale entries (ZREMRANGEBYSCORE), set a TTL on the key, and prune expired entries on every acquire',
   },
   'permits without time': {
     severity: 'never',
-    why: 'nothing says when an entry ends, so the permit of a holder that died stays taken for ever',
-    todo: 'keep permits in a sorted set scored by when each ends by the clock of the server',
+    why: 'permits have no expiry, so a crashed holder leaks its permit forever',
+    todo: "store permits in a sorted set, scored by expiry time on the server's clock",
   },
   'dead queue': {
     severity: 'risk',
-    why: 'who stands in it is gone: whatever waits for its turn, or for these jobs, waits in vain',
-    todo: 'check that no such process lives, then remove it',
+    why: "the queue's workers have exited, so its entries will not be processed",
+    todo: 'check that no worker is still running, then delete the queue',
   },
 };

@@ -1,4 +1,4 @@
-/** Decides from what was observed of a key whether it is a lock, and what is wrong with it. Pure functions. */
+/** Pure rules that decide whether a key is a lock, and what is wrong with it. */
 import { shortly } from '../say/duration.ts';
 import { type Finding, type Problem, type Sure, TEXTS } from './finding.ts';
 import { BULL_ACTIVE, isRedisson, libraryByName, REDISSON_QUEUE, SIDEKIQ_PRIVATE_QUEUE } from './layouts.ts';
@@ -13,14 +13,15 @@ export interface Rules {
 }
 
 export interface Verdict {
-  /** `redis-py`, `hand-written`, …; `undefined` = no lock. */
+  /** `redis-py`, `hand-written`, …; `undefined` = not a lock. */
   readonly library: string | undefined;
   readonly findings: readonly Finding[];
 }
 
 const NO_LOCK: Verdict = { library: undefined, findings: [] };
+/** Frozen: this is a key of `locks` in the JSON output. */
 const UNKNOWN = 'hand-written, or a library that cannot be told';
-/** With only this evidence, a key is not counted as a lock. */
+/** Evidence too weak to count a key as a lock. */
 const VALUE_ALONE = 'its value alone';
 const NAME_ALONE = 'its name alone';
 /** Members of the sorted sets in which Holdfast keeps semaphores and read-write locks. */
@@ -28,9 +29,13 @@ const HOLDFAST_MEMBER = /^(?:#(?:limit|weight|token)$|[=^+]?hf1-)/;
 const IDLE_MS = 600_000;
 const STALE_MS = 86_400_000;
 
+export function libraryLabel(library: string): string {
+  return library === UNKNOWN ? 'hand-written or unknown library' : library;
+}
+
 export function judge(seen: Observed, rules: Rules): Verdict {
   if (seen.type === 'string') return judgeString(seen, rules);
-  // Holdfast's queues, and its list of forced releases.
+  // Holdfast's queues and audit log.
   if (libraryByName(seen.key)?.library === 'Holdfast') return NO_LOCK;
   if (seen.type === 'hash') return judgeHash(seen, rules);
   if (seen.type === 'zset') return judgeSortedSet(seen, rules);
@@ -49,7 +54,7 @@ function judgeString(seen: Observed, rules: Rules): Verdict {
   const shape = shapeOf(value, rules.nowMs);
   const known = recogniseString(seen, shape);
   if (known === undefined) return NO_LOCK;
-  // A lease of Holdfast may be idle for long: one of an hour is renewed every 20 minutes.
+  // A Holdfast lease can be legitimately idle: a one-hour lease is renewed every 20 minutes.
   const problems = expiryProblems(seen, rules).filter(
     (one) => one !== 'idle' || known.library !== 'Holdfast',
   );
@@ -85,7 +90,7 @@ function recogniseString(
 ): Recognised | undefined {
   if (shape === 'holdfast') return { library: 'Holdfast', sure: 'certain', by: 'its value' };
   const named = libraryByName(key);
-  // A helper key of Holdfast, such as a process's card or a fence.
+  // A Holdfast helper key, such as process info or a fence.
   if (named?.library === 'Holdfast') return undefined;
   if (named?.certain) return { library: named.library, sure: 'certain', by: 'its name' };
   if (named !== undefined && OWNED.has(shape))
@@ -93,7 +98,7 @@ function recogniseString(
   const { lock, semaphore, prominent } = nameSays(key);
   if (shape === 'time uuid') return { library: 'redis-py', sure: 'likely', by: 'its value' };
   if (lock || semaphore) {
-    // If a key has a word like "lock" in its name, but contains a longer text or a document, it is mostly no lock.
+    // A key named "lock" that holds long text or a document is usually not a lock.
     if (shape === 'other')
       return prominent && ttlMs === undefined
         ? { library: UNKNOWN, sure: 'possible', by: NAME_ALONE }
@@ -110,7 +115,7 @@ function judgeHash(seen: Observed, rules: Rules): Verdict {
   if (isRedisson(seen.fields))
     return verdict(
       seen,
-      { library: 'Redisson', sure: 'certain', by: 'its field, a UUID with a thread' },
+      { library: 'Redisson', sure: 'certain', by: 'its UUID:thread field' },
       expiryProblems(seen, rules),
     );
   const named = libraryByName(seen.key);
@@ -135,7 +140,7 @@ function judgeHandWrittenHash(seen: Observed, rules: Rules): Verdict {
   const { lock, prominent } = nameSays(seen.key);
   const owned = seen.fields?.some((field) => OWNER_FIELD.test(field)) === true;
   if (!lock || (!owned && !prominent)) return NO_LOCK;
-  const by = owned ? 'its name, and a field for its owner' : NAME_ALONE;
+  const by = owned ? 'its name and an owner field' : NAME_ALONE;
   const known: Recognised = { library: UNKNOWN, sure: owned && prominent ? 'likely' : 'possible', by };
   const told = verdict(seen, known, expiryProblems(seen, rules));
   return owned && prominent ? told : { ...told, library: undefined };
@@ -170,7 +175,7 @@ function judgeSortedSet(seen: Observed, rules: Rules): Verdict {
   return verdict(seen, known, permitProblems(seen, rules));
 }
 
-/** In hand-written semaphores, the score of an entry is mostly the time when it was made or ends, and the next acquire removes old entries. */
+/** Hand-written semaphores usually score entries by creation or expiry time, and prune them on the next acquire. */
 function permitProblems({ scores = [] }: Observed, { nowMs }: Rules): Problem[] {
   const times = scores.map(({ score }) => timeMs(score, nowMs));
   if (times.some((ms) => ms === undefined)) return ['permits without time'];
@@ -181,7 +186,7 @@ function permitProblems({ scores = [] }: Observed, { nowMs }: Rules): Problem[] 
 function judgeCollection(seen: Observed): Verdict {
   const { key, ttlMs, idleMs = 0, size = 0, type } = seen;
   const named = libraryByName(key);
-  // Whether their processes are still there needs a look at other keys: see queues.ts.
+  // Worker liveness depends on other keys: see queues.ts.
   if (BULL_ACTIVE.test(key) || REDISSON_QUEUE.test(key)) return { library: named?.library, findings: [] };
   if (SIDEKIQ_PRIVATE_QUEUE.test(key) && size > 0 && idleMs > IDLE_MS)
     return verdict(seen, { library: named?.library ?? '', sure: 'likely', by: `its name; ${size} jobs` }, [
@@ -205,7 +210,7 @@ export function verdict(
   problems: readonly Problem[],
 ): Verdict {
   const { key, type, ttlMs, idleMs } = seen;
-  const what = `${library} (known by ${by})`;
+  const what = `${libraryLabel(library)} (identified by ${by})`;
   return {
     library,
     findings: problems.map((problem) => ({

@@ -1,4 +1,4 @@
-/** The key names by which the locks of known libraries are recognised. */
+/** Key naming schemes of known lock libraries. */
 import { RESERVED_KEY } from '../internal.ts';
 
 interface NameLayout {
@@ -29,7 +29,7 @@ const BY_NAME: readonly NameLayout[] = [
   { library: 'redis-semaphore', name: /^mutex:|^semaphore:/ },
 ];
 
-/** The names of lists that contain the current jobs of their workers. */
+/** Lists of in-progress jobs or waiters. */
 export const BULL_ACTIVE = /^(bull:[^:]+):active$/;
 export const REDISSON_QUEUE = /^redisson_lock_queue:\{(.+)\}$/;
 export const SIDEKIQ_PRIVATE_QUEUE = /^(?:.*:)?queue:sq\|/;
@@ -43,12 +43,12 @@ export function libraryByName(key: string): { library: string; certain: boolean 
 
 const REDISSON_FIELD = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}:\d+$/i;
 
-/** Redisson's locks are hashes. Their fields are `uuid:thread` → how often it holds the lock, and `mode` for a read-write lock. */
+/** A Redisson lock is a hash of `uuid:thread` → hold count, plus `mode` for a read-write lock. */
 export function isRedisson(fields: readonly string[] | undefined): boolean {
   return fields?.some((field) => REDISSON_FIELD.test(field)) === true;
 }
 
-/** Whether docs/migrating.md says how a program with such locks moves to Holdfast. */
+/** Whether docs/migrating.md covers this library. */
 export function canMigrate(library: string): boolean {
   return /^(?:Redlock|redis-semaphore|redis-py|hand-written)/.test(library);
 }

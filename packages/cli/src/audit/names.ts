@@ -1,7 +1,7 @@
-/** Finds words in a key's name that say that it is a lock or a semaphore. Only whole words count: a clock, a block or a padlock is no lock. */
+/** Finds lock-related words in a key name. Only whole words match, so "clock", "block" and "padlock" do not. */
 
 const LOCK_WORDS = new Set(['lock', 'lck', 'mutex']);
-/** Words that often mean something else: leases of cars, leaders of parties, lockers of clubs, counts of locks. */
+/** Ambiguous words: car leases, party leaders, gym lockers, lock counters. */
 const WEAK_LOCK_WORDS = new Set(['locks', 'locker', 'mutexes', 'lease', 'leader', 'leadership', 'singleton']);
 const SEMAPHORE_WORDS = new Set(['sem', 'sema', 'semaphore', 'semaphores']);
 const QUEUE_WORDS = new Set(['queue', 'waiters', 'waiting', 'waitlist']);
@@ -13,7 +13,7 @@ export interface NameSays {
   readonly lock: boolean;
   readonly semaphore: boolean;
   readonly queue: boolean;
-  /** True if the word is the first or the last one of the name (ids do not count), where people mostly put it. */
+  /** The word is first or last in the name (ignoring IDs), which is the usual convention. */
   readonly prominent: boolean;
 }
 

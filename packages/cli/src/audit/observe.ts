@@ -1,4 +1,4 @@
-/** Reads what `judge` needs to know about keys, in a few round trips and with limits on all sizes. Changes nothing. */
+/** Reads the key metadata that the rules need. Read-only, pipelined, and bounded in size. */
 import type { Redis } from 'ioredis';
 import { each } from '../look/scan.ts';
 import { libraryByName } from './layouts.ts';
@@ -30,7 +30,7 @@ interface Scored {
 const VALUE_END = '299';
 const FEW_FIELDS = 16;
 
-/** Takes a few round trips for all keys together. Keys that are certainly no locks are left out after the second one. */
+/** Takes a few round trips per batch. Keys that cannot be locks are dropped after the second. */
 export async function observe(redis: Redis, keys: readonly string[]): Promise<Observed[]> {
   const [types, ttls, idles] = await Promise.all([
     each(redis, keys, (key) => ['TYPE', key]),
@@ -59,7 +59,7 @@ export async function observe(redis: Redis, keys: readonly string[]): Promise<Ob
   return sized.map((one, i) => ({ ...one, ...contentOf(one.type, contents[i], tops[i]) }));
 }
 
-/** Finds Holdfast's locks by the beginning of their values, since they can have any name. */
+/** Holdfast locks can have any name, so match on the value's prefix. */
 async function holdfastLocks(redis: Redis, keys: readonly string[]): Promise<ReadonlySet<string>> {
   const fronts = await each(redis, keys, (key) => ['GETRANGE', key, '0', '3']);
   return new Set(keys.filter((_, i) => fronts[i] === 'hf1-'));
@@ -73,7 +73,7 @@ const SIZE: Record<string, string | undefined> = {
   set: 'SCARD',
 };
 
-/** Whether a key may be a lock by its name or type. Strings and hashes without an expiry always need a look at their contents. */
+/** Whether a key's name or type suggests a lock. Strings and hashes without an expiry are always candidates. */
 function isSuspect({ key, type, ttlMs }: Pick<Observed, 'key' | 'type' | 'ttlMs'>): boolean {
   if (SIZE[type] === undefined) return false;
   // Holdfast's semaphores are recognised by their contents.
@@ -99,7 +99,7 @@ function contentOf(type: string, content: unknown, top: unknown): Partial<Observ
   return {};
 }
 
-/** On the server, all keys with the same small number share one object, so its idle time says nothing about a single key. */
+/** Redis shares one object among all keys with the same small integer, so their idle time is meaningless. */
 function stringOf(value: string): Partial<Observed> {
   return /^(0|[1-9]\d{0,3})$/.test(value) ? { value, idleMs: undefined } : { value };
 }

@@ -1,4 +1,4 @@
-/** Finds queues whose processes are gone. That needs a look at other keys. */
+/** Finds queues whose workers have exited, by checking related keys. */
 import type { Redis } from 'ioredis';
 import { each } from '../look/scan.ts';
 import type { Finding } from './finding.ts';
@@ -24,20 +24,20 @@ async function bull(redis: Redis, seen: Observed): Promise<readonly Finding[]> {
   );
   const dead = locks.filter((lock) => lock === 0).length;
   if (dead === 0) return [];
-  const by = `its name; ${dead} of ${jobs.length} active jobs have no worker that renews their lock`;
+  const by = `its name; ${dead} of ${jobs.length} active jobs have no live worker`;
   return verdict(seen, { library: 'BullMQ', sure: 'likely', by }, ['dead queue']).findings;
 }
 
-/** If a fair lock of Redisson has a queue although nobody holds the lock, the waiters are gone. */
+/** A Redisson fair lock that is free but has a queue has lost its waiters. */
 async function redisson(redis: Redis, seen: Observed): Promise<readonly Finding[]> {
   const [, lock = ''] = REDISSON_QUEUE.exec(seen.key) ?? [];
   const [held] = await asked(redis, [lock]);
   if (held !== 0 || seen.ttlMs !== undefined) return [];
-  const by = `its name; ${seen.size} wait for a lock that nobody holds`;
+  const by = `its name; ${seen.size} queued for a free lock`;
   return verdict(seen, { library: 'Redisson', sure: 'likely', by }, ['dead queue']).findings;
 }
 
-/** Whether each of these keys exists. In a Cluster they may be on another node; then the answer is empty, and nothing is reported. */
+/** Whether each key exists. Empty if the keys are on another Cluster node. */
 async function asked(redis: Redis, keys: readonly string[]): Promise<unknown[]> {
   try {
     return await each(redis, keys, (key) => ['EXISTS', key]);

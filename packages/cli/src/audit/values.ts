@@ -27,18 +27,18 @@ export const OWNED: ReadonlySet<Shape> = new Set<Shape>([
 ]);
 
 export const SHAPE_TEXT: Record<Shape, string> = {
-  holdfast: 'a holderId of Holdfast',
+  holdfast: 'a Holdfast holderId',
   uuid: 'a UUID',
-  'time uuid': "a UUID with a time in it, as redis-py's",
+  'time uuid': 'a time-based UUID, as used by redis-py',
   hex: 'random hex digits',
   random: 'random text',
   host: 'a host or process',
-  record: 'a record of an owner',
-  time: 'a point in time',
+  record: 'an owner record',
+  time: 'a timestamp',
   number: 'a number',
   constant: 'a constant',
-  name: 'a word, perhaps the name of its holder',
-  other: 'something else',
+  name: "a word, possibly the holder's name",
+  other: 'unrecognised',
 };
 
 const UUID = /^[({]?[\da-f]{8}-[\da-f]{4}-[\da-f]{4}-[\da-f]{4}-[\da-f]{12}[)}]?(?::\d+)?$/i;
@@ -49,14 +49,14 @@ const CONSTANTS =
   /^(?:|[01]|-1|true|false|ok|yes|y|x|on|t|lock|locked|held|taken|busy|running|none|null|i:1;|b:1;|"1"|"locked")$/i;
 const RECORD =
   /^\s*\{[\s\S]*"(?:pid|host|hostname|owner|owner_id|holder|worker|locked_by|lockedBy|acquired_at|acquiredAt)"\s*:/;
-/** The names of hash fields that say who holds the lock, or since when. */
+/** Hash fields that record a lock's owner or acquisition time. */
 export const OWNER_FIELD =
   /^(?:pid|host|hostname|owner|owner_?id|holder|worker|client|session|token|by|(?:locked|acquired)_?(?:by|at))$/i;
 /** A name of one to three words, like `alice`, `deploy@ci` or `worker_7`. */
 const NAME = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}_.@/#+-]{0,63}(?: [\p{L}\p{M}\p{N}_.@/#+-]{1,63}){0,2}$/u;
-/** The state of something like a door, a device or an account, which is no lock that somebody holds. */
+/** States of a door, device or account, as opposed to owner names. */
 const STATE = /^(?:open|opened|closed|unlocked|free|off|no|disabled|enabled|active|inactive|auto|manual)$/i;
-/** A string as PHP serializes it, which Laravel does. */
+/** A PHP-serialised string, as written by Laravel. */
 const SERIALIZED = /^s:\d+:"([\s\S]*)";$/;
 
 export function shapeOf(raw: string, nowMs: number): Shape {
@@ -94,10 +94,7 @@ export function timeMs(value: number, nowMs: number): number | undefined {
 
 const GREGORIAN_MS = 12_219_292_800_000;
 
-/**
- * When a UUID of version 1 without dashes was made. Since that time has to be plausible, other hex digits are rarely taken for one (1 in
- * 10,000).
- */
+/** The timestamp of a dashless UUIDv1. It must be plausible, so only about 1 in 10,000 random hex strings matches. */
 export function uuidTimeMs(value: string, nowMs: number): number | undefined {
   const [, low, mid, high] = /^([\da-f]{8})([\da-f]{4})1([\da-f]{3})[89ab][\da-f]{15}$/.exec(value) ?? [];
   if (low === undefined) return undefined;

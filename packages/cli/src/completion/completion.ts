@@ -1,7 +1,4 @@
-/**
- * The shell scripts that complete verbs, options and lock names. They are generated from the program's own definitions, so they are always
- * complete.
- */
+/** Generates shell completion scripts from the command definitions, so they cannot drift. */
 import type { Command } from 'commander';
 import { EXIT } from '../say/exit.ts';
 import type { Shell } from './shells.ts';
@@ -80,7 +77,7 @@ function bash(verbs: readonly Verb[]): string {
   return `# holdfast: source <(holdfast completion bash)
 _holdfast() {
   local all=() word list= names= name n=0 last
-  # Bash parts words at colons, and names have them.
+  # Bash splits words at colons, which lock names often contain.
   for (( last = 1; last <= COMP_CWORD; last++ )); do
     word=\${COMP_WORDS[last]}
     if (( n > 1 )) && [[ $word == :* || \${COMP_WORDS[last-1]} == *: ]]; then all[n-1]+=$word
@@ -88,12 +85,12 @@ _holdfast() {
   done
   last=$(( n - 1 )); word=\${all[last]}
 ${where(verbs, 'all', 1)}
-  # What the option is about only its user knows; --cacert takes a file.
+  # Option values cannot be completed, except for the file of --cacert.
   if [[ -n $value ]]; then
     if [[ \${all[last-1]} != --cacert ]]; then compopt +o default 2> /dev/null; fi
     COMPREPLY=(); return
   fi
-  # Behind the name stands a command of your own.
+  # The user's command follows the lock name.
   if (( operands > 1 )) || [[ \${all[0]} == run && $operands == 1 && $word != -* ]]; then
     COMPREPLY=($(compgen -c -f -- "$word")); return
   fi
@@ -103,12 +100,12 @@ ${where(verbs, 'all', 1)}
 ${cases.join('\n')}
   esac; fi
   COMPREPLY=($(compgen -W "$list" -- "$word"))
-  # Anybody may name a lock, and compgen -W would run the $(…) in a name.
+  # Lock names are untrusted, and compgen -W would expand $(…) in them.
   if [[ $names ]]; then while IFS= read -r name; do
     printf -v name %q "$name"
     if [[ $name == "$word"* ]]; then COMPREPLY+=("$name"); fi
   done < <(${NAMES}); fi
-  # What stands before a colon is written already.
+  # Bash replaces only the part after the last colon.
   if [[ $COMP_WORDBREAKS == *:* ]]; then COMPREPLY=("\${COMPREPLY[@]#"\${word%"\${word##*:}"}"}"); fi
 }
 complete -o default -F _holdfast holdfast
@@ -139,7 +136,7 @@ ${where(verbs, 'words', 3)}
     if [[ \${words[CURRENT-1]} == --cacert ]]; then _files; fi
     return
   fi
-  # Behind the name stands a command of your own.
+  # The user's command follows the lock name.
   if (( operands > 1 )) || [[ $words[2] == run && $operands == 1 && $PREFIX != -* ]]; then _command_names; _files; return; fi
   case $words[2] in
     help) _describe verb verbs ;;
@@ -165,7 +162,7 @@ function fish(verbs: readonly Verb[]): string {
     ];
   });
   return `# holdfast: holdfast completion fish | source
-# Whether the word that is written is the first one behind this verb that is no option.
+# Whether the current word is the first positional argument of this verb.
 function __holdfast_first
   set -l words (commandline -opc)
   test "$words[2]" = $argv[1]; or return 1
@@ -189,13 +186,13 @@ ${lines.join('\n')}
 `;
 }
 
-/** The flags of fish for an option with a value: a file name, or a value that cannot be completed. */
+/** The fish flags for an option's value: a file name, or no completion. */
 function needs(flag: string, takesValue: boolean): string {
   if (!takesValue) return '';
   return flag === '--cacert' ? '-r -F ' : '-x ';
 }
 
-/** Quotes a text for any of the shells. */
+/** Quotes a string for bash, zsh and fish. */
 function quoted(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -1,9 +1,9 @@
-/** The error messages for a failed connection. They say what to do. */
+/** Turns connection errors into actionable messages. */
 import { EXIT } from '../say/exit.ts';
 import { Failure, IN_A_CLUSTER, unavailable, usage } from '../say/failure.ts';
 import type { Place } from './place.ts';
 
-/** The server cannot be reached now, but trying again may help: it may be restarting, or its name may not be known yet. */
+/** A connection failure that is worth retrying, such as a restart or a DNS error. */
 export class Away extends Failure {
   constructor(message: string) {
     super(message, EXIT.unavailable);
@@ -11,13 +11,13 @@ export class Away extends Failure {
 }
 
 const WORDS: Record<string, string> = {
-  ECONNREFUSED: 'nobody listens there; is the server running?',
-  ENOENT: 'there is no such socket',
-  ENOTFOUND: 'the name of the host is not known',
-  EAI_AGAIN: 'the name of the host could not be looked up',
-  ETIMEDOUT: 'no answer; check address and firewall',
-  EHOSTUNREACH: 'the host cannot be reached',
-  ECONNRESET: 'the connection was cut; is that a Redis server, and does it want TLS (rediss://)?',
+  ECONNREFUSED: 'connection refused; is the server running?',
+  ENOENT: 'no such socket',
+  ENOTFOUND: 'host not found',
+  EAI_AGAIN: 'DNS lookup failed',
+  ETIMEDOUT: 'connection timed out; check the address and firewall',
+  EHOSTUNREACH: 'host unreachable',
+  ECONNRESET: 'connection reset; is this a Redis server, and does it require TLS (rediss://)?',
 };
 
 type Cause = Error & { code?: string; command?: { name?: string } };
@@ -29,29 +29,29 @@ export function whyNot(place: Place, error: Cause): Error {
   if (/^(NOAUTH|WRONGPASS|ERR .*password|ERR AUTH)/.test(message)) return noEntry(place, message);
   if (error.command?.name === 'select') return noDatabase(place, error);
   if (/^(NOPERM|MOVED)/.test(message)) return error;
-  if (/^Protocol error/.test(message)) return unavailable(`${cannot}: what answers there is no Redis server`);
+  if (/^Protocol error/.test(message))
+    return unavailable(`${cannot}: protocol error; this is not a Redis server`);
   if (/CERT|ISSUER|SIGNATURE/.test(code))
     return unavailable(
-      `${cannot}: its certificate cannot be trusted (${message}); name its authority with --cacert FILE, or accept any certificate with --insecure`,
+      `${cannot}: certificate verification failed (${message}); pass the CA with --cacert FILE, or skip verification with --insecure`,
     );
   if (/^(EPROTO|ERR_SSL)/.test(code))
     return unavailable(
-      `${cannot}: that is no TLS, or not the one we speak (${code}); is redis:// right there?`,
+      `${cannot}: TLS handshake failed (${code}); use redis:// if the server does not use TLS`,
     );
-  // A server that is loading its data says so, and will be ready soon.
-  const text = WORDS[code] ?? (/^LOADING/.test(message) ? 'it is loading its data' : message);
-  const hint = /^no answer within/.test(text)
-    ? `; is it up${place.tls ? ', and does it speak TLS' : ''}?`
+  const text = WORDS[code] ?? (/^LOADING/.test(message) ? 'the server is loading its dataset' : message);
+  const hint = /^no reply within/.test(text)
+    ? `; is the server up${place.tls ? ', with TLS enabled' : ''}?`
     : '';
   return new Away(`${cannot}: ${text}${hint}`);
 }
 
-/** The message does not show the user name, since many people write the password in its place. */
+/** Omits the username, because people often put the password in its place. */
 function noEntry({ shown, from, username, password }: Place, said: string): Failure {
   const given =
     password !== undefined
-      ? 'does not accept this user and password'
-      : `wants a password, and the address has ${username === undefined ? 'none' : 'a user only'}; write redis://USER:PASSWORD@HOST, or redis://:PASSWORD@HOST`;
+      ? 'rejected the username or password'
+      : `requires a password, but the URL has ${username === undefined ? 'none' : 'only a username'}; use redis://USER:PASSWORD@HOST or redis://:PASSWORD@HOST`;
   return new Failure(`the server ${shown} (${from}) ${given} (${said})`, EXIT.noPermission);
 }
 

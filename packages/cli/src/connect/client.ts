@@ -1,4 +1,4 @@
-/** Opens ioredis clients for the addresses of servers. */
+/** Creates and connects ioredis clients. */
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
 import { keepSecret } from '../say/redact.ts';
@@ -12,10 +12,10 @@ export interface Connection {
   readonly client: Client;
 }
 
-/** How long connecting, and each answer, may take. */
+/** The connect timeout, and the timeout of each command. */
 const PATIENCE_MS = 5_000;
 
-/** Opens one connection, and waits until it can be used. If it is lost later, it reconnects in the background. */
+/** Resolves once the server replies. From then on, the client reconnects automatically. */
 export async function connect(place: Place, trust: TlsOptions): Promise<Connection> {
   const attempt = open(place, trust);
   try {
@@ -32,10 +32,7 @@ export async function connect(place: Place, trust: TlsOptions): Promise<Connecti
 /** How long to wait for the other servers once a majority is connected. */
 const STRAGGLERS_MS = 300;
 
-/**
- * Resolves when a majority can be used. A minority may be down: its clients keep trying to connect, and until then reject every command at
- * once.
- */
+/** Resolves once a majority is connected. The other clients keep reconnecting, and fail fast until they succeed. */
 export async function connectMajority(places: readonly Place[], trust: TlsOptions): Promise<Connection[]> {
   const attempts = places.map((place) => ({ place, ...open(place, trust, { enableOfflineQueue: false }) }));
   const majority = Math.floor(places.length / 2) + 1;
@@ -57,7 +54,7 @@ export async function connectMajority(places: readonly Place[], trust: TlsOption
   if (errors.size > places.length - majority) {
     for (const { client } of attempts) client.disconnect();
     const each = [...errors].map(([place, error]) => whyNot(place, error).message);
-    throw new Away(`${majority} of ${places.length} servers are needed: ${each.join('; ')}`);
+    throw new Away(`${majority} of ${places.length} servers are required: ${each.join('; ')}`);
   }
   return attempts.map(({ place, client }) => ({ place, client }));
 }
@@ -73,7 +70,7 @@ function firstAnswer(client: Client, place: Place): Promise<unknown> {
   });
 }
 
-/** Checks that the server answers. A refused PING is enough: a missing permission is reported by the command that needs it, and by `doctor`. */
+/** Checks that the server replies. NOPERM counts: the command that needs a permission reports it, and so does `doctor`. */
 async function answer(client: Client, { db }: Place): Promise<void> {
   // If the server refuses the database, ioredis itself would silently use database 0.
   if (client instanceof Redis && db > 0) await client.select(db);
@@ -84,7 +81,7 @@ async function answer(client: Client, { db }: Place): Promise<void> {
 
 interface Attempt {
   readonly client: Client;
-  /** Called once the connection works: from now on, the client reconnects by itself. */
+  /** Enables automatic reconnection. */
   connected(): void;
   lastError(): Error | undefined;
 }
@@ -118,7 +115,7 @@ function make(place: Place, again: (times: number) => number | null, more: Redis
     db,
     lazyConnect: true,
     connectTimeout: PATIENCE_MS,
-    // For the commands of this program. Holdfast has its own, shorter deadline. No command blocks on the server.
+    // For the CLI's own commands, none of which blocks. The library has a shorter timeout.
     commandTimeout: PATIENCE_MS,
     // A server that is loading refuses commands with LOADING, and Holdfast then waits for it.
     enableReadyCheck: false,
@@ -157,7 +154,7 @@ function isAboutDatabase(error: Error & { command?: { name?: string } }): boolea
   return error.command?.name === 'select';
 }
 
-/** An error of a cluster client wraps that of the last node. */
+/** A Cluster error wraps the last node's error. */
 function reasonIn(error: Error & { lastNodeError?: Error }): Error {
   return error.lastNodeError ?? error;
 }
@@ -165,7 +162,7 @@ function reasonIn(error: Error & { lastNodeError?: Error }): Error {
 async function within<T>(ms: number, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`no answer within ${ms / 1_000} s`)), ms);
+    timer = setTimeout(() => reject(new Error(`no reply within ${ms / 1_000} s`)), ms);
   });
   try {
     return await Promise.race([work, late]);

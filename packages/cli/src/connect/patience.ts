@@ -1,7 +1,4 @@
-/**
- * Waits for a server that cannot be reached for a moment, because it is restarting, another one is taking over, or its name is not known
- * yet.
- */
+/** Retries the initial connection through restarts, failovers and DNS errors. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shortly } from '../say/duration.ts';
 import { Away } from './away.ts';
@@ -11,14 +8,14 @@ const PAUSE = { firstMs: 100, maxMs: 1_000 };
 export interface Patience {
   /** How long to keep trying; 0 = try once. */
   readonly forMs: number;
-  /** Called once if it takes long. */
+  /** Called once, if the server stays unreachable for over a second. */
   readonly away?: (why: string) => void;
 }
 
 /** Shorter waits are not reported. */
 const LONG_MS = 1_000;
 
-/** Tries `connect` again for `forMs`, unless the error is one that stays, like a wrong password or certificate. */
+/** Retries `connect` with backoff. Permanent errors, such as a wrong password or certificate, are not retried. */
 export async function patiently<T>({ forMs, away }: Patience, connect: () => Promise<T>): Promise<T> {
   const startedAt = performance.now();
   let told = false;
@@ -29,7 +26,7 @@ export async function patiently<T>({ forMs, away }: Patience, connect: () => Pro
       const triedMs = performance.now() - startedAt;
       if (!(error instanceof Away) || forMs === 0) throw error;
       const leftMs = forMs - triedMs;
-      if (leftMs <= 0) throw new Away(`${error.message}; tried for ${shortly(triedMs)}`);
+      if (leftMs <= 0) throw new Away(`${error.message}; gave up after ${shortly(triedMs)}`);
       if (!told && triedMs > LONG_MS) away?.(error.message);
       told ||= triedMs > LONG_MS;
       await sleep(Math.min(pauseMs, leftMs));

@@ -1,4 +1,4 @@
-/** Parses the URL of a server. Does not connect. */
+/** Parses server URLs. */
 import { type Failure, usage } from '../say/failure.ts';
 import { keepSecret } from '../say/redact.ts';
 import { bare, inOurSpelling, placeholderIn } from './typed.ts';
@@ -24,7 +24,7 @@ export interface Place extends Login {
   readonly db: number;
   /** The path of a unix socket. */
   readonly path: string | undefined;
-  /** The name by which the Sentinels know the master. */
+  /** The Sentinel master name. */
   readonly master: string | undefined;
 }
 
@@ -33,7 +33,7 @@ const URL_FORMS =
 
 const KNOWN = /^(rediss?|unix|rediss?-sentinel|rediss?-cluster)$/;
 
-/** @throws Failure that says what is wrong and where the URL comes from, without the password */
+/** @throws Failure naming the problem and the URL's source, with the password redacted */
 export function parsePlace(typed: string, from: string): Place {
   const url = bare(typed);
   const wrong = (why: string) => noAddress(url, from, why);
@@ -41,9 +41,9 @@ export function parsePlace(typed: string, from: string): Place {
   const at = rest.lastIndexOf('@');
   const login = at < 0 ? NOBODY : parseLogin(rest.slice(0, at), wrong);
   const where = rest.slice(at + 1);
-  if (/[?&]password=/i.test(where)) throw wrong('a password stands before an @');
+  if (/[?&]password=/i.test(where)) throw wrong('the password must come before the @');
   const left = placeholderIn(where);
-  if (left !== undefined) throw wrong(`nobody has filled in ${left}`);
+  if (left !== undefined) throw wrong(`unexpanded placeholder ${left}`);
   const common = { ...login, shown: `${scheme}://${where}`, from, tls: scheme.startsWith('rediss') };
   return scheme === 'unix' ? socket(common, where, wrong) : overTcp(common, scheme, where, wrong);
 }
@@ -56,12 +56,12 @@ function schemeOf(url: string, wrong: Wrong): [scheme: string, rest: string] {
   if (word !== undefined) {
     const scheme = inOurSpelling(word);
     if (KNOWN.test(scheme)) return [scheme, rest];
-    throw wrong(`${word}:// is none of the known forms; write ${URL_FORMS}`);
+    throw wrong(`unsupported scheme ${word}://; expected ${URL_FORMS}`);
   }
   if (/^\/[^/]/.test(url)) return ['unix', url];
   // An address without a scheme, as ioredis accepts it. If anything follows the port, ioredis would take it for the path of a socket.
   if (/^(localhost|[\w-]+(\.[\w-]+)+|[\w.-]+:\d+|\[[\da-f:.]+\](:\d+)?)$/i.test(url)) return ['redis', url];
-  throw wrong(`it has none of the known forms; is redis:// missing at its beginning? Write ${URL_FORMS}`);
+  throw wrong(`missing scheme, such as redis://; expected ${URL_FORMS}`);
 }
 
 function overTcp(common: Common, scheme: string, where: string, wrong: Wrong): Place {
@@ -70,15 +70,14 @@ function overTcp(common: Common, scheme: string, where: string, wrong: Wrong): P
   const isSentinel = scheme.endsWith('sentinel');
   const addresses = hosts.split(',').map((one) => parseAddress(one, isSentinel ? 26_379 : 6_379, wrong));
   if (addresses.length > 1 && !/-/.test(scheme))
-    throw wrong('several hosts belong to redis-sentinel:// or redis-cluster://, or use --quorum');
+    throw wrong('multiple hosts require redis-sentinel://, redis-cluster:// or --quorum');
   const master = isSentinel ? decoded(path.shift() ?? '', wrong) : undefined;
-  if (master === '')
-    throw wrong('the name of the master is missing, as in redis-sentinel://HOST:PORT/MASTER');
-  if (path.length > 1) throw wrong('behind the number of the database stands nothing more');
+  if (master === '') throw wrong('missing master name; expected redis-sentinel://HOST:PORT/MASTER');
+  if (path.length > 1) throw wrong('unexpected path after the database number');
   const db = parseDb(path[0], wrong);
   refuseQuery(query, db, wrong);
   const isCluster = scheme.endsWith('cluster');
-  if (isCluster && db > 0) throw wrong('a Cluster has database 0 only');
+  if (isCluster && db > 0) throw wrong('Redis Cluster supports only database 0');
   const kind = isSentinel ? 'sentinel' : isCluster ? 'cluster' : 'server';
   return { ...common, kind, addresses, db, path: undefined, master };
 }
@@ -92,10 +91,8 @@ const READ_BY_ONE = /^(database|keyPrefix|username|host|port|path|tls|name)$/i;
 function refuseQuery(query: string, db: number, wrong: Wrong): void {
   for (const [key, value] of new URLSearchParams(query)) {
     if (key === 'db' && value !== String(db))
-      throw wrong(
-        `some clients read ?db=${value}, others do not; write the database as /${value} behind the host`,
-      );
-    if (READ_BY_ONE.test(key)) throw wrong(`some clients read ?${key}=, others do not; leave it out`);
+      throw wrong(`some clients ignore ?db=${value}; put /${value} after the host instead`);
+    if (READ_BY_ONE.test(key)) throw wrong(`some clients ignore ?${key}=; remove it`);
   }
 }
 
@@ -108,7 +105,7 @@ function parseLogin(text: string, wrong: Wrong): Login {
   const password = secret && decoded(secret, wrong);
   keepSecret(password);
   if (password !== undefined && placeholderIn(password) === password)
-    throw wrong('nobody has filled in its password');
+    throw wrong('the password is an unexpanded placeholder');
   return { username: decoded(user, wrong) || undefined, password: password || undefined };
 }
 
@@ -116,15 +113,15 @@ function decoded(text: string, wrong: Wrong): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw wrong('a % in user, password or path has to be written as %25');
+    throw wrong('encode % as %25 in the username, password and path');
   }
 }
 
 function socket(common: Common, where: string, wrong: Wrong): Place {
   const [path = '', query = ''] = where.split('?');
-  if (!path.startsWith('/')) throw wrong('the path of a socket starts with /, as in unix:///run/redis.sock');
+  if (!path.startsWith('/')) throw wrong('the socket path must be absolute, as in unix:///run/redis.sock');
   const { db, ...others } = Object.fromEntries(new URLSearchParams(query));
-  if ('database' in others) throw wrong('the database of a socket is written as ?db=N');
+  if ('database' in others) throw wrong('use ?db=N to select the database of a socket');
   return {
     ...common,
     kind: 'socket',
@@ -138,27 +135,23 @@ function socket(common: Common, where: string, wrong: Wrong): Place {
 function parseAddress(text: string, defaultPort: number, wrong: Wrong): Address {
   const [, host, port] = /^(\[[\da-fA-F:.]+\]|[^:[\]\s]+)(?::(\d{0,5}))?$/.exec(text) ?? [];
   if (host === undefined)
-    throw wrong(
-      /^[^:]+:/.test(text)
-        ? 'behind a host stands a port; a password stands before an @'
-        : 'a host is missing',
-    );
+    throw wrong(/^[^:]+:/.test(text) ? 'invalid port; a password must come before the @' : 'missing host');
   const number = Number(port || defaultPort);
-  if (number < 1 || number > 65_535) throw wrong('a port is a number from 1 to 65535');
+  if (number < 1 || number > 65_535) throw wrong('the port must be between 1 and 65535');
   return { host: host.replace(/^\[|\]$/g, ''), port: number };
 }
 
 function parseDb(text: string | undefined, wrong: Wrong): number {
   if (text === undefined || text === '') return 0;
-  if (!/^\d{1,5}$/.test(text)) throw wrong('a database is a number, as in /2');
+  if (!/^\d{1,5}$/.test(text)) throw wrong('the database must be a number, as in /2');
   return Number(text);
 }
 
-/** In a URL that cannot be parsed, any part may be the password. So the message shows only what has the form of a scheme, host and port. */
+/** Any part of a malformed URL may be the password, so show only what looks like a scheme, host and port. */
 function noAddress(url: string, from: string, why: string): Failure {
   const [, scheme = '', rest = ''] = /^(\w[\w+-]*:\/\/)?(.*)$/s.exec(url) ?? [];
   const login = rest.lastIndexOf('@') + 1;
   const [host = ''] = /^(?:\[[\da-f:.]+\]|[\w.-]*)(?::\d+(?!\w))?/i.exec(rest.slice(login)) ?? [];
   const shown = `${scheme}${login > 0 ? '***@' : ''}${host}${login + host.length < rest.length ? '***' : ''}`;
-  return usage(`${shown || '""'} (${from}) is no address of a server: ${why}`);
+  return usage(`invalid server URL ${shown || '""'} (${from}): ${why}`);
 }

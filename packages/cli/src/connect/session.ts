@@ -1,4 +1,4 @@
-/** Opens a Holdfast instance on the server or servers that the options name. */
+/** Opens a Holdfast instance from the connection options. */
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { Holdfast, type HoldfastOptions } from 'holdfast';
@@ -53,10 +53,7 @@ export async function openSession(
   };
 }
 
-/**
- * Refuses the address of a single Cluster node. It has only a part of the names, and answers for the others with an error that looks
- * temporary.
- */
+/** A single Cluster node serves only some names, and rejects the others with an error that looks transient. */
 async function refuseClusterNode({ client, place }: Connection): Promise<void> {
   if (place.kind === 'cluster' || !(client instanceof Redis) || client.status !== 'ready') return;
   // If the user may not run INFO, the error comes with the first command for another node.
@@ -84,13 +81,12 @@ export async function openConnections(where: Where): Promise<Connection[]> {
   const trust = trusted(where);
   if (quorum === undefined) {
     const [one, from] = addressOf(url);
-    if (splitUrls(one).length > 1)
-      throw usage(`several addresses with commas between them (${from}) belong to --quorum`);
+    if (splitUrls(one).length > 1) throw usage(`multiple URLs (${from}) require --quorum`);
     return [await connect(parsePlace(one, from), trust)];
   }
-  if (url !== undefined) throw usage('--url and --quorum say two things; use one of them');
+  if (url !== undefined) throw usage('--url and --quorum are mutually exclusive');
   const urls = splitUrls(quorum);
-  if (urls.length < 2) throw usage('--quorum wants several addresses with commas between them, best 3 or 5');
+  if (urls.length < 2) throw usage('--quorum requires multiple comma-separated URLs, ideally 3 or 5');
   return connectMajority(
     urls.map((one) => parsePlace(one, 'from --quorum')),
     trust,
@@ -101,7 +97,7 @@ function addressOf(url: string | undefined): [address: string, from: string] {
   if (url !== undefined) return [url, 'from --url'];
   const { REDIS_URL = '' } = process.env;
   return bare(REDIS_URL) === ''
-    ? [DEFAULT_URL, 'the default, since REDIS_URL is not set']
+    ? [DEFAULT_URL, 'default; REDIS_URL is not set']
     : [REDIS_URL, 'from REDIS_URL'];
 }
 

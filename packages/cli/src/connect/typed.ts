@@ -1,6 +1,6 @@
-/** Accepts URLs as people have them: copied from a web page, still quoted from a .env file, or in the spelling of another client. */
+/** Normalises URLs that were pasted from a web page, quoted in a .env file, or written for another client. */
 
-/** Removes what may surround a URL: a byte-order mark, white space, quotes, a comment, the comma of a list. */
+/** Strips a byte-order mark, whitespace, quotes, and a trailing comment or comma. */
 export function bare(text: string): string {
   const line = text
     .replace(/[\u200b\ufeff]/g, '')
@@ -28,7 +28,7 @@ export function inOurSpelling(scheme: string): string {
     .replace(/^redis-(unix|socket)$/, 'unix');
 }
 
-/** Finds a placeholder that was not filled in: `$HOST`, `${HOST}`, `{{ host }}`, `<host>`, `%HOST%`. */
+/** Finds an unexpanded placeholder: `$HOST`, `${HOST}`, `{{ host }}`, `<host>`, `%HOST%`. */
 export function placeholderIn(text: string): string | undefined {
   return /\$\{[^}]*\}?|\$\w+|\{\{.*?\}\}|<[^<>]+>|%[A-Z_]{3,}%/.exec(text)?.[0];
 }

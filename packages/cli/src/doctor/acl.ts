@@ -1,10 +1,10 @@
-/** Writes the ACL commands that grant the needed permissions. */
+/** Builds least-privilege ACL rules. */
 
 export interface Asked {
   readonly prefix: string;
   readonly quorum: boolean;
   readonly cluster: boolean;
-  /** True if another database than 0 is used. */
+  /** Whether a database other than 0 is selected. */
   readonly database: boolean;
 }
 
@@ -23,7 +23,7 @@ const CLUSTER = '+spublish +ssubscribe +sunsubscribe +pubsub|shardnumsub +cluste
 /** Needed by `ls`, `top`, `show` and `release`. */
 const PROGRAM = '+scan +getrange +hget +xadd +xrevrange +acl|whoami';
 
-/** An ACL command that grants what Holdfast and this program need, and nothing else. */
+/** The ACL rule for the library and the CLI. */
 export function aclLine(user: string, asked: Asked): string {
   const rights = [
     LIBRARY,
@@ -38,10 +38,10 @@ export function aclLine(user: string, asked: Asked): string {
 const AUDIT =
   '+scan +type +pttl +object|idletime +time +exists +strlen +hlen +zcard +llen +scard +getrange +hkeys +zrange +lrange +ping';
 
-/** An ACL command for a separate user that runs `audit`. It may read all keys, and write none. */
+/** The ACL rule for a read-only `audit` user. */
 export function auditAclLine({ cluster, database }: Asked, serverVersion: string): string {
   const [major = 0, minor = 0] = serverVersion.split('.').map(Number);
-  // With this, reading a key does not reset its idle time. Older servers would refuse the whole line, since they do not know the command.
+  // NO-TOUCH preserves idle times. Older servers would reject a rule that names it.
   const noTouch = major > 7 || (major === 7 && minor >= 2) ? ' +client|no-touch' : '';
   return `ACL SETUSER auditor on >PASSWORD %R~* ${AUDIT}${noTouch}${cluster ? ' +cluster' : ''}${database ? ' +select' : ''}`;
 }

@@ -14,7 +14,7 @@ export interface Meeting {
 
 const BOUNDS = { pattern: '*holdfast:{*', maxKeys: 100_000, withinMs: 2_000 };
 
-/** The first ten such keys. Empty if the user may not read them. */
+/** Returns up to ten collisions, or none if SCAN is unavailable. */
 export async function meetingsOn(redis: Redis): Promise<Meeting[]> {
   const prefixesByKey = new Map<string, Set<string>>();
   const visit = async (keys: readonly string[]) => {

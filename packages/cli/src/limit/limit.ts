@@ -4,7 +4,7 @@ import { EXIT } from '../say/exit.ts';
 import { visible } from '../say/printable.ts';
 import { jsonDocument } from '../say/table.ts';
 
-/** Sets the stored limit of a semaphore for everybody, and prints what that means for the current holders and waiters. */
+/** Sets a semaphore's stored limit, and prints the effect on its holders and waiters. */
 export async function limit(name: string, permits: number, options: ConnectionOptions): Promise<number> {
   await using session = await openSession(options);
   const semaphore = session.holdfast.semaphore(name);
@@ -15,10 +15,10 @@ export async function limit(name: string, permits: number, options: ConnectionOp
     process.stdout.write(jsonDocument({ name, limit: permits, before: before ?? null, held, queueLength }));
     return EXIT.ok;
   }
-  const was = before === undefined ? 'it had none' : `it was ${before}`;
-  const over = held > permits ? `; nobody gets in until ${held - permits + 1} have left` : '';
+  const was = `was ${before ?? 'unset'}`;
+  const over = held > permits ? `; new acquires block until at most ${permits - 1} held` : '';
   process.stdout.write(
-    `${visible(name)}: the limit is ${permits} (${was}); ${held} held, ${queueLength} waiting${over}\n`,
+    `${visible(name)}: limit set to ${permits} (${was}); ${held} held, ${queueLength} waiting${over}\n`,
   );
   return EXIT.ok;
 }

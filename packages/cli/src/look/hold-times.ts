@@ -1,4 +1,4 @@
-/** Shows how long locks are held, from the summaries that processes have written to the server. If they cannot be read, it shows nothing. */
+/** Formats the hold-time summaries that processes publish. Unreadable summaries are skipped. */
 import { adviceFrom, type HoldAdvice } from 'holdfast';
 import { sender } from '../connect/sender.ts';
 import { type Session, servers } from '../connect/session.ts';
@@ -9,7 +9,7 @@ import { printable } from '../say/printable.ts';
 import { table } from '../say/table.ts';
 import { scanKeys } from './scan.ts';
 
-/** Limits the search to a fraction of a second, since a server may have very many other keys. */
+/** Bounds the scan, since the keyspace may be huge. */
 const BOUNDS = { maxKeys: 50_000, withinMs: 1_000 };
 
 export async function readHoldTimes({ connections, prefix }: Session): Promise<readonly unknown[]> {
@@ -25,20 +25,20 @@ export async function readHoldTimes({ connections, prefix }: Session): Promise<r
   return [...told.values()];
 }
 
-/** What the summaries say about one lock, in sentences. */
+/** TTL advice for one lock. */
 export function adviceText(told: readonly unknown[], name: string): string[] {
   return adviceFrom(told, name).flatMap(({ template, text }) => [
     '',
-    `${bold('HOLD TIMES')} of ${printable(template)}`,
+    `${bold('HOLD TIMES')} for ${printable(template)}`,
     ...text,
   ]);
 }
 
-/** A table with one row for each group of names. Groups that have lost leases come first, then the most used ones. */
+/** One row per name template, sorted by lost leases and then by use. */
 export function holdTimesTable(told: readonly unknown[], most: number): string[] {
   const all = adviceFrom(told).sort((a, b) => b.lost - a.lost);
   if (all.length === 0) return [];
-  const head = ['HOLD TIMES', 'HOLDS', 'MEDIAN', '99 %', 'LONGEST', 'TTL', 'LOST', 'GAVE UP'];
+  const head = ['HOLD TIMES', 'HOLDS', 'MEDIAN', 'P99', 'MAX', 'TTL', 'LOST', 'TIMEOUTS'];
   return ['', ...table(head, all.slice(0, most).map(row)).trimEnd().split('\n')];
 }
 

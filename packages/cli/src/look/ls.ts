@@ -33,8 +33,8 @@ export async function ls(pattern: string | undefined, options: LsOptions): Promi
   if (options.json) process.stdout.write(jsonDocument({ locks: entries, looked, cut }));
   else if (entries.length > 0) process.stdout.write(entryTable(entries));
   else if (pattern === undefined || cut !== undefined)
-    note(`no locks${pattern === undefined ? '' : ` like ${pattern}`} among ${looked} keys`);
-  else note(`no locks like ${pattern}`);
+    note(`no locks${pattern === undefined ? '' : `  matching ${pattern}`} among ${looked} keys`);
+  else note(`no locks  matching ${pattern}`);
   tellCut(cut, looked, options);
   return EXIT.ok;
 }
@@ -43,7 +43,7 @@ export function entryTable(entries: readonly Entry[]): string {
   return table(HEAD, entries.map(row));
 }
 
-export const HEAD = ['NAME', 'KIND', 'HELD', 'HOLDER', 'FOR', 'ENDS IN', 'WAITING', 'TOKEN'];
+export const HEAD = ['NAME', 'KIND', 'HELD', 'HOLDER', 'AGE', 'EXPIRES IN', 'WAITING', 'TOKEN'];
 
 export function row(entry: Entry): string[] {
   const { name, kind, holders, queueLength, note: more } = entry;
@@ -64,11 +64,11 @@ export function row(entry: Entry): string[] {
   ];
 }
 
-/** Marks holders that have missed a renewal, so that their process is dead, paused or stuck. */
+/** Flags holders that have missed a renewal. */
 function silence(holders: readonly Holder[]): string {
   const silent = holders.flatMap(({ missedRenewalMs }) => missedRenewalMs ?? []);
   if (silent.length === 0) return '';
-  const which = holders.length === 1 ? '' : ` of ${silent.length}`;
+  const which = holders.length === 1 ? '' : ` by ${silent.length}`;
   return ` NO RENEWAL${which} for ${shortly(silent.reduce((a, b) => Math.max(a, b)))}`;
 }
 
@@ -78,5 +78,5 @@ function tellCut(cut: Cut | undefined, looked: number, { json, names }: LsOption
 }
 
 export function cutText(looked: number, option: string): string {
-  return `not complete: stopped after ${looked} keys; look further with ${option}, or narrow it with a pattern`;
+  return `incomplete: scan stopped after ${looked} keys; raise ${option} or use a narrower pattern`;
 }

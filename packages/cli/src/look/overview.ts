@@ -21,12 +21,12 @@ export interface Entry {
   readonly queueLength: number;
   /** The first 100 waiters. */
   readonly queue: readonly Waiter[];
-  /** What its holders wait for, and the holders of that, and so on. */
+  /** What the holders are waiting for, transitively. */
   readonly waits: readonly WaitLink[];
   readonly fencingToken: number | undefined;
-  /** If nobody holds it (or a permit of it) any more, but `minHoldMs` keeps it taken: when the first one is free. */
+  /** Time until the first lock or permit that `minHoldMs` or a cooldown keeps reserved becomes free. */
   readonly freeAgainInMs?: number | undefined;
-  /** Why the rest is unknown. */
+  /** Why details are unavailable. */
   readonly note: string | undefined;
 }
 
@@ -39,9 +39,9 @@ export interface Holder {
   readonly fencingToken: number | undefined;
   readonly heldForMs: number | undefined;
   readonly remainingMs: number | undefined;
-  /** To how many ms each renewal extends the lease; `undefined` if it is not renewed, or its process does not write this. */
+  /** The TTL that each renewal sets; `undefined` if the lease is not renewed, or its process does not publish it. */
   readonly ttlMs?: number | undefined;
-  /** Set if the next renewal is overdue, so that the process is dead, paused or stuck: how long ago the last renewal was. */
+  /** Time since the last renewal, if the next one is overdue. */
   readonly missedRenewalMs?: number | undefined;
 }
 
@@ -94,16 +94,16 @@ export async function overview(session: Session, pattern: string, bounds: Bounds
 }
 
 async function look({ holdfast, quorum }: Session, { name, kind }: Found): Promise<Entry> {
-  if (kind === 'slots' && !quorum) return hollow(name, kind, 'a node of a quorum: look with --quorum');
+  if (kind === 'slots' && !quorum) return hollow(name, kind, 'stored on a quorum; inspect it with --quorum');
   try {
     return await INSPECT[kind === 'slots' ? 'semaphore' : kind](holdfast, name);
   } catch (error) {
-    // Since the scan, the key has been deleted, or has got another type.
+    // The key was deleted or changed type after the scan.
     return hollow(name, kind, (error as Error).message);
   }
 }
 
-/** The call of Holdfast that inspects each kind. */
+/** The inspection call for each kind. */
 export const INSPECT: Record<Kind, (holdfast: Holdfast, name: string) => Promise<Entry>> = {
   lock: async (holdfast, name) => lockEntry(await holdfast.inspect(name)),
   semaphore: async (holdfast, name) => semaphoreEntry(await holdfast.semaphore(name).inspect()),
@@ -149,7 +149,7 @@ function watched(lease: Holder): Holder {
 function foreignNote(remainingMs: number | undefined): string {
   return remainingMs === undefined
     ? 'held by another library, WITHOUT an expiry'
-    : `held by another library, for ${Math.round(remainingMs)} ms more`;
+    : `held by another library, expires in ${Math.round(remainingMs)} ms`;
 }
 
 function semaphoreEntry(seen: SemaphoreInspection): Entry {
@@ -185,7 +185,7 @@ function readWriteEntry({ name, leases, cooling, queueLength, queue }: ReadWrite
   };
 }
 
-/** The column HELD: `1/1` for a lock, `2/5` for a semaphore, `3 reading` or `writing` for a read-write lock. */
+/** The HELD column: `1/1` for a lock, `2/5` for a semaphore, `3 reading` or `writing` for a read-write lock. */
 export function heldText({ kind, held, limit, holders }: Entry): string {
   if (kind !== 'read-write lock') return `${held}/${limit ?? '?'}`;
   if (holders.length === 0) return '-';

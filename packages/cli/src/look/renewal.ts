@@ -1,4 +1,4 @@
-/** Finds out whether a holder still renews its lease. If not, its process is dead, paused or stuck. Pure functions. */
+/** Detects missed renewals, which indicate a dead, paused or stuck holder. */
 
 interface Renewed {
   readonly ttlMs?: number | undefined;

@@ -1,4 +1,4 @@
-/** Finds the locks and semaphores on a server, by SCAN with a limit, and never by KEYS, which would block the server. */
+/** Finds locks and semaphores with a bounded SCAN. KEYS would block the server. */
 import type { Redis } from 'ioredis';
 import { isHelperKey, type Kind, keyPattern, nameOfKey } from '../internal.ts';
 
@@ -10,7 +10,7 @@ export interface Bounds {
   readonly withinMs: number;
 }
 
-/** Which limit ended a scan before its end. */
+/** The limit that truncated a scan. */
 export type Cut = 'keys' | 'time';
 
 export interface Found {
@@ -68,10 +68,7 @@ export async function scanLocks(
   return { found: [...found.values()], looked, cut };
 }
 
-/**
- * Finds out which of these keys are locks or semaphores. Most keys of a server are strings, for which one command each is enough; for the others, the server
- * refuses it.
- */
+/** Picks out locks and semaphores. Most keys are strings and need only GETRANGE, which fails for the other types. */
 async function lookAt(redis: Redis, keys: readonly string[], prefix: string): Promise<Found[]> {
   const beginnings = await each(redis, keys, (key) => ['GETRANGE', key, '0', '3']);
   const others = keys.filter((_, i) => beginnings[i] === undefined);
@@ -112,7 +109,7 @@ const QUESTIONS: Record<string, Question | undefined> = {
   },
 };
 
-/** Sends one command for each item, all in one write. An error (for a key that has just changed its type) counts as no answer. */
+/** Pipelines one command per item. An error, e.g. for a key that just changed type, yields `undefined`. */
 export async function each<T>(
   redis: Redis,
   items: readonly T[],

@@ -23,13 +23,13 @@ export async function show(name: string, options: ConnectionOptions): Promise<nu
   );
   if (isUnknown(entry, trace))
     note(
-      `no lock called ${visible(name)} is known here: nobody holds it, waits for it, or has held it lately; "holdfast ls" lists those that there are`,
+      `no lock named ${visible(name)} is held, queued for or recently used; run "holdfast ls" to list locks`,
       options.json,
     );
   return EXIT.ok;
 }
 
-/** True if there is no trace of such a lock. The server keeps the fencing token of a free lock for a while. */
+/** A recently released lock still has its fencing token, so it is not unknown. */
 function isUnknown(
   { kind, held, fencingToken, queueLength, note: other }: Entry,
   trace: readonly Trace[],
@@ -44,7 +44,7 @@ function isUnknown(
   );
 }
 
-/** Inspects a name of unknown kind. If it is no lock, the error says what it is. */
+/** Inspects a name of unknown kind. The WrongTypeError from inspecting it as a lock reveals the kind. */
 export async function lookUp({ holdfast }: Session, name: string): Promise<Entry> {
   try {
     return await INSPECT.lock(holdfast, name);
@@ -75,7 +75,7 @@ export function detailText(
 
 function facts(entry: Entry): string[] {
   const { name, kind, held, note, fencingToken, queueLength } = entry;
-  const token = `Token:    ${fencingToken}${held > 0 ? '' : ' (of the last holder)'}`;
+  const token = `Token:    ${fencingToken}${held > 0 ? '' : ' (last holder)'}`;
   return [
     `Name:     ${bold(visible(name))}`,
     `Kind:     ${kind}`,
@@ -88,7 +88,7 @@ function facts(entry: Entry): string[] {
 function stateText(entry: Entry): string {
   const { kind, held, limit, holders: all, freeAgainInMs } = entry;
   if (kind === 'semaphore') {
-    const soon = freeAgainInMs === undefined ? '' : `, the next free again in ${shortly(freeAgainInMs)}`;
+    const soon = freeAgainInMs === undefined ? '' : `, next available in ${shortly(freeAgainInMs)}`;
     return `${held} of ${limit ?? '?'} permits held${soon}`;
   }
   if (held === 0) return 'free';
@@ -105,7 +105,7 @@ const OWN_COLUMNS: Record<Kind, readonly string[]> = {
 
 function holders({ holders: all, kind }: Entry): string[] {
   if (all.length === 0) return [];
-  const head = ['HOLDER', 'ID', ...OWN_COLUMNS[kind], 'FOR', 'ENDS IN', 'TOKEN'];
+  const head = ['HOLDER', 'ID', ...OWN_COLUMNS[kind], 'AGE', 'EXPIRES IN', 'TOKEN'];
   return [
     '',
     table(
@@ -120,7 +120,7 @@ function silent({ holders: all }: Entry): string[] {
     missedRenewalMs === undefined
       ? []
       : [
-          `${bad('NO RENEWAL')} by ${printable(person(holder))} for ${shortly(missedRenewalMs)}: it is dead, paused or stuck, and its lease ends in ${shortly(remainingMs)}.`,
+          `${bad('NO RENEWAL')} by ${printable(person(holder))} for ${shortly(missedRenewalMs)}: the process is dead, paused or stuck; its lease expires in ${shortly(remainingMs)}.`,
         ],
   );
 }
@@ -153,9 +153,9 @@ function queue({ queue: all, queueLength, kind }: Entry): string[] {
     wants ?? String(permits),
     shortly(waitedMs),
   ]);
-  const what = kind === 'read-write lock' ? 'WANTS' : 'PERMITS';
+  const what = kind === 'read-write lock' ? 'MODE' : 'PERMITS';
   const more = queueLength > all.length ? [`and ${queueLength - all.length} more`] : [];
-  return ['', table(['PLACE', 'WAITER', 'ID', what, 'WAITED'], rows).trimEnd(), ...more];
+  return ['', table(['POSITION', 'WAITER', 'ID', what, 'WAITED'], rows).trimEnd(), ...more];
 }
 
 function waits({ waits: all }: Entry): string[] {
@@ -166,7 +166,7 @@ function waits({ waits: all }: Entry): string[] {
     person(process),
     shortly(waitedMs),
   ]);
-  return ['', table(['WHO HOLDS', 'WAITS FOR', 'PROCESS', 'WAITED'], rows).trimEnd()];
+  return ['', table(['HOLDER OF', 'WAITS FOR', 'PROCESS', 'WAITED'], rows).trimEnd()];
 }
 
 function traces(all: readonly Trace[]): string[] {

@@ -30,18 +30,18 @@ interface Target {
 
 export async function release(name: string, options: ReleaseOptions): Promise<number> {
   if (options.holder === undefined && options.force !== true)
-    throw usage('whose? Say --holder ID (as "holdfast show" has it), or --force for whoever holds it');
+    throw usage('specify --holder ID (see "holdfast show"), or --force to release any holder');
   if (options.holder !== undefined && options.force)
-    throw usage('--holder and --force say two things; use one of them');
+    throw usage('--holder and --force are mutually exclusive');
   await using session = await openSession(options);
   const entry = await lookUp(session, name);
   const targets = targetsOf(entry, options);
   if (targets.length === 0) return nothing(entry, options);
   const asks = !options.yes && process.stdin.isTTY;
   if (asks || !options.json) process.stderr.write(plan(entry, targets));
-  // Without a terminal there is nobody to ask, so a script's call counts as confirmed.
+  // Non-interactive calls need no confirmation.
   if (asks && !(await confirmed())) {
-    note('nothing was done', options.json);
+    note('cancelled; nothing released', options.json);
     return EXIT.found;
   }
   const done = [];
@@ -77,14 +77,14 @@ function leaseText(
       ? `${permits} ${permits === 1 ? 'permit' : 'permits'} of `
       : mode === undefined
         ? ''
-        : `${mode} of `;
+        : `${mode} lock on `;
   const what = part + visible(name);
   return `${what}, held by ${person(holder)} for ${shortly(heldForMs)}, token ${fencingToken}`;
 }
 
 function nothing({ name, held }: Entry, { holder, json }: ReleaseOptions): number {
-  const why = held === 0 ? 'nobody holds it' : `it is not held by ${holder}; see "holdfast show"`;
-  note(`${visible(name)}: ${why}; nothing was done`, json);
+  const why = held === 0 ? 'not held' : `not held by ${holder} (see "holdfast show")`;
+  note(`${visible(name)}: ${why}; nothing released`, json);
   if (json) process.stdout.write(jsonDocument({ name, released: [] }));
   return EXIT.found;
 }
@@ -93,14 +93,14 @@ function plan({ queue, queueLength }: Entry, targets: readonly Target[]): string
   const [next] = queue;
   const then =
     next === undefined
-      ? 'Nobody waits: it is free then.'
-      : `Then ${person(next.waiter)}, who has waited for ${shortly(next.waitedMs)}, gets it (${queueLength} waiting).`;
+      ? 'There are no waiters.'
+      : `Next in the queue: ${person(next.waiter)}, waiting for ${shortly(next.waitedMs)} (${queueLength} waiting).`;
   return [
-    ...targets.map(({ text }) => `This releases ${text}.`),
+    ...targets.map(({ text }) => `About to release ${text}.`),
     then,
     targets.some(({ fencingToken }) => fencingToken === undefined)
-      ? 'The holder is not told, and may go on working.'
-      : 'The holder learns of it at its next renewal and may work until then.',
+      ? 'The holder will not be notified and may keep running.'
+      : 'The holder may keep running until its next renewal fails.',
     '',
   ].join('\n');
 }
@@ -108,7 +108,7 @@ function plan({ queue, queueLength }: Entry, targets: readonly Target[]): string
 async function confirmed(): Promise<boolean> {
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    // Ctrl-C, Ctrl-D and a closed terminal end the question. In some of these cases it rejects, in others it never settles.
+    // On Ctrl-C, Ctrl-D or a closed terminal, the prompt either rejects or never settles.
     const answer = lines.question('Release it? [y/N] ').catch(() => '');
     const closed = once(lines, 'close').then(() => '');
     return /^y(es)?$/i.test((await Promise.race([answer, closed])).trim());
@@ -120,8 +120,8 @@ async function confirmed(): Promise<boolean> {
 const OUTCOMES: Record<ForceReleaseOutcome, string> = {
   released: 'released',
   handedOff: 'released, and handed to the next waiter',
-  expired: 'had ended meanwhile; nothing was done',
-  lost: 'somebody else holds it meanwhile; nothing was done',
+  expired: 'already expired; nothing released',
+  lost: 'the holder has changed; nothing released',
 };
 
 type Force = (
@@ -140,6 +140,6 @@ const FORCE: Record<Kind, Force> = {
 async function end(session: Session, { name, kind }: Entry, { holder, fencingToken, text }: Target) {
   const outcome = await FORCE[kind](session.holdfast, name, fencingToken);
   const traced = await leaveTrace(session, { name, outcome, holder, fencingToken });
-  if (traced === 0) note('no trace could be left on the server (needs +xadd on holdfast:trace)');
+  if (traced === 0) note('could not write the audit log (requires +xadd on holdfast:trace)');
   return { outcome, holder, fencingToken, text };
 }

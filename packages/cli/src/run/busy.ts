@@ -1,4 +1,4 @@
-/** Finds out who is in the way, for the line that `run` prints while it waits. */
+/** Describes the current holder for the messages that `run` prints while it waits. */
 import type { Holdfast, ProcessCard } from 'holdfast';
 import { shortly } from '../say/duration.ts';
 import { visible } from '../say/printable.ts';
@@ -7,14 +7,14 @@ import { note } from '../say/report.ts';
 /** Shorter waits are not reported. */
 const LONG_MS = 1_000;
 
-/** A text like ` (host/123, run backup, for 12 s)`; empty if the holder is unknown. */
+/** For example ` (host/123, run backup, for 12 s)`; empty if the holder is unknown. */
 export async function whoHolds(holdfast: Holdfast, name: string, isSemaphore: boolean): Promise<string> {
   try {
     if (isSemaphore) {
       const { held, limit, cooling } = await holdfast.semaphore(name).inspect();
       const first = cooling[0];
-      const soon = first === undefined ? '' : `, the next is free in ${shortly(first.freeAgainInMs)}`;
-      return ` (${held} of ${limit ?? '?'} permits are held${soon})`;
+      const soon = first === undefined ? '' : `, next available in ${shortly(first.freeAgainInMs)}`;
+      return ` (${held} of ${limit ?? '?'} permits held${soon})`;
     }
     const { holder, heldForMs, foreign, freeAgainInMs } = await holdfast.inspect(name);
     if (freeAgainInMs !== undefined) return ` (${coolingText(freeAgainInMs)})`;
@@ -26,7 +26,7 @@ export async function whoHolds(holdfast: Holdfast, name: string, isSemaphore: bo
   }
 }
 
-/** Prints once who is in the way if the wait takes long. Dispose of it at the end of the wait. */
+/** Reports the holder once if the wait takes over a second. Dispose of it when the wait ends. */
 export function sayWhatWeWaitFor(
   holdfast: Holdfast,
   name: string,
@@ -46,12 +46,12 @@ export function sayWhatWeWaitFor(
   };
 }
 
-/** The text for a lock that nobody holds any more, but that `minHoldMs` keeps taken. */
+/** Describes a released lock that `minHoldMs` or a cooldown keeps reserved. */
 export function coolingText(freeAgainInMs: number | undefined): string | undefined {
-  return freeAgainInMs === undefined ? undefined : `held by nobody, free again in ${shortly(freeAgainInMs)}`;
+  return freeAgainInMs === undefined ? undefined : `cooling down, available in ${shortly(freeAgainInMs)}`;
 }
 
-/** A text like `host/123 (label)`, or the client's id if the server no longer has the process's card. */
+/** `host/123 (label)`, or the client ID if the process info has expired. */
 export function person({ host, pid, label, clientId }: ProcessCard): string {
   const who = host === undefined ? clientId : `${host}/${pid ?? '?'}`;
   return label === undefined ? who : `${who} (${label})`;

@@ -1,4 +1,4 @@
-/** The command that runs under the lock. It has its own process group, and the input and output of this program. */
+/** The child process that runs under the lock, in its own process group and with inherited stdio. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
@@ -7,18 +7,18 @@ import { EXIT } from '../say/exit.ts';
 import { cannotRun } from './hint.ts';
 
 const LOOK_MS = 20;
-/** How long to wait after SIGKILL. Processes end at once then, unless they hang in the kernel. */
+/** How long to wait after SIGKILL. Only uninterruptible sleep delays the exit. */
 const BURIED_MS = 2_000;
 
 export class Command {
-  /** Its exit code, or 128 and the number of the signal that ended it. */
+  /** The exit code, or 128 plus the signal number. */
   readonly ended: Promise<number>;
   readonly pid: number;
   readonly #child: ChildProcess;
 
   /**
    * Resolves when the command runs. Rejects with exit code 127 if it does not exist, and with 126 if it cannot be run.
-   * @param born called with its process id in the same turn in which it starts
+   * @param born called synchronously with the pid
    */
   static async start(
     words: readonly string[],
@@ -54,7 +54,7 @@ export class Command {
     if (this.#child.exitCode === null && this.#child.signalCode === null) this.#kill(this.pid, signal);
   }
 
-  /** Sends SIGTERM to the whole process group, and SIGKILL to the rest of it after `killAfterMs`. Resolves when all processes have ended. */
+  /** Sends SIGTERM to the process group, and SIGKILL after `killAfterMs`. Resolves when the group has exited. */
   async end(killAfterMs: number): Promise<void> {
     this.toGroup('SIGTERM');
     this.toGroup('SIGCONT'); // a stopped process would not handle SIGTERM

@@ -1,16 +1,15 @@
 /**
- * Ends the command if `holdfast` itself is killed by SIGKILL. The guard is a small /bin/sh that reads from a pipe whose other end only this
- * process has open. When this process ends, for any reason, the kernel closes the pipe. Then the guard sends SIGTERM to the command's
- * process group, and SIGKILL to the rest of it. The command need not do anything for that. The guard cannot help if `holdfast` is only
- * stopped, or the whole machine stands still; a fencing token can.
+ * Terminates the command if `holdfast` is killed with SIGKILL. The guard is a small /bin/sh that reads a pipe from this process. When the
+ * kernel closes the pipe, it sends SIGTERM and then SIGKILL to the command's process group. It cannot help if `holdfast` is suspended or the
+ * machine freezes; a fencing token can.
  *
- * The guard also shows whether a signal was sent to all processes, as systemd does for a unit: nobody else sends a signal to the guard.
+ * The guard also detects broadcast signals, such as those that systemd sends to a whole unit: nothing else signals it.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Reads the process group, and then answers each line until the pipe is closed. */
+/** Reads the process group ID, then replies to each line until EOF. */
 const SCRIPT = `read -r group || exit 0
 while read -r question; do echo here; done
 kill -TERM -"$group" 2>/dev/null || exit 0
@@ -23,9 +22,9 @@ while [ "$left" -gt 0 ]; do
 done
 kill -KILL -"$group" 2>/dev/null`;
 
-/** How long it may take until all processes have got a signal that is sent to all. */
+/** How long a broadcast signal may take to reach every process. */
 const EVERYBODY_MS = 50;
-/** How much earlier than this process the guard may have got the signal. */
+/** How much earlier than this process the guard may have received it. */
 const EARLY_MS = 1_000;
 
 export class Guard implements Disposable {
@@ -33,7 +32,7 @@ export class Guard implements Disposable {
   readonly #failed: (error: Error) => void;
   #shell: ChildProcess;
   #group: number | undefined;
-  /** When each signal has last ended a guard, which is then replaced by a new one. `sawToo` removes the entry. */
+  /** When each signal last killed a guard, which is then respawned. `sawToo` consumes the entry. */
   readonly #hits = new Map<NodeJS.Signals, number>();
   #over = false;
 
@@ -44,21 +43,18 @@ export class Guard implements Disposable {
     this.#shell = this.#start();
   }
 
-  /**
-   * Tells the guard which process group to end. The guard already runs before the command starts, so only a SIGKILL between the start and
-   * this line goes unnoticed.
-   */
+  /** Sets the process group to terminate. The guard starts first, so only a SIGKILL between the spawn and this call is missed. */
   watch(group: number): void {
     this.#group = group;
     this.#shell.stdin?.write(`${group}\n`);
   }
 
-  /** Whether the signal that this process has just got was sent to all processes, and so to the command, too. */
+  /** Whether the signal that this process just received was broadcast, and so has also reached the command. */
   async sawToo(signal: NodeJS.Signals): Promise<boolean> {
     const shell = this.#shell;
     const since = performance.now() - EARLY_MS;
     await sleep(EVERYBODY_MS);
-    // Ask the guard for an answer, which shows that it is alive. On a busy machine, its end may be noticed late.
+    // Ping the guard: on a busy machine, its exit event may arrive late.
     if (shell.pid !== undefined && shell.exitCode === null && shell.signalCode === null) {
       shell.stdin?.write('?\n');
       await Promise.race([once(shell, 'exit'), shell.stdout && once(shell.stdout, 'data')]);
@@ -68,7 +64,7 @@ export class Guard implements Disposable {
     return hitAt >= since;
   }
 
-  /** Ends the guard before the pipe closes, so that it does not end the command. */
+  /** Kills the guard before the pipe closes, so that it leaves the command alone. */
   [Symbol.dispose](): void {
     this.#over = true;
     this.#shell.kill('SIGKILL');
@@ -76,7 +72,7 @@ export class Guard implements Disposable {
 
   #start(): ChildProcess {
     const args = ['-c', SCRIPT, 'holdfast-guard', String(Math.ceil(this.#killAfterMs / 1_000))];
-    // The guard gets only two pipes, and not our output: a program that reads our output to its end must not have to wait for the guard.
+    // The guard must not inherit stdout, or a reader of our output would not see EOF until it exits.
     const shell = spawn('/bin/sh', args, { stdio: ['pipe', 'pipe', 'ignore'], detached: true, cwd: '/' });
     shell.on('error', this.#failed);
     shell.on('exit', (_, signal) => {

@@ -1,10 +1,10 @@
-/** Finds out from a command's arguments and its file why it cannot be run, and what to do. */
+/** Diagnoses why a command cannot be executed, and suggests a fix. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { EXIT } from '../say/exit.ts';
 import { Failure } from '../say/failure.ts';
 import { printable, visible } from '../say/printable.ts';
 
-/** Words that only a shell understands. If one of them is also a program, that was found and has run. */
+/** Shell builtins and keywords. Consulted only if no executable has that name. */
 const OF_THE_SHELL =
   /^(\.|alias|builtin|case|cd|declare|eval|exec|exit|export|for|function|if|let|local|read|return|set|shopt|source|time|trap|ulimit|umask|unset|until|wait|while|\[\[|\(|\{|!)$/;
 
@@ -14,33 +14,30 @@ export function cannotRun(file: string, { code, message }: NodeJS.ErrnoException
 }
 
 function notFound(file: string): string {
-  // If the file exists, the program that its first line names is missing.
+  // ENOENT for an existing file means that its interpreter is missing.
   if (file.includes('/') && kindOf(file) !== undefined)
-    return (
-      windowsLineEnds(file) ??
-      `its first line names a program that is not there: ${printable(firstLine(file))}`
-    );
+    return windowsLineEnds(file) ?? `bad interpreter: ${printable(firstLine(file))}`;
   return `command not found${hint(file)}`;
 }
 
 function hint(file: string): string {
   if (/^\w+=/.test(file))
-    return `; a setting for one command is for the shell: write env ${visible(file)} COMMAND…, or use --shell`;
-  if (OF_THE_SHELL.test(file)) return '; only a shell knows it: use --shell, with the whole line in quotes';
+    return `; to set an environment variable, use env ${visible(file)} COMMAND… or --shell`;
+  if (OF_THE_SHELL.test(file)) return '; this is a shell builtin: use --shell and quote the command line';
   if (/[\s|&;<>()$`*]/.test(file.trim()))
-    return '; it is one word, since it stands in quotes: leave them out, or use --shell for a line with pipes and the like';
-  if (file.startsWith('~')) return '; ~ stands for your home only outside of quotes';
-  if (file !== file.trim()) return '; white space stands at its beginning or end';
-  if (!file.includes('/') && kindOf(file) === 'file') return `; there is one in this folder: write ./${file}`;
+    return '; remove the quotes, or use --shell for pipes and other shell syntax';
+  if (file.startsWith('~')) return '; ~ is not expanded inside quotes';
+  if (file !== file.trim()) return '; the name has leading or trailing whitespace';
+  if (!file.includes('/') && kindOf(file) === 'file') return `; did you mean ./${file}?`;
   return '';
 }
 
 function notAllowed(file: string): string {
-  if (kindOf(file) === 'folder') return 'it is a folder';
-  return `it may not be executed (permission denied); if it is a program, chmod +x ${file}`;
+  if (kindOf(file) === 'folder') return 'is a directory';
+  return `permission denied; to make it executable, run chmod +x ${file}`;
 }
 
-/** A hint after exit code 127. The messages of env(1) and the shell do not show a carriage return at the end of a script's first line. */
+/** A hint for exit code 127: neither env(1) nor the shell makes a carriage return in the shebang visible. */
 export function hintAfter(exitCode: number, [file = '', , line]: readonly string[]): string | undefined {
   if (exitCode !== EXIT.notFound) return undefined;
   const script = file === '/bin/sh' ? line?.trim().split(/\s/)[0] : file;
@@ -50,10 +47,10 @@ export function hintAfter(exitCode: number, [file = '', , line]: readonly string
 
 function windowsLineEnds(file: string): string | undefined {
   if (!firstLine(file).endsWith('\r')) return undefined;
-  return `it has Windows line ends, and no program is called so: ${printable(firstLine(file))}; take them out with: sed -i 's/\\r$//' ${file}`;
+  return `bad interpreter, due to Windows (CRLF) line endings: ${printable(firstLine(file))}; convert them with: sed -i 's/\\r$//' ${file}`;
 }
 
-/** The first line of a script: `#!` and the program that runs it. */
+/** The script's shebang line, or `''`. */
 function firstLine(file: string): string {
   const start = Buffer.alloc(256);
   try {

@@ -2,9 +2,9 @@ import type { ConnectionOptions } from '../connect/session.ts';
 
 export interface RunOptions extends ConnectionOptions {
   readonly ttl: number;
-  /** In ms; `Infinity` = for ever; `false` = do not wait. */
+  /** In ms; `Infinity` = forever; `false` = do not wait. */
   readonly wait: number | false;
-  /** How long the lock stays taken at least, in ms, even if the command ends earlier. */
+  /** Minimum time to hold the lock, in ms. */
   readonly atLeast?: number;
   readonly limit?: number;
   readonly permits?: number;
@@ -14,6 +14,6 @@ export interface RunOptions extends ConnectionOptions {
   readonly quiet?: true;
   readonly verbose?: true;
   readonly label?: string;
-  /** Whether to start a guard, which ends the command if this process is killed. */
+  /** Whether to start a guard, which terminates the command if this process is killed. */
   readonly guard: boolean;
 }

@@ -27,16 +27,15 @@ export async function run(name: string, words: readonly string[], options: RunOp
 
 function checkPermits({ limit, permits }: RunOptions): void {
   if (permits === undefined) return;
-  if (limit === undefined) throw usage('--permits belongs to --limit: how many permits are there?');
-  if (permits > limit)
-    throw usage(`--permits ${permits} is more than --limit ${limit}: there never are so many`);
+  if (limit === undefined) throw usage('--permits requires --limit');
+  if (permits > limit) throw usage(`--permits ${permits} exceeds --limit ${limit}`);
 }
 
 function commandWords(words: readonly string[], { shell }: RunOptions): readonly string[] {
-  if (words.length === 0)
-    throw usage('which command? Write it behind --, as in: holdfast run NAME -- COMMAND ARG…');
+  if (words.length === 0) throw usage('missing command; usage: holdfast run NAME -- COMMAND ARG…');
   if (shell !== true) return words;
-  if (words.length > 1) throw usage("--shell takes one word: quote the line, as in: --shell -- 'a && b'");
+  if (words.length > 1)
+    throw usage("--shell takes a single argument; quote the command line, as in: --shell -- 'a && b'");
   return ['/bin/sh', '-c', ...words];
 }
 
@@ -47,14 +46,14 @@ async function underLease(
   signals: Signals,
 ): Promise<number> {
   try {
-    // A lease from a hand-off is short until its first renewal. The command should start with a full one.
+    // A slow reply may have used up much of the lease. The command should start with a fresh one.
     if (lease.remainingMs() < options.ttl / 2) await lease.renew();
     if (signals.ended !== undefined) return signals.exitCode;
     using guard = options.guard ? new Guard(options.killAfter, noGuard) : undefined;
     const command = await Command.start(words, environment(lease), (pid) => guard?.watch(pid));
     signals.forwardTo(command, guard && ((signal) => guard.sawToo(signal)));
     if (options.verbose)
-      note(`${visible(lease.name)}: the command runs as process group ${command.pid}`, options.json);
+      note(`${visible(lease.name)}: started the command in process group ${command.pid}`, options.json);
     const exitCode = await watched(command, lease, options);
     const hint = hintAfter(exitCode, words);
     if (hint !== undefined) note(hint, options.json);
@@ -78,17 +77,17 @@ async function released(lease: Lease, { verbose, json, atLeast }: RunOptions): P
   try {
     const outcome = await lease.release();
     if (outcome !== 'released') throw lease.lost;
-    const taken = atLeast === undefined ? '' : `; taken until ${shortly(atLeast)} after its start`;
+    const taken = atLeast === undefined ? '' : `; reserved until ${shortly(atLeast)} after it was acquired`;
     if (verbose) note(`${visible(lease.name)}: released${taken}`, json);
   } catch (error) {
     if (lease.lost !== undefined) throw error;
     report(error, json === true);
-    note(`${visible(lease.name)} was not released; it is free when its ttl has run out`, json);
+    note(`could not release ${visible(lease.name)}; it will expire after its TTL`, json);
   }
 }
 
 function noGuard(error: Error): void {
   note(
-    `no guard (${error.message}): if holdfast is killed with SIGKILL, the command runs on without the lock`,
+    `could not start the guard process (${error.message}): if holdfast is killed with SIGKILL, the command will keep running without the lock`,
   );
 }

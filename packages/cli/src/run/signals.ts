@@ -1,11 +1,11 @@
-/** Handles the signals that this process gets. While it waits for the lock they end the wait; later they are passed on to the command. */
+/** Signals abort the wait for the lock. Once the command has started, they are forwarded to it. */
 import { EXIT } from '../say/exit.ts';
 import { note } from '../say/report.ts';
 import { signalNumber } from './command.ts';
 
-/** A terminal sends these to its whole foreground process group. The command has its own session, so they are passed on to its whole group. */
+/** Forwarded to the command's whole process group, as a terminal would do if the command were in its session. */
 const ENDING = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'] as const;
-/** These are passed on to the command itself only, since other processes of its group may not handle them, and would end. */
+/** Forwarded to the command only: they would kill children that do not handle them. */
 const TELLING = ['SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
 
 interface SignalTarget {
@@ -14,7 +14,7 @@ interface SignalTarget {
 }
 
 export class Signals implements Disposable {
-  /** The signal that has ended the wait. */
+  /** The signal that interrupted the wait. */
   ended: NodeJS.Signals | undefined;
   readonly #wait = new AbortController();
   #target: SignalTarget | undefined;
@@ -23,24 +23,21 @@ export class Signals implements Disposable {
   constructor() {
     for (const signal of ENDING) process.on(signal, this.#onEnding);
     for (const signal of TELLING) process.on(signal, this.#onTelling);
-    // If this process were stopped, it could not renew the lock, and the command would go on without it.
+    // A suspended process cannot renew, and the command would keep running without the lock.
     process.on('SIGTSTP', this.#onStop);
   }
 
-  /** Aborts at a signal that comes before the command has started. */
+  /** Aborts on a signal that arrives before the command starts. */
   get wait(): AbortSignal {
     return this.#wait.signal;
   }
 
-  /** The exit code if a signal has ended the wait: 128 plus its number. */
+  /** 128 plus the number of the signal that interrupted the wait. */
   get exitCode(): number {
     return EXIT.signal + signalNumber(this.ended ?? '');
   }
 
-  /**
-   * @param wentToAll whether the target has got the last signal directly. Then it is not sent again: for many programs, a second SIGTERM
-   * means "quit now".
-   */
+  /** @param wentToAll whether the target has already received the signal. Many programs treat a second SIGTERM as "quit now". */
   forwardTo(target: SignalTarget, wentToAll?: (signal: NodeJS.Signals) => Promise<boolean>): void {
     this.#target = target;
     if (wentToAll !== undefined) this.#wentToAll = wentToAll;
@@ -63,5 +60,5 @@ export class Signals implements Disposable {
   readonly #onTelling = (signal: NodeJS.Signals): void => this.#target?.toCommand(signal);
 
   readonly #onStop = (): void =>
-    note('not stopped: a stopped holdfast loses the lock while its command runs on');
+    note('ignoring SIGTSTP: if suspended, holdfast would lose the lock while the command keeps running');
 }

@@ -11,7 +11,7 @@ import type { Signals } from './signals.ts';
 
 /** The longest `waitMs` of Holdfast: 24 days. */
 const FOR_EVER_MS = 2 ** 31 - 1;
-/** `--no-wait` means only the lock. A server that is restarting is still waited for this long. */
+/** `--no-wait` applies only to the lock. A restarting server still gets this long. */
 const RESTART_MS = 3_000;
 
 export class Wait {
@@ -28,7 +28,7 @@ export class Wait {
     const { wait, json } = this.#options;
     const away = (why: string) => this.#isRead && note(`waiting for the server: ${why}`, json);
     const opening = openSession(this.#options, settings, { forMs: wait === false ? RESTART_MS : wait, away });
-    // A signal must end the program even while the server does not answer.
+    // A signal must interrupt the wait even if the server is unresponsive.
     return await Promise.race([opening, this.#endedBySignal()]);
   }
 
@@ -76,7 +76,7 @@ export class Wait {
     return shortly(performance.now() - this.#startedAt);
   }
 
-  /** Whether to print who is in the way: on a terminal, but not in a script. */
+  /** Progress is shown on a terminal, or with `--verbose`. */
   get #isRead(): boolean {
     const { verbose, quiet } = this.#options;
     return verbose === true || (process.stderr.isTTY && quiet !== true);
@@ -86,7 +86,7 @@ export class Wait {
     const signals = this.#signals;
     return new Promise((_, reject) => {
       const ended = () =>
-        reject(new Failure(`ended by ${signals.ended} before the command was started`, signals.exitCode));
+        reject(new Failure(`interrupted by ${signals.ended} before the command started`, signals.exitCode));
       signals.wait.addEventListener('abort', ended, { once: true });
     });
   }

@@ -1,4 +1,4 @@
-/** Watches a command and its lease. If the lease ends first, the command is ended, too. */
+/** Supervises a command, and terminates it if its lease is lost or about to expire. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lease, LeaseLostError } from 'holdfast';
 import { shortly } from '../say/duration.ts';
@@ -13,16 +13,16 @@ export interface WatchOptions {
   readonly json?: true;
 }
 
-/** Resolves with the exit code of this program when the command has ended, by itself or because its lease ends. */
+/** Resolves with the CLI's exit code once the command has exited or been terminated. */
 export async function watched(command: Command, lease: Lease, options: WatchOptions): Promise<number> {
   const over = new AbortController();
   const first = await Promise.race([command.ended, lost(lease), runsOut(lease, options, over.signal)]);
   over.abort();
-  // Even if the command has ended by itself, its lease may have been lost before that.
+  // The lease may have been lost just before the command exited.
   const reason = typeof first === 'number' ? lease.lost?.message : first;
   if (reason === undefined) return first as number;
   const ended = typeof first === 'number';
-  note(`${reason}; ${ended ? 'the command had ended by itself' : 'ending the command'}`, options.json);
+  note(`${reason}; ${ended ? 'the command has already exited' : 'terminating the command'}`, options.json);
   if (!ended) await command.end(options.killAfter);
   return EXIT.lost;
 }
@@ -35,9 +35,9 @@ function lost({ signal }: Lease): Promise<string> {
   });
 }
 
-/** Which part of the ttl should be left after SIGKILL, since on a busy machine all of this happens late. */
+/** The fraction of the TTL to leave after SIGKILL, since timers fire late on a busy machine. */
 const SPARE = 1 / 10;
-/** If this process was paused, a renewal may be about to succeed. So it looks a second time after this. */
+/** After a process pause, a renewal may be about to succeed, so check again before giving up. */
 const SECOND_LOOK_MS = 100;
 
 /**
@@ -50,9 +50,9 @@ async function runsOut(lease: Lease, { ttl, killAfter }: WatchOptions, signal: A
   for (let isLow = false; ; ) {
     const leftMs = lease.remainingMs() - reserveMs;
     if (leftMs <= 0 && isLow)
-      return `${visible(lease.name)}: nobody could renew the lease, which ends in ${shortly(lease.remainingMs())}`;
+      return `${visible(lease.name)}: could not renew the lease, which expires in ${shortly(lease.remainingMs())}`;
     isLow = leftMs <= 0;
-    // Rejects when the command has ended. Nobody awaits this function any more then.
+    // Rejects once the command has exited, when the race is already settled.
     await sleep(isLow ? Math.min(SECOND_LOOK_MS, ttl / 20) : leftMs, undefined, { signal });
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Reads and writes durations: `500ms`, `30s`, `30 sec`, `1m30s`, `2 hours`. A number without a unit means seconds, as in flock(1) and
+ * Parses and formats durations: `500ms`, `30s`, `30 sec`, `1m30s`, `2 hours`. A number without a unit means seconds, as in flock(1) and
  * timeout(1).
  */
 import { InvalidArgumentError } from 'commander';
@@ -21,7 +21,7 @@ export function duration(typed: string): number {
   const parts = WHOLE.test(text) ? [...text.matchAll(PART)] : [];
   const ms = parts.reduce((sum, [, value, unit = '']) => sum + Number(value) * msOf(unit), 0);
   if (parts.length === 0 || Number.isNaN(ms))
-    throw new InvalidArgumentError('Write a duration as 500ms, 30s, 1m30s or 2h.');
+    throw new InvalidArgumentError('Expected a duration such as 500ms, 30s, 1m30s or 2h.');
   return Math.round(ms);
 }
 
@@ -32,18 +32,18 @@ function msOf(unit: string): number {
 
 export function atLeastOneMs(text: string): number {
   const ms = duration(text);
-  if (ms < 1) throw new InvalidArgumentError('This must be at least 1ms.');
+  if (ms < 1) throw new InvalidArgumentError('Must be at least 1ms.');
   return ms;
 }
 
 /** Parses a duration of at most a day. */
 export function upToADay(text: string): number {
   const ms = atLeastOneMs(text);
-  if (ms > 86_400_000) throw new InvalidArgumentError('This may be a day (1d) at most.');
+  if (ms > 86_400_000) throw new InvalidArgumentError('Must be at most 1d.');
   return ms;
 }
 
-/** Writes a duration for people: `850 ms`, `12 s`, `3 min`, `5 h`, `2 days`. */
+/** Formats a duration: `850 ms`, `12 s`, `3 min`, `5 h`, `2 days`. */
 export function shortly(ms: number | undefined): string {
   if (ms === undefined) return '-';
   if (ms < 1_000) return `${Math.round(ms)} ms`;

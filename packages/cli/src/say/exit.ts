@@ -1,12 +1,12 @@
-/** The exit codes: those of sysexits.h where they fit, and those of a shell for the command that `run` starts. docs/cli.md lists them. */
+/** Exit codes follow sysexits.h, and shell conventions for the command of `run`. docs/cli.md lists them. */
 export const EXIT = {
   ok: 0,
-  /** `audit`: there is a lock that is never free again; `doctor`: locks are not safe on this server; `release`: nothing was released. */
+  /** `audit`: a lock never expires; `doctor`: a check failed; `release`: nothing was released. */
   found: 1,
   usage: 64,
-  /** The key holds something else. */
+  /** The key holds another data type. */
   wrongType: 65,
-  /** The server cannot be reached or does not answer, or a package is not installed. */
+  /** The server is unavailable, or a package is not installed. */
   unavailable: 69,
   software: 70,
   /** stdout could not be written, e.g. because the disk is full. */
@@ -17,6 +17,6 @@ export const EXIT = {
   noPermission: 77,
   cannotRun: 126,
   notFound: 127,
-  /** Plus the number of the signal. */
+  /** Plus the signal number. */
   signal: 128,
 } as const;

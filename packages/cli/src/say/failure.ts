@@ -1,4 +1,4 @@
-/** Turns every error into an exit code and one line that says what to do. */
+/** Maps any error to an exit code and an actionable one-line message. */
 import { EXIT } from './exit.ts';
 
 export class Failure extends Error {
@@ -19,7 +19,7 @@ export function unavailable(message: string): Failure {
   return new Failure(message, EXIT.unavailable);
 }
 
-/** The exit codes for Holdfast's errors, by their stable codes, so that this module need not load the library. */
+/** Keyed by error code, so that this module need not load the library. */
 const BY_CODE: Record<string, number> = {
   HOLDFAST_ACQUIRE_TIMEOUT: EXIT.busy,
   HOLDFAST_LEASE_LOST: EXIT.lost,
@@ -42,31 +42,30 @@ export function failureOf(error: unknown): Failure {
   if (typeof code === 'string' && code in BY_CODE)
     return new Failure(inOurWords(error.message), BY_CODE[code] ?? EXIT.software);
   if (/^(Command timed out|Connection is closed)/.test(error.message))
-    return unavailable('no answer from the server within 5 s; is it up and reachable?');
-  if (error.name === 'ReplyError') return unavailable(`the server refused: ${error.message}`);
-  // Holdfast checks its arguments, and its message names the wrong one.
+    return unavailable('no reply from the server within 5 s; is it up and reachable?');
+  if (error.name === 'ReplyError') return unavailable(`server error: ${error.message}`);
+  // The library's argument validation names the invalid argument.
   if (error instanceof TypeError || error instanceof RangeError) return usage(error.message);
-  return new Failure(`${error.message}; this should not happen, please report it`, EXIT.software);
+  return new Failure(`internal error: ${error.message}; please report this bug`, EXIT.software);
 }
 
-/** The library's message names the method to use for this kind of lock. Here it has to name the option of `run`. */
-const INSTEAD: Record<string, string> = { lock: 'leave out --limit, or ', semaphore: 'say --limit, or ' };
+/** The library's message suggests a method. Suggest the equivalent `run` option instead. */
+const INSTEAD: Record<string, string> = { lock: 'omit --limit, or ', semaphore: 'pass --limit, or ' };
 
 function inOurWords(message: string): string {
   return message.replace(/use holdfast\.(\w+)\(\), or /, (_, call: string) => `${INSTEAD[call] ?? ''}use `);
 }
 
-export const IN_A_CLUSTER =
-  'this server is a node of a Redis Cluster; give its address as redis-cluster://HOST:PORT';
+export const IN_A_CLUSTER = 'this server is a Redis Cluster node; connect with redis-cluster://HOST:PORT';
 
 function denied(message: string): string {
-  // Take the server's own error out of the library's message.
+  // Extract the server's error from the library's message.
   const [what] = /(?:NOPERM|NOAUTH|WRONGPASS)[^)]*/.exec(message) ?? [message];
   // Without these permissions, `doctor` cannot run either.
   const [, needed] = /'(cluster|select)\b/.exec(what) ?? [];
   const first = needed === undefined ? '' : `grant +${needed}, then `;
   if (/NOPERM/.test(message))
-    return `the user of this connection lacks a right: ${what}; ${first}"holdfast doctor" prints the ACL line to grant`;
-  const asks = /NOAUTH/.test(message) ? 'wants a password' : 'does not accept this user and password';
-  return `the server ${asks}: ${what}; put it into the URL, or into REDIS_URL`;
+    return `permission denied: ${what}; ${first}run "holdfast doctor" for the required ACL rule`;
+  const problem = /NOAUTH/.test(message) ? 'requires a password' : 'rejected the username or password';
+  return `the server ${problem}: ${what}; set the credentials in REDIS_URL or --url`;
 }

@@ -1,4 +1,4 @@
-/** Colours, if the output can show them: `styleText` checks the terminal and NO_COLOR. */
+/** Terminal colours. `styleText` checks for a TTY and honours NO_COLOR. */
 import { styleText } from 'node:util';
 
 type Format = Extract<Parameters<typeof styleText>[0], string>;

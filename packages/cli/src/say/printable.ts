@@ -1,6 +1,6 @@
-/** Makes foreign text safe for a terminal, since lock names may contain any characters. */
+/** Escapes untrusted text for the terminal. Lock names can contain any character. */
 
-/** Control characters, which a terminal executes, and marks of direction, which would reverse the line. */
+/** Control characters and bidirectional overrides. */
 const CONTROL = /[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu;
 /** Characters that are invisible, or look like others. */
 const UNSEEN = /[\p{Cc}\p{Zl}\p{Zp}\u00a0\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060-\u2069\ufeff]/gu;

@@ -1,4 +1,4 @@
-/** Removes passwords from everything that is printed, wherever the message comes from. */
+/** Redacts passwords from all messages. */
 
 const secrets = new Set<string>();
 

@@ -1,4 +1,4 @@
-/** Prints on stderr why the program ends: one line, or one JSON document, and never a stack trace. */
+/** Prints errors to stderr as one line of text or JSON, never as a stack trace. */
 import { failureOf } from './failure.ts';
 import { redact } from './redact.ts';
 
@@ -11,7 +11,7 @@ export function report(error: unknown, json: boolean): number {
   return exitCode;
 }
 
-/** Prints a message that is no error. */
+/** Prints an informational message to stderr. */
 export function note(text: string, json = false): void {
   const line = redact(text);
   process.stderr.write(json ? `${JSON.stringify({ note: line })}\n` : `holdfast: ${line}\n`);

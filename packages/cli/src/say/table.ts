@@ -1,4 +1,4 @@
-/** Prints tables in the style of kubectl: without lines, and with two spaces between the columns. */
+/** Formats borderless, kubectl-style tables. */
 import { visible } from './printable.ts';
 import { widthOf } from './width.ts';
 

@@ -33,12 +33,12 @@ const soonest = ({ holders }: Entry) =>
 
 const ORDERS: Record<State['sort'], (a: Entry, b: Entry) => number> = {
   NAME: () => 0,
-  FOR: (a, b) => longest(b) - longest(a),
+  AGE: (a, b) => longest(b) - longest(a),
   WAITING: (a, b) => b.queueLength - a.queueLength,
-  'ENDS IN': (a, b) => soonest(a) - soonest(b),
+  'EXPIRES IN': (a, b) => soonest(a) - soonest(b),
 };
 
-/** @param told the summaries of hold times that processes have written */
+/** @param told the published hold-time summaries */
 export function screen(look: Overview, state: State, size: Size, told: readonly unknown[] = []): string[] {
   const entries = listed(look.entries, state);
   const one = entries.find(({ name }) => name === state.shown);
@@ -51,7 +51,7 @@ export function screen(look: Overview, state: State, size: Size, told: readonly 
 function title({ entries, looked, cut: why }: Overview, { paused, sort }: State): string {
   const held = entries.filter((one) => one.held > 0).length;
   const waiting = entries.reduce((sum, { queueLength }) => sum + queueLength, 0);
-  const part = why === undefined ? '' : `, only the first ${looked} keys`;
+  const part = why === undefined ? '' : `, first ${looked} keys only`;
   return `${bold('holdfast top')}  ${held} held, ${waiting} waiting, sorted by ${sort}${part}${paused ? '  PAUSED' : ''}`;
 }
 
@@ -63,24 +63,23 @@ function list(
   told: readonly unknown[],
 ): string[] {
   const chains = waitChains(look.entries, MAX_CHAINS);
-  const waits = chains.length === 0 ? [] : ['', dim('WHO WAITS FOR WHOM'), ...chains.map(printable)];
+  const waits = chains.length === 0 ? [] : ['', dim('WAIT CHAINS'), ...chains.map(printable)];
   // Hold times get at most a sixth of the terminal, so that there is room for the locks.
   const times = holdTimesTable(told, Math.min(MAX_HOLD_TIMES, Math.floor(rows / 6)));
   const room = Math.max(1, rows - 4 - waits.length - times.length);
   const selected = bounded(state.selected, entries.length);
   const from = Math.max(0, Math.min(selected - room + 1, entries.length - room));
-  const from0 = Math.max(0, from);
-  const lines = table(HEAD, entries.slice(from0, from0 + room).map(row))
+  const lines = table(HEAD, entries.slice(from, from + room).map(row))
     .trimEnd()
     .split('\n');
-  const marked = lines.map((line, i) => (i - 1 === selected - from0 ? paint('inverse', line) : line));
-  return [...marked, ...(entries.length === 0 ? ['', 'Nothing is held.'] : []), ...waits, ...times];
+  const marked = lines.map((line, i) => (i - 1 === selected - from ? paint('inverse', line) : line));
+  return [...marked, ...(entries.length === 0 ? ['', 'No locks held.'] : []), ...waits, ...times];
 }
 
 function footer({ typing, filter, shown }: State): string {
-  if (typing) return `/${filter}_   Enter: keep, Esc: drop`;
+  if (typing) return `/${filter}_   Enter apply  Esc cancel`;
   const filtered = filter === '' ? '' : `filter: ${filter}   `;
   return dim(
-    `${filtered}${shown === undefined ? 'q quit  s sort  / filter  Enter show  p pause' : 'Esc back  q quit'}`,
+    `${filtered}${shown === undefined ? 'q quit  s sort  / filter  Enter details  p pause' : 'Esc back  q quit'}`,
   );
 }

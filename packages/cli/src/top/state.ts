@@ -1,6 +1,6 @@
 /** The state of the live view, and how each key changes it. Pure functions. */
 
-const SORTS = ['NAME', 'FOR', 'WAITING', 'ENDS IN'] as const;
+const SORTS = ['NAME', 'AGE', 'WAITING', 'EXPIRES IN'] as const;
 type Sort = (typeof SORTS)[number];
 
 export interface State {
@@ -25,7 +25,7 @@ export const START: State = {
 
 const MAX_FILTER = 100;
 
-/** @param names the names in the list, in its order */
+/** @param names the listed names, in display order */
 export function press(state: State, key: string, names: readonly string[]): State | 'quit' {
   if (key === '\u0003') return 'quit';
   if (state.typing) return typed(state, key);
@@ -62,7 +62,7 @@ export function bounded(index: number, length: number): number {
   return Math.max(0, Math.min(index, length - 1));
 }
 
-/** Splits the input of a terminal into keys, since several may arrive together. */
+/** Splits a chunk of terminal input into keystrokes. */
 export function keysIn(chunk: string): string[] {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: escape sequences begin with one
   return chunk.match(/\u001b\[[\d;]*[A-Za-z~]|[\s\S]/gu) ?? [];

@@ -1,4 +1,4 @@
-/** Uses the whole screen of a terminal, and always restores it at the end. */
+/** Switches to the alternate screen, and always restores the terminal on exit. */
 import type { Size } from './screen.ts';
 
 const ENTER = '\u001b[?1049h\u001b[?25l';

@@ -23,7 +23,7 @@ export interface TopOptions extends ConnectionOptions {
 }
 
 const ALL_CHAINS = 1_000;
-/** The live view examines fewer keys, since it does so every second. */
+/** The live view rescans every second, so its limit is lower. */
 const LIVE_KEYS = 20_000;
 const ONCE_KEYS = 100_000;
 /** How often the hold times are read. Processes write them every five minutes. */
@@ -31,7 +31,8 @@ const HOLD_TIMES_MS = 60_000;
 
 export async function top(pattern: string | undefined, options: TopOptions): Promise<number> {
   const live = process.stdin.isTTY && process.stdout.isTTY && !options.once && !options.json;
-  if (!live && !options.once && !options.json) throw usage('top needs a terminal; --once prints one look');
+  if (!live && !options.once && !options.json)
+    throw usage('top requires a terminal; use --once to print a snapshot');
   await using session = await openSession(options);
   const maxKeys = options.maxKeys ?? (live ? LIVE_KEYS : ONCE_KEYS);
   const look = () => overview(session, pattern ?? '*', { maxKeys, withinMs: 10_000 });

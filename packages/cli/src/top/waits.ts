@@ -1,4 +1,4 @@
-/** Shows who waits for whom: from a waiting process to the holder of the lock, and on to what that holder waits for. Pure functions. */
+/** Builds wait chains: from a waiter to the lock's holder, and on to whatever that holder is waiting for. */
 import type { Entry } from '../look/overview.ts';
 import { sinceRenewalMs } from '../look/renewal.ts';
 import { person } from '../run/busy.ts';

@@ -1,4 +1,4 @@
-/** `holdfast ui`: serves the page of `holdfast/ui` for a browser on this machine. */
+/** `holdfast ui`: serves the dashboard on localhost. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -14,21 +14,20 @@ export interface UiOptions extends ConnectionOptions {
   readonly readOnly?: true;
 }
 
-/** The loopback address, so that the page cannot be reached from other machines. */
+/** Loopback only, so that other machines cannot reach the dashboard. */
 const HOST = '127.0.0.1';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export async function ui(options: UiOptions): Promise<number> {
-  if (options.quorum !== undefined)
-    throw usage('ui shows one server or Cluster; give it the --url of one node of the quorum');
+  if (options.quorum !== undefined) throw usage('ui does not support --quorum; pass the --url of one node');
   const [connection] = await openConnections(options);
-  if (connection === undefined) throw unavailable('there is no server to show');
+  if (connection === undefined) throw unavailable('no server connection');
   const { client, place } = connection;
   const page = dashboard(client, {
     prefix: options.prefix?.replace(/:$/, ''),
     title: place.shown.replace(/^\w+:\/\//, ''),
     release: options.readOnly !== true,
-    // Other users of this machine can reach the page, too. So even reading needs the token, which is in the address that is printed here.
+    // Other local users can reach the port, so even reads require the token.
     tokenFor: 'everything',
     always: true,
     by: userName,
@@ -37,9 +36,9 @@ export async function ui(options: UiOptions): Promise<number> {
   const ended = Promise.race(SIGNALS.map((signal) => once(process, signal)));
   const port = await listening(server, options.port);
   const url = `http://${HOST}:${port}/#token=${page.token}`;
-  const about = options.readOnly ? 'It only shows.' : 'It can release locks: keep the address to yourself.';
+  const about = options.readOnly ? 'Read-only mode.' : 'Keep this URL private: it allows releasing locks.';
   process.stdout.write(
-    options.json ? jsonDocument({ url, pid: process.pid }) : `${url}\n${about} Ctrl-C ends it.\n`,
+    options.json ? jsonDocument({ url, pid: process.pid }) : `${url}\n${about} Press Ctrl-C to stop.\n`,
   );
   await ended;
   server.close();
@@ -57,7 +56,7 @@ async function listening(server: Server, port: number): Promise<number> {
     const { code, message } = error as NodeJS.ErrnoException;
     throw unavailable(
       code === 'EADDRINUSE'
-        ? `port ${port} is taken by another program; choose one with --port, or --port 0 for any`
+        ? `port ${port} is already in use; choose another with --port, or use --port 0 for any free port`
         : `cannot listen on ${HOST}:${port}: ${message}`,
     );
   }
@@ -68,6 +67,6 @@ function userName(): string {
   try {
     return userInfo().username;
   } catch {
-    return 'somebody';
+    return 'unknown user';
   }
 }

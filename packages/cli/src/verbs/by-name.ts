@@ -1,4 +1,4 @@
-/** Defines the verbs that work with the names of locks: run, ls, show, release. */
+/** Defines the verbs that take lock names: run, ls, show, limit and release. */
 import type { Command } from 'commander';
 import type { ConnectionOptions } from '../connect/session.ts';
 import type { LsOptions } from '../look/ls.ts';
@@ -10,7 +10,7 @@ import { wholeFrom } from '../say/numbers.ts';
 import { checkDashes } from './dashes.ts';
 import { type Ended, lasting, withConnection } from './options.ts';
 
-/** The default limit, since examining more keys would cost a busy server too much. */
+/** The default scan limit, which bounds the load on a busy server. */
 const MAX_KEYS = 100_000;
 
 const RUN_MORE = `
@@ -20,49 +20,49 @@ Examples:
   holdfast run api --limit 5 --wait 1m --shell -- 'curl -s $URL | jq .'
   holdfast run deploy --quorum redis://a,redis://b,redis://c -- ./deploy.sh
 
-The command gets HOLDFAST_NAME, HOLDFAST_FENCING_TOKEN and HOLDFAST_EXPIRES_IN_MS.
-Signals go on to its process group. The lock is released when it has ended, but not
-before --at-least is over: so a quick cron job on several machines runs once.
+The command runs with HOLDFAST_NAME, HOLDFAST_FENCING_TOKEN and
+HOLDFAST_EXPIRES_IN_MS set. Signals are forwarded to its process group. The lock
+is released when the command exits. For a cron job on several machines, use
+--at-least so that a machine that starts late cannot run the job again.
 
-Exit code: that of the command (128 and the signal's number when a signal ended
-it); 75 busy, 76 the lease was lost, 126 it cannot be run, 127 there is no such
-command, 64 wrong usage, 69 no server, 77 no permission.`;
+Exit status: the command's (128+N if killed by signal N), or 75 lock busy,
+76 lease lost, 126 command not executable, 127 command not found, 64 usage error,
+69 server unavailable, 77 permission denied.`;
 
 export function addRun(program: Command, ended: Ended, all: readonly string[]): void {
   withConnection(
     program
       .command('run')
-      .description('runs a command while holding a lock, or permits of a semaphore')
-      .argument('<name>', 'of the lock')
-      .argument('[command...]', 'with its arguments; options behind its first word are its own')
+      .description('run a command while holding a lock or semaphore permits')
+      .argument('<name>', 'lock or semaphore name')
+      .argument('[command...]', 'command to run, with its arguments')
       .usage('[options] <name> -- <command> [args...]')
       .addOption(
-        lasting(
-          '--ttl <duration>',
-          'how long the lock outlives us when we die; renewed meanwhile',
-          '30s',
-          upToADay,
-        ),
+        lasting('--ttl <duration>', 'lease duration, renewed while the command runs', '30s', upToADay),
       )
-      .addOption(lasting('--wait <duration>', 'how long to wait for it, or "forever"', '10s', patience))
-      .option('--no-wait', 'do not wait: exit at once when it is busy')
+      .addOption(
+        lasting('--wait <duration>', 'maximum time to wait for the lock, or "forever"', '10s', patience),
+      )
+      .option('--no-wait', 'fail rather than wait if the lock is busy')
       .addOption(
         lasting(
           '--at-least <duration>',
-          'keep it taken for so long from its start on, also when the command ends earlier',
+          'minimum time to hold the lock, even if the command exits sooner',
           undefined,
           upToADay,
         ),
       )
-      .option('--limit <n>', 'a semaphore with so many permits instead of a lock', wholeFrom(1, 1_000_000))
-      .option('--permits <k>', 'how many of them the command takes (default: 1)', wholeFrom(1, 1_000_000))
-      .option('--busy-exit <code>', 'the exit code when it is busy', wholeFrom(0, 255), EXIT.busy)
-      .addOption(lasting('--kill-after <duration>', 'from SIGTERM to SIGKILL, when the lease is lost', '5s'))
-      .option('--shell', 'the command is one line for /bin/sh')
-      .option('--label <text>', 'shown by ls and show (default: "run" and the command)')
-      .option('--no-guard', 'let the command run on when holdfast itself is killed with SIGKILL')
-      .option('-q, --quiet', 'say nothing when it is busy')
-      .option('-v, --verbose', 'say on stderr what is waited for, acquired and released'),
+      .option('--limit <n>', 'use a semaphore with n permits instead of a lock', wholeFrom(1, 1_000_000))
+      .option('--permits <k>', 'number of permits to acquire (default: 1)', wholeFrom(1, 1_000_000))
+      .option('--busy-exit <code>', 'exit code if the lock is busy', wholeFrom(0, 255), EXIT.busy)
+      .addOption(
+        lasting('--kill-after <duration>', 'delay between SIGTERM and SIGKILL if the lease is lost', '5s'),
+      )
+      .option('--shell', 'run the command string with /bin/sh -c')
+      .option('--label <text>', 'holder label for ls and show (default: "run" and the command name)')
+      .option('--no-guard', 'leave the command running if holdfast is killed with SIGKILL')
+      .option('-q, --quiet', 'print nothing if the lock is busy')
+      .option('-v, --verbose', 'log waiting, acquiring and releasing to stderr'),
   )
     .addHelpText('after', RUN_MORE)
     .action((name: string, words: string[], options: RunOptions) => {
@@ -81,17 +81,17 @@ Examples:
   holdfast ls 'invoice:*' --prefix billing
   holdfast ls --json | jq '.locks[] | select(.queueLength > 0) | .name'
 
-It looks with SCAN, at no more keys than it may; then it says that it stopped.`;
+Uses SCAN, and warns if --max-keys or --within truncates the list.`;
 
 export function addLs(program: Command, ended: Ended): void {
   withConnection(
     program
       .command('ls')
-      .description('lists the locks and semaphores that there are, and who holds them')
-      .argument('[pattern]', "of their names, as in SCAN: 'invoice:*'")
-      .option('--names', 'only the names, one a line')
-      .option('--max-keys <n>', 'look at so many keys of each server at most', wholeFrom(1), MAX_KEYS)
-      .addOption(lasting('--within <duration>', 'look for so long at most', '10s')),
+      .description('list locks and semaphores with their holders')
+      .argument('[pattern]', "glob pattern for names, e.g. 'invoice:*'")
+      .option('--names', 'print names only, one per line')
+      .option('--max-keys <n>', 'maximum number of keys to scan per server', wholeFrom(1), MAX_KEYS)
+      .addOption(lasting('--within <duration>', 'maximum time to scan', '10s')),
   )
     .addHelpText('after', LS_MORE)
     .action((pattern: string | undefined, options: LsOptions) =>
@@ -104,14 +104,14 @@ Examples:
   holdfast show nightly-report
   holdfast show api --json
 
-Exit code: 0 whether it is held or free, 65 when the key is no lock.`;
+Exit status: 0 whether the lock is held or free, 65 if the key is not a lock.`;
 
 export function addShow(program: Command, ended: Ended): void {
   withConnection(
     program
       .command('show')
-      .description('shows one lock or semaphore: its holders, its queue, who released it by force')
-      .argument('<name>', 'of the lock or semaphore'),
+      .description('show the holders, waiters and forced releases of a lock')
+      .argument('<name>', 'lock or semaphore name'),
   )
     .addHelpText('after', SHOW_MORE)
     .action((name: string, options: ConnectionOptions) =>
@@ -123,17 +123,17 @@ const LIMIT_MORE = `
 Examples:
   holdfast limit api 5
 
-It counts for everybody from now on, whatever limit the programs ask for, until
-one with a later limitVersion sets another. A higher one lets waiters in at once;
-a lower one takes nothing from anybody.`;
+The limit applies to all clients and overrides their own, until a client with a
+higher limitVersion replaces it. Raising it admits waiters immediately; lowering
+it does not revoke permits.`;
 
 export function addLimit(program: Command, ended: Ended): void {
   withConnection(
     program
       .command('limit')
-      .description('sets how many permits a semaphore has')
-      .argument('<name>', 'of the semaphore')
-      .argument('<permits>', 'how many there are from now on', wholeFrom(1, 1_000_000)),
+      .description("set a semaphore's limit")
+      .argument('<name>', 'semaphore name')
+      .argument('<permits>', 'new number of permits', wholeFrom(1, 1_000_000)),
   )
     .addHelpText('after', LIMIT_MORE)
     .action((name: string, permits: number, options: ConnectionOptions) =>
@@ -146,24 +146,21 @@ Examples:
   holdfast release nightly-report --holder web-1/4242
   holdfast release nightly-report --force --yes
 
-The holder is not asked. It learns of it at its next renewal, a third of its ttl
-later at most, and may go on working until then: its fencing token is what keeps
-it from doing harm. The next waiter becomes the holder in the same step.
+The lock passes to the next waiter atomically. The previous holder may keep
+running until its next renewal (up to a third of its TTL); only a fencing token
+stops its writes. Prompts for confirmation on a terminal.
 
-Exit code: 0 released, 1 nothing to release or not confirmed, 64 wrong usage.`;
+Exit status: 0 released, 1 nothing to release or cancelled, 64 usage error.`;
 
 export function addRelease(program: Command, ended: Ended): void {
   withConnection(
     program
       .command('release')
-      .description("releases somebody else's lease: shows what it will do, and asks on a terminal")
-      .argument('<name>', 'of the lock or semaphore')
-      .option(
-        '--holder <id>',
-        'only if it is this holder: its ID, its host/pid, or its fencing token, as show has it',
-      )
-      .option('--force', 'whoever holds it')
-      .option('-y, --yes', 'do not ask'),
+      .description('force-release a lock held by another process')
+      .argument('<name>', 'lock or semaphore name')
+      .option('--holder <id>', 'release only this holder: an ID, host/pid or fencing token from "show"')
+      .option('--force', 'release all current holders')
+      .option('-y, --yes', 'skip the confirmation prompt'),
   )
     .addHelpText('after', RELEASE_MORE)
     .action((name: string, options: ReleaseOptions) =>

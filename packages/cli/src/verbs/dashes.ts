@@ -1,4 +1,4 @@
-/** Finds where the command of `run` begins: after `--`, or at the second argument that is no option. */
+/** Finds where the command of `run` starts: after `--`, or at the second positional argument. */
 import type { Option } from 'commander';
 import { usage } from '../say/failure.ts';
 
@@ -35,9 +35,7 @@ export function checkDashes(all: readonly string[], name: string, command: reado
   if (before === all.length || all.length - before - 1 === command.length) return;
   const whose =
     command.length > 0
-      ? `; if this -- is the command's own, write another: holdfast run ${name} -- ${command[0]} … -- …`
+      ? `; if this -- belongs to the command, add another: holdfast run ${name} -- ${command[0]} … -- …`
       : '';
-  throw usage(
-    `before -- stands one name, and behind it the command, as in: holdfast run NAME -- COMMAND ARG…${whose}`,
-  );
+  throw usage(`expected exactly one name before --; usage: holdfast run NAME -- COMMAND ARG…${whose}`);
 }

@@ -8,20 +8,20 @@ export function withServer(command: Command): Command {
   return command
     .option(
       '--url <url>',
-      'the server: redis, rediss, unix, redis-sentinel, redis-cluster (default: REDIS_URL)',
+      'server URL: redis, rediss, unix, redis-sentinel or redis-cluster (default: $REDIS_URL)',
     )
-    .option('--quorum <urls>', 'several independent servers, with commas between them (Redlock)')
-    .option('--cacert <file>', 'certificates of the authorities to trust, for rediss')
-    .option('--insecure', 'accept any certificate, also a self-signed one')
-    .option('--json', 'machine-readable: JSON on stdout, notes and errors as JSON on stderr');
+    .option('--quorum <urls>', 'comma-separated URLs of independent servers (Redlock)')
+    .option('--cacert <file>', 'CA certificate file for TLS verification')
+    .option('--insecure', 'skip TLS certificate verification')
+    .option('--json', 'output JSON (messages and errors go to stderr, also as JSON)');
 }
 
-/** Also adds the options of verbs that work with the names of locks. */
+/** The server options, plus `--prefix`. */
 export function withConnection(command: Command): Command {
-  return withServer(command).option('--prefix <word>', 'the prefix that your programs gave to Holdfast');
+  return withServer(command).option('--prefix <prefix>', 'key prefix, as configured in your application');
 }
 
-/** An option that takes a duration. `byDefault` is written like a user's value, and `--help` shows it like that. */
+/** A duration option. `byDefault` is parsed like user input, and shown verbatim in the help. */
 export function lasting(flags: string, about: string, byDefault?: string, parse = duration): Option {
   const option = new Option(flags, about).argParser(parse);
   return byDefault === undefined ? option : option.default(parse(byDefault), byDefault);

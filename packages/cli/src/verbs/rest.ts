@@ -1,18 +1,18 @@
-/** Defines the verbs bench, lab and review, which are separate programs, and completion. */
+/** Defines `completion`, and the verbs that delegate to other packages. */
 import { Argument, type Command } from 'commander';
 import { SHELLS, type Shell } from '../completion/shells.ts';
 import type { Ended } from './options.ts';
 
 export function addBenchAndLab(program: Command, ended: Ended): void {
   for (const [verb, what] of [
-    ['bench', 'measures Holdfast beside the bare commands (package @holdfast/bench)'],
-    ['lab', 'breaks hand-made locks, step by step (package @holdfast/lab)'],
-    ['review', 'finds the faults of hand-made locks in source code (package @holdfast/review)'],
+    ['bench', 'run the benchmarks (requires @holdfast/bench)'],
+    ['lab', 'explore race conditions in hand-written locks (requires @holdfast/lab)'],
+    ['review', 'find locking bugs in source code (requires @holdfast/review)'],
   ] as const)
     program
       .command(verb)
       .description(what)
-      .argument('[args...]', 'handed over as they are')
+      .argument('[args...]', 'arguments to pass through')
       .helpOption(false)
       .allowUnknownOption()
       .passThroughOptions()
@@ -22,7 +22,7 @@ export function addBenchAndLab(program: Command, ended: Ended): void {
 }
 
 const MORE = `
-Examples, for the file that your shell reads when it starts:
+Add one of these lines to your shell's startup file:
   bash: source <(holdfast completion bash)
   zsh:  source <(holdfast completion zsh)
   fish: holdfast completion fish | source`;
@@ -30,7 +30,7 @@ Examples, for the file that your shell reads when it starts:
 export function addCompletion(program: Command, ended: Ended): void {
   program
     .command('completion')
-    .description('prints a script that completes verbs, options and names of locks')
+    .description('generate a shell completion script')
     .addArgument(new Argument('<shell>').choices([...SHELLS]))
     .addHelpText('after', MORE)
     .action((shell: Shell) =>

@@ -1,4 +1,4 @@
-/** The built program, as a user runs it. */
+/** Runs the built CLI as a child process. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -20,7 +20,7 @@ export interface Started {
   readonly child: ChildProcess;
   readonly pid: number;
   readonly ended: Promise<Ended>;
-  /** What it has printed so far. */
+  /** Output so far. */
   readonly text: { stdout: string; stderr: string };
 }
 
@@ -68,14 +68,14 @@ export function run(url: string, args: readonly string[], options?: StartOptions
   return start(url, args, options).ended;
 }
 
-/** A folder that goes away with the tests. */
+/** A temporary directory that is removed after the tests. */
 export function folder(): string {
   const made = mkdtempSync(join(tmpdir(), 'holdfast-cli-'));
   afterAll(() => rmSync(made, { recursive: true, force: true }));
   return made;
 }
 
-/** Resolves with what `file` holds as soon as it holds a whole line. */
+/** Resolves with the file's contents once it has a complete line. */
 export function lineIn(file: string): Promise<string> {
   return eventually(
     () => {

@@ -1,4 +1,4 @@
-/** redlock 5 has types, but its `exports` do not lead to them; this is what is used of it. */
+/** redlock 5 omits its types from `exports`, so declare the subset that the tests use. */
 declare module 'redlock' {
   import type { Redis } from 'ioredis';
 

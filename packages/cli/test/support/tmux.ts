@@ -1,15 +1,15 @@
-/** A terminal as a user has it. */
+/** A real terminal, driven through tmux. */
 import { execFileSync } from 'node:child_process';
 import { eventually } from '../../../testkit/src/index.ts';
 import { PROGRAM } from './cli.ts';
 
-/** Says loudly what is not run without it. */
+/** Logs the skipped tests if tmux is missing. */
 export function hasTmux(what: string): boolean {
   try {
     execFileSync('tmux', ['-V']);
     return true;
   } catch {
-    console.warn(`\nNOT RUN: ${what}: there is no tmux (apt-get install tmux)\n`);
+    console.warn(`\nNOT RUN: ${what}: tmux is not installed (apt-get install tmux)\n`);
     return false;
   }
 }
@@ -22,12 +22,12 @@ export class Terminal {
     this.#tmux('-f', '/dev/null', 'new-session', '-d', '-s', 'main', '-x', '160', '-y', '24', 'sh');
   }
 
-  /** Its exit code stands behind it as `ended with N`. */
+  /** Runs the CLI, then prints `exited with N`. */
   holdfast(url: string, words: string): void {
-    // What an earlier one has printed is no answer of this one; `clear` would come too late for a look at once.
+    // Reset the screen synchronously, so that earlier output cannot match. `clear` would be too late.
     this.#tmux('send-keys', '-R', '-t', 'main');
     const program = `REDIS_URL=${url} ${process.execPath} ${PROGRAM} ${words}`;
-    this.type(`${program}; echo "ended with $?"`, 'Enter');
+    this.type(`${program}; echo "exited with $?"`, 'Enter');
   }
 
   type(...keys: string[]): void {
