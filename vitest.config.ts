@@ -4,7 +4,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** These start many busy processes: run after the others, so that they make nobody's clock late. */
 const PROGRAMS =
-  '{examples/{first-run,game-company,streaming,soft-cap}/test/**/*,packages/cli/test/crowd}.test.ts';
+  '{examples/{first-run,game-company,streaming,soft-cap}/test/**/*,packages/cli/test/contention}.test.ts';
 const STORMS = 'packages/holdfast/test/{storm/**/*,quorum/storm}.test.ts';
 const LAB = 'packages/lab/test/{cli,market,page,steps-locks,steps-semaphores,step-8}.test.ts';
 const BENCH = 'packages/bench/test/main.test.ts';

@@ -1,5 +1,5 @@
-// Writes packages/cli/bundle/ from the compiled files: one module for each verb. A lock that a cron job takes shall not cost more than 150 ms over the
-// start of node itself: the client and the verbs, module by module, take 180, bundled 125 (`npm run start-cost`).
+// Writes packages/cli/bundle/ from the compiled files: one module for each subcommand. A lock that a cron job takes shall not cost more than 150 ms over the
+// start of node itself: the client and the subcommands, module by module, take 180, bundled 125 (`npm run start-cost`).
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';

@@ -1,26 +1,26 @@
 /** Handles write errors on stdout and stderr, and flushes them before exit. */
-import { EXIT } from './say/exit.ts';
-import { Failure } from './say/failure.ts';
-import { report } from './say/report.ts';
+import { EXIT } from './format/exit.ts';
+import { Failure } from './format/failure.ts';
+import { report } from './format/report.ts';
 
 /** A broken pipe (`holdfast ls | head`), or a closed terminal. */
-const NOBODY_READS = new Set(['EPIPE', 'EIO']);
+const BROKEN_PIPE = new Set(['EPIPE', 'EIO']);
 
 /** Ignores broken pipes, so that `run` does not abandon its command. Any other stdout error, such as a full disk, is fatal. */
-export function ignoreEarlyEnd(json: boolean): void {
+export function handleOutputErrors(json: boolean): void {
   process.stderr.on('error', () => {});
   process.stdout.on('error', ({ code = '', message }: NodeJS.ErrnoException) => {
-    if (NOBODY_READS.has(code)) return;
+    if (BROKEN_PIPE.has(code)) return;
     process.exit(report(new Failure(`cannot write to stdout: ${message}`, EXIT.output), json));
   });
 }
 
 /** Resolves when all output has been written. `process.exit` would drop what a full pipe has not accepted yet. */
-export async function written(): Promise<void> {
-  await Promise.all([process.stdout, process.stderr].map(taken));
+export async function flushOutput(): Promise<void> {
+  await Promise.all([process.stdout, process.stderr].map(flush));
 }
 
-function taken(stream: NodeJS.WriteStream): Promise<void> {
+function flush(stream: NodeJS.WriteStream): Promise<void> {
   return new Promise((resolve) => {
     stream.write('', () => resolve());
   });

@@ -1,15 +1,15 @@
-/** Defines the verbs. Their implementations load lazily, so `--help` does not load a Redis client. */
+/** Defines the subcommands. Their implementations load lazily, so `--help` does not load a Redis client. */
 import { Command, CommanderError } from 'commander';
-import { EXIT } from './say/exit.ts';
-import { usage } from './say/failure.ts';
-import { report } from './say/report.ts';
-import { addLimit, addLs, addRelease, addRun, addShow } from './verbs/by-name.ts';
-import { beforeDashes, withDashes } from './verbs/dashes.ts';
-import type { Ended } from './verbs/options.ts';
-import { addBenchAndLab, addCompletion } from './verbs/rest.ts';
-import { addAudit, addDoctor, addTop, addUi } from './verbs/whole-server.ts';
+import { addLimit, addLs, addRelease, addRun, addShow } from './commands/locks.ts';
+import type { ExitWith } from './commands/options.ts';
+import { beforeSeparator, insertSeparator } from './commands/separator.ts';
+import { addAudit, addDoctor, addTop, addUi } from './commands/server.ts';
+import { addCompletion, addDelegates } from './commands/tools.ts';
+import { EXIT } from './format/exit.ts';
+import { usage } from './format/failure.ts';
+import { report } from './format/report.ts';
 
-const ABOUT = `Distributed locks and semaphores on Redis and Valkey: run commands under a lock,
+const DESCRIPTION = `Distributed locks and semaphores on Redis and Valkey: run commands under a lock,
 inspect holders and waiters, and find stuck locks.`;
 
 const EXAMPLES = `
@@ -27,13 +27,13 @@ Exit status: 75 lock busy, 76 lease lost, 64 usage error, 69 server unavailable.
 See "man holdfast" or docs/cli.md for the full list.`;
 
 /** Runs the program with these arguments. Resolves with the exit code. */
-export async function cli(words: readonly string[]): Promise<number> {
+export async function cli(argv: readonly string[]): Promise<number> {
   let code: number = EXIT.ok;
-  const program = programOf(async (work) => {
+  const program = createProgram(async (work) => {
     code = await work;
-  }, words);
+  }, argv);
   try {
-    await program.parseAsync([...words], { from: 'user' });
+    await program.parseAsync([...argv], { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
@@ -42,47 +42,47 @@ export async function cli(words: readonly string[]): Promise<number> {
 }
 
 /** Builds the command tree, which also drives shell completion and the man page test. */
-export function programOf(ended: Ended, words: readonly string[] = []): Command {
-  const program = new Command('holdfast').description(ABOUT).exitOverride();
+export function createProgram(exitWith: ExitWith, argv: readonly string[] = []): Command {
+  const program = new Command('holdfast').description(DESCRIPTION).exitOverride();
   program
     .configureOutput({
-      outputError: (text) => void report(usage(wrongUsage(text, words)), jsonWanted(words)),
+      outputError: (text) => void report(usage(usageMessage(text, argv)), wantsJson(argv)),
     })
     .enablePositionalOptions()
     .helpOption('-h, --help', 'show help')
     .helpCommand('help [command]', 'show help for a command')
     .version('1.0.0', '-V, --version', 'show the version')
     .addHelpText('after', EXAMPLES);
-  addRun(program, ended, words);
-  addLs(program, ended);
-  addShow(program, ended);
-  addTop(program, ended);
-  addUi(program, ended);
-  addRelease(program, ended);
-  addLimit(program, ended);
-  addAudit(program, ended);
-  addDoctor(program, ended);
-  addBenchAndLab(program, ended);
-  addCompletion(program, ended);
+  addRun(program, exitWith, argv);
+  addLs(program, exitWith);
+  addShow(program, exitWith);
+  addTop(program, exitWith);
+  addUi(program, exitWith);
+  addRelease(program, exitWith);
+  addLimit(program, exitWith);
+  addAudit(program, exitWith);
+  addDoctor(program, exitWith);
+  addDelegates(program, exitWith);
+  addCompletion(program, exitWith);
   return program;
 }
 
-function wrongUsage(text: string, words: readonly string[]): string {
+function usageMessage(text: string, argv: readonly string[]): string {
   const what = text.replace(/^error: /, '').trim();
-  const early = /unknown option/.test(what) && words[0]?.startsWith('-');
+  const early = /unknown option/.test(what) && argv[0]?.startsWith('-');
   return `${what} (${early ? 'options go after the subcommand, as in: holdfast ls --json; ' : ''}see --help)`;
 }
 
 /** Normalises the arguments: `help run` becomes `run --help`, and `--` is added before the command of `run`. */
-export function asMeant(words: readonly string[]): readonly string[] {
-  const verbs = programOf(async () => {}).commands;
-  const [verb, of] = words;
-  if (verb === 'help' && of !== undefined)
-    return verbs.some((one) => one.name() === of) ? [of, '--help'] : [of];
-  return withDashes(words, verbs.find((one) => one.name() === 'run')?.options ?? []);
+export function normalizeArgs(argv: readonly string[]): readonly string[] {
+  const subcommands = createProgram(async () => {}).commands;
+  const [subcommand, of] = argv;
+  if (subcommand === 'help' && of !== undefined)
+    return subcommands.some((one) => one.name() === of) ? [of, '--help'] : [of];
+  return insertSeparator(argv, subcommands.find((one) => one.name() === 'run')?.options ?? []);
 }
 
 /** Whether `--json` is set, even if the other arguments are wrong. After `--`, it belongs to the command that `run` starts. */
-export function jsonWanted(words: readonly string[]): boolean {
-  return beforeDashes(words).includes('--json');
+export function wantsJson(argv: readonly string[]): boolean {
+  return beforeSeparator(argv).includes('--json');
 }

@@ -39,7 +39,7 @@ async function audit(...args: string[]): Promise<{
   return { code, ...JSON.parse(stdout) };
 }
 
-const told = (findings: readonly Finding[]) =>
+const summarize = (findings: readonly Finding[]) =>
   findings.map(({ key, problem, sure }) => `${key}: ${problem}, ${sure}`).sort();
 
 const HOUR = 3_600_000;
@@ -53,11 +53,11 @@ interface Row {
   readonly never?: true;
 }
 
-let ends: (() => Promise<unknown>)[] = [];
-const later = (end: () => Promise<unknown>) => ends.push(end);
+let cleanups: (() => Promise<unknown>)[] = [];
+const onCleanup = (end: () => Promise<unknown>) => cleanups.push(end);
 afterEach(async () => {
-  for (const end of ends) await end().catch(() => {});
-  ends = [];
+  for (const end of cleanups) await end().catch(() => {});
+  cleanups = [];
 });
 
 const TABLE: readonly Row[] = [
@@ -85,7 +85,7 @@ const TABLE: readonly Row[] = [
     fill: async () => {
       const mutex = new Mutex(redis, 'orders', { lockTimeout: 10_000, onLockLost: () => {} });
       await mutex.acquire();
-      later(() => mutex.release());
+      onCleanup(() => mutex.release());
     },
     flagged: [],
   },
@@ -94,7 +94,7 @@ const TABLE: readonly Row[] = [
     fill: async () => {
       const semaphore = new Semaphore(redis, 'api', 3, { lockTimeout: 10_000, onLockLost: () => {} });
       await semaphore.acquire();
-      later(() => semaphore.release());
+      onCleanup(() => semaphore.release());
     },
     flagged: [],
   },
@@ -109,7 +109,7 @@ const TABLE: readonly Row[] = [
         .lock('mine:lock')
         .acquire()
         .catch(() => {});
-      later(() => holdfast.close());
+      onCleanup(() => holdfast.close());
     },
     flagged: [],
   },
@@ -277,7 +277,9 @@ const TABLE: readonly Row[] = [
 async function check({ fill, flagged, never }: Row): Promise<void> {
   await fill();
   const { code, findings } = await audit();
-  expect(told(findings).map((line) => line.slice(line.lastIndexOf(': ') + 2))).toEqual([...flagged].sort());
+  expect(summarize(findings).map((line) => line.slice(line.lastIndexOf(': ') + 2))).toEqual(
+    [...flagged].sort(),
+  );
   expect(code).toBe(never ? 1 : 0);
   for (const { why, todo, what } of findings)
     for (const text of [why, todo, what]) expect(text.length).toBeGreaterThan(10);
@@ -304,12 +306,12 @@ describe('detection', () => {
   test('finds locks among 1,000 ordinary keys without false positives', async () => {
     await fillCache(redis, 1_000);
     const clean = await audit();
-    expect(told(clean.findings)).toEqual([]);
+    expect(summarize(clean.findings)).toEqual([]);
     expect(clean).toMatchObject({ code: 0, looked: await redis.dbsize(), locks: {}, complete: true });
     await redis.setnx('lock:import', '1');
     await redis.hset('anyName', `${randomUUID()}:53`, '1');
     const { findings } = await audit();
-    expect(told(findings)).toEqual([
+    expect(summarize(findings)).toEqual([
       'anyName: no expiry, certain',
       'lock:import: no expiry, likely',
       'lock:import: no owner, likely',
@@ -326,7 +328,7 @@ test('--all includes persistent keys that only have a lock-like name', async () 
   await redis.sadd('lock:users', 'alice');
   await redis.set('jobs:lock:import:mail', 'alice');
   const { code, findings } = await audit('--all');
-  expect(told(findings)).toEqual([
+  expect(summarize(findings)).toEqual([
     'deploy:lock: no expiry, possible',
     'jobs:lock:import:mail: no expiry, possible',
     'lock:deploy: no expiry, possible',

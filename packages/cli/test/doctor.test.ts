@@ -24,7 +24,7 @@ async function started(...args: Parameters<typeof startServer>): Promise<RedisPr
   return server;
 }
 
-interface Told {
+interface Report {
   readonly code: number | null;
   readonly checks: Record<string, Check>;
   readonly acl: string[];
@@ -32,7 +32,7 @@ interface Told {
   readonly auditAcl: string;
 }
 
-async function doctor(url: string, ...args: string[]): Promise<Told> {
+async function doctor(url: string, ...args: string[]): Promise<Report> {
   const { code, stdout, stderr } = await run(url, ['doctor', '--json', ...args]);
   expect(stderr).toBe('');
   const { nodes, common, acl, auditAcl, missing } = JSON.parse(stdout);
@@ -184,12 +184,12 @@ test('the audit ACL rule is sufficient and read-only', {
   ])
     await server.command(name ?? '', ...args);
   const auditor = `redis://auditor:PASSWORD@127.0.0.1:${server.port}`;
-  const told = async (url: string) => {
+  const findings = async (url: string) => {
     const { code, stdout, stderr } = await run(url, ['audit', '--all', '--json']);
     expect({ code, stderr }).toEqual({ code: 1, stderr: '' });
     return JSON.parse(stdout).findings.map(({ key, problem }: Finding) => `${key} ${problem}`);
   };
-  expect(await told(auditor)).toEqual(await told(server.url));
+  expect(await findings(auditor)).toEqual(await findings(server.url));
   const refused = await run(auditor, ['run', 'x', '--', 'true']);
   expect(refused).toMatchObject({ code: 77, stdout: '' });
 });

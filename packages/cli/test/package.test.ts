@@ -13,30 +13,30 @@ import { folder } from './support/cli.ts';
 
 const PACKAGE = fileURLToPath(new URL('../../../', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8')) as { version: string };
-const place = folder();
-const installed = join(place, 'node_modules/holdfast');
+const project = folder();
+const installed = join(project, 'node_modules/holdfast');
 let server: RedisProcess;
 let packed: string;
 
 const execute = (command: string, ...args: string[]) =>
   execFileSync(command, args, {
-    cwd: place,
+    cwd: project,
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, REDIS_URL: server.url, npm_config_cache: join(place, 'cache') },
+    env: { ...process.env, REDIS_URL: server.url, npm_config_cache: join(project, 'cache') },
   });
 
 beforeAll(async () => {
   server = await startServer();
-  const told = execFileSync('npm', ['pack', '--json', '--ignore-scripts', '--pack-destination', place], {
+  const output = execFileSync('npm', ['pack', '--json', '--ignore-scripts', '--pack-destination', project], {
     cwd: PACKAGE,
     encoding: 'utf8',
   });
-  const [{ filename }] = JSON.parse(told) as [{ filename: string }];
+  const [{ filename }] = JSON.parse(output) as [{ filename: string }];
   packed = filename;
-  writeFileSync(join(place, 'package.json'), '{ "private": true }');
+  writeFileSync(join(project, 'package.json'), '{ "private": true }');
   // The package has no dependencies, so this works offline.
-  execute('npm', 'install', '--offline', '--no-audit', '--no-fund', join(place, filename));
+  execute('npm', 'install', '--offline', '--no-audit', '--no-fund', join(project, filename));
 }, 60_000);
 afterAll(() => server?.shutdown());
 
@@ -55,7 +55,7 @@ test('contains only the required files and the bundled licences', () => {
   const licences = readFileSync(join(installed, 'packages/cli/bundle/LICENSES.txt'), 'utf8');
   for (const name of ['ioredis', 'commander', 'fast-string-truncated-width'])
     expect(licences).toMatch(new RegExp(`^${name} \\d`, 'm'));
-  expect(readdirSync(join(place, 'node_modules')).filter((name) => !name.startsWith('.'))).toEqual([
+  expect(readdirSync(join(project, 'node_modules')).filter((name) => !name.startsWith('.'))).toEqual([
     'holdfast',
   ]);
   expect(existsSync(join(installed, 'node_modules'))).toBe(false);
@@ -65,22 +65,30 @@ test('runs through npx and directly', () => {
   const npx = (...args: string[]) => execute('npx', '--no-install', 'holdfast', ...args);
   expect(npx('--version')).toBe(`${version}\n`);
   expect(npx('run', 'x', '--', 'echo', 'mine')).toBe('mine\n');
-  const program = join(place, 'node_modules/.bin/holdfast');
-  for (const verb of ['ls', 'audit', 'doctor'])
-    expect(() => JSON.parse(execute(program, verb, '--json'))).not.toThrow();
+  const program = join(project, 'node_modules/.bin/holdfast');
+  for (const subcommand of ['ls', 'audit', 'doctor'])
+    expect(() => JSON.parse(execute(program, subcommand, '--json'))).not.toThrow();
 }, 60_000);
 
 test('a global install includes the man page', () => {
-  execute('npm', 'install', '--offline', '--global', '--prefix', join(place, 'global'), join(place, packed));
-  expect(existsSync(join(place, 'global/share/man/man1/holdfast.1'))).toBe(true);
+  execute(
+    'npm',
+    'install',
+    '--offline',
+    '--global',
+    '--prefix',
+    join(project, 'global'),
+    join(project, packed),
+  );
+  expect(existsSync(join(project, 'global/share/man/man1/holdfast.1'))).toBe(true);
 });
 
 test('explains how to get missing optional packages', () => {
-  const program = join(place, 'node_modules/.bin/holdfast');
+  const program = join(project, 'node_modules/.bin/holdfast');
   expect(() => execute(program, 'lab')).toThrow(/@holdfast\/lab is not installed/);
   const { scripts } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));
-  for (const [verb, script] of Object.entries({ lab: 'lab', bench: 'bench', review: 'holdfast' })) {
-    expect(() => execute(program, verb)).toThrow(`npm ci && npm run ${script} -- `);
+  for (const [subcommand, script] of Object.entries({ lab: 'lab', bench: 'bench', review: 'holdfast' })) {
+    expect(() => execute(program, subcommand)).toThrow(`npm ci && npm run ${script} -- `);
     expect(scripts).toHaveProperty(script);
   }
   expect(() => execute(program, 'review')).toThrow('npm install @holdfast/review');

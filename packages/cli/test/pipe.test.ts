@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../testkit/src/index.ts';
 import { PROGRAM } from './support/cli.ts';
 
-/** Enough for each verb to fill the pipe buffer twice. */
+/** Enough for each subcommand to fill the pipe buffer twice. */
 const LOCKS = 700;
 let server: RedisProcess;
 

@@ -7,13 +7,13 @@ import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { closedPort, type RedisProcess, startServer } from '../../testkit/src/index.ts';
-import { verbsOf } from '../src/completion/completion.ts';
-import { programOf } from '../src/program.ts';
-import { duration } from '../src/say/duration.ts';
-import { EXIT } from '../src/say/exit.ts';
+import { listSubcommands } from '../src/completion/completion.ts';
+import { duration } from '../src/format/duration.ts';
+import { EXIT } from '../src/format/exit.ts';
+import { createProgram } from '../src/program.ts';
 import { folder, PROGRAM, run } from './support/cli.ts';
 
-const verbs = verbsOf(programOf(async () => {}));
+const subcommands = listSubcommands(createProgram(async () => {}));
 const NOWHERE = `redis://127.0.0.1:${await closedPort()}`;
 const page = readFileSync(fileURLToPath(new URL('../man/holdfast.1', import.meta.url)), 'utf8');
 const docs = readFileSync(fileURLToPath(new URL('../../../docs/cli.md', import.meta.url)), 'utf8');
@@ -25,7 +25,7 @@ beforeAll(async () => {
 afterAll(() => server?.shutdown());
 
 describe('help', () => {
-  test.each(verbs.filter(({ name }) => !['bench', 'lab', 'review'].includes(name)))(
+  test.each(subcommands.filter(({ name }) => !['bench', 'lab', 'review'].includes(name)))(
     'lists every option of $name',
     { tags: ['extended'] },
     async ({ name, options }) => {
@@ -35,9 +35,9 @@ describe('help', () => {
     },
   );
 
-  test('lists every verb', async () => {
+  test('lists every subcommand', async () => {
     const { stdout } = await run(NOWHERE, ['--help']);
-    for (const { name } of verbs) expect(stdout).toContain(`\n  ${name} `);
+    for (const { name } of subcommands) expect(stdout).toContain(`\n  ${name} `);
   });
 
   test('uses --at-least in every cron example', async () => {
@@ -64,14 +64,14 @@ describe('help', () => {
 
 describe('usage errors exit with 64', { tags: ['extended'] }, () => {
   test.each([
-    ['an unknown verb', ['walk'], /unknown command 'walk'/],
+    ['an unknown subcommand', ['walk'], /unknown command 'walk'/],
     ['an unknown option', ['ls', '--walk'], /unknown option '--walk'/],
     ['no command', ['run', 'x'], /missing command/],
     ['no name', ['run', '--', 'true'], /exactly one name before --/],
     ['two names', ['run', 'x', 'y', '--', 'true'], /exactly one name before --/],
     ['an ambiguous --', ['run', 'x', 'npm', 'test', '--', '-a'], /run x -- npm … -- …/],
-    ['an option before the verb', ['--url', 'x', 'ls'], /go after the subcommand/],
-    ['help for an unknown verb', ['help', 'walk'], /unknown command 'walk'/],
+    ['an option before the subcommand', ['--url', 'x', 'ls'], /go after the subcommand/],
+    ['help for an unknown subcommand', ['help', 'walk'], /unknown command 'walk'/],
     ['an invalid duration', ['run', 'x', '--ttl', 'soon', '--', 'true'], /500ms, 30s, 1m30s/],
     ['a ttl of three days', ['run', 'x', '--ttl', '3d', '--', 'true'], /at most 1d/],
     ['permits without a limit', ['run', 'x', '--permits', '2', '--', 'true'], /--limit/],
@@ -89,16 +89,16 @@ describe('usage errors exit with 64', { tags: ['extended'] }, () => {
     ['a quorum of one', ['ls', '--quorum', NOWHERE], /multiple comma-separated URLs/],
     ['top without a terminal', ['top'], /requires a terminal/],
     ['an unsupported shell', ['completion', 'csh'], /bash, zsh, fish/],
-  ])('%s', async (_, args, sentence) => {
+  ])('%s', async (_, args, message) => {
     const { code, stderr } = await run(NOWHERE, args);
-    expect(stderr).toMatch(sentence);
+    expect(stderr).toMatch(message);
     expect(code).toBe(64);
     expect(stderr).toMatch(/^holdfast: .*\n$/);
     if (args[0] === 'top') return; // --json works without a terminal
     if (args[0] === 'help' || args[0]?.startsWith('-')) return;
-    const told = await run(NOWHERE, [args[0] ?? '', '--json', ...args.slice(1)]);
-    expect(told.code).toBe(64);
-    expect(JSON.parse(told.stderr)).toMatchObject({ error: { exitCode: 64 } });
+    const output = await run(NOWHERE, [args[0] ?? '', '--json', ...args.slice(1)]);
+    expect(output.code).toBe(64);
+    expect(JSON.parse(output.stderr)).toMatchObject({ error: { exitCode: 64 } });
     expect(stderr).not.toMatch(/\n\s+at /);
   });
 });
@@ -123,8 +123,8 @@ test.each(['', 's', '-1s', '1m30', '1x', '1 fortnight', '1,5s', 'm1'])('rejects 
 describe('the man page', () => {
   const plain = page.replaceAll('\\-', '-').replaceAll('\\(aq', "'");
 
-  test('documents every verb and option', () => {
-    for (const { name, options } of verbs) {
+  test('documents every subcommand and option', () => {
+    for (const { name, options } of subcommands) {
       expect(plain).toContain(`holdfast ${name}`);
       for (const { flag } of options) expect(plain, `${name} ${flag}`).toContain(flag);
     }
@@ -153,9 +153,9 @@ describe('completion', () => {
   const script = (shell: string) =>
     execFileSync(process.execPath, [PROGRAM, 'completion', shell], { encoding: 'utf8' });
 
-  test.each(['bash', 'zsh', 'fish'])('covers every verb and option in %s', (shell) => {
+  test.each(['bash', 'zsh', 'fish'])('covers every subcommand and option in %s', (shell) => {
     const text = script(shell);
-    for (const { name, options } of verbs) {
+    for (const { name, options } of subcommands) {
       expect(text).toContain(name);
       for (const { flag } of options) expect(text).toContain(shell === 'fish' ? `-l ${flag.slice(2)}` : flag);
     }
@@ -183,7 +183,7 @@ COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(
     expect(completer({ holdfast, sleep: '' })('show', '')).toEqual(['']);
   });
 
-  test('completes verbs, options, lock names and commands in bash, without evaluating names', async () => {
+  test('completes subcommands, options, lock names and commands in bash, without evaluating names', async () => {
     const trap = join(folder(), 'ran');
     const redis = new Redis(server.url);
     // The synchronous shell calls below block renewals.

@@ -92,12 +92,12 @@ describe('the command', () => {
       /no-such-command-anywhere: command not found/,
     ],
     ['exits with 126 if not executable', [join(dir, 'plain')], 126, /permission denied/],
-  ])('%s', async (_, words, code, sentence) => {
+  ])('%s', async (_, words, code, message) => {
     writeFileSync(join(dir, 'plain'), 'no program');
     const name = fresh();
     const ended = await run(server.url, ['run', name, '--', ...words]);
     expect(ended).toMatchObject({ code, stdout: '' });
-    expect(ended.stderr).toMatch(sentence);
+    expect(ended.stderr).toMatch(message);
     expect(ended.stderr.trim().split('\n')).toHaveLength(1);
     expect(await redis.exists(name)).toBe(0);
   });
@@ -130,13 +130,13 @@ describe('the command', () => {
     ['a CRLF script run through env', join(dir, 'crlf-env'), 127, /CRLF/],
     ['a missing interpreter', join(dir, 'nowhere'), 127, /bad interpreter: #!\/nowhere\/sh/],
     ['a directory', dir, 126, /is a directory/],
-  ])('fails with a hint for %s', { tags: ['extended'] }, async (_, word, code, sentence) => {
+  ])('fails with a hint for %s', { tags: ['extended'] }, async (_, word, code, message) => {
     const script = (name: string, line: string) => writeFileSync(join(dir, name), line, { mode: 0o755 });
     script('crlf', '#!/bin/sh\r\ndate\r\n');
     script('crlf-env', '#!/usr/bin/env sh\r\ndate\r\n');
     script('nowhere', '#!/nowhere/sh\ndate\n');
     const ended = await run(server.url, ['run', fresh(), word, 'env']);
-    expect(ended.stderr).toMatch(sentence);
+    expect(ended.stderr).toMatch(message);
     expect(ended).toMatchObject({ code, stdout: '' });
   });
 
@@ -199,12 +199,12 @@ describe('busy', () => {
 
   test('a long wait is reported only with --verbose', { tags: ['extended'] }, async () => {
     const waiting = /^holdfast: waiting for job:\d+ \(.+\/\d+ \(the first\), for .+\)$/m;
-    const told = start(server.url, ['run', name, '--wait', 'forever', '--verbose', '--', 'true']);
+    const verbose = start(server.url, ['run', name, '--wait', 'forever', '--verbose', '--', 'true']);
     const silent = await run(server.url, ['run', name, '--wait', '2s', '--', 'true']);
     expect(silent.stderr).not.toMatch(waiting);
-    await eventually(() => waiting.test(told.text.stderr));
-    told.child.kill('SIGINT');
-    await told.ended;
+    await eventually(() => waiting.test(verbose.text.stderr));
+    verbose.child.kill('SIGINT');
+    await verbose.ended;
   });
 
   test.runIf(hasTmux('the progress message of holdfast run'))(
@@ -216,7 +216,7 @@ describe('busy', () => {
         terminal.holdfast(server.url, `run ${name} --wait 4s -- true`);
         await terminal.shows(/waiting for job:\d+ \([\s\S]*is busy[\s\S]*exited with 75/);
       } finally {
-        terminal.shut();
+        terminal.close();
       }
     },
   );
@@ -285,18 +285,18 @@ test('a waiter starts with a full lease when the holder exits', async () => {
 test('--wait also covers an unreachable server, and exits with 69 on timeout', {
   tags: ['extended'],
 }, async () => {
-  const away = await startServer();
+  const flaky = await startServer();
   try {
-    await away.kill9();
-    const waiting = start(away.url, ['run', 'x', '--wait', '1m', '--verbose', '--', 'echo', 'ran']);
+    await flaky.kill9();
+    const waiting = start(flaky.url, ['run', 'x', '--wait', '1m', '--verbose', '--', 'echo', 'ran']);
     await eventually(() => waiting.text.stderr.includes('waiting for the server: '), { withinMs: 20_000 });
-    await away.start();
+    await flaky.start();
     expect(await waiting.ended).toMatchObject({ code: 0, stdout: 'ran\n' });
-    await away.kill9();
-    const gone = await run(away.url, ['run', 'x', '--wait', '500ms', '--', 'echo', 'ran']);
+    await flaky.kill9();
+    const gone = await run(flaky.url, ['run', 'x', '--wait', '500ms', '--', 'echo', 'ran']);
     expect(gone).toMatchObject({ code: 69, stdout: '', stderr: expect.stringMatching(/; gave up after /) });
   } finally {
-    await away.shutdown();
+    await flaky.shutdown();
   }
 });
 

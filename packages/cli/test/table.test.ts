@@ -1,8 +1,8 @@
 /** Table layout by display width. */
 import { expect, test } from 'vitest';
-import { printable } from '../src/say/printable.ts';
-import { table } from '../src/say/table.ts';
-import { cutTo, widthOf } from '../src/say/width.ts';
+import { printable } from '../src/format/printable.ts';
+import { table } from '../src/format/table.ts';
+import { truncate, widthOf } from '../src/format/width.ts';
 import { screen } from '../src/top/screen.ts';
 import { START } from '../src/top/state.ts';
 
@@ -34,7 +34,7 @@ test('a line of the live view is never wider than the terminal', () => {
   }));
   const lines = screen({ entries, looked: 1, cut: undefined }, START, { columns: 80, rows: 24 });
   expect(Math.max(...lines.map(widthOf))).toBe(80);
-  expect(cutTo('\u001b[7mロックロック\u001b[27m', 6)).toBe('\u001b[7mロッ…\u001b[0m');
+  expect(truncate('\u001b[7mロックロック\u001b[27m', 6)).toBe('\u001b[7mロッ…\u001b[0m');
 });
 
 test('formats 50,000 rows', () => {

@@ -3,8 +3,8 @@ import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../testkit/src/index.ts';
-import type { Entry } from '../src/look/overview.ts';
-import { keysIn, press, START, type State } from '../src/top/state.ts';
+import type { Entry } from '../src/inspect/overview.ts';
+import { press, START, type State, splitKeystrokes } from '../src/top/state.ts';
 import { waitChains } from '../src/top/waits.ts';
 import { run } from './support/cli.ts';
 import { hasTmux, Terminal } from './support/tmux.ts';
@@ -49,7 +49,7 @@ describe.skipIf(!hasTmux('holdfast top on a terminal'))('on a terminal', { tags:
     terminal = new Terminal('top');
     terminal.holdfast(server.url, 'top --interval 200ms');
   });
-  afterAll(() => terminal?.shut());
+  afterAll(() => terminal?.close());
 
   test('shows locks, semaphores, queues and wait chains', async () => {
     await shows(/holdfast top {2}3 held, 2 waiting, sorted by NAME/);
@@ -145,7 +145,14 @@ describe('keys', () => {
   });
 
   test('splits a chunk into keystrokes', () => {
-    expect(keysIn('ab\u001b[A\u001b[6~é\u001b')).toEqual(['a', 'b', '\u001b[A', '\u001b[6~', 'é', '\u001b']);
+    expect(splitKeystrokes('ab\u001b[A\u001b[6~é\u001b')).toEqual([
+      'a',
+      'b',
+      '\u001b[A',
+      '\u001b[6~',
+      'é',
+      '\u001b',
+    ]);
   });
 });
 
@@ -183,12 +190,12 @@ test('follows a wait chain to its end without repeating a process', () => {
   const shared = entry('x', 'a', 'b');
   const both = { ...shared, queue: [...shared.queue, ...entry('x', 'a', 'a').queue] };
   expect(waitChains([both], 9)).toEqual(['b/1 → x (a/1)', 'a/1 → x (a/1)']);
-  const circle = (sinceRenewalMs: number) => [
+  const cycle = (sinceRenewalMs: number) => [
     entry('x', 'b', 'a', sinceRenewalMs),
     entry('y', 'a', 'b', sinceRenewalMs),
   ];
-  expect(waitChains(circle(1_000), 1)).toEqual(['a/1 → x (b/1) → y (a/1) DEADLOCK?']);
+  expect(waitChains(cycle(1_000), 1)).toEqual(['a/1 → x (b/1) → y (a/1) DEADLOCK?']);
   // A lease orphaned by an outage is not renewed, so it is not part of a deadlock.
-  expect(waitChains(circle(6_000), 1)).toEqual(['a/1 → x (b/1) → y (a/1)']);
+  expect(waitChains(cycle(6_000), 1)).toEqual(['a/1 → x (b/1) → y (a/1)']);
   expect(waitChains([entry('x', 'a', 'a')], 9)).toEqual(['a/1 → x (a/1)']);
 });

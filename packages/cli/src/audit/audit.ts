@@ -1,19 +1,19 @@
 /** `holdfast audit`. */
 import type { Redis } from 'ioredis';
 import { type ConnectionOptions, openConnections, servers } from '../connect/session.ts';
+import { bad, bold, dim, good, warn } from '../format/color.ts';
+import { formatDuration } from '../format/duration.ts';
+import { EXIT } from '../format/exit.ts';
+import { visible } from '../format/printable.ts';
+import { note } from '../format/report.ts';
+import { jsonDocument } from '../format/table.ts';
+import { scanKeys } from '../inspect/scan.ts';
 import { escapeGlob } from '../internal.ts';
-import { scanKeys } from '../look/scan.ts';
-import { shortly } from '../say/duration.ts';
-import { EXIT } from '../say/exit.ts';
-import { bad, bold, dim, good, warn } from '../say/paint.ts';
-import { visible } from '../say/printable.ts';
-import { note } from '../say/report.ts';
-import { jsonDocument } from '../say/table.ts';
 import type { Finding } from './finding.ts';
-import { judge, libraryLabel, type Rules } from './judge.ts';
 import { canMigrate } from './layouts.ts';
 import { observe } from './observe.ts';
 import { deadQueues } from './queues.ts';
+import { classify, libraryLabel, type Rules } from './rules.ts';
 
 export interface AuditOptions extends Omit<ConnectionOptions, 'prefix'> {
   readonly prefix?: readonly string[];
@@ -22,7 +22,7 @@ export interface AuditOptions extends Omit<ConnectionOptions, 'prefix'> {
   readonly all?: true;
 }
 
-interface Audited {
+interface AuditResult {
   looked: number;
   complete: boolean;
   /** Lock counts by library. */
@@ -32,11 +32,11 @@ interface Audited {
 
 export async function audit(options: AuditOptions): Promise<number> {
   const connections = await openConnections(options);
-  const result: Audited = { looked: 0, complete: true, locks: new Map(), findings: [] };
-  for (const { redis, shown } of servers(connections)) {
+  const result: AuditResult = { looked: 0, complete: true, locks: new Map(), findings: [] };
+  for (const { redis, display } of servers(connections)) {
     if (connections.length === 1 || redis.status === 'ready') await auditServer(redis, options, result);
     else {
-      note(`${shown} is unreachable; its keys were not scanned`, options.json);
+      note(`${display} is unreachable; its keys were not scanned`, options.json);
       result.complete = false;
     }
   }
@@ -52,12 +52,12 @@ export async function audit(options: AuditOptions): Promise<number> {
   return never.length > 0 ? EXIT.found : EXIT.ok;
 }
 
-async function auditServer(redis: Redis, options: AuditOptions, result: Audited): Promise<void> {
+async function auditServer(redis: Redis, options: AuditOptions, result: AuditResult): Promise<void> {
   // Since Redis 7.2: keeps our reads from resetting idle times.
   await redis.call('CLIENT', 'NO-TOUCH', 'ON').catch(() => {});
   const rules: Rules = { nowMs: await serverNowMs(redis), maxTtlMs: options.maxTtl };
   const seen = new Set<string>();
-  const look = async (pattern: string): Promise<number> => {
+  const scan = async (pattern: string): Promise<number> => {
     let found = 0;
     const bounds = { pattern, maxKeys: options.sample, withinMs: Number.POSITIVE_INFINITY };
     const { cut } = await scanKeys(redis, bounds, async (keys) => {
@@ -71,9 +71,9 @@ async function auditServer(redis: Redis, options: AuditOptions, result: Audited)
     return found;
   };
   for (const prefix of options.prefix ?? ['']) {
-    const found = await look(`${escapeGlob(prefix)}*`);
+    const found = await scan(`${escapeGlob(prefix)}*`);
     // Treat `--prefix 'lock:*'` as a glob if no key has that literal prefix.
-    if (found === 0 && /[*?[]/.test(prefix)) await look(prefix);
+    if (found === 0 && /[*?[]/.test(prefix)) await scan(prefix);
   }
 }
 
@@ -81,11 +81,11 @@ async function auditKeys(
   redis: Redis,
   keys: readonly string[],
   rules: Rules,
-  result: Audited,
+  result: AuditResult,
 ): Promise<void> {
   const observed = await observe(redis, keys);
   for (const one of observed) {
-    const { library, findings } = judge(one, rules);
+    const { library, findings } = classify(one, rules);
     if (library !== undefined) result.locks.set(library, (result.locks.get(library) ?? 0) + 1);
     result.findings.push(...findings);
   }
@@ -98,15 +98,15 @@ async function serverNowMs(redis: Redis): Promise<number> {
   return Number(seconds) * 1_000;
 }
 
-const SURE = { certain: 0, likely: 1, possible: 2 } as const;
+const CONFIDENCE_ORDER = { certain: 0, likely: 1, possible: 2 } as const;
 
 function worstFirst(a: Finding, b: Finding): number {
   if (a.severity !== b.severity) return a.severity === 'never' ? -1 : 1;
-  return SURE[a.sure] - SURE[b.sure] || (a.key < b.key ? -1 : 1);
+  return CONFIDENCE_ORDER[a.sure] - CONFIDENCE_ORDER[b.sure] || (a.key < b.key ? -1 : 1);
 }
 
 function text(
-  result: Audited,
+  result: AuditResult,
   shown: readonly Finding[],
   hidden: number,
   never: number,
@@ -118,7 +118,7 @@ function text(
 }
 
 /** An empty scan must not read like a clean bill of health. */
-function noKeys({ complete }: Audited, { prefix, sample }: AuditOptions): string {
+function noKeys({ complete }: AuditResult, { prefix, sample }: AuditOptions): string {
   if (prefix === undefined) return 'Nothing to audit: the database is empty.';
   const where = complete ? '' : ` among the first ${sample}; raise --sample to scan more`;
   return `Nothing to audit: no key starts with ${prefix.map(visible).join(' or ')}${where}.`;
@@ -126,8 +126,8 @@ function noKeys({ complete }: Audited, { prefix, sample }: AuditOptions): string
 
 function block({ key, type, problem, severity, sure, what, ttlMs, idleMs, why, todo }: Finding): string[] {
   const mark = severity === 'never' ? bad('NEVER EXPIRES') : warn('RISK');
-  const expiry = ttlMs === undefined ? 'no expiry' : `expires in ${shortly(ttlMs)}`;
-  const idle = idleMs === undefined ? '' : `, idle ${shortly(idleMs)}`;
+  const expiry = ttlMs === undefined ? 'no expiry' : `expires in ${formatDuration(ttlMs)}`;
+  const idle = idleMs === undefined ? '' : `, idle ${formatDuration(idleMs)}`;
   return [
     `${mark}  ${bold(visible(key))}  ${dim(`(${type}, ${expiry}${idle})`)}`,
     `  ${problem}, ${sure}: ${what}`,
@@ -138,7 +138,7 @@ function block({ key, type, problem, severity, sure, what, ttlMs, idleMs, why, t
 }
 
 function summary(
-  { looked, complete, locks }: Audited,
+  { looked, complete, locks }: AuditResult,
   shown: number,
   hidden: number,
   never: number,

@@ -1,4 +1,4 @@
-export type Sure = 'certain' | 'likely' | 'possible';
+export type Confidence = 'certain' | 'likely' | 'possible';
 
 /**
  * - `never`: the lock never expires
@@ -20,7 +20,7 @@ export interface Finding {
   readonly type: string;
   readonly problem: Problem;
   readonly severity: Severity;
-  readonly sure: Sure;
+  readonly sure: Confidence;
   /** The library that created the lock, and the evidence for that. */
   readonly what: string;
   readonly ttlMs: number | undefined;

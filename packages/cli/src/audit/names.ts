@@ -9,7 +9,7 @@ const QUEUE_WORDS = new Set(['queue', 'waiters', 'waiting', 'waitlist']);
 const OTHER =
   /(?:(?<!^(?:jo|d|we|jo|u|gr))block|(?<!^(?:rp|syn|asyn|do|pro|exe))clock|flock)$|^(?:un|dead|grid|pad|wed|war|hem|sher|shy|have|mat|ox|fet|air|inter|pol|bul|hil|gar|row|smart|door)lock$/;
 
-export interface NameSays {
+export interface NameHints {
   readonly lock: boolean;
   readonly semaphore: boolean;
   readonly queue: boolean;
@@ -17,13 +17,13 @@ export interface NameSays {
   readonly prominent: boolean;
 }
 
-export function nameSays(key: string): NameSays {
+export function nameHints(key: string): NameHints {
   const words = wordsOf(key);
   const isLock = (word: string) => LOCK_WORDS.has(word) || (/^\w{2,}lock$/.test(word) && !OTHER.test(word));
   const isWeak = (word: string) => WEAK_LOCK_WORDS.has(word);
   const isSemaphore = (word: string) => SEMAPHORE_WORDS.has(word);
-  const telling = words.filter((word) => !isId(word));
-  const ends = [telling[0] ?? '', telling.at(-1) ?? ''];
+  const significant = words.filter((word) => !isId(word));
+  const ends = [significant[0] ?? '', significant.at(-1) ?? ''];
   return {
     lock: words.some((word) => isLock(word) || isWeak(word)),
     semaphore: words.some(isSemaphore),

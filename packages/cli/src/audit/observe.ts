@@ -1,8 +1,8 @@
 /** Reads the key metadata that the rules need. Read-only, pipelined, and bounded in size. */
 import type { Redis } from 'ioredis';
-import { each } from '../look/scan.ts';
+import { pipelined } from '../inspect/scan.ts';
 import { libraryByName } from './layouts.ts';
-import { nameSays } from './names.ts';
+import { nameHints } from './names.ts';
 
 export interface Observed {
   readonly key: string;
@@ -33,9 +33,9 @@ const FEW_FIELDS = 16;
 /** Takes a few round trips per batch. Keys that cannot be locks are dropped after the second. */
 export async function observe(redis: Redis, keys: readonly string[]): Promise<Observed[]> {
   const [types, ttls, idles] = await Promise.all([
-    each(redis, keys, (key) => ['TYPE', key]),
-    each(redis, keys, (key) => ['PTTL', key]),
-    each(redis, keys, (key) => ['OBJECT', 'IDLETIME', key]),
+    pipelined(redis, keys, (key) => ['TYPE', key]),
+    pipelined(redis, keys, (key) => ['PTTL', key]),
+    pipelined(redis, keys, (key) => ['OBJECT', 'IDLETIME', key]),
   ]);
   const first = keys.map((key, i) => ({
     key,
@@ -44,16 +44,16 @@ export async function observe(redis: Redis, keys: readonly string[]): Promise<Ob
     idleMs: typeof idles[i] === 'number' ? Number(idles[i]) * 1_000 : undefined,
     gone: Number(ttls[i]) === -2,
   }));
-  const there = first.filter(({ gone }) => !gone).map(({ gone, ...one }) => one);
+  const existing = first.filter(({ gone }) => !gone).map(({ gone, ...one }) => one);
   const ours = await holdfastLocks(
     redis,
-    there.filter((one) => one.type === 'string' && !isSuspect(one)).map(({ key }) => key),
+    existing.filter((one) => one.type === 'string' && !isCandidate(one)).map(({ key }) => key),
   );
-  const suspects = there.filter((one) => isSuspect(one) || ours.has(one.key));
-  const sizes = await each(redis, suspects, ({ key, type }) => [SIZE[type] ?? 'EXISTS', key]);
-  const sized = suspects.map((one, i) => ({ ...one, size: Number(sizes[i] ?? 0) }));
-  const contents = await each(redis, sized, contentQuestion);
-  const tops = await each(redis, sized, ({ key, type }) =>
+  const candidates = existing.filter((one) => isCandidate(one) || ours.has(one.key));
+  const sizes = await pipelined(redis, candidates, ({ key, type }) => [SIZE[type] ?? 'EXISTS', key]);
+  const sized = candidates.map((one, i) => ({ ...one, size: Number(sizes[i] ?? 0) }));
+  const contents = await pipelined(redis, sized, contentCommand);
+  const tops = await pipelined(redis, sized, ({ key, type }) =>
     type === 'zset' ? ['ZRANGE', key, '-1', '-1', 'WITHSCORES'] : ['EXISTS', key],
   );
   return sized.map((one, i) => ({ ...one, ...contentOf(one.type, contents[i], tops[i]) }));
@@ -61,8 +61,8 @@ export async function observe(redis: Redis, keys: readonly string[]): Promise<Ob
 
 /** Holdfast locks can have any name, so match on the value's prefix. */
 async function holdfastLocks(redis: Redis, keys: readonly string[]): Promise<ReadonlySet<string>> {
-  const fronts = await each(redis, keys, (key) => ['GETRANGE', key, '0', '3']);
-  return new Set(keys.filter((_, i) => fronts[i] === 'hf1-'));
+  const prefixes = await pipelined(redis, keys, (key) => ['GETRANGE', key, '0', '3']);
+  return new Set(keys.filter((_, i) => prefixes[i] === 'hf1-'));
 }
 
 const SIZE: Record<string, string | undefined> = {
@@ -74,16 +74,16 @@ const SIZE: Record<string, string | undefined> = {
 };
 
 /** Whether a key's name or type suggests a lock. Strings and hashes without an expiry are always candidates. */
-function isSuspect({ key, type, ttlMs }: Pick<Observed, 'key' | 'type' | 'ttlMs'>): boolean {
+function isCandidate({ key, type, ttlMs }: Pick<Observed, 'key' | 'type' | 'ttlMs'>): boolean {
   if (SIZE[type] === undefined) return false;
   // Holdfast's semaphores are recognised by their contents.
   if (type === 'zset') return true;
   if (ttlMs === undefined && (type === 'string' || type === 'hash')) return true;
-  const { lock, semaphore } = nameSays(key);
+  const { lock, semaphore } = nameHints(key);
   return lock || semaphore || libraryByName(key) !== undefined;
 }
 
-function contentQuestion({ key, type, size }: Observed & { readonly size: number }): readonly string[] {
+function contentCommand({ key, type, size }: Observed & { readonly size: number }): readonly string[] {
   if (type === 'string') return ['GETRANGE', key, '0', VALUE_END];
   if (type === 'hash') return size <= FEW_FIELDS ? ['HKEYS', key] : ['EXISTS', key];
   if (type === 'zset') return ['ZRANGE', key, '0', '2', 'WITHSCORES'];

@@ -1,6 +1,6 @@
 /** Generates shell completion scripts from the command definitions, so they cannot drift. */
 import type { Command } from 'commander';
-import { EXIT } from '../say/exit.ts';
+import { EXIT } from '../format/exit.ts';
 import type { Shell } from './shells.ts';
 
 /**
@@ -14,12 +14,12 @@ const NAMES = `sh -c '${[
   'kill $timer',
 ].join('; ')}' 2>/dev/null`;
 
-export interface Verb {
+export interface Subcommand {
   readonly name: string;
-  readonly about: string;
+  readonly summary: string;
   readonly options: readonly {
     readonly flag: string;
-    readonly about: string;
+    readonly summary: string;
     readonly takesValue: boolean;
   }[];
   readonly takesName: boolean;
@@ -27,17 +27,17 @@ export interface Verb {
 }
 
 export async function completion(shell: Shell, program: Command): Promise<number> {
-  process.stdout.write(SCRIPTS[shell](verbsOf(program)));
+  process.stdout.write(SCRIPTS[shell](listSubcommands(program)));
   return EXIT.ok;
 }
 
-export function verbsOf(program: Command): Verb[] {
+export function listSubcommands(program: Command): Subcommand[] {
   return program.commands.map((command) => ({
     name: command.name(),
-    about: command.description(),
+    summary: command.description(),
     options: command.options.map(({ long, description, required }) => ({
       flag: long ?? '',
-      about: description,
+      summary: description,
       takesValue: required,
     })),
     takesName: ['name', 'pattern'].includes(command.registeredArguments[0]?.name() ?? ''),
@@ -45,31 +45,31 @@ export function verbsOf(program: Command): Verb[] {
   }));
 }
 
-const SCRIPTS: Record<Shell, (verbs: readonly Verb[]) => string> = { bash, zsh, fish };
+const SCRIPTS: Record<Shell, (subcommands: readonly Subcommand[]) => string> = { bash, zsh, fish };
 
-/** The options that take a value. One list is enough, since no option takes a value for one verb only. */
-function withValue(verbs: readonly Verb[]): string {
-  const flags = verbs.flatMap(({ options }) => options.filter(({ takesValue }) => takesValue));
+/** The options that take a value. One list is enough, since no option takes a value for one subcommand only. */
+function withValue(subcommands: readonly Subcommand[]): string {
+  const flags = subcommands.flatMap(({ options }) => options.filter(({ takesValue }) => takesValue));
   return [...new Set(flags.map(({ flag }) => flag))].join(' ');
 }
 
 /**
  * Shell code for bash and zsh, which have different names for the list of words. It sets `operands` to the number of arguments between the
- * verb and the word at `last` (at least 2 after `--`), and `value` if that word is the value of an option.
+ * subcommand and the word at `last` (at least 2 after `--`), and `value` if that word is the value of an option.
  */
-function where(verbs: readonly Verb[], words: string, from: number): string {
+function countOperands(subcommands: readonly Subcommand[], words: string, from: number): string {
   const word = `\${${words}[i]}`;
   return `  local operands=0 value= i
   for (( i = ${from}; i < last; i++ )); do
     if [[ -n $value ]]; then value=
     elif [[ ${word} == -- ]]; then operands=2; break
-    elif [[ " ${withValue(verbs)} " == *" ${word} "* ]]; then value=yes
+    elif [[ " ${withValue(subcommands)} " == *" ${word} "* ]]; then value=yes
     elif [[ ${word} != -* ]]; then (( operands += 1 )); fi
   done`;
 }
 
-function bash(verbs: readonly Verb[]): string {
-  const cases = verbs.map(({ name, options, takesName, choices }) => {
+function bash(subcommands: readonly Subcommand[]): string {
+  const cases = subcommands.map(({ name, options, takesName, choices }) => {
     const flags = options.map(({ flag }) => flag).join(' ');
     const argument = takesName ? 'names=yes' : `list="${choices.join(' ')}"`;
     return `    ${name}) if [[ $word == -* ]]; then list="${flags} --help"; elif (( operands == 0 )); then ${argument}; fi ;;`;
@@ -84,7 +84,7 @@ _holdfast() {
     else all[n]=$word; (( n += 1 )); fi
   done
   last=$(( n - 1 )); word=\${all[last]}
-${where(verbs, 'all', 1)}
+${countOperands(subcommands, 'all', 1)}
   # Option values cannot be completed, except for the file of --cacert.
   if [[ -n $value ]]; then
     if [[ \${all[last-1]} != --cacert ]]; then compopt +o default 2> /dev/null; fi
@@ -94,9 +94,9 @@ ${where(verbs, 'all', 1)}
   if (( operands > 1 )) || [[ \${all[0]} == run && $operands == 1 && $word != -* ]]; then
     COMPREPLY=($(compgen -c -f -- "$word")); return
   fi
-  if (( n == 1 )); then list="${verbs.map(({ name }) => name).join(' ')} help --help --version"
+  if (( n == 1 )); then list="${subcommands.map(({ name }) => name).join(' ')} help --help --version"
   else case \${all[0]} in
-    help) list="${verbs.map(({ name }) => name).join(' ')}" ;;
+    help) list="${subcommands.map(({ name }) => name).join(' ')}" ;;
 ${cases.join('\n')}
   esac; fi
   COMPREPLY=($(compgen -W "$list" -- "$word"))
@@ -112,11 +112,11 @@ complete -o default -F _holdfast holdfast
 `;
 }
 
-function zsh(verbs: readonly Verb[]): string {
-  const list = verbs.map(({ name, about }) => `    ${quoted(`${name}:${about}`)}`).join('\n');
-  const cases = verbs.map(({ name, options, takesName, choices }) => {
+function zsh(subcommands: readonly Subcommand[]): string {
+  const list = subcommands.map(({ name, summary }) => `    ${quoted(`${name}:${summary}`)}`).join('\n');
+  const cases = subcommands.map(({ name, options, takesName, choices }) => {
     const flags = options
-      .map(({ flag, about }) => quoted(`${flag.replaceAll(':', '\\:')}:${about}`))
+      .map(({ flag, summary }) => quoted(`${flag.replaceAll(':', '\\:')}:${summary}`))
       .join(' ');
     const argument = takesName
       ? `names=(\${(f)"$(${NAMES})"}); compadd -a names`
@@ -126,12 +126,12 @@ function zsh(verbs: readonly Verb[]): string {
   return `#compdef holdfast
 # holdfast: source <(holdfast completion zsh)
 _holdfast() {
-  local -a names flags verbs=(
+  local -a names flags subcommands=(
 ${list}
   )
   local last=$CURRENT
-  if (( CURRENT == 2 )); then _describe verb verbs; return; fi
-${where(verbs, 'words', 3)}
+  if (( CURRENT == 2 )); then _describe subcommand subcommands; return; fi
+${countOperands(subcommands, 'words', 3)}
   if [[ -n $value ]]; then
     if [[ \${words[CURRENT-1]} == --cacert ]]; then _files; fi
     return
@@ -139,7 +139,7 @@ ${where(verbs, 'words', 3)}
   # The user's command follows the lock name.
   if (( operands > 1 )) || [[ $words[2] == run && $operands == 1 && $PREFIX != -* ]]; then _command_names; _files; return; fi
   case $words[2] in
-    help) _describe verb verbs ;;
+    help) _describe subcommand subcommands ;;
 ${cases.join('\n')}
   esac
 }
@@ -147,22 +147,22 @@ compdef _holdfast holdfast
 `;
 }
 
-function fish(verbs: readonly Verb[]): string {
-  const lines = verbs.flatMap(({ name, about, options, takesName, choices }) => {
+function fish(subcommands: readonly Subcommand[]): string {
+  const lines = subcommands.flatMap(({ name, summary, options, takesName, choices }) => {
     const within = `-n '__fish_seen_subcommand_from ${name}'`;
     const first = `-n '__holdfast_first ${name}'`;
     return [
-      `complete -c holdfast -n __fish_use_subcommand -a ${name} -d ${quoted(about)}`,
+      `complete -c holdfast -n __fish_use_subcommand -a ${name} -d ${quoted(summary)}`,
       ...options.map(
-        ({ flag, about: its, takesValue }) =>
-          `complete -c holdfast ${within} -l ${flag.slice(2)} ${needs(flag, takesValue)}-d ${quoted(its)}`,
+        ({ flag, summary: optionSummary, takesValue }) =>
+          `complete -c holdfast ${within} -l ${flag.slice(2)} ${fishValueFlags(flag, takesValue)}-d ${quoted(optionSummary)}`,
       ),
       ...(takesName ? [`complete -c holdfast ${first} -a '(__holdfast_names)'`] : []),
       ...(choices.length > 0 ? [`complete -c holdfast ${first} -a '${choices.join(' ')}'`] : []),
     ];
   });
   return `# holdfast: holdfast completion fish | source
-# Whether the current word is the first positional argument of this verb.
+# Whether the current word is the first positional argument of this subcommand.
 function __holdfast_first
   set -l words (commandline -opc)
   test "$words[2]" = $argv[1]; or return 1
@@ -170,7 +170,7 @@ function __holdfast_first
   for word in $words[3..-1]
     if test $value = yes
       set value no
-    else if contains -- $word ${withValue(verbs)}
+    else if contains -- $word ${withValue(subcommands)}
       set value yes
     else if not string match -q -- '-?*' $word; or test $word = --
       return 1
@@ -187,7 +187,7 @@ ${lines.join('\n')}
 }
 
 /** The fish flags for an option's value: a file name, or no completion. */
-function needs(flag: string, takesValue: boolean): string {
+function fishValueFlags(flag: string, takesValue: boolean): string {
   if (!takesValue) return '';
   return flag === '--cacert' ? '-r -F ' : '-x ';
 }

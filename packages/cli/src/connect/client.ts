@@ -1,77 +1,83 @@
 /** Creates and connects ioredis clients. */
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
-import { keepSecret } from '../say/redact.ts';
-import { Away, whyNot } from './away.ts';
-import type { Place } from './place.ts';
+import { registerSecret } from '../format/redact.ts';
+import type { Address } from './address.ts';
+import { connectionError, Unreachable } from './errors.ts';
 
 export type Client = Redis | Cluster;
 
 export interface Connection {
-  readonly place: Place;
+  readonly address: Address;
   readonly client: Client;
 }
 
 /** The connect timeout, and the timeout of each command. */
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
 /** Resolves once the server replies. From then on, the client reconnects automatically. */
-export async function connect(place: Place, trust: TlsOptions): Promise<Connection> {
-  const attempt = open(place, trust);
+export async function connect(address: Address, tlsOptions: TlsOptions): Promise<Connection> {
+  const attempt = open(address, tlsOptions);
   try {
-    await within(PATIENCE_MS, attempt.client.connect());
-    await within(PATIENCE_MS, answer(attempt.client, place));
+    await withTimeout(TIMEOUT_MS, attempt.client.connect());
+    await withTimeout(TIMEOUT_MS, handshake(attempt.client, address));
   } catch (error) {
     attempt.client.disconnect();
-    throw whyNot(place, attempt.lastError() ?? (error as Error));
+    throw connectionError(address, attempt.lastError() ?? (error as Error));
   }
   attempt.connected();
-  return { place, client: attempt.client };
+  return { address, client: attempt.client };
 }
 
 /** How long to wait for the other servers once a majority is connected. */
 const STRAGGLERS_MS = 300;
 
 /** Resolves once a majority is connected. The other clients keep reconnecting, and fail fast until they succeed. */
-export async function connectMajority(places: readonly Place[], trust: TlsOptions): Promise<Connection[]> {
-  const attempts = places.map((place) => ({ place, ...open(place, trust, { enableOfflineQueue: false }) }));
-  const majority = Math.floor(places.length / 2) + 1;
-  const errors = new Map<Place, Error>();
+export async function connectMajority(
+  addresses: readonly Address[],
+  tlsOptions: TlsOptions,
+): Promise<Connection[]> {
+  const attempts = addresses.map((address) => ({
+    address,
+    ...open(address, tlsOptions, { enableOfflineQueue: false }),
+  }));
+  const majority = Math.floor(addresses.length / 2) + 1;
+  const errors = new Map<Address, Error>();
   const all: Promise<void>[] = [];
   await new Promise<void>((resolve) => {
     let up = 0;
-    for (const { place, client, connected, lastError } of attempts) {
+    for (const { address, client, connected, lastError } of attempts) {
       connected();
       const failed = (error: Error) => {
-        errors.set(place, lastError() ?? error);
-        if (errors.size > places.length - majority) resolve();
+        errors.set(address, lastError() ?? error);
+        if (errors.size > addresses.length - majority) resolve();
       };
-      const answered = () => void (++up >= majority && resolve());
-      all.push(within(PATIENCE_MS, firstAnswer(client, place)).then(answered, failed));
+      const succeeded = () => void (++up >= majority && resolve());
+      all.push(withTimeout(TIMEOUT_MS, firstHandshake(client, address)).then(succeeded, failed));
     }
   });
-  await within(STRAGGLERS_MS, Promise.all(all)).catch(() => {});
-  if (errors.size > places.length - majority) {
+  await withTimeout(STRAGGLERS_MS, Promise.all(all)).catch(() => {});
+  if (errors.size > addresses.length - majority) {
     for (const { client } of attempts) client.disconnect();
-    const each = [...errors].map(([place, error]) => whyNot(place, error).message);
-    throw new Away(`${majority} of ${places.length} servers are required: ${each.join('; ')}`);
+    const reasons = [...errors].map(([address, error]) => connectionError(address, error).message);
+    throw new Unreachable(`${majority} of ${addresses.length} servers are required: ${reasons.join('; ')}`);
   }
-  return attempts.map(({ place, client }) => ({ place, client }));
+  return attempts.map(({ address, client }) => ({ address, client }));
 }
 
 /** Rejects at the first error, although the client keeps trying to connect. */
-function firstAnswer(client: Client, place: Place): Promise<unknown> {
+function firstHandshake(client: Client, address: Address): Promise<unknown> {
   return new Promise((resolve, reject) => {
     client.once('error', reject);
     client
       .connect()
-      .then(() => answer(client, place))
+      .then(() => handshake(client, address))
       .then(resolve, reject);
   });
 }
 
 /** Checks that the server replies. NOPERM counts: the command that needs a permission reports it, and so does `doctor`. */
-async function answer(client: Client, { db }: Place): Promise<void> {
+async function handshake(client: Client, { db }: Address): Promise<void> {
   // If the server refuses the database, ioredis itself would silently use database 0.
   if (client instanceof Redis && db > 0) await client.select(db);
   await client.ping().catch((error: Error) => {
@@ -86,63 +92,67 @@ interface Attempt {
   lastError(): Error | undefined;
 }
 
-function open(place: Place, trust: TlsOptions, more: RedisOptions = {}): Attempt {
+function open(address: Address, tlsOptions: TlsOptions, overrides: RedisOptions = {}): Attempt {
   let last: Error | undefined;
-  let repair = false;
-  const again = (times: number) => (repair ? Math.min(50 * times, 1_000) : null);
-  const client = make(place, again, { ...(place.tls && { tls: trust }), ...more });
+  let reconnects = false;
+  const retryDelay = (times: number) => (reconnects ? Math.min(50 * times, 1_000) : null);
+  const client = create(address, retryDelay, { ...(address.tls && { tls: tlsOptions }), ...overrides });
   // Remember the last error: when a connection closes, that is the reason.
   client.on('error', (error: Error) => {
-    last = reasonIn(error);
+    last = rootCause(error);
     // After a reconnect, the server may be another one, which refuses the database. Then connect again.
-    if (repair && isAboutDatabase(error)) client.disconnect(true);
+    if (reconnects && isSelectError(error)) client.disconnect(true);
   });
   return {
     client,
     connected: () => {
-      repair = true;
+      reconnects = true;
     },
     lastError: () => last,
   };
 }
 
-function make(place: Place, again: (times: number) => number | null, more: RedisOptions): Client {
-  const { kind, addresses, db, path, tls, username, password, master } = place;
-  const [first] = addresses;
+function create(
+  address: Address,
+  retryDelay: (times: number) => number | null,
+  overrides: RedisOptions,
+): Client {
+  const { kind, hosts, db, path, tls, username, password, master } = address;
+  const [first] = hosts;
   const common: RedisOptions = {
     ...(username !== undefined && { username }),
     ...(password !== undefined && { password }),
     db,
     lazyConnect: true,
-    connectTimeout: PATIENCE_MS,
+    connectTimeout: TIMEOUT_MS,
     // For the CLI's own commands, none of which blocks. The library has a shorter timeout.
-    commandTimeout: PATIENCE_MS,
+    commandTimeout: TIMEOUT_MS,
     // A server that is loading refuses commands with LOADING, and Holdfast then waits for it.
     enableReadyCheck: false,
     maxRetriesPerRequest: null,
-    retryStrategy: again,
-    ...more,
+    retryStrategy: retryDelay,
+    ...overrides,
   };
   if (kind === 'cluster')
-    return new Cluster([...addresses], {
+    return new Cluster([...hosts], {
       redisOptions: common,
       lazyConnect: true,
-      clusterRetryStrategy: again,
+      clusterRetryStrategy: retryDelay,
       shardedSubscribers: true,
-      slotsRefreshTimeout: PATIENCE_MS,
+      slotsRefreshTimeout: TIMEOUT_MS,
       // Connect to the nodes by name, since their certificates contain names.
       ...(tls && {
         dnsLookup: (host: string, found: (error: null, address: string) => void) => found(null, host),
       }),
     });
   const { REDIS_SENTINEL_PASSWORD: sentinelPassword } = process.env;
-  keepSecret(sentinelPassword);
+  registerSecret(sentinelPassword);
   if (kind === 'sentinel')
     return new Redis({
       ...common,
-      sentinels: [...addresses],
+      sentinels: [...hosts],
       name: master ?? '',
-      sentinelRetryStrategy: again,
+      sentinelRetryStrategy: retryDelay,
       ...(sentinelPassword && { sentinelPassword }),
       ...(tls && { enableTLSForSentinelMode: true }),
     });
@@ -150,16 +160,16 @@ function make(place: Place, again: (times: number) => number | null, more: Redis
   return new Redis({ ...common, ...(first && { host: first.host, port: first.port }) });
 }
 
-function isAboutDatabase(error: Error & { command?: { name?: string } }): boolean {
+function isSelectError(error: Error & { command?: { name?: string } }): boolean {
   return error.command?.name === 'select';
 }
 
 /** A Cluster error wraps the last node's error. */
-function reasonIn(error: Error & { lastNodeError?: Error }): Error {
+function rootCause(error: Error & { lastNodeError?: Error }): Error {
   return error.lastNodeError ?? error;
 }
 
-async function within<T>(ms: number, work: Promise<T>): Promise<T> {
+async function withTimeout<T>(ms: number, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`no reply within ${ms / 1_000} s`)), ms);

@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { Holdfast, type HoldfastOptions } from 'holdfast';
 import { Redis } from 'ioredis';
-import { IN_A_CLUSTER, unavailable, usage } from '../say/failure.ts';
-import { note } from '../say/report.ts';
+import { CLUSTER_NODE_MESSAGE, unavailable, usage } from '../format/failure.ts';
+import { note } from '../format/report.ts';
+import { parseAddress } from './address.ts';
 import { type Connection, connect, connectMajority } from './client.ts';
-import { type Patience, patiently } from './patience.ts';
-import { parsePlace } from './place.ts';
-import { bare, splitUrls } from './typed.ts';
+import { splitUrls, trimUrl } from './normalize.ts';
+import { type RetryPolicy, withRetries } from './retry.ts';
 
 export interface ConnectionOptions {
   readonly url?: string;
@@ -31,15 +31,18 @@ const DEFAULT_URL = 'redis://127.0.0.1:6379';
 
 export async function openSession(
   options: ConnectionOptions,
-  more: HoldfastOptions = {},
-  patience: Patience = { forMs: 0 },
+  overrides: HoldfastOptions = {},
+  retry: RetryPolicy = { timeoutMs: 0 },
 ): Promise<Session> {
-  const connections = await patiently(patience, () => openConnections(options));
-  await Promise.all(connections.map(refuseClusterNode));
+  const connections = await withRetries(retry, () => openConnections(options));
+  await Promise.all(connections.map(rejectClusterNode));
   const clients = connections.map(({ client }) => client);
   const prefix = options.prefix?.replace(/:$/, '');
-  const settings = { ...more, ...(prefix !== undefined && { prefix }) };
-  const holdfast = made(() => new Holdfast(clients.length === 1 ? clients[0] : clients, settings), clients);
+  const settings = { ...overrides, ...(prefix !== undefined && { prefix }) };
+  const holdfast = createOrDisconnect(
+    () => new Holdfast(clients.length === 1 ? clients[0] : clients, settings),
+    clients,
+  );
   holdfast.on('warning', ({ message }) => note(message, options.json));
   return {
     holdfast,
@@ -54,54 +57,54 @@ export async function openSession(
 }
 
 /** A single Cluster node serves only some names, and rejects the others with an error that looks transient. */
-async function refuseClusterNode({ client, place }: Connection): Promise<void> {
-  if (place.kind === 'cluster' || !(client instanceof Redis) || client.status !== 'ready') return;
+async function rejectClusterNode({ client, address }: Connection): Promise<void> {
+  if (address.kind === 'cluster' || !(client instanceof Redis) || client.status !== 'ready') return;
   // If the user may not run INFO, the error comes with the first command for another node.
-  const told = await client.info('cluster').catch(() => '');
-  if (!told.includes('cluster_enabled:1')) return;
+  const info = await client.info('cluster').catch(() => '');
+  if (!info.includes('cluster_enabled:1')) return;
   const size = /cluster_size:(\d+)/.exec(String(await client.cluster('INFO').catch(() => '')))?.[1];
   if (size === '1') return;
   client.disconnect();
-  throw unavailable(IN_A_CLUSTER);
+  throw unavailable(CLUSTER_NODE_MESSAGE);
 }
 
-function made(make: () => Holdfast, clients: readonly { disconnect(): void }[]): Holdfast {
+function createOrDisconnect(create: () => Holdfast, clients: readonly { disconnect(): void }[]): Holdfast {
   try {
-    return make();
+    return create();
   } catch (error) {
     for (const client of clients) client.disconnect();
     throw error;
   }
 }
 
-export type Where = Pick<ConnectionOptions, 'url' | 'quorum' | 'cacert' | 'insecure'>;
+export type ServerOptions = Pick<ConnectionOptions, 'url' | 'quorum' | 'cacert' | 'insecure'>;
 
-export async function openConnections(where: Where): Promise<Connection[]> {
-  const { url, quorum } = where;
-  const trust = trusted(where);
+export async function openConnections(options: ServerOptions): Promise<Connection[]> {
+  const { url, quorum } = options;
+  const tlsOptions = tlsOptionsOf(options);
   if (quorum === undefined) {
-    const [one, from] = addressOf(url);
-    if (splitUrls(one).length > 1) throw usage(`multiple URLs (${from}) require --quorum`);
-    return [await connect(parsePlace(one, from), trust)];
+    const [one, source] = addressOf(url);
+    if (splitUrls(one).length > 1) throw usage(`multiple URLs (${source}) require --quorum`);
+    return [await connect(parseAddress(one, source), tlsOptions)];
   }
   if (url !== undefined) throw usage('--url and --quorum are mutually exclusive');
   const urls = splitUrls(quorum);
   if (urls.length < 2) throw usage('--quorum requires multiple comma-separated URLs, ideally 3 or 5');
   return connectMajority(
-    urls.map((one) => parsePlace(one, 'from --quorum')),
-    trust,
+    urls.map((one) => parseAddress(one, 'from --quorum')),
+    tlsOptions,
   );
 }
 
-function addressOf(url: string | undefined): [address: string, from: string] {
+function addressOf(url: string | undefined): [address: string, source: string] {
   if (url !== undefined) return [url, 'from --url'];
   const { REDIS_URL = '' } = process.env;
-  return bare(REDIS_URL) === ''
+  return trimUrl(REDIS_URL) === ''
     ? [DEFAULT_URL, 'default; REDIS_URL is not set']
     : [REDIS_URL, 'from REDIS_URL'];
 }
 
-function trusted({ cacert, insecure }: Where): TlsOptions {
+function tlsOptionsOf({ cacert, insecure }: ServerOptions): TlsOptions {
   if (insecure) return { rejectUnauthorized: false };
   if (cacert === undefined) return {};
   try {
@@ -113,17 +116,17 @@ function trusted({ cacert, insecure }: Where): TlsOptions {
 
 export interface Server {
   /** The address for messages. */
-  readonly shown: string;
+  readonly display: string;
   readonly redis: Redis;
 }
 
 /** All servers to examine: each connection's server, or each master of a Cluster. */
 export function servers(connections: readonly Connection[]): Server[] {
-  return connections.flatMap(({ client, place }) => {
-    if (client instanceof Redis) return [{ shown: place.shown, redis: client }];
+  return connections.flatMap(({ client, address }) => {
+    if (client instanceof Redis) return [{ display: address.display, redis: client }];
     return client.nodes('master').map((redis) => {
       const { host, port } = redis.options;
-      return { shown: `${host}:${port}`, redis };
+      return { display: `${host}:${port}`, redis };
     });
   });
 }

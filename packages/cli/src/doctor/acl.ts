@@ -1,6 +1,6 @@
 /** Builds least-privilege ACL rules. */
 
-export interface Asked {
+export interface AclScope {
   readonly prefix: string;
   readonly quorum: boolean;
   readonly cluster: boolean;
@@ -8,11 +8,11 @@ export interface Asked {
   readonly database: boolean;
 }
 
-export function keyPattern({ prefix }: Asked): string {
+export function keyPattern({ prefix }: AclScope): string {
   return `~${prefix}*`;
 }
 
-export function channelPattern({ prefix, cluster }: Asked): string {
+export function channelPattern({ prefix, cluster }: AclScope): string {
   return cluster ? '&*' : `&${prefix}holdfast:*`;
 }
 
@@ -24,22 +24,22 @@ const CLUSTER = '+spublish +ssubscribe +sunsubscribe +pubsub|shardnumsub +cluste
 const PROGRAM = '+scan +getrange +hget +xadd +xrevrange +acl|whoami';
 
 /** The ACL rule for the library and the CLI. */
-export function aclLine(user: string, asked: Asked): string {
-  const rights = [
+export function aclLine(user: string, scope: AclScope): string {
+  const permissions = [
     LIBRARY,
-    ...(asked.quorum ? [QUORUM] : []),
-    ...(asked.cluster ? [CLUSTER] : []),
+    ...(scope.quorum ? [QUORUM] : []),
+    ...(scope.cluster ? [CLUSTER] : []),
     PROGRAM,
-    ...(asked.database ? ['+select'] : []),
+    ...(scope.database ? ['+select'] : []),
   ];
-  return `ACL SETUSER ${user} on ${keyPattern(asked)} ${channelPattern(asked)} ${[...new Set(rights.join(' ').split(' '))].join(' ')}`;
+  return `ACL SETUSER ${user} on ${keyPattern(scope)} ${channelPattern(scope)} ${[...new Set(permissions.join(' ').split(' '))].join(' ')}`;
 }
 
 const AUDIT =
   '+scan +type +pttl +object|idletime +time +exists +strlen +hlen +zcard +llen +scard +getrange +hkeys +zrange +lrange +ping';
 
 /** The ACL rule for a read-only `audit` user. */
-export function auditAclLine({ cluster, database }: Asked, serverVersion: string): string {
+export function auditAclLine({ cluster, database }: AclScope, serverVersion: string): string {
   const [major = 0, minor = 0] = serverVersion.split('.').map(Number);
   // NO-TOUCH preserves idle times. Older servers would reject a rule that names it.
   const noTouch = major > 7 || (major === 7 && minor >= 2) ? ' +client|no-touch' : '';

@@ -1,6 +1,6 @@
 /** Judges what the server's settings mean for the safety of locks. Pure functions. */
-import { shortly } from '../say/duration.ts';
-import { printable } from '../say/printable.ts';
+import { formatDuration } from '../format/duration.ts';
+import { printable } from '../format/printable.ts';
 import { CAPABILITIES, type Facts } from './facts.ts';
 
 export interface Check {
@@ -30,12 +30,12 @@ export function checks(facts: Facts, quorum: boolean): Check[] {
     ...cluster(facts),
     encryption(facts),
     roundTrip(facts),
-    ...meetings(facts),
+    ...collisions(facts),
   ].map((check) => refused(check, facts));
 }
 
 /** If the server refuses writes, its error belongs to one of the checks. */
-const REFUSALS: readonly (readonly [said: RegExp, check: string, todo: string])[] = [
+const REFUSALS: readonly (readonly [reply: RegExp, check: string, todo: string])[] = [
   [/^OOM/, 'memory', 'the server is full: give it more memory (maxmemory), or remove keys'],
   [/^MISCONF/, 'persistence', 'it cannot save to its disk: make room there, its log says more'],
   [/^NOREPLICAS/, 'replicas', 'min-replicas-to-write asks for more replicas than are there'],
@@ -43,7 +43,7 @@ const REFUSALS: readonly (readonly [said: RegExp, check: string, todo: string])[
 ];
 
 function refused(check: Check, { refusal }: Facts): Check {
-  const [, where, todo] = REFUSALS.find(([said]) => refusal !== undefined && said.test(refusal)) ?? [];
+  const [, where, todo] = REFUSALS.find(([reply]) => refusal !== undefined && reply.test(refusal)) ?? [];
   if (check.check !== where) return check;
   const found = `${check.found}; a write is refused: ${refusal}`;
   return { ...check, status: 'bad', found, means: `no lock can be acquired now; ${todo}` };
@@ -182,7 +182,7 @@ function cluster({ info }: Facts): Check[] {
   ];
 }
 
-function meetings({ meetings: all }: Facts): Check[] {
+function collisions({ collisions: all }: Facts): Check[] {
   if (all.length === 0) return [];
   const behind = (prefix: string) =>
     prefix === '' ? 'without a prefix' : `behind the prefix ${prefix.replace(/:$/, '')}`;
@@ -226,9 +226,9 @@ export function clocks(all: readonly Facts[]): Check {
   if (offsets.length < all.length)
     return { check: 'clocks', status: 'warn', found: 'not told', means: 'the user may not ask (+time)' };
   const error = Math.max(...all.map(({ offsetErrorMs }) => offsetErrorMs));
-  const ahead = offsets.map((ms) => `${ms <= -0.5 ? '-' : '+'}${shortly(Math.abs(ms))}`).join(', ');
+  const ahead = offsets.map((ms) => `${ms <= -0.5 ? '-' : '+'}${formatDuration(Math.abs(ms))}`).join(', ');
   const apart = Math.max(...offsets) - Math.min(...offsets);
-  const found = `${ahead} to ours (within ${shortly(error)})`;
+  const found = `${ahead} to ours (within ${formatDuration(error)})`;
   if (all.length > 1 && apart - error > CLOCKS_APART_MS)
     return {
       check: 'clocks',

@@ -2,13 +2,13 @@
 
 import type { ConnectionOptions } from '../connect/session.ts';
 import { openConnections, servers } from '../connect/session.ts';
-import { EXIT } from '../say/exit.ts';
-import { bad, bold, dim, good, warn } from '../say/paint.ts';
-import { jsonDocument } from '../say/table.ts';
+import { bad, bold, dim, good, warn } from '../format/color.ts';
+import { EXIT } from '../format/exit.ts';
+import { jsonDocument } from '../format/table.ts';
 import { auditAclLine } from './acl.ts';
 import { type Check, checks, clocks } from './checks.ts';
 import { type Facts, factsOf } from './facts.ts';
-import { type Rights, rightsOf } from './rights.ts';
+import { type Permissions, probePermissions } from './permissions.ts';
 
 interface Node {
   readonly server: string;
@@ -19,28 +19,29 @@ export async function doctor(options: ConnectionOptions): Promise<number> {
   const connections = await openConnections(options);
   const quorum = connections.length > 1;
   const prefix = options.prefix === undefined ? '' : `${options.prefix.replace(/:$/, '')}:`;
-  const cluster = connections.some(({ place }) => place.kind === 'cluster');
-  const asked = { prefix, quorum, cluster, database: connections.some(({ place }) => place.db > 0) };
+  const cluster = connections.some(({ address }) => address.kind === 'cluster');
+  const scope = { prefix, quorum, cluster, database: connections.some(({ address }) => address.db > 0) };
   const facts: Facts[] = [];
   const down: Node[] = [];
-  for (const { shown, redis } of servers(connections)) {
-    const one = redis.status === 'ready' || !quorum ? await within(factsOf(redis, shown, prefix)) : undefined;
-    if (one === undefined) down.push({ server: shown, checks: [SILENT] });
+  for (const { display, redis } of servers(connections)) {
+    const one =
+      redis.status === 'ready' || !quorum ? await within(factsOf(redis, display, prefix)) : undefined;
+    if (one === undefined) down.push({ server: display, checks: [SILENT] });
     else facts.push(one);
   }
-  const rights = await Promise.all(
+  const permissions = await Promise.all(
     connections
       .filter(({ client }) => client.status === 'ready')
-      .map(({ client }) => rightsOf(client, asked)),
+      .map(({ client }) => probePermissions(client, scope)),
   );
-  const nodes = [...facts.map((one) => ({ server: one.shown, checks: checks(one, quorum) })), ...down];
+  const nodes = [...facts.map((one) => ({ server: one.display, checks: checks(one, quorum) })), ...down];
   // The nodes of a quorum mostly have the same result, so each result is printed once.
-  const rightsChecks = new Map(rights.map(rightsCheck).map((check) => [check.found, check]));
+  const rightsChecks = new Map(permissions.map(permissionsCheck).map((check) => [check.found, check]));
   const common = [clocks(facts), ...rightsChecks.values()];
   // The oldest server has to know every command in the line.
   const versions = facts.map(({ info }) => info.redis_version ?? '').sort();
-  const auditLine = auditAclLine(asked, versions[0] ?? '');
-  const lines = [...new Set(rights.map(({ aclLine: line }) => line))];
+  const auditLine = auditAclLine(scope, versions[0] ?? '');
+  const lines = [...new Set(permissions.map(({ aclLine: line }) => line))];
   for (const { client } of connections) client.disconnect();
   const all = [...nodes.flatMap((node) => node.checks), ...common];
   if (options.json)
@@ -50,7 +51,7 @@ export async function doctor(options: ConnectionOptions): Promise<number> {
         common,
         acl: lines,
         auditAcl: auditLine,
-        missing: rights.flatMap(({ missing }) => missing),
+        missing: permissions.flatMap(({ missing }) => missing),
       }),
     );
   else process.stdout.write(text(nodes, common, lines, auditLine));
@@ -64,17 +65,17 @@ const SILENT: Check = {
   means: 'one node less of the majority; locks go on as long as a majority answers',
 };
 
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 async function within(work: Promise<Facts>): Promise<Facts | undefined> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<undefined>((resolve) => {
-    timer = setTimeout(() => resolve(undefined), PATIENCE_MS);
+    timer = setTimeout(() => resolve(undefined), TIMEOUT_MS);
   });
   return await Promise.race([work, late]).finally(() => clearTimeout(timer));
 }
 
-function rightsCheck({ user, missing }: Rights): Check {
+function permissionsCheck({ user, missing }: Permissions): Check {
   if (missing.length === 0)
     return {
       check: 'rights',

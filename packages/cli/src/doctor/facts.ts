@@ -1,10 +1,10 @@
 /** Reads the settings and the state of one server. What the user may not read is left out. */
 import { randomBytes } from 'node:crypto';
 import type { Redis } from 'ioredis';
-import { type Meeting, meetingsOn } from './meetings.ts';
+import { type Collision, findCollisions } from './collisions.ts';
 
 export interface Facts {
-  readonly shown: string;
+  readonly display: string;
   readonly info: Readonly<Record<string, string>>;
   readonly config: Readonly<Record<string, string>>;
   /** The commands of CAPABILITIES that the server has. */
@@ -16,8 +16,8 @@ export interface Facts {
   readonly roundTrips: readonly number[];
   /** The error by which the server refuses writes; `undefined` if it accepts them, or the user may not write. */
   readonly refusal: string | undefined;
-  /** Keys that instances with different prefixes share: see `meetings.ts`. */
-  readonly meetings: readonly Meeting[];
+  /** Keys that instances with different prefixes share: see `collisions.ts`. */
+  readonly collisions: readonly Collision[];
   readonly encrypted: boolean;
   readonly local: boolean;
 }
@@ -26,25 +26,25 @@ const ROUNDS = 20;
 const SETTINGS = ['appendfsync', 'save', 'min-replicas-to-write'];
 export const CAPABILITIES = ['delex', 'delifeq', 'spublish', 'waitaof'];
 
-export async function factsOf(redis: Redis, shown: string, prefix: string): Promise<Facts> {
+export async function factsOf(redis: Redis, display: string, prefix: string): Promise<Facts> {
   const roundTrips: number[] = [];
   for (let i = 0; i < ROUNDS; i++) {
-    const askedAt = performance.now();
+    const sentAt = performance.now();
     await orNothing(redis.ping(), '');
-    roundTrips.push(performance.now() - askedAt);
+    roundTrips.push(performance.now() - sentAt);
   }
   const info = parseInfo(await orNothing(redis.info(), ''));
   const settings = await Promise.all(SETTINGS.map((one) => orNothing(redis.config('GET', one), [])));
   const { host = '', path, tls } = redis.options;
   return {
-    shown,
+    display,
     info,
     config: Object.fromEntries(pairs((settings as string[][]).flat())),
     knows: await known(redis),
     ...(await clockOf(redis)),
     roundTrips: roundTrips.sort((a, b) => a - b),
     refusal: await refusalOf(redis, prefix),
-    meetings: await meetingsOn(redis),
+    collisions: await findCollisions(redis),
     encrypted: tls !== undefined,
     local: path !== undefined || /^(localhost$|127\.|::1$)/.test(host),
   };
@@ -60,33 +60,33 @@ const NAMES = 2_000;
 async function refusalOf(redis: Redis, prefix: string): Promise<string | undefined> {
   for (let i = 0; i < NAMES; i++) {
     const key = `${prefix}holdfast-doctor:{${randomBytes(6).toString('hex')}}`;
-    const said = await redis.call('SET', key, '', 'XX').then(
+    const reply = await redis.call('SET', key, '', 'XX').then(
       () => undefined,
       (error: Error) => {
         if (error.name !== 'ReplyError') throw error;
         return error.message;
       },
     );
-    if (!said?.startsWith('MOVED')) return said?.startsWith('NOPERM') ? undefined : said;
+    if (!reply?.startsWith('MOVED')) return reply?.startsWith('NOPERM') ? undefined : reply;
   }
   return undefined;
 }
 
 async function clockOf(redis: Redis): Promise<Pick<Facts, 'offsetMs' | 'offsetErrorMs'>> {
-  const askedAt = performance.now();
+  const sentAt = performance.now();
   const [seconds, us] = (await orNothing(redis.time(), [0, 0])).map(Number);
-  const tookMs = performance.now() - askedAt;
-  const ours = performance.timeOrigin + askedAt + tookMs / 2;
+  const tookMs = performance.now() - sentAt;
+  const ours = performance.timeOrigin + sentAt + tookMs / 2;
   const theirs = (seconds ?? 0) * 1_000 + (us ?? 0) / 1_000;
   return { offsetMs: theirs === 0 ? undefined : theirs - ours, offsetErrorMs: tookMs / 2 };
 }
 
 /** Which commands the server knows. Without arguments a command does nothing, and the server's error shows whether it knows the command. */
 async function known(redis: Redis): Promise<string[]> {
-  const answers = await Promise.all(
+  const replies = await Promise.all(
     CAPABILITIES.map((one) => redis.call(one).catch((error: Error) => error.message)),
   );
-  return CAPABILITIES.filter((_, i) => !/unknown command/i.test(String(answers[i])));
+  return CAPABILITIES.filter((_, i) => !/unknown command/i.test(String(replies[i])));
 }
 
 function parseInfo(text: string): Record<string, string> {
@@ -103,9 +103,9 @@ function pairs(flat: readonly string[]): [string, string][] {
 }
 
 /** Returns `nothing` if the server refuses. If no answer comes, the error is passed on. */
-async function orNothing<T>(asked: Promise<T>, nothing: T): Promise<T> {
+async function orNothing<T>(scope: Promise<T>, nothing: T): Promise<T> {
   try {
-    return await asked;
+    return await scope;
   } catch (error) {
     if ((error as Error).name === 'ReplyError') return nothing;
     throw error;

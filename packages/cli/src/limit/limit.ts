@@ -1,8 +1,8 @@
 /** `holdfast limit`. */
 import { type ConnectionOptions, openSession } from '../connect/session.ts';
-import { EXIT } from '../say/exit.ts';
-import { visible } from '../say/printable.ts';
-import { jsonDocument } from '../say/table.ts';
+import { EXIT } from '../format/exit.ts';
+import { visible } from '../format/printable.ts';
+import { jsonDocument } from '../format/table.ts';
 
 /** Sets a semaphore's stored limit, and prints the effect on its holders and waiters. */
 export async function limit(name: string, permits: number, options: ConnectionOptions): Promise<number> {

@@ -3,17 +3,17 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline/promises';
 import type { ForceReleaseOutcome, Holdfast } from 'holdfast';
 import { type ConnectionOptions, openSession, type Session } from '../connect/session.ts';
+import { formatDuration } from '../format/duration.ts';
+import { EXIT } from '../format/exit.ts';
+import { usage } from '../format/failure.ts';
+import { visible } from '../format/printable.ts';
+import { note } from '../format/report.ts';
+import { jsonDocument } from '../format/table.ts';
+import { logForcedRelease } from '../inspect/audit-log.ts';
+import type { Entry, Holder } from '../inspect/overview.ts';
+import { lookUp } from '../inspect/show.ts';
 import type { Kind } from '../internal.ts';
-import type { Entry, Holder } from '../look/overview.ts';
-import { lookUp } from '../look/show.ts';
-import { leaveTrace } from '../look/trace.ts';
-import { person } from '../run/busy.ts';
-import { shortly } from '../say/duration.ts';
-import { EXIT } from '../say/exit.ts';
-import { usage } from '../say/failure.ts';
-import { visible } from '../say/printable.ts';
-import { note } from '../say/report.ts';
-import { jsonDocument } from '../say/table.ts';
+import { formatProcess } from '../run/busy.ts';
 
 export interface ReleaseOptions extends ConnectionOptions {
   readonly holder?: string;
@@ -36,16 +36,16 @@ export async function release(name: string, options: ReleaseOptions): Promise<nu
   await using session = await openSession(options);
   const entry = await lookUp(session, name);
   const targets = targetsOf(entry, options);
-  if (targets.length === 0) return nothing(entry, options);
-  const asks = !options.yes && process.stdin.isTTY;
-  if (asks || !options.json) process.stderr.write(plan(entry, targets));
+  if (targets.length === 0) return nothingToRelease(entry, options);
+  const prompts = !options.yes && process.stdin.isTTY;
+  if (prompts || !options.json) process.stderr.write(plan(entry, targets));
   // Non-interactive calls need no confirmation.
-  if (asks && !(await confirmed())) {
+  if (prompts && !(await confirmed())) {
     note('cancelled; nothing released', options.json);
     return EXIT.found;
   }
   const done = [];
-  for (const target of targets) done.push(await end(session, entry, target));
+  for (const target of targets) done.push(await forceRelease(session, entry, target));
   if (options.json) process.stdout.write(jsonDocument({ name, released: done }));
   else for (const { outcome, text } of done) process.stdout.write(`${text}: ${OUTCOMES[outcome]}\n`);
   return done.every(({ outcome }) => outcome === 'released' || outcome === 'handedOff')
@@ -54,11 +54,11 @@ export async function release(name: string, options: ReleaseOptions): Promise<nu
 }
 
 function targetsOf(entry: Entry, { holder: wanted }: ReleaseOptions): Target[] {
-  const mine = (one: Holder) =>
+  const matches = (one: Holder) =>
     wanted === undefined ||
     [one.holder.clientId, `${one.holder.host}/${one.holder.pid}`, String(one.fencingToken)].includes(wanted);
-  const known = entry.holders.filter(mine).map((one) => ({
-    holder: person(one.holder),
+  const known = entry.holders.filter(matches).map((one) => ({
+    holder: formatProcess(one.holder),
     fencingToken: one.fencingToken,
     text: leaseText(entry, one),
   }));
@@ -79,10 +79,10 @@ function leaseText(
         ? ''
         : `${mode} lock on `;
   const what = part + visible(name);
-  return `${what}, held by ${person(holder)} for ${shortly(heldForMs)}, token ${fencingToken}`;
+  return `${what}, held by ${formatProcess(holder)} for ${formatDuration(heldForMs)}, token ${fencingToken}`;
 }
 
-function nothing({ name, held }: Entry, { holder, json }: ReleaseOptions): number {
+function nothingToRelease({ name, held }: Entry, { holder, json }: ReleaseOptions): number {
   const why = held === 0 ? 'not held' : `not held by ${holder} (see "holdfast show")`;
   note(`${visible(name)}: ${why}; nothing released`, json);
   if (json) process.stdout.write(jsonDocument({ name, released: [] }));
@@ -94,7 +94,7 @@ function plan({ queue, queueLength }: Entry, targets: readonly Target[]): string
   const then =
     next === undefined
       ? 'There are no waiters.'
-      : `Next in the queue: ${person(next.waiter)}, waiting for ${shortly(next.waitedMs)} (${queueLength} waiting).`;
+      : `Next in the queue: ${formatProcess(next.waiter)}, waiting for ${formatDuration(next.waitedMs)} (${queueLength} waiting).`;
   return [
     ...targets.map(({ text }) => `About to release ${text}.`),
     then,
@@ -137,9 +137,9 @@ const FORCE: Record<Kind, Force> = {
   'read-write lock': (holdfast, name, token = 0) => holdfast.readWrite(name).forceRelease(token),
 };
 
-async function end(session: Session, { name, kind }: Entry, { holder, fencingToken, text }: Target) {
+async function forceRelease(session: Session, { name, kind }: Entry, { holder, fencingToken, text }: Target) {
   const outcome = await FORCE[kind](session.holdfast, name, fencingToken);
-  const traced = await leaveTrace(session, { name, outcome, holder, fencingToken });
-  if (traced === 0) note('could not write the audit log (requires +xadd on holdfast:trace)');
+  const logged = await logForcedRelease(session, { name, outcome, holder, fencingToken });
+  if (logged === 0) note('could not write the audit log (requires +xadd on holdfast:trace)');
   return { outcome, holder, fencingToken, text };
 }

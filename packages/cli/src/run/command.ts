@@ -3,71 +3,71 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EXIT } from '../say/exit.ts';
+import { EXIT } from '../format/exit.ts';
 import { cannotRun } from './hint.ts';
 
-const LOOK_MS = 20;
+const POLL_MS = 20;
 /** How long to wait after SIGKILL. Only uninterruptible sleep delays the exit. */
-const BURIED_MS = 2_000;
+const KILL_TIMEOUT_MS = 2_000;
 
 export class Command {
   /** The exit code, or 128 plus the signal number. */
-  readonly ended: Promise<number>;
+  readonly exited: Promise<number>;
   readonly pid: number;
   readonly #child: ChildProcess;
 
   /**
    * Resolves when the command runs. Rejects with exit code 127 if it does not exist, and with 126 if it cannot be run.
-   * @param born called synchronously with the pid
+   * @param onSpawn called synchronously with the pid
    */
   static async start(
-    words: readonly string[],
+    argv: readonly string[],
     env: NodeJS.ProcessEnv,
-    born: (pid: number) => void,
+    onSpawn: (pid: number) => void,
   ): Promise<Command> {
-    const [file = '', ...args] = words;
+    const [file = '', ...args] = argv;
     const child = spawn(file, args, { stdio: 'inherit', detached: true, env });
-    if (child.pid !== undefined) born(child.pid);
-    const ended = once(child, 'exit');
-    ended.catch(() => {});
+    if (child.pid !== undefined) onSpawn(child.pid);
+    const exited = once(child, 'exit');
+    exited.catch(() => {});
     try {
       await once(child, 'spawn');
     } catch (error) {
       throw cannotRun(file, error as NodeJS.ErrnoException);
     }
-    return new Command(child, ended);
+    return new Command(child, exited);
   }
 
-  private constructor(child: ChildProcess, ended: Promise<unknown[]>) {
+  private constructor(child: ChildProcess, exited: Promise<unknown[]>) {
     this.#child = child;
     this.pid = child.pid ?? 0;
-    this.ended = ended.then(([code, signal]) =>
+    this.exited = exited.then(([code, signal]) =>
       typeof code === 'number' ? code : EXIT.signal + signalNumber(String(signal)),
     );
   }
 
-  toGroup(signal: NodeJS.Signals): void {
+  signalGroup(signal: NodeJS.Signals): void {
     this.#kill(-this.pid, signal);
   }
 
-  toCommand(signal: NodeJS.Signals): void {
+  signalCommand(signal: NodeJS.Signals): void {
     if (this.#child.exitCode === null && this.#child.signalCode === null) this.#kill(this.pid, signal);
   }
 
   /** Sends SIGTERM to the process group, and SIGKILL after `killAfterMs`. Resolves when the group has exited. */
-  async end(killAfterMs: number): Promise<void> {
-    this.toGroup('SIGTERM');
-    this.toGroup('SIGCONT'); // a stopped process would not handle SIGTERM
-    if (await this.#gone(killAfterMs)) return;
-    this.toGroup('SIGKILL');
-    await this.#gone(BURIED_MS);
+  async terminate(killAfterMs: number): Promise<void> {
+    this.signalGroup('SIGTERM');
+    this.signalGroup('SIGCONT'); // a stopped process would not handle SIGTERM
+    if (await this.#waitForExit(killAfterMs)) return;
+    this.signalGroup('SIGKILL');
+    await this.#waitForExit(KILL_TIMEOUT_MS);
   }
 
-  async #gone(withinMs: number): Promise<boolean> {
+  async #waitForExit(withinMs: number): Promise<boolean> {
     const until = performance.now() + withinMs;
     while (this.#kill(-this.pid, 0)) {
       if (performance.now() >= until) return false;
-      await sleep(LOOK_MS);
+      await sleep(POLL_MS);
     }
     return true;
   }

@@ -23,7 +23,7 @@ done
 kill -KILL -"$group" 2>/dev/null`;
 
 /** How long a broadcast signal may take to reach every process. */
-const EVERYBODY_MS = 50;
+const BROADCAST_MS = 50;
 /** How much earlier than this process the guard may have received it. */
 const EARLY_MS = 1_000;
 
@@ -32,9 +32,9 @@ export class Guard implements Disposable {
   readonly #failed: (error: Error) => void;
   #shell: ChildProcess;
   #group: number | undefined;
-  /** When each signal last killed a guard, which is then respawned. `sawToo` consumes the entry. */
+  /** When each signal last killed a guard, which is then respawned. `wasBroadcast` consumes the entry. */
   readonly #hits = new Map<NodeJS.Signals, number>();
-  #over = false;
+  #done = false;
 
   /** @param failed called if there is no /bin/sh */
   constructor(killAfterMs: number, failed: (error: Error) => void) {
@@ -50,10 +50,10 @@ export class Guard implements Disposable {
   }
 
   /** Whether the signal that this process just received was broadcast, and so has also reached the command. */
-  async sawToo(signal: NodeJS.Signals): Promise<boolean> {
+  async wasBroadcast(signal: NodeJS.Signals): Promise<boolean> {
     const shell = this.#shell;
     const since = performance.now() - EARLY_MS;
-    await sleep(EVERYBODY_MS);
+    await sleep(BROADCAST_MS);
     // Ping the guard: on a busy machine, its exit event may arrive late.
     if (shell.pid !== undefined && shell.exitCode === null && shell.signalCode === null) {
       shell.stdin?.write('?\n');
@@ -66,7 +66,7 @@ export class Guard implements Disposable {
 
   /** Kills the guard before the pipe closes, so that it leaves the command alone. */
   [Symbol.dispose](): void {
-    this.#over = true;
+    this.#done = true;
     this.#shell.kill('SIGKILL');
   }
 
@@ -76,7 +76,7 @@ export class Guard implements Disposable {
     const shell = spawn('/bin/sh', args, { stdio: ['pipe', 'pipe', 'ignore'], detached: true, cwd: '/' });
     shell.on('error', this.#failed);
     shell.on('exit', (_, signal) => {
-      if (signal === null || this.#over) return;
+      if (signal === null || this.#done) return;
       this.#hits.set(signal, performance.now());
       this.#shell = this.#start();
       if (this.#group !== undefined) this.watch(this.#group);

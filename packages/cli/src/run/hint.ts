@@ -1,11 +1,11 @@
 /** Diagnoses why a command cannot be executed, and suggests a fix. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
-import { EXIT } from '../say/exit.ts';
-import { Failure } from '../say/failure.ts';
-import { printable, visible } from '../say/printable.ts';
+import { EXIT } from '../format/exit.ts';
+import { Failure } from '../format/failure.ts';
+import { printable, visible } from '../format/printable.ts';
 
 /** Shell builtins and keywords. Consulted only if no executable has that name. */
-const OF_THE_SHELL =
+const SHELL_BUILTIN =
   /^(\.|alias|builtin|case|cd|declare|eval|exec|exit|export|for|function|if|let|local|read|return|set|shopt|source|time|trap|ulimit|umask|unset|until|wait|while|\[\[|\(|\{|!)$/;
 
 export function cannotRun(file: string, { code, message }: NodeJS.ErrnoException): Failure {
@@ -16,14 +16,14 @@ export function cannotRun(file: string, { code, message }: NodeJS.ErrnoException
 function notFound(file: string): string {
   // ENOENT for an existing file means that its interpreter is missing.
   if (file.includes('/') && kindOf(file) !== undefined)
-    return windowsLineEnds(file) ?? `bad interpreter: ${printable(firstLine(file))}`;
+    return crlfHint(file) ?? `bad interpreter: ${printable(firstLine(file))}`;
   return `command not found${hint(file)}`;
 }
 
 function hint(file: string): string {
   if (/^\w+=/.test(file))
     return `; to set an environment variable, use env ${visible(file)} COMMAND… or --shell`;
-  if (OF_THE_SHELL.test(file)) return '; this is a shell builtin: use --shell and quote the command line';
+  if (SHELL_BUILTIN.test(file)) return '; this is a shell builtin: use --shell and quote the command line';
   if (/[\s|&;<>()$`*]/.test(file.trim()))
     return '; remove the quotes, or use --shell for pipes and other shell syntax';
   if (file.startsWith('~')) return '; ~ is not expanded inside quotes';
@@ -41,11 +41,11 @@ function notAllowed(file: string): string {
 export function hintAfter(exitCode: number, [file = '', , line]: readonly string[]): string | undefined {
   if (exitCode !== EXIT.notFound) return undefined;
   const script = file === '/bin/sh' ? line?.trim().split(/\s/)[0] : file;
-  const why = script?.includes('/') ? windowsLineEnds(script) : undefined;
+  const why = script?.includes('/') ? crlfHint(script) : undefined;
   return why && `${visible(script ?? '')}: ${why}`;
 }
 
-function windowsLineEnds(file: string): string | undefined {
+function crlfHint(file: string): string | undefined {
   if (!firstLine(file).endsWith('\r')) return undefined;
   return `bad interpreter, due to Windows (CRLF) line endings: ${printable(firstLine(file))}; convert them with: sed -i 's/\\r$//' ${file}`;
 }

@@ -1,20 +1,20 @@
 /** `holdfast run`. */
 import { basename } from 'node:path';
 import type { Lease } from 'holdfast';
-import { shortly } from '../say/duration.ts';
-import { usage } from '../say/failure.ts';
-import { visible } from '../say/printable.ts';
-import { note, report } from '../say/report.ts';
+import { formatDuration } from '../format/duration.ts';
+import { usage } from '../format/failure.ts';
+import { visible } from '../format/printable.ts';
+import { note, report } from '../format/report.ts';
 import { Command } from './command.ts';
 import { Guard } from './guard.ts';
 import { hintAfter } from './hint.ts';
 import type { RunOptions } from './options.ts';
 import { Signals } from './signals.ts';
+import { supervise } from './supervise.ts';
 import { Wait } from './wait.ts';
-import { watched } from './watch.ts';
 
-export async function run(name: string, words: readonly string[], options: RunOptions): Promise<number> {
-  const command = commandWords(words, options);
+export async function run(name: string, argv: readonly string[], options: RunOptions): Promise<number> {
+  const command = commandWords(argv, options);
   checkPermits(options);
   using signals = new Signals();
   const label = options.label ?? `run ${basename(command[0] ?? '')}`.slice(0, 100);
@@ -31,35 +31,35 @@ function checkPermits({ limit, permits }: RunOptions): void {
   if (permits > limit) throw usage(`--permits ${permits} exceeds --limit ${limit}`);
 }
 
-function commandWords(words: readonly string[], { shell }: RunOptions): readonly string[] {
-  if (words.length === 0) throw usage('missing command; usage: holdfast run NAME -- COMMAND ARG…');
-  if (shell !== true) return words;
-  if (words.length > 1)
+function commandWords(argv: readonly string[], { shell }: RunOptions): readonly string[] {
+  if (argv.length === 0) throw usage('missing command; usage: holdfast run NAME -- COMMAND ARG…');
+  if (shell !== true) return argv;
+  if (argv.length > 1)
     throw usage("--shell takes a single argument; quote the command line, as in: --shell -- 'a && b'");
-  return ['/bin/sh', '-c', ...words];
+  return ['/bin/sh', '-c', ...argv];
 }
 
 async function underLease(
   lease: Lease,
-  words: readonly string[],
+  argv: readonly string[],
   options: RunOptions,
   signals: Signals,
 ): Promise<number> {
   try {
     // A slow reply may have used up much of the lease. The command should start with a fresh one.
     if (lease.remainingMs() < options.ttl / 2) await lease.renew();
-    if (signals.ended !== undefined) return signals.exitCode;
+    if (signals.interruptedBy !== undefined) return signals.exitCode;
     using guard = options.guard ? new Guard(options.killAfter, noGuard) : undefined;
-    const command = await Command.start(words, environment(lease), (pid) => guard?.watch(pid));
-    signals.forwardTo(command, guard && ((signal) => guard.sawToo(signal)));
+    const command = await Command.start(argv, environment(lease), (pid) => guard?.watch(pid));
+    signals.forwardTo(command, guard && ((signal) => guard.wasBroadcast(signal)));
     if (options.verbose)
       note(`${visible(lease.name)}: started the command in process group ${command.pid}`, options.json);
-    const exitCode = await watched(command, lease, options);
-    const hint = hintAfter(exitCode, words);
+    const exitCode = await supervise(command, lease, options);
+    const hint = hintAfter(exitCode, argv);
     if (hint !== undefined) note(hint, options.json);
     return exitCode;
   } finally {
-    await released(lease, options);
+    await release(lease, options);
   }
 }
 
@@ -72,12 +72,13 @@ function environment(lease: Lease): NodeJS.ProcessEnv {
   };
 }
 
-async function released(lease: Lease, { verbose, json, atLeast }: RunOptions): Promise<void> {
+async function release(lease: Lease, { verbose, json, atLeast }: RunOptions): Promise<void> {
   if (lease.lost !== undefined) return;
   try {
     const outcome = await lease.release();
     if (outcome !== 'released') throw lease.lost;
-    const taken = atLeast === undefined ? '' : `; reserved until ${shortly(atLeast)} after it was acquired`;
+    const taken =
+      atLeast === undefined ? '' : `; reserved until ${formatDuration(atLeast)} after it was acquired`;
     if (verbose) note(`${visible(lease.name)}: released${taken}`, json);
   } catch (error) {
     if (lease.lost !== undefined) throw error;

@@ -1,11 +1,11 @@
 /** Waits for the server and then for the lock. `--wait` limits both together. */
 import type { AcquireOptions, Holdfast, HoldfastOptions, Lease } from 'holdfast';
 import { openSession, type Session } from '../connect/session.ts';
-import { shortly } from '../say/duration.ts';
-import { Failure } from '../say/failure.ts';
-import { visible } from '../say/printable.ts';
-import { note } from '../say/report.ts';
-import { sayWhatWeWaitFor, whoHolds } from './busy.ts';
+import { formatDuration } from '../format/duration.ts';
+import { Failure } from '../format/failure.ts';
+import { visible } from '../format/printable.ts';
+import { note } from '../format/report.ts';
+import { describeHolder, reportLongWait } from './busy.ts';
 import type { RunOptions } from './options.ts';
 import type { Signals } from './signals.ts';
 
@@ -26,10 +26,14 @@ export class Wait {
 
   async forServer(settings: HoldfastOptions): Promise<Session> {
     const { wait, json } = this.#options;
-    const away = (why: string) => this.#isRead && note(`waiting for the server: ${why}`, json);
-    const opening = openSession(this.#options, settings, { forMs: wait === false ? RESTART_MS : wait, away });
+    const onUnreachable = (why: string) =>
+      this.#showsProgress && note(`waiting for the server: ${why}`, json);
+    const opening = openSession(this.#options, settings, {
+      timeoutMs: wait === false ? RESTART_MS : wait,
+      onUnreachable,
+    });
     // A signal must interrupt the wait even if the server is unresponsive.
-    return await Promise.race([opening, this.#endedBySignal()]);
+    return await Promise.race([opening, this.#interrupted()]);
   }
 
   /** Resolves with the lease, or with the exit code if there is none. */
@@ -41,7 +45,7 @@ export class Wait {
       minHoldMs: atLeast,
       signal: this.#signals.wait,
     };
-    using _ = this.#isRead ? sayWhatWeWaitFor(holdfast, name, limit !== undefined, json) : undefined;
+    using _ = this.#showsProgress ? reportLongWait(holdfast, name, limit !== undefined, json) : undefined;
     try {
       const lease =
         limit === undefined
@@ -51,7 +55,7 @@ export class Wait {
         note(`${visible(name)}: acquired after ${this.#waited}, token ${lease.fencingToken}`, json);
       return lease;
     } catch (error) {
-      if (this.#signals.ended !== undefined) return this.#signals.exitCode;
+      if (this.#signals.interruptedBy !== undefined) return this.#signals.exitCode;
       if ((error as { code?: string }).code !== 'HOLDFAST_ACQUIRE_TIMEOUT') throw error;
       return await this.#busy(holdfast, name);
     }
@@ -61,7 +65,7 @@ export class Wait {
     const { wait, limit, quiet, json, busyExit } = this.#options;
     if (quiet) return busyExit;
     const waited = this.#waited;
-    const who = await whoHolds(holdfast, name, limit !== undefined);
+    const who = await describeHolder(holdfast, name, limit !== undefined);
     note(`${visible(name)} is busy${who}${wait === false ? '' : `; waited ${waited}`}`, json);
     return busyExit;
   }
@@ -73,21 +77,23 @@ export class Wait {
   }
 
   get #waited(): string {
-    return shortly(performance.now() - this.#startedAt);
+    return formatDuration(performance.now() - this.#startedAt);
   }
 
   /** Progress is shown on a terminal, or with `--verbose`. */
-  get #isRead(): boolean {
+  get #showsProgress(): boolean {
     const { verbose, quiet } = this.#options;
     return verbose === true || (process.stderr.isTTY && quiet !== true);
   }
 
-  #endedBySignal(): Promise<never> {
+  #interrupted(): Promise<never> {
     const signals = this.#signals;
     return new Promise((_, reject) => {
-      const ended = () =>
-        reject(new Failure(`interrupted by ${signals.ended} before the command started`, signals.exitCode));
-      signals.wait.addEventListener('abort', ended, { once: true });
+      const onAbort = () =>
+        reject(
+          new Failure(`interrupted by ${signals.interruptedBy} before the command started`, signals.exitCode),
+        );
+      signals.wait.addEventListener('abort', onAbort, { once: true });
     });
   }
 }

@@ -1,14 +1,14 @@
 /** Renders the live view as lines of text. Pure functions. */
 
-import { holdTimesTable } from '../look/hold-times.ts';
-import { HEAD, row } from '../look/ls.ts';
-import type { Entry, Overview } from '../look/overview.ts';
-import { detailText } from '../look/show.ts';
-import { bold, dim, paint } from '../say/paint.ts';
-import { printable } from '../say/printable.ts';
-import { table } from '../say/table.ts';
-import { cutTo } from '../say/width.ts';
-import { bounded, type State } from './state.ts';
+import { bold, color, dim } from '../format/color.ts';
+import { printable } from '../format/printable.ts';
+import { table } from '../format/table.ts';
+import { truncate } from '../format/width.ts';
+import { holdTimesTable } from '../inspect/hold-times.ts';
+import { HEAD, row } from '../inspect/ls.ts';
+import type { Entry, Overview } from '../inspect/overview.ts';
+import { detailText } from '../inspect/show.ts';
+import { clampIndex, type State } from './state.ts';
 import { waitChains } from './waits.ts';
 
 export interface Size {
@@ -38,14 +38,22 @@ const ORDERS: Record<State['sort'], (a: Entry, b: Entry) => number> = {
   'EXPIRES IN': (a, b) => soonest(a) - soonest(b),
 };
 
-/** @param told the published hold-time summaries */
-export function screen(look: Overview, state: State, size: Size, told: readonly unknown[] = []): string[] {
-  const entries = listed(look.entries, state);
+/** @param summaries the published hold-time summaries */
+export function screen(
+  snapshot: Overview,
+  state: State,
+  size: Size,
+  summaries: readonly unknown[] = [],
+): string[] {
+  const entries = listed(snapshot.entries, state);
   const one = entries.find(({ name }) => name === state.shown);
-  const body = one === undefined ? list(entries, state, size, look, told) : detailText(one, told).split('\n');
-  const lines = [title(look, state), '', ...body].slice(0, size.rows - 1);
+  const body =
+    one === undefined
+      ? list(entries, state, size, snapshot, summaries)
+      : detailText(one, summaries).split('\n');
+  const lines = [title(snapshot, state), '', ...body].slice(0, size.rows - 1);
   while (lines.length < size.rows - 1) lines.push('');
-  return [...lines, footer(state)].map((line) => cutTo(line, size.columns));
+  return [...lines, footer(state)].map((line) => truncate(line, size.columns));
 }
 
 function title({ entries, looked, cut: why }: Overview, { paused, sort }: State): string {
@@ -59,20 +67,20 @@ function list(
   entries: readonly Entry[],
   state: State,
   { rows }: Size,
-  look: Overview,
-  told: readonly unknown[],
+  snapshot: Overview,
+  summaries: readonly unknown[],
 ): string[] {
-  const chains = waitChains(look.entries, MAX_CHAINS);
+  const chains = waitChains(snapshot.entries, MAX_CHAINS);
   const waits = chains.length === 0 ? [] : ['', dim('WAIT CHAINS'), ...chains.map(printable)];
   // Hold times get at most a sixth of the terminal, so that there is room for the locks.
-  const times = holdTimesTable(told, Math.min(MAX_HOLD_TIMES, Math.floor(rows / 6)));
+  const times = holdTimesTable(summaries, Math.min(MAX_HOLD_TIMES, Math.floor(rows / 6)));
   const room = Math.max(1, rows - 4 - waits.length - times.length);
-  const selected = bounded(state.selected, entries.length);
+  const selected = clampIndex(state.selected, entries.length);
   const from = Math.max(0, Math.min(selected - room + 1, entries.length - room));
   const lines = table(HEAD, entries.slice(from, from + room).map(row))
     .trimEnd()
     .split('\n');
-  const marked = lines.map((line, i) => (i - 1 === selected - from ? paint('inverse', line) : line));
+  const marked = lines.map((line, i) => (i - 1 === selected - from ? color('inverse', line) : line));
   return [...marked, ...(entries.length === 0 ? ['', 'No locks held.'] : []), ...waits, ...times];
 }
 

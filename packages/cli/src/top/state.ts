@@ -38,7 +38,7 @@ export function press(state: State, key: string, names: readonly string[]): Stat
   if (key === '\u001b')
     return state.shown === undefined ? { ...state, filter: '', selected: 0 } : { ...state, shown: undefined };
   const step = STEPS[key];
-  return step === undefined ? state : { ...state, selected: bounded(state.selected + step, names.length) };
+  return step === undefined ? state : { ...state, selected: clampIndex(state.selected + step, names.length) };
 }
 
 const STEPS: Record<string, number | undefined> = {
@@ -58,12 +58,12 @@ function typed(state: State, key: string): State {
   return { ...state, filter: (state.filter + key).slice(0, MAX_FILTER), selected: 0 };
 }
 
-export function bounded(index: number, length: number): number {
+export function clampIndex(index: number, length: number): number {
   return Math.max(0, Math.min(index, length - 1));
 }
 
 /** Splits a chunk of terminal input into keystrokes. */
-export function keysIn(chunk: string): string[] {
+export function splitKeystrokes(chunk: string): string[] {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: escape sequences begin with one
   return chunk.match(/\u001b\[[\d;]*[A-Za-z~]|[\s\S]/gu) ?? [];
 }

@@ -28,8 +28,8 @@ export class Terminal implements Disposable {
     process.stdout.write(HOME + lines.map((line) => line + CLEAR_REST).join('\r\n'));
   }
 
-  onKeys(heard: (chunk: string) => void): void {
-    process.stdin.on('data', heard);
+  onKeys(listener: (chunk: string) => void): void {
+    process.stdin.on('data', listener);
   }
 
   onResize(resized: () => void): void {

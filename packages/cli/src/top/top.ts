@@ -2,17 +2,17 @@
 
 import { adviceFrom } from 'holdfast';
 import { type ConnectionOptions, openSession } from '../connect/session.ts';
-import { holdTimesTable, readHoldTimes } from '../look/hold-times.ts';
-import { cutText, entryTable } from '../look/ls.ts';
-import { type Overview, overview } from '../look/overview.ts';
-import { EXIT } from '../say/exit.ts';
-import { failureOf, usage } from '../say/failure.ts';
-import { printable } from '../say/printable.ts';
-import { redact } from '../say/redact.ts';
-import { note } from '../say/report.ts';
-import { jsonDocument } from '../say/table.ts';
+import { EXIT } from '../format/exit.ts';
+import { toFailure, usage } from '../format/failure.ts';
+import { printable } from '../format/printable.ts';
+import { redact } from '../format/redact.ts';
+import { note } from '../format/report.ts';
+import { jsonDocument } from '../format/table.ts';
+import { holdTimesTable, readHoldTimes } from '../inspect/hold-times.ts';
+import { entryTable, truncationText } from '../inspect/ls.ts';
+import { type Overview, overview } from '../inspect/overview.ts';
 import { listed, screen } from './screen.ts';
-import { keysIn, press, START, type State } from './state.ts';
+import { press, START, type State, splitKeystrokes } from './state.ts';
 import { Terminal } from './terminal.ts';
 import { waitChains } from './waits.ts';
 
@@ -35,25 +35,27 @@ export async function top(pattern: string | undefined, options: TopOptions): Pro
     throw usage('top requires a terminal; use --once to print a snapshot');
   await using session = await openSession(options);
   const maxKeys = options.maxKeys ?? (live ? LIVE_KEYS : ONCE_KEYS);
-  const look = () => overview(session, pattern ?? '*', { maxKeys, withinMs: 10_000 });
+  const snapshot = () => overview(session, pattern ?? '*', { maxKeys, withinMs: 10_000 });
   const holdTimes = () => readHoldTimes(session);
-  if (live) return await watch(look, holdTimes, options.interval);
-  const { entries, looked, cut } = await look();
-  const told = await holdTimes();
+  if (live) return await watch(snapshot, holdTimes, options.interval);
+  const { entries, looked, cut } = await snapshot();
+  const summaries = await holdTimes();
   const waits = waitChains(entries, ALL_CHAINS);
   if (options.json)
-    process.stdout.write(jsonDocument({ locks: entries, waits, holdTimes: adviceFrom(told), looked, cut }));
+    process.stdout.write(
+      jsonDocument({ locks: entries, waits, holdTimes: adviceFrom(summaries), looked, cut }),
+    );
   else {
-    const lines = [...waits.map(printable), ...holdTimesTable(told, ALL_CHAINS)];
+    const lines = [...waits.map(printable), ...holdTimesTable(summaries, ALL_CHAINS)];
     process.stdout.write([entryTable(entries), ...lines.map((line) => `${line}\n`)].join(''));
   }
-  if (cut !== undefined) note(cutText(looked, '--max-keys'), options.json);
+  if (cut !== undefined) note(truncationText(looked, '--max-keys'), options.json);
   return EXIT.ok;
 }
 
 /** Refreshes the view until `q` is pressed. If reading fails, the error is shown, and the next refresh tries again. */
 async function watch(
-  look: () => Promise<Overview>,
+  snapshot: () => Promise<Overview>,
   holdTimes: () => Promise<readonly unknown[]>,
   intervalMs: number,
 ): Promise<number> {
@@ -61,17 +63,17 @@ async function watch(
   let state: State = START;
   let last: Overview = { entries: [], looked: 0, cut: undefined };
   let problem = '';
-  let told: readonly unknown[] = [];
-  let toldAt = Number.NEGATIVE_INFINITY;
+  let summaries: readonly unknown[] = [];
+  let summariesReadAt = Number.NEGATIVE_INFINITY;
   const draw = () => {
-    const lines = screen(last, state, terminal.size, told);
+    const lines = screen(last, state, terminal.size, summaries);
     if (problem !== '') lines[1] = problem;
     terminal.draw(lines);
   };
   terminal.onResize(draw);
   const quit = new Promise<'quit'>((resolve) => {
     terminal.onKeys((chunk) => {
-      for (const key of keysIn(chunk)) {
+      for (const key of splitKeystrokes(chunk)) {
         const names = listed(last.entries, state).map(({ name }) => name);
         const next = press(state, key, names);
         if (next === 'quit') return resolve(next);
@@ -84,16 +86,16 @@ async function watch(
   for (;;) {
     if (!state.paused) {
       try {
-        const seen = await Promise.race([look(), quit]);
+        const seen = await Promise.race([snapshot(), quit]);
         if (seen === 'quit') return EXIT.ok;
         last = seen;
         problem = '';
-        if (performance.now() - toldAt > HOLD_TIMES_MS) {
-          told = await holdTimes();
-          toldAt = performance.now();
+        if (performance.now() - summariesReadAt > HOLD_TIMES_MS) {
+          summaries = await holdTimes();
+          summariesReadAt = performance.now();
         }
       } catch (error) {
-        problem = redact(failureOf(error).message);
+        problem = redact(toFailure(error).message);
       }
       draw();
     }

@@ -1,7 +1,7 @@
 /** Builds wait chains: from a waiter to the lock's holder, and on to whatever that holder is waiting for. */
-import type { Entry } from '../look/overview.ts';
-import { sinceRenewalMs } from '../look/renewal.ts';
-import { person } from '../run/busy.ts';
+import type { Entry } from '../inspect/overview.ts';
+import { sinceRenewalMs } from '../inspect/renewal.ts';
+import { formatProcess } from '../run/busy.ts';
 
 interface Wait {
   readonly entry: Entry;
@@ -13,14 +13,15 @@ interface Wait {
  * One line for each waiting process, e.g. `web-1/12 → orders (web-2/40) → stock (web-1/12) DEADLOCK?`. If a lock has several holders, only
  * the one whose lease ends first is followed, and for each process only one of its waits.
  */
-export function waitChains(entries: readonly Entry[], most: number): string[] {
+export function waitChains(entries: readonly Entry[], max: number): string[] {
   const waits = new Map<string, Wait>();
   for (const entry of entries)
     for (const { waiter, waitedMs } of entry.queue)
-      if (!waits.has(waiter.clientId)) waits.set(waiter.clientId, { entry, who: person(waiter), waitedMs });
+      if (!waits.has(waiter.clientId))
+        waits.set(waiter.clientId, { entry, who: formatProcess(waiter), waitedMs });
   const lines: string[] = [];
   for (const [clientId, { who }] of waits) {
-    if (lines.length === most) break;
+    if (lines.length === max) break;
     lines.push(`${who}${chain(clientId, waits)}`);
   }
   return lines;
@@ -28,19 +29,19 @@ export function waitChains(entries: readonly Entry[], most: number): string[] {
 
 /** Follows the waits from `start`. Each process and each name appears once. */
 function chain(start: string, waits: ReadonlyMap<string, Wait>): string {
-  const told = new Set<unknown>();
+  const visited = new Set<unknown>();
   let text = '';
   let stuck = true;
-  for (let waiting: string | undefined = start; waiting !== undefined && !told.has(waiting); ) {
+  for (let waiting: string | undefined = start; waiting !== undefined && !visited.has(waiting); ) {
     const wait = waits.get(waiting);
-    if (wait === undefined || told.has(wait.entry)) return text;
-    told.add(waiting).add(wait.entry);
+    if (wait === undefined || visited.has(wait.entry)) return text;
+    visited.add(waiting).add(wait.entry);
     const [lease] = wait.entry.holders;
-    text += ` → ${wait.entry.name}${lease === undefined ? '' : ` (${person(lease.holder)})`}`;
+    text += ` → ${wait.entry.name}${lease === undefined ? '' : ` (${formatProcess(lease.holder)})`}`;
     waiting = lease?.holder.clientId;
     stuck &&= lease !== undefined && holdsWhileItWaits(lease, waits.get(lease.holder.clientId));
     // The question mark is there because a process may hold one lock and wait for another in unrelated tasks.
-    if (waiting === start && told.size > 2 && stuck) text += ' DEADLOCK?';
+    if (waiting === start && visited.size > 2 && stuck) text += ' DEADLOCK?';
   }
   return text;
 }

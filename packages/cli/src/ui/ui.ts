@@ -5,9 +5,9 @@ import type { AddressInfo } from 'node:net';
 import { userInfo } from 'node:os';
 import { dashboard } from 'holdfast/ui';
 import { type ConnectionOptions, openConnections } from '../connect/session.ts';
-import { EXIT } from '../say/exit.ts';
-import { unavailable, usage } from '../say/failure.ts';
-import { jsonDocument } from '../say/table.ts';
+import { EXIT } from '../format/exit.ts';
+import { unavailable, usage } from '../format/failure.ts';
+import { jsonDocument } from '../format/table.ts';
 
 export interface UiOptions extends ConnectionOptions {
   readonly port: number;
@@ -22,10 +22,10 @@ export async function ui(options: UiOptions): Promise<number> {
   if (options.quorum !== undefined) throw usage('ui does not support --quorum; pass the --url of one node');
   const [connection] = await openConnections(options);
   if (connection === undefined) throw unavailable('no server connection');
-  const { client, place } = connection;
+  const { client, address } = connection;
   const page = dashboard(client, {
     prefix: options.prefix?.replace(/:$/, ''),
-    title: place.shown.replace(/^\w+:\/\//, ''),
+    title: address.display.replace(/^\w+:\/\//, ''),
     release: options.readOnly !== true,
     // Other local users can reach the port, so even reads require the token.
     tokenFor: 'everything',
@@ -33,14 +33,14 @@ export async function ui(options: UiOptions): Promise<number> {
     by: userName,
   });
   const server = createServer(page.handler);
-  const ended = Promise.race(SIGNALS.map((signal) => once(process, signal)));
+  const stopped = Promise.race(SIGNALS.map((signal) => once(process, signal)));
   const port = await listening(server, options.port);
   const url = `http://${HOST}:${port}/#token=${page.token}`;
-  const about = options.readOnly ? 'Read-only mode.' : 'Keep this URL private: it allows releasing locks.';
+  const notice = options.readOnly ? 'Read-only mode.' : 'Keep this URL private: it allows releasing locks.';
   process.stdout.write(
-    options.json ? jsonDocument({ url, pid: process.pid }) : `${url}\n${about} Press Ctrl-C to stop.\n`,
+    options.json ? jsonDocument({ url, pid: process.pid }) : `${url}\n${notice} Press Ctrl-C to stop.\n`,
   );
-  await ended;
+  await stopped;
   server.close();
   server.closeAllConnections();
   await page.close();

@@ -10,7 +10,7 @@ import { descendantsOf, eventually } from '../../../testkit/src/index.ts';
 
 export const PROGRAM = fileURLToPath(new URL('../../bin/holdfast.js', import.meta.url));
 
-export interface Ended {
+export interface Result {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -19,7 +19,7 @@ export interface Ended {
 export interface Started {
   readonly child: ChildProcess;
   readonly pid: number;
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<Result>;
   /** Output so far. */
   readonly text: { stdout: string; stderr: string };
 }
@@ -64,7 +64,7 @@ export function start(url: string, args: readonly string[], { env, input }: Star
   return { child, pid, ended, text };
 }
 
-export function run(url: string, args: readonly string[], options?: StartOptions): Promise<Ended> {
+export function run(url: string, args: readonly string[], options?: StartOptions): Promise<Result> {
   return start(url, args, options).ended;
 }
 

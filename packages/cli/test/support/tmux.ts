@@ -42,7 +42,7 @@ export class Terminal {
     return eventually(() => pattern.test(this.text), { what: `${pattern} on the screen`, withinMs: 20_000 });
   }
 
-  shut(): void {
+  close(): void {
     this.#tmux('kill-server');
   }
 

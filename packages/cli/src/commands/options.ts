@@ -1,0 +1,33 @@
+import { type Command, Option } from 'commander';
+import { duration } from '../format/duration.ts';
+
+export type ExitWith = (code: Promise<number>) => Promise<void>;
+
+/** Adds the options of all subcommands that connect to a server. */
+export function withServer(command: Command): Command {
+  return command
+    .option(
+      '--url <url>',
+      'server URL: redis, rediss, unix, redis-sentinel or redis-cluster (default: $REDIS_URL)',
+    )
+    .option('--quorum <urls>', 'comma-separated URLs of independent servers (Redlock)')
+    .option('--cacert <file>', 'CA certificate file for TLS verification')
+    .option('--insecure', 'skip TLS certificate verification')
+    .option('--json', 'output JSON (messages and errors go to stderr, also as JSON)');
+}
+
+/** The server options, plus `--prefix`. */
+export function withConnection(command: Command): Command {
+  return withServer(command).option('--prefix <prefix>', 'key prefix, as configured in your application');
+}
+
+/** A duration option. `defaultValue` is parsed like user input, and shown verbatim in the help. */
+export function durationOption(
+  flags: string,
+  description: string,
+  defaultValue?: string,
+  parse = duration,
+): Option {
+  const option = new Option(flags, description).argParser(parse);
+  return defaultValue === undefined ? option : option.default(parse(defaultValue), defaultValue);
+}

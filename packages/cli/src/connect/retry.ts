@@ -1,0 +1,38 @@
+/** Retries the initial connection through restarts, failovers and DNS errors. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { formatDuration } from '../format/duration.ts';
+import { Unreachable } from './errors.ts';
+
+const BACKOFF = { firstMs: 100, maxMs: 1_000 };
+
+export interface RetryPolicy {
+  /** How long to keep trying; 0 = try once. */
+  readonly timeoutMs: number;
+  /** Called once, if the server stays unreachable for over a second. */
+  readonly onUnreachable?: (why: string) => void;
+}
+
+/** Shorter waits are not reported. */
+const LONG_MS = 1_000;
+
+/** Retries `connect` with backoff. Permanent errors, such as a wrong password or certificate, are not retried. */
+export async function withRetries<T>(
+  { timeoutMs, onUnreachable }: RetryPolicy,
+  connect: () => Promise<T>,
+): Promise<T> {
+  const startedAt = performance.now();
+  let reported = false;
+  for (let delayMs = BACKOFF.firstMs; ; delayMs = Math.min(delayMs * 1.5, BACKOFF.maxMs)) {
+    try {
+      return await connect();
+    } catch (error) {
+      const elapsedMs = performance.now() - startedAt;
+      if (!(error instanceof Unreachable) || timeoutMs === 0) throw error;
+      const leftMs = timeoutMs - elapsedMs;
+      if (leftMs <= 0) throw new Unreachable(`${error.message}; gave up after ${formatDuration(elapsedMs)}`);
+      if (!reported && elapsedMs > LONG_MS) onUnreachable?.(error.message);
+      reported ||= elapsedMs > LONG_MS;
+      await sleep(Math.min(delayMs, leftMs));
+    }
+  }
+}

@@ -1,0 +1,55 @@
+/**
+ * Parses and formats durations: `500ms`, `30s`, `30 sec`, `1m30s`, `2 hours`. A number without a unit means seconds, as in flock(1) and
+ * timeout(1).
+ */
+import { InvalidArgumentError } from 'commander';
+
+const UNITS: readonly (readonly [names: RegExp, ms: number])[] = [
+  [/^(ms|msecs?|milliseconds?)$/, 1],
+  [/^(s|secs?|seconds?)$/, 1_000],
+  [/^(m|mins?|minutes?)$/, 60_000],
+  [/^(h|hrs?|hours?)$/, 3_600_000],
+  [/^(d|days?)$/, 86_400_000],
+];
+const WHOLE = /^(?:\d+(?:\.\d+)?\s*[a-z]+\s*)+$/;
+const PART = /(\d+(?:\.\d+)?)\s*([a-z]+)/g;
+
+/** Parses a duration. Returns whole milliseconds. */
+export function duration(input: string): number {
+  const text = input.trim().toLowerCase();
+  if (/^\d+(\.\d+)?$/.test(text)) return Math.round(Number(text) * 1_000);
+  const parts = WHOLE.test(text) ? [...text.matchAll(PART)] : [];
+  const ms = parts.reduce((sum, [, value, unit = '']) => sum + Number(value) * msOf(unit), 0);
+  if (parts.length === 0 || Number.isNaN(ms))
+    throw new InvalidArgumentError('Expected a duration such as 500ms, 30s, 1m30s or 2h.');
+  return Math.round(ms);
+}
+
+/** NaN for an unknown unit. */
+function msOf(unit: string): number {
+  return UNITS.find(([names]) => names.test(unit))?.[1] ?? Number.NaN;
+}
+
+export function atLeastOneMs(text: string): number {
+  const ms = duration(text);
+  if (ms < 1) throw new InvalidArgumentError('Must be at least 1ms.');
+  return ms;
+}
+
+/** Parses a duration of at most a day. */
+export function atMostOneDay(text: string): number {
+  const ms = atLeastOneMs(text);
+  if (ms > 86_400_000) throw new InvalidArgumentError('Must be at most 1d.');
+  return ms;
+}
+
+/** Formats a duration: `850 ms`, `12 s`, `3 min`, `5 h`, `2 days`. */
+export function formatDuration(ms: number | undefined): string {
+  if (ms === undefined) return '-';
+  if (ms < 1_000) return `${Math.round(ms)} ms`;
+  if (ms < 10_000) return `${(ms / 1_000).toFixed(1)} s`;
+  if (ms < 120_000) return `${Math.round(ms / 1_000)} s`;
+  if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`;
+  if (ms < 172_800_000) return `${Math.round(ms / 3_600_000)} h`;
+  return `${Math.round(ms / 86_400_000)} days`;
+}

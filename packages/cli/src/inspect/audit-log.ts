@@ -1,0 +1,59 @@
+/** The audit log of forced releases, in the shape that `show --json` prints. Over a quorum, each node has a copy. */
+import { hostname, userInfo } from 'node:os';
+import type { ForceReleaseOutcome } from 'holdfast';
+import { sender } from '../connect/sender.ts';
+import type { Session } from '../connect/session.ts';
+import { type AuditEntry, appendAuditLog, readAuditLog } from '../internal.ts';
+
+export interface ForcedRelease {
+  /** By the server's clock, ISO 8601. */
+  readonly at: string;
+  readonly name: string;
+  readonly outcome: ForceReleaseOutcome;
+  readonly holder: string | undefined;
+  readonly fencingToken: number | undefined;
+  /** For example `user@host, pid 123`. */
+  readonly by: string;
+}
+
+/** Resolves with the number of servers that have stored the entry. */
+export async function logForcedRelease(
+  { connections, prefix }: Session,
+  { name, outcome, holder, fencingToken }: Omit<ForcedRelease, 'at' | 'by'>,
+): Promise<number> {
+  const by = `${userName()}@${hostname()}, pid ${process.pid}`;
+  const entry = { name, outcome, holder: holder ?? '', token: String(fencingToken ?? ''), by };
+  const writes = connections.map(({ client }) => appendAuditLog(sender(client), prefix, entry));
+  return (await Promise.allSettled(writes)).filter(({ status }) => status === 'fulfilled').length;
+}
+
+/** The entries for this lock from the first server that has any. */
+export async function readForcedReleases(
+  { connections, prefix }: Session,
+  name: string,
+): Promise<ForcedRelease[]> {
+  for (const { client } of connections) {
+    const entries = await readAuditLog(sender(client), prefix, name);
+    if (entries.length > 0) return entries.map(toForcedRelease);
+  }
+  return [];
+}
+
+function toForcedRelease({ atMs, name, outcome, holder, token, by }: AuditEntry): ForcedRelease {
+  return {
+    at: new Date(atMs).toISOString(),
+    name,
+    outcome: outcome as ForceReleaseOutcome,
+    holder: holder || undefined,
+    fencingToken: token ? Number(token) : undefined,
+    by,
+  };
+}
+
+function userName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    return '?';
+  }
+}

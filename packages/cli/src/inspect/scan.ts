@@ -1,0 +1,128 @@
+/** Finds locks and semaphores with a bounded SCAN. KEYS would block the server. */
+import type { Redis } from 'ioredis';
+import { isHelperKey, type Kind, keyPattern, nameOfKey } from '../internal.ts';
+
+/** How many keys the server examines in one call. That takes a few hundred microseconds. */
+const BATCH = 1_000;
+
+export interface Bounds {
+  readonly maxKeys: number;
+  readonly withinMs: number;
+}
+
+/** The limit that truncated a scan. */
+export type Truncation = 'keys' | 'time';
+
+export interface Found {
+  readonly name: string;
+  /** `slots`: a semaphore as one node of a quorum stores it. */
+  readonly kind: Kind | 'slots';
+}
+
+export interface Scan {
+  readonly found: readonly Found[];
+  readonly looked: number;
+  readonly cut: Truncation | undefined;
+}
+
+/**
+ * Calls `visit` for each batch of keys, one after the other. `maxKeys` bounds the keys that are visited: those that do not match the pattern cost the server
+ * a fraction of a microsecond each, so a pattern finds its keys among millions.
+ */
+export async function scanKeys(
+  redis: Redis,
+  { pattern, maxKeys, withinMs }: Bounds & { readonly pattern: string },
+  visit: (keys: readonly string[]) => Promise<void>,
+): Promise<{ looked: number; cut: Truncation | undefined }> {
+  const until = performance.now() + withinMs;
+  const match = pattern === '*' ? [] : ['MATCH', pattern];
+  let cursor = '0';
+  let looked = 0;
+  let visited = 0;
+  do {
+    if (visited >= maxKeys) return { looked, cut: 'keys' };
+    if (performance.now() >= until) return { looked, cut: 'time' };
+    const count = Math.min(BATCH, maxKeys - visited);
+    const reply = await redis.call('SCAN', cursor, ...match, 'COUNT', String(count));
+    const [next, keys] = reply as [string, string[]];
+    await visit(keys);
+    cursor = next;
+    visited += keys.length;
+    looked += match.length > 0 ? count : keys.length;
+  } while (cursor !== '0');
+  return { looked, cut: undefined };
+}
+
+export async function scanLocks(
+  redis: Redis,
+  prefix: string,
+  pattern: string,
+  bounds: Bounds,
+): Promise<Scan> {
+  const found = new Map<string, Found>();
+  const search = { pattern: keyPattern(pattern, prefix), ...bounds };
+  const { looked, cut } = await scanKeys(redis, search, async (keys) => {
+    const mains = [...new Set(keys)].filter((key) => !isHelperKey(key, prefix));
+    for (const one of await classifyKeys(redis, mains, prefix)) found.set(one.name, one);
+  });
+  return { found: [...found.values()], looked, cut };
+}
+
+/** Picks out locks and semaphores. Most keys are strings and need only GETRANGE, which fails for the other types. */
+async function classifyKeys(redis: Redis, keys: readonly string[], prefix: string): Promise<Found[]> {
+  const heads = await pipelined(redis, keys, (key) => ['GETRANGE', key, '0', '3']);
+  const others = keys.filter((_, i) => heads[i] === undefined);
+  const types = await pipelined(redis, others, (key) => ['TYPE', key]);
+  const probes = others.flatMap((key, i) => {
+    const probe = TYPE_PROBES[String(types[i])];
+    return probe === undefined ? [] : [{ key, ...probe }];
+  });
+  const replies = await pipelined(redis, probes, ({ key, command }) => command(key));
+  const found = (key: string, kind: Found['kind']) => ({ kind, name: nameOfKey(key, prefix) });
+  return [
+    ...keys.filter((_, i) => heads[i] === 'hf1-').map((key) => found(key, 'lock')),
+    ...probes.flatMap(({ key, kindOf }, i) => {
+      const kind = kindOf(replies[i]);
+      return kind === undefined ? [] : [found(key, kind)];
+    }),
+  ];
+}
+
+interface TypeProbe {
+  command(key: string): string[];
+  /** `undefined` if Holdfast did not make the key. */
+  kindOf(reply: unknown): Found['kind'] | undefined;
+}
+
+const TYPE_PROBES: Record<string, TypeProbe | undefined> = {
+  zset: {
+    command: (key) => ['ZMSCORE', key, '#limit', '#weight'],
+    kindOf: (reply) => {
+      const [limit, weight] = Array.isArray(reply) ? reply : [];
+      if (typeof limit === 'string') return 'semaphore';
+      return typeof weight === 'string' ? 'read-write lock' : undefined;
+    },
+  },
+  hash: {
+    command: (key) => ['HGET', key, 'limit'],
+    kindOf: (reply) => (/^\d+ \d+$/.test(String(reply)) ? 'slots' : undefined),
+  },
+};
+
+/** Pipelines one command per item. An error, e.g. for a key that just changed type, yields `undefined`. */
+export async function pipelined<T>(
+  redis: Redis,
+  items: readonly T[],
+  command: (item: T) => readonly string[],
+): Promise<unknown[]> {
+  if (items.length === 0) return [];
+  const pipeline = redis.pipeline();
+  for (const item of items) {
+    const [name = '', ...args] = command(item);
+    pipeline.call(name, ...args);
+  }
+  const replies = await pipeline.exec();
+  const denied = replies?.find(([error]) => error !== null && /^(NOPERM|MOVED)/.test(error.message));
+  if (denied?.[0]) throw denied[0];
+  return (replies ?? []).map(([error, value]) => (error === null ? value : undefined));
+}

@@ -1,0 +1,62 @@
+/** Supervises a command, and terminates it if its lease is lost or about to expire. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Lease, LeaseLostError } from 'holdfast';
+import { formatDuration } from '../format/duration.ts';
+import { EXIT } from '../format/exit.ts';
+import { visible } from '../format/printable.ts';
+import { note } from '../format/report.ts';
+import type { Command } from './command.ts';
+
+export interface SuperviseOptions {
+  readonly ttl: number;
+  readonly killAfter: number;
+  readonly json?: true;
+}
+
+/** Resolves with the CLI's exit code once the command has exited or been terminated. */
+export async function supervise(command: Command, lease: Lease, options: SuperviseOptions): Promise<number> {
+  const done = new AbortController();
+  const first = await Promise.race([command.exited, lost(lease), nearExpiry(lease, options, done.signal)]);
+  done.abort();
+  // The lease may have been lost just before the command exited.
+  const reason = typeof first === 'number' ? lease.lost?.message : first;
+  if (reason === undefined) return first as number;
+  const exited = typeof first === 'number';
+  note(`${reason}; ${exited ? 'the command has already exited' : 'terminating the command'}`, options.json);
+  if (!exited) await command.terminate(options.killAfter);
+  return EXIT.lost;
+}
+
+function lost({ signal }: Lease): Promise<string> {
+  return new Promise((resolve) => {
+    const onAbort = () => resolve((signal.reason as LeaseLostError).message);
+    if (signal.aborted) onAbort();
+    signal.addEventListener('abort', onAbort, { once: true });
+  });
+}
+
+/** The fraction of the TTL to leave after SIGKILL, since timers fire late on a busy machine. */
+const MARGIN = 1 / 10;
+/** After a process pause, a renewal may be about to succeed, so check again before giving up. */
+const RECHECK_MS = 100;
+
+/**
+ * Resolves when the lease has just enough time left to end the command, including `--kill-after`, so that the command ends before somebody
+ * else can get the lock. A lease that is renewed always has two thirds of its ttl left. If `--kill-after` is more than half of the ttl, a
+ * quarter of the ttl is reserved instead.
+ */
+async function nearExpiry(
+  lease: Lease,
+  { ttl, killAfter }: SuperviseOptions,
+  signal: AbortSignal,
+): Promise<string> {
+  const reserveMs = killAfter <= ttl / 2 ? killAfter + ttl * MARGIN : ttl / 4;
+  for (let isLow = false; ; ) {
+    const leftMs = lease.remainingMs() - reserveMs;
+    if (leftMs <= 0 && isLow)
+      return `${visible(lease.name)}: could not renew the lease, which expires in ${formatDuration(lease.remainingMs())}`;
+    isLow = leftMs <= 0;
+    // Rejects once the command has exited, when the race is already settled.
+    await sleep(isLow ? Math.min(RECHECK_MS, ttl / 20) : leftMs, undefined, { signal });
+  }
+}
