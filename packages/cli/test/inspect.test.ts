@@ -208,7 +208,9 @@ describe('ls', () => {
       const url = `redis-cluster://127.0.0.1:${cluster.ports[0]},127.0.0.1:${cluster.ports[1]}`;
       const { stdout } = await run(url, ['ls', '--names', '--json']);
       expect(JSON.parse(stdout).names).toEqual([...names].sort());
-      for (const words of [['run', 'lock:99', '--', 'true'], ['ls'], ['show', 'lock:99']]) {
+      // These names hash to different nodes, including the one that is addressed.
+      const runs = ['a', 'b', 'c'].map((name) => ['run', name, '--', 'true']);
+      for (const words of [...runs, ['ls'], ['show', 'lock:99']]) {
         const { code, stdout, stderr } = await run(`redis://127.0.0.1:${cluster.ports[0]}`, words);
         expect({ code, stdout }).toEqual({ code: 69, stdout: '' });
         expect(stderr).toContain('redis-cluster://HOST:PORT');

@@ -1,5 +1,7 @@
 /** `holdfast audit`. */
+
 import type { Redis } from 'ioredis';
+import { requireScan } from '../connect/endpoint.ts';
 import { type ConnectionOptions, openConnections, servers } from '../connect/session.ts';
 import { bad, bold, dim, good, warn } from '../format/color.ts';
 import { formatDuration } from '../format/duration.ts';
@@ -32,6 +34,7 @@ interface AuditResult {
 
 export async function audit(options: AuditOptions): Promise<number> {
   const connections = await openConnections(options);
+  await requireScan(connections);
   const result: AuditResult = { looked: 0, complete: true, locks: new Map(), findings: [] };
   for (const { redis, display } of servers(connections)) {
     if (connections.length === 1 || redis.status === 'ready') await auditServer(redis, options, result);

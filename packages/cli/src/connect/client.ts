@@ -1,9 +1,11 @@
 /** Creates and connects ioredis clients. */
+
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
 import { registerSecret } from '../format/redact.ts';
 import type { Address } from './address.ts';
 import { connectionError, Unreachable } from './errors.ts';
+import { TIMEOUT_MS, withTimeout } from './timeout.ts';
 
 export type Client = Redis | Cluster;
 
@@ -11,9 +13,6 @@ export interface Connection {
   readonly address: Address;
   readonly client: Client;
 }
-
-/** The connect timeout, and the timeout of each command. */
-const TIMEOUT_MS = 5_000;
 
 /** Resolves once the server replies. From then on, the client reconnects automatically. */
 export async function connect(address: Address, tlsOptions: TlsOptions): Promise<Connection> {
@@ -85,6 +84,12 @@ async function handshake(client: Client, { db }: Address): Promise<void> {
   });
 }
 
+/** Reconnects when the server has been demoted to a replica, since its address may now lead to the new master. */
+export function followFailovers({ client }: Connection): void {
+  if (client instanceof Redis)
+    client.options.reconnectOnError = ({ message }) => message.startsWith('READONLY');
+}
+
 interface Attempt {
   readonly client: Client;
   /** Enables automatic reconnection. */
@@ -129,6 +134,8 @@ function create(
     commandTimeout: TIMEOUT_MS,
     // A server that is loading refuses commands with LOADING, and Holdfast then waits for it.
     enableReadyCheck: false,
+    // twemproxy closes the connection on CLIENT SETINFO.
+    disableClientInfo: true,
     maxRetriesPerRequest: null,
     retryStrategy: retryDelay,
     ...overrides,
@@ -167,16 +174,4 @@ function isSelectError(error: Error & { command?: { name?: string } }): boolean 
 /** A Cluster error wraps the last node's error. */
 function rootCause(error: Error & { lastNodeError?: Error }): Error {
   return error.lastNodeError ?? error;
-}
-
-async function withTimeout<T>(ms: number, work: Promise<T>): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`no reply within ${ms / 1_000} s`)), ms);
-  });
-  try {
-    return await Promise.race([work, late]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

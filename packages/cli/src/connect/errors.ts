@@ -27,7 +27,8 @@ export function connectionError(address: Address, error: Cause): Error {
   const cannot = `cannot connect to ${display} (${source})`;
   const { message, code = '' } = error;
   if (/^(NOAUTH|WRONGPASS|ERR .*password|ERR AUTH)/.test(message)) return authError(address, message);
-  if (error.command?.name === 'select') return databaseError(address, error);
+  if (error.command?.name === 'select' && !/^(BUSY|LOADING|ERR max number)/.test(message))
+    return databaseError(address, error);
   if (/^(NOPERM|MOVED)/.test(message)) return error;
   if (/^Protocol error/.test(message))
     return unavailable(`${cannot}: protocol error; this is not a Redis server`);

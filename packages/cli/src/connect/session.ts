@@ -1,4 +1,5 @@
 /** Opens a Holdfast instance from the connection options. */
+
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { Holdfast, type HoldfastOptions } from 'holdfast';
@@ -7,6 +8,8 @@ import { CLUSTER_NODE_MESSAGE, unavailable, usage } from '../format/failure.ts';
 import { note } from '../format/report.ts';
 import { parseAddress } from './address.ts';
 import { type Connection, connect, connectMajority } from './client.ts';
+import { endpointKinds } from './endpoint.ts';
+import { replaceDeadConnections } from './liveness.ts';
 import { splitUrls, trimUrl } from './normalize.ts';
 import { type RetryPolicy, withRetries } from './retry.ts';
 
@@ -17,6 +20,8 @@ export interface ConnectionOptions {
   readonly insecure?: true;
   readonly prefix?: string;
   readonly json?: true;
+  /** How late a reply may be before its connection is probed. Not a command-line flag. */
+  readonly overdueMs?: number;
 }
 
 export interface Session extends AsyncDisposable {
@@ -29,13 +34,32 @@ export interface Session extends AsyncDisposable {
 
 const DEFAULT_URL = 'redis://127.0.0.1:6379';
 
-export async function openSession(
+export interface AdminSession extends Session {
+  /** Whether a proxy rules out SCAN and the audit log. */
+  readonly proxied: boolean;
+}
+
+/** Opens a session for inspecting or administering locks. */
+export async function openSession(options: ConnectionOptions): Promise<AdminSession> {
+  const session = await connectSession(options);
+  printWarnings(session, options);
+  const kinds = await endpointKinds(session.connections);
+  if (!kinds.includes('cluster node')) return { ...session, proxied: kinds.includes('proxy') };
+  await session[Symbol.asyncDispose]();
+  throw unavailable(CLUSTER_NODE_MESSAGE);
+}
+
+export function printWarnings({ holdfast }: Session, { json }: ConnectionOptions): void {
+  holdfast.on('warning', ({ message }) => note(message, json));
+}
+
+/** Opens a session for acquiring locks. The library itself rejects an acquire on a single Cluster node. */
+export async function connectSession(
   options: ConnectionOptions,
   overrides: HoldfastOptions = {},
   retry: RetryPolicy = { timeoutMs: 0 },
 ): Promise<Session> {
   const connections = await withRetries(retry, () => openConnections(options));
-  await Promise.all(connections.map(rejectClusterNode));
   const clients = connections.map(({ client }) => client);
   const prefix = options.prefix?.replace(/:$/, '');
   const settings = { ...overrides, ...(prefix !== undefined && { prefix }) };
@@ -43,7 +67,6 @@ export async function openSession(
     () => new Holdfast(clients.length === 1 ? clients[0] : clients, settings),
     clients,
   );
-  holdfast.on('warning', ({ message }) => note(message, options.json));
   return {
     holdfast,
     connections,
@@ -56,18 +79,6 @@ export async function openSession(
   };
 }
 
-/** A single Cluster node serves only some names, and rejects the others with an error that looks transient. */
-async function rejectClusterNode({ client, address }: Connection): Promise<void> {
-  if (address.kind === 'cluster' || !(client instanceof Redis) || client.status !== 'ready') return;
-  // If the user may not run INFO, the error comes with the first command for another node.
-  const info = await client.info('cluster').catch(() => '');
-  if (!info.includes('cluster_enabled:1')) return;
-  const size = /cluster_size:(\d+)/.exec(String(await client.cluster('INFO').catch(() => '')))?.[1];
-  if (size === '1') return;
-  client.disconnect();
-  throw unavailable(CLUSTER_NODE_MESSAGE);
-}
-
 function createOrDisconnect(create: () => Holdfast, clients: readonly { disconnect(): void }[]): Holdfast {
   try {
     return create();
@@ -77,9 +88,15 @@ function createOrDisconnect(create: () => Holdfast, clients: readonly { disconne
   }
 }
 
-export type ServerOptions = Pick<ConnectionOptions, 'url' | 'quorum' | 'cacert' | 'insecure'>;
+export type ServerOptions = Pick<ConnectionOptions, 'url' | 'quorum' | 'cacert' | 'insecure' | 'overdueMs'>;
 
 export async function openConnections(options: ServerOptions): Promise<Connection[]> {
+  const connections = await connectAll(options);
+  for (const { client } of connections) replaceDeadConnections(client, options.overdueMs);
+  return connections;
+}
+
+async function connectAll(options: ServerOptions): Promise<Connection[]> {
   const { url, quorum } = options;
   const tlsOptions = tlsOptionsOf(options);
   if (quorum === undefined) {

@@ -41,7 +41,7 @@ export function toFailure(error: unknown): Failure {
   if (/^(MOVED|CROSSSLOT)/.test(text)) return unavailable(CLUSTER_NODE_MESSAGE);
   if (typeof code === 'string' && code in BY_CODE)
     return new Failure(withCliAdvice(error.message), BY_CODE[code] ?? EXIT.software);
-  if (/^(Command timed out|Connection is closed)/.test(error.message))
+  if (/^(Command timed out|Connection is closed|no reply within)/.test(error.message))
     return unavailable('no reply from the server within 5 s; is it up and reachable?');
   if (error.name === 'ReplyError') return unavailable(`server error: ${error.message}`);
   // The library's argument validation names the invalid argument.

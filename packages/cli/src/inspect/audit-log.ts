@@ -2,7 +2,7 @@
 import { hostname, userInfo } from 'node:os';
 import type { ForceReleaseOutcome } from 'holdfast';
 import { sender } from '../connect/sender.ts';
-import type { Session } from '../connect/session.ts';
+import type { AdminSession } from '../connect/session.ts';
 import { type AuditEntry, appendAuditLog, readAuditLog } from '../internal.ts';
 
 export interface ForcedRelease {
@@ -18,9 +18,10 @@ export interface ForcedRelease {
 
 /** Resolves with the number of servers that have stored the entry. */
 export async function logForcedRelease(
-  { connections, prefix }: Session,
+  { connections, prefix, proxied }: AdminSession,
   { name, outcome, holder, fencingToken }: Omit<ForcedRelease, 'at' | 'by'>,
 ): Promise<number> {
+  if (proxied) return 0;
   const by = `${userName()}@${hostname()}, pid ${process.pid}`;
   const entry = { name, outcome, holder: holder ?? '', token: String(fencingToken ?? ''), by };
   const writes = connections.map(({ client }) => appendAuditLog(sender(client), prefix, entry));
@@ -29,9 +30,10 @@ export async function logForcedRelease(
 
 /** The entries for this lock from the first server that has any. */
 export async function readForcedReleases(
-  { connections, prefix }: Session,
+  { connections, prefix, proxied }: AdminSession,
   name: string,
 ): Promise<ForcedRelease[]> {
+  if (proxied) return [];
   for (const { client } of connections) {
     const entries = await readAuditLog(sender(client), prefix, name);
     if (entries.length > 0) return entries.map(toForcedRelease);

@@ -1,7 +1,7 @@
 /** Formats the hold-time summaries that processes publish. Unreadable summaries are skipped. */
 import { adviceFrom, type HoldAdvice } from 'holdfast';
 import { sender } from '../connect/sender.ts';
-import { type Session, servers } from '../connect/session.ts';
+import { type AdminSession, servers } from '../connect/session.ts';
 import { bold } from '../format/color.ts';
 import { formatDuration } from '../format/duration.ts';
 import { printable } from '../format/printable.ts';
@@ -12,7 +12,12 @@ import { scanKeys } from './scan.ts';
 /** Bounds the scan, since the keyspace may be huge. */
 const BOUNDS = { maxKeys: 50_000, withinMs: 1_000 };
 
-export async function readHoldTimes({ connections, prefix }: Session): Promise<readonly unknown[]> {
+export async function readHoldTimes({
+  connections,
+  prefix,
+  proxied,
+}: AdminSession): Promise<readonly unknown[]> {
+  if (proxied) return [];
   const pattern = summaryKey('*', escapeGlob(prefix));
   const summaries = new Map<string, unknown>();
   const readings = servers(connections).map(({ redis }) =>

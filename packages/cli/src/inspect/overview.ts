@@ -1,4 +1,5 @@
 /** Collects all locks and semaphores with their holders, for `ls` and `top`. */
+
 import type {
   Holdfast,
   Inspection,
@@ -7,7 +8,9 @@ import type {
   SemaphoreInspection,
   WaitLink,
 } from 'holdfast';
-import { type Session, servers } from '../connect/session.ts';
+import { NO_SCAN_MESSAGE } from '../connect/endpoint.ts';
+import { type AdminSession, servers } from '../connect/session.ts';
+import { unavailable } from '../format/failure.ts';
 import type { Kind } from '../internal.ts';
 import { missedRenewalMs } from './renewal.ts';
 import { type Bounds, type Found, scanLocks, type Truncation } from './scan.ts';
@@ -62,7 +65,8 @@ export interface Overview {
 /** How many locks are inspected at the same time. */
 const CONCURRENCY = 32;
 
-export async function findAll(session: Session, pattern: string, bounds: Bounds) {
+export async function findAll(session: AdminSession, pattern: string, bounds: Bounds) {
+  if (session.proxied) throw unavailable(NO_SCAN_MESSAGE);
   const { connections, prefix } = session;
   const scans = await Promise.all(
     servers(connections).map(({ redis }) =>
@@ -81,7 +85,7 @@ export async function findAll(session: Session, pattern: string, bounds: Bounds)
   };
 }
 
-export async function overview(session: Session, pattern: string, bounds: Bounds): Promise<Overview> {
+export async function overview(session: AdminSession, pattern: string, bounds: Bounds): Promise<Overview> {
   const { found, looked, cut } = await findAll(session, pattern, bounds);
   const entries: Entry[] = [];
   for (let from = 0; from < found.length; from += CONCURRENCY)
@@ -95,7 +99,7 @@ export async function overview(session: Session, pattern: string, bounds: Bounds
   };
 }
 
-async function inspectEntry({ holdfast, quorum }: Session, { name, kind }: Found): Promise<Entry> {
+async function inspectEntry({ holdfast, quorum }: AdminSession, { name, kind }: Found): Promise<Entry> {
   if (kind === 'slots' && !quorum)
     return placeholderEntry(name, kind, 'stored on a quorum; inspect it with --quorum');
   try {

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createInterface } from 'node:readline/promises';
 import type { ForceReleaseOutcome, Holdfast } from 'holdfast';
-import { type ConnectionOptions, openSession, type Session } from '../connect/session.ts';
+import { type AdminSession, type ConnectionOptions, openSession } from '../connect/session.ts';
 import { formatDuration } from '../format/duration.ts';
 import { EXIT } from '../format/exit.ts';
 import { usage } from '../format/failure.ts';
@@ -137,9 +137,13 @@ const FORCE: Record<Kind, Force> = {
   'read-write lock': (holdfast, name, token = 0) => holdfast.readWrite(name).forceRelease(token),
 };
 
-async function forceRelease(session: Session, { name, kind }: Entry, { holder, fencingToken, text }: Target) {
+async function forceRelease(
+  session: AdminSession,
+  { name, kind }: Entry,
+  { holder, fencingToken, text }: Target,
+) {
   const outcome = await FORCE[kind](session.holdfast, name, fencingToken);
   const logged = await logForcedRelease(session, { name, outcome, holder, fencingToken });
-  if (logged === 0) note('could not write the audit log (requires +xadd on holdfast:trace)');
+  if (logged === 0) note('could not write the audit log (requires XADD on holdfast:trace)');
   return { outcome, holder, fencingToken, text };
 }

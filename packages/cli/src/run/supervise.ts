@@ -40,23 +40,24 @@ const MARGIN = 1 / 10;
 /** After a process pause, a renewal may be about to succeed, so check again before giving up. */
 const RECHECK_MS = 100;
 
-/**
- * Resolves when the lease has just enough time left to end the command, including `--kill-after`, so that the command ends before somebody
- * else can get the lock. A lease that is renewed always has two thirds of its ttl left. If `--kill-after` is more than half of the ttl, a
- * quarter of the ttl is reserved instead.
- */
-async function nearExpiry(
-  lease: Lease,
-  { ttl, killAfter }: SuperviseOptions,
-  signal: AbortSignal,
-): Promise<string> {
-  const reserveMs = killAfter <= ttl / 2 ? killAfter + ttl * MARGIN : ttl / 4;
+/** The part of the lease that is reserved for terminating the command. */
+function reserveMs({ ttl, killAfter }: SuperviseOptions): number {
+  return killAfter <= ttl / 2 ? killAfter + ttl * MARGIN : ttl / 4;
+}
+
+/** How long a renewal may take before the command is terminated. It is sent with two thirds of the TTL left. */
+export function renewalBudgetMs(options: SuperviseOptions): number {
+  return (options.ttl * 2) / 3 - reserveMs(options);
+}
+
+/** Resolves when just enough of the lease is left to terminate the command before another process can acquire the lock. */
+async function nearExpiry(lease: Lease, options: SuperviseOptions, signal: AbortSignal): Promise<string> {
   for (let isLow = false; ; ) {
-    const leftMs = lease.remainingMs() - reserveMs;
+    const leftMs = lease.remainingMs() - reserveMs(options);
     if (leftMs <= 0 && isLow)
       return `${visible(lease.name)}: could not renew the lease, which expires in ${formatDuration(lease.remainingMs())}`;
     isLow = leftMs <= 0;
     // Rejects once the command has exited, when the race is already settled.
-    await sleep(isLow ? Math.min(RECHECK_MS, ttl / 20) : leftMs, undefined, { signal });
+    await sleep(isLow ? Math.min(RECHECK_MS, options.ttl / 20) : leftMs, undefined, { signal });
   }
 }

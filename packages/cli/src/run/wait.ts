@@ -1,6 +1,8 @@
 /** Waits for the server and then for the lock. `--wait` limits both together. */
+
 import type { AcquireOptions, Holdfast, HoldfastOptions, Lease } from 'holdfast';
-import { openSession, type Session } from '../connect/session.ts';
+import { followFailovers } from '../connect/client.ts';
+import { connectSession, printWarnings, type Session } from '../connect/session.ts';
 import { formatDuration } from '../format/duration.ts';
 import { Failure } from '../format/failure.ts';
 import { visible } from '../format/printable.ts';
@@ -8,9 +10,10 @@ import { note } from '../format/report.ts';
 import { describeHolder, reportLongWait } from './busy.ts';
 import type { RunOptions } from './options.ts';
 import type { Signals } from './signals.ts';
+import { renewalBudgetMs } from './supervise.ts';
 
-/** The longest `waitMs` of Holdfast: 24 days. */
-const FOR_EVER_MS = 2 ** 31 - 1;
+/** The longest finite `waitMs`: 24 days. */
+const MAX_WAIT_MS = 2 ** 31 - 1;
 /** `--no-wait` applies only to the lock. A restarting server still gets this long. */
 const RESTART_MS = 3_000;
 
@@ -26,14 +29,22 @@ export class Wait {
 
   async forServer(settings: HoldfastOptions): Promise<Session> {
     const { wait, json } = this.#options;
-    const onUnreachable = (why: string) =>
-      this.#showsProgress && note(`waiting for the server: ${why}`, json);
-    const opening = openSession(this.#options, settings, {
+    const onUnreachable = (reason: string): void => {
+      // An unlimited wait never ends in an error, so it warns even in a script.
+      if (this.#showsProgress || wait === Number.POSITIVE_INFINITY)
+        note(`still waiting for the server: ${reason}`, json);
+    };
+    // Noticing a dead connection takes up to twice this long, which leaves most of the budget for reconnecting.
+    const options = { ...this.#options, overdueMs: renewalBudgetMs(this.#options) / 8 };
+    const opening = connectSession(options, settings, {
       timeoutMs: wait === false ? RESTART_MS : wait,
       onUnreachable,
     });
     // A signal must interrupt the wait even if the server is unresponsive.
-    return await Promise.race([opening, this.#interrupted()]);
+    const session = await Promise.race([opening, this.#interrupted()]);
+    printWarnings(session, options);
+    if (wait === Number.POSITIVE_INFINITY) session.connections.forEach(followFailovers);
+    return session;
   }
 
   /** Resolves with the lease, or with the exit code if there is none. */
@@ -73,7 +84,8 @@ export class Wait {
   get #leftMs(): number {
     const { wait } = this.#options;
     if (wait === false) return 0;
-    return Math.min(FOR_EVER_MS, Math.max(0, Math.round(wait - (performance.now() - this.#startedAt))));
+    if (wait === Number.POSITIVE_INFINITY) return wait;
+    return Math.min(MAX_WAIT_MS, Math.max(0, Math.round(wait - (performance.now() - this.#startedAt))));
   }
 
   get #waited(): string {

@@ -1,9 +1,11 @@
 /** `holdfast ui`: serves the dashboard on localhost. */
+
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { userInfo } from 'node:os';
 import { dashboard } from 'holdfast/ui';
+import { requireScan } from '../connect/endpoint.ts';
 import { type ConnectionOptions, openConnections } from '../connect/session.ts';
 import { EXIT } from '../format/exit.ts';
 import { unavailable, usage } from '../format/failure.ts';
@@ -22,6 +24,7 @@ export async function ui(options: UiOptions): Promise<number> {
   if (options.quorum !== undefined) throw usage('ui does not support --quorum; pass the --url of one node');
   const [connection] = await openConnections(options);
   if (connection === undefined) throw unavailable('no server connection');
+  await requireScan([connection]);
   const { client, address } = connection;
   const page = dashboard(client, {
     prefix: options.prefix?.replace(/:$/, ''),

@@ -1,0 +1,65 @@
+/**
+ * A throwaway connection for commands that may be unsupported. twemproxy closes the connection on such a command, and an ordinary client
+ * would reconnect and resend it forever.
+ */
+import { Redis } from 'ioredis';
+import { TIMEOUT_MS, withTimeout } from './timeout.ts';
+
+export interface Reply {
+  readonly value?: unknown;
+  /** The server's error, or `DROPPED`. */
+  readonly error?: string;
+}
+
+export const DROPPED = 'unsupported command: the connection was closed';
+
+/** Turns an error reply into a value. Network errors still reject. */
+export async function toReply(request: Promise<unknown>): Promise<Reply> {
+  try {
+    return { value: await request };
+  } catch (error) {
+    if ((error as Error).name !== 'ReplyError') throw error;
+    return { error: (error as Error).message };
+  }
+}
+
+export class Probe implements Disposable {
+  readonly #redis: Redis;
+
+  constructor({ options }: Redis) {
+    this.#redis = new Redis({
+      ...options,
+      lazyConnect: true,
+      retryStrategy: () => null,
+      sentinelRetryStrategy: () => null,
+      reconnectOnError: null,
+      autoResendUnfulfilledCommands: false,
+      enableOfflineQueue: true,
+      disconnectTimeout: 0,
+    });
+    this.#redis.on('error', () => {});
+  }
+
+  /** Connects on demand. Send one command at a time, so that a closed connection can be attributed to it. */
+  async send(name: string, ...args: string[]): Promise<Reply> {
+    const redis = this.#redis;
+    if (redis.status !== 'ready') await withTimeout(TIMEOUT_MS, redis.connect());
+    try {
+      return await toReply(redis.call(name.toLowerCase(), ...args));
+    } catch (error) {
+      if (redis.status === 'end') return { error: DROPPED };
+      throw error;
+    }
+  }
+
+  /** If a proxy drops the command, runs it in a script on the server that owns `key`. */
+  async sendThroughProxy(key: string, name: string, ...args: string[]): Promise<Reply> {
+    const reply = await this.send(name, ...args);
+    if (reply.error !== DROPPED) return reply;
+    return await this.send('EVAL', 'return redis.call(unpack(ARGV))', '1', key, name, ...args);
+  }
+
+  [Symbol.dispose](): void {
+    this.#redis.disconnect();
+  }
+}
