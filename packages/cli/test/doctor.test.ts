@@ -11,8 +11,8 @@ import {
   startServer,
 } from '../../testkit/src/index.ts';
 import type { Finding } from '../src/audit/finding.ts';
-import type { Check } from '../src/doctor/checks.ts';
 import { run } from './support/cli.ts';
+import { doctor } from './support/doctor.ts';
 
 const servers: RedisProcess[] = [];
 afterEach(async () => {
@@ -22,28 +22,6 @@ async function started(...args: Parameters<typeof startServer>): Promise<RedisPr
   const server = await startServer(...args);
   servers.push(server);
   return server;
-}
-
-interface Report {
-  readonly code: number | null;
-  readonly checks: Record<string, Check>;
-  readonly acl: string[];
-  readonly missing: string[];
-  readonly auditAcl: string;
-}
-
-async function doctor(url: string, ...args: string[]): Promise<Report> {
-  const { code, stdout, stderr } = await run(url, ['doctor', '--json', ...args]);
-  expect(stderr).toBe('');
-  const { nodes, common, acl, auditAcl, missing } = JSON.parse(stdout);
-  const all: Check[] = [...nodes.flatMap(({ checks }: { checks: Check[] }) => checks), ...common];
-  return {
-    code,
-    acl,
-    auditAcl,
-    missing,
-    checks: Object.fromEntries(all.map((check) => [check.check, check])),
-  };
 }
 
 test('passes a well-configured server', async () => {
@@ -61,6 +39,7 @@ test('passes a well-configured server', async () => {
     'round trip': 'ok',
     clocks: 'ok',
     rights: 'ok',
+    locks: 'ok',
   });
   expect(checks.server?.found).toBe(binary.label);
   for (const { means, found } of Object.values(checks))
@@ -108,6 +87,7 @@ test('tests locks in a Cluster, and does not recommend minReplicas there', {
     const { checks } = await doctor(`redis-cluster://127.0.0.1:${cluster.ports[0]}`);
     expect(checks.replicas?.means).toContain('min-replicas-to-write');
     expect(checks.replicas?.means).not.toContain('minReplicas');
+    expect(checks.locks?.status).toBe('ok');
   } finally {
     await cluster.shutdown();
   }
@@ -231,11 +211,42 @@ test.runIf(canShiftClock())(
   },
 );
 
-test('leaves no keys behind', async () => {
-  const { url } = await started();
-  await doctor(url);
-  expect(await servers[0]?.command('DBSIZE')).toBe(0);
+test.for([1, 3])('leaves no keys behind on %i server(s)', async (count) => {
+  const nodes = await Promise.all(Array.from({ length: count }, () => started()));
+  const { checks } = await doctor(
+    '',
+    count === 1 ? '--url' : '--quorum',
+    nodes.map(({ url }) => url).join(),
+    '--prefix',
+    'app',
+  );
+  expect(checks.locks?.status).toBe('ok');
+  for (const node of nodes) expect(await node.command('KEYS', '*')).toEqual([]);
 });
+
+test.for(['EVAL', 'ZADD'])('fails a server with %s disabled', async (command) => {
+  const { url } = await started({ lines: [`rename-command ${command} ""`] });
+  expect(await doctor(url)).toMatchObject({
+    code: 1,
+    checks: {
+      commands: { status: 'bad', found: `unavailable: ${command}` },
+      locks: { status: 'bad', found: 'acquire failed; not tested: contend, renew, release' },
+    },
+  });
+});
+
+test.for(['~* +@read +@connection', '~* &* +@all -@write', '%R~* &* +@all'])(
+  'lists what it could not test for the read-only user %s',
+  { tags: ['extended'] },
+  async (rule) => {
+    const { port } = await started({ aclLines: [`user reader on >secret ${rule}`] });
+    const { checks } = await doctor(`redis://reader:secret@127.0.0.1:${port}`);
+    expect(checks.locks).toMatchObject({
+      status: 'warn',
+      found: 'not tested: acquire, contend, renew, release',
+    });
+  },
+);
 
 test('prints each check with an explanation, then the ACL rule', async () => {
   const { url } = await started();

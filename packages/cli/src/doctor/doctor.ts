@@ -4,11 +4,13 @@ import type { ConnectionOptions } from '../connect/session.ts';
 import { openConnections, servers } from '../connect/session.ts';
 import { bad, bold, dim, good, warn } from '../format/color.ts';
 import { EXIT } from '../format/exit.ts';
+import { note } from '../format/report.ts';
 import { jsonDocument } from '../format/table.ts';
 import { auditAclLine } from './acl.ts';
 import { type Check, checks, clocks } from './checks.ts';
-import { type Facts, factsOf } from './facts.ts';
-import { type Permissions, probePermissions } from './permissions.ts';
+import { type Facts, readFacts } from './facts.ts';
+import { testLocks } from './lock-test.ts';
+import { commandsCheck, permissionsCheck, probePermissions } from './permissions.ts';
 
 interface Node {
   readonly server: string;
@@ -21,24 +23,32 @@ export async function doctor(options: ConnectionOptions): Promise<number> {
   const prefix = options.prefix === undefined ? '' : `${options.prefix.replace(/:$/, '')}:`;
   const cluster = connections.some(({ address }) => address.kind === 'cluster');
   const scope = { prefix, quorum, cluster, database: connections.some(({ address }) => address.db > 0) };
+  const skipNode = (error: unknown): undefined => {
+    if (!quorum) throw error;
+  };
+  if (process.stderr.isTTY && !options.json) note('checking the server and testing a temporary lock…');
   const facts: Facts[] = [];
   const down: Node[] = [];
   for (const { display, redis } of servers(connections)) {
     const one =
-      redis.status === 'ready' || !quorum ? await within(factsOf(redis, display, prefix)) : undefined;
-    if (one === undefined) down.push({ server: display, checks: [SILENT] });
+      redis.status === 'ready' || !quorum
+        ? await readFacts(redis, display, prefix).catch(skipNode)
+        : undefined;
+    if (one === undefined) down.push({ server: display, checks: [UNREACHABLE] });
     else facts.push(one);
   }
-  const permissions = await Promise.all(
+  const probed = await Promise.all(
     connections
       .filter(({ client }) => client.status === 'ready')
-      .map(({ client }) => probePermissions(client, scope)),
+      .map(({ client }) => probePermissions(client, scope).catch(skipNode)),
   );
+  const permissions = probed.filter((one) => one !== undefined);
   const nodes = [...facts.map((one) => ({ server: one.display, checks: checks(one, quorum) })), ...down];
-  // The nodes of a quorum mostly have the same result, so each result is printed once.
-  const rightsChecks = new Map(permissions.map(permissionsCheck).map((check) => [check.found, check]));
-  const common = [clocks(facts), ...rightsChecks.values()];
-  // The oldest server has to know every command in the line.
+  // Quorum nodes usually agree, so print each distinct result once.
+  const access = [...permissions.map(permissionsCheck), ...permissions.flatMap(commandsCheck)];
+  const distinct = new Map(access.map((check) => [check.found, check]));
+  const common = [clocks(facts), ...distinct.values(), await testLocks(options, cluster)];
+  // The oldest server must know every command in the rule.
   const versions = facts.map(({ info }) => info.redis_version ?? '').sort();
   const auditLine = auditAclLine(scope, versions[0] ?? '');
   const lines = [...new Set(permissions.map(({ aclLine: line }) => line))];
@@ -58,42 +68,12 @@ export async function doctor(options: ConnectionOptions): Promise<number> {
   return all.some(({ status }) => status === 'bad') ? EXIT.found : EXIT.ok;
 }
 
-const SILENT: Check = {
+const UNREACHABLE: Check = {
   check: 'server',
   status: 'bad',
-  found: 'no answer',
-  means: 'one node less of the majority; locks go on as long as a majority answers',
+  found: 'unreachable',
+  means: 'fault tolerance is reduced; locks work as long as a majority is reachable',
 };
-
-const TIMEOUT_MS = 10_000;
-
-async function within(work: Promise<Facts>): Promise<Facts | undefined> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<undefined>((resolve) => {
-    timer = setTimeout(() => resolve(undefined), TIMEOUT_MS);
-  });
-  return await Promise.race([work, late]).finally(() => clearTimeout(timer));
-}
-
-function permissionsCheck({ user, missing }: Permissions): Check {
-  if (missing.length === 0)
-    return {
-      check: 'rights',
-      status: 'ok',
-      found: `user ${user}: all that is needed`,
-      means: 'the ACL is the boundary: whoever may write to the keys can forge a lock',
-    };
-  const onlyWaiting = missing.every((one) => /publish|subscribe|pubsub|^&/.test(one));
-  const means = onlyWaiting
-    ? 'waiting has to poll: it is neither fair nor cheap; grant the line below'
-    : 'locks fail with NOPERM; grant the line below';
-  return {
-    check: 'rights',
-    status: onlyWaiting ? 'warn' : 'bad',
-    found: `user ${user} lacks ${missing.join(' ')}`,
-    means,
-  };
-}
 
 const MARKS = { ok: good('ok  '), note: dim('note'), warn: warn('warn'), bad: bad('BAD ') } as const;
 
@@ -108,15 +88,17 @@ function text(
     ...nodes.flatMap(node),
     ...common.flatMap(checkLines),
     '',
-    'All rights that are needed, and no more:',
+    'Least-privilege ACL rule for Holdfast:',
     ...lines.map((line) => `  ${line}`),
     '',
-    'For holdfast audit, which reads the keys of all and writes none, a user of its own:',
+    'ACL rule for a separate, read-only "holdfast audit" user:',
     `  ${auditLine}`,
     '',
   ].join('\n');
 }
 
 function checkLines({ check, status, found, means }: Check): string[] {
-  return [`${MARKS[status]}  ${check.padEnd(13)}${found}`, `      ${' '.repeat(13)}${dim(means)}`];
+  // The JSON output keeps the name that was released.
+  const label = check === 'rights' ? 'permissions' : check;
+  return [`${MARKS[status]}  ${label.padEnd(13)}${found}`, `      ${' '.repeat(13)}${dim(means)}`];
 }

@@ -1,36 +1,90 @@
-/** Finds out which permissions the connection's user has, by trying the commands with temporary keys. */
+/** Finds denied and disabled commands by running each one on temporary keys. */
+
 import { randomBytes } from 'node:crypto';
+import { Redis } from 'ioredis';
 import type { Client } from '../connect/client.ts';
+import { Probe, type Reply, toReply } from '../connect/probe.ts';
 import { type AclScope, aclLine, channelPattern, keyPattern } from './acl.ts';
+import type { Check } from './checks.ts';
+import { isUnsupported } from './facts.ts';
 
 export interface Permissions {
-  /** The user's name; `default` without a login. */
+  /** `default` without a login. */
   readonly user: string;
   /** The missing permissions, as in an ACL: `+zadd`, `+pubsub|numsub`; `~pattern` for keys, `&pattern` for channels. */
   readonly missing: readonly string[];
-  /** An ACL command that grants what Holdfast and this program need. */
+  /** Commands that the server or proxy does not have. */
+  readonly unavailable: readonly string[];
+  /** The ACL rule for the library and the CLI. */
   readonly aclLine: string;
 }
 
-type Probe = readonly [permission: string, ...command: string[]];
+type Attempt = readonly [permission: string, ...command: string[]];
 
 const LIVE_MS = '5000';
 
 export async function probePermissions(client: Client, scope: AclScope): Promise<Permissions> {
   const id = randomBytes(6).toString('hex');
   const missing = new Set<string>();
-  for (const [permission, name = '', ...args] of probes(scope, id)) {
-    const what = await refusal(client, name, args);
-    if (what === 'command') missing.add(permission);
-    if (what === 'key') missing.add(keyPattern(scope));
-    if (what === 'channel') missing.add(channelPattern(scope));
-  }
-  const mute = await subscribing(client, scope, id);
-  if (mute !== undefined) missing.add(mute);
-  const user = String(
-    await client.call('ACL', 'WHOAMI').catch(() => (client.options ? userOf(client) : 'app')),
-  );
-  return { user, missing: [...missing], aclLine: aclLine(user, scope) };
+  const unavailable = new Set<string>();
+  const record = (permission: string, name: string, { error = '' }: Reply): void => {
+    if (isUnsupported(error)) unavailable.add(name);
+    // Any other error, such as NOSCRIPT or WRONGTYPE, comes after the ACL check.
+    if (!error.startsWith('NOPERM')) return;
+    if (/\bkeys?\b/.test(error)) missing.add(keyPattern(scope));
+    else missing.add(/channel/.test(error) ? channelPattern(scope) : permission);
+  };
+  using probe = client instanceof Redis ? new Probe(client) : undefined;
+  const send = (name: string, ...args: string[]): Promise<Reply> =>
+    probe?.sendThroughProxy(keysOf(scope, id).main, name, ...args) ?? toReply(client.call(name, ...args));
+  for (const [permission, name = '', ...args] of probes(scope, id))
+    record(permission, name, await send(name, ...args));
+  const user = String((await send('ACL', 'WHOAMI')).value ?? userOf(client));
+  // Last, because it puts the connection into subscriber mode. In a Cluster, the lock test covers subscribing.
+  if (probe) record('+subscribe', 'SUBSCRIBE', await probe.send('SUBSCRIBE', channelOf(scope, id)));
+  return { user, missing: [...missing], unavailable: [...unavailable], aclLine: aclLine(user, scope) };
+}
+
+const PUB_SUB = /publish|subscribe|pubsub|^&/i;
+
+export function permissionsCheck({ user, missing }: Permissions): Check {
+  const check = 'rights';
+  if (missing.length === 0)
+    return {
+      check,
+      status: 'ok',
+      found: `user ${user}: nothing denied`,
+      means: 'the ACL is the security boundary: anyone who can write these keys can forge a lock',
+    };
+  const found = `user ${user} lacks ${missing.join(' ')}`;
+  return missing.every((one) => PUB_SUB.test(one))
+    ? {
+        check,
+        status: 'warn',
+        found,
+        means: 'waiters must poll, which is slower and not FIFO; apply the ACL rule below',
+      }
+    : {
+        check,
+        status: 'bad',
+        found,
+        means: 'operations that need these fail with NOPERM; apply the ACL rule below',
+      };
+}
+
+export function commandsCheck({ unavailable }: Permissions): Check[] {
+  if (unavailable.length === 0) return [];
+  const optional = unavailable.every((name) => PUB_SUB.test(name) || name === 'INFO');
+  return [
+    {
+      check: 'commands',
+      status: optional ? 'warn' : 'bad',
+      found: `unavailable: ${unavailable.join(' ')}`,
+      means: optional
+        ? 'optional: pub/sub is used for FIFO hand-off, and INFO for configuration warnings'
+        : 'Holdfast needs these; check rename-command, and the restrictions of your proxy or provider',
+    },
+  ];
 }
 
 function userOf(client: Client): string {
@@ -49,10 +103,10 @@ function keysOf({ prefix }: AclScope, id: string) {
 }
 
 /** The commands to try. None has a lasting effect. The server checks the permission before anything else. */
-function probes(scope: AclScope, id: string): Probe[] {
+function probes(scope: AclScope, id: string): Attempt[] {
   const { main, set, hash, helper } = keysOf(scope, id);
   const channel = channelOf(scope, id);
-  const plain: Probe[] = [
+  const plain: Attempt[] = [
     ['+ping', 'PING'],
     ['+info', 'INFO', 'server'],
     ['+time', 'TIME'],
@@ -77,58 +131,20 @@ function probes(scope: AclScope, id: string): Probe[] {
     ['+publish', 'PUBLISH', channel, ''],
     ['+pubsub|numsub', 'PUBSUB', 'NUMSUB', channel],
   ];
-  const overQuorum: Probe[] = [
+  const overQuorum: Attempt[] = [
     ['+hget', 'HGET', hash, 'a'],
-    ['+hset', 'HSET', set, 'a', id],
+    ['+hset', 'HSET', hash, 'a', id],
+    ['+pexpire', 'PEXPIRE', hash, LIVE_MS],
     ['+hdel', 'HDEL', hash, 'a'],
     ['+hmget', 'HMGET', hash, 'a'],
     ['+hgetall', 'HGETALL', hash],
     ['+hexists', 'HEXISTS', hash, 'a'],
   ];
-  // Tried only in a Cluster. These commands have no key by which the client could choose a node, so they run in a script that has one.
-  const inCluster: Probe[] = [
+  const inCluster: Attempt[] = [
     ['+spublish', 'SPUBLISH', channel, ''],
     ['+pubsub|shardnumsub', 'PUBSUB', 'SHARDNUMSUB', channel],
   ];
   return [...plain, ...(scope.quorum ? overQuorum : []), ...(scope.cluster ? inCluster : [])];
-}
-
-async function refusal(
-  client: Client,
-  name: string,
-  args: string[],
-): Promise<'command' | 'key' | 'channel' | undefined> {
-  try {
-    await client.call(name, ...args);
-  } catch (error) {
-    return kindOf(error as Error);
-  }
-  return undefined;
-}
-
-/** Which permission is missing. Any other error (NOSCRIPT, a wrong type) means that the server has accepted the permission. */
-function kindOf(error: Error): 'command' | 'key' | 'channel' | undefined {
-  if (error.name !== 'ReplyError') throw error;
-  if (!error.message.startsWith('NOPERM')) return undefined;
-  if (/\bkeys?\b/.test(error.message)) return 'key';
-  return /channel/.test(error.message) ? 'channel' : 'command';
-}
-
-async function subscribing(client: Client, scope: AclScope, id: string): Promise<string | undefined> {
-  // Not tried in a Cluster, where messages arrive on other connections. There, a wait in Holdfast shows what is missing.
-  if (scope.cluster || !('subscribe' in client) || client.isCluster) return undefined;
-  const subscriber = client.duplicate() as Client;
-  subscriber.on('error', () => {});
-  try {
-    await subscriber.connect();
-    await subscriber.subscribe(channelOf(scope, id));
-    return undefined;
-  } catch (error) {
-    const kind = kindOf(error as Error);
-    return kind === 'channel' ? channelPattern(scope) : kind && '+subscribe';
-  } finally {
-    subscriber.disconnect();
-  }
 }
 
 function channelOf({ prefix }: AclScope, id: string): string {

@@ -1,0 +1,121 @@
+/**
+ * Verifies the table of tested servers and proxies in docs/deploying.md.
+ *
+ * @module-tag extended
+ */
+import { Holdfast } from 'holdfast';
+import { Redis } from 'ioredis';
+import { describe, expect, test } from 'vitest';
+import { listServers, startReplica, startServer } from '../../testkit/src/index.ts';
+import { type Backend, isInstalled, startHaproxy, startKvrocks, startTwemproxy } from './support/backends.ts';
+import { run } from './support/cli.ts';
+import { doctor } from './support/doctor.ts';
+
+type Guarded = (holdfast: Holdfast, work: () => Promise<void>) => Promise<unknown>;
+
+const PRIMITIVES: Record<string, Guarded> = {
+  lock: (holdfast, work) => holdfast.lock('lock').use(work),
+  semaphore: (holdfast, work) => holdfast.semaphore('semaphore', { limit: 1 }).use(work),
+  readWrite: (holdfast, work) => holdfast.readWrite('read-write').write.use(work),
+};
+
+/** Three clients increment a counter non-atomically under each primitive. Then the CLI runs a command. */
+async function expectWorkingLocks({ url }: Backend): Promise<void> {
+  const worker = async (): Promise<number[]> => {
+    const redis = new Redis(url, { enableReadyCheck: false, disableClientInfo: true });
+    const holdfast = new Holdfast(redis, { waitMs: 60_000 });
+    holdfast.on('warning', () => {});
+    const written: number[] = [];
+    try {
+      for (const [name, guarded] of Object.entries(PRIMITIVES))
+        for (let i = 0; i < 3; i++)
+          await guarded(holdfast, async () => {
+            const next = Number(await redis.get(`count:${name}`)) + 1;
+            await redis.set(`count:${name}`, next);
+            written.push(next);
+          });
+      return written;
+    } finally {
+      await holdfast.close();
+      redis.disconnect();
+    }
+  };
+  const written = (await Promise.all([worker(), worker(), worker()])).flat();
+  expect(written.filter((count) => count === 9)).toHaveLength(3);
+  expect(await run(url, ['run', 'job', '--at-least', '1m', '--', 'echo', 'ran'])).toMatchObject({
+    code: 0,
+    stdout: 'ran\n',
+  });
+  expect((await run(url, ['run', 'job', '--no-wait', '--', 'true'])).code).toBe(75);
+}
+
+const PASSED = { code: 0, checks: { server: { status: 'ok' }, locks: { status: 'ok' } } };
+
+test.for((await listServers()).servers)('$label supports locks and passes doctor', async (binary) => {
+  await using server = await startServer({ binary });
+  await expectWorkingLocks(server);
+  expect(await doctor(server.url)).toMatchObject(PASSED);
+});
+
+test.runIf(isInstalled('kvrocks'))('Kvrocks supports locks and passes doctor', async () => {
+  await using server = await startKvrocks();
+  await expectWorkingLocks(server);
+  const report = await doctor(server.url);
+  expect(report).toMatchObject(PASSED);
+  expect(report.checks.server?.found).toMatch(/^Kvrocks \d/);
+  expect((await run(server.url, ['ls', '--names'])).stdout).toContain('job\n');
+});
+
+describe.runIf(isInstalled('haproxy'))('HAProxy', () => {
+  test('supports locks and passes doctor with one master', async () => {
+    await using server = await startServer();
+    await using proxy = await startHaproxy(server);
+    await expectWorkingLocks(proxy);
+    expect(await doctor(proxy.url)).toMatchObject(PASSED);
+  });
+
+  test('fails doctor when it balances over two masters', async () => {
+    await using a = await startServer();
+    await using b = await startServer();
+    await using proxy = await startHaproxy(a, b);
+    expect(await doctor(proxy.url)).toMatchObject({
+      code: 1,
+      checks: { locks: { status: 'bad', found: expect.stringContaining('two holders') } },
+    });
+    expect([await a.command('KEYS', '*'), await b.command('KEYS', '*')]).toEqual([[], []]);
+  });
+
+  test('fails doctor when it balances over a master and its replica', async () => {
+    await using master = await startServer();
+    await using replica = await startReplica(master);
+    await using proxy = await startHaproxy(master, replica);
+    expect(await doctor(proxy.url)).toMatchObject({ code: 1, checks: { locks: { status: 'bad' } } });
+  });
+});
+
+describe.runIf(isInstalled('nutcracker'))('twemproxy', () => {
+  test('supports locks over two shards, and doctor warns about polling', async () => {
+    await using a = await startServer();
+    await using b = await startServer();
+    await using proxy = await startTwemproxy(a, b);
+    await expectWorkingLocks(proxy);
+    expect(await doctor(proxy.url)).toMatchObject({
+      code: 0,
+      checks: {
+        server: { found: a.binary.label },
+        locks: { status: 'warn', means: expect.stringContaining('poll') },
+        commands: { status: 'warn', found: 'unavailable: SUBSCRIBE' },
+      },
+    });
+  });
+
+  test('supports show and release, and explains why scanning is impossible', async () => {
+    await using server = await startServer();
+    await using proxy = await startTwemproxy(server);
+    await server.command('SET', 'stuck', 'another holder');
+    expect((await run(proxy.url, ['show', 'stuck'])).stdout).toContain('held by another library');
+    expect((await run(proxy.url, ['release', 'stuck', '--force'])).code).toBe(0);
+    for (const args of [['ls'], ['top', '--once'], ['audit'], ['ui', '--port', '0']])
+      expect(await run(proxy.url, args)).toMatchObject({ code: 69, stderr: expect.stringContaining('SCAN') });
+  });
+});
