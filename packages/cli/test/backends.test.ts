@@ -57,11 +57,17 @@ test.for((await listServers()).servers)('$label supports locks and passes doctor
   expect(await doctor(server.url)).toMatchObject(PASSED);
 });
 
-test.runIf(isInstalled('kvrocks'))('Kvrocks supports locks and passes doctor', async () => {
+test.runIf(isInstalled('kvrocks'))('Kvrocks supports locks, and doctor warns about polling', async () => {
   await using server = await startKvrocks();
   await expectWorkingLocks(server);
   const report = await doctor(server.url);
-  expect(report).toMatchObject(PASSED);
+  expect(report).toMatchObject({
+    code: 0,
+    checks: {
+      locks: { found: expect.stringContaining('passed') },
+      commands: { status: 'warn', found: 'unavailable: PUBSUB (in scripts)' },
+    },
+  });
   expect(report.checks.server?.found).toMatch(/^Kvrocks \d/);
   expect((await run(server.url, ['ls', '--names'])).stdout).toContain('job\n');
 });
@@ -85,6 +91,15 @@ describe.runIf(isInstalled('haproxy'))('HAProxy', () => {
     expect([await a.command('KEYS', '*'), await b.command('KEYS', '*')]).toEqual([[], []]);
   });
 
+  test('run --wait forever reconnects when it has reached a replica', async () => {
+    await using master = await startServer();
+    await using replica = await startReplica(master);
+    // The readiness check takes the master's turn.
+    await using proxy = await startHaproxy(master, replica, master, master);
+    expect((await run(proxy.url, ['run', 'job', '--wait', 'forever', '--', 'true'])).code).toBe(0);
+    expect(await replica.command('INFO', 'errorstats')).toContain('READONLY');
+  });
+
   test('fails doctor when it balances over a master and its replica', async () => {
     await using master = await startServer();
     await using replica = await startReplica(master);
@@ -103,7 +118,7 @@ describe.runIf(isInstalled('nutcracker'))('twemproxy', () => {
       code: 0,
       checks: {
         server: { found: a.binary.label },
-        locks: { status: 'warn', means: expect.stringContaining('poll') },
+        locks: { found: expect.stringContaining('passed') },
         commands: { status: 'warn', found: 'unavailable: SUBSCRIBE' },
       },
     });

@@ -70,7 +70,7 @@ test('warns near maxmemory, and fails above it', async () => {
   expect(checks.memory?.means).toMatch(/^locks cannot be acquired; the server is out of memory/);
 });
 
-test('fails when min-replicas-to-write is not met', async () => {
+test('fails when min-replicas-to-write is not met', { tags: ['extended'] }, async () => {
   const { url } = await started({ args: ['--min-replicas-to-write', '1'] });
   expect((await doctor(url)).checks.replicas).toMatchObject({
     status: 'bad',
@@ -112,7 +112,7 @@ test('warns when a prefixed name collides with an unprefixed one', async () => {
   redis.disconnect();
 });
 
-test('warns about a master with replicas, and fails a replica', async () => {
+test('warns about a master with replicas, and fails a replica', { tags: ['extended'] }, async () => {
   const master = await started();
   const replica = await startReplica(master);
   servers.push(replica);

@@ -69,6 +69,20 @@ test('show and top report published hold times', {
   expect(await json('top')).toMatchObject({ holdTimes: [{ template: 'invoice:*:pdf' }] });
 });
 
+test('never prints the stored result of singleFlight', { tags: ['extended'] }, async () => {
+  await holdfast.singleFlight('lock:token', () => 'confidential', { keepMs: 600_000 });
+  const [key = ''] = await redis.keys('*:result:*');
+  expect(await redis.get(key)).toContain('confidential');
+  await holdfast.lock('lock:token').acquire();
+  for (const args of [['audit', '--all'], ['ls'], ['top'], ['show', 'lock:token'], ['show', key]]) {
+    const { code, stdout, stderr } = await run(server.url, [...args, '--json']);
+    expect(code).toBe(0);
+    expect(stdout + stderr).not.toContain('confidential');
+  }
+  expect((await json('ls', '--names')).names).toEqual(['lock:token']);
+  expect(await json('audit', '--all')).toMatchObject({ locks: { Holdfast: 1 }, findings: [] });
+});
+
 describe('ls', () => {
   test('lists locks and semaphores with their holders, and nothing else', async () => {
     const lease = await holdfast.lock('orders').acquire();

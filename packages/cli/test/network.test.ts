@@ -3,6 +3,7 @@
  *
  * @module-tag extended
  */
+
 import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
@@ -10,11 +11,14 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   eventually,
   type RedisProcess,
+  startCluster,
   startProxy,
+  startSentinel,
   startServer,
   type TcpProxy,
 } from '../../testkit/src/index.ts';
 import { replaceDeadConnections } from '../src/connect/liveness.ts';
+import { connectSession, servers as nodesOf } from '../src/connect/session.ts';
 import { folder, type Started, start } from './support/cli.ts';
 
 const dir = folder();
@@ -57,6 +61,25 @@ describe('a silently dead connection', () => {
     await eventually(async () => (await expiries()).filter((at) => at > before + 1_000).length > count / 2);
     writeFileSync(done, '');
     expect((await job.ended).code).toBe(0);
+  });
+
+  async function expectRenewal(url: string): Promise<void> {
+    await using session = await connectSession({ url });
+    const lease = await session.holdfast.lock('job', { ttlMs: 60_000 }).acquire();
+    // These clients discover their servers, which bypasses a proxy. A corked socket swallows writes just as well.
+    for (const { redis } of nodesOf(session.connections)) redis.stream?.cork();
+    await eventually(async () => (await lease.renew()) === 'renewed');
+    expect(await lease.release()).toBe('released');
+  }
+
+  test('is replaced in a Cluster', async () => {
+    await using cluster = await startCluster({ replicasPerMaster: 0 });
+    await expectRenewal(`redis-cluster://127.0.0.1:${cluster.ports[0]}`);
+  });
+
+  test('is replaced with Sentinel', async () => {
+    await using group = await startSentinel();
+    await expectRenewal(`redis-sentinel://127.0.0.1:${group.sentinelPorts[0]}/${group.masterName}`);
   });
 
   test('is not confused with a slow one', async () => {

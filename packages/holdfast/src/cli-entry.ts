@@ -3,5 +3,5 @@ export * from './admin/audit-log.ts';
 export * from './admin/hold-summaries.ts';
 export * from './admin/keyspace.ts';
 export { type Client, wireArguments } from './clients/client.ts';
-export { publicHolderOf } from './protocol/holder-id.ts';
+export { publicHolderOf, valueParts } from './protocol/holder-id.ts';
 export { lockKeys, processKey } from './protocol/keys.ts';

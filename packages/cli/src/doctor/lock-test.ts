@@ -7,7 +7,7 @@ import { EXIT } from '../format/exit.ts';
 import { toFailure, unavailable } from '../format/failure.ts';
 import { printable } from '../format/printable.ts';
 import { redact } from '../format/redact.ts';
-import { lockKeys, processKey, publicHolderOf } from '../internal.ts';
+import { lockKeys, processKey, publicHolderOf, valueParts } from '../internal.ts';
 import type { Check } from './checks.ts';
 
 /** A balancer that picks one of two masters at random goes unnoticed once in 2,048 runs. */
@@ -143,7 +143,7 @@ function randomName(): string {
 async function acquireTwice(participant: Participant): Promise<void> {
   for (let i = 0; i < 2; i++) {
     const lease = await acquireFree(participant.session.holdfast, participant.ownName);
-    participant.clientId = publicHolderOf(lease.holderId).clientId;
+    participant.clientId = publicHolderOf(valueParts(lease.holderId)[0]).clientId;
     await release(lease);
   }
 }
@@ -160,10 +160,14 @@ async function release(lease: Lease): Promise<void> {
 
 async function deleteKeys({ session, ownName, clientId }: Participant, sharedName: string): Promise<void> {
   const { connections, prefix } = session;
-  const keys = [sharedName, ownName].flatMap((name) => {
+  const groups = [sharedName, ownName].map((name) => {
     const { lock, fence, queue, offers } = lockKeys(name, { prefix, clientPrefix: '' });
     return [lock, fence, queue, offers];
   });
-  if (clientId !== undefined) keys.push(processKey(clientId, prefix));
-  await Promise.allSettled(connections.flatMap(({ client }) => keys.map((key) => client.del(key))));
+  if (clientId !== undefined) groups.push([processKey(clientId, prefix)]);
+  // A sharding proxy routes a script by its first key, and so stores the helper keys with the lock.
+  const script = "return redis.call('del', unpack(KEYS))";
+  await Promise.allSettled(
+    connections.flatMap(({ client }) => groups.map((keys) => client.eval(script, keys.length, ...keys))),
+  );
 }

@@ -39,6 +39,9 @@ export async function probePermissions(client: Client, scope: AclScope): Promise
     probe?.sendThroughProxy(keysOf(scope, id).main, name, ...args) ?? toReply(client.call(name, ...args));
   for (const [permission, name = '', ...args] of probes(scope, id))
     record(permission, name, await send(name, ...args));
+  // A hand-off counts subscribers from a script, which Kvrocks forbids.
+  const numsub = await send('EVAL', "return redis.call('pubsub', 'numsub')", '1', keysOf(scope, id).main);
+  if (/not allowed from script/.test(numsub.error ?? '')) unavailable.add('PUBSUB (in scripts)');
   const user = String((await send('ACL', 'WHOAMI')).value ?? userOf(client));
   // Last, because it puts the connection into subscriber mode. In a Cluster, the lock test covers subscribing.
   if (probe) record('+subscribe', 'SUBSCRIBE', await probe.send('SUBSCRIBE', channelOf(scope, id)));
@@ -81,7 +84,7 @@ export function commandsCheck({ unavailable }: Permissions): Check[] {
       status: optional ? 'warn' : 'bad',
       found: `unavailable: ${unavailable.join(' ')}`,
       means: optional
-        ? 'optional: pub/sub is used for FIFO hand-off, and INFO for configuration warnings'
+        ? 'optional, but without pub/sub waiters poll and lose FIFO order, and without INFO unsafe settings go unnoticed'
         : 'Holdfast needs these; check rename-command, and the restrictions of your proxy or provider',
     },
   ];

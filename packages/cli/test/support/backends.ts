@@ -35,14 +35,14 @@ export function startHaproxy(...servers: Backend[]): Promise<Backend> {
   ]);
 }
 
-/** Shards keys by hash tag. */
+/** Shards keys over the servers. */
 export async function startTwemproxy(...servers: Backend[]): Promise<Backend> {
   return launch('nutcracker', ['-a', '127.0.0.1', '-s', String(await freePort()), '-c'], (port) => [
     'pool:',
     `  listen: 127.0.0.1:${port}`,
     '  redis: true',
     '  hash: murmur',
-    '  hash_tag: "{}"',
+
     '  servers:',
     ...servers.map((server) => `   - 127.0.0.1:${server.port}:1`),
   ]);
