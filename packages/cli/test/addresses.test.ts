@@ -179,12 +179,12 @@ describe('errors take one line and omit the password', () => {
     await expectError(
       'redis://127.0.0.1:hunter2',
       64,
-      /redis:\/\/127\.0\.0\.1\*\*\* \(from REDIS_URL\) : invalid port; a password must come before the @/,
+      /redis:\/\/127\.0\.0\.1\*\*\* \(from REDIS_URL\): invalid port; a password must come before the @/,
     );
     await expectError(
       `127.0.0.1:${port},password=hunter2,ssl=True`,
       64,
-      /127\.0\.0\.1:\d+\*\*\* \(from REDIS_URL\) : missing scheme/,
+      /127\.0\.0\.1:\d+\*\*\* \(from REDIS_URL\): missing scheme/,
     );
   });
 

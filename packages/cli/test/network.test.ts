@@ -86,7 +86,7 @@ describe('a silently dead connection', () => {
     await using server = await startServer();
     await using proxy = await startProxy(server);
     const redis = new Redis(urlOf(proxy));
-    onTestFinished(() => redis.disconnect());
+    using _ = { [Symbol.dispose]: () => redis.disconnect() };
     const id = await redis.client('ID');
     replaceDeadConnections(redis, 20);
     proxy.silence('down');

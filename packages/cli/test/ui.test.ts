@@ -74,7 +74,7 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
   }
   const rowOf = (name: string) => tab.locator('.row', { hasText: name });
 
-  test('shows who holds what and who waits, as it changes; names are text, and the token leaves the address', async () => {
+  test('updates holders and waiters live, escapes names, and removes the token from the URL', async () => {
     const nasty = '<img src=x onerror=alert(1)>';
     await using _nasty = await holdfast.lock(nasty).acquire();
     const lease = await holdfast.lock('invoice:42').acquire();
@@ -93,7 +93,7 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
     expect(said).toEqual([]);
   }, 90_000);
 
-  test('releases by a button, after a question; the trace says who', async () => {
+  test('force-releases after confirmation, and logs the user', async () => {
     const { fencingToken } = await holdfast.lock('deploy').acquire();
     await holdfast.lock('deploy-2').acquire();
     await rowOf('deploy-2').waitFor();
@@ -114,7 +114,7 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
     );
   }, 90_000);
 
-  test('a lease that ran out is told as lost, also when nobody holds the lock any more', async () => {
+  test('keeps showing an expired lease after the lock is free', async () => {
     const gone = new Redis(server.url);
     await new Holdfast(gone, { label: 'exporter', ttlMs: 8_000 }).lock('nightly-export').acquire();
     gone.disconnect();
@@ -132,7 +132,7 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
     await tab.getByText('Free', { exact: true }).waitFor();
   }, 90_000);
 
-  test('10,000 locks: few elements, all of them found', async () => {
+  test('virtualises and searches a list of 10,000 locks', async () => {
     const names = Array.from({ length: 10_000 }, (_, i) => `item:${i}`);
     for (let from = 0; from < names.length; from += 1_000)
       await holdfast.all(names.slice(from, from + 1_000)).acquire();
@@ -145,7 +145,7 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
     await rowOf('item:9999').waitFor();
   }, 120_000);
 
-  test('on a phone nothing sticks out', async () => {
+  test('does not overflow a phone screen', async () => {
     await tab.context().close();
     await holdfast.lock('x'.repeat(300)).acquire();
     await open({ width: 390, height: 800 });
@@ -157,7 +157,7 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
     if (shot) await tab.screenshot({ path: join(shot, 'ui-phone.png') });
   }, 90_000);
 
-  test('without the token it says what to do', async () => {
+  test('explains a missing token', async () => {
     await tab.context().close();
     await open({ width: 1_280, height: 760 }, new URL(url).origin);
     await tab.getByText(/open the address that was printed at the start/).waitFor();

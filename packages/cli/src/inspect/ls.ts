@@ -33,8 +33,8 @@ export async function ls(pattern: string | undefined, options: LsOptions): Promi
   if (options.json) process.stdout.write(jsonDocument({ locks: entries, looked, cut }));
   else if (entries.length > 0) process.stdout.write(entryTable(entries));
   else if (pattern === undefined || cut !== undefined)
-    note(`no locks${pattern === undefined ? '' : `  matching ${pattern}`} among ${looked} keys`);
-  else note(`no locks  matching ${pattern}`);
+    note(`no locks${pattern === undefined ? '' : ` matching ${pattern}`} among ${looked} keys`);
+  else note(`no locks matching ${pattern}`);
   warnIfTruncated(cut, looked, options);
   return EXIT.ok;
 }
