@@ -1,7 +1,7 @@
 /** The options of all calls, and their checks. A wrong option throws at once, with a message that names it and says what to pass. */
 import { argumentError, quote, rangeError, type Subject } from './errors.ts';
 
-const MAX_TTL_MS = 24 * 60 * 60 * 1000;
+export const MAX_TTL_MS = 24 * 60 * 60 * 1000;
 /** For plain locks, which are one key with an expiry. Added to the time of day in ms, it is still an exact number in JavaScript. */
 const MAX_LOCK_TTL_MS = 4e15;
 /** Node's timers cannot wait for longer. */
@@ -443,7 +443,7 @@ export function checkName(name: unknown): string {
   return name;
 }
 
-function checkKeys(options: object | undefined, allowed: readonly string[]): void {
+export function checkKeys(options: object | undefined, allowed: readonly string[]): void {
   if (options === undefined) return;
   if (typeof options !== 'object' || options === null || Array.isArray(options)) {
     throw argumentError(`options: expected an object, got ${shown(options)}`);
@@ -471,12 +471,12 @@ export function integer(
   return value;
 }
 
-function boolean(what: string, value: unknown): boolean {
+export function boolean(what: string, value: unknown): boolean {
   if (typeof value !== 'boolean') throw argumentError(`${what}: expected true or false, got ${shown(value)}`);
   return value;
 }
 
-function shown(value: unknown): string {
+export function shown(value: unknown): string {
   if (typeof value === 'string') return quote(value);
   return typeof value === 'object' && value !== null
     ? `an ${Array.isArray(value) ? 'array' : 'object'}`
