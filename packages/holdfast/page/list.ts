@@ -1,7 +1,7 @@
 /** All locks, of which only those in sight are elements of the page. */
 import type { Data, Row } from './data.ts';
 import { h, say } from './dom.ts';
-import { placeOf, shortly, visible } from './words.ts';
+import { placeOf, shortly, visible } from './format.ts';
 
 export type Sort = 'name' | 'held' | 'waiting';
 export type Filter = 'all' | 'waiting' | 'silent';

@@ -3,7 +3,7 @@ import { type Data, type Detail, type Holder, type Stretch, settings } from './d
 import { h } from './dom.ts';
 import { follow, release } from './server.ts';
 import { timeline } from './timeline.ts';
-import { clockTime, counted, placeOf, shortly, visible, whoIs } from './words.ts';
+import { clockTime, counted, placeOf, shortly, visible, whoIs } from './format.ts';
 
 const LATE_MS = 1_000;
 const SHOWN = 12;

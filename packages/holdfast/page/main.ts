@@ -5,7 +5,7 @@ import { type Filter, List, type Sort } from './list.ts';
 import { LockView } from './lock.ts';
 import { follow } from './server.ts';
 import { WaitsView } from './waits.ts';
-import { counted } from './words.ts';
+import { counted } from './format.ts';
 
 interface View {
   readonly element: HTMLElement;

@@ -1,7 +1,7 @@
 /** What was seen of one name, as a band of time: who held it, how many waited, and how each hold ended. */
 import type { Data, Stretch } from './data.ts';
 import { svg } from './dom.ts';
-import { clockTime, placeOf, shortly } from './words.ts';
+import { clockTime, placeOf, shortly } from './format.ts';
 
 const HEIGHT = 72;
 const BAND = { y: 26, height: 26 };

@@ -3,7 +3,7 @@ import type { Card, Knot } from './data.ts';
 import { h, svg } from './dom.ts';
 import { type Link, layout } from './layout.ts';
 import { follow } from './server.ts';
-import { placeOf, visible } from './words.ts';
+import { placeOf, visible } from './format.ts';
 
 const BOX = { width: 190, height: 44 };
 const STEP = { x: 244, y: 62 };
