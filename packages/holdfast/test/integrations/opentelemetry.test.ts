@@ -57,7 +57,7 @@ afterAll(async () => {
   context.disable();
 });
 
-/** The samples of one scrape: what stands before the value → the value. */
+/** The samples of one scrape, by series. */
 async function scrape(): Promise<Map<string, number>> {
   const text = await (await fetch(`http://127.0.0.1:${(pages.address() as AddressInfo).port}/`)).text();
   const samples = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
@@ -81,11 +81,11 @@ const under = <T>(fn: () => Promise<T>): Promise<T> =>
 
 const spansOf = (name: string) => recorded.getFinishedSpans().filter((span) => span.name === name);
 
-/** When that span, which has not ended, says who is in its way. */
+/** Resolves when the open span has recorded the blocking holder. */
 const named = (name: string) =>
   eventually(() => started.some((span) => span.name === name && 'holdfast.holder.token' in span.attributes));
 
-test('Prometheus sees what is held, waited for, handed off, renewed and lost, in one series for all orders', async () => {
+test('exports holds, waits, hand-offs, renewals and losses with one series per template', async () => {
   const lease = await here.holdfast.lock('order:1:pay').acquire();
   await lease.renew();
   const waiting = other.holdfast.lock('order:1:pay').acquire();
@@ -121,12 +121,12 @@ test('Prometheus sees what is held, waited for, handed off, renewed and lost, in
   expect(slow).toBeLessThan(30);
 });
 
-test('names that differ in words are one series by the template of the program', async () => {
+test('groups names by a custom template', async () => {
   for (const name of ['alice', 'bob']) await other.holdfast.lock(`user:${name}`).use(() => {});
   expect((await scrape()).get('holdfast_hold_duration_count{holdfast_template="user:*"}')).toBe(2);
 });
 
-test('a wait and the hold after it are children of the caller; the wait names and links the hold in its way', async () => {
+test('creates wait and hold spans under the caller, and links the wait to the blocking hold', async () => {
   const name = 'report:7';
   const held = await under(() => here.holdfast.lock(name).acquire());
   const lease = await under(async () => {
@@ -136,7 +136,7 @@ test('a wait and the hold after it are children of the caller; the wait names an
     return await waiting;
   });
   await lease.release();
-  // Those that end in quick succession are made a moment later.
+  // Spans that end in a burst are created later, in a batch.
   await eventually(() => spansOf('hold report:*').length === 2);
   const [first, second] = spansOf('hold report:*');
   const [wait] = spansOf('wait report:*');
@@ -152,7 +152,7 @@ test('a wait and the hold after it are children of the caller; the wait names an
   expect(wait?.links.map((link) => link.context.spanId)).toEqual([first?.spanContext().spanId]);
 });
 
-test('a wait for another process names it; a wait that came to nothing says why', async () => {
+test('records the blocking process, and the reason for a failed wait', async () => {
   const worker = startWorker(ELSEWHERE, { args: [String(server.port), 'night', 'the night shift'] });
   await worker.waitFor((message) => message === 'holds');
   const giveUp = new AbortController();
@@ -170,7 +170,7 @@ test('a wait for another process names it; a wait that came to nothing says why'
   expect(wait).toMatchObject({ status: { code: SpanStatusCode.ERROR }, links: [] });
 });
 
-test('semaphores and read-write locks are followed as well; without a recorded caller there is no span', async () => {
+test('traces semaphores and read-write locks, but only inside a recording span', async () => {
   const semaphore = here.holdfast.semaphore('api', { limit: 1 });
   const book = here.holdfast.readWrite('book');
   for (const one of [semaphore, book.write]) {
@@ -188,7 +188,7 @@ test('semaphores and read-write locks are followed as well; without a recorded c
   ]);
 });
 
-test('after stop() nothing is measured, and what was held then is still counted out', async () => {
+test('records nothing new after stop(), but still decrements the gauge for earlier leases', async () => {
   await using own = await open(server.port);
   const stop = instrument(own.holdfast, { meterProvider, tracerProvider });
   expect(instrument(own.holdfast)).toBe(stop);
@@ -199,4 +199,14 @@ test('after stop() nothing is measured, and what was held then is still counted 
   const seen = await scrape();
   expect(seen.get('holdfast_hold_duration_count{holdfast_template="stopped"}')).toBe(1);
   expect(seen.get('holdfast_leases{holdfast_template="stopped"}')).toBe(0);
+});
+
+test('rejects invalid arguments', () => {
+  expect(() => instrument({} as never)).toThrow(/new Holdfast/);
+  for (const options of [
+    { meter: meterProvider },
+    { meterProvider: tracerProvider },
+    { tracerProvider: false },
+  ])
+    expect(() => instrument(here.holdfast, options as never)).toThrow(Object.keys(options)[0]);
 });

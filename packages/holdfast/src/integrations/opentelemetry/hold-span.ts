@@ -1,7 +1,4 @@
-/**
- * The span of a hold. Making a single span takes a tenth of the time of a free lock, and many in a row take a fraction of that for each. So
- * if holds end in quick succession, their spans are made together a moment later, with their real times.
- */
+/** The span of a hold. One span costs a tenth of an uncontended lock, so bursts are batched and created later with their real timestamps. */
 import { type Context, context, type Span, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
 import type { ObservedHold } from '../../session/observer.ts';
 import type { Session } from '../../session/session.ts';
@@ -10,8 +7,8 @@ import { ERROR_TYPE, NAME, TOKEN } from './attributes.ts';
 
 /** The active context; `undefined` if there is no span in it that is being recorded. */
 export function recordedContext(): Context | undefined {
-  const around = context.active();
-  return trace.getSpan(around)?.isRecording() ? around : undefined;
+  const parent = context.active();
+  return trace.getSpan(parent)?.isRecording() ? parent : undefined;
 }
 
 export function end(span: Span, error: string | undefined, at?: number): void {
@@ -23,54 +20,54 @@ export class HoldSpan implements Registered {
   place = -1;
   endedAt = 0;
   error: string | undefined;
-  private made: Span | undefined;
+  private created: Span | undefined;
   private readonly startedAt: number = performance.now();
 
   constructor(
     readonly session: Session,
     private readonly tracer: Tracer,
-    private readonly around: Context,
+    private readonly parent: Context,
     readonly hold: ObservedHold,
     private readonly template: string,
   ) {}
 
-  /** The span. It is made now if something links to it before the hold has ended. */
+  /** The span. It is created early if something links to it before the hold has ended. */
   get span(): Span {
-    this.made ??= this.make();
-    return this.made;
+    this.created ??= this.create();
+    return this.created;
   }
 
   end(): void {
     end(this.span, this.error, this.endedAt);
   }
 
-  private make(): Span {
+  private create(): Span {
     const { hold, template, startedAt: startTime } = this;
     const attributes = { [NAME]: hold.target.name, [TOKEN]: hold.fencingToken };
-    return this.tracer.startSpan(`hold ${template}`, { attributes, startTime }, this.around);
+    return this.tracer.startSpan(`hold ${template}`, { attributes, startTime }, this.parent);
   }
 }
 
 /** Holds that end within this time of each other are in quick succession. */
-const QUICK_MS = 10;
-const TOGETHER_MS = 50;
-const MOST = 200;
+const BURST_GAP_MS = 10;
+const BATCH_DELAY_MS = 50;
+const MAX_BATCH_SIZE = 200;
 
-export class LateSpans {
-  private waiting: HoldSpan[] = [];
+export class SpanBatcher {
+  private pending: HoldSpan[] = [];
   private lastAt = Number.NEGATIVE_INFINITY;
 
-  add(one: HoldSpan): void {
-    const isQuick = one.endedAt - this.lastAt < QUICK_MS;
-    this.lastAt = one.endedAt;
-    this.waiting.push(one);
-    if (!isQuick || this.waiting.length >= MOST) this.flush();
-    else if (this.waiting.length === 1) setTimeout(() => this.flush(), TOGETHER_MS);
+  add(span: HoldSpan): void {
+    const inBurst = span.endedAt - this.lastAt < BURST_GAP_MS;
+    this.lastAt = span.endedAt;
+    this.pending.push(span);
+    if (!inBurst || this.pending.length >= MAX_BATCH_SIZE) this.flush();
+    else if (this.pending.length === 1) setTimeout(() => this.flush(), BATCH_DELAY_MS);
   }
 
   flush(): void {
-    const { waiting } = this;
-    this.waiting = [];
-    for (const one of waiting) one.end();
+    const { pending } = this;
+    this.pending = [];
+    for (const span of pending) span.end();
   }
 }

@@ -1,4 +1,4 @@
-/** Asks the server who is in the way of a wait. If there are several holders, it is the one whose lease ends first. */
+/** Looks up the holder that blocks a waiter. Of several holders, it picks the one whose lease expires first. */
 import { processInfoOf } from '../../session/process-info.ts';
 import type { Session } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
@@ -15,8 +15,8 @@ export async function holderOf(session: Session, target: Acquirable): Promise<Ho
   const { clientId, fencingToken } = (await leaseOf(session, target)) ?? {};
   if (clientId === undefined || clientId === '' || fencingToken === undefined) return undefined;
   const { label, host, pid } = await processInfoOf(session, clientId);
-  const place = host === undefined ? clientId : `${host}:${pid}`;
-  return { clientId, fencingToken, process: label === undefined ? place : `${label} ${place}` };
+  const address = host === undefined ? clientId : `${host}:${pid}`;
+  return { clientId, fencingToken, process: label === undefined ? address : `${label} ${address}` };
 }
 
 async function leaseOf(session: Session, { kind, name }: Acquirable) {

@@ -1,15 +1,18 @@
 /** The entry `holdfast/opentelemetry`: metrics and spans of a Holdfast instance, for any OpenTelemetry SDK. */
 import { type MeterProvider, metrics, type TracerProvider, trace } from '@opentelemetry/api';
 import type { Context } from '../../acquire/context.ts';
+import { argumentError } from '../../errors.ts';
 import { templatesOf } from '../../hold-times/templates.ts';
 import { type HoldfastLocks, partsOf } from '../../holdfast-locks.ts';
+import { checkKeys, shown } from '../../options.ts';
+import { checkInstance } from '../check-instance.ts';
 import { metricsOf } from './metrics.ts';
 import { Spans } from './spans.ts';
 
 export interface InstrumentOptions {
-  /** Default: the program's global meter provider. */
+  /** Default: the global meter provider. */
   readonly meterProvider?: MeterProvider | undefined;
-  /** Default: the program's global tracer provider. */
+  /** Default: the global tracer provider. */
   readonly tracerProvider?: TracerProvider | undefined;
 }
 
@@ -17,17 +20,28 @@ const SCOPE = 'holdfast';
 const instrumented = new WeakMap<Context, () => void>();
 
 /**
- * Measures and traces what this instance does, until the function that it returns is called. Call it after the SDK has been started. A
+ * Measures and traces what this instance does, until the returned function is called. Call it after the SDK has been started. A
  * second call for the same instance has no effect. Metrics have one series for each group of names (see the instance's `template`). Spans
- * are made only inside of a span that is being recorded.
+ * are only created inside a recording span.
  *
  * Sends no commands, with one exception: if a traced wait lasts more than 10 ms, it asks the server once who holds the lock.
  */
 export function instrument(holdfast: HoldfastLocks, options: InstrumentOptions = {}): () => void {
+  checkInstance(holdfast);
+  checkOptions(options);
   const { context } = partsOf(holdfast);
   const stop = instrumented.get(context) ?? begin(context, options);
   instrumented.set(context, stop);
   return stop;
+}
+
+function checkOptions(options: InstrumentOptions): void {
+  checkKeys(options, ['meterProvider', 'tracerProvider']);
+  const { meterProvider, tracerProvider } = options;
+  if (typeof (meterProvider ?? metrics).getMeter !== 'function')
+    throw argumentError(`meterProvider: expected a MeterProvider, got ${shown(meterProvider)}`);
+  if (typeof (tracerProvider ?? trace).getTracer !== 'function')
+    throw argumentError(`tracerProvider: expected a TracerProvider, got ${shown(tracerProvider)}`);
 }
 
 function begin(context: Context, { meterProvider, tracerProvider }: InstrumentOptions): () => void {

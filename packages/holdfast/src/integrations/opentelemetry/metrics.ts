@@ -18,7 +18,7 @@ interface Group {
 }
 
 /** Recording each hold time at once would take a few percent of the time of a free lock. Recording this many together takes a tenth of that. */
-const TOGETHER = 500;
+const BATCH_SIZE = 500;
 
 export class Metrics {
   private readonly groups = new Map<string, Group>();
@@ -30,12 +30,16 @@ export class Metrics {
 
   constructor(private readonly meter: Meter) {
     this.holds = this.histogram('hold', 'How long leases were held.');
-    this.waits = this.histogram('wait', 'How long those waited who found others in the way.');
+    this.waits = this.histogram('wait', 'How long contended acquires waited.');
     this.handOffs = this.counter('handoffs', 'handoff', 'Releases that made the next waiter the holder.');
-    this.renewals = this.counter('renewals', 'renewal', 'Renewals; with error.type those without an answer.');
+    this.renewals = this.counter(
+      'renewals',
+      'renewal',
+      'Lease renewals; error.type is set if there was no reply.',
+    );
     this.losses = this.counter('losses', 'lease', 'Leases that ended before their release, by reason.');
-    this.now('leases', 'lease', 'Leases that are held now.');
-    this.now('waiters', 'waiter', 'Acquires that wait now.');
+    this.gauge('leases', 'lease', 'Leases currently held.');
+    this.gauge('waiters', 'waiter', 'Acquires currently waiting.');
   }
 
   holding(template: string): (end: HoldEnd) => void {
@@ -44,7 +48,7 @@ export class Metrics {
     return ({ how, heldMs }) => {
       group.leases--;
       if (isLoss(how)) this.holds.record(heldMs / 1_000, failed(group.attributes, how));
-      else if (group.held.push(heldMs) >= TOGETHER) this.record(group);
+      else if (group.held.push(heldMs) >= BATCH_SIZE) this.record(group);
     };
   }
 
@@ -56,7 +60,7 @@ export class Metrics {
     };
   }
 
-  /** Counts the events of an instance, until the function that it returns is called. */
+  /** Counts the events of an instance, until the returned function is called. */
   listen(events: Events, templates: Templates): () => void {
     const of = ({ name }: { name: string }) => this.group(templates.of(name)).attributes;
     const stops = [
@@ -97,7 +101,7 @@ export class Metrics {
     return this.meter.createCounter(`holdfast.${name}`, { unit: `{${unit}}`, description });
   }
 
-  private now(name: 'leases' | 'waiters', unit: string, description: string): void {
+  private gauge(name: 'leases' | 'waiters', unit: string, description: string): void {
     const gauge = this.meter.createObservableUpDownCounter(`holdfast.${name}`, {
       unit: `{${unit}}`,
       description,

@@ -1,7 +1,4 @@
-/**
- * Makes a span for each wait and each hold, inside of the caller's span. The span of a wait names the process that was in its way, and
- * links to the span of that hold if it is in the same process.
- */
+/** Creates a child span for each wait and hold. A wait span names the blocking process, and links to its hold span if that is local. */
 import type { Span, SpanContext, Tracer } from '@opentelemetry/api';
 import { AcquireTimeoutError, DeadlockError, HoldfastError } from '../../errors.ts';
 import type { HoldEnd, ObservedHold, WaitEnd } from '../../session/observer.ts';
@@ -9,7 +6,7 @@ import type { Session } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
 import { Registry } from '../../util/registry.ts';
 import { isLoss, NAME, TOKEN } from './attributes.ts';
-import { end, HoldSpan, LateSpans, recordedContext } from './hold-span.ts';
+import { end, HoldSpan, recordedContext, SpanBatcher } from './hold-span.ts';
 import { type Holder, holderOf } from './holder.ts';
 
 /** Only longer waits ask who holds the lock. A busy lock has many short waits, and each request costs the server time. */
@@ -19,7 +16,7 @@ const LOOKUP_AFTER_MS = 10;
 const traced = new Registry<HoldSpan>();
 
 export class Spans {
-  private readonly late: LateSpans = new LateSpans();
+  private readonly batcher: SpanBatcher = new SpanBatcher();
 
   constructor(
     private readonly session: Session,
@@ -27,27 +24,27 @@ export class Spans {
   ) {}
 
   hold(hold: ObservedHold, template: string): ((end: HoldEnd) => void) | undefined {
-    const around = recordedContext();
-    if (around === undefined) return undefined;
-    const one = new HoldSpan(this.session, this.tracer, around, hold, template);
-    traced.add(one);
+    const parent = recordedContext();
+    if (parent === undefined) return undefined;
+    const span = new HoldSpan(this.session, this.tracer, parent, hold, template);
+    traced.add(span);
     return ({ how }) => {
-      traced.delete(one);
-      one.endedAt = performance.now();
-      one.error = isLoss(how) ? how : undefined;
-      this.late.add(one);
+      traced.delete(span);
+      span.endedAt = performance.now();
+      span.error = isLoss(how) ? how : undefined;
+      this.batcher.add(span);
     };
   }
 
-  /** Makes all delayed spans now. */
+  /** Creates all pending spans now. */
   flush(): void {
-    this.late.flush();
+    this.batcher.flush();
   }
 
   wait(target: Acquirable, template: string): ((end: WaitEnd) => void) | undefined {
-    const around = recordedContext();
-    if (around === undefined) return undefined;
-    const span = this.tracer.startSpan(`wait ${template}`, { attributes: { [NAME]: target.name } }, around);
+    const parent = recordedContext();
+    if (parent === undefined) return undefined;
+    const span = this.tracer.startSpan(`wait ${template}`, { attributes: { [NAME]: target.name } }, parent);
     const lookup = setTimeout(() => void this.nameHolder(span, target), LOOKUP_AFTER_MS).unref();
     return (how) => {
       clearTimeout(lookup);
@@ -69,12 +66,12 @@ export class Spans {
 }
 
 function linkTo({ clientId, fencingToken }: Holder, { key }: Acquirable): SpanContext | undefined {
-  const isIt = ({ session, hold }: HoldSpan) =>
+  const matches = ({ session, hold }: HoldSpan) =>
     session.clientId === clientId && hold.fencingToken === fencingToken && hold.target.key === key;
-  return traced.all().find(isIt)?.span.spanContext();
+  return traced.all().find(matches)?.span.spanContext();
 }
 
-/** The same words as in the event `waited`. */
+/** Matches the outcomes of the `waited` event. */
 function reasonOf(error: unknown): string {
   if (error instanceof AcquireTimeoutError) return 'timeout';
   if (error instanceof DeadlockError) return 'deadlock';
