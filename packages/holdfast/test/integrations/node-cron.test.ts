@@ -1,9 +1,11 @@
 /** The real node-cron in three processes whose clocks differ. */
 import { mkdtempSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
+import cron from 'node-cron';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   eventually,
@@ -12,13 +14,15 @@ import {
   startServer,
   startWorker,
 } from '../../../testkit/src/index.ts';
+import { Holdfast } from '../../src/index.ts';
+import { runCoordinator } from '../../src/integrations/node-cron/index.ts';
 
 const INSTANCE = new URL('./workers/node-cron.mjs', import.meta.url);
 /** How far the clocks of the instances are ahead, in ms. */
 const AHEAD = [0, 400, -900];
 const SECONDS = Number(process.env.HOLDFAST_TEST_CRON_SECONDS ?? 8);
 
-interface Said {
+interface Report {
   readonly ran?: string;
   readonly missed?: string;
 }
@@ -42,12 +46,12 @@ async function instance(aheadMs: number, { skip }: { skip: (note: string) => voi
   clock.shift(aheadMs);
   const env = { LD_PRELOAD: clock.library, ...clock.env };
   const worker = startWorker(INSTANCE, { args: [server.url], env });
-  const said: Said[] = [];
+  const reports: Report[] = [];
   await worker.waitFor((message) => message === 'ready', 30_000);
   const listening = (async () => {
-    for await (const message of worker.messages) said.push(message as Said);
+    for await (const message of worker.messages) reports.push(message as Report);
   })().catch(() => {});
-  return { worker, said, listening };
+  return { worker, reports, listening };
 }
 
 test('two instances never run the same second', async () => {
@@ -58,7 +62,7 @@ test('two instances never run the same second', async () => {
   const seconds: string[] = [];
   const listening = [one, other].map(async ({ messages }) => {
     for await (const message of messages) {
-      const { ran } = message as Said;
+      const { ran } = message as Report;
       if (ran !== undefined) seconds.push(ran);
     }
   });
@@ -68,12 +72,12 @@ test('two instances never run the same second', async () => {
   expect(seconds).toEqual([...new Set(seconds)]);
 });
 
-test(`each second runs once, also when an instance dies; ls shows it`, {
+test(`runs each tick once despite clock skew and a crash`, {
   tags: ['extended'],
   timeout: 120_000,
 }, async (context) => {
   const instances = await Promise.all(AHEAD.map((aheadMs) => instance(aheadMs, context)));
-  const all = () => instances.flatMap(({ said }) => said);
+  const all = () => instances.flatMap(({ reports }) => reports);
   const ran = () => all().flatMap((one) => one.ran ?? []);
   await eventually(() => ran().length > 2, { withinMs: 20_000 });
   const redis = new Redis(server.url);
@@ -100,4 +104,52 @@ test(`each second runs once, also when an instance dies; ls shows it`, {
     .filter((at) => !seconds.includes(at) && !missed.includes(at));
   // The one that was killed may have taken a second with it.
   expect(lost.length).toBeLessThanOrEqual(1);
+});
+
+test.concurrent.each([
+  ['the coordinator', cron, { noOverlap: true }, {}, []],
+  ['the task', cron, {}, { noOverlap: true }, ['HOLDFAST_CRON_OVERLAP']],
+  [
+    'a CommonJS task',
+    createRequire(import.meta.url)('node-cron') as typeof cron,
+    {},
+    { noOverlap: true },
+    ['HOLDFAST_CRON_OVERLAP'],
+  ],
+])('noOverlap on %s applies across replicas', async (name, { schedule }, options, taskOptions, expected) => {
+  const redis = new Redis(server.url);
+  const holdfast = new Holdfast(redis);
+  const warnings: string[] = [];
+  holdfast.on('warning', ({ code }) => code.includes('CRON') && warnings.push(code));
+  const finish: (() => void)[] = [];
+  const job = () => new Promise<void>((resolve) => finish.push(resolve));
+  const logger = { info() {}, warn() {}, error() {}, debug() {} };
+  const tasks = [1, 2].map(() =>
+    schedule('* * * * * *', job, {
+      ...taskOptions,
+      name,
+      logger,
+      distributed: true,
+      runCoordinator: runCoordinator(holdfast, options),
+    }),
+  );
+  const skippedTicks = new Set<number>();
+  for (const task of tasks) task.on('execution:skipped', ({ date }) => void skippedTicks.add(date.getTime()));
+  await eventually(() => finish.length > 1 || (finish.length === 1 && skippedTicks.size >= 2));
+  expect(finish).toHaveLength(1);
+  expect((await holdfast.inspect(`${name}:running`)).state).toBe('held');
+  finish[0]?.();
+  await eventually(() => finish.length === 2);
+  expect(warnings).toEqual(expected);
+  finish[1]?.();
+  for (const task of tasks) await task.destroy();
+  await holdfast.close();
+  redis.disconnect();
+});
+
+test('rejects invalid arguments at startup', async () => {
+  await using holdfast = Holdfast.inMemory();
+  expect(() => runCoordinator({} as never)).toThrow(/new Holdfast/);
+  expect(() => runCoordinator(holdfast, { noOverlap: 'false' } as never)).toThrow(/noOverlap/);
+  expect(() => runCoordinator(holdfast, { nooverlap: true } as never)).toThrow(/"nooverlap"/);
 });

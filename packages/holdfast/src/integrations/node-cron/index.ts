@@ -1,22 +1,51 @@
-/** The entry `holdfast/node-cron`: a task with `distributed: true` runs on one instance at each scheduled time. */
+/** `holdfast/node-cron`: a task with `distributed: true` runs on one replica per scheduled time. */
 import type { RunCoordinator } from 'node-cron';
-import type { HoldfastLocks } from '../../holdfast-locks.ts';
+import { quote } from '../../errors.ts';
+import { type HoldfastLocks, partsOf } from '../../holdfast-locks.ts';
 import type { Lease } from '../../lease/lease.ts';
+import { boolean, checkKeys } from '../../options.ts';
+import { checkInstance } from '../check-instance.ts';
+import { checkNodeCronVersion, hasNoOverlap } from './tasks.ts';
+
+export interface RunCoordinatorOptions {
+  /**
+   * Skips a run while the previous one is still in progress on any replica, by also holding the lock `TASK:running`. Default: false, unless
+   * the task is found to have node-cron's own `noOverlap`, which only covers one process.
+   */
+  readonly noOverlap?: boolean | undefined;
+}
+
+/** node-cron's key is the task name followed by this suffix. */
+const SCHEDULED_TIME = /:\d{4}-\d\d-\d\dT[\d:.]+Z$/;
 
 /**
- * For node-cron's `setRunCoordinator()`, or the option `runCoordinator` of one task. Each scheduled time has its own lock, whose name is
- * the task's name and that time. The instance that runs the task holds the lock in the meantime, so `holdfast ls` shows it. The lock stays
- * taken for at least the task's `distributedLease` (30 s by default) after the start, so instances whose clocks are late by less than that
- * do not run it again. If the instance dies, that run is not repeated; another instance runs the next one.
+ * A coordinator for node-cron's `setRunCoordinator()`, or for a task's `runCoordinator` option. Each run has its own lock, named after the
+ * task and the scheduled time. It is held for at least the task's `distributedLease` (30 s by default), which is the clock skew that is
+ * tolerated. A run whose replica crashes is not retried.
  *
- * One round trip for each instance and scheduled time. While the server cannot be reached, no instance runs the task: node-cron logs that,
- * and emits `execution:skipped`.
+ * One round trip per replica and tick, and one more for the winner with `noOverlap`. While Redis is unreachable, no replica runs the task:
+ * node-cron logs the error and emits `execution:skipped`.
+ * @throws TypeError for an invalid argument, or if node-cron is older than 4.4
  */
-export function runCoordinator(holdfast: HoldfastLocks): Required<RunCoordinator> {
+export function runCoordinator(
+  holdfast: HoldfastLocks,
+  options: RunCoordinatorOptions = {},
+): Required<RunCoordinator> {
+  checkNodeCronVersion();
+  checkInstance(holdfast);
+  checkKeys(options, ['noOverlap']);
+  if (options.noOverlap !== undefined) boolean('noOverlap', options.noOverlap);
   const running = new Map<string, Lease>();
   return {
     async shouldRun(key, ttlMs) {
-      const lease = await holdfast.lock(key, { ttlMs, minHoldMs: ttlMs }).tryAcquire();
+      const task = key.replace(SCHEDULED_TIME, '');
+      const noOverlap = options.noOverlap ?? inferNoOverlap(holdfast, task);
+      let lease = await holdfast.lock(key, { ttlMs, minHoldMs: ttlMs }).tryAcquire();
+      if (lease !== undefined && noOverlap) {
+        // minHoldMs keeps the tick claimed.
+        void lease[Symbol.asyncDispose]();
+        lease = await holdfast.lock(`${task}:running`, { ttlMs, minHoldMs: 0, renew: true }).tryAcquire();
+      }
       if (lease !== undefined) running.set(key, lease);
       return lease !== undefined;
     },
@@ -26,4 +55,14 @@ export function runCoordinator(holdfast: HoldfastLocks): Required<RunCoordinator
       await lease?.release();
     },
   };
+}
+
+function inferNoOverlap(holdfast: HoldfastLocks, task: string): boolean {
+  if (!hasNoOverlap(task)) return false;
+  partsOf(holdfast).context.session.events.warn(
+    'HOLDFAST_CRON_OVERLAP',
+    `task ${quote(task)}: node-cron's noOverlap only covers one process. Holdfast is applying it across replicas, but cannot always detect it; use runCoordinator(holdfast, { noOverlap: true })`,
+    task,
+  );
+  return true;
 }

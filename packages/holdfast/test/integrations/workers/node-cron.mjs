@@ -1,4 +1,4 @@
-/** One instance of an application that schedules a job for every second. Tells which seconds it ran, and which it came too late for. */
+/** A replica that schedules a job every second, and reports the ticks that it ran or missed. */
 import { Holdfast } from 'holdfast';
 import { runCoordinator } from 'holdfast/node-cron';
 import { Redis } from 'ioredis';
