@@ -1,6 +1,6 @@
-/** What the server tells, and what this page keeps of it. */
+/** The server's messages, and the state that the browser builds from them. */
 
-export interface Card {
+export interface ProcessInfo {
   readonly clientId: string;
   readonly host?: string;
   readonly pid?: number;
@@ -20,7 +20,7 @@ export interface Row {
   readonly waiting: number;
   readonly endsMs?: number;
   readonly silent?: true;
-  /** Its lease ran out, and nobody has held it since. */
+  /** Set if the lease expired and the lock has been free since. */
   readonly lostMs?: number;
 }
 
@@ -29,16 +29,17 @@ export interface Change {
   readonly rows: readonly Row[];
   readonly lost: readonly Row[];
   readonly gone: readonly string[];
-  readonly people: readonly Card[];
-  /** These are all rows: what was known before counts no more. */
+  readonly people: readonly ProcessInfo[];
+  /** Set if `rows` replaces the previous state. */
   readonly all?: true;
   readonly complete: boolean;
   readonly cut: boolean;
+  readonly scanMs: number;
   readonly everyMs: number;
   readonly problem?: string;
 }
 
-export interface Stretch {
+export interface Interval {
   readonly from: number;
   readonly to?: number;
   readonly clientId: string;
@@ -50,7 +51,7 @@ export interface Stretch {
 }
 
 export interface Holder {
-  readonly holder: Card;
+  readonly holder: ProcessInfo;
   readonly fencingToken?: number;
   readonly heldForMs?: number;
   readonly remainingMs?: number;
@@ -66,25 +67,25 @@ export interface Detail {
   readonly held: number;
   readonly holders: readonly Holder[];
   readonly queueLength: number;
-  readonly queue: readonly { readonly waiter: Card; readonly waitedMs: number }[];
+  readonly queue: readonly { readonly waiter: ProcessInfo; readonly waitedMs: number }[];
   readonly foreign?: boolean;
-  readonly history: readonly Stretch[];
+  readonly history: readonly Interval[];
   readonly trace: readonly {
     readonly atMs: number;
     readonly outcome: string;
     readonly holder: string;
     readonly by: string;
   }[];
-  /** How long locks of this kind of name are held, in sentences. */
+  /** Hold-time statistics for this group of names, as sentences. */
   readonly holdTimes?: { readonly template: string; readonly text: readonly string[] };
   readonly problem?: string;
 }
 
-/** Who holds and who waits for one name, for the drawing. */
-export interface Knot {
+/** One lock in the wait-for graph. */
+export interface ContendedLock {
   readonly name: string;
-  readonly holders: readonly Card[];
-  readonly waiters: readonly Card[];
+  readonly holders: readonly ProcessInfo[];
+  readonly waiters: readonly ProcessInfo[];
   readonly queueLength: number;
 }
 
@@ -101,25 +102,25 @@ export const settings = JSON.parse(
 
 export class Data {
   readonly rows = new Map<string, Row>();
-  readonly people = new Map<string, Card>();
+  readonly people = new Map<string, ProcessInfo>();
   last: Change | undefined;
-  private aheadMs = 0;
+  private clockOffsetMs = 0;
 
   /** The server's clock, in ms since the epoch. */
   now(): number {
-    return Date.now() + this.aheadMs;
+    return Date.now() + this.clockOffsetMs;
   }
 
-  take(change: Change): void {
+  apply(change: Change): void {
     this.last = change;
-    if (change.nowMs > 0) this.aheadMs = change.nowMs - Date.now();
+    if (change.nowMs > 0 && change.problem === undefined) this.clockOffsetMs = change.nowMs - Date.now();
     if (change.all) this.rows.clear();
     for (const row of change.rows) this.rows.set(row.name, row);
     for (const name of change.gone) this.rows.delete(name);
-    for (const card of change.people) this.people.set(card.clientId, card);
+    for (const info of change.people) this.people.set(info.clientId, info);
   }
 
-  who(clientId: string): Card {
+  who(clientId: string): ProcessInfo {
     return this.people.get(clientId) ?? { clientId };
   }
 }

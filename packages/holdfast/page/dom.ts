@@ -1,4 +1,4 @@
-/** Elements without markup: whatever users call their locks stays text. */
+/** Builds elements without parsing HTML, so lock names are always text. */
 
 type Child = Node | string | undefined | false;
 type Properties = Readonly<Record<string, unknown>>;
@@ -8,7 +8,7 @@ export function h<K extends keyof HTMLElementTagNameMap>(
   properties: Properties = {},
   ...children: readonly Child[]
 ): HTMLElementTagNameMap[K] {
-  return filled(document.createElement(tag), properties, children);
+  return populate(document.createElement(tag), properties, children);
 }
 
 export function svg<K extends keyof SVGElementTagNameMap>(
@@ -16,11 +16,11 @@ export function svg<K extends keyof SVGElementTagNameMap>(
   properties: Properties = {},
   ...children: readonly Child[]
 ): SVGElementTagNameMap[K] {
-  return filled(document.createElementNS('http://www.w3.org/2000/svg', tag), properties, children);
+  return populate(document.createElementNS('http://www.w3.org/2000/svg', tag), properties, children);
 }
 
-/** `onclick` and its like are listeners, everything else an attribute. */
-function filled<E extends Element>(element: E, properties: Properties, children: readonly Child[]): E {
+/** Properties that start with `on` are listeners; all others are attributes. */
+function populate<E extends Element>(element: E, properties: Properties, children: readonly Child[]): E {
   for (const [name, value] of Object.entries(properties))
     if (name.startsWith('on')) element.addEventListener(name.slice(2), value as EventListener);
     else if (value !== undefined && value !== false)
@@ -30,6 +30,6 @@ function filled<E extends Element>(element: E, properties: Properties, children:
 }
 
 /** Writes only what has changed, so that a selection and a screen reader are not disturbed. */
-export function say(element: Element, text: string): void {
+export function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }

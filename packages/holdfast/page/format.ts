@@ -1,7 +1,7 @@
-/** How times and processes are said. */
-import type { Card } from './data.ts';
+/** Formats times, processes and names. */
+import type { ProcessInfo } from './data.ts';
 
-export function shortly(ms: number): string {
+export function formatDuration(ms: number): string {
   const s = Math.max(0, ms) / 1_000;
   if (s < 10) return `${s.toFixed(1)} s`;
   if (s < 120) return `${Math.round(s)} s`;
@@ -10,16 +10,16 @@ export function shortly(ms: number): string {
   return `${Math.round(s / 86_400)} days`;
 }
 
-/** Of a host and a process ID, which name a process to whoever has to find it. */
-export function placeOf({ host, pid, clientId }: Card): string {
+/** `host/pid`, or the client id if the host is unknown. */
+export function hostAndPid({ host, pid, clientId }: ProcessInfo): string {
   return host === undefined ? clientId : `${host}/${pid ?? '?'}`;
 }
 
-export function whoIs(card: Card): string {
-  return card.label === undefined ? placeOf(card) : `${card.label} (${placeOf(card)})`;
+export function describeProcess(info: ProcessInfo): string {
+  return info.label === undefined ? hostAndPid(info) : `${info.label} (${hostAndPid(info)})`;
 }
 
-/** Control characters, and marks that would turn the line around, are made visible; so is a space at an end. */
+/** Escapes control and bidirectional characters, and marks leading and trailing spaces. */
 export function visible(text: string): string {
   return text
     .replace(
@@ -33,6 +33,6 @@ export function clockTime(ms: number): string {
   return new Date(ms).toLocaleTimeString([], { hour: '2-digit', minute: '2-digit', second: '2-digit' });
 }
 
-export function counted(count: number, one: string, many = `${one}s`): string {
+export function pluralise(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
 }

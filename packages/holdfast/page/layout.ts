@@ -1,29 +1,29 @@
-/** Where the boxes of the drawing stand: whoever waits to the left of what it waits for. Pure. */
+/** Lays out the wait-for graph, with each waiter to the left of what it waits for. */
 
 export interface Link {
   readonly from: string;
   readonly to: string;
 }
 
-export interface Spot {
+export interface Position {
   readonly column: number;
   readonly row: number;
 }
 
 const SWEEPS = 4;
 
-/** @returns the spots, and the links that are part of a circle */
+/** @returns the positions, and the links that are part of a cycle */
 export function layout(
   ids: readonly string[],
   links: readonly Link[],
-): { spots: Map<string, Spot>; round: Set<Link> } {
-  const round = circles(ids, links);
-  const straight = withoutCircles(ids, links);
+): { positions: Map<string, Position>; cyclic: Set<Link> } {
+  const cyclic = cyclicLinks(ids, links);
+  const acyclic = withoutBackEdges(ids, links);
   const column = new Map(ids.map((id) => [id, 0]));
-  // As many times as there are columns at most: what is left has no circles.
+  // The remaining graph is acyclic, so one pass per column is enough.
   for (let changed = true, turn = 0; changed && turn < ids.length; turn++) {
     changed = false;
-    for (const { from, to } of straight) {
+    for (const { from, to } of acyclic) {
       const least = (column.get(from) ?? 0) + 1;
       if ((column.get(to) ?? 0) >= least) continue;
       column.set(to, least);
@@ -37,14 +37,14 @@ export function layout(
     columns[at].push(id);
   }
   const row = new Map(columns.flatMap((all) => (all ?? []).map((id, i) => [id, i] as const)));
-  const beside = new Map<string, string[]>(ids.map((id) => [id, []]));
+  const neighbours = new Map<string, string[]>(ids.map((id) => [id, []]));
   for (const { from, to } of links) {
-    beside.get(from)?.push(to);
-    beside.get(to)?.push(from);
+    neighbours.get(from)?.push(to);
+    neighbours.get(to)?.push(from);
   }
-  // Each at the height of what it is linked with, so that few lines cross.
+  // Place each node level with its neighbours, to reduce crossings.
   const height = (id: string) => {
-    const rows = (beside.get(id) ?? []).map((other) => row.get(other) ?? 0);
+    const rows = (neighbours.get(id) ?? []).map((other) => row.get(other) ?? 0);
     return rows.length === 0 ? (row.get(id) ?? 0) : rows.reduce((a, b) => a + b, 0) / rows.length;
   };
   for (let sweep = 0; sweep < SWEEPS; sweep++)
@@ -54,13 +54,13 @@ export function layout(
       for (const [i, id] of all.entries()) row.set(id, i);
     }
   return {
-    spots: new Map(ids.map((id) => [id, { column: column.get(id) ?? 0, row: row.get(id) ?? 0 }])),
-    round,
+    positions: new Map(ids.map((id) => [id, { column: column.get(id) ?? 0, row: row.get(id) ?? 0 }])),
+    cyclic,
   };
 }
 
-/** Leaves out whatever leads back to a box that one came through. */
-function withoutCircles(ids: readonly string[], links: readonly Link[]): Link[] {
+/** Removes the back edges of a depth-first search. */
+function withoutBackEdges(ids: readonly string[], links: readonly Link[]): Link[] {
   const out = new Map<string, Link[]>(ids.map((id) => [id, []]));
   for (const link of links) out.get(link.from)?.push(link);
   const state = new Map<string, 'open' | 'done'>();
@@ -74,14 +74,14 @@ function withoutCircles(ids: readonly string[], links: readonly Link[]): Link[] 
     }
     state.set(id, 'done');
   };
-  // Processes first: a circle begins with somebody who waits.
+  // Start with processes, so that a cycle begins at a waiter.
   for (const id of [...ids].sort((a, b) => Number(a.startsWith('lock ')) - Number(b.startsWith('lock '))))
     if (!state.has(id)) visit(id);
   return kept;
 }
 
-/** Links that are part of a circle; those of whoever merely waits for one are not. */
-function circles(ids: readonly string[], links: readonly Link[]): Set<Link> {
+/** The links on a cycle, excluding those that only lead into one. */
+function cyclicLinks(ids: readonly string[], links: readonly Link[]): Set<Link> {
   const out = new Map<string, Link[]>(ids.map((id) => [id, []]));
   for (const link of links) out.get(link.from)?.push(link);
   const reaches = (from: string, to: string) => {

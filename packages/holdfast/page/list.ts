@@ -1,13 +1,13 @@
-/** All locks, of which only those in sight are elements of the page. */
+/** The virtualised list of locks: only visible rows are in the DOM. */
 import type { Data, Row } from './data.ts';
-import { h, say } from './dom.ts';
-import { placeOf, shortly, visible } from './format.ts';
+import { h, setText } from './dom.ts';
+import { formatDuration, hostAndPid, visible } from './format.ts';
 
 export type Sort = 'name' | 'held' | 'waiting';
 export type Filter = 'all' | 'waiting' | 'silent';
 
 const ROW_PX = 52;
-const SPARE = 6;
+const OVERSCAN = 6;
 
 export class List {
   readonly element = h('div', {
@@ -34,7 +34,7 @@ export class List {
     new ResizeObserver(() => this.draw()).observe(this.element);
   }
 
-  /** After a change of the data, the search, or the order. */
+  /** Call after the data, search or sort order has changed. */
   update(): void {
     const words = this.search.toLowerCase().split(/\s+/).filter(Boolean);
     const lost = this.data.last?.lost ?? [];
@@ -45,19 +45,19 @@ export class List {
     this.draw();
   }
 
-  /** What is free is told where somebody looks for it, or for trouble. */
+  /** Expired locks only appear in search results and under missed renewals. */
   #isShown({ waiting, silent, lostMs }: Row): boolean {
     if (this.filter === 'all') return lostMs === undefined || this.search !== '';
     return this.filter === 'waiting' ? waiting > 0 : silent === true;
   }
 
-  /** The chosen one; else the first, and where nothing is like that, whatever has the name that was typed. */
+  /** The selected row, or else the first match, or else the search text itself. */
   get chosen(): string | undefined {
     const isThere = this.rows.some(({ name }) => name === this.selected);
     return isThere ? this.selected : (this.rows[0]?.name ?? (this.search.trim() || undefined));
   }
 
-  /** By so many rows, with the keyboard. */
+  /** Moves the selection by this many rows. */
   move(by: number): void {
     const at = this.rows.findIndex(({ name }) => name === this.selected);
     const next = Math.max(0, Math.min(this.rows.length - 1, at + by));
@@ -72,8 +72,8 @@ export class List {
   draw(): void {
     this.#all.style.height = `${this.rows.length * ROW_PX}px`;
     const { scrollTop, clientHeight } = this.element;
-    const from = Math.max(0, Math.floor(scrollTop / ROW_PX) - SPARE);
-    const rows = this.rows.slice(from, from + Math.ceil(clientHeight / ROW_PX) + 2 * SPARE);
+    const from = Math.max(0, Math.floor(scrollTop / ROW_PX) - OVERSCAN);
+    const rows = this.rows.slice(from, from + Math.ceil(clientHeight / ROW_PX) + 2 * OVERSCAN);
     while (this.#shown.length < rows.length) {
       const row = this.#newRow();
       this.#shown.push(row);
@@ -84,15 +84,15 @@ export class List {
     const { last } = this.data;
     this.#empty.hidden = this.rows.length > 0;
     const all = this.search === '' && this.filter === 'all';
-    say(
+    setText(
       this.#empty,
       last === undefined || !last.complete
-        ? 'Looking for locks…'
+        ? 'No locks found so far.'
         : all
-          ? 'Nothing is held.'
+          ? 'No locks are held.'
           : this.search === ''
-            ? 'No lock like that.'
-            : 'No lock like that is held. Enter shows what is known of this name.',
+            ? 'No matching locks.'
+            : 'No matching lock is held. Press Enter to look up this name.',
     );
   }
 
@@ -116,23 +116,24 @@ export class List {
     element.setAttribute('aria-setsize', String(this.rows.length));
     element.setAttribute('aria-posinset', String(at + 1));
     if (name === this.selected) this.element.setAttribute('aria-activedescendant', element.id);
-    const card = this.data.who(clientId);
+    const info = this.data.who(clientId);
     const more = held > 1 && row.kind !== 'lock' ? ' and others' : '';
-    const left = `no renewal, ${shortly((row.endsMs ?? 0) - this.data.now())} left`;
-    const ranOut = lostMs !== undefined && `lost ${shortly(this.data.now() - lostMs)} ago, free now`;
-    const silence = silent ? ranOut || left : '';
+    const left = `missed renewal, ${formatDuration((row.endsMs ?? 0) - this.data.now())} left`;
+    const expired =
+      lostMs !== undefined && `expired ${formatDuration(this.data.now() - lostMs)} ago, now free`;
+    const silence = silent ? expired || left : '';
     const texts = [
       '',
       visible(name),
       kindText(row),
-      (card.label ?? placeOf(card)) + more,
-      silence || (card.label === undefined ? '' : placeOf(card)),
-      held === 0 ? '' : shortly(this.data.now() - row.fencingToken / 1_000),
+      (clientId === '' && held > 0 ? 'cooling down' : (info.label ?? hostAndPid(info))) + more,
+      silence || (info.label === undefined ? '' : hostAndPid(info)),
+      held === 0 ? '' : formatDuration(this.data.now() - row.fencingToken / 1_000),
       waiting > 0 ? `${waiting} waiting` : '',
     ];
     for (const [i, text] of texts.entries()) {
       const part = element.children[i];
-      if (part !== undefined) say(part, text);
+      if (part !== undefined) setText(part, text);
     }
   }
 
@@ -150,5 +151,5 @@ const ORDERS: Record<Sort, (a: Row, b: Row) => number> = {
 
 function kindText({ kind, held, limit }: Row): string {
   if (kind === 'lock') return '';
-  return kind === 'semaphore' ? `${held} of ${limit ?? '?'}` : `${held} in it`;
+  return kind === 'semaphore' ? `${held} of ${limit ?? '?'}` : `${held} held`;
 }

@@ -1,11 +1,11 @@
-/** The page that `holdfast ui` and `holdfast/ui` serve: what is held, who waits, one lock alone. It is built by scripts/generate-page.mjs. */
+/** The dashboard that `holdfast ui` and `holdfast/ui` serve. Built by scripts/generate-page.mjs. */
 import { type Change, Data, settings } from './data.ts';
-import { h, say } from './dom.ts';
+import { h, setText } from './dom.ts';
+import { formatDuration, pluralise } from './format.ts';
 import { type Filter, List, type Sort } from './list.ts';
 import { LockView } from './lock.ts';
 import { follow } from './server.ts';
 import { WaitsView } from './waits.ts';
-import { counted } from './format.ts';
 
 interface View {
   readonly element: HTMLElement;
@@ -35,13 +35,13 @@ const search = h('input', {
 });
 const FILTERS: readonly (readonly [Filter, string])[] = [
   ['all', 'held'],
-  ['waiting', 'waited for'],
-  ['silent', 'without renewal'],
+  ['waiting', 'contended'],
+  ['silent', 'missed renewal'],
 ];
 const tiles = FILTERS.map(([filter, what]) =>
   h(
     'button',
-    { class: `tile of-${filter}`, onclick: () => choose(filter) },
+    { class: `tile of-${filter}`, onclick: () => setFilter(filter) },
     h('b', {}, '–'),
     h('span', {}, what),
   ),
@@ -50,12 +50,12 @@ const waitsTile = h(
   'button',
   { class: 'tile of-waits', onclick: () => go('#/waits'), title: 'g' },
   h('b', {}, '⇢'),
-  h('span', {}, 'who waits for whom'),
+  h('span', {}, 'wait-for graph'),
 );
 const sorts = h(
   'select',
   {
-    'aria-label': 'Order',
+    'aria-label': 'Sort order',
     onchange: () => {
       list.sort = sorts.value as Sort;
       list.update();
@@ -63,14 +63,14 @@ const sorts = h(
   },
   h('option', { value: 'name' }, 'by name'),
   h('option', { value: 'held' }, 'held longest'),
-  h('option', { value: 'waiting' }, 'most waited for'),
+  h('option', { value: 'waiting' }, 'most waiters'),
 );
 const count = h('span', { class: 'dim' });
 const side = h('div', { class: 'side' });
 
 document.body.append(
   h('header', {}, h('h1', {}, 'Holdfast'), h('span', { class: 'server' }, settings.title), live, search),
-  h('nav', { 'aria-label': 'What is shown' }, ...tiles, waitsTile),
+  h('nav', { 'aria-label': 'Filters' }, ...tiles, waitsTile),
   h(
     'main',
     {},
@@ -84,13 +84,13 @@ document.body.append(
     ' search ',
     h('kbd', {}, '↑'),
     h('kbd', {}, '↓'),
-    ' choose ',
+    ' select ',
     h('kbd', {}, 'Enter'),
     ' open ',
     h('kbd', {}, 'Esc'),
     ' back ',
     h('kbd', {}, 'g'),
-    ' who waits for whom',
+    ' wait-for graph',
   ),
 );
 
@@ -100,7 +100,7 @@ function go(hash: string): void {
   route();
 }
 
-function choose(filter: Filter): void {
+function setFilter(filter: Filter): void {
   list.filter = filter;
   if (view instanceof WaitsView) home();
   list.element.scrollTop = 0;
@@ -130,7 +130,7 @@ function draw(): void {
     rows.filter(({ silent }) => silent).length + (data.last?.lost.length ?? 0),
   ];
   for (const [i, tile] of tiles.entries()) {
-    if (tile.firstElementChild) say(tile.firstElementChild, (numbers[i] ?? 0).toLocaleString('en'));
+    if (tile.firstElementChild) setText(tile.firstElementChild, (numbers[i] ?? 0).toLocaleString('en'));
     tile.setAttribute(
       'aria-pressed',
       String(FILTERS[i]?.[0] === list.filter && !(view instanceof WaitsView)),
@@ -138,14 +138,16 @@ function draw(): void {
     tile.dataset.any = String((numbers[i] ?? 0) > 0);
   }
   waitsTile.setAttribute('aria-pressed', String(view instanceof WaitsView));
-  const part = data.last?.cut
-    ? ', and there are more than this page follows'
-    : data.last?.complete
-      ? ''
-      : ', still looking';
-  say(count, `${counted(list.rows.length, 'name')}${part}`);
+  setText(count, `${pluralise(list.rows.length, 'lock')}${coverage(data.last)}`);
   list.draw();
   view?.draw();
+}
+
+function coverage(last: Change | undefined): string {
+  if (last?.cut) return ' (limit reached; more exist)';
+  if (last?.complete || last?.problem !== undefined) return '';
+  if (last === undefined || last.scanMs < 1_000) return ' so far; scanning…';
+  return ` found; large keyspace, so new locks can take about ${formatDuration(last.scanMs + last.everyMs)} to appear`;
 }
 
 const KEYS: Readonly<Record<string, (() => void) | undefined>> = {
@@ -168,7 +170,7 @@ document.addEventListener('keydown', (event) => {
   if (ctrlKey || metaKey || altKey || document.querySelector('dialog[open]')) return;
   const typing = target === search;
   if (typing && key === 'Escape') search.blur();
-  // Letters are typed, and Enter presses the button that has the focus.
+  // Leave letters to the search box, and Enter to the focused control.
   const ours = typing
     ? /^(?:Arrow(?:Down|Up)|Enter)$/.test(key)
     : !(key === 'Enter' && (target as Element).closest('button, a, g, select'));
@@ -182,18 +184,23 @@ window.addEventListener('popstate', route);
 follow('', {
   event: (value) => {
     const change = value as Change;
-    data.take(change);
-    tell(change.problem);
+    data.apply(change);
+    showStatus(change.problem);
     list.update();
     draw();
   },
-  problem: tell,
+  problem: showStatus,
 });
 
-function tell(problem: string | undefined): void {
-  live.dataset.state = problem === undefined ? 'live' : 'down';
-  const every = Math.round((data.last?.everyMs ?? 1_000) / 1_000);
-  say(live, problem ?? (every > 1 ? `live, every ${every} s` : 'live'));
+function showStatus(problem: string | undefined): void {
+  const { nowMs = 0, everyMs = 1_000, complete = false } = data.last ?? {};
+  const freshness = complete ? 'live' : 'partial';
+  const state = problem !== undefined ? 'down' : nowMs === 0 ? 'connecting' : freshness;
+  live.dataset.state = state;
+  document.body.dataset.stale = String(state !== freshness);
+  const seconds = Math.round(everyMs / 1_000);
+  setText(live, problem ?? (state === freshness && seconds > 1 ? `${state}, every ${seconds} s` : state));
+  live.title = problem ?? '';
 }
 
 setInterval(draw, DRAW_MS);

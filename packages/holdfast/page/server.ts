@@ -1,18 +1,29 @@
-/** Talks with the server: events as they come, and the one change that there is. */
+/** The browser's requests: event streams and forced releases. */
 import { settings } from './data.ts';
 
-const KEPT = 'holdfast token';
-const AGAIN_MS = 2_000;
-const NO_ANSWER = 'the server of this page does not answer';
+const STORAGE_KEY = 'holdfast token';
+const RECONNECT_MS = 2_000;
+/** The server sends something every 2 s. */
+const SILENCE_MS = 7_000;
+const NO_RESPONSE = 'the dashboard server is not responding';
 
-/** Behind the `#` of the address it reaches no server and no log; it is taken from there at once. */
+function decodeToken(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+/** The URL fragment reaches no server or log. The token is removed from it right away. */
 function takeToken(): string {
-  const [, given] = /^#token=([\w-]+)/.exec(location.hash) ?? [];
+  const [, encoded] = /^#token=(.+)/.exec(location.hash) ?? [];
+  const given = encoded && decodeToken(encoded);
   if (given !== undefined) {
-    sessionStorage.setItem(KEPT, given);
+    sessionStorage.setItem(STORAGE_KEY, given);
     history.replaceState(null, '', `${location.pathname}${location.search}`);
   }
-  return settings.token ?? given ?? sessionStorage.getItem(KEPT) ?? '';
+  return settings.token ?? given ?? sessionStorage.getItem(STORAGE_KEY) ?? '';
 }
 
 const token = takeToken();
@@ -21,79 +32,93 @@ const headers = { 'x-holdfast-token': token };
 
 export interface Listener {
   event(value: unknown): void;
-  /** `undefined` = all is well again. */
-  problem(text: string | undefined): void;
+  problem(text: string): void;
 }
 
 /**
- * Until it is ended; after a failure it begins anew. `EventSource` could not send the token. A tab that nobody sees listens to nothing: a browser has six
- * connections for all tabs of a server.
+ * Follows an event stream until the returned function is called, and reconnects after a failure. `EventSource` cannot send the token.
+ * Hidden tabs disconnect, because browsers allow only six connections per server.
  */
 export function follow(query: string, listener: Listener): () => void {
-  let over = false;
-  let listening = new AbortController();
-  const pause = () => document.hidden && listening.abort();
+  let stopped = false;
+  let connection = new AbortController();
+  const pause = () => document.hidden && connection.abort();
   document.addEventListener('visibilitychange', pause);
   const run = async () => {
-    while (!over) {
-      await seen();
-      if (over) return;
-      listening = new AbortController();
-      const why = await listen(query, listener, listening.signal).catch(() => NO_ANSWER);
-      if (over || listening.signal.aborted) continue;
-      listener.problem(why ?? 'the connection was lost');
-      await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
+    while (!stopped) {
+      await whenVisible();
+      if (stopped) return;
+      connection = new AbortController();
+      const problem = await listen(query, listener, connection).catch(() => NO_RESPONSE);
+      if (stopped || document.hidden) continue;
+      // After a clean end, another replica may take over, so only a failed reconnect is reported.
+      if (problem !== undefined) listener.problem(problem);
+      await new Promise((resolve) =>
+        setTimeout(resolve, problem === undefined ? RECONNECT_MS / 8 : RECONNECT_MS),
+      );
     }
   };
   void run();
   return () => {
-    over = true;
-    listening.abort();
+    stopped = true;
+    connection.abort();
     document.removeEventListener('visibilitychange', pause);
   };
 }
 
-/** Resolves as soon as somebody sees this tab. */
-function seen(): Promise<void> {
+/** Resolves when this tab is in the foreground. */
+function whenVisible(): Promise<void> {
   return new Promise((resolve) => {
-    const look = () => {
+    const check = () => {
       if (document.hidden) return;
-      document.removeEventListener('visibilitychange', look);
+      document.removeEventListener('visibilitychange', check);
       resolve();
     };
-    document.addEventListener('visibilitychange', look);
-    look();
+    document.addEventListener('visibilitychange', check);
+    check();
   });
 }
 
-async function listen(query: string, listener: Listener, signal: AbortSignal): Promise<string | undefined> {
-  const response = await fetch(`${base}/events${query}`, { headers, signal });
-  if (!response.ok || response.body === null) return ((await response.json()) as { error?: string }).error;
-  listener.problem(undefined);
+/** Resolves with the server's refusal, or with `undefined` when the stream ends. */
+async function listen(
+  query: string,
+  listener: Listener,
+  connection: AbortController,
+): Promise<string | undefined> {
+  const withTimeout = <T>(step: Promise<T>): Promise<T> => {
+    const timer = setTimeout(() => connection.abort(), SILENCE_MS);
+    return step.finally(() => clearTimeout(timer));
+  };
+  const response = await withTimeout(fetch(`${base}/events${query}`, { headers, signal: connection.signal }));
+  if (response.body === null || !response.headers.get('content-type')?.startsWith('text/event-stream')) {
+    // An expired login typically redirects to an HTML page.
+    const { error } = (await withTimeout(response.json()).catch(() => ({}))) as { error?: string };
+    return error ?? `unexpected response (HTTP ${response.status}); try reloading`;
+  }
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let text = '';
   for (;;) {
-    const { done, value } = await reader.read();
+    const { done, value } = await withTimeout(reader.read());
     if (done) return undefined;
-    text += value;
-    const parts = text.split('\n\n');
-    text = parts.pop() ?? '';
-    for (const part of parts) {
-      const [, data] = /^data: (.*)$/m.exec(part) ?? [];
-      if (data !== undefined) listener.event(JSON.parse(data));
-    }
+    // Not a regular expression: those also treat U+2028 and U+2029 in a lock name as line ends.
+    const lines = (text + value).split('\n');
+    text = lines.pop() ?? '';
+    for (const line of lines) if (line.startsWith('data: ')) listener.event(JSON.parse(line.slice(6)));
   }
 }
 
-export async function release(
-  name: string,
-  fencingToken: number,
-): Promise<{ outcome?: string; error?: string }> {
+interface ReleaseReply {
+  readonly outcome?: string;
+  readonly warning?: string;
+  readonly error?: string;
+}
+
+export async function release(name: string, fencingToken: number): Promise<ReleaseReply> {
   const query = new URLSearchParams({ name, fencingToken: String(fencingToken) });
   try {
     const response = await fetch(`${base}/release?${query}`, { method: 'POST', headers });
-    return (await response.json()) as { outcome?: string; error?: string };
+    return (await response.json()) as ReleaseReply;
   } catch {
-    return { error: NO_ANSWER };
+    return { error: NO_RESPONSE };
   }
 }

@@ -1,36 +1,36 @@
-/** What was seen of one name, as a band of time: who held it, how many waited, and how each hold ended. */
-import type { Data, Stretch } from './data.ts';
+/** The timeline of one lock: holders, queue length, and how each hold ended. */
+import type { Data, Interval } from './data.ts';
 import { svg } from './dom.ts';
-import { clockTime, placeOf, shortly } from './format.ts';
+import { clockTime, formatDuration, hostAndPid } from './format.ts';
 
 const HEIGHT = 72;
 const BAND = { y: 26, height: 26 };
-const MOST_MS = 15 * 60_000;
-const LEAST_MS = 30_000;
+const MAX_SPAN_MS = 15 * 60_000;
+const MIN_SPAN_MS = 30_000;
 const COLOURS = 6;
 
 export function timeline(
-  history: readonly Stretch[],
+  history: readonly Interval[],
   startedAt: number,
   data: Data,
   total: number,
 ): SVGSVGElement {
   const now = data.now();
-  const first = Math.min(startedAt, now - LEAST_MS);
-  const from = Math.max(now - MOST_MS, Math.min(first, history[0]?.from ?? now));
+  const first = Math.min(startedAt, now - MIN_SPAN_MS);
+  const from = Math.max(now - MAX_SPAN_MS, Math.min(first, history[0]?.from ?? now));
   const x = (ms: number) => Math.max(0, Math.min(total, ((ms - from) / (now - from)) * total));
   const seen = history.filter(({ to = now }) => to > from);
-  const most = Math.max(1, ...seen.map(({ waiting }) => waiting));
-  const people = [...new Set(history.map(({ clientId }) => clientId))];
+  const maxWaiting = Math.max(1, ...seen.map(({ waiting }) => waiting));
+  const clientIds = [...new Set(history.map(({ clientId }) => clientId))];
   const drawn = seen.flatMap((one) => {
     const { to = now, clientId, waiting, silent, end, held } = one;
     const [left, width] = [x(one.from), Math.max(1.5, x(to) - x(one.from))];
-    const card = data.who(clientId);
-    const who = clientId === '' ? `${held} held` : (card.label ?? placeOf(card));
-    const told = `${who}, ${clockTime(one.from)}, for ${shortly(to - one.from)}${ENDS[end ?? ''] ?? ''}`;
-    const tone = silent || end === 'lost' ? 'lost' : `tone-${people.indexOf(clientId) % COLOURS}`;
-    const band = svg('rect', { x: left, width, ...BAND, class: tone }, svg('title', {}, told));
-    const high = (waiting / most) * 18;
+    const info = data.who(clientId);
+    const who = clientId === '' ? `${held} held` : (info.label ?? hostAndPid(info));
+    const tooltip = `${who}, ${clockTime(one.from)}, for ${formatDuration(to - one.from)}${ENDS[end ?? ''] ?? ''}`;
+    const tone = silent || end === 'lost' ? 'lost' : `tone-${clientIds.indexOf(clientId) % COLOURS}`;
+    const band = svg('rect', { x: left, width, ...BAND, class: tone }, svg('title', {}, tooltip));
+    const high = (waiting / maxWaiting) * 18;
     const queue = waiting > 0 && svg('rect', { x: left, width, y: 22 - high, height: high, class: 'queue' });
     const cut =
       end === 'forced' && svg('rect', { x: left + width - 2, width: 3, y: 22, height: 34, class: 'forced' });
@@ -42,7 +42,7 @@ export function timeline(
     return svg(
       'text',
       { x: part * total, y: HEIGHT - 4, 'text-anchor': at },
-      part === 1 ? 'now' : `${shortly(ago)} ago`,
+      part === 1 ? 'now' : `${formatDuration(ago)} ago`,
     );
   });
   const unseen = svg('rect', { x: 0, width: x(startedAt), ...BAND, class: 'unseen' });
@@ -52,7 +52,7 @@ export function timeline(
       viewBox: `0 0 ${total} ${HEIGHT}`,
       class: 'timeline',
       role: 'img',
-      'aria-label': `${seen.length} holds seen`,
+      'aria-label': `${seen.length} holds observed`,
     },
     svg('rect', { x: 0, width: total, ...BAND, class: 'free' }),
     x(startedAt) > 0 && unseen,
@@ -62,6 +62,6 @@ export function timeline(
 }
 
 const ENDS: Readonly<Record<string, string | undefined>> = {
-  lost: '; lost: it was not renewed',
-  forced: '; released by this page',
+  lost: '; expired without renewal',
+  forced: '; force-released from this dashboard',
 };

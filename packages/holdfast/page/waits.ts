@@ -1,13 +1,13 @@
-/** Who waits for whom, as a drawing: processes, the locks that they wait for, and the processes that hold these. */
-import type { Card, Knot } from './data.ts';
+/** The wait-for graph: waiting processes, their locks, and the holders of those. */
+import type { ContendedLock, ProcessInfo } from './data.ts';
 import { h, svg } from './dom.ts';
+import { hostAndPid, visible } from './format.ts';
 import { type Link, layout } from './layout.ts';
 import { follow } from './server.ts';
-import { placeOf, visible } from './format.ts';
 
 const BOX = { width: 190, height: 44 };
 const STEP = { x: 244, y: 62 };
-/** A circle that lasts so long is told; where much goes on others come and go all the time. */
+/** Only cycles that last this long are highlighted; short ones are normal on a busy system. */
 const LASTING_MS = 10_000;
 
 interface Box {
@@ -16,25 +16,27 @@ interface Box {
 }
 
 export class WaitsView {
-  readonly element = h('section', { class: 'waits', 'aria-label': 'Who waits for whom', tabindex: '-1' });
+  readonly element = h('section', { class: 'waits', 'aria-label': 'Wait-for graph', tabindex: '-1' });
   readonly #end: () => void;
   #last = '';
-  #knots: readonly Knot[] = [];
-  /** Since when each link has been part of a circle. */
-  #round = new Map<string, number>();
-  #told = 0;
+  #locks: readonly ContendedLock[] = [];
+  /** When each link became part of a cycle. */
+  #cyclic = new Map<string, number>();
+  #highlighted = 0;
 
   constructor(private readonly open: (name: string) => void) {
-    this.element.append(h('p', { class: 'empty' }, 'Looking…'));
+    this.element.append(h('p', { class: 'empty' }, 'Loading…'));
     this.#end = follow('?waits', {
       event: (value) => {
+        const { problem } = value as { problem?: string };
+        if (problem !== undefined) return this.#showProblem(problem);
         const text = JSON.stringify(value);
         const changed = text !== this.#last;
         this.#last = text;
-        this.#knots = value as readonly Knot[];
-        if (changed || this.#lasting().length !== this.#told) this.#draw(this.#knots);
+        this.#locks = value as readonly ContendedLock[];
+        if (changed || this.#lasting().length !== this.#highlighted) this.#draw(this.#locks);
       },
-      problem: () => {},
+      problem: (text) => this.#showProblem(text),
     });
   }
 
@@ -44,44 +46,53 @@ export class WaitsView {
 
   draw(): void {}
 
-  #lasting(): string[] {
-    return [...this.#round].filter(([, since]) => performance.now() - since > LASTING_MS).map(([key]) => key);
+  #showProblem(text: string): void {
+    this.#last = '';
+    this.element.replaceChildren(h('p', { class: 'problem' }, text));
   }
 
-  #draw(knots: readonly Knot[]): void {
-    if (knots.length === 0) {
-      this.element.replaceChildren(h('p', { class: 'empty' }, 'Nobody waits for anybody.'));
+  #lasting(): string[] {
+    return [...this.#cyclic]
+      .filter(([, since]) => performance.now() - since > LASTING_MS)
+      .map(([key]) => key);
+  }
+
+  #draw(locks: readonly ContendedLock[]): void {
+    if (locks.length === 0) {
+      this.element.replaceChildren(h('p', { class: 'empty' }, 'No process is waiting.'));
       return;
     }
     const boxes = new Map<string, Box>();
     const links: Link[] = [];
-    const process = (card: Card): string => {
-      const id = `process ${card.clientId}`;
-      boxes.set(id, { lines: [card.label ?? placeOf(card), card.label === undefined ? '' : placeOf(card)] });
+    const process = (info: ProcessInfo): string => {
+      const id = `process ${info.clientId}`;
+      boxes.set(id, {
+        lines: [info.label ?? hostAndPid(info), info.label === undefined ? '' : hostAndPid(info)],
+      });
       return id;
     };
-    for (const { name, holders, waiters, queueLength } of knots) {
+    for (const { name, holders, waiters, queueLength } of locks) {
       const lock = `lock ${name}`;
       boxes.set(lock, { name, lines: [visible(name), `${queueLength} waiting`] });
-      const waiting = new Map(waiters.map((card) => [card.clientId, card]));
-      for (const card of waiting.values()) links.push({ from: process(card), to: lock });
-      // One request of a process waits for another one of the same: no circle.
-      for (const card of new Map(holders.map((one) => [one.clientId, one])).values())
-        if (!waiting.has(card.clientId)) links.push({ from: lock, to: process(card) });
+      const waiting = new Map(waiters.map((info) => [info.clientId, info]));
+      for (const info of waiting.values()) links.push({ from: process(info), to: lock });
+      // Two callers in the same process are not a cycle.
+      for (const info of new Map(holders.map((one) => [one.clientId, one])).values())
+        if (!waiting.has(info.clientId)) links.push({ from: lock, to: process(info) });
     }
     this.element.replaceChildren(this.#drawing(boxes, links));
   }
 
   #drawing(boxes: ReadonlyMap<string, Box>, links: readonly Link[]): HTMLElement {
-    const { spots, round } = layout([...boxes.keys()], links);
+    const { positions, cyclic } = layout([...boxes.keys()], links);
     const keyOf = ({ from, to }: Link) => `${from} ${to}`;
-    this.#round = new Map(
-      [...round].map(keyOf).map((key) => [key, this.#round.get(key) ?? performance.now()]),
+    this.#cyclic = new Map(
+      [...cyclic].map(keyOf).map((key) => [key, this.#cyclic.get(key) ?? performance.now()]),
     );
     const lasting = new Set(this.#lasting());
-    this.#told = lasting.size;
+    this.#highlighted = lasting.size;
     const at = (id: string) => {
-      const { column = 0, row = 0 } = spots.get(id) ?? {};
+      const { column = 0, row = 0 } = positions.get(id) ?? {};
       return { x: column * STEP.x + 8, y: row * STEP.y + 8 };
     };
     const all = [...boxes.keys()].map(at);
@@ -94,7 +105,7 @@ export class WaitsView {
       const to = { x: b.x + (back ? BOX.width : 0), y: b.y + BOX.height / 2 };
       const bend = back ? -40 : 40;
       const d = `M${from.x} ${from.y}C${from.x + bend} ${from.y} ${to.x - bend} ${to.y} ${to.x} ${to.y}`;
-      return svg('path', { d, class: lasting.has(keyOf(link)) ? 'round' : '', 'marker-end': 'url(#tip)' });
+      return svg('path', { d, class: lasting.has(keyOf(link)) ? 'cycle' : '', 'marker-end': 'url(#tip)' });
     });
     const tip = svg(
       'marker',
@@ -111,17 +122,17 @@ export class WaitsView {
       svg('path', { d: 'M0 0L8 4L0 8z' }),
     );
     const drawn = [...boxes].map(([id, box]) => this.#box(at(id), box));
-    const told =
+    const warning =
       lasting.size > 0 &&
       h(
         'p',
         { class: 'problem' },
-        'Some wait for each other in a circle: perhaps a deadlock. Perhaps not: a process may wait with one hand and hold with another.',
+        'These processes form a cycle. It is a deadlock unless unrelated callers in a process are holding and waiting.',
       );
     return h(
       'div',
       {},
-      told,
+      warning,
       h(
         'div',
         { class: 'scroll' },
@@ -136,7 +147,7 @@ export class WaitsView {
       h(
         'p',
         { class: 'dim' },
-        'An arrow leads from whoever waits to the lock, and on to whoever holds it. The 40 most wanted names, and the first 8 of each queue.',
+        'Arrows point from waiter to lock to holder. Shows the 40 most contended locks and the first 8 waiters of each.',
       ),
     );
   }

@@ -33,9 +33,10 @@ export function isQueueKey(key: string, prefix: string): boolean {
   return QUEUE_KEY.test(key.slice(prefix.length));
 }
 
-export function parseHelperKey(key: string): HelperKey | undefined {
+/** @param clientPrefix the client's `keyPrefix`, which is part of the hash tag */
+export function parseHelperKey(key: string, clientPrefix = ''): HelperKey | undefined {
   const [, prefix = '', tag, mainKey] = HELPER_PARTS.exec(key) ?? [];
-  return tag === undefined ? undefined : { prefix, mainKey: mainKey || tag };
+  return tag === undefined ? undefined : { prefix, mainKey: mainKey || tag.slice(clientPrefix.length) };
 }
 
 export function nameOfKey(mainKey: string, prefix: string): string {

@@ -1,4 +1,4 @@
-/** Who may look at the page of `holdfast/ui`, and who may release a lock with it: asked over HTTP, as browsers and others do. */
+/** Access control of the dashboard, over real HTTP. */
 import { createServer, type IncomingMessage, request, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Redis } from 'ioredis';
@@ -38,50 +38,53 @@ async function open(options?: DashboardOptions): Promise<{ port: number; page: D
   return { port: (server.address() as AddressInfo).port, page };
 }
 
-interface Said {
+interface Reply {
   readonly status: number;
   readonly text: string;
   readonly headers: IncomingMessage['headers'];
 }
 
-/** Of a stream the first event. */
-function ask(
+/** For an event stream, resolves with the first event. */
+function send(
   port: number,
   path: string,
   headers: Record<string, string> = {},
   method = 'GET',
-): Promise<Said> {
+): Promise<Reply> {
   return new Promise((resolve, reject) => {
-    const asked = request({ host: '127.0.0.1', port, path, headers, method }, (response) => {
+    const outgoing = request({ host: '127.0.0.1', port, path, headers, method }, (response) => {
       let text = '';
-      const said = () => resolve({ status: response.statusCode ?? 0, text, headers: response.headers });
-      response.setEncoding('utf8').on('end', said);
+      const finish = () => resolve({ status: response.statusCode ?? 0, text, headers: response.headers });
+      response.setEncoding('utf8').on('end', finish);
       response.on('data', (chunk: string) => {
         text += chunk;
-        if (!/text\/event-stream/.test(String(response.headers['content-type'])) || !text.includes('\n\n'))
+        if (
+          !/text\/event-stream/.test(String(response.headers['content-type'])) ||
+          (!text.includes('}\n\n') && !text.includes(']\n\n'))
+        )
           return;
-        said();
-        asked.destroy();
+        finish();
+        outgoing.destroy();
       });
     });
-    asked.on('error', reject).end();
+    outgoing.on('error', reject).end();
   });
 }
 
-test('a name of somebody else that leads to us (DNS rebinding) gets nothing', async () => {
+test('rejects unknown hosts, to prevent DNS rebinding', async () => {
   const { port } = await open();
   for (const path of ['/', '/events', '/release?name=a&fencingToken=1'])
-    expect((await ask(port, path, { host: `evil.test:${port}` })).status).toBe(421);
-  expect((await ask(port, '/')).status).toBe(200);
+    expect((await send(port, path, { host: `evil.test:${port}` })).status).toBe(421);
+  expect((await send(port, '/')).status).toBe(200);
   const named = await open({ hosts: ['Admin.example.com'] });
-  expect((await ask(named.port, '/locks', { host: 'admin.example.com' })).status).toBe(200);
-  const refused = await ask(named.port, '/locks');
+  expect((await send(named.port, '/locks', { host: 'admin.example.com' })).status).toBe(200);
+  const refused = await send(named.port, '/locks');
   expect(refused.text).toContain('hosts');
 });
 
-test('the page runs its own script and no other, and is no frame of another page', async () => {
+test('allows only its own script, and cannot be framed', async () => {
   const { port } = await open();
-  const { headers, text } = await ask(port, '/');
+  const { headers, text } = await send(port, '/');
   expect(headers['content-security-policy']).toMatch(
     /^default-src 'none'; script-src 'sha256-\S+'; style-src 'sha256-\S+'; connect-src 'self'; .*frame-ancestors 'none'$/,
   );
@@ -89,38 +92,38 @@ test('the page runs its own script and no other, and is no frame of another page
   expect(headers['referrer-policy']).toBe('no-referrer');
 });
 
-test('where the token is for everything nothing is told without it, and it does not stand in the page', async () => {
+test('with tokenFor everything, reveals neither data nor the token', async () => {
   const { port, page } = await open({ tokenFor: 'everything', release: true });
   await using _lease = await holdfast.lock('secret name').acquire();
-  expect((await ask(port, '/')).text).not.toContain(page.token);
+  expect((await send(port, '/')).text).not.toContain(page.token);
   for (const token of ['', 'x'.repeat(page.token.length), `${page.token}x`])
     for (const path of ['/events', '/events?name=secret%20name', '/events?waits'])
-      expect(await ask(port, path, { 'x-holdfast-token': token })).toMatchObject({
+      expect(await send(port, path, { 'x-holdfast-token': token })).toMatchObject({
         status: 401,
         text: expect.not.stringContaining('secret name'),
       });
-  const { text } = await ask(port, '/events?name=secret%20name', { 'x-holdfast-token': page.token });
+  const { text } = await send(port, '/events?name=secret%20name', { 'x-holdfast-token': page.token });
   expect(text).toContain('"label":"worker"');
 });
 
-test('a release needs the option, a POST, our own page, the token, and the lease that was shown', async () => {
+test('a release needs the option, a POST, the same origin, the token, and the lease that was shown', async () => {
   const lease = await holdfast.lock('deploy', { ttlMs: 60_000 }).acquire();
   const path = `/release?name=deploy&fencingToken=${lease.fencingToken}`;
-  const told = { 'x-holdfast-token': 'a'.repeat(20) };
+  const withToken = { 'x-holdfast-token': 'a'.repeat(20) };
   const readOnly = await open({ token: 'a'.repeat(20) });
-  const own = (port: number) => ({ ...told, origin: `http://127.0.0.1:${port}` });
-  expect((await ask(readOnly.port, path, own(readOnly.port), 'POST')).status).toBe(403);
+  const own = (port: number) => ({ ...withToken, origin: `http://127.0.0.1:${port}` });
+  expect((await send(readOnly.port, path, own(readOnly.port), 'POST')).status).toBe(403);
   const { port } = await open({ release: true, token: 'a'.repeat(20), by: () => 'alice' });
   const tries: [Record<string, string>, string, number][] = [
     [own(port), 'GET', 405],
-    [told, 'POST', 403],
-    [{ ...told, origin: 'http://evil.test' }, 'POST', 403],
-    [{ ...told, origin: 'null' }, 'POST', 403],
+    [withToken, 'POST', 403],
+    [{ ...withToken, origin: 'http://evil.test' }, 'POST', 403],
+    [{ ...withToken, origin: 'null' }, 'POST', 403],
     [{ origin: `http://127.0.0.1:${port}` }, 'POST', 401],
   ];
   for (const [headers, method, status] of tries)
-    expect((await ask(port, path, headers, method)).status, JSON.stringify(headers)).toBe(status);
-  const other = await ask(
+    expect((await send(port, path, headers, method)).status, JSON.stringify(headers)).toBe(status);
+  const other = await send(
     port,
     `/release?name=deploy&fencingToken=${lease.fencingToken - 1}`,
     own(port),
@@ -128,13 +131,13 @@ test('a release needs the option, a POST, our own page, the token, and the lease
   );
   expect(JSON.parse(other.text)).toEqual({ outcome: 'lost' });
   expect((await holdfast.inspect('deploy')).fencingToken).toBe(lease.fencingToken);
-  expect(JSON.parse((await ask(port, path, own(port), 'POST')).text)).toEqual({ outcome: 'released' });
+  expect(JSON.parse((await send(port, path, own(port), 'POST')).text)).toEqual({ outcome: 'released' });
   expect((await holdfast.inspect('deploy')).state).toBe('free');
-  const { text } = await ask(port, '/events?name=deploy', told);
-  expect(text).toMatch(/"trace":\[\{.*"outcome":"released".*"by":"alice, by the page of/);
+  const { text } = await send(port, '/events?name=deploy', withToken);
+  expect(text).toMatch(/"trace":\[\{.*"outcome":"released".*"by":"alice via the dashboard on/);
 });
 
-test('no holderId leaves the server, whatever is asked', async () => {
+test('never exposes a holderId', async () => {
   const { port } = await open({ always: true });
   await using lock = await holdfast.lock('order').acquire();
   await using seats = await holdfast.semaphore('seats', { limit: 3 }).acquire();
@@ -146,7 +149,7 @@ test('no holderId leaves the server, whatever is asked', async () => {
   await eventually(async () => (await holdfast.inspect('order')).queueLength === 1);
   const all = await Promise.all(
     ['/', '/events', '/events?name=order', '/events?name=seats', '/events?waits'].map((path) =>
-      ask(port, path),
+      send(port, path),
     ),
   );
   for (const { text } of all) {
@@ -157,13 +160,13 @@ test('no holderId leaves the server, whatever is asked', async () => {
   await waiting;
 });
 
-test('as a route handler with Request and Response: the page, a stream that ends with its reader, a release', async () => {
+test('serves the page, events and releases through fetch', async () => {
   const { page } = await open({ release: true, hosts: ['app.example.com'] });
   const url = 'https://app.example.com/admin/locks';
-  const answer = await page.fetch(new Request(url));
-  expect([answer.status, answer.headers.get('content-type')]).toEqual([200, 'text/html; charset=utf-8']);
+  const response = await page.fetch(new Request(url));
+  expect([response.status, response.headers.get('content-type')]).toEqual([200, 'text/html; charset=utf-8']);
   const stream = await page.fetch(new Request(`${url}/events`));
-  // Next, and Express with compression(), would hold the events back to make them smaller.
+  // Next.js and compression() would otherwise buffer the events.
   expect(stream.headers.get('cache-control')).toContain('no-transform');
   const reader = stream.body?.getReader();
   expect(new TextDecoder().decode((await reader?.read())?.value)).toMatch(/^event: change\ndata: \{/);
@@ -179,8 +182,8 @@ test('as a route handler with Request and Response: the page, a stream that ends
   expect(await released.json()).toEqual({ outcome: 'released' });
 });
 
-test('what cannot be shown is refused at once', () => {
-  expect(() => dashboard([redis, redis])).toThrow(/of a quorum pass the client of one of its nodes/);
+test('rejects a quorum and a short token', () => {
+  expect(() => dashboard([redis, redis])).toThrow(/for a quorum, pass the client of one of its nodes/);
   expect(() => dashboard(redis, { token: 'short' })).toThrow(/at least 16 characters/);
 });
 
@@ -188,9 +191,67 @@ test('reads the audit log of a lock that is named like one of its fields', async
   const { port, page } = await open({ release: true });
   const lease = await holdfast.lock('token').acquire();
   const headers = { 'x-holdfast-token': page.token, origin: `http://127.0.0.1:${port}` };
-  await ask(port, `/release?name=token&fencingToken=${lease.fencingToken}`, headers, 'POST');
-  const { text } = await ask(port, '/events?name=token');
+  await send(port, `/release?name=token&fencingToken=${lease.fencingToken}`, headers, 'POST');
+  const { text } = await send(port, '/events?name=token');
   expect(JSON.parse(text.slice(text.indexOf('{'))).trace).toMatchObject([
     { name: 'token', outcome: 'released', token: String(lease.fencingToken) },
+  ]);
+});
+
+test.each([
+  { release: 'false' },
+  { tokenFor: 'all' },
+  { tokenFor: null },
+  { tokenfor: 'everything' },
+  { token: 1e20 },
+  { token: 'read from a secret file\n' },
+  { hosts: 'example.com' },
+  { hosts: ['https://example.com'] },
+  { always: 1 },
+  { maxLocks: '5' },
+  { by: 'alice' },
+  { title: 5 },
+  { prefix: 'a:b' },
+])('rejects the option %j', (options) => {
+  expect(() => dashboard(redis, options as never)).toThrow(Object.keys(options)[0]);
+});
+
+test.each([
+  [200, { origin: 'https://public.test', 'sec-fetch-site': 'same-origin' }],
+  [200, { origin: 'http://admin.test:8080' }],
+  [200, { origin: 'http://admin.test:8080', host: 'admin.test' }],
+  [403, { origin: 'http://admin.test:9090', host: 'admin.test:8080' }],
+  [403, { origin: 'https://admin.test', 'sec-fetch-site': 'same-site' }],
+  [403, { origin: 'https://admin.test', 'sec-fetch-site': 'cross-site' }],
+  [403, { origin: 'http://localhost:1' }],
+  [403, { origin: 'http://other.test', 'x-forwarded-host': 'other.test' }],
+])('responds with %i to a proxied release with %j', async (status, headers) => {
+  const { port, page } = await open({ release: true, hosts: ['admin.test', 'localhost', '127.0.0.1'] });
+  const reply = await send(
+    port,
+    '/release?name=free&fencingToken=1',
+    { ...headers, 'x-holdfast-token': page.token },
+    'POST',
+  );
+  expect(reply.status).toBe(status);
+});
+
+test('reports a successful release with a warning if the audit log is not writable', async ({
+  onTestFinished,
+}) => {
+  const { port, page } = await open({ release: true });
+  const { fencingToken } = await holdfast.lock('unlogged').acquire();
+  await redis.acl('SETUSER', 'default', '-xadd');
+  onTestFinished(async () => void (await redis.acl('SETUSER', 'default', '+xadd')));
+  const headers = { 'x-holdfast-token': page.token, origin: `http://127.0.0.1:${port}` };
+  const { status, text } = await send(
+    port,
+    `/release?name=unlogged&fencingToken=${fencingToken}`,
+    headers,
+    'POST',
+  );
+  expect([status, JSON.parse(text)]).toEqual([
+    200,
+    { outcome: 'released', warning: expect.stringContaining('NOPERM') },
   ]);
 });

@@ -1,4 +1,4 @@
-/** The page follows locks by way of whatever client a program has, and of all masters of a Cluster. */
+/** The dashboard works with each client, and scans all masters of a Cluster. */
 import { Cluster as IoredisCluster } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -41,7 +41,7 @@ const CLIENTS: readonly (readonly [string, () => Promise<{ client: unknown; end(
   ],
 ];
 
-test.each(CLIENTS)('%s', async (_, connect) => {
+test.each(CLIENTS)('lists locks with %s', async (_, connect) => {
   const { client, end } = await connect();
   const holdfast = new Holdfast(client, { label: 'worker', prefix: 'shop' });
   const page = dashboard(client, { prefix: 'shop' });

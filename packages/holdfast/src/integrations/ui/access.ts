@@ -19,7 +19,7 @@ export interface Rules {
 
 export interface Refusal {
   readonly status: number;
-  readonly why: string;
+  readonly message: string;
 }
 
 const TOKEN_HEADER = 'x-holdfast-token';
@@ -28,10 +28,10 @@ export const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];
 /** Protects against DNS rebinding: another website can point its own name to this server, but then the browser sends that name as the host. */
 export function refuseHost({ header }: HttpRequest, { hosts }: Rules): Refusal | undefined {
   const host = header('host') ?? '';
-  if (hosts.includes(host.replace(/:\d+$/, '').toLowerCase())) return undefined;
+  if (hosts.includes(withoutPort(host.toLowerCase()))) return undefined;
   return {
     status: 421,
-    why: `this page is not served as ${JSON.stringify(host.slice(0, 100))}: whoever runs it names the hosts in the option "hosts"`,
+    message: `host ${JSON.stringify(host.slice(0, 100))} is not allowed; add its name to the "hosts" option of dashboard()`,
   };
 }
 
@@ -40,17 +40,31 @@ export function refuseRead(request: HttpRequest, rules: Rules): Refusal | undefi
 }
 
 export function refuseChange(request: HttpRequest, rules: Rules): Refusal | undefined {
-  if (!rules.release) return { status: 403, why: 'this page only shows: it was started without "release"' };
-  if (request.method !== 'POST') return { status: 405, why: 'a change is a POST' };
-  const host = request.header('host') ?? '';
-  if (hostOf(request.header('origin')) !== host.toLowerCase())
-    return { status: 403, why: 'this was asked for by another page' };
+  if (!rules.release) return { status: 403, message: 'this dashboard is read-only' };
+  if (request.method !== 'POST') return { status: 405, message: 'method not allowed; use POST' };
+  if (!isSameOrigin(request, rules))
+    return {
+      status: 403,
+      message: 'cross-origin request refused; behind a proxy, add the public host name to the "hosts" option',
+    };
   return refuseToken(request, rules);
 }
 
-function hostOf(origin: string | undefined): string | undefined {
-  // A browser leaves out the default port in the Origin header, and also in the Host header.
-  return /^https?:\/\/([^/]+)$/i.exec(origin ?? '')?.[1]?.toLowerCase();
+function isSameOrigin({ header }: HttpRequest, { hosts }: Rules): boolean {
+  // Scripts cannot set this header, and proxies leave it alone. Browsers only send it over HTTPS and to loopback addresses.
+  const site = header('sec-fetch-site');
+  if (site !== undefined) return site === 'same-origin';
+  const origin = /^https?:\/\/([^/]+)$/i.exec(header('origin') ?? '')?.[1]?.toLowerCase();
+  if (origin === undefined) return false;
+  const host = header('host')?.toLowerCase() ?? '';
+  const name = withoutPort(origin);
+  // A proxy may have removed the port from the Host header, or replaced it with the upstream's address.
+  if (name === withoutPort(host)) return host === origin || host === name;
+  return hosts.includes(name) && !LOOPBACK.includes(name);
+}
+
+function withoutPort(host: string): string {
+  return host.replace(/:\d+$/, '');
 }
 
 function refuseToken({ header }: HttpRequest, { token }: Rules): Refusal | undefined {
@@ -59,6 +73,6 @@ function refuseToken({ header }: HttpRequest, { token }: Rules): Refusal | undef
   if (given.length === expected.length && timingSafeEqual(given, expected)) return undefined;
   return {
     status: 401,
-    why: 'the token is missing or wrong: open the address that was printed at the start',
+    message: 'missing or invalid token; open the full URL, including #token=…',
   };
 }

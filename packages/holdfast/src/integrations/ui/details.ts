@@ -1,8 +1,7 @@
-/** The details of one lock, and its release by a button. */
+/** The details of one lock, and its forced release. */
 import { hostname } from 'node:os';
 import { type AuditEntry, appendAuditLog, readAuditLog } from '../../admin/audit-log.ts';
 import type { Kind } from '../../admin/keyspace.ts';
-import type { Client } from '../../clients/client.ts';
 import type { WaitLink } from '../../errors.ts';
 import type { HoldAdvice } from '../../hold-times/advice.ts';
 import type { Holdfast } from '../../holdfast.ts';
@@ -11,6 +10,7 @@ import type { ProcessCard } from '../../session/process-info.ts';
 import type { HttpRequest } from './access.ts';
 import type { History, Interval } from './history.ts';
 import { HoldTimesReader } from './hold-times-reader.ts';
+import type { Sender } from './sender.ts';
 
 interface Holder {
   readonly holder: ProcessCard;
@@ -48,7 +48,7 @@ export interface ContendedLock {
 
 export interface DetailsContext {
   readonly holdfast: Holdfast;
-  readonly client: Client;
+  readonly client: Sender;
   readonly prefix: string;
   readonly history: History;
   /** Names the user of a request, for the audit log of forced releases. */
@@ -56,7 +56,7 @@ export interface DetailsContext {
 }
 
 const MAX_HOLDERS = 100;
-/** How many holders and waiters of each lock the drawing of who waits for whom shows. */
+/** How many holders and waiters of each lock the wait-for graph shows. */
 const MAX_DRAWN = 8;
 
 export class Details {
@@ -84,9 +84,9 @@ export class Details {
 
   /** The holders and waiters of each of these locks, without those that nobody waits for. */
   async contendedLocks(names: readonly string[]): Promise<ContendedLock[]> {
-    const seen = await Promise.all(names.map((name) => this.inspect(name).catch(() => undefined)));
+    const seen = await Promise.all(names.map((name) => this.inspect(name)));
     return seen.flatMap((one) => {
-      if (one === undefined || one.queueLength === 0) return [];
+      if (one.queueLength === 0) return [];
       const { name, queueLength } = one;
       const holders = one.holders.slice(0, MAX_DRAWN).map(({ holder }) => holder);
       return [
@@ -95,13 +95,15 @@ export class Details {
     });
   }
 
-  /** Releases the lease with this fencing token. If somebody else has got the lock in the meantime, that lease stays. */
+  /** Releases the lease with this fencing token. A newer lease is left alone. */
   async release(
     name: string,
     fencingToken: number,
     request: HttpRequest,
-  ): Promise<{ outcome: ForceReleaseOutcome }> {
+  ): Promise<{ outcome: ForceReleaseOutcome; warning?: string }> {
     const { holdfast, client, prefix, history, by } = this.context;
+    // If `by` throws, nothing is released.
+    const user = `${by(request)} via the dashboard on ${hostname()}`;
     const { kind, holders } = await this.inspect(name);
     const held = {
       lock: holdfast.lock(name),
@@ -118,10 +120,12 @@ export class Details {
       outcome,
       holder,
       token: String(fencingToken),
-      by: `${by(request)}, by the page of ${hostname()}`,
+      by: user,
     };
-    await appendAuditLog(client, prefix, entry);
-    return { outcome };
+    return await appendAuditLog(client, prefix, entry).then(
+      () => ({ outcome }),
+      (error: Error) => ({ outcome, warning: `The audit log could not be written: ${error.message}` }),
+    );
   }
 
   private async inspect(name: string): Promise<Omit<Detail, 'history' | 'trace' | 'holdTimes'>> {

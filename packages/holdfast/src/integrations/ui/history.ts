@@ -27,7 +27,7 @@ export interface Interval {
 const MAX_INTERVALS = 100;
 const MAX_NAMES = 20_000;
 
-export interface Now {
+export interface Sample {
   readonly clientId: string;
   readonly fencingToken: number;
   /** 0 = free. */
@@ -44,7 +44,7 @@ export class History {
   }
 
   /** @param now the lock's current state; `undefined` if it is free and nobody waits */
-  note(name: string, now: Now | undefined, nowMs: number): void {
+  record(name: string, now: Sample | undefined, nowMs: number): void {
     const known = this.names.get(name);
     const last = known?.at(-1);
     const same =
@@ -77,12 +77,12 @@ export class History {
 }
 
 /** The fencing token is the time of the grant in µs. */
-function grantedMs(now: Now | undefined): number | undefined {
+function grantedMs(now: Sample | undefined): number | undefined {
   return now === undefined || now.fencingToken === 0 ? undefined : now.fencingToken / 1000;
 }
 
 /** Ends an interval. If there is a next holder, the time of its grant is when the last one ended. */
-function end(last: Interval, now: Now | undefined, nowMs: number): void {
+function end(last: Interval, now: Sample | undefined, nowMs: number): void {
   const next = grantedMs(now) ?? nowMs;
   last.to = Math.max(last.from, Math.min(next, nowMs));
   last.end ??= last.silent ? 'lost' : 'released';

@@ -4,8 +4,8 @@
  */
 
 import { readSummary, summaryKey } from '../../admin/hold-summaries.ts';
-import type { Client } from '../../clients/client.ts';
 import { adviceFrom, type HoldAdvice } from '../../hold-times/advice.ts';
+import type { Sender } from './sender.ts';
 
 const CACHE_MS = 60_000;
 const MAX_PROCESSES = 100;
@@ -14,7 +14,7 @@ export class HoldTimesReader {
   private readonly cache = new Map<string, { readonly text: unknown; readonly readAt: number }>();
 
   constructor(
-    private readonly client: Client,
+    private readonly client: Sender,
     private readonly prefix: string,
   ) {}
 

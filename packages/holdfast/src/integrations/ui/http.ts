@@ -1,10 +1,12 @@
 /** Connects `respond` to the two interfaces of HTTP servers: that of `node:http`, and `Request` and `Response`. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { HttpRequest } from './access.ts';
 import type { HttpResponse } from './respond.ts';
 
 /** A connection that has this many unread bytes is closed. The dashboard connects again. */
 const MAX_BUFFERED_BYTES = 32 * 1024 * 1024;
+/** `server.close()` waits for open responses without notifying them, so each stream has to check. */
+const SHUTDOWN_CHECK_MS = 500;
 
 export function fromNode({ method = 'GET', url = '/', headers }: IncomingMessage): HttpRequest {
   const header = (name: string) => {
@@ -31,16 +33,29 @@ export function toNode(
   request: IncomingMessage,
   response: ServerResponse,
 ): void {
-  response.writeHead(status, headers);
+  // The tab may have been closed, or a timeout sent, while a login middleware was running.
+  if (response.destroyed || request.socket?.destroyed || response.headersSent) return;
   if (typeof body === 'string') {
+    response.writeHead(status, headers);
     response.end(request.method === 'HEAD' ? '' : body);
     return;
   }
+  // A keep-alive connection would outlive the stream and delay the server's shutdown.
+  response.writeHead(status, request.httpVersionMajor === 1 ? { ...headers, connection: 'close' } : headers);
   response.flushHeaders();
-  const end = body((text) => {
+  const { server } = request.socket as { server?: Server };
+  const timer = setInterval(() => server?.listening === false && end(), SHUTDOWN_CHECK_MS);
+  const stop = body((text) => {
     if (response.writableLength > MAX_BUFFERED_BYTES) response.destroy();
     else response.write(text);
-  });
+  }, end);
+  function end(): void {
+    clearInterval(timer);
+    stop();
+    // A tab that has stopped reading would never receive the end.
+    if (response.writableLength > 0) response.destroy();
+    else response.end();
+  }
   response.on('close', end);
   response.on('error', () => {});
 }
@@ -48,21 +63,27 @@ export function toNode(
 export function toFetch({ status, headers, body }: HttpResponse, request: Request): Response {
   if (typeof body === 'string')
     return new Response(request.method === 'HEAD' ? null : body, { status, headers });
-  let end = () => {};
+  let stop: (() => void) | undefined;
+  const cancel = () => {
+    stop?.();
+    stop = undefined;
+  };
   const encoder = new TextEncoder();
-  const stream = new ReadableStream<Uint8Array>({
-    start(controller) {
-      let over = false;
-      const stop = body((text) => {
-        if (!over) controller.enqueue(encoder.encode(text));
-      });
-      end = () => {
-        over = true;
-        stop();
-      };
-      request.signal.addEventListener('abort', () => end(), { once: true });
-    },
-    cancel: () => end(),
-  });
+  const start = (controller: ReadableStreamDefaultController<Uint8Array>) => {
+    if (request.signal.aborted) return controller.close();
+    const end = () => {
+      if (stop !== undefined) controller.close();
+      cancel();
+    };
+    stop = body(
+      (text) => ((controller.desiredSize ?? 0) > 0 ? controller.enqueue(encoder.encode(text)) : end()),
+      end,
+    );
+    request.signal.addEventListener('abort', end, { once: true });
+  };
+  const stream = new ReadableStream<Uint8Array>(
+    { start, cancel },
+    { highWaterMark: MAX_BUFFERED_BYTES, size: (chunk) => chunk.byteLength },
+  );
   return new Response(stream, { status, headers });
 }

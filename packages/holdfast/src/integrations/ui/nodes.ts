@@ -29,11 +29,13 @@ export async function nodesOf(client: unknown): Promise<readonly Client[]> {
 export function checkClient(client: unknown): void {
   if (Array.isArray(client))
     throw argumentError(
-      'client: a page shows one server or Cluster; of a quorum pass the client of one of its nodes',
+      'client: the dashboard shows one server or Cluster; for a quorum, pass the client of one of its nodes',
     );
   const one = recogniseClient(client);
   const unlisted = one.cluster && one.kind.startsWith('GLIDE');
   one.detach();
   if (unlisted)
-    throw argumentError('client: a Cluster is shown by way of ioredis, iovalkey or node-redis, not of GLIDE');
+    throw argumentError(
+      'client: the dashboard does not support the GLIDE cluster client; use ioredis, iovalkey or node-redis',
+    );
 }

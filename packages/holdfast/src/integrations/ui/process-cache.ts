@@ -1,23 +1,28 @@
 /** Caches the process info (host, pid, label) of each client id. Each entry is read at most once a minute. */
 
-import type { Client } from '../../clients/client.ts';
 import { processKey } from '../../protocol/keys.ts';
 import { type ProcessCard, parseProcessInfo } from '../../session/process-info.ts';
+import type { Sender } from './sender.ts';
 
 const CACHE_MS = 60_000;
+/** Processes that no longer hold anything are kept for the timeline, up to this number. */
+const MAX_INACTIVE = 1_000;
 
 export class ProcessCache {
   private readonly cache = new Map<string, { readonly info: ProcessCard; readonly readAt: number }>();
 
   constructor(
-    private readonly client: Client,
+    private readonly client: Sender,
     private readonly prefix: string,
   ) {}
 
   /** Reads the process info of clients that are not known yet, or were read more than a minute ago. Resolves with what it has read. */
   async refresh(clientIds: Iterable<string>): Promise<ProcessCard[]> {
     const now = performance.now();
-    const unknown = [...new Set(clientIds)].filter(
+    const active = new Set(clientIds);
+    const inactive = [...this.cache.keys()].filter((id) => !active.has(id));
+    for (const id of inactive.slice(0, -MAX_INACTIVE)) this.cache.delete(id);
+    const unknown = [...active].filter(
       (id) => id !== '' && now - (this.cache.get(id)?.readAt ?? Number.NEGATIVE_INFINITY) > CACHE_MS,
     );
     const read = unknown.slice(0, 500).map(async (id) => {

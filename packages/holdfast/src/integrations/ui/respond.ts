@@ -1,5 +1,6 @@
 /** Handles the requests of the dashboard, whichever HTTP server received them. */
 import { createHash } from 'node:crypto';
+import { onAbort } from '../../util/abort.ts';
 import {
   type HttpRequest,
   type Refusal,
@@ -12,8 +13,8 @@ import type { Details } from './details.ts';
 import { PAGE } from './generated.ts';
 import type { Watch } from './watch.ts';
 
-/** The body of an event stream: calls `send` with each text, until the function that it returns is called. */
-type Stream = (send: (text: string) => void) => () => void;
+/** An event stream. It writes with `send` until the returned function is called, and calls `end` when the dashboard is closed. */
+type Stream = (send: (text: string) => void, end: () => void) => () => void;
 
 export interface HttpResponse {
   readonly status: number;
@@ -25,17 +26,18 @@ export interface Parts {
   readonly rules: Rules;
   readonly watch: Watch;
   readonly details: Details;
+  readonly closed: AbortSignal;
   /** The name of the server on the dashboard. */
   readonly title: string;
 }
 
-/** How often an idle stream sends a comment, so that no proxy closes it. */
-const KEEP_ALIVE_MS = 15_000;
+/** How often a stream sends a comment, so that the browser can detect a dead connection. */
+const KEEP_ALIVE_MS = 2_000;
 const POLL_INTERVAL_MS = 1_000;
-/** How many locks the drawing of who waits for whom shows. */
-const DRAWN = 40;
+/** How many locks the wait-for graph shows. */
+const MAX_GRAPH_LOCKS = 40;
 
-const SAFE = {
+const SECURITY_HEADERS = {
   'cache-control': 'no-store',
   'referrer-policy': 'no-referrer',
   'x-content-type-options': 'nosniff',
@@ -45,22 +47,27 @@ export async function respond(request: HttpRequest, parts: Parts): Promise<HttpR
   const { rules } = parts;
   const refused = refuseHost(request, rules);
   if (refused !== undefined) return refusal(refused);
+  if (parts.closed.aborted) return refusal({ status: 503, message: 'the dashboard has been closed' });
   const last = request.path.split('/').at(-1);
   if (last === 'release') return refusal(refuseChange(request, rules)) ?? (await release(request, parts));
   if (last === 'events') return refusal(refuseRead(request, rules)) ?? events(request, parts);
   if (request.method !== 'GET' && request.method !== 'HEAD')
-    return refusal({ status: 405, why: 'this page is only read' });
+    return refusal({ status: 405, message: 'method not allowed; use GET' });
   return page(parts);
 }
 
 function refusal(refused: Refusal): HttpResponse;
 function refusal(refused: Refusal | undefined): HttpResponse | undefined;
 function refusal(refused: Refusal | undefined): HttpResponse | undefined {
-  return refused && json({ error: refused.why }, refused.status);
+  return refused && json({ error: refused.message }, refused.status);
 }
 
 function json(value: unknown, status = 200): HttpResponse {
-  return { status, headers: { ...SAFE, 'content-type': 'application/json' }, body: JSON.stringify(value) };
+  return {
+    status,
+    headers: { ...SECURITY_HEADERS, 'content-type': 'application/json' },
+    body: JSON.stringify(value),
+  };
 }
 
 const hashOf = (text: string) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
@@ -85,45 +92,45 @@ function page({ rules, watch, title }: Parts): HttpResponse {
     "frame-ancestors 'none'",
   ];
   const escaped = settings.replace(/[&<>"]/g, (one) => `&#${one.charCodeAt(0)};`);
+  const content: Record<string, string> = { SETTINGS: escaped, STYLE: PAGE.style, SCRIPT: PAGE.script };
   return {
     status: 200,
     headers: {
-      ...SAFE,
+      ...SECURITY_HEADERS,
       'content-type': 'text/html; charset=utf-8',
       'content-security-policy': policy.join('; '),
       'x-frame-options': 'DENY',
     },
-    body: PAGE.html
-      .replace('SETTINGS', () => escaped)
-      .replace('STYLE', () => PAGE.style)
-      .replace('SCRIPT', () => PAGE.script),
+    // One pass, because the title or token may contain a placeholder's name.
+    body: PAGE.html.replace(/SETTINGS|STYLE|SCRIPT/g, (placeholder) => content[placeholder] ?? ''),
   };
 }
 
-function events({ query }: HttpRequest, { watch, details }: Parts): HttpResponse {
+function events({ method, query }: HttpRequest, { watch, details, closed }: Parts): HttpResponse {
   const name = query.get('name');
   const headers = {
-    ...SAFE,
+    ...SECURITY_HEADERS,
     // `no-transform`: a proxy that compresses a stream would hold it back until it has enough data.
     'cache-control': 'no-store, no-transform',
     'content-type': 'text/event-stream',
     'x-accel-buffering': 'no',
   };
-  const body: Stream = (send) => {
+  if (method === 'HEAD') return { status: 200, headers, body: '' };
+  const body: Stream = (send, end) => {
     const emit = (event: string) => (value: unknown) =>
       send(`event: ${event}\ndata: ${JSON.stringify(value)}\n\n`);
     const keepAlive = setInterval(() => send(':\n\n'), KEEP_ALIVE_MS);
-    const one = async (its: string) =>
-      await details.of(its).catch((error: Error) => ({ name: its, problem: error.message }));
-    const end =
+    const stop =
       name !== null
-        ? repeat(() => one(name), emit('lock'))
+        ? repeat(() => details.of(name), emit('lock'))
         : query.has('waits')
-          ? repeat(() => details.contendedLocks(watch.mostContended(DRAWN)), emit('waits'))
+          ? repeat(() => details.contendedLocks(watch.mostContended(MAX_GRAPH_LOCKS)), emit('waits'))
           : watch.view(emit('change'));
+    const stopListening = onAbort(closed, () => queueMicrotask(end));
     return () => {
       clearInterval(keepAlive);
-      end();
+      stopListening();
+      stop();
     };
   };
   return { status: 200, headers, body };
@@ -131,17 +138,17 @@ function events({ query }: HttpRequest, { watch, details }: Parts): HttpResponse
 
 /** Sends the result of `read` every second. */
 function repeat(read: () => Promise<unknown>, emit: (value: unknown) => void): () => void {
-  let over = false;
+  let stopped = false;
   let timer: NodeJS.Timeout | undefined;
   const poll = async () => {
-    const seen = await read();
-    if (over) return;
-    emit(seen);
+    const result = await read().catch((error: Error) => ({ problem: error.message }));
+    if (stopped) return;
+    emit(result);
     timer = setTimeout(poll, POLL_INTERVAL_MS);
   };
   void poll();
   return () => {
-    over = true;
+    stopped = true;
     clearTimeout(timer);
   };
 }
@@ -150,7 +157,7 @@ async function release(request: HttpRequest, { details }: Parts): Promise<HttpRe
   const name = request.query.get('name') ?? '';
   const fencingToken = Number(request.query.get('fencingToken'));
   if (name === '' || !Number.isSafeInteger(fencingToken) || fencingToken <= 0)
-    return json({ error: 'which lease? Say name and fencingToken' }, 400);
+    return json({ error: 'name and fencingToken are required' }, 400);
   try {
     return json(await details.release(name, fencingToken, request));
   } catch (error) {

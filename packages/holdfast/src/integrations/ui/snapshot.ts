@@ -1,8 +1,8 @@
 /** Reads the state of several hundred keys in one step. It changes nothing, and the secret part of a holderId never leaves the server. */
 
 import type { Kind } from '../../admin/keyspace.ts';
-import type { Client } from '../../clients/client.ts';
 import { type PublicHolder, publicHolder } from '../../protocol/holder-id.ts';
+import { inBatches, type Sender } from './sender.ts';
 
 /**
  * The state of a lock, semaphore or read-write lock. If it has several leases, the holder and the end are those of the lease that ends
@@ -16,6 +16,8 @@ export interface LockSummary extends PublicHolder {
   readonly limit: number | undefined;
   /** By the server's clock, in ms since the epoch. */
   readonly endsMs: number;
+  /** Whether the holder had missed a renewal when this was read. */
+  readonly overdue: boolean;
 }
 
 export interface Snapshot {
@@ -26,11 +28,8 @@ export interface Snapshot {
   readonly queues: ReadonlyMap<string, number>;
 }
 
-/**
- * How many keys one call of the script reads. That takes a fraction of a millisecond. In a Cluster it is one key, since all keys of a call
- * must have the same slot.
- */
-const BATCH_SIZE = 200;
+/** How late a renewal may be before it counts as missed. */
+export const LATE_MS = 1_000;
 
 /*
  * KEYS     main keys, and keys of queues
@@ -56,6 +55,10 @@ const SCRIPT = [
   "      local whose = string.match(first[1] or '', '^(hf1%-%S+) ')",
   "      local token = whose and text(-redis.call('zscore', key, '=' .. whose))",
   "      if weight then held = redis.call('zcount', key, '(' .. text(now), '+inf') end",
+  // #held still includes expired leases until the next acquire or release removes them.
+  "      for _, lease in ipairs(limit and whose and redis.call('zrange', key, '1e12', text(now), 'byscore') or {}) do",
+  "        held = held - string.match(lease, '%d+$')",
+  '      end',
   "      add(i, limit and 's' or 'r', string.sub(whose or '', 27), token or 0, first[2] or 0, whose and held or 0, limit)",
   "    elseif string.find(key, 'holdfast:{', 1, true) then add(i, 'q', '', 0, 0, redis.call('zcard', key), '') end",
   '  end',
@@ -66,42 +69,43 @@ const SCRIPT = [
 const FIELDS = 7;
 const KINDS: Readonly<Record<string, Kind>> = { l: 'lock', s: 'semaphore', r: 'read-write lock' };
 
-export async function readSnapshot(
-  node: Client,
-  cluster: boolean,
-  keys: readonly string[],
-): Promise<Snapshot> {
+export async function readSnapshot(sender: Sender, keys: readonly string[]): Promise<Snapshot> {
   const locks = new Map<string, LockSummary>();
   const queues = new Map<string, number>();
   let nowMs = 0;
-  const size = cluster ? 1 : BATCH_SIZE;
-  const requests: Promise<void>[] = [];
-  for (let from = 0; from < keys.length; from += size) {
-    const part = keys.slice(from, from + size);
-    const head = [SCRIPT, String(part.length)];
-    const request = node.send({ name: 'EVAL', head, keys: part }).then((reply) => {
-      const [nowUs, rows] = reply as [unknown, readonly unknown[]];
-      nowMs = Math.max(nowMs, Number(nowUs) / 1000);
-      for (let at = 0; at < rows.length; at += FIELDS) {
-        const [index, letter = '', ...rest] = rows.slice(at, at + FIELDS).map(String);
-        const key = part[Number(index) - 1] ?? '';
-        const kind = KINDS[letter];
-        if (kind === undefined) queues.set(key, Number(rest[3]));
-        else locks.set(key, summaryFrom(kind, rest));
-      }
-    });
-    requests.push(request);
-  }
-  await Promise.all(requests);
+  await inBatches(sender, keys, async (batch) => {
+    const reply = await sender.send({ name: 'EVAL', head: [SCRIPT, String(batch.length)], keys: batch });
+    const [nowUs, rows] = reply as [unknown, readonly unknown[]];
+    nowMs = Number(nowUs) / 1000;
+    for (let at = 0; at < rows.length; at += FIELDS) {
+      const [index, letter = '', ...rest] = rows.slice(at, at + FIELDS).map(String);
+      const key = batch[Number(index) - 1] ?? '';
+      const kind = KINDS[letter];
+      if (kind === undefined) queues.set(key, Number(rest[3]));
+      else locks.set(key, parseSummary(kind, rest, nowMs));
+    }
+  });
   return { nowMs, locks, queues };
 }
 
-function summaryFrom(kind: Kind, [holder = '', token, endsUs, held, limit]: readonly string[]): LockSummary {
+function parseSummary(
+  kind: Kind,
+  [holder = '', token, endsUs, held, limit]: readonly string[],
+  nowMs: number,
+): LockSummary {
+  const { clientId, ttlMs } = publicHolder(holder);
+  const fencingToken = Number(token);
+  const endsMs = Number(endsUs) / 1000;
+  // The fencing token is the time of the grant in µs.
+  const overdue =
+    ttlMs !== undefined && nowMs - Math.max(endsMs - ttlMs, fencingToken / 1000) > ttlMs / 3 + LATE_MS;
   return {
     kind,
-    ...publicHolder(holder),
-    fencingToken: Number(token),
-    endsMs: Number(endsUs) / 1000,
+    clientId,
+    ttlMs,
+    fencingToken,
+    endsMs,
+    overdue,
     held: Number(held),
     limit: limit === '' ? undefined : Number(limit),
   };

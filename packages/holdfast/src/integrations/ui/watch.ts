@@ -1,14 +1,18 @@
 /** Watches all locks while the dashboard is open anywhere, and sends the changes to every viewer. */
 
 import type { Client } from '../../clients/client.ts';
+import type { KeyRules } from '../../protocol/keys.ts';
 import type { ProcessCard } from '../../session/process-info.ts';
 import { History } from './history.ts';
-import { NodeWatch, type WatchBounds, type WatchedLock } from './node-watch.ts';
+import { LockTable, type WatchedLock } from './lock-table.ts';
 import { nodesOf } from './nodes.ts';
 import { ProcessCache } from './process-cache.ts';
+import { Scanner, type ScanResult } from './scanner.ts';
+import { type Sender, senderOf, withTimeout } from './sender.ts';
+import { LATE_MS, readSnapshot } from './snapshot.ts';
 
 /** A row of the dashboard's table. Times are by the server's clock, in ms since the epoch. */
-export interface Row extends Omit<WatchedLock, 'endsMs' | 'ttlMs'> {
+export interface Row extends Omit<WatchedLock, 'endsMs' | 'ttlMs' | 'overdue'> {
   /** Set only if the lease is not renewed, or its holder has missed a renewal. */
   readonly endsMs?: number;
   readonly silent?: true;
@@ -20,36 +24,49 @@ interface Lost extends Row {
 }
 
 export interface Change {
+  /** 0 until the first poll has succeeded. */
   readonly nowMs: number;
   readonly rows: readonly Row[];
-  /** All current entries, the last one first. */
+  /** All current entries, newest first. */
   readonly lost: readonly Lost[];
   readonly gone: readonly string[];
   readonly people: readonly ProcessCard[];
   /** Set if `rows` contains all rows, and not only the changed ones. */
   readonly all?: true;
-  /** False until SCAN has returned all keys once. */
+  /** Whether this poll scanned the whole keyspace and lists every lock in it. */
   readonly complete: boolean;
+  /** Whether there are more than `maxLocks`. */
   readonly cut: boolean;
+  /** How long a scan of the whole keyspace takes; 0 if unknown. */
+  readonly scanMs: number;
   readonly everyMs: number;
   readonly problem?: string;
 }
 
-/** How late a renewal may be before it counts as missed. */
-const LATE_MS = 1_000;
-/** The pause between two polls: a second, and more for each lock, so that it takes at most a hundredth of the server's time. */
-const PAUSE_MS = 1_000;
-const PAUSE_FOR_EACH_MS = 0.2;
-/** How long it goes on after the last page was closed, so that a page that is loaded again still has its history. */
-const LINGER_MS = 60_000;
+interface WatchOptions {
+  readonly prefix: string;
+  readonly maxLocks: number;
+  readonly always: boolean;
+}
+
+/** The poll interval grows with the number of keys that a poll reads, which bounds the load on the server. */
+const INTERVAL_MS = 1_000;
+const INTERVAL_PER_KEY_MS = 0.2;
+/** How many keys a poll scans on each node: a fixed number, plus those of the known locks. */
+const SCAN_KEYS = 20_000;
+const KEYS_PER_LOCK = 3;
 const MAX_LOST = 100;
 
 export class Watch {
   readonly history = new History();
   readonly startedAt = Date.now();
-  readonly processes: ProcessCache;
+  private readonly processes: ProcessCache;
+  private readonly sender: Sender;
+  private readonly rules: KeyRules;
+  private readonly table: LockTable;
   private rows = new Map<string, Row>();
-  private nodes: readonly { readonly node: Client; readonly watch: NodeWatch }[] = [];
+  /** By node address. */
+  private scanners = new Map<string, Scanner>();
   private readonly viewers = new Set<(change: Change) => void>();
   private last: Change = {
     nowMs: 0,
@@ -59,26 +76,28 @@ export class Watch {
     people: [],
     complete: false,
     cut: false,
-    everyMs: PAUSE_MS,
+    scanMs: 0,
+    everyMs: INTERVAL_MS,
   };
+  /** `undefined` while polling is suspended. */
   private timer: NodeJS.Timeout | undefined;
-  private polling = false;
-  private viewedAt = 0;
   private closed = false;
 
   constructor(
     private readonly raw: unknown,
     private readonly client: Client,
-    private readonly bounds: WatchBounds & { readonly always: boolean },
+    private readonly options: WatchOptions,
   ) {
-    this.processes = new ProcessCache(client, bounds.prefix);
-    if (bounds.always) this.next(0);
+    this.sender = senderOf(client);
+    this.rules = { prefix: options.prefix, clientPrefix: client.keyPrefix };
+    this.table = new LockTable(this.sender, this.rules, options.maxLocks);
+    this.processes = new ProcessCache(this.sender, options.prefix);
+    if (options.always) this.schedule(0);
   }
 
-  /** Calls `viewer` with the whole current state, and then with each change. Returns a function that ends this. */
+  /** Calls `viewer` with the whole current state, and then with each change. Returns a function that unsubscribes. */
   view(viewer: (change: Change) => void): () => void {
     this.viewers.add(viewer);
-    this.viewedAt = performance.now();
     viewer({
       ...this.last,
       all: true,
@@ -86,10 +105,9 @@ export class Watch {
       gone: [],
       people: this.processes.all(),
     });
-    if (this.timer === undefined && !this.polling) this.next(0);
+    if (this.timer === undefined) this.schedule(0);
     return () => {
       this.viewers.delete(viewer);
-      this.viewedAt = performance.now();
     };
   }
 
@@ -104,45 +122,45 @@ export class Watch {
     this.closed = true;
     clearTimeout(this.timer);
     this.viewers.clear();
-    for (const { node } of this.nodes) node.detach();
   }
 
-  private next(ms: number): void {
-    this.timer = setTimeout(() => void this.poll(), ms);
-    this.timer.unref();
+  private schedule(ms: number): void {
+    this.timer = setTimeout(() => void this.poll(), ms).unref();
   }
 
   private async poll(): Promise<void> {
-    this.polling = true;
-    this.timer = undefined;
-    const change = await this.changes().catch((error: Error) => ({
-      ...this.last,
-      rows: [],
-      gone: [],
-      people: [],
-      problem: error.message,
-    }));
-    this.polling = false;
+    if (this.viewers.size === 0 && !this.options.always) {
+      this.timer = undefined;
+      // The next viewer must not take the old rows for current ones.
+      this.last = { ...this.last, nowMs: 0, complete: false };
+      return;
+    }
+    const change = await this.changes().catch((error: Error) => {
+      // Keys that were scanned but not read would otherwise be missed.
+      this.scanners = new Map();
+      return { ...this.last, rows: [], gone: [], people: [], complete: false, problem: error.message };
+    });
     if (this.closed) return;
     this.last = change;
     for (const viewer of this.viewers) viewer(change);
-    const keepPolling =
-      this.bounds.always || this.viewers.size > 0 || performance.now() - this.viewedAt < LINGER_MS;
-    if (keepPolling) this.next(change.complete ? change.everyMs : PAUSE_MS);
+    this.schedule(change.everyMs);
   }
 
   private async changes(): Promise<Change> {
-    await this.refreshNodes();
-    await Promise.all(this.nodes.map(({ watch }) => watch.poll()));
-    const nowMs = Math.max(...this.nodes.map(({ watch }) => watch.nowMs)) || Date.now();
-    const rows = new Map<string, Row>();
-    for (const { watch } of this.nodes)
-      for (const one of watch.seen.values())
-        if (one.held + one.waiting > 0) rows.set(one.name, rowOf(one, nowMs));
+    // Reads the server's clock. It also waits for a Cluster client to discover its nodes.
+    const { nowMs } = await readSnapshot(this.sender, [`${this.rules.prefix}holdfast:trace`]);
+    const scans = await this.scan();
+    await this.table.refresh(scans.flatMap(({ keys }) => keys));
+    const rows = new Map([...this.table.locks.values()].map((lock) => [lock.name, rowOf(lock)]));
+    const people = await this.processes.refresh([...rows.values()].map(({ clientId }) => clientId));
+    const recurringKeys = scans.reduce(
+      (sum, { keys, unfiltered }) => sum + (unfiltered ? 0 : keys.length),
+      0,
+    );
     const changed = [...rows.values()].filter((row) => !isSame(row, this.rows.get(row.name)));
     const gone = [...this.rows.keys()].filter((name) => !rows.has(name));
-    for (const row of changed) this.history.note(row.name, nowOf(row), nowMs);
-    for (const name of gone) this.history.note(name, undefined, nowMs);
+    for (const row of changed) this.history.record(row.name, sampleOf(row), nowMs);
+    for (const name of gone) this.history.record(name, undefined, nowMs);
     const lost = this.lostOf(gone, nowMs).concat(this.last.lost.filter(({ name }) => !rows.has(name)));
     this.rows = rows;
     return {
@@ -150,10 +168,11 @@ export class Watch {
       rows: changed,
       lost: lost.slice(0, MAX_LOST),
       gone,
-      people: await this.processes.refresh([...rows.values()].map(({ clientId }) => clientId)),
-      complete: this.nodes.every(({ watch }) => watch.complete),
-      cut: this.nodes.some(({ watch }) => watch.cut),
-      everyMs: PAUSE_MS + rows.size * PAUSE_FOR_EACH_MS,
+      people,
+      complete: scans.length > 0 && scans.every(({ complete }) => complete) && !this.table.truncated,
+      cut: this.table.truncated,
+      scanMs: Math.max(0, ...[...this.scanners.values()].map(({ passMs }) => passMs)),
+      everyMs: INTERVAL_MS + Math.max(rows.size, recurringKeys) * INTERVAL_PER_KEY_MS,
     };
   }
 
@@ -165,35 +184,30 @@ export class Watch {
     });
   }
 
-  /** Finds the masters of a Cluster again, since they may change. */
-  private async refreshNodes(): Promise<void> {
-    if (this.nodes.length > 0 && !this.client.cluster) return;
-    const nodes = await nodesOf(this.raw);
-    const same =
-      nodes.length === this.nodes.length &&
-      nodes.every((node, i) => address(node) === address(this.nodes[i]?.node));
-    const dropped = same ? nodes : this.nodes.map(({ node }) => node);
-    for (const node of dropped) node.detach();
-    if (same) return;
-    this.nodes = nodes.map((node) => ({
-      node,
-      watch: new NodeWatch(node, this.client.cluster, this.bounds),
-    }));
+  private async scan(): Promise<ScanResult[]> {
+    const { table, client } = this;
+    // Locks that were left out may be too old to have a fence key.
+    if (table.resetTruncation()) this.scanners.clear();
+    const masters = client.cluster ? await withTimeout(nodesOf(this.raw)) : undefined;
+    const previous = this.scanners;
+    this.scanners = new Map();
+    const scans = (masters ?? [client]).map((node, i) => {
+      const address = `${node.endpoint?.host ?? i}:${node.endpoint?.port}`;
+      const scanner = previous.get(address) ?? new Scanner(this.rules);
+      this.scanners.set(address, scanner);
+      return scanner.next(senderOf(node), SCAN_KEYS + table.locks.size * KEYS_PER_LOCK);
+    });
+    try {
+      return await Promise.all(scans);
+    } finally {
+      for (const node of masters ?? []) node.detach();
+    }
   }
 }
 
-function address(node: Client | undefined): string {
-  return `${node?.endpoint?.host}:${node?.endpoint?.port}`;
-}
-
-function rowOf({ endsMs, ttlMs, ...one }: WatchedLock, nowMs: number): Row {
-  const { held, fencingToken } = one;
-  if (held === 0) return one;
-  const heldForMs = nowMs - fencingToken / 1000;
-  const sinceRenewal = ttlMs === undefined ? 0 : Math.min(ttlMs - (endsMs - nowMs), heldForMs);
-  const silent = ttlMs !== undefined && sinceRenewal > ttlMs / 3 + LATE_MS;
-  if (!silent && ttlMs !== undefined) return one;
-  return { ...one, endsMs: Math.round(endsMs), ...(silent ? { silent: true as const } : {}) };
+function rowOf({ endsMs, ttlMs, overdue, ...row }: WatchedLock): Row {
+  if (row.held === 0 || (ttlMs !== undefined && !overdue)) return row;
+  return { ...row, endsMs: Math.round(endsMs), ...(overdue && { silent: true }) };
 }
 
 /** Whether two rows look the same on the dashboard. `endsMs` may vary slightly with the clocks. */
@@ -201,6 +215,7 @@ function isSame(a: Row, b: Row | undefined): boolean {
   return (
     b !== undefined &&
     a.fencingToken === b.fencingToken &&
+    a.clientId === b.clientId &&
     a.held === b.held &&
     a.waiting === b.waiting &&
     a.limit === b.limit &&
@@ -209,7 +224,7 @@ function isSame(a: Row, b: Row | undefined): boolean {
   );
 }
 
-function nowOf({ kind, clientId, fencingToken, held, waiting, silent }: Row) {
+function sampleOf({ kind, clientId, fencingToken, held, waiting, silent }: Row) {
   const of = kind === 'lock' ? { clientId, fencingToken } : { clientId: '', fencingToken: 0 };
   return { ...of, held, waiting, silent: silent === true };
 }

@@ -1,0 +1,67 @@
+/** The dashboard's options. Invalid ones throw at startup, so that a typo never grants access. */
+import { argumentError } from '../../errors.ts';
+import { boolean, checkKeys, integer, shown } from '../../options.ts';
+
+export interface DashboardOptions {
+  /** The `prefix` that your applications pass to Holdfast. */
+  readonly prefix?: string | undefined;
+  /** Whether users can force-release locks. Default false. */
+  readonly release?: boolean | undefined;
+  /**
+   * The allowed host names, without a port, e.g. `['admin.example.com']`. Behind a proxy that rewrites the Host header, list both the public
+   * and the upstream name. Default: `localhost`, `127.0.0.1` and `[::1]`.
+   */
+  readonly hosts?: readonly string[] | undefined;
+  /** Returns the user name for the audit log of forced releases, which `holdfast show` prints. Default: "unknown user". */
+  readonly by?: ((request: { header(name: string): string | undefined }) => string) | undefined;
+  /** The secret that authorises a release: at least 16 characters. Replicas behind a load balancer must share it. Default: random. */
+  readonly token?: string | undefined;
+  /** With `everything`, viewing also requires the token, as `#token=…` in the URL. Use it if there is no login. Default `changes`. */
+  readonly tokenFor?: 'changes' | 'everything' | undefined;
+  /** Whether to keep polling while no tab is open, for a timeline without gaps. Default false. */
+  readonly always?: boolean | undefined;
+  /** The maximum number of locks shown. Default 50,000. */
+  readonly maxLocks?: number | undefined;
+  /** The server name in the header. Default: its address. */
+  readonly title?: string | undefined;
+}
+
+const KEYS = ['prefix', 'release', 'hosts', 'by', 'token', 'tokenFor', 'always', 'maxLocks', 'title'];
+const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])$/i;
+/** What survives in an HTTP header. */
+const TOKEN = /^(?! )[ -~\xa0-\xff]{16,}(?<! )$/;
+
+export function checkDashboardOptions(options: DashboardOptions): void {
+  checkKeys(options, KEYS);
+  const { release, hosts, by, token, tokenFor, always, maxLocks, title } = options;
+  if (release !== undefined) boolean('release', release);
+  if (always !== undefined) boolean('always', always);
+  if (maxLocks !== undefined && maxLocks !== Number.POSITIVE_INFINITY)
+    integer('maxLocks', maxLocks, 1, Number.MAX_SAFE_INTEGER, 'locks');
+  check(
+    'tokenFor',
+    tokenFor,
+    tokenFor === 'changes' || tokenFor === 'everything',
+    '"changes" or "everything"',
+  );
+  check('by', by, typeof by === 'function', 'a function that returns the user name');
+  check('title', title, typeof title === 'string', 'a string');
+  check('hosts', hosts, Array.isArray(hosts), 'an array of host names');
+  for (const host of hosts ?? [])
+    check(
+      'hosts',
+      host ?? null,
+      typeof host === 'string' && HOST.test(host),
+      'host names without scheme, port or wildcard',
+    );
+  // The message must not contain the secret.
+  if (token !== undefined && !(typeof token === 'string' && TOKEN.test(token)))
+    throw argumentError(
+      'token: expected a random string of at least 16 characters, in printable ASCII and without surrounding whitespace',
+    );
+}
+
+function check(option: string, value: unknown, isValid: boolean, expected: string): void {
+  if (value !== undefined && !isValid)
+    throw argumentError(`${option}: expected ${expected}, got ${shown(value)}`);
+}

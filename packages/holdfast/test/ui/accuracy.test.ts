@@ -1,0 +1,150 @@
+/** What the dashboard reports as complete matches the server. */
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import fc from 'fast-check';
+import { Cluster } from 'ioredis';
+import { describe, expect, test } from 'vitest';
+import { eventually, startCluster } from '../../../testkit/src/index.ts';
+import { recogniseClient } from '../../src/clients/recognise.ts';
+import { Holdfast, type Lease } from '../../src/index.ts';
+import { ProcessCache } from '../../src/integrations/ui/process-cache.ts';
+import { startRedis } from './support/redis.ts';
+import { watch } from './support/viewer.ts';
+
+const CLI = fileURLToPath(new URL('../../../cli/bin/holdfast.js', import.meta.url));
+const NAMES = ['job', 'a{b}c', 'a}b', 'x}:fence:y', 'holdfast:job', 'line\u2028break\n', '*[?', 'größe'];
+const KINDS = ['lock', 'semaphore', 'read-write lock'] as const;
+const CAPACITY = { lock: 1, semaphore: 3, 'read-write lock': 1 };
+const TARGETS = KINDS.flatMap((kind) => NAMES.map((name) => ({ kind, name: `${name} ${kind}` })));
+const extended = { tags: ['extended'] };
+
+function acquire(holdfast: Holdfast, { kind, name }: (typeof TARGETS)[number]): Promise<Lease> {
+  if (kind === 'semaphore') return holdfast.semaphore(name, { limit: CAPACITY.semaphore }).acquire();
+  return kind === 'lock' ? holdfast.lock(name).acquire() : holdfast.readWrite(name).write.acquire();
+}
+
+describe.concurrent('the dashboard', () => {
+  for (const [seed, prefix] of ['app:', undefined, '{shop}'].entries())
+    test(
+      `agrees with ls and the true state after random activity (seed ${seed})`,
+      seed === 0 ? {} : extended,
+      async () => {
+        await using setup = await startRedis(prefix);
+        const { server, redis, holdfast } = setup;
+        await using viewer = await watch(redis, { prefix });
+        const steps = fc.sample(fc.constantFrom(...TARGETS), { seed, numRuns: 100 });
+        // Keys come and go between SCAN and the read.
+        while (viewer.changes.length < 2 + seed)
+          await Promise.all(steps.map(async (target) => (await acquire(holdfast, target)).release()));
+        const callers = fc.sample(fc.nat(5), { seed, numRuns: TARGETS.length });
+        const truth = new Map<string, object>();
+        for (const [i, target] of TARGETS.entries()) {
+          const { kind, name } = target;
+          const held = Math.min(callers[i] ?? 0, CAPACITY[kind]);
+          const waiting = (callers[i] ?? 0) - held;
+          for (let n = 0; n < held; n++) await acquire(holdfast, target);
+          for (let n = 0; n < waiting; n++) acquire(holdfast, target).catch(() => {});
+          if (held > 0) truth.set(name, { kind, held, waiting });
+        }
+        const ls = async () => {
+          const args = [CLI, 'ls', '--json', '--url', server.url, ...(prefix ? ['--prefix', prefix] : [])];
+          const { stdout } = await promisify(execFile)(process.execPath, args);
+          const locks: { name: string; kind: string; held: number; queueLength: number }[] =
+            JSON.parse(stdout).locks;
+          return new Map(
+            locks
+              .filter(({ held }) => held > 0)
+              .map(({ name, kind, held, queueLength }) => [name, { kind, held, waiting: queueLength }]),
+          );
+        };
+        // The waiters join their queues asynchronously.
+        await eventually(async () => {
+          expect(await ls()).toEqual(truth);
+          return true;
+        });
+        expect(await viewer.nextPoll()).toMatchObject({ complete: true });
+        expect(
+          new Map([...viewer.rows].map(([name, { kind, held, waiting }]) => [name, { kind, held, waiting }])),
+        ).toEqual(truth);
+      },
+    );
+
+  test('finds a lock whose key held a foreign value, with a client key prefix', async () => {
+    await using setup = await startRedis('app', 'tenant:');
+    await setup.redis.set('app:job', 'another library');
+    await using viewer = await watch(setup.redis, { prefix: 'app' });
+    await viewer.until(({ complete }) => complete);
+    await setup.redis.del('app:job');
+    await setup.holdfast.all(['job', 'a{b}']).acquire();
+    await viewer.nextPoll();
+    expect([...viewer.rows.keys()].sort()).toEqual(['a{b}', 'job']);
+  });
+
+  test('does not count expired permits', async () => {
+    await using setup = await startRedis();
+    const seats = setup.holdfast.semaphore('seats', { limit: 5 });
+    await seats.acquire();
+    const { holderId } = await seats.acquire(2);
+    expect(await setup.redis.zadd('seats', 'XX', 'CH', 2e12, `${holderId.split(':')[0]} 2`)).toBe(1);
+    await using viewer = await watch(setup.redis);
+    await viewer.until(({ complete }) => complete);
+    expect(viewer.rows.get('seats')?.held).toBe(1);
+  });
+
+  test('is incomplete above maxLocks, and recovers below it', extended, async () => {
+    await using setup = await startRedis();
+    const leases = await Promise.all(['a', 'b', 'c'].map((name) => setup.holdfast.lock(name).acquire()));
+    await using viewer = await watch(setup.redis, { maxLocks: 2 });
+    expect(await viewer.until(({ cut }) => cut)).toMatchObject({ complete: false });
+    for (const lease of leases.filter(({ name }) => viewer.rows.has(name))) await lease.release();
+    await viewer.until(({ complete }) => complete);
+    expect([...viewer.rows.keys()]).toEqual(leases.filter(({ isHeld }) => isHeld).map(({ name }) => name));
+  });
+
+  test('finds all locks in a large keyspace without claiming to be complete', extended, async () => {
+    await using setup = await startRedis();
+    await setup.redis.eval("for i = 1, 50000 do redis.call('set', 'cache:' .. i, i) end", 0);
+    await using viewer = await watch(setup.redis);
+    await viewer.until(({ scanMs }) => scanMs > 0);
+    for (let i = 0; i < 50; i++) await setup.holdfast.lock(`job:${i}`).acquire();
+    await viewer.until(() => viewer.rows.size === 50);
+    expect(viewer.changes.filter(({ complete }) => complete)).toEqual([]);
+  });
+
+  test('reports an unresponsive server, and recovers', extended, async () => {
+    await using setup = await startRedis();
+    await using viewer = await watch(setup.redis);
+    await viewer.until(({ complete }) => complete);
+    setup.server.stop();
+    const change = await viewer.until(({ problem }) => problem).finally(() => setup.server.cont());
+    expect(change).toMatchObject({ complete: false, problem: 'Redis is not responding' });
+    await viewer.until(({ complete, problem }) => complete && problem === undefined);
+  });
+
+  test('follows more locks than one poll reads in full, in a Cluster', extended, async () => {
+    await using cluster = await startCluster({ replicasPerMaster: 0 });
+    const client = new Cluster([{ host: '127.0.0.1', port: cluster.ports[0] ?? 0 }]);
+    using _client = { [Symbol.dispose]: () => client.disconnect() };
+    await using viewer = await watch(client);
+    await using holdfast = new Holdfast(client, { ttlMs: 600_000, commandTimeoutMs: 60_000 });
+    await viewer.until(({ complete }) => complete);
+    const leases = await Promise.all(
+      Array.from({ length: 700 }, (_, i) => holdfast.lock(`job:${i}`).acquire()),
+    );
+    await viewer.nextPoll();
+    expect(viewer.rows.size).toBe(700);
+    await Promise.all(leases.map((lease) => lease.release()));
+    await viewer.nextPoll();
+    expect(viewer.rows.size).toBe(0);
+  });
+
+  test('keeps a bounded number of former holders', async () => {
+    await using setup = await startRedis();
+    const cache = new ProcessCache(recogniseClient(setup.redis), '');
+    for (const round of [1, 2, 3])
+      await cache.refresh(Array.from({ length: 500 }, (_, i) => `${round}-${i}`));
+    await cache.refresh(['1-0']);
+    expect(cache.all()).toHaveLength(1_001);
+  });
+});
