@@ -103,14 +103,14 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
     await tab.keyboard.press('Enter');
     await tab.getByRole('heading', { name: 'deploy', exact: true }).waitFor();
     await tab.getByRole('button', { name: 'Release…' }).click();
-    await tab.getByRole('button', { name: 'Keep it' }).click();
+    await tab.getByRole('button', { name: 'Cancel' }).click();
     expect((await holdfast.inspect('deploy')).fencingToken).toBe(fencingToken);
     await tab.getByRole('button', { name: 'Release…' }).click();
-    await tab.getByRole('button', { name: 'Release it' }).click();
+    await tab.getByRole('button', { name: 'Force release' }).click();
     await tab.getByText('Released.', { exact: true }).waitFor();
     expect((await holdfast.inspect('deploy')).state).toBe('free');
     expect((await run(server.url, ['show', 'deploy'])).stdout).toMatch(
-      /RELEASED BY FORCE[\s\S]*released .*by the page of/,
+      /RELEASED BY FORCE[\s\S]*released .*via the dashboard on/,
     );
   }, 90_000);
 
@@ -118,10 +118,10 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
     const gone = new Redis(server.url);
     await new Holdfast(gone, { label: 'exporter', ttlMs: 8_000 }).lock('nightly-export').acquire();
     gone.disconnect();
-    await rowOf('nightly-export').filter({ hasText: 'no renewal' }).waitFor();
-    await tab.getByText('without renewal').click();
+    await rowOf('nightly-export').filter({ hasText: 'missed renewal' }).waitFor();
+    await tab.locator('.tile.of-silent').click();
     await rowOf('nightly-export')
-      .filter({ hasText: /lost .* ago, free now/ })
+      .filter({ hasText: /expired .* ago, now free/ })
       .waitFor();
     await rowOf('nightly-export').click();
     await tab.locator('tr.lost', { hasText: 'exporter' }).waitFor();
@@ -136,7 +136,7 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
     const names = Array.from({ length: 10_000 }, (_, i) => `item:${i}`);
     for (let from = 0; from < names.length; from += 1_000)
       await holdfast.all(names.slice(from, from + 1_000)).acquire();
-    await tab.getByText(/^10,\d{3} names$/).waitFor({ timeout: 60_000 });
+    await tab.getByText(/^10,\d{3} locks$/).waitFor({ timeout: 60_000 });
     expect(await tab.locator('.row').count()).toBeLessThan(60);
     await tab.getByRole('searchbox').fill('item:9876');
     await rowOf('item:9876').waitFor();
@@ -160,7 +160,7 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
   test('without the token it says what to do', async () => {
     await tab.context().close();
     await open({ width: 1_280, height: 760 }, new URL(url).origin);
-    await tab.getByText(/open the address that was printed at the start/).waitFor();
+    await tab.getByText(/missing or invalid token/).waitFor();
     expect(await tab.locator('.row').count()).toBe(0);
   }, 90_000);
 });
