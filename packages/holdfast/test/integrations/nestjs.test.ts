@@ -1,20 +1,58 @@
-/** A real NestJS application in two processes, with the current and the previous major version. */
+/** Real NestJS applications on every supported major version. */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, test } from 'vitest';
-import { eventually, type RedisProcess, startServer, startWorker } from '../../../testkit/src/index.ts';
+import {
+  eventually,
+  installPackages,
+  type RedisProcess,
+  startServer,
+  startWorker,
+  type Worker,
+} from '../../../testkit/src/index.ts';
+import {
+  currentLease,
+  HoldfastModule,
+  Limited,
+  Locked,
+  OncePerTick,
+} from '../../src/integrations/nestjs/index.ts';
 import { nameFrom } from '../../src/integrations/nestjs/names.ts';
+import { createProject, type Project, ROOT } from './support/project.ts';
 
 const run = promisify(execFile);
-const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
-const APP = fileURLToPath(new URL('./workers/nest-app.mts', import.meta.url));
 const TSC = join(ROOT, 'node_modules/typescript/bin/tsc');
-/** Each has its own copies of Nest. */
-const VERSIONS = { 'Nest 12': ROOT, 'Nest 11': join(ROOT, 'packages/nest-11') };
+const install = (versions: Record<string, string>) => () =>
+  installPackages({
+    ...Object.fromEntries(Object.entries(versions).map(([name, version]) => [`@nestjs/${name}`, version])),
+    'reflect-metadata': '0.2.2',
+    rxjs: '7.8.2',
+  });
+const INSTALLATIONS = [
+  { title: 'Nest 12', tags: [], platforms: [], peers: async () => ROOT },
+  { title: 'Nest 11', tags: ['extended'], platforms: [], peers: async () => join(ROOT, 'packages/nest-11') },
+  {
+    title: 'Nest 10',
+    tags: ['extended'],
+    platforms: ['express'],
+    peers: install({ common: '10.4.22', core: '10.4.22', schedule: '4.1.2', 'platform-express': '10.4.22' }),
+  },
+  {
+    title: 'Nest 12 with HTTP',
+    tags: ['extended'],
+    platforms: ['express', 'fastify'],
+    peers: install({
+      common: '12.7.2',
+      core: '12.7.0',
+      schedule: '12.0.2',
+      'platform-express': '12.6.3',
+      'platform-fastify': '12.6.3',
+    }),
+  },
+];
 
 /** When a tick ran, as `Date.now()`. */
 interface Tick {
@@ -22,23 +60,22 @@ interface Tick {
   readonly below?: number;
 }
 
-describe.each(Object.entries(VERSIONS))('%s', (_, root) => {
+for (const installation of INSTALLATIONS)
+  describe(installation.title, { tags: installation.tags }, () => suite(installation));
+
+function suite({ peers, platforms }: (typeof INSTALLATIONS)[number]): void {
   let server: RedisProcess;
+  let project: Project;
   let folder: string;
-  let installed: string | undefined;
+  let scenarios: Worker;
+  let lastId = 0;
 
   beforeAll(async () => {
     server = await startServer();
-    if (root !== ROOT) {
-      // The library finds the Nest that is installed beside it.
-      installed = join(root, 'node_modules/holdfast');
-      rmSync(installed, { recursive: true, force: true });
-      for (const part of ['package.json', 'packages/holdfast/bundle', 'packages/holdfast/dist'])
-        cpSync(join(ROOT, part), join(installed, part), { recursive: true });
-    }
-    mkdirSync(join(root, 'node_modules/.cache'), { recursive: true });
-    folder = mkdtempSync(join(root, 'node_modules/.cache/nest-'));
-    cpSync(APP, join(folder, 'app.mts'));
+    project = createProject(await peers());
+    folder = project.path;
+    for (const file of ['app.mts', 'scenarios.mts'])
+      cpSync(new URL(`./workers/nest-${file}`, import.meta.url), join(folder, file));
     // As `nest new` writes them.
     const compilerOptions = {
       ...{ target: 'es2023', module: 'nodenext', strict: true, skipLibCheck: true, types: ['node'] },
@@ -48,28 +85,114 @@ describe.each(Object.entries(VERSIONS))('%s', (_, root) => {
     await run(process.execPath, [TSC, '-p', folder]).catch((error: { stdout: string }) => {
       throw new Error(error.stdout);
     });
-  }, 60_000);
+    scenarios = startWorker(join(folder, 'scenarios.mjs'), { args: [server.url] });
+    await scenarios.waitFor((message) => message === 'ready', 60_000);
+  }, 400_000);
   afterAll(async () => {
+    await scenarios?.kill9();
     await server?.shutdown();
-    for (const made of [folder, installed]) if (made) rmSync(made, { recursive: true, force: true });
+    project?.[Symbol.dispose]();
   });
 
-  const tags = root === ROOT ? [] : ['extended'];
+  async function scenario<T>(name: string, argument = ''): Promise<T> {
+    const id = ++lastId;
+    scenarios.send({ id, name, argument });
+    return (await scenarios.waitFor<{ id: number; result: T }>((message) => message.id === id, 40_000))
+      .result;
+  }
 
-  test('decorated methods exclude each other, a tick runs once, and a shutdown lets a method finish', {
-    tags,
+  test.each([
+    'observable',
+    'untypedObservable',
+    'hotObservable',
+    'promisedObservable',
+    'stacked',
+    'asyncGenerator',
+    'iterable',
+    'generator',
+    'stream',
+    'webStream',
+    'thenable',
+  ])('holds the lock until a lazy result ends: %s', async (method) => {
+    expect(await scenario('lazy', method)).toEqual([true, true, true]);
+  });
+
+  test('handles consumers that cancel, retry, chain, come late or never come', async () => {
+    expect(await scenario('consumers')).toEqual({
+      retried: true,
+      chained: true,
+      late: true,
+      lost: 'LeaseLostError',
+      unread: 'LeaseLostError',
+    });
+  });
+
+  test('warns about synchronous methods', async () => {
+    expect(await scenario('synchronous')).toEqual([
+      expect.stringMatching(/Flags.declared: .*truthy/),
+      expect.stringMatching(/Flags.inferred: .*truthy/),
+    ]);
+  });
+
+  test('binds factory providers to their own application, and exposes the innermost lease', async () => {
+    expect(await scenario('factories')).toEqual({
+      scoped: ['a:pay'],
+      a: ['a:pay'],
+      b: ['b:pay'],
+      nested: ['inner', 'outer'],
+    });
+  });
+
+  test.each(['onModuleDestroy', 'beforeApplicationShutdown', 'onApplicationShutdown'])(
+    'drains under load before any module disconnects in %s',
+    async (hook) => {
+      expect(await scenario('drain', hook)).toEqual(Array(5).fill({ interrupted: 0, locksLeft: 0 }));
+    },
+  );
+
+  test('lets shutdown hooks use locks, and releases remaining leases before Redis disconnects', {
+    tags: ['extended'],
+  }, async () => {
+    expect(await scenario('hooks')).toEqual({ flushed: true, locksLeft: 0 });
+  });
+
+  test('aborts work that outlasts drainMs', async () => {
+    expect(await scenario('drainTimeout')).toBe('LeaseLostError');
+  });
+
+  test('runs an @Interval job once per period on staggered replicas, and warns about a short minHoldMs', async () => {
+    const { runs, warnings } = await scenario<{ runs: number[]; warnings: string[] }>('interval');
+    expect(warnings[0]).toMatch(/Jobs.mail: @Interval .* Set minHoldMs to 180/);
+    expect(Math.min(...runs.slice(1).map((ms, i) => ms - (runs[i] ?? 0)))).toBeGreaterThan(100);
+  });
+
+  test.each([{ drainMs: '5000' }, { drainMs: -1 }, { drainms: 5 }, { ttlMs: '5' }])(
+    'does not start with %j',
+    async (options) => {
+      expect(await scenario('options', JSON.stringify(options))).toContain(Object.keys(options)[0]);
+    },
+  );
+
+  for (const platform of platforms)
+    test(`${platform}: releases on disconnect, finishes requests in flight, and shuts down with the dashboard open`, async () => {
+      expect(await scenario('http', platform)).toEqual(['PONG', 'PONG', 'PONG']);
+    });
+
+  test('across processes: methods exclude each other, a tick runs once, and SIGTERM lets a method finish', {
     timeout: 120_000,
   }, async () => {
     const start = () => startWorker(join(folder, 'app.mjs'), { args: [server.url] });
     const instances = [start(), start()];
     const [one, two] = instances;
     for (const instance of instances)
-      expect(await instance.waitFor((said: object) => 'ready' in said, 30_000)).toEqual({ ready: true });
+      expect(await instance.waitFor((message: object) => 'ready' in message, 30_000)).toEqual({
+        ready: true,
+      });
 
     for (const instance of instances) instance.send('call');
     const called = await Promise.all(
       instances.map((instance) =>
-        instance.waitFor<{ pays: number[]; calls: number[] }>((said) => 'pays' in said, 30_000),
+        instance.waitFor<{ pays: number[]; calls: number[] }>((message) => 'pays' in message, 30_000),
       ),
     );
     expect(called.flatMap(({ pays }) => pays)).toEqual(Array(8).fill(1));
@@ -79,7 +202,9 @@ describe.each(Object.entries(VERSIONS))('%s', (_, root) => {
     for (const instance of instances)
       void (async () => {
         for (;;)
-          ticks.push(await instance.waitFor<Tick>((said) => 'above' in said || 'below' in said, 60_000));
+          ticks.push(
+            await instance.waitFor<Tick>((message) => 'above' in message || 'below' in message, 60_000),
+          );
       })().catch(() => {});
     // An instance that is more than minHoldMs late may repeat a tick, so only punctual runs count.
     const of = (which: keyof Tick) =>
@@ -93,34 +218,52 @@ describe.each(Object.entries(VERSIONS))('%s', (_, root) => {
     }
 
     one?.send('slow');
-    await one?.waitFor((said: { slow?: string }) => said.slow === 'began');
+    await one?.waitFor((message: { slow?: string }) => message.slow === 'began');
     process.kill(one?.pid ?? 0, 'SIGTERM');
-    await one?.waitFor((said: { slow?: string }) => said.slow === 'ended');
+    await one?.waitFor((message: { slow?: string }) => message.slow === 'ended');
     const redis = new Redis(server.url);
     await eventually(async () => (await redis.exists('slow')) === 0);
     redis.disconnect();
     await Promise.all([one?.kill9(), two?.kill9()]);
   });
+}
+
+test.each([
+  [OncePerTick, { minHoldMs: '500' }, /@OncePerTick on Jobs.run: minHoldMs: expected a number/],
+  [Locked, { ttl: 5 }, /"ttl"/],
+  [Locked, { signal: true }, /signal/],
+  [Locked, 5_000, /options/],
+  [Limited, { limit: '5' }, /limit/],
+  [Limited, { limit: 2, permits: 3 }, /permits/],
+  [Limited, { limit: 2, waitMs: Number.NaN }, /waitMs/],
+])('rejects invalid decorator options when the class is defined (%#)', (decorator, options, message) => {
+  class Jobs {}
+  expect(() => decorator('job', options as never)(Jobs.prototype, 'run', { value() {} })).toThrow(message);
 });
 
-describe('the name of a lock', () => {
+test('rejects forRootAsync without a factory, and currentLease() outside a decorated method', () => {
+  expect(() => HoldfastModule.forRootAsync({} as never)).toThrow(/useFactory/);
+  expect(currentLease).toThrow(/no lease in this context/);
+});
+
+describe('a lock name', () => {
   const name = (template: string, ...args: unknown[]) =>
     nameFrom(template, '@Locked on A.b', args.length)(args);
 
-  it('is made of the arguments', () => {
+  it('is built from the arguments', () => {
     expect(name('invoice:{0.id}:{1}', { id: 7 }, 'x')).toBe('invoice:7:x');
     expect(nameFrom((a: string, b: string) => `${a}${b}`, 'A.b', 2)(['x', 'y'])).toBe('xy');
   });
 
   it.each([
-    ['invoice:{1.id}', /names the argument \{1\.id\}, but the method has 1; they count from 0/],
-    ['invoice:{id}', /has a brace that is no argument; write \{0\}/],
-    ['', /expected the name of a lock/],
+    ['invoice:{1.id}', /uses \{1\.id\}, but the method has 1 parameter/],
+    ['invoice:{id}', /has an invalid placeholder; write \{0\}/],
+    ['', /expected a lock name/],
   ])('%j is refused when the class is defined', (template, why) => {
     expect(() => nameFrom(template, '@Locked on A.b', 1)).toThrow(why);
   });
 
-  it('never stands for all who have none', () => {
+  it('rejects a missing argument instead of sharing one lock', () => {
     expect(() => name('invoice:{0.id}', {})).toThrow(/\{0\.id\} in "invoice:\{0\.id\}" is of type undefined/);
   });
 });

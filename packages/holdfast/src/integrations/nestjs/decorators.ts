@@ -1,108 +1,111 @@
-/** Decorators for methods of providers and controllers. A decorated method always returns a promise. */
-import { Inject } from '@nestjs/common';
-import { AcquireTimeoutError, argumentError } from '../../errors.ts';
-import { Holdfast } from '../../holdfast.ts';
-import type { AcquireOptions, LockOptions, SemaphoreOptions } from '../../options.ts';
-import { type NameOf, nameFrom } from './names.ts';
+/** Decorators for methods of providers and controllers. */
+import { argumentError } from '../../errors.ts';
+import {
+  type AcquireOptions,
+  checkAcquireOptions,
+  checkLockOptions,
+  checkPermits,
+  checkSemaphoreOptions,
+  DEFAULT_SETTINGS,
+  type LockOptions,
+  MAX_TTL_MS,
+  type SemaphoreOptions,
+  withLeaseOptions,
+} from '../../options.ts';
+import type { NameOf } from './names.ts';
+import { type Site, wrapMethod } from './wrap-method.ts';
 
 export type LockedOptions = LockOptions & Pick<AcquireOptions, 'signal'>;
 export type LimitedOptions = SemaphoreOptions & { readonly permits?: number | undefined };
 export interface TickOptions extends LockOptions {
   /**
-   * How long other instances are kept from running the same tick, in ms. Longer than the clocks of the machines differ, and shorter than
-   * the interval of the schedule.
+   * How long other replicas are kept from running the same tick, in ms. With `@Cron`: longer than the clock skew, and shorter than the
+   * period. With `@Interval`: 90% of the period; a lower value is raised to that, with a warning.
    */
   readonly minHoldMs: number;
 }
 
-type Method = (this: object, ...args: unknown[]) => unknown;
-type Run = (holdfast: Holdfast, name: string, call: () => unknown) => Promise<unknown>;
-
-/** The property into which Nest injects the application's `Holdfast`, in each object of a class with decorated methods. */
-const HOLDFAST = Symbol('holdfast');
+/** The rest of the period allows for timer jitter, so that a replica does not block its own next tick. */
+const INTERVAL_SHARE = 0.9;
 
 /**
- * Waits for the lock, runs the method, and releases the lock. Rejects, and costs round trips, as `Lock.use` does.
- * `@Locked('invoice:{0.id}')`: one call at a time for each invoice, over all instances of the application.
+ * Runs the method under a lock. `@Locked('invoice:{0.id}')` allows one call per invoice at a time, across all replicas. If the method
+ * returns an Observable, a generator or a stream, the lock is held until that ends. Errors and round trips are those of `Lock.use`.
+ * @throws TypeError or RangeError for an invalid name or option, when the class is defined
  */
 export function Locked(name: NameOf, options: LockedOptions = {}): MethodDecorator {
   const { signal, ...rules } = options;
-  return under('Locked', name, (holdfast, lock, call) =>
-    holdfast.lock(lock, rules).use(call, signal === undefined ? {} : { signal }),
-  );
+  return wrapMethod(name, {
+    decorator: 'Locked',
+    validate() {
+      validateLock(typeof options === 'object' ? rules : options);
+      checkAcquireOptions({ signal });
+    },
+    prepare({ holdfast }, lockName) {
+      const lock = holdfast.lock(lockName, rules);
+      return (work) => lock.use(work, { signal });
+    },
+  });
 }
 
 /**
- * Waits for permits of a semaphore, runs the method, and releases them. Rejects, and costs round trips, as `Semaphore.use` does.
- * `@Limited('payments', { limit: 5 })`: at most five calls at a time, over all instances of the application. With `minHoldMs: 1_000`, at
- * most five begin in any second.
+ * Like `@Locked`, for a semaphore. `@Limited('payments', { limit: 5 })` allows five concurrent calls across all replicas. With
+ * `minHoldMs: 1_000`, at most five start per second. Errors and round trips are those of `Semaphore.use`.
  */
 export function Limited(name: NameOf, options: LimitedOptions = {}): MethodDecorator {
   const { permits = 1, ...rules } = options;
-  return under('Limited', name, (holdfast, semaphore, call) =>
-    holdfast.semaphore(semaphore, rules).use(call, permits),
-  );
+  return wrapMethod(name, {
+    decorator: 'Limited',
+    validate() {
+      const { limit, slots } = checkSemaphoreOptions(typeof options === 'object' ? rules : options);
+      withLeaseOptions(DEFAULT_SETTINGS, rules);
+      checkPermits(permits, limit, slots);
+    },
+    prepare({ holdfast }, semaphoreName) {
+      const semaphore = holdfast.semaphore(semaphoreName, rules);
+      return (work) => semaphore.use(work, permits);
+    },
+  });
 }
 
 /**
- * For methods that `@nestjs/schedule` calls on every instance of the application: one instance runs the method, and the others resolve with
- * `undefined`. It may be placed above or below `@Cron`. While a run lasts longer than the interval, the next ones do not start. One round trip
- * for each instance and tick.
+ * For methods that `@nestjs/schedule` calls on every replica: one replica runs the method, and the others resolve with `undefined`. Place
+ * it above or below `@Cron` or `@Interval`. Ticks are skipped while an earlier run is in progress, and during shutdown. One round trip per
+ * replica and tick.
  */
 export function OncePerTick(name: NameOf, options: TickOptions): MethodDecorator {
   if (!(options?.minHoldMs > 0))
     throw argumentError(
-      'OncePerTick: expected { minHoldMs }, longer than the clocks of the machines differ and shorter than the interval of the schedule',
+      'OncePerTick: expected { minHoldMs }, a number of milliseconds longer than the clock skew and shorter than the period of the schedule',
     );
-  return under('OncePerTick', name, async (holdfast, lock, call) => {
-    let runs = false;
-    const tick = () => {
-      runs = true;
-      return call();
-    };
-    return await holdfast
-      .lock(lock, options)
-      .use(tick, { waitMs: 0 })
-      .catch((error: unknown) => {
-        // Another instance runs this tick, or has run it. If the method itself has thrown this error, it is passed on.
-        if (!runs && error instanceof AcquireTimeoutError) return undefined;
-        throw error;
-      });
+  return wrapMethod(name, {
+    decorator: 'OncePerTick',
+    skippable: true,
+    validate: () => validateLock(options),
+    prepare(site, lockName) {
+      const lock = site.holdfast.lock(lockName, { ...options, minHoldMs: tickHoldMs(site, options) });
+      return (work) => lock.use(work, { waitMs: 0 });
+    },
   });
 }
 
-function under(decorator: string, name: NameOf, run: Run): MethodDecorator {
-  return (target, key, descriptor: PropertyDescriptor) => {
-    const method = descriptor?.value as Method | undefined;
-    const where = `@${decorator} on ${target.constructor.name}.${String(key)}`;
-    if (typeof method !== 'function') throw argumentError(`${where}: expected a method`);
-    const nameOf = nameFrom(name, where, parametersOf(target, key, method));
-    Inject(Holdfast)(target, HOLDFAST);
-    const wrapped: Method = async function (...args) {
-      const holdfast = (this as { [HOLDFAST]?: Holdfast })[HOLDFAST];
-      if (holdfast === undefined)
-        throw argumentError(`${where}: this object was not made by Nest, so it has no Holdfast`);
-      return await run(holdfast, nameOf(args), () => method.apply(this, args));
-    };
-    keepIdentity(method, wrapped);
-    descriptor.value = wrapped;
-  };
+function validateLock(options: LockOptions): void {
+  checkLockOptions(options);
+  withLeaseOptions(DEFAULT_SETTINGS, options, 'lock');
 }
 
-/** Copies the method's name, and what other decorators have stored at the method, such as its schedule or its route. */
-function keepIdentity(method: Method, wrapped: Method): void {
-  for (const key of Reflect.getOwnMetadataKeys(method))
-    Reflect.defineMetadata(key, Reflect.getOwnMetadata(key, method), wrapped);
-  Object.defineProperty(wrapped, 'name', { value: method.name });
-}
-
-/**
- * How many parameters a method has; `Infinity` if unknown. TypeScript's metadata count all of them, while `length` counts only those before
- * the first default value.
- */
-function parametersOf(target: object, key: string | symbol, method: (...args: never[]) => unknown): number {
-  const types: unknown = Reflect.getMetadata('design:paramtypes', target, key);
-  if (Array.isArray(types)) return types.length;
-  const [, plain] = /^[^(]*\(([^()=]*)\)/.exec(method.toString()) ?? [];
-  return plain === undefined || plain.includes('...') ? Number.POSITIVE_INFINITY : method.length;
+/** `@Interval` counts from each replica's startup, so their ticks are spread over the whole period. */
+function tickHoldMs({ metadata, warn }: Site, { minHoldMs }: TickOptions): number {
+  const interval = metadata('SCHEDULE_INTERVAL_OPTIONS') as { timeout: number } | undefined;
+  const neededMs = Math.floor((interval?.timeout ?? 0) * INTERVAL_SHARE);
+  if (!(neededMs > minHoldMs)) return minHoldMs;
+  const remedy =
+    neededMs > MAX_TTL_MS
+      ? 'minHoldMs cannot cover more than a day, so use @Cron'
+      : `using ${neededMs} instead. Set minHoldMs to ${neededMs}, or use @Cron`;
+  warn(
+    'HOLDFAST_INTERVAL_TICK',
+    `@Interval fires at a different time on each replica, so minHoldMs ${minHoldMs} would allow several runs per period; ${remedy}`,
+  );
+  return Math.min(neededMs, MAX_TTL_MS);
 }

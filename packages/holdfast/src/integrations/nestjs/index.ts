@@ -1,4 +1,5 @@
 /** `holdfast/nestjs`: a module that gives a NestJS application its `Holdfast`, and decorators for methods that run under a lock. */
+export { currentLease } from './current-lease.ts';
 export {
   Limited,
   type LimitedOptions,

@@ -1,70 +1,73 @@
 /** The NestJS module, with one `Holdfast` for the whole application. */
-import {
-  type DynamicModule,
-  Inject,
-  type InjectionToken,
-  Module,
-  type OptionalFactoryDependency,
-} from '@nestjs/common';
+import type { DynamicModule, InjectionToken, OptionalFactoryDependency } from '@nestjs/common';
+import * as nest from '@nestjs/common';
+import { argumentError } from '../../errors.ts';
 import { Holdfast } from '../../holdfast.ts';
-import type { HoldfastOptions } from '../../options.ts';
+import { checkCloseOptions, checkKeys, type HoldfastOptions, shown } from '../../options.ts';
+import { applications } from './applications.ts';
+import { lifecycleParts } from './lifecycle.ts';
+import { Shutdown } from './shutdown.ts';
 
 export interface HoldfastModuleOptions extends HoldfastOptions {
-  /** The argument of `new Holdfast(client)`: your own client, or a list of clients. In tests, a `new MemoryServer()`. */
+  /** The first argument of `new Holdfast(client)`: your client, or a list of clients. In tests, a `new MemoryServer()`. */
   readonly client: unknown;
-  /** How long methods that hold a lock may go on when the application shuts down, in ms. Default 10,000. */
+  /** How long shutdown waits in total for HTTP requests in flight and for work that holds a lock, in ms. Default 10,000. */
   readonly drainMs?: number | undefined;
 }
 
 export interface HoldfastModuleAsyncOptions {
   readonly imports?: DynamicModule['imports'];
-  /** The arguments of the factory, e.g. `ConfigService`. */
+  /** The factory's arguments, e.g. `ConfigService`. */
   readonly inject?: (InjectionToken | OptionalFactoryDependency)[];
   readonly useFactory: (...args: never[]) => HoldfastModuleOptions | Promise<HoldfastModuleOptions>;
 }
 
 const DRAIN_MS = 10_000;
-const drains = new WeakMap<Holdfast, number>();
 
 /**
- * Provides `Holdfast` to every module of the application. When the application shuts down (`app.close()`, or a signal after
- * `app.enableShutdownHooks()`), methods that hold a lock get `drainMs` to finish; then everything is released. Your client stays open.
- * Close it after that, e.g. after `app.close()`, and not in `onModuleDestroy`, which comes earlier.
+ * Provides `Holdfast` to every module. On shutdown (`app.close()`, or a signal after `app.enableShutdownHooks()`), HTTP requests in flight
+ * and work that holds a lock get `drainMs` to finish before any other module's shutdown hook runs. Your client is never closed. Invalid
+ * options fail the application's startup. Requires NestJS 10 or later.
  */
+// biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class.
 export class HoldfastModule {
-  readonly #holdfast: Holdfast;
-
-  /** @internal */
-  constructor(holdfast: Holdfast) {
-    this.#holdfast = holdfast;
-  }
-
   static forRoot(options: HoldfastModuleOptions): DynamicModule {
     return HoldfastModule.forRootAsync({ useFactory: () => options });
   }
 
-  static forRootAsync({ imports = [], inject = [], useFactory }: HoldfastModuleAsyncOptions): DynamicModule {
-    const made = async (...args: never[]) => {
-      const { client, drainMs = DRAIN_MS, ...options } = await useFactory(...args);
-      const holdfast = new Holdfast(client, options);
-      drains.set(holdfast, drainMs);
-      return holdfast;
-    };
+  static forRootAsync(options: HoldfastModuleAsyncOptions): DynamicModule {
+    // Nest does not export its version. The Search decorator was added in 10.0.0.
+    if (!('Search' in nest))
+      throw argumentError(
+        'holdfast/nestjs requires NestJS 10 or later; upgrade NestJS, or register new Holdfast(client) as a provider yourself',
+      );
+    checkKeys(options, ['imports', 'inject', 'useFactory']);
+    if (typeof options?.useFactory !== 'function')
+      throw argumentError(`useFactory: expected a function, got ${shown(options?.useFactory)}`);
+    const { imports = [], inject = [] } = options;
+    const useFactory = async (...args: never[]) => createHoldfast(await options.useFactory(...args));
+    const lifecycle = lifecycleParts();
     return {
       module: HoldfastModule,
       global: true,
-      imports,
-      providers: [{ provide: Holdfast, inject, useFactory: made }],
-      exports: [Holdfast],
+      imports: [...imports, ...lifecycle.imports],
+      providers: [{ provide: Holdfast, inject, useFactory }, ...lifecycle.providers],
+      exports: [Holdfast, ...lifecycle.exports],
     };
-  }
-
-  /** @internal */
-  async onApplicationShutdown(): Promise<void> {
-    await this.#holdfast.close({ drainMs: drains.get(this.#holdfast) });
   }
 }
 
-// The decorators `@Module({})` and `@Inject(Holdfast)`, called as functions.
-Module({})(HoldfastModule);
-Inject(Holdfast)(HoldfastModule, undefined, 0);
+nest.Module({})(HoldfastModule);
+
+function createHoldfast(moduleOptions: HoldfastModuleOptions): Holdfast {
+  if (moduleOptions?.client === undefined)
+    throw argumentError(
+      'HoldfastModule: expected options with a Redis client, such as { client: new Redis() }',
+    );
+  const { client, drainMs = DRAIN_MS, ...options } = moduleOptions;
+  checkCloseOptions({ drainMs });
+  const holdfast = new Holdfast(client, options);
+  const asyncContext = !('asyncContext' in options && options.asyncContext === false);
+  applications.set(holdfast, { shutdown: new Shutdown(holdfast, drainMs), asyncContext });
+  return holdfast;
+}

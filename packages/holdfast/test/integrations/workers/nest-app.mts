@@ -6,10 +6,10 @@ import { Holdfast } from 'holdfast';
 import { HoldfastModule, Limited, Locked, OncePerTick } from 'holdfast/nestjs';
 import { Redis } from 'ioredis';
 
-const say = (message: object) => process.send?.(message);
+const report = (message: object) => process.send?.(message);
 const redis = new Redis(process.argv[2] ?? '');
 
-/** How many are inside at once, on all instances. */
+/** Returns the number of concurrent calls across all replicas. */
 async function inside(key: string, ms: number): Promise<number> {
   const count = await redis.incr(key);
   await new Promise((resolve) => setTimeout(resolve, ms));
@@ -42,10 +42,10 @@ class Invoices {
   @Locked('slow')
   async slow(): Promise<void> {
     const signalled = new Promise((resolve) => process.once('SIGTERM', resolve));
-    say({ slow: 'began' });
+    report({ slow: 'began' });
     await signalled;
     await new Promise((resolve) => setTimeout(resolve, 300));
-    say({ slow: 'ended' });
+    report({ slow: 'ended' });
   }
 }
 
@@ -54,13 +54,13 @@ class Reports {
   @OncePerTick('above', { minHoldMs: 500 })
   @Cron('* * * * * *')
   above(): void {
-    say({ above: Date.now() });
+    report({ above: Date.now() });
   }
 
   @Cron('* * * * * *')
   @OncePerTick('below', { minHoldMs: 500 })
   below(): void {
-    say({ below: Date.now() });
+    report({ below: Date.now() });
   }
 }
 
@@ -76,12 +76,12 @@ class App {}
 const app = await NestFactory.createApplicationContext(App, { logger: ['error', 'fatal'] });
 app.enableShutdownHooks();
 const invoices = app.get(Invoices);
-say({ ready: invoices.holdfast instanceof Holdfast });
+report({ ready: invoices.holdfast instanceof Holdfast });
 
-process.on('message', async (order: 'call' | 'slow') => {
-  if (order === 'slow') return await invoices.slow();
+process.on('message', async (command: 'call' | 'slow') => {
+  if (command === 'slow') return await invoices.slow();
   const ids = [1, 1, 1, 2];
   const pays = await Promise.all(ids.map((id) => invoices.pay({ id })));
   const calls = await Promise.all(ids.map(() => invoices.call('a')));
-  return say({ pays, calls });
+  return report({ pays, calls });
 });

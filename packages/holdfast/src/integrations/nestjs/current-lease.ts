@@ -1,0 +1,53 @@
+/** Gives a decorated method access to its lease. */
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
+import { argumentError } from '../../errors.ts';
+import type { Lease } from '../../lease/lease.ts';
+
+export interface LeaseScope {
+  readonly lease: Lease;
+  /** Runs `fn` as the lease's holder. Lazy work would otherwise run in its consumer's async context. */
+  run<T>(fn: () => T): T;
+}
+
+const storage = new AsyncLocalStorage<Lease>();
+let openScopes = 0;
+let synchronousLease: Lease | undefined;
+
+/**
+ * The lease of the innermost `@Locked`, `@Limited` or `@OncePerTick` method that is running, for its `signal` and `fencingToken`. With
+ * `asyncContext: false`, call it before the method's first `await`. No command is sent.
+ * @throws TypeError outside a decorated method
+ */
+export function currentLease<L extends Lease = Lease>(): L {
+  const lease = synchronousLease ?? storage.getStore();
+  if (lease === undefined)
+    throw argumentError(
+      'currentLease(): no lease in this context; call it at the start of a @Locked, @Limited or @OncePerTick method',
+    );
+  return lease as L;
+}
+
+export async function withScope<T>(
+  lease: Lease,
+  asyncContext: boolean,
+  work: (scope: LeaseScope) => Promise<T>,
+): Promise<T> {
+  const capture = () => new AsyncResource('HoldfastLease');
+  const context = asyncContext ? storage.run(lease, capture) : capture();
+  const run = <R>(fn: () => R): R => {
+    const outer = synchronousLease;
+    synchronousLease = asyncContext ? undefined : lease;
+    try {
+      return context.runInAsyncScope(fn);
+    } finally {
+      synchronousLease = outer;
+    }
+  };
+  openScopes++;
+  try {
+    return await work({ lease, run });
+  } finally {
+    // Before Node 24, an enabled AsyncLocalStorage slows down every await in the process.
+    if (--openScopes === 0) storage.disable();
+  }
+}

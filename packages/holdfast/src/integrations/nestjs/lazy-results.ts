@@ -1,0 +1,112 @@
+/** Keeps the lease for results whose work continues after the method has returned. */
+import { AsyncResource } from 'node:async_hooks';
+import { Socket } from 'node:net';
+import { isGeneratorObject } from 'node:util/types';
+import { isObservable, Observable } from 'rxjs';
+import { onAbort } from '../../util/abort.ts';
+import { closeAndThrow, type OpenLease } from './open-lease.ts';
+import { holdStream } from './streams.ts';
+
+type Acquire = () => Promise<OpenLease>;
+
+/** How long the method's own lease is reserved for the first consumer. A result that is dropped must not block the lock. */
+const RESERVED_MS = 1_000;
+
+/** Returns what the caller gets instead of `result`, and takes over `held`. Returns `undefined` if the result is not lazy. */
+export function holdLazyResult(result: unknown, held: OpenLease, reacquire: Acquire): object | undefined {
+  if (typeof result !== 'object' || result === null) return undefined;
+  if (isObservable(result)) return holdObservable(result, reserve(held, reacquire));
+  // A connection is iterable too, but it is a resource rather than pending work.
+  if (result instanceof Socket) return undefined;
+  const stream = holdStream(result, held);
+  if (stream !== undefined || !(Symbol.asyncIterator in result)) return stream;
+  return holdIterable(result as AsyncIterable<unknown>, reserve(held, reacquire));
+}
+
+/** The first consumer continues under the method's lease. Late and repeated consumers, such as `retry()`, acquire their own. */
+function reserve(held: OpenLease, reacquire: Acquire): Acquire {
+  let reserved = true;
+  const timer = setTimeout(() => {
+    reserved = false;
+    void held.close();
+  }, RESERVED_MS);
+  return async () => {
+    if (!reserved) return await reacquire();
+    reserved = false;
+    clearTimeout(timer);
+    return held;
+  };
+}
+
+function holdObservable(source: Observable<unknown>, acquire: Acquire): Observable<unknown> {
+  return new Observable((subscriber) => {
+    // Downstream operators are not holders: if they call the method again, that is neither a deadlock nor a reentrant call.
+    const downstream = new AsyncResource('HoldfastSubscriber');
+    const next = (value: unknown) => downstream.runInAsyncScope(() => subscriber.next(value));
+    const consume = async (held: OpenLease): Promise<void> => {
+      const { signal } = held.lease;
+      await new Promise<void>((complete, error) => {
+        signal.throwIfAborted();
+        subscriber.add(complete);
+        subscriber.add(onAbort(signal, () => error(signal.reason)));
+        if (!subscriber.closed) subscriber.add(held.run(() => source.subscribe({ next, error, complete })));
+      }).catch((error: unknown) => (signal.aborted ? failNow(held, error) : closeAndThrow(held, error)));
+      await held.close();
+    };
+    acquire()
+      .then(consume)
+      .then(
+        () => subscriber.complete(),
+        (error: unknown) => subscriber.error(error),
+      );
+  });
+}
+
+/** After a loss the source is still running, so it is unsubscribed without waiting for Redis. */
+function failNow(held: OpenLease, error: unknown): never {
+  void held.close();
+  throw error;
+}
+
+function holdIterable(source: AsyncIterable<unknown>, acquire: Acquire): object {
+  if (isGeneratorObject(source)) return iterate(source, acquire);
+  // Database cursors and the like keep their other methods.
+  return new Proxy(source, {
+    get(target, key) {
+      if (key === Symbol.asyncIterator) return () => iterate(source, acquire);
+      const value: unknown = Reflect.get(target, key);
+      return typeof value === 'function' && key !== 'constructor' ? value.bind(target) : value;
+    },
+  });
+}
+
+async function* iterate(
+  source: AsyncIterable<unknown>,
+  acquire: Acquire,
+): AsyncGenerator<unknown, unknown, unknown> {
+  const held = await acquire();
+  const { signal } = held.lease;
+  const iterator = (async function* () {
+    return yield* source;
+  })();
+  const scoped: AsyncIterableIterator<unknown> = {
+    [Symbol.asyncIterator]: () => scoped,
+    async next(value) {
+      if (!signal.aborted) return await held.run(() => iterator.next(value));
+      await held.run(() => iterator.return(undefined));
+      throw signal.reason;
+    },
+    return: (value) => held.run(() => iterator.return(value)),
+    throw: (error) => held.run(() => iterator.throw(error)),
+  };
+  // The consumer may never ask for another value.
+  const stopListening = onAbort(signal, () => void held.close());
+  try {
+    const result = yield* scoped;
+    await held.close();
+    return result;
+  } finally {
+    stopListening();
+    await held.close().catch(() => {});
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * Runs Holdfast's lifecycle hooks before and after those of all other modules. Nest has no hook priorities: it sorts modules by their
+ * distance from the root, and version 11 reversed the order for shutdown. So one empty module is placed at each end of that order.
+ */
+import { type DynamicModule, Inject, Module } from '@nestjs/common';
+import { HttpAdapterHost, ModulesContainer } from '@nestjs/core';
+import { Holdfast } from '../../holdfast.ts';
+import { applications, bindProvider } from './applications.ts';
+
+type Phase = 'init' | 'destroy' | 'beforeShutdown' | 'shutdown';
+
+class Lifecycle {
+  private phase: Phase | undefined;
+
+  constructor(
+    private readonly holdfast: Holdfast,
+    private readonly modules: ModulesContainer,
+    private readonly http: HttpAdapterHost,
+  ) {}
+
+  /** Called twice for each phase: at its start, and at its end. */
+  async boundary(phase: Phase): Promise<void> {
+    const isStart = this.phase !== phase;
+    this.phase = phase;
+    await (isStart ? this.begin(phase) : this.end(phase));
+  }
+
+  private async begin(phase: Phase): Promise<void> {
+    const shutdown = applications.get(this.holdfast)?.shutdown;
+    if (phase === 'init') {
+      shutdown?.trackRequests(this.http.httpAdapter?.getHttpServer());
+      for (const { providers, controllers } of this.modules.values())
+        for (const { instance } of [...providers.values(), ...controllers.values()])
+          bindProvider(instance, this.holdfast);
+      return;
+    }
+    await shutdown?.beginPhase();
+    // Redis modules usually disconnect in the last phase.
+    if (phase === 'shutdown') await shutdown?.releaseAll();
+  }
+
+  private async end(phase: Phase): Promise<void> {
+    const shutdown = applications.get(this.holdfast)?.shutdown;
+    if (phase === 'shutdown') {
+      await this.holdfast.close();
+      applications.delete(this.holdfast);
+    }
+    shutdown?.endPhase();
+  }
+}
+
+class Hooks {
+  constructor(private readonly lifecycle: Lifecycle) {}
+
+  onModuleInit(): Promise<void> {
+    return this.lifecycle.boundary('init');
+  }
+
+  onModuleDestroy(): Promise<void> {
+    return this.lifecycle.boundary('destroy');
+  }
+
+  beforeApplicationShutdown(): Promise<void> {
+    return this.lifecycle.boundary('beforeShutdown');
+  }
+
+  onApplicationShutdown(): Promise<void> {
+    return this.lifecycle.boundary('shutdown');
+  }
+}
+
+/** Each `HoldfastModule` gets its own pair of hook modules. */
+export function lifecycleParts(): Required<Pick<DynamicModule, 'imports' | 'providers' | 'exports'>> {
+  const token = Symbol('holdfast lifecycle');
+  const inner = class HoldfastInnerHooks extends Hooks {};
+  const outer = class HoldfastOuterHooks extends Hooks {};
+  for (const hooks of [inner, outer]) {
+    Module({})(hooks);
+    Inject(token)(hooks, undefined, 0);
+  }
+  const useFactory = (holdfast: Holdfast, modules: ModulesContainer, http: HttpAdapterHost) => {
+    for (const module of modules.values()) {
+      if (module.metatype === inner) module.distance = Number.NEGATIVE_INFINITY;
+      if (module.metatype === outer) module.distance = Number.POSITIVE_INFINITY;
+    }
+    return new Lifecycle(holdfast, modules, http);
+  };
+  return {
+    imports: [inner, outer],
+    providers: [{ provide: token, inject: [Holdfast, ModulesContainer, HttpAdapterHost], useFactory }],
+    exports: [token],
+  };
+}

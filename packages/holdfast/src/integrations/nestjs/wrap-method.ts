@@ -1,0 +1,162 @@
+/** Replaces a method with one that runs under a lease. All decorators share this. */
+import { isAsyncFunction, isGeneratorFunction } from 'node:util/types';
+import { Inject } from '@nestjs/common';
+import { EMPTY, isObservable, Observable, of } from 'rxjs';
+import { AcquireTimeoutError, argumentError, ClosedError } from '../../errors.ts';
+import { Holdfast } from '../../holdfast.ts';
+import { partsOf } from '../../holdfast-locks.ts';
+import { addStartupCheck, applications, HOLDFAST, holdfastOf } from './applications.ts';
+import { holdLazyResult } from './lazy-results.ts';
+import { type NameOf, nameFrom } from './names.ts';
+import { closeAndThrow, openLease, type Use } from './open-lease.ts';
+
+type Method = (this: object, ...args: unknown[]) => unknown;
+
+/** A decorated method in one application. */
+export interface Site {
+  readonly holdfast: Holdfast;
+  /** Reads what another decorator, above or below ours, has stored on the method. */
+  metadata(key: string): unknown;
+  warn(code: string, message: string): void;
+}
+
+interface Policy {
+  readonly decorator: string;
+  /** Whether the call is skipped if the lock is busy or the application is shutting down. */
+  readonly skippable?: true;
+  /** Throws for invalid options. Runs when the class is defined. */
+  validate(): void;
+  /** Sends no command. Also runs at startup, to check the options against the instance. */
+  prepare(site: Site, name: string): Use;
+}
+
+const SYNCHRONOUS_TYPES: readonly unknown[] = [Boolean, Number, String, BigInt, Array];
+/** Metadata of routes, scheduled jobs and message handlers. Nest awaits their results. */
+const HANDLER_KEYS = ['path', 'SCHEDULER_TYPE', 'microservices:pattern'];
+
+export function wrapMethod(name: NameOf, policy: Policy): MethodDecorator {
+  return (target, key, descriptor: PropertyDescriptor) => {
+    const method = descriptor?.value as Method | undefined;
+    const where = `@${policy.decorator} on ${target.constructor.name}.${String(key)}`;
+    if (typeof method !== 'function') throw argumentError(`${where}: expected a method`);
+    const nameOf = nameFrom(name, where, parameterCount(target, key, method));
+    try {
+      policy.validate();
+    } catch (error) {
+      (error as Error).message = `${where}: ${(error as Error).message}`;
+      throw error;
+    }
+    const returnType: unknown = Reflect.getMetadata('design:returntype', target, key);
+    const siteIn = (holdfast: Holdfast): Site => ({
+      holdfast,
+      metadata: (metadataKey) => Reflect.getMetadata(metadataKey, Reflect.get(target, key)),
+      warn(code, message) {
+        // Unit tests may inject a stub.
+        if (holdfast instanceof Holdfast)
+          partsOf(holdfast).context.session.events.warn(code, `${where}: ${message}`, where);
+      },
+    });
+    Inject(Holdfast)(target, HOLDFAST);
+    addStartupCheck(target, (holdfast) => {
+      if (holdfast instanceof Holdfast) policy.prepare(siteIn(holdfast), 'startup-check');
+      if (SYNCHRONOUS_TYPES.includes(returnType)) warnSynchronous(siteIn(holdfast));
+    });
+    const adapt = adapterFor(method, returnType);
+    async function call(this: object, ...args: unknown[]): Promise<unknown> {
+      const site = siteIn(holdfastOf(this, where));
+      return await invoke(site, policy, nameOf(args), () => {
+        const result = method?.apply(this, args) as Partial<PromiseLike<unknown>> | null | undefined;
+        if (adapt === undefined && result !== undefined && typeof result?.then !== 'function')
+          warnSynchronous(site);
+        return result;
+      });
+    }
+    descriptor.value = copyIdentity(method, adapt?.(call) ?? call);
+  };
+}
+
+async function invoke(site: Site, policy: Policy, name: string, body: () => unknown): Promise<unknown> {
+  const { shutdown, asyncContext = true } = applications.get(site.holdfast) ?? {};
+  if (policy.skippable && shutdown?.started) return undefined;
+  const use = policy.prepare(site, name);
+  const acquire = async () => {
+    // Without async context, a nested call looks like a new one, and pausing it would stall the drain.
+    if (asyncContext && shutdown?.started) await shutdown.admission();
+    return await openLease(use, asyncContext);
+  };
+  const held = await acquire().catch((error: unknown) => {
+    const unavailable =
+      error instanceof AcquireTimeoutError || (error instanceof ClosedError && shutdown?.started);
+    if (policy.skippable && unavailable) return undefined;
+    throw error;
+  });
+  if (held === undefined) return undefined;
+  try {
+    // Awaited inside the scope, because query builders only start their work in `then`.
+    const result = await held.run(async () => await body());
+    const lazy = holdLazyResult(result, held, acquire);
+    if (lazy === undefined) await held.close();
+    return lazy ?? result;
+  } catch (error) {
+    return await closeAndThrow(held, error);
+  }
+}
+
+function warnSynchronous({ metadata, warn }: Site): void {
+  if (HANDLER_KEYS.some((key) => metadata(key) !== undefined)) return;
+  warn(
+    'HOLDFAST_SYNC_METHOD',
+    'the method is synchronous, but its callers get a promise, which is always truthy; make it async and await it. If it returns an Observable, declare that return type, and do not use "import type" for it',
+  );
+}
+
+/** Preserves the return types that are known in advance and can wait for a lock. All other methods return a promise. */
+function adapterFor(method: Method, returnType: unknown): ((call: Method) => Method) | undefined {
+  if (isAsyncFunction(method) && isGeneratorFunction(method)) return asAsyncGenerator;
+  return typeof returnType === 'function' && isObservable(returnType.prototype) ? asObservable : undefined;
+}
+
+function asAsyncGenerator(call: Method): Method {
+  return async function* (...args) {
+    return yield* ((await call.apply(this, args)) ?? []) as AsyncIterable<unknown>;
+  };
+}
+
+function asObservable(call: Method): Method {
+  return function (...args) {
+    const start = async () => {
+      const result = await call.apply(this, args);
+      if (isObservable(result)) return result;
+      return result === undefined ? EMPTY : of(result);
+    };
+    // Like the undecorated method, the body runs whether or not anyone subscribes. Only subscribers see its errors.
+    let source: Promise<Observable<unknown>> | undefined = start();
+    source.catch(() => {});
+    return new Observable((subscriber) => {
+      source ??= start();
+      source.then(
+        (observable) => observable.subscribe(subscriber),
+        (error: unknown) => {
+          // Lets `retry()` try the lock again.
+          source = undefined;
+          subscriber.error(error);
+        },
+      );
+    });
+  };
+}
+
+/** Copies the method's name, and metadata such as its schedule or route. */
+function copyIdentity(method: Method, wrapped: Method): Method {
+  for (const key of Reflect.getOwnMetadataKeys(method))
+    Reflect.defineMetadata(key, Reflect.getOwnMetadata(key, method), wrapped);
+  return Object.defineProperty(wrapped, 'name', { value: method.name });
+}
+
+/** `Infinity` if unknown. TypeScript's metadata counts all parameters, while `length` stops at the first default value. */
+function parameterCount(target: object, key: string | symbol, method: (...args: never[]) => unknown): number {
+  const types: unknown = Reflect.getMetadata('design:paramtypes', target, key);
+  if (Array.isArray(types)) return types.length;
+  const [, plain] = /^[^(]*\(([^()=]*)\)/.exec(method.toString()) ?? [];
+  return plain === undefined || plain.includes('...') ? Number.POSITIVE_INFINITY : method.length;
+}

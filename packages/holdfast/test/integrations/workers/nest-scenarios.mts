@@ -1,0 +1,347 @@
+/** Small NestJS applications, compiled with a user's compiler options. Each scenario reports what it observed. */
+import { once } from 'node:events';
+import { get } from 'node:http';
+import { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  Controller,
+  Get,
+  Injectable,
+  Module,
+  type ModuleMetadata,
+  Scope,
+  Sse,
+  StreamableFile,
+} from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { Interval, ScheduleModule } from '@nestjs/schedule';
+import { Holdfast } from 'holdfast';
+import { currentLease, HoldfastModule, Limited, Locked, OncePerTick } from 'holdfast/nestjs';
+import { dashboard } from 'holdfast/ui';
+import { Redis } from 'ioredis';
+import { concatMap, defer, firstValueFrom, from, lastValueFrom, Observable, retry, startWith } from 'rxjs';
+
+const url = process.argv[2] ?? '';
+const redis = new Redis(url);
+/** Longer than a test may take: a lease that leaks, or a drain that times out, fails the test. */
+const LONG = 600_000;
+/** Uses `Observable` as a value: TypeScript emits no return type metadata for a type-only import. */
+const NEVER = new Observable<never>();
+const QUIET = { logger: false, abortOnError: false } as const;
+const warnings: string[] = [];
+process.removeAllListeners('warning').on('warning', ({ message }) => warnings.push(message));
+
+function moduleOf(metadata: ModuleMetadata) {
+  @Module(metadata)
+  class Part {}
+  return Part;
+}
+const holdfastModule = (options: object = {}) =>
+  HoldfastModule.forRoot({ client: redis, ttlMs: LONG, waitMs: LONG, drainMs: LONG, ...options });
+const boot = (
+  providers: ModuleMetadata['providers'],
+  imports: ModuleMetadata['imports'] = [holdfastModule()],
+) => NestFactory.createApplicationContext(moduleOf({ imports, providers }), QUIET);
+const outcome = (work: Promise<unknown>) => work.catch((error: Error) => error.name);
+
+async function until(condition: () => unknown): Promise<void> {
+  while (!(await condition())) await sleep(5);
+}
+const released = (name: string) => until(async () => (await redis.exists(name)) === 0);
+
+/** Whether the server has this lease, after yielding to the event loop. */
+async function isHeld(lease = currentLease()): Promise<boolean> {
+  await sleep(2);
+  return (await redis.get(lease.name)) === lease.holderId;
+}
+async function* checks(lease = currentLease()) {
+  for (const _ of [1, 2]) yield await isHeld(lease);
+}
+
+@Injectable()
+class Lazy {
+  attempts = 0;
+
+  @Locked('lazy') observable(): Observable<boolean> {
+    return defer(() => isHeld());
+  }
+  @Locked('lazy') untypedObservable() {
+    return defer(() => isHeld());
+  }
+  @Locked('lazy') hotObservable(): Observable<boolean> {
+    return from(isHeld());
+  }
+  @Locked('lazy') async promisedObservable() {
+    return defer(() => isHeld());
+  }
+  @Limited('permits', { limit: 1 }) @Locked('lazy') stacked(): Observable<boolean> {
+    return defer(() => isHeld());
+  }
+  @Locked('lazy') async *asyncGenerator() {
+    yield await isHeld();
+    yield await isHeld();
+  }
+  @Locked('lazy') async iterable() {
+    return { [Symbol.asyncIterator]: () => checks() };
+  }
+  @Locked('lazy') *generator() {
+    yield currentLease().isHeld;
+  }
+  @Locked('lazy') async stream() {
+    return Readable.from(checks());
+  }
+  @Locked('lazy') async webStream() {
+    return Readable.toWeb(Readable.from(checks()));
+  }
+  @Locked('lazy') thenable() {
+    // biome-ignore lint/suspicious/noThenProperty: a lazy promise, like a query builder
+    return { then: (resolve: (value: unknown) => void) => isHeld().then((held) => resolve([held])) };
+  }
+  @Locked('lazy') endless(): Observable<number> {
+    return NEVER.pipe(startWith(1));
+  }
+  @Locked('lazy') flaky(): Observable<boolean> {
+    return defer(() => (++this.attempts < 3 ? Promise.reject(new Error('again')) : isHeld()));
+  }
+  @Locked('short', { maxHoldMs: 50 }) expiring(): Observable<never> {
+    return NEVER;
+  }
+  @Locked('unread', { ttlMs: 400 }) async unread() {
+    return Readable.from(['x']);
+  }
+}
+
+const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
+  async lazy(method) {
+    const app = await boot([Lazy]);
+    const call = async () => lastValueFrom(from(await app.get(Lazy)[method as 'observable']()));
+    const held = await Promise.all([call(), call(), call()]);
+    await released('lazy');
+    await app.close();
+    return held;
+  },
+
+  async consumers() {
+    const app = await boot([Lazy]);
+    const lazy = app.get(Lazy);
+    const unread = await lazy.unread();
+    await firstValueFrom(lazy.endless());
+    for await (const _ of lazy.asyncGenerator()) break;
+    (await lazy.stream()).destroy();
+    await (await lazy.webStream()).cancel();
+    const retried = await lastValueFrom(lazy.flaky().pipe(retry(2)));
+    const chained = await lastValueFrom(lazy.observable().pipe(concatMap(() => lazy.observable())));
+    const lost = await outcome(lastValueFrom(lazy.expiring()));
+    const dropped = await lazy.promisedObservable();
+    await Promise.all([released('lazy'), released('unread'), until(() => unread.destroyed)]);
+    const late = await lastValueFrom(dropped);
+    await app.close();
+    return { retried, chained, lost, late, unread: unread.errored?.name };
+  },
+
+  async synchronous() {
+    class Flags {
+      @Locked('flag') declared(): boolean {
+        return false;
+      }
+      @Locked('flag') inferred() {
+        return false;
+      }
+      @Locked('flag') async fine() {
+        return false;
+      }
+    }
+    const app = await boot([Flags]);
+    await until(() => warnings.length > 0);
+    app.get(Holdfast).on('warning', ({ message }) => warnings.push(message));
+    await Promise.all([app.get(Flags).inferred(), app.get(Flags).fine()]);
+    await app.close();
+    return warnings;
+  },
+
+  async factories() {
+    class Billing {
+      @Locked('pay') async pay() {
+        return await redis.keys('?:pay');
+      }
+      @Locked('outer') async nested() {
+        return [await this.inner(), currentLease().name];
+      }
+      @Limited('inner', { limit: 2 }) async inner() {
+        await sleep(1);
+        return currentLease().name;
+      }
+    }
+    const useFactory = () => new Billing();
+    const providers = [
+      { provide: Billing, useFactory },
+      { provide: 'scoped', useFactory, scope: Scope.REQUEST },
+    ];
+    const a = await boot(providers, [holdfastModule({ prefix: 'a' })]);
+    const scoped = await (await a.resolve<Billing>('scoped')).pay();
+    const b = await boot(providers, [holdfastModule({ prefix: 'b' })]);
+    const seen = {
+      scoped,
+      a: await a.get(Billing).pay(),
+      b: await b.get(Billing).pay(),
+      nested: await a.get(Billing).nested(),
+    };
+    await Promise.all([a.close(), b.close()]);
+    return seen;
+  },
+
+  /** The connection closes in `hook`, in a module at each kind of position. */
+  async drain(hook) {
+    const seen: unknown[] = [];
+    for (const position of ['root', 'before', 'after', 'nested', 'global']) {
+      const client = new Redis(url);
+      let started = 0;
+      let finished = 0;
+      class Bank {
+        @Locked('transfer') async transfer() {
+          started++;
+          await sleep(20);
+          await this.credit();
+          finished++;
+        }
+        @Locked('credit') async credit() {
+          await client.incr('balance');
+        }
+      }
+      const database = { provide: 'database', useValue: { [hook]: () => client.quit() } };
+      const module = moduleOf({ providers: [database] });
+      const ours = holdfastModule({ client });
+      const imports = {
+        root: [ours],
+        before: [module, ours],
+        after: [ours, module],
+        nested: [moduleOf({ imports: [module] }), ours],
+        global: [{ module, global: true }, ours],
+      }[position];
+      const app = await boot(position === 'root' ? [Bank, database] : [Bank], imports);
+      const bank = app.get(Bank);
+      const load = [1, 2].map(async () => {
+        while ((await outcome(bank.transfer())) === undefined);
+      });
+      await until(() => started > finished);
+      await app.close();
+      await Promise.all(load);
+      seen.push({ interrupted: started - finished, locksLeft: await redis.del('transfer', 'credit') });
+    }
+    return seen;
+  },
+
+  async hooks() {
+    const client = new Redis(url);
+    class Outbox {
+      flushed = false;
+      @Locked('flush') async onModuleDestroy() {
+        this.flushed = await isHeld();
+      }
+      onApplicationShutdown() {
+        return client.quit();
+      }
+    }
+    const app = await boot([Outbox], [holdfastModule({ client })]);
+    await app.get(Holdfast).lock('leader').acquire();
+    await app.close();
+    return { flushed: app.get(Outbox).flushed, locksLeft: await redis.exists('leader') };
+  },
+
+  async drainTimeout() {
+    const app = await boot([Lazy], [holdfastModule({ drainMs: 30 })]);
+    const error = await new Promise<Error>((error) =>
+      app
+        .get(Lazy)
+        .endless()
+        .subscribe({ next: () => app.close(), error }),
+    );
+    await released('lazy');
+    return error.name;
+  },
+
+  async interval() {
+    const grantsMs: number[] = [];
+    class Jobs {
+      @Interval(200) @OncePerTick('mail', { minHoldMs: 20 }) async mail() {
+        grantsMs.push(currentLease().fencingToken / 1_000);
+      }
+    }
+    const replica = async (delayMs: number) => {
+      await sleep(delayMs);
+      return await boot([Jobs], [ScheduleModule.forRoot(), holdfastModule()]);
+    };
+    const apps = await Promise.all([0, 100].map(replica));
+    await until(() => grantsMs.length >= 3);
+    await Promise.all(apps.map((app) => app.close()));
+    return { runs: grantsMs, warnings };
+  },
+
+  async options(json) {
+    return await boot([], [holdfastModule(JSON.parse(json))]).then(
+      () => 'started',
+      (error: Error) => error.message,
+    );
+  },
+
+  async http(platform) {
+    const database = new Redis(url);
+    let arrived = 0;
+    let closing: Promise<void> | undefined;
+    @Controller()
+    class Api {
+      @Get('pay') async pay() {
+        arrived++;
+        await until(() => closing !== undefined);
+        await sleep(50);
+        return await this.transfer();
+      }
+      @Locked('transfer') async transfer() {
+        return await database.ping();
+      }
+      @Get('file') @Locked('file') async file() {
+        const endless = new Readable({ read() {} });
+        endless.push('x');
+        return new StreamableFile(endless);
+      }
+      @Sse('feed') @Locked('feed') feed(): Observable<object> {
+        return NEVER.pipe(startWith({ data: 'x' }));
+      }
+      onModuleDestroy() {
+        return database.quit();
+      }
+    }
+    const { ExpressAdapter, FastifyAdapter } = await import(`@nestjs/platform-${platform}`);
+    const app = await NestFactory.create(
+      moduleOf({ imports: [holdfastModule()], controllers: [Api] }),
+      new (ExpressAdapter ?? FastifyAdapter)(),
+      QUIET,
+    );
+    const ui = dashboard(redis);
+    app.use('/locks', ui.handler);
+    await app.listen(0, '127.0.0.1');
+    const base = await app.getUrl();
+    const open = async (path: string): Promise<Readable> =>
+      (await once(get(`${base}/${path}`, { agent: false }), 'response'))[0];
+    for (const name of ['file', 'feed']) {
+      const response = await open(name);
+      await until(() => redis.exists(name));
+      response.destroy();
+      await released(name);
+    }
+    (await open('locks/events')).resume();
+    const replies = [1, 2, 3].map(async () => (await (await open('pay')).toArray()).join(''));
+    await until(() => arrived === 3);
+    closing = app.close();
+    await closing;
+    await ui.close();
+    return await Promise.all(replies);
+  },
+};
+
+process.on('message', async ({ id, name, argument }: { id: number; name: string; argument: string }) => {
+  warnings.length = 0;
+  const result = await scenarios[name]?.(argument).catch((error: Error) => error.stack);
+  process.send?.({ id, result });
+});
+process.send?.('ready');
