@@ -156,6 +156,10 @@ function suite({ peers, platforms }: (typeof INSTALLATIONS)[number]): void {
     expect(await scenario('hooks')).toEqual({ flushed: true, locksLeft: 0 });
   });
 
+  test('makes leaders and standbys step down on shutdown', async () => {
+    expect(await scenario('leader')).toEqual({ locksLeft: 0, warnings: [] });
+  });
+
   test('aborts work that outlasts drainMs', async () => {
     expect(await scenario('drainTimeout')).toBe('LeaseLostError');
   });

@@ -248,6 +248,15 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
     return { flushed: app.get(Outbox).flushed, locksLeft: await redis.exists('leader') };
   },
 
+  async leader() {
+    const app = await boot([]);
+    const holdfast = app.get(Holdfast);
+    const campaigns = [1, 2].map(() => holdfast.lead('leader', ({ signal }) => once(signal, 'abort')));
+    await until(async () => (await holdfast.inspect('leader')).queueLength === 1);
+    await Promise.all([app.close(), ...campaigns]);
+    return { locksLeft: await redis.exists('leader'), warnings };
+  },
+
   async drainTimeout() {
     const app = await boot([Lazy], [holdfastModule({ drainMs: 30 })]);
     const error = await new Promise<Error>((error) =>
