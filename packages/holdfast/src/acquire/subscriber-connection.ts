@@ -1,14 +1,15 @@
 /**
- * The connection over which this process is told of its grants. All waits share it, and it is closed when nobody has waited for a while. In a
+ * The subscriber connection on which this process receives its grants. All waits share it, and it is closed when nobody has waited for a while. In a
  * cluster there is one channel for each slot. No wait depends on this connection: until a channel works, the waiters poll the server at
  * intervals. Each poll also calls `listen`, so that a connection that failed is tried again.
  */
 
-import type { Subscriber } from '../clients/client.ts';
+import { PollingOnlyError, type Subscriber } from '../clients/client.ts';
 import { isTransient } from '../failure.ts';
 import type { QueueEntry } from '../protocol/grant.ts';
 import type { Session } from '../session/session.ts';
 import type { Acquirable } from '../store/store.ts';
+import { backgroundTimeout, inRootContext } from '../util/background.ts';
 import { backoffMs } from '../util/backoff.ts';
 
 /** A connection that nobody has used for this long is closed. Its timer never keeps the process alive. */
@@ -31,7 +32,7 @@ export interface ConnectionEvents {
 
 interface Channel {
   /** `subscribed`: messages arrive. `interrupted`: they did, and will again when the connection is back. */
-  state: 'opening' | 'subscribed' | 'interrupted' | 'unsubscribed';
+  state: 'opening' | 'subscribed' | 'interrupted' | 'unsubscribed' | 'unsupported';
   /** How many attempts in a row have failed. */
   failures: number;
   /** When the next attempt may begin. */
@@ -72,7 +73,7 @@ export class SubscriberConnection {
   /** Notes that the server has replied to a waiter that no message here would reach. Returns for how many ms that has been so. */
   silentMs(channel: string): number {
     const its = this.channels.get(channel);
-    if (its === undefined) return 0;
+    if (its === undefined || its.state === 'unsupported') return 0;
     const now = this.session.clock.now();
     if (now - its.silentUntil > PAUSE_MS) its.silentSince = now;
     its.silentUntil = now;
@@ -82,9 +83,9 @@ export class SubscriberConnection {
   /** Subscribes to the channel of that target, unless that is done, in flight, or has failed a moment ago. */
   listen(target: Acquirable): void {
     const known = this.channels.get(target.channel);
-    if (known === undefined) void this.open(target, { ...UNKNOWN });
+    if (known === undefined) void inRootContext(() => this.open(target, { ...UNKNOWN }));
     else if (known.state === 'unsubscribed' && this.session.clock.now() >= known.retryAt)
-      void this.open(target, known);
+      void inRootContext(() => this.open(target, known));
   }
 
   /**
@@ -94,7 +95,7 @@ export class SubscriberConnection {
   refresh(target: Acquirable, joinedAt: number): void {
     const known = this.channels.get(target.channel);
     if (known?.state === 'subscribed' && joinedAt >= known.subscribedAt)
-      void this.leave(target.channel).then(() => this.open(target, known));
+      void inRootContext(() => this.leave(target.channel).then(() => this.open(target, known)));
   }
 
   /** A wait begins. The connection stays open until `left` is called. */
@@ -105,7 +106,7 @@ export class SubscriberConnection {
   left(): void {
     this.users--;
     this.lastUsed = performance.now();
-    this.idleTimer ??= setTimeout(this.closeIfIdle, IDLE_MS).unref();
+    this.idleTimer ??= backgroundTimeout(this.closeIfIdle, IDLE_MS).unref();
   }
 
   async close(): Promise<void> {
@@ -125,7 +126,8 @@ export class SubscriberConnection {
     this.idleTimer = undefined;
     const idleMs = performance.now() - this.lastUsed;
     if (this.users === 0 && idleMs >= IDLE_MS) void this.close();
-    else if (this.users === 0) this.idleTimer = setTimeout(this.closeIfIdle, IDLE_MS - idleMs + 1).unref();
+    else if (this.users === 0)
+      this.idleTimer = backgroundTimeout(this.closeIfIdle, IDLE_MS - idleMs + 1).unref();
   };
 
   /** Subscribes, and checks that the message of a release would arrive. Never rejects. */
@@ -146,6 +148,10 @@ export class SubscriberConnection {
       this.events.subscribed(channel);
     } catch (error) {
       if (!isCurrent()) return;
+      if (error instanceof PollingOnlyError) {
+        its.state = 'unsupported';
+        return;
+      }
       // A busy process may only have read the reply too late. If it unsubscribed then, releases would pass its waiters over.
       if (!isTransient(error)) await this.leave(channel);
       its.state = 'unsubscribed';
@@ -164,7 +170,7 @@ export class SubscriberConnection {
       next: (key) => this.events.next(key),
       resubscribed: () => {
         for (const [channel, its] of this.channels) {
-          if (its.state === 'opening' || its.state === 'unsubscribed') continue;
+          if (its.state !== 'subscribed' && its.state !== 'interrupted') continue;
           its.state = 'subscribed';
           its.subscribedAt = this.session.clock.now();
           this.events.missed(channel);

@@ -6,12 +6,14 @@
 
 import { acquire, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
+import { FOREIGN_VALUE } from '../acquire/obstacles.ts';
 import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
 import {
   AcquireTimeoutError,
   LeaseLostError,
   longScriptText,
   rangeError,
+  ServerRefusedError,
   WrongTypeError,
 } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
@@ -152,6 +154,7 @@ export class LockSet {
         plain.map((one, i) => new Lease(new Hold(session, one.stored, granted, each[i] ?? settings))),
       );
     const leases = await acquire(this.#context, request, lease).catch((error: unknown) => {
+      if (error instanceof ServerRefusedError && error.reply === 'CROSSSLOT') return;
       // One of the keys is no lock. Acquiring them one by one finds out which, and rejects with its name.
       if (!(error instanceof WrongTypeError)) throw error;
     });
@@ -171,7 +174,11 @@ export class LockSet {
       if (!(error instanceof AcquireTimeoutError)) throw error;
       const busy = this.#parts.find(({ name }) => name === error.lockName);
       const kind = busy?.lock === undefined ? 'semaphore' : 'lock';
-      throw new AcquireTimeoutError({ kind, name: busy?.name ?? '' }, clock.now() - startedAt);
+      throw new AcquireTimeoutError(
+        { kind, name: busy?.name ?? '' },
+        clock.now() - startedAt,
+        error.message.endsWith(FOREIGN_VALUE) ? FOREIGN_VALUE : undefined,
+      );
     }) as Promise<LeaseSet>;
   }
 

@@ -1,5 +1,4 @@
 /** The details of one lock, and its forced release. */
-import { hostname } from 'node:os';
 import { type AuditEntry, appendAuditLog, readAuditLog } from '../../admin/audit-log.ts';
 import type { Kind } from '../../admin/keyspace.ts';
 import type { WaitLink } from '../../errors.ts';
@@ -7,6 +6,7 @@ import type { HoldAdvice } from '../../hold-times/advice.ts';
 import type { Holdfast } from '../../holdfast.ts';
 import type { ForceReleaseOutcome } from '../../protocol/grant.ts';
 import type { ProcessCard } from '../../session/process-info.ts';
+import { hostName } from '../../util/host-name.ts';
 import type { HttpRequest } from './access.ts';
 import type { History, Interval } from './history.ts';
 import { HoldTimesReader } from './hold-times-reader.ts';
@@ -103,7 +103,7 @@ export class Details {
   ): Promise<{ outcome: ForceReleaseOutcome; warning?: string }> {
     const { holdfast, client, prefix, history, by } = this.context;
     // If `by` throws, nothing is released.
-    const user = `${by(request)} via the dashboard on ${hostname()}`;
+    const user = `${by(request)} via the dashboard on ${hostName() ?? 'an unknown host'}`;
     const { kind, holders } = await this.inspect(name);
     const held = {
       lock: holdfast.lock(name),

@@ -3,6 +3,7 @@
 import type { Client } from '../../clients/client.ts';
 import type { KeyRules } from '../../protocol/keys.ts';
 import type { ProcessCard } from '../../session/process-info.ts';
+import { backgroundTimeout } from '../../util/background.ts';
 import { History } from './history.ts';
 import { LockTable, type WatchedLock } from './lock-table.ts';
 import { nodesOf } from './nodes.ts';
@@ -125,7 +126,7 @@ export class Watch {
   }
 
   private schedule(ms: number): void {
-    this.timer = setTimeout(() => void this.poll(), ms).unref();
+    this.timer = backgroundTimeout(() => void this.poll(), ms).unref();
   }
 
   private async poll(): Promise<void> {

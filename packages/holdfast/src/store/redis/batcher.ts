@@ -1,16 +1,19 @@
 /**
  * Sends the calls to one server, in order. A call is sent at once if no other is in flight. Otherwise, the calls of the current turn of the event
  * loop are collected and sent as one script call, which is one command to write, to run and to parse instead of many. Each call still gets its own
- * reply or error. Nothing waits for a timer or a socket.
+ * reply or error. Nothing waits for a timer.
  *
- * In a Cluster, calls are not batched, because the keys of a script have to share a slot. The same applies as soon as a server turns out to be a proxy
- * for several servers.
+ * In a Cluster, calls are not batched, because the keys of a script have to share a slot. Calls for different names are batched only once
+ * the server is known not to be a sharding proxy.
  */
 
 import type { Client, Command } from '../../clients/client.ts';
 import { classify } from '../../failure.ts';
+import { inRootContext } from '../../util/background.ts';
 import { crypto } from '../../util/crypto.ts';
 import { Deferred } from '../../util/deadline.ts';
+import { nextTick } from '../../util/real-timers.ts';
+import type { Sharding } from './sharding.ts';
 
 export interface Script {
   readonly sha: string;
@@ -84,18 +87,20 @@ interface Waiting {
 }
 
 export class Batcher {
+  /** How many replies have arrived, including errors of the server. */
+  replies = 0;
   private waiting: Waiting[] = [];
+  /** Batches that wait for the shard probe. Any call that cannot wait sends them first, which keeps the order. */
+  private held: Waiting[][] = [];
   private inFlight = 0;
   /** True if the server has the batch script, as far as we know. It forgets its scripts when it restarts. */
   private known = false;
-  private disabled: boolean;
 
   constructor(
     private readonly client: Client,
     private readonly batchable: Batchable,
-  ) {
-    this.disabled = client.cluster;
-  }
+    private readonly sharding: Sharding,
+  ) {}
 
   /** Sends a command, or calls a script by its SHA. Settles `reply` with the outcome, and returns its promise. */
   send(call: ScriptCall | Command, reply: Deferred, dequeued = false): Promise<unknown> {
@@ -106,11 +111,13 @@ export class Batcher {
     this.inFlight++;
     const resolve = (value: unknown) => {
       this.inFlight--;
+      this.replies++;
       if (isQueued(value)) reply.reject(openTransaction());
       else reply.resolve(value);
     };
     const reject = (error: unknown) => {
       this.inFlight--;
+      if (classify(error).kind !== 'unreachable') this.replies++;
       reply.reject(error);
     };
     const { client } = this;
@@ -127,21 +134,54 @@ export class Batcher {
 
   /** Adds the call to the next batch. Returns false if it has to be sent on its own. */
   private enqueue(call: ScriptCall, reply: Deferred): boolean {
-    const most = this.disabled || this.inFlight === 0 ? 0 : this.batchable.most(call.script);
+    const most = this.inFlight === 0 || this.sharding.checksSlots ? 0 : this.batchable.most(call.script);
     if (most === 0) return false;
-    if (this.waiting.length === 0) process.nextTick(flush, this);
+    if (this.waiting.length === 0) nextTick(this.endOfTurn, this.waiting);
     this.waiting.push({ call, reply });
-    if (this.waiting.length >= most) this.flush();
+    if (this.waiting.length >= most) this.flush(true);
     return true;
   }
 
-  /** @internal */
-  flush(): void {
-    if (this.waiting.length === 0) return;
+  /** Runs in the async context of the first of `calls`. If that is the only one, it stays in its caller's trace. */
+  private readonly endOfTurn = (calls: readonly Waiting[]): void => {
+    if (calls !== this.waiting) return;
+    if (calls.length === 1) this.sendWaiting(true);
+    else this.flush(true);
+  };
+
+  private flush(mayHold = false): void {
+    if (this.waiting.length > 0 || this.held.length > 0) inRootContext(() => this.sendWaiting(mayHold));
+  }
+
+  private sendWaiting(mayHold: boolean): void {
     const calls = this.waiting;
     this.waiting = [];
+    if (mayHold && this.hold(calls)) return;
+    const { held } = this;
+    this.held = [];
+    for (const batch of held) this.dispatch(batch);
+    if (calls.length > 0) this.dispatch(calls);
+  }
+
+  /** For a burst of acquires, waiting for the probe is cheaper than sending each alone. Releases and renewals never wait. */
+  private hold(calls: Waiting[]): boolean {
+    if (this.sharding.state !== 'unknown' || calls.some(({ call }) => call.script.once)) return false;
+    if (this.held.length === 0) {
+      const probe = calls.length < MAX_OTHERS || haveOneName(calls) ? undefined : this.sharding.detect();
+      if (probe === undefined) return false;
+      void probe.then(() => this.flush());
+    }
+    this.held.push(calls);
+    return true;
+  }
+
+  private dispatch(calls: readonly Waiting[]): void {
     if (calls.length === 1) this.sendSeparately(calls);
-    else this.sendBatch(calls);
+    else if (this.sharding.state === 'single' || haveOneName(calls)) this.sendBatch(calls);
+    else {
+      this.sendSeparately(calls);
+      void this.sharding.detect();
+    }
   }
 
   private sendSeparately(calls: readonly Waiting[]): void {
@@ -159,7 +199,7 @@ export class Batcher {
     }
     args[0] = plan;
     const command = this.known ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
-    this.send(command, new Deferred(undefined))
+    this.send(command, new Deferred(undefined), true)
       .then((replies) => this.settleBatch(replies as readonly [done: unknown, reply: unknown][], calls))
       .catch((error) => this.failed(error, calls));
   }
@@ -177,11 +217,15 @@ export class Batcher {
     const { kind, word } = classify(error);
     if (kind === 'no script') this.known = false;
     // The keys of the batched calls are on different servers.
-    if (word === 'CROSSSLOT') this.disabled = true;
+    if (word === 'CROSSSLOT') this.sharding.refusedCrossSlot();
     // The server refused the whole script because of one call, for example for its keys. The other calls are sent again, each alone.
     if (kind === 'refused') this.sendSeparately(calls);
     else for (const { reply } of calls) reply.reject(error);
   }
+}
+
+function haveOneName(calls: readonly Waiting[]): boolean {
+  return calls.every(({ call }) => call.keys[0] === calls[0]?.call.keys[0]);
 }
 
 /**
@@ -223,11 +267,6 @@ function whenBoth(
 
 function openTransaction(): Error {
   return new Error('QUEUED by an open MULTI');
-}
-
-/** One function for all turns of the event loop, so that none has to make a closure. */
-function flush(batcher: Batcher): void {
-  batcher.flush();
 }
 
 function bySha(sha: string, keys: readonly string[], args: readonly string[]): Command {

@@ -62,7 +62,7 @@ describeClients(CLIENTS, (kind) => {
 
   test('one whose keys the user may not touch does not touch the others', async () => {
     const user = freshName('user');
-    const keys = ['~joined:*', '~holdfast:{joined:*'];
+    const keys = ['~joined:*', '~holdfast:{joined:*', '~holdfast:probe:*'];
     await server.command('ACL', 'SETUSER', user, 'on', '>secret', 'allcommands', 'allchannels', ...keys);
     await using one = await open(server.port, { kind, client: { username: user, password: 'secret' } });
     const names = freshNames();
