@@ -449,7 +449,7 @@ export function checkName(name: unknown): string {
   return name;
 }
 
-function checkKeys(options: object | undefined, allowed: readonly string[]): void {
+export function checkKeys(options: object | undefined, allowed: readonly string[]): void {
   if (options === undefined) return;
   if (typeof options !== 'object' || options === null || Array.isArray(options)) {
     throw argumentError(`options: expected an object, got ${shown(options)}`);
@@ -477,12 +477,12 @@ export function integer(
   return value;
 }
 
-function boolean(what: string, value: unknown): boolean {
+export function boolean(what: string, value: unknown): boolean {
   if (typeof value !== 'boolean') throw argumentError(`${what}: expected true or false, got ${shown(value)}`);
   return value;
 }
 
-function shown(value: unknown): string {
+export function shown(value: unknown): string {
   if (typeof value === 'string') return quote(value);
   return typeof value === 'object' && value !== null
     ? `an ${Array.isArray(value) ? 'array' : 'object'}`
