@@ -50,7 +50,10 @@ export async function openSession(options: ConnectionOptions): Promise<AdminSess
 }
 
 export function printWarnings({ holdfast }: Session, { json }: ConnectionOptions): void {
-  holdfast.on('warning', ({ message }) => note(message, json));
+  holdfast.on('warning', ({ code, message }) => {
+    // The CLI replaces dead connections itself, and its users cannot set client options.
+    if (code !== 'HOLDFAST_DEAD_CONNECTION') note(message, json);
+  });
 }
 
 /** Opens a session for acquiring locks. The library itself rejects an acquire on a single Cluster node. */
