@@ -33,7 +33,7 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
       [4, 1],
       [8, 1],
     ]);
-    expect(result.warning).toContain('the limit 8 was asked for, but 4 is stored and counts');
+    expect(result.warning).toContain('the limit 8 was requested, but 4 is stored and takes precedence');
     expect(result.end).toEqual({ limit: 6, held: 0, waiting: 0 });
     ofTheTimeline(result);
   });

@@ -31,7 +31,7 @@ export class AcquireTimeoutError extends HoldfastError {
   constructor(
     subject: Subject,
     readonly waitedMs: number,
-    why = 'others hold it; wait longer (waitMs) or try later',
+    why = 'others hold it; raise waitMs or retry later',
   ) {
     super(prefixed(subject, `not acquired within ${Math.round(waitedMs)} ms, ${why}`), subject);
   }
@@ -90,12 +90,12 @@ export class DeadlockError extends HoldfastError {
 
 function deadlockText(cycle: readonly WaitLink[]): string {
   if (cycle.length === 1)
-    return 'deadlock: it is held by its own caller, so it would wait for itself; use the lease that it has, or a lock with reentrant: true';
+    return 'deadlock: the caller already holds it and would wait for itself; reuse that lease, or set reentrant: true';
   const links = cycle.map(
     ({ process, holds, waitsFor, waitedMs }) =>
       `${processText(process)} holds ${quote(holds)} and has waited ${Math.round(waitedMs)} ms for ${quote(waitsFor)}`,
   );
-  return `deadlock, and whoever waits here has held something for the shortest time: ${links.join('; ')}; release what you hold and try again, take locks in one order, or together with holdfast.all()`;
+  return `deadlock detected, and this caller is the victim (the youngest holder): ${links.join('; ')}; release your locks and retry; to prevent it, acquire locks in a consistent order or with holdfast.all()`;
 }
 
 function processText({ clientId, host, pid, label }: WaitLink['process']): string {
@@ -113,9 +113,9 @@ function processText({ clientId, host, pid, label }: WaitLink['process']): strin
 export type LeaseLostReason = 'expired' | 'lost' | 'max-hold' | 'closed';
 
 const LOST_TEXT: Record<LeaseLostReason, string> = {
-  expired: 'its validity ended before a renewal got through',
-  lost: 'the server no longer has it (deleted, evicted, taken by force, or lost in a restart or fail-over)',
-  'max-hold': 'its maxHoldMs is over',
+  expired: 'it expired before a renewal was confirmed',
+  lost: 'the server no longer has it (deleted, evicted, force-released, or lost in a restart or failover)',
+  'max-hold': 'it reached maxHoldMs',
   closed: 'the Holdfast instance was closed',
 };
 
@@ -128,7 +128,7 @@ export class LeaseLostError extends HoldfastError {
     readonly reason: LeaseLostReason,
   ) {
     super(
-      prefixed(subject, `the lease is lost: ${LOST_TEXT[reason]}; somebody else may hold it now`),
+      prefixed(subject, `the lease is lost: ${LOST_TEXT[reason]}; another caller may hold it now`),
       subject,
     );
   }
@@ -145,7 +145,7 @@ export class NotAdoptedError extends HoldfastError {
     super(
       prefixed(
         subject,
-        'not adopted: the detached lease was adopted or released before, or its time ran out; each text works once, so leave the work to whoever has it, or acquire anew',
+        'not adopted: the detached lease has expired, or was already adopted or released; it can be adopted only once, so skip the work or acquire the lock again',
       ),
       subject,
     );
@@ -165,7 +165,7 @@ export class GuardedWriteError extends HoldfastError {
     /** One reply for each command, in their order; an `Error` for a command that failed. */
     readonly replies: readonly unknown[],
   ) {
-    super(prefixed(subject, `${what}; whatever did not fail was applied`), subject);
+    super(prefixed(subject, `${what}; the commands that did not fail were applied`), subject);
   }
 }
 
@@ -189,7 +189,7 @@ export class WrongTypeError extends HoldfastError {
     cause?: unknown,
   ) {
     super(
-      prefixed(subject, `its key holds ${foundText(found)}, so it is no ${subject.kind}; ${advice(found)}`),
+      prefixed(subject, `its key holds ${foundText(found)}, not a ${subject.kind}; ${advice(found)}`),
       subject,
       cause,
     );
@@ -208,7 +208,7 @@ export class ConnectionError extends HoldfastError {
 /** A command was not tried again because its caller did not want the reply any more. Users never see it. */
 export class GivenUpError extends ConnectionError {
   constructor(subject: Subject | undefined, cause?: unknown) {
-    super('given up', subject, cause);
+    super('the request was cancelled', subject, cause);
   }
 }
 
@@ -281,7 +281,7 @@ export function rangeError(message: string): RangeError & { code: string } {
 
 /** The text of a warning about a script that runs for long, since the server does nothing else in the meantime. */
 export function longScriptText(what: string): string {
-  return `${what} keeps the server from doing anything else for 20 ms or more; take fewer at a time`;
+  return `${what} blocks the server for 20 ms or more; use smaller batches`;
 }
 
 /** A name for use in messages: quoted, with control characters escaped, and shortened. */
@@ -306,7 +306,7 @@ const CALLS: Readonly<Record<string, string>> = {
 };
 
 function foundText(found: string): string {
-  if (CALLS[found] !== undefined) return `a ${found} of Holdfast`;
+  if (CALLS[found] !== undefined) return `a Holdfast ${found}`;
   return found === '' ? 'another type of value' : `a foreign ${found}`;
 }
 

@@ -63,7 +63,7 @@ export function classify(error: unknown): Failure {
 export class ClusterNeededError extends ServerRefusedError {
   constructor(subject: Subject | undefined) {
     const what =
-      'this server is a node of a Cluster, and the client reaches only the names that are there; pass a cluster client instead (ioredis: new Redis.Cluster([…]), node-redis: createCluster(…), GLIDE: GlideClusterClient)';
+      'this server is a Cluster node, and a standalone client reaches only that node\'s slots; pass a cluster client instead (ioredis: new Redis.Cluster([…]), node-redis: createCluster(…), GLIDE: GlideClusterClient)';
     super(what, subject, 'MOVED');
   }
 }
@@ -106,23 +106,23 @@ const ADVICE: Record<string, string> = {
   OOM: 'the server is out of memory (maxmemory), so nothing new can be acquired; release and renewal still work',
   MISCONF:
     'the server cannot write to its disk, and refuses writes until it can; check its log and free space',
-  NOPERM: 'the user may not do this; `docs/safety.md` lists the ACL rights that Holdfast needs',
-  NOAUTH: 'the server wants a password; pass a client that has one',
-  WRONGPASS: 'the server refuses the password; pass a client with the right username and password',
+  NOPERM: 'permission denied; `docs/safety.md` lists the ACL permissions that Holdfast needs',
+  NOAUTH: 'the server requires a password; pass a client that has one',
+  WRONGPASS: 'the server rejected the password; pass a client with the right username and password',
   READONLY:
-    "this server is a read-only replica, perhaps since a fail-over: let the client connect anew then (ioredis: `reconnectOnError: (error) => error.message.startsWith('READONLY')`; node-redis has no such option, so make it anew), or pass one that follows the master (Sentinel, Cluster)",
+    "this server is a read-only replica, possibly after a failover: make the client reconnect (ioredis: `reconnectOnError: (error) => error.message.startsWith('READONLY')`; node-redis has no such option, so create a new client), or pass one that follows the master (Sentinel, Cluster)",
   QUEUED:
-    'the client has an open MULTI, so nothing can be known before its EXEC; give Holdfast a client of its own, or send the transaction as a whole (`multi()…exec()`)',
+    'the client has an open MULTI, so commands are queued until EXEC; give Holdfast a dedicated client, or send the transaction as a whole (`multi()…exec()`)',
   NOREPLICAS:
-    'the server writes nothing while so few replicas follow it (min-replicas-to-write); check the replicas, or try later',
+    'the server rejects writes because too few replicas are connected (min-replicas-to-write); check the replicas, or retry later',
   LOADING: 'the server is still loading its data; try again later',
   CLUSTERDOWN:
-    'the cluster is down, or this node does not serve the slot; try again later. If a node was removed from the cluster, shut it down: node-redis goes on asking it until then',
+    'the cluster is down, or this node does not serve the slot; try again later. If a node was removed from the cluster, shut it down: node-redis keeps sending it commands until then',
   CROSSSLOT: 'the keys do not share a slot; is this a proxy or a client that rewrites keys?',
 };
 
 const TOO_OLD =
-  'this server does not know a command that Holdfast needs; use Redis 7.0 or later, or Valkey, and a service that allows scripts to run it';
+  'this server does not support a command that Holdfast needs; use Redis 7.0 or later, or Valkey, and a service that allows scripts to run it';
 
 /** An old server replies with a syntax error if it does not know an option of a command. */
 function isTooOld(error: unknown): boolean {
@@ -142,7 +142,7 @@ export function failureError(
   const { kind, word } = classify(error);
   if (kind === 'wrong type' && subject !== undefined) return new WrongTypeError(subject, '', error);
   if (kind === 'unreachable') {
-    const what = `no answer from the server within ${Math.round(deadlineMs)} ms; is it up and reachable?`;
+    const what = `no reply from the server within ${Math.round(deadlineMs)} ms; is it up and reachable?`;
     return new ConnectionError(`${what}${detail(error)}`, subject, error);
   }
   const why = isTooOld(error) ? TOO_OLD : (ADVICE[word] ?? 'the server refused');

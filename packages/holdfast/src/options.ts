@@ -334,7 +334,7 @@ export function checkSemaphoreOptions(options: SemaphoreOptions | undefined): {
   if (limitVersion !== undefined)
     integer('limitVersion', limitVersion, 0, Number.MAX_SAFE_INTEGER, 'releases');
   if (limitVersion !== undefined && options?.limit === undefined)
-    throw argumentError('limitVersion: says which limit counts; pass limit, too');
+    throw argumentError('limitVersion: requires limit; pass both');
   return {
     limitVersion,
     limit: options?.limit === undefined ? undefined : checkLimit(options.limit),
@@ -352,7 +352,7 @@ export function checkPermitOptions(
 ): SemaphoreAcquireOptions {
   if (typeof options === 'number') return { permits: options };
   if (typeof options === 'string')
-    throw argumentError(`permits: expected a number or an object of options, got ${shown(options)}`);
+    throw argumentError(`permits: expected a number or an options object, got ${shown(options)}`);
   checkAcquireOptions(options, PERMIT_KEYS);
   return options ?? {};
 }
@@ -422,12 +422,12 @@ export function checkPrefix(prefix: string | undefined): string {
   const word = typeof prefix === 'string' && prefix.endsWith(':') ? prefix.slice(0, -1) : prefix;
   if (typeof word !== 'string' || !/^[\w./{}-]{1,100}$/.test(word) || !balanced(word)) {
     throw argumentError(
-      `prefix: expected one word of letters, digits and "._-/" (or a {hash tag}), got ${shown(prefix)}; a ":" ends the prefix, so that instances with different prefixes never meet: write "billing/locks" for "billing:locks"`,
+      `prefix: expected one word of letters, digits and "._-/" (or a {hash tag}), got ${shown(prefix)}; a ":" ends the prefix, so that instances with different prefixes never collide: write "billing/locks" for "billing:locks"`,
     );
   }
   if (word === 'holdfast')
     throw argumentError(
-      'prefix: "holdfast" begins the helper keys of instances without a prefix; choose another word',
+      'prefix: "holdfast" is reserved for internal keys; choose another word',
     );
   return `${word}:`;
 }
@@ -456,7 +456,7 @@ export function checkKeys(options: object | undefined, allowed: readonly string[
   }
   const unknown = Object.keys(options).find((key) => !allowed.includes(key));
   if (unknown !== undefined) {
-    throw argumentError(`options: ${quote(unknown)} is not an option here; there are ${allowed.join(', ')}`);
+    throw argumentError(`options: ${quote(unknown)} is not an option here; valid options: ${allowed.join(', ')}`);
   }
 }
 

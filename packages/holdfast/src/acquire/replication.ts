@@ -32,15 +32,15 @@ async function check(session: Session, { target, ttlMs }: Request, grant: Grante
   if (replicas < minReplicas)
     throw notReplicated(
       target,
-      `${replicas} of ${minReplicas} replicas confirmed the lease in time, so it was given back`,
+      `${replicas} of ${minReplicas} replicas confirmed the lease in time, so it was released`,
     );
   if (validUntil(grant.startedAt, grant.leaseMs) <= clock.now())
-    throw notReplicated(target, 'the lease was over before it was known to be confirmed');
+    throw notReplicated(target, 'the lease expired before the replicas\' confirmation arrived');
 }
 
 function notReplicated(subject: Subject, what: string): ServerRefusedError {
   return new ServerRefusedError(
-    `${what} (minReplicas); check the replicas, or try later`,
+    `${what} (minReplicas); check the replicas, or retry later`,
     subject,
     'NOREPLICAS',
   );

@@ -20,7 +20,7 @@ import { Obstacles } from './obstacles.ts';
 import type { Outage } from './outage.ts';
 import type { Claim } from './waiter.ts';
 
-const TOO_MANY = `more than ${MAX_WAITERS} waits at once in one process; bound them, or use tryAcquire`;
+const TOO_MANY = `more than ${MAX_WAITERS} pending acquires in one process; limit the concurrency, or use tryAcquire`;
 
 /**
  * - `wait`: joins the queue, for up to `waitMs`

@@ -208,7 +208,7 @@ interface PastWait {
 }
 
 const POLLING =
-  'the user of this connection may not subscribe or publish, so waiting for a lock polls, and is neither fair nor cheap; grant +subscribe, +ssubscribe, +publish, +spublish and the channel pattern';
+  'the Redis user lacks permission to subscribe or publish, so waiters poll and lose their FIFO order; grant +subscribe, +ssubscribe, +publish, +spublish and the channel pattern';
 
 function isPermissionMissing(reason: unknown): boolean {
   return reason instanceof ServerRefusedError
@@ -217,6 +217,6 @@ function isPermissionMissing(reason: unknown): boolean {
 }
 
 function noMessages(reason: unknown): string {
-  const why = reason instanceof Error ? withoutSecrets(reason.message) : 'no answer on a connection for them';
-  return `releases cannot tell this process that it is next (${why}), so its waiters ask the server a few times a second, and are not served in order; Holdfast needs one more connection while it waits, and a server that allows PUBSUB NUMSUB and PUBLISH in scripts`;
+  const why = reason instanceof Error ? withoutSecrets(reason.message) : 'no reply on the subscriber connection';
+  return `this process cannot receive pub/sub notifications (${why}), so its waiters poll a few times a second and lose their FIFO order; Holdfast needs one more connection while it waits, and a server that allows PUBSUB NUMSUB and PUBLISH in scripts`;
 }

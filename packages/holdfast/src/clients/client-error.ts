@@ -14,7 +14,7 @@ export function checkedPrefix(prefix: unknown): string {
   const open = text.indexOf('{');
   if (open >= 0 && text.indexOf('}', open) <= open + 1) {
     throw clientError(
-      `client: its keyPrefix ${JSON.stringify(text)} opens a hash tag '{' and does not close it, or closes it empty, so the keys of one lock could not be kept in one cluster slot; pass a client with another keyPrefix`,
+      `client: its keyPrefix ${JSON.stringify(text)} has an unclosed or empty hash tag, so a lock's keys cannot share a cluster slot; pass a client with another keyPrefix`,
     );
   }
   return text;

@@ -38,7 +38,7 @@ function adapterOf(client: GlideLike, { kind, cluster }: Pick<Client, 'kind' | '
   const { config } = client as { config?: Configuration };
   if (config === undefined)
     throw clientError(
-      `client: this version of GLIDE does not tell how it connects, so no connection like it can be opened for messages; Holdfast is tested with 2.5`,
+      `client: this version of GLIDE does not expose its configuration, so a subscriber connection cannot be opened; Holdfast is tested with 2.5`,
     );
   const [address] = config.addresses;
   return {

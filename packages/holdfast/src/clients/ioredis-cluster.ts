@@ -50,7 +50,7 @@ export function fromIoredisCluster(client: IoredisClusterLike, kind = 'ioredis')
           },
           open(address, link) {
             const node = client.nodes('master')[0] ?? client.nodes('all')[0];
-            if (!node) throw new Error('the cluster client knows no node yet');
+            if (!node) throw new Error('the cluster client has not discovered any nodes yet');
             const at = address === undefined ? {} : reachable(client, address);
             return openIoredisLink(
               (override) => node.duplicate({ ...override, readOnly: false, ...at }),

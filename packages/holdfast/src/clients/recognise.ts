@@ -32,9 +32,9 @@ export function recogniseClients(value: unknown): Client[] {
   const twice = value.findIndex((one, i) => value.indexOf(one) !== i);
   if (twice >= 0)
     throw clientError(
-      `clients: number ${twice + 1} of the list is in it twice, so it would have two votes; pass each server once`,
+      `clients: entry ${twice + 1} is a duplicate and would vote twice; pass each server once`,
     );
-  return value.map((one, i) => recogniseClient(one, `clients: number ${i + 1} of the list: `));
+  return value.map((one, i) => recogniseClient(one, `clients: entry ${i + 1}: `));
 }
 
 /** Finds the adapter by the methods that the client has, so that no client library has to be imported. */
@@ -69,9 +69,9 @@ function adapterOf(value: object, has: (...names: string[]) => boolean): Client 
 
 function notAnObject(value: unknown): string {
   if (value === null || value === undefined) return `it is ${value}; ${PASS}`;
-  if (typeof value === 'string') return `it is a string; make a client from that address first, then ${PASS}`;
+  if (typeof value === 'string') return `it is a string; create a client for that address first, then ${PASS}`;
   if (typeof value === 'function')
-    return `it is a class or function (${value.name || 'anonymous'}); ${PASS}, an instance`;
+    return `it is a class or function (${value.name || 'anonymous'}); create an instance first, then ${PASS}`;
   return `it is a ${typeof value}; ${PASS}`;
 }
 
@@ -80,16 +80,16 @@ function otherObject(value: object, has: (...names: string[]) => boolean): strin
     return `this looks like a mock, which cannot run the lock scripts; ${PASS}, or use Holdfast.inMemory()`;
   if (has('then'))
     return `it is a promise; await it first, as in \`await createClient().connect()\`, then ${PASS}`;
-  if (value instanceof URL) return `it is a URL; make a client from that address first, then ${PASS}`;
-  if (Array.isArray(value)) return `it is a list within the list; ${PASS}`;
+  if (value instanceof URL) return `it is a URL; create a client for that address first, then ${PASS}`;
+  if (Array.isArray(value)) return `it is a nested array; ${PASS}`;
   if (has('sendCommand'))
     return 'it is a cluster client of node-redis 4; Holdfast needs version 5 or later for a cluster';
-  if (has('customCommand')) return 'it is of an older GLIDE; Holdfast needs version 2.5 or later';
+  if (has('customCommand')) return 'it is an older GLIDE client; Holdfast needs version 2.5 or later';
   if (has('createClient') || has('Redis') || has('default'))
-    return `it is the library, not a client made with it; ${PASS}`;
+    return `it is the library, not a client instance; ${PASS}`;
   const name = value.constructor?.name;
   const what = name && name !== 'Object' ? `an object of class ${name}` : 'an object';
-  return `it is ${what} that is no known client; ${PASS}, or write an adapter as docs/adapters.md shows`;
+  return `it is ${what}, not a supported client; ${PASS}, or write an adapter as docs/adapters.md shows`;
 }
 
 /** Every real client has at least one of these properties. */

@@ -108,13 +108,13 @@ export class Subscriptions implements Subscriber {
     for (let hops = 0; this.#wanted(channel, state); hops++) {
       state.lastNode = address;
       if (address !== undefined && address === state.droppedBy && failed < BELIEVED_AFTER)
-        throw new Error('the node that dropped the channel is not its home');
+        throw new Error('the node that dropped the channel does not own its slot');
       const link = this.#linkTo(address);
       // Set before the reply arrives: the same packet may also contain the end of the subscription or of the connection.
       state.link = link;
       try {
         await link.subscribe(channel);
-        if (state.link !== link) throw new Error('subscribed, and lost at once');
+        if (state.link !== link) throw new Error('the subscription was dropped immediately');
         // In the same turn as the check above. In a later turn the channel could have lost its connection, and nobody would subscribe it again.
         state.subscribing = false;
         state.confirmed = true;
@@ -195,7 +195,7 @@ export class Subscriptions implements Subscriber {
   #endUnused(): void {
     const used = new Set([...this.#channels.values()].map(({ link }) => link));
     for (const link of [...this.#links.values()])
-      if (!used.has(link)) link.end(new Error('no channel is on it'));
+      if (!used.has(link)) link.end(new Error('the connection has no subscriptions'));
   }
 
   #wanted(channel: string, state: ChannelState): boolean {

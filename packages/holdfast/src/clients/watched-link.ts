@@ -78,7 +78,7 @@ export class WatchedLink {
   async #send<T>(request: () => Promise<T>): Promise<T> {
     if (this.#lostBy) throw this.#lostBy;
     const late = setTimeout(
-      () => this.end(new Error(`no answer within ${this.#pulse.timeoutMs} ms`)),
+      () => this.end(new Error(`no reply within ${this.#pulse.timeoutMs} ms`)),
       this.#pulse.timeoutMs,
     ).unref();
     try {

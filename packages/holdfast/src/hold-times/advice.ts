@@ -80,24 +80,24 @@ function ttl({ holds, ttlMs, isRenewed, expired, gone, ranOut }: Group): Part {
   const lost =
     gone === 0
       ? ''
-      : ` ${leases(gone)} lost on the server: deleted, evicted, released by force, or gone in a fail-over.`;
+      : ` ${leases(gone)} lost on the server: deleted, evicted, force-released, or dropped in a failover.`;
   if (isRenewed && expired > 0) {
     const longer = roomy(2 * ttlMs);
-    const why = `${leases(expired)} lost although they are renewed: for the whole ttl of ${timeText(ttlMs)} their process stood still or did not reach the server`;
+    const why = `${leases(expired)} lost despite automatic renewal: the process stalled or could not reach the server for the whole ttl of ${timeText(ttlMs)}`;
     return {
-      text: `${why}. Look for work that blocks the event loop, or take a ttlMs of ${timeText(longer)}.${lost}`,
+      text: `${why}. Look for work that blocks the event loop, or raise ttlMs to ${timeText(longer)}.${lost}`,
       suggests: { ttlMs: longer },
     };
   }
   if (!isRenewed && ranOut > 0 && ranOut === holds.count)
-    return { text: `Nobody releases these leases: they end with their ttl of ${timeText(ttlMs)}.` };
+    return { text: `These leases are never released: they expire after their ttl of ${timeText(ttlMs)}.` };
   // Without renewals, the ttl has to be long enough for the slowest holds.
   const needed = roomy(Math.max(2 * holds.within(0.99), 1.2 * holds.longestMs));
   if (isRenewed || holds.count === 0 || needed <= ttlMs)
     return ttlMs === 0 ? {} : { text: `A ttl of ${timeText(ttlMs)} is enough.${lost}` };
-  const ended = ranOut === 0 ? '' : `, and ${leases(ranOut)} not released before it was over`;
+  const ended = ranOut === 0 ? '' : `, and ${leases(ranOut)} not released in time`;
   return {
-    text: `Nobody renews these leases, and the ttl of ${timeText(ttlMs)} is short for them${ended}. Take a ttlMs of ${timeText(needed)}, or leave out renew: false.${lost}`,
+    text: `These leases are not renewed, and the ttl of ${timeText(ttlMs)} is too short${ended}. Raise ttlMs to ${timeText(needed)}, or remove renew: false.${lost}`,
     suggests: { ttlMs: needed },
   };
 }
@@ -107,7 +107,7 @@ function wait({ waits, timeouts, holds }: Group): Part {
   if (timeouts === 0) return { text: `${most(waits, 'waits')}.` };
   const waitMs = roomy(waits.longestMs + holds.within(0.99));
   return {
-    text: `${timeouts} of ${waits.count} waits gave up. If they should not, take a waitMs of ${timeText(waitMs)}.`,
+    text: `${timeouts} of ${waits.count} waits timed out. To avoid that, set waitMs to ${timeText(waitMs)}.`,
     suggests: { waitMs },
   };
 }
@@ -117,7 +117,7 @@ function maxHold({ holds, tooLong, isRenewed }: Group): Part {
   if (!isRenewed || holds.count < FEW) return {};
   const maxHoldMs = Math.max(1_000, roomy(5 * holds.longestMs));
   return {
-    text: `A maxHoldMs of ${timeText(maxHoldMs)} would end a holder that hangs.`,
+    text: `A maxHoldMs of ${timeText(maxHoldMs)} would free the lock if a holder hangs.`,
     suggests: { maxHoldMs },
   };
 }
@@ -125,7 +125,7 @@ function maxHold({ holds, tooLong, isRenewed }: Group): Part {
 function limit({ kind, waits, holds }: Group): Part {
   if (kind !== 'semaphore' || waits.count < FEW || waits.within(0.5) < holds.within(0.5)) return {};
   return {
-    text: 'Most who wait do so for longer than a hold takes: a higher limit helps, if what it protects can bear that.',
+    text: 'Most waits last longer than a hold: a higher limit helps, if the resource can handle the load.',
   };
 }
 

@@ -79,7 +79,7 @@ export class HoldTimes {
     const times = (this.close.get(template) ?? 0) + 1;
     this.close.set(template, times);
     if (times !== MANY_CLOSE) return;
-    const message = `${JSON.stringify(template)}: leases that nobody renews were released just before their ttlMs of ${ttlMs} was over (the longest hold took ${Math.round(holds.longestMs)} ms); take a longer ttlMs, or leave out renew: false, before two work at the same time`;
+    const message = `${JSON.stringify(template)}: leases without renewal were released just before their ttlMs of ${ttlMs} expired (the longest hold took ${Math.round(holds.longestMs)} ms); raise ttlMs or remove renew: false, so that holders do not overlap`;
     this.session.events.warn('HOLDFAST_CLOSE_TO_TTL', message, template);
   }
 

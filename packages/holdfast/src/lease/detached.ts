@@ -33,7 +33,7 @@ const FORMAT = 1;
 const MAX_LENGTH = 16_000;
 const KINDS: readonly unknown[] = ['lock', 'semaphore', 'read-write lock'];
 const MODES: readonly unknown[] = ['read', 'upgradeable', 'write'];
-const NO_TEXT = 'adopt: expected the text that lease.detach() gave';
+const NO_TEXT = 'adopt: expected the string returned by lease.detach()';
 
 /** `parseDetached` has defaults for the other fields. */
 type Told = Pick<Detached, 'kind' | 'name' | 'key' | 'lease'> & { readonly cooldownMs: number | undefined };
@@ -48,7 +48,7 @@ export function termsOf(hold: Hold, ttlMs: number | undefined): Pick<Detached, '
   if (ttlMs !== undefined && from === 'grant' && ms - heldMs > ttlMs)
     session.warnIgnored(
       target,
-      'the ttlMs of detach() is less than the rest of minHoldMs, so the lease can be adopted until that is over',
+      'the ttlMs of detach() is less than the remaining minHoldMs, so the lease can be adopted until minHoldMs has elapsed',
     );
   return { ttlMs: ttlMs ?? hold.ttlMs, minHold: ms > 0 ? { ms, from, heldMs } : undefined };
 }
@@ -62,9 +62,9 @@ export function parseDetached(text: unknown): Detached {
   if (typeof text !== 'string')
     throw argumentError(`${NO_TEXT}, got ${text === null ? 'null' : typeof text}`);
   const fields = text.length > MAX_LENGTH ? undefined : fieldsOf(text);
-  if (fields === undefined) throw argumentError(`${NO_TEXT}, got another text`);
+  if (fields === undefined) throw argumentError(`${NO_TEXT}, got a different string`);
   if (Number(fields.holdfast) > FORMAT)
-    throw argumentError('adopt: a newer version of Holdfast detached this lease; update it here first');
+    throw argumentError('adopt: a newer version of Holdfast detached this lease; upgrade Holdfast in this process');
   const { kind, name, key, lease, cooldownMs = 0, permits = 1, slots = [], mode = 'read' } = fields;
   const fits =
     fields.holdfast === FORMAT &&
@@ -77,7 +77,7 @@ export function parseDetached(text: unknown): Detached {
     Array.isArray(slots) &&
     slots.every(isWhole) &&
     MODES.includes(mode);
-  if (!fits) throw argumentError(`${NO_TEXT}, got one with other fields`);
+  if (!fits) throw argumentError(`${NO_TEXT}, got one with invalid fields`);
   return { ...fields, name: checkName(name), cooldownMs, permits, slots, mode } as unknown as Detached;
 }
 

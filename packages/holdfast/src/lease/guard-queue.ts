@@ -56,7 +56,7 @@ export class GuardQueue {
 }
 
 const NO_GUARD =
-  'guard: expected the lease of a lock on one server; a semaphore, a lock over several servers or in memory has no one place where lease and data are together: send the fencing token along instead';
+  'guard: expected the lease of a lock on one server; with a semaphore, a quorum or an in-memory lock, pass the fencing token to the resource instead';
 const UNKNOWN =
   'the connection was lost and the lease has since ended, so the guarded commands may or may not have been applied';
 const APPLIED = 'the guarded commands were applied, but the connection was lost before their replies came';

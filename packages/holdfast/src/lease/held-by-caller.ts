@@ -26,7 +26,7 @@ export function heldByCaller(
   if (around === undefined && within === undefined) return NOTHING;
   const named = within === undefined ? NOTHING : [within].flat().flatMap(holdsOf);
   if (named.some((hold) => hold.session !== session))
-    throw argumentError('within: expected a lease of this Holdfast instance, got one of another');
+    throw argumentError('within: expected a lease of this Holdfast instance, got one from another instance');
   const all = [...(around ?? NOTHING).flatMap(({ hold }) => hold ?? []), ...named];
   return [...new Set(all)].filter((hold) => hold.session === session && hold.isHeld);
 }
@@ -34,7 +34,7 @@ export function heldByCaller(
 /** The session of the instance that made this lease. */
 export function sessionOf(lease: HeldLease): Session {
   const [hold] = holdsOf(lease);
-  if (hold === undefined) throw argumentError('expected a lease that acquire() gave, got none');
+  if (hold === undefined) throw argumentError('expected a lease returned by acquire(), got none');
   return hold.session;
 }
 
@@ -46,7 +46,7 @@ function holdsOf(one: HeldLease): readonly Hold[] {
       : [one];
   return leases.map((lease) => {
     if (!(lease instanceof Lease))
-      throw argumentError('within: expected a lease that acquire() gave, or a list of them');
+      throw argumentError('within: expected a lease returned by acquire(), or a list of them');
     return Lease.holdOf(lease);
   });
 }

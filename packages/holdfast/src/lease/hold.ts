@@ -163,7 +163,7 @@ export class Hold implements Endable, ObservedHold {
     if (this.lost !== undefined) throw this.lost;
     if (this.leases > 1)
       throw argumentError(
-        `detach: ${this.leases} leases of a re-entrant lock share this hold; release the others first`,
+        `detach: ${this.leases} leases of a reentrant lock share this hold; release the others first`,
       );
     const { session, target, value, entry } = this;
     // This has to be sent before the text can reach another process.
@@ -178,7 +178,7 @@ export class Hold implements Endable, ObservedHold {
   /** For `await using` and `close()`: a failed release does not reject, but emits a `warning` event. */
   async quietly(release: Promise<ReleaseOutcome>): Promise<void> {
     await release.catch((error: Error) => {
-      const next = this.isStuck ? 'it is tried again until its lease ends' : 'its lease expires by itself';
+      const next = this.isStuck ? 'retrying until the lease expires' : 'so the lease is left to expire';
       this.session.events.warn(
         'HOLDFAST_RELEASE_FAILED',
         `a release failed, ${next}: ${error.message}`,
@@ -338,4 +338,4 @@ export class Hold implements Endable, ObservedHold {
 }
 
 const NO_PUBLISH =
-  'the user of this connection may not PUBLISH, so released locks are not handed to waiters, who have to ask again; grant +publish and the channel pattern';
+  'the Redis user lacks permission to PUBLISH, so released locks are not handed off and waiters must poll; grant +publish and the channel pattern';

@@ -17,7 +17,7 @@ import { ReadWriteLease, UpgradeableLease, WriteLease } from './read-write-lease
 /** A token may lag behind the server's time of its grant by this much. */
 const TOKEN_LAG_MS = 100;
 
-const TOO_SLOW = 'the reply took longer than ttlMs, so the adoption was undone; try again with the same text';
+const TOO_SLOW = 'the reply took longer than ttlMs, so the adoption was undone; retry with the same string';
 
 interface Kind {
   readonly stored: Acquirable;

@@ -31,7 +31,7 @@ export function inOrder(parts: readonly Part[]): Part[] {
     const twin = byKey.get(part.key);
     if (twin !== undefined && (twin.lock === undefined || part.lock === undefined))
       throw argumentError(
-        `all(): ${quote(part.name)} is there twice; say how many permits of it with { semaphore, permits }`,
+        `all(): ${quote(part.name)} is listed twice; request several permits with { semaphore, permits }`,
       );
     if (
       twin !== undefined &&
@@ -90,5 +90,5 @@ function semaphorePart(semaphore: Semaphore, permits: number, context: Context):
 
 function assertOurs(theirs: Context, ours: Context, name: string): void {
   if (theirs !== ours)
-    throw argumentError(`all(): ${quote(name)} belongs to another Holdfast instance; make it with this one`);
+    throw argumentError(`all(): ${quote(name)} belongs to another Holdfast instance; create it with this one`);
 }

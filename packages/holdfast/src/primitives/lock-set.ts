@@ -62,7 +62,7 @@ export class LockSet {
     this.#context = context;
     if (given.length > MOST_PARTS)
       throw rangeError(
-        `all(): expected at most ${MOST_PARTS} names, locks and semaphores, got ${given.length}; take one lock for the whole, or a part at a time`,
+        `all(): expected at most ${MOST_PARTS} names, locks and semaphores, got ${given.length}; use one coarser lock, or smaller batches`,
       );
     this.#parts = inOrder(given.map((one) => partOf(one, context, lockOf)));
     this.#kind = this.#parts.every(({ lock }) => lock !== undefined) ? 'lock' : undefined;

@@ -62,7 +62,7 @@ export class Session {
     this.renewals = new RenewalScheduler(clock, (tookMs, ttlMs, leases) =>
       events.warn(
         'HOLDFAST_SLOW_RENEWALS',
-        `renewing ${leases} leases takes ${Math.round(tookMs)} ms, and they last ${ttlMs} ms: with some more of them, or a slower server, they will be lost; take a longer ttlMs, or fewer leases for each process`,
+        `renewing ${leases} leases takes ${Math.round(tookMs)} ms, and their ttl is ${ttlMs} ms, so they may expire under more load; raise ttlMs, or hold fewer leases per process`,
       ),
     );
     this.replicas = new ReplicaAcks(store, clock, this.renewals);
@@ -115,7 +115,7 @@ export class Session {
 
   assertOpen(subject?: Subject, within?: readonly Enclosing[]): void {
     if (!this.admits(within))
-      throw new ClosedError('this Holdfast instance is closed; make a new one', subject);
+      throw new ClosedError('this Holdfast instance is closed; create a new one', subject);
     this.store.assertUsable(subject);
   }
 
@@ -134,7 +134,7 @@ export class Session {
 
   warnOfKeyCollision({ key, name }: Acquirable): void {
     const what = `the Redis key ${quote(key)} of lock ${quote(name)} is also locked by instances with another prefix`;
-    const then = 'they exclude each other, but have two queues and two orders of fencing tokens';
+    const then = 'they exclude each other, but have separate queues and fencing token sequences';
     this.events.warn('HOLDFAST_SHARED_KEY', `${what}: ${then}; use the same prefix and name everywhere`, key);
   }
 

@@ -50,7 +50,7 @@ export class Deferred implements Timed {
 
   private giveUp(): void {
     this.isOver = true;
-    this.refuse(new DeadlineError('no answer in time'));
+    this.refuse(new DeadlineError('timed out'));
   }
 }
 

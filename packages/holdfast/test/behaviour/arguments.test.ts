@@ -89,7 +89,7 @@ describe('a bad option', () => {
     {
       options: { ttl: 1000 },
       error: TypeError,
-      says: /^options: "ttl" is not an option here; there are ttlMs, /,
+      says: /^options: "ttl" is not an option here; valid options: ttlMs, /,
     },
     {
       options: { timeout: 1 },

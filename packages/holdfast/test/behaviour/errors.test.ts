@@ -30,7 +30,7 @@ describe('errors', () => {
       lockName: name,
     });
     expect(timeout.message).toMatch(
-      /^lock "order \\"42\\" .*": not acquired within \d+ ms, others hold it; wait longer \(waitMs\) or try later$/,
+      /^lock "order \\"42\\" .*": not acquired within \d+ ms, others hold it; raise waitMs or retry later$/,
     );
     await server.command('DEL', name);
     expect(await lease.renew()).toBe('lost');

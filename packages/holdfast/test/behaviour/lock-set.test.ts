@@ -57,7 +57,7 @@ test('more names or commands than one script can do are refused at once, and man
   const names = (count: number) => Array.from({ length: count }, (_, i) => `name ${i}`);
   expect(() => one.holdfast.all(names(60_001))).toThrow(/at most 60000 .* got 60001/);
   const leases = await one.holdfast.all(names(10_001), { ttlMs: 600_000 }).acquire();
-  expect(warnings).toEqual([expect.stringMatching(/^all\(\) of 10001 locks keeps the server/)]);
+  expect(warnings).toEqual([expect.stringMatching(/^all\(\) of 10001 locks blocks the server/)]);
   await leases.release();
   const lease = await one.holdfast.lock('guards').acquire();
   const writes = (count: number) => names(count).map((name) => ['SET', `data ${name}`, 1] as const);

@@ -24,11 +24,11 @@ describe('an invalid list of clients', () => {
 
   it.each<[string, RegExp, () => unknown[]]>([
     ['an empty one', /the list is empty; pass clients .*of 3 or 5/, () => []],
-    ['one with something else in it', /number 2 of the list: it is a string/, () => [closed(), 'redis://x']],
-    ['one with a hole', /number 3 of the list: it is undefined/, () => [closed(), closed(), undefined]],
+    ['one with something else in it', /entry 2: it is a string/, () => [closed(), 'redis://x']],
+    ['one with a hole', /entry 3: it is undefined/, () => [closed(), closed(), undefined]],
     [
       'a list in the list',
-      /number 2 of the list: it is a list within the list/,
+      /entry 2: it is a nested array/,
       () => [closed(), [closed()]],
     ],
   ])('%s is refused by the constructor', (_, message, list) => {
@@ -38,7 +38,7 @@ describe('an invalid list of clients', () => {
 
   it('with the same client twice is refused by the constructor', () => {
     const one = closed();
-    expect(() => new Holdfast([one, closed(), one])).toThrow(/number 3 of the list is in it twice/);
+    expect(() => new Holdfast([one, closed(), one])).toThrow(/entry 3 is a duplicate/);
   });
 
   it('with two clients of one server is refused by the first call of any kind', async () => {
@@ -72,7 +72,7 @@ describe('a read-write lock', () => {
     await using one = await openQuorum(addresses(0, 1, 2));
     expect(() => one.holdfast.readWrite('doc')).toThrow(TypeError);
     expect(() => one.holdfast.readWrite('doc')).toThrow(
-      /read-write lock "doc": needs one server .*cannot be had over a quorum; use lock\(\) or semaphore\(\)/,
+      /read-write lock "doc": needs one server .*is not supported over a quorum; use lock\(\) or semaphore\(\)/,
     );
     expect(() => one.holdfast.readWrite('')).toThrow(/name: expected a non-empty string/);
   });
@@ -159,8 +159,8 @@ describe('an inadvisable number of servers', () => {
   };
 
   it.each([
-    [2, /a quorum of two stops when one of them does/],
-    [4, /a quorum of 4 bears no more failures than one of 3/],
+    [2, /a quorum of two fails when either server does/],
+    [4, /a quorum of 4 tolerates no more failures than one of 3/],
   ])('%i: warns once', async (count, message) => {
     expect(await warningsOf(count)).toEqual([
       { code: 'HOLDFAST_QUORUM_SIZE', message: expect.stringMatching(message) },

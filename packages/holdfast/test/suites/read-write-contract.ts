@@ -561,7 +561,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
           const error = await caught(uses[other](there, name));
           expect(error, `${other} on ${first}`).toBeInstanceOf(WrongTypeError);
           expect(error).toMatchObject({ found: first, lockName: name });
-          expect(String(error)).toContain(`holds a ${first} of Holdfast, so it is no ${other}`);
+          expect(String(error)).toContain(`holds a Holdfast ${first}, not a ${other}`);
         }
         if (first !== 'lock') expect(await caught(there.inspect(name))).toBeInstanceOf(WrongTypeError);
         if (first !== 'semaphore')

@@ -163,14 +163,14 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       expect(() => here.all([1 as never])).toThrow('expected a list of names');
       expect(() => here.all(['a', ''])).toThrow('name');
       expect(() => here.all(['a'], { waitMS: 1 } as never)).toThrow('"waitMS" is not an option here');
-      expect(() => here.all([semaphore, { semaphore, permits: 2 }])).toThrow('is there twice');
+      expect(() => here.all([semaphore, { semaphore, permits: 2 }])).toThrow('is listed twice');
       expect(() => here.all([{ semaphore, permits: 0 }])).toThrow('permits: expected');
       expect(() => here.all([{ semaphore, permit: 2 } as never])).toThrow('"permit" is not an option here');
       expect(() => here.all([there.lock('a')])).toThrow('belongs to another Holdfast instance');
       await expect(here.all([{ semaphore, permits: 4 }]).acquire()).rejects.toThrow(RangeError);
       await using lease = await there.lock(fresh('theirs')).acquire();
       await expect(here.lock(fresh('ours')).acquire({ within: lease })).rejects.toThrow(
-        'within: expected a lease of this Holdfast instance, got one of another',
+        'within: expected a lease of this Holdfast instance, got one from another instance',
       );
       await expect(here.lock(fresh('ours')).acquire({ within: {} as never })).rejects.toThrow(
         'expected a lease',
@@ -214,7 +214,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
     it('whoever waits for itself is told so, and again has another lease where that is wanted', async () => {
       const name = fresh('self');
       await here.lock(name).use(async (lease) => {
-        await expect(here.lock(name).acquire()).rejects.toThrow('it is held by its own caller');
+        await expect(here.lock(name).acquire()).rejects.toThrow('the caller already holds it');
         expect(lease.lost).toBeUndefined();
       });
       const lock = here.lock(name, { reentrant: true });

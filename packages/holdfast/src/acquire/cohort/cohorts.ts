@@ -17,7 +17,7 @@ import { Successors } from './successors.ts';
 export function assertTurns({ localTurns }: LeaseSettings, { reserve }: Acquirable): void {
   if (localTurns && reserve === undefined)
     throw argumentError(
-      'localTurns: expected one server; over a quorum of several each grant needs its votes, so leave it out',
+      'localTurns: expected one server; it is not supported over a quorum, so omit it',
     );
 }
 

@@ -93,7 +93,7 @@ export class Broadcast<T> implements Timed {
 
   private giveUp(): void {
     this.request.expired?.();
-    const error = new DeadlineError('no answer from a node');
+    const error = new DeadlineError('no reply from a node');
     const tookMs = this.clock.now() - this.startedAt;
     for (const node of this.open) this.failed(node, failureError(error, this.request.subject, tookMs));
   }

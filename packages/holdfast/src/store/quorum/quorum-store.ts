@@ -58,7 +58,7 @@ export class QuorumStore implements Store {
   /** Not possible: no node knows who reads at the others, so admitting readers together, an upgrade or a downgrade could not be one step. */
   readWrite(name: string): StoredReadWrite {
     throw argumentError(
-      `read-write lock ${quote(name)}: needs one server (alone, with Sentinel, or a Cluster), and cannot be had over a quorum; use lock() or semaphore() here, or make a Holdfast with one client`,
+      `read-write lock ${quote(name)}: needs one server (standalone, Sentinel or Cluster) and is not supported over a quorum; use lock() or semaphore(), or create an instance with one client`,
     );
   }
 
@@ -134,7 +134,7 @@ function sizeAdvice(nodes: number): Advice[] {
   if (nodes >= 3 && nodes % 2 === 1) return [];
   const what =
     nodes < 3
-      ? 'a quorum of two stops when one of them does, so it is less available than one server'
-      : `a quorum of ${nodes} bears no more failures than one of ${nodes - 1}`;
+      ? 'a quorum of two fails when either server does, so it is less available than one server'
+      : `a quorum of ${nodes} tolerates no more failures than one of ${nodes - 1}`;
   return [{ code: 'HOLDFAST_QUORUM_SIZE', message: `${what}; use 3 or 5 independent servers` }];
 }

@@ -122,7 +122,7 @@ export class Quorum {
     const twin = this.nodes.find(({ runId, index }) => runId === node.runId && index !== node.index);
     if (node.runId === undefined || twin === undefined) return;
     this.fault ??= argumentError(
-      `clients: ${twin.label} and ${node.label} are the same server (run_id ${node.runId}), so they are one vote and not two; pass clients of independent servers`,
+      `clients: ${twin.label} and ${node.label} are the same server (run_id ${node.runId}), which must not vote twice; pass clients of independent servers`,
     );
   };
 }

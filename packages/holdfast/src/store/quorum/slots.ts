@@ -11,7 +11,7 @@ export const MAX_SLOTS = 1_000;
 
 export function tooManySlots(limit: number): RangeError {
   return rangeError(
-    `limit: expected at most ${MAX_SLOTS} permits over several servers, where each permit is a lock of its own, got ${limit}; use one server for more`,
+    `limit: expected at most ${MAX_SLOTS} permits over a quorum, where each permit is a separate lock, got ${limit}; use one server for more`,
   );
 }
 

@@ -203,19 +203,19 @@ export class RedisStore implements Store {
 }
 
 function notInThisEntry(): Error {
-  return new Error('holdfast/lock has locks alone: the complete package has the rest');
+  return new Error('holdfast/lock supports only locks; import holdfast instead');
 }
 
 export function notWithReplicas(): TypeError {
   return argumentError(
-    'minReplicas: expected a client with one connection to one server, since WAIT counts what its own connection wrote; leave it out for Bun, Upstash, GLIDE, a Cluster, a pool or a list of servers',
+    'minReplicas: expected a client with one connection to one server, since WAIT only covers writes on its own connection; omit it for Bun, Upstash, GLIDE, a Cluster, a pool or a list of servers',
   );
 }
 
 function evictionAdvice(info: string): Advice[] {
   const policy = /maxmemory_policy:(\S+)/.exec(info)?.[1];
   if (policy === undefined || policy === 'noeviction') return [];
-  const message = `the server's maxmemory-policy is ${policy}: when memory runs short it throws locks away while they are held; set it to noeviction`;
+  const message = `the server's maxmemory-policy is ${policy}: it may evict held locks under memory pressure; set it to noeviction`;
   return [{ code: 'HOLDFAST_EVICTION_POLICY', message }];
 }
 

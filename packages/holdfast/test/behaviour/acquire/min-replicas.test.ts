@@ -122,7 +122,7 @@ describe('minReplicas', () => {
     const now = performance.now.bind(performance);
     using _later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 60_000);
     replica.cont();
-    await expect(asked).rejects.toThrow('the lease was over before it was known to be confirmed');
+    await expect(asked).rejects.toThrow("the lease expired before the replicas' confirmation arrived");
   });
 
   it('a hand-off that is not confirmed goes on to the next waiter', async () => {
@@ -144,7 +144,7 @@ describe('minReplicas', () => {
     const lock = open(0).lock(fresh('refused'));
     await master.command('CONFIG', 'SET', 'min-replicas-to-write', '2');
     // On a busy machine the last try may get no answer.
-    await expect(lock.acquire({ waitMs: 100 })).rejects.toThrow(/min-replicas-to-write|no answer/);
+    await expect(lock.acquire({ waitMs: 100 })).rejects.toThrow(/min-replicas-to-write|no reply/);
     const refusals = async () =>
       /errorstat_NOREPLICAS:count=(\d+)/.exec(String(await master.command('INFO', 'errorstats')))?.[1];
     const before = Number(await refusals());

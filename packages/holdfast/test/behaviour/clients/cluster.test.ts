@@ -117,10 +117,10 @@ describe('in a cluster', () => {
         const plain = await clients[kind]({ port: cluster.ports[0] ?? 0 });
         await using one = instanceOf(plain);
         await expect(one.holdfast.lock(freshName(name)).acquire({ waitMs: 600_000 })).rejects.toThrow(
-          /node of a Cluster.*cluster client/,
+          /is a Cluster node.*cluster client/,
         );
         await expect(one.holdfast.semaphore(freshName(name), { limit: 2 }).tryAcquire()).rejects.toThrow(
-          /node of a Cluster/,
+          /is a Cluster node/,
         );
       }
     },

@@ -31,25 +31,25 @@ describe('what is handed in as a client', () => {
     {
       what: 'an address',
       client: 'redis://localhost',
-      says: /^client: it is a string; make a client from that address first/,
+      says: /^client: it is a string; create a client for that address first/,
     },
-    { what: 'a URL', client: new URL('redis://localhost'), says: /^client: it is a URL; make a client/ },
+    { what: 'a URL', client: new URL('redis://localhost'), says: /^client: it is a URL; create a client/ },
     {
       what: 'a class',
       client: Redis,
       says: /^client: it is a class or function \(Redis\); pass .* an instance/,
     },
     { what: 'a promise', client: Promise.resolve(), says: /^client: it is a promise; await it first/ },
-    { what: 'an empty object', client: {}, says: /^client: it is an object that is no known client; pass / },
+    { what: 'an empty object', client: {}, says: /^client: it is an object, not a supported client; pass / },
     {
       what: 'options',
       client: { host: 'localhost', port: 6379 },
-      says: /^client: it is an object that is no known client/,
+      says: /^client: it is an object, not a supported client/,
     },
     {
       what: 'a Map',
       client: new Map(),
-      says: /^client: it is an object of class Map that is no known client/,
+      says: /^client: it is an object of class Map, not a supported client/,
     },
     {
       what: 'a mock',

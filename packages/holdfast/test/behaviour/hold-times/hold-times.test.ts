@@ -24,7 +24,7 @@ function ageBy(ms: number): void {
   vi.spyOn(performance, 'now').mockImplementation(() => real() + ms);
 }
 
-const NEVER = 'Nobody releases these leases: they end with their ttl of 100 ms.';
+const NEVER = 'These leases are never released: they expire after their ttl of 100 ms.';
 
 test('advice() tells the slow tail by kind of name, and what follows for the options', async () => {
   vi.useFakeTimers();

@@ -94,7 +94,7 @@ describe('in memory', () => {
     const lock = holdfast.lock('a', { reentrant: true });
     const lease = await lock.acquire();
     const again = await lock.acquire({ within: lease });
-    expect(() => lease.detach()).toThrow('2 leases of a re-entrant lock');
+    expect(() => lease.detach()).toThrow('2 leases of a reentrant lock');
     await again.release();
     expect(() => lease.detach({ ttl: 5 } as object)).toThrow('"ttl" is not an option');
     const text = lease.detach();
@@ -105,7 +105,7 @@ describe('in memory', () => {
       'newer version',
     );
     await expect(holdfast.adopt(lease.holderId)).rejects.toThrow(
-      'expected the text that lease.detach() gave',
+      'expected the string returned by lease.detach()',
     );
   });
 

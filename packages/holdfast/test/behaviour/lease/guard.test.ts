@@ -71,7 +71,7 @@ describeClients(Object.keys(clients) as ClientName[], (kind) => {
       .catch((e: unknown) => e);
     expect(error).toBeInstanceOf(GuardedWriteError);
     expect((error as Error).message).toMatch(
-      /command 1 of 3 \(INCR\) failed: .*WRONGTYPE.*whatever did not fail was applied/,
+      /command 1 of 3 \(INCR\) failed: .*WRONGTYPE.*the commands that did not fail were applied/,
     );
     expect((error as GuardedWriteError).replies.map((reply) => reply instanceof Error)).toEqual([
       true,

@@ -65,7 +65,7 @@ test('close() asks once more for what could not be released', async () => {
   await using holder = ioredis(proxy.port, { commandTimeoutMs: TIMEOUT_MS });
   const lease = await holder.holdfast.lock(freshName(), { ttlMs: 60_000 }).acquire();
   proxy.silence('both', 'drop');
-  await expect(lease.release()).rejects.toThrow(/no answer/);
+  await expect(lease.release()).rejects.toThrow(/no reply/);
   expect(await isHeldBy(server, lease)).toBe(true);
   proxy.cut();
   proxy.heal();
