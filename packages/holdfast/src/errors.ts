@@ -72,9 +72,9 @@ export interface WaitLink {
 }
 
 /**
- * This wait would never have ended: the holder of the lock waits, directly or through others, for something that this caller holds. Only
- * one wait of such a cycle is given up, that of the caller that has held something for the shortest time. Release what you hold, and try
- * again. To avoid it, acquire locks in the same order everywhere, or together with `holdfast.all()`.
+ * This wait would never have ended: the holder of the lock waits, directly or through others, for something that this caller holds. Each
+ * cycle has one victim: the youngest holder. Release what you hold, and try again. To avoid it, acquire locks in the same order everywhere,
+ * or together with `holdfast.all()`.
  */
 export class DeadlockError extends HoldfastError {
   override readonly name = 'DeadlockError';
@@ -106,7 +106,7 @@ function processText({ clientId, host, pid, label }: WaitLink['process']): strin
 /**
  * Why a lease ended before its release.
  * - `expired`: its validity ended, and no renewal had been confirmed in time
- * - `lost`: the server no longer has it (deleted, evicted, released by `forceRelease`, or lost in a restart or fail-over)
+ * - `lost`: the server no longer has it (deleted, evicted, released by `forceRelease`, or lost in a restart or failover)
  * - `max-hold`: it was held for `maxHoldMs`
  * - `closed`: `holdfast.close()` ended it
  */
@@ -135,7 +135,7 @@ export class LeaseLostError extends HoldfastError {
 }
 
 /**
- * The detached lease does not exist any more: it was already adopted or released, or its time ran out. Each text works only once, because a
+ * The detached lease has expired, or was already adopted or released. It can be adopted only once, because a
  * job queue may deliver it twice. So leave the work to the process that has it, or acquire the lock again.
  */
 export class NotAdoptedError extends HoldfastError {
@@ -205,7 +205,7 @@ export class ConnectionError extends HoldfastError {
   }
 }
 
-/** A command was not tried again because its caller did not want the reply any more. Users never see it. */
+/** A command was not retried because its caller did not want the reply any more. Users never see it. */
 export class GivenUpError extends ConnectionError {
   constructor(subject: Subject | undefined, cause?: unknown) {
     super('the request was cancelled', subject, cause);

@@ -19,12 +19,12 @@ export interface HoldfastEvents {
   /** A release by this instance made the next waiter the holder. */
   handedOff: { name: string; fencingToken: number; heldMs: number };
   renewed: { name: string; fencingToken: number; tookMs: number; remainingMs: number };
-  /** A renewal got no reply. It is tried again until the validity of the lease ends. */
+  /** A renewal got no reply. It is retried until the lease expires. */
   renewalUnknown: { name: string; fencingToken: number; remainingMs: number; error: Error };
   lost: { name: string; fencingToken: number; heldMs: number; reason: LeaseLostReason };
-  /** A lease was detached: it is over here, and another process may adopt it. */
+  /** A lease was detached: it has ended in this process, and another process may adopt it. */
   detached: { name: string; fencingToken: number; heldMs: number };
-  /** A release was requested, and settled. `unknown`: no reply came, and the release is tried again until the lease ends by its ttl. */
+  /** A release was requested, and settled. `unknown`: no reply came, and the release is retried until the lease expires. */
   released: {
     name: string;
     fencingToken: number;
@@ -32,7 +32,7 @@ export interface HoldfastEvents {
     tookMs: number;
     outcome: ReleaseOutcome | 'unknown';
   };
-  /** A release that first got no reply got one at a later try, `lateMs` after the first. */
+  /** A retried release got its reply, `lateMs` after the first attempt. */
   releasedLate: { name: string; fencingToken: number; lateMs: number; outcome: ReleaseOutcome };
   /** `forceRelease` of this instance released somebody's lease. Its holder learns of it at its next renewal. */
   forceReleased: { name: string; fencingToken: number | undefined; outcome: ForceReleaseOutcome };

@@ -14,7 +14,7 @@ import { DeadlineError } from './util/deadline.ts';
 /**
  * - `no script`: the server does not know the script of this digest, so send its text
  * - `wrong type`: the key holds something else
- * - `refused now`: the cause will pass (fail-over, loading, slot migration, …), so try again until the deadline
+ * - `refused now`: the cause will pass (failover, loading, slot migration, …), so try again until the deadline
  * - `refused`: trying again does not help
  * - `unreachable`: no reply came; the command may have run or not
  */

@@ -114,9 +114,9 @@ export class HoldfastLocks implements AsyncDisposable {
    * Ends this instance: waiting calls reject with `ClosedError`, the signals of all leases abort (reason `closed`), and the leases are
    * released. Your client stays open. Settles within about `commandTimeoutMs`, and rejects only for a bad option.
    *
-   * With `drainMs`, it first waits up to that long for the functions that `use` runs and for adopted leases. These may still acquire what they
-   * need; other callers get a `ClosedError`. Leases of `acquire` are kept in the meantime, but not waited for. A second `close()` ends the
-   * waiting at once.
+   * With `drainMs`, it first waits up to that long for the functions that `use` runs and for adopted leases. These may still acquire what
+   * they need; other callers get a `ClosedError`. Leases of `acquire` are kept in the meantime, but not waited for. A second `close()` ends
+   * the drain immediately.
    */
   async close(options?: CloseOptions): Promise<void> {
     await close(this.#parts.context, checkCloseOptions(options));

@@ -1,4 +1,4 @@
-/** The class that users make: one instance for each Redis or Valkey server and process. */
+/** The main class: one instance for each Redis or Valkey server and process. */
 
 import type { Context } from './acquire/context.ts';
 import type { Client } from './clients/client.ts';
@@ -76,7 +76,7 @@ export class Holdfast extends HoldfastLocks {
   /**
    * Several locks and semaphores of this instance, acquired together: all or none, and in the same order everywhere, so that two callers
    * never block each other. A name that is in the list twice counts once. No command is sent.
-   * @param options for all of them; what is not set here is as each `Lock` or `Semaphore` has it
+   * @param options for all of them; unset options are inherited from each `Lock` or `Semaphore`
    * @throws TypeError or RangeError for an empty list, or a bad part or option
    */
   all(parts: readonly AllPart[], options?: LeaseOptions): LockSet {
@@ -87,7 +87,7 @@ export class Holdfast extends HoldfastLocks {
   }
 
   /**
-   * A read-write lock of this name: many readers, or one writer, in the order in which they came. No command is sent. One name cannot
+   * A read-write lock of this name: many readers, or one writer, in FIFO order. No command is sent. One name cannot
    * also be a lock or a semaphore: whichever is used second rejects with `WrongTypeError`.
    * @throws TypeError or RangeError for a bad name or option; TypeError if this instance uses several independent servers
    */
@@ -115,11 +115,13 @@ export class Holdfast extends HoldfastLocks {
   }
 
   /**
-   * Campaigns for the lock `name`, and calls `fn` for each term as the leader. A term lasts until `fn` settles, so `fn` has to stop when its
-   * signal aborts. After a lost lease, an outage, a return or an error (reported as a `warning` event), it campaigns again with back-off.
+   * Campaigns for the lock `name`, and calls `fn` for each term as the leader. A term lasts until `fn` settles, so `fn` has to stop when
+   * its signal aborts. After a lost lease, an outage, a return or an error (reported as a `warning` event), it campaigns again with
+   * backoff.
    *
-   * Resolves once `options.signal` has aborted or the instance has closed, and `fn` has settled. `close({ drainMs })` aborts the term's signal
-   * first, and keeps the lease until `fn` settles or the drain ends. Rejects only for a bad argument or an unusable client, e.g. a closed one.
+   * Resolves once `options.signal` has aborted or the instance has closed, and `fn` has settled. `close({ drainMs })` aborts the term's
+   * signal first, and keeps the lease until `fn` settles or the drain ends. Rejects only for a bad argument or an unusable client, e.g. a
+   * closed one.
    */
   async lead(name: string, fn: (term: Term) => unknown, options?: LeadOptions): Promise<void> {
     await lead(this.#context, this.#settings, checkName(name), fn, options);
@@ -127,10 +129,11 @@ export class Holdfast extends HoldfastLocks {
 
   /**
    * Takes over a lease that another process has detached (`lease.detach()`). This process renews and releases it from now on. The result is
-   * of the kind that was detached (`Lease`, `SemaphoreLease`, `WriteLease`, …). One round trip, or two if it was detached for longer than `ttlMs`.
-   * @param text what `detach()` returned. It works once: the server replaces the holderId and raises the fencing token in one step.
-   * @param options default: those of this instance. `minHoldMs` and `cooldownMs` of the detached lease still apply. With an explicit `waitMs`, it
-   *   outlasts an outage for that long instead of `commandTimeoutMs`.
+   * of the kind that was detached (`Lease`, `SemaphoreLease`, `WriteLease`, …). One round trip, or two if it was detached for longer than
+   * `ttlMs`.
+   * @param text what `detach()` returned. It works once: the server replaces the holderId and raises the fencing token atomically.
+   * @param options default: those of this instance. `minHoldMs` and `cooldownMs` of the detached lease still apply. With an explicit
+   *   `waitMs`, it outlasts an outage for that long instead of `commandTimeoutMs`.
    *
    * Rejects with a `NotAdoptedError` if there is no such lease any more, and with a `TypeError` if the text is not from `detach()` or this
    * instance has another prefix. Otherwise it rejects as `acquire` does, and the text can be used again.

@@ -1,4 +1,4 @@
-/** The options of all calls, and their checks. A wrong option throws at once, with a message that names it and says what to pass. */
+/** The options of all calls, and their checks. A wrong option throws immediately, with a message that names it and says what to pass. */
 import { argumentError, quote, rangeError, type Subject } from './errors.ts';
 
 export const MAX_TTL_MS = 24 * 60 * 60 * 1000;
@@ -59,24 +59,24 @@ type MinHoldFrom = 'grant' | 'release';
 /** For a lock, a semaphore, or all locks and semaphores of an instance. */
 export interface TurnOptions {
   /**
-   * With `true`, a process that gets the lock passes it on to those of its own callers that were waiting at that moment, once each and 64 at
-   * most, with a round trip every 20 ms at most. Then the next process gets it. For a busy lock or semaphore with many callers in each process.
-   * Default false: the callers of all processes are served in the order in which they came.
+   * With `true`, a process that gets the lock passes it on to those of its own callers that were waiting at that moment, once each and 64
+   * at most, with a round trip every 20 ms at most. Then the next process gets it. For a busy lock or semaphore with many callers in each
+   * process. Default false: the callers of all processes are served in FIFO order.
    */
   readonly localTurns?: boolean | undefined;
 }
 
 export interface LockOptions extends LeaseOptions, TurnOptions {
   /**
-   * How long the lock stays taken after a lease *expired*, in ms: 0 to 86,400,000. A lease expires if its process died, stood still or lost
-   * the server; after a release the lock is free at once. For resources that cannot check a fencing token: late writes of the old holder can
-   * arrive in this time (the lock-delay of Chubby and Consul). All users of the lock should set the same value. Default 0.
+   * How long the lock stays taken after a lease *expired*, in ms: 0 to 86,400,000. A lease expires if its process died, stalled or lost
+   * the server; after a release the lock is free immediately. For resources that cannot check a fencing token: late writes of the old
+   * holder can arrive in this time (the lock-delay of Chubby and Consul). All users of the lock should set the same value. Default 0.
    */
   readonly cooldownMs?: number | undefined;
   /**
-   * With `true`, a caller that holds the lock already (it runs inside of its `use`, or names the lease in `within`) gets another lease at
-   * once, without a round trip. Both have the same fencing token, and the lock is released with the last of them. Default false: such a caller
-   * would wait for itself, and gets a `DeadlockError`. Inner calls that run in parallel do not exclude each other.
+   * With `true`, a caller that holds the lock already (it runs inside of its `use`, or names the lease in `within`) gets another lease
+   * immediately, without a round trip. Both have the same fencing token, and the lock is released with the last of them. Default false:
+   * such a caller would wait for itself, and gets a `DeadlockError`. Inner calls that run in parallel do not exclude each other.
    */
   readonly reentrant?: boolean | undefined;
 }
@@ -90,24 +90,24 @@ export interface AcquireOptions extends LeaseOptions {
   /** Cancels the wait, but not a lease that was already granted. `acquire` then rejects with `signal.reason`. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Leases of this Holdfast instance that the caller holds already, for finding deadlocks and for `reentrant`. Those of the `use` calls around
-   * it are known without this.
+   * Leases of this Holdfast instance that the caller holds already, for deadlock detection and for `reentrant`. Leases of enclosing `use`
+   * calls are tracked automatically.
    */
   readonly within?: HeldLease | readonly HeldLease[] | undefined;
 }
 
 export interface LockAcquireOptions extends AcquireOptions {
   /**
-   * Names the worker, e.g. a job's id or the name of a replica: 1 to 512 characters. If the lock is held under the same identifier, this call
-   * takes it over at once, with a new fencing token, and the earlier lease is lost. So work that starts again after a crash need not
-   * wait until its old lease ends. No two running processes should use the same identifier.
+   * Names the worker, e.g. a job's id or the name of a replica: 1 to 512 characters. If the lock is held under the same identifier, this
+   * call takes it over immediately, with a new fencing token, and the earlier lease is lost. So work that starts again after a crash need
+   * not wait until its old lease ends. No two running processes should use the same identifier.
    */
   readonly identifier?: string | undefined;
 }
 
 export interface HoldfastOptions extends LeaseOptions, TurnOptions {
   /**
-   * Stands before every key as `prefix:`. One word without a colon, so that instances with different prefixes never use the same key.
+   * Prepended to every key as `prefix:`. One word without a colon, so that instances with different prefixes never use the same key.
    * Default: none, and the key is the lock's name.
    */
   readonly prefix?: string | undefined;
@@ -116,10 +116,10 @@ export interface HoldfastOptions extends LeaseOptions, TurnOptions {
   /** How long Holdfast waits for the reply to a command, in ms: 10 to 600,000. Default 3,000. */
   readonly commandTimeoutMs?: number | undefined;
   /**
-   * How many replicas have to confirm each grant (`WAIT`) within a third of `ttlMs` or of `commandTimeoutMs`, whichever is less: 0 to 100. If
-   * fewer do, the lease is given back and `acquire` rejects with a `ServerRefusedError` (reply `NOREPLICAS`). Fewer locks are lost in
-   * a fail-over then, but it still can happen. Costs one more round trip, two after a wait. Only for a single server: not in a Cluster, not for
-   * a list of servers, and not in memory. Default 0.
+   * How many replicas have to confirm each grant (`WAIT`) within a third of `ttlMs` or of `commandTimeoutMs`, whichever is less: 0 to 100.
+   * If fewer do, the lease is released and `acquire` rejects with a `ServerRefusedError` (reply `NOREPLICAS`). Fewer locks are lost in
+   * a failover then, but it still can happen. Costs one more round trip, two after a wait. Only for a single server: not in a Cluster, not
+   * for a list of servers, and not in memory. Default 0.
    */
   readonly minReplicas?: number | undefined;
   /**
@@ -137,18 +137,19 @@ export interface HoldfastOptions extends LeaseOptions, TurnOptions {
 
 export interface SemaphoreOptions extends LeaseOptions, TurnOptions {
   /**
-   * How many permits there are: 1 to 1,000,000. If the server has another limit stored, that one counts, and a `warning` event says so once.
-   * May be left out if another client or `setLimit` has set it. The server keeps a limit for at least 25 hours after the last use.
+   * How many permits there are: 1 to 1,000,000. If the server has another limit stored, that one takes precedence, and a `warning` event
+   * says so once. May be omitted if another client or `setLimit` has set it. The server keeps a limit for at least 25 hours after the last
+   * use.
    */
   readonly limit?: number | undefined;
   /**
    * Lets a new release change the limit for everybody: at its first use, `limit` replaces a stored limit with a lower version, or with
-   * none. Use the build number, or a date like 202612210930: 0 to 9,007,199,254,740,991. Default: the stored limit counts.
+   * none. Use the build number, or a date like 202612210930: 0 to 9,007,199,254,740,991. Default: the stored limit takes precedence.
    */
   readonly limitVersion?: number | undefined;
   /**
-   * Gives each permit a number from 0 to limit-1, the lowest free one. One lease at a time holds a number, and its fencing tokens grow with
-   * every such lease. Default false.
+   * Gives each permit a number from 0 to limit-1, the lowest free one. One lease at a time holds a number, and its fencing tokens increase
+   * with every such lease. Default false.
    */
   readonly slots?: boolean | undefined;
 }
@@ -166,7 +167,7 @@ export interface UpgradeOptions {
 }
 
 export interface CloseOptions {
-  /** How long the functions that `use` runs may go on, in ms: 0 to 2,147,483,647. Default 0: everything is released at once. */
+  /** How long the functions that `use` runs may keep running, in ms: 0 to 2,147,483,647. Default 0: everything is released at once. */
   readonly drainMs?: number | undefined;
 }
 
@@ -416,7 +417,7 @@ export function checkToken(fencingToken: number): number {
   return integer('fencingToken', fencingToken, 1, Number.MAX_SAFE_INTEGER, 'grants');
 }
 
-/** Checks the prefix, and returns what stands before each key: `''` or `word:`. */
+/** Checks the prefix, and returns the key prefix: `''` or `word:`. */
 export function checkPrefix(prefix: string | undefined): string {
   if (prefix === undefined) return '';
   const word = typeof prefix === 'string' && prefix.endsWith(':') ? prefix.slice(0, -1) : prefix;

@@ -105,7 +105,7 @@ describe('examples', () => {
   }
 
   for (const example of examples.filter(({ needsPostgres }) => !needsPostgres)) {
-    it(`${example.title} runs and ends by itself`, () => runExample(example));
+    it(`${example.title} runs and exits by itself`, () => runExample(example));
   }
 
   describe('with PostgreSQL', () => {
@@ -118,7 +118,7 @@ describe('examples', () => {
     });
 
     it.for(examples.filter(({ needsPostgres }) => needsPostgres))(
-      '$title runs and ends by itself',
+      '$title runs and exits by itself',
       async (example, { skip }) => {
         if ('why' in postgres) return skip(postgres.why);
         await runExample(example, { DATABASE_URL: postgres.url });
@@ -136,7 +136,7 @@ describe('examples', () => {
       startOf('works-long.js', programs()[0]?.code.replace('resolve, 50', 'resolve, 60_000') ?? '');
     const untilThere = (key: string) => eventually(() => servers[1]?.command('EXISTS', key));
 
-    it('what shuts down in order ends at once at the second Ctrl-C', async () => {
+    it('the graceful shutdown example exits immediately at the second Ctrl-C', async () => {
       await using program = startLongWork();
       await untilThere('till');
       const again = setInterval(() => process.kill(program.pid, 'SIGINT'), 20);
@@ -144,7 +144,7 @@ describe('examples', () => {
       expect(await program.exited).toEqual({ code: 130, signal: null });
     });
 
-    it('what shuts down in order ends without an error when it only waits for the lock', async () => {
+    it('the graceful shutdown example exits cleanly while waiting for the lock', async () => {
       await servers[1]?.command('SET', 'till', 'somebody else has it', 'PX', 60_000);
       await using program = startLongWork();
       await untilThere('holdfast:{till}:queue:');

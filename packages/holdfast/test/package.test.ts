@@ -90,7 +90,7 @@ describe('the packed library', () => {
       'c.cjs',
       `const { Holdfast } = require('./node_modules/holdfast/packages/holdfast/bundle/index.cjs');`,
     ],
-  ])('runs by %s, without a word on stderr', async (_, file, load) => {
+  ])('runs by %s, with nothing on stderr', async (_, file, load) => {
     const use = `const h = Holdfast.inMemory(); h.lock('x').use((l) => console.log(l.name)).then(() => h.close());`;
     writeFileSync(join(folder, file), `${load}\n${use}`);
     const { stdout, stderr } = await run(process.execPath, [join(folder, file)], { timeout: 10_000 });

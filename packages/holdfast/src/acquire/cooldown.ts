@@ -81,7 +81,7 @@ class Cooling implements Acquirable {
     return this.target.acquire(longer, limits, late);
   }
 
-  /** A lease that no caller ever got is free at once. */
+  /** A lease that no caller ever got is free immediately. */
   release(value: string, limits: CallLimits, entry?: QueueEntry): Promise<ReleaseReply> {
     const takenMs = value === this.lease?.value ? this.leftMs : 0;
     return this.target.release(value, limits, entry && this.longer(entry), takenMs);

@@ -30,7 +30,7 @@ export interface Seen {
 
 /**
  * Uses the reply to the last poll of the first waiter of a process. A remaining time that is missing (no expiry) or negative means neither
- * "for ever" nor "now".
+ * "forever" nor "now".
  * @param round how many polls in a row found a lock of another library or without an expiry, or had to do without messages
  * @param subscribed whether a message would reach this process
  */

@@ -142,7 +142,10 @@ export class Poller {
     }
   }
 
-  /** The release that passed over the first waiter may have reserved the lock for one that had only begun to wait (see `lua/parts/hand-off.lua`). */
+  /**
+   * The release that skipped the first waiter may have reserved the lock for one that had only begun to wait (see
+   * `lua/parts/hand-off.lua`).
+   */
   private pollRecent(polled: Waiter): void {
     if (polled !== this.first) return;
     const since = this.clock.now() - KEPT_MS;

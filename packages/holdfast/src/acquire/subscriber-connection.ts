@@ -1,7 +1,7 @@
 /**
- * The subscriber connection on which this process receives its grants. All waits share it, and it is closed when nobody has waited for a while. In a
- * cluster there is one channel for each slot. No wait depends on this connection: until a channel works, the waiters poll the server at
- * intervals. Each poll also calls `listen`, so that a connection that failed is tried again.
+ * The subscriber connection on which this process receives its grants. All waits share it, and it is closed when nobody has waited for a
+ * while. In a cluster there is one channel for each slot. No wait depends on this connection: until a channel works, the waiters poll the
+ * server at intervals. Each poll also calls `listen`, so that a connection that failed is retried.
  */
 
 import { PollingOnlyError, type Subscriber } from '../clients/client.ts';
@@ -89,8 +89,8 @@ export class SubscriberConnection {
   }
 
   /**
-   * A release has passed over a waiter although its process is subscribed. The subscription may be on a server where nobody publishes (a
-   * replica), so it is made anew. That is not needed for a waiter that joined the queue before the subscription was made.
+   * A release has skipped a waiter although its process is subscribed. The subscription may be on a server where nobody publishes (a
+   * replica), so it is recreated. That is not needed for a waiter that joined the queue before the subscription was made.
    */
   refresh(target: Acquirable, joinedAt: number): void {
     const known = this.channels.get(target.channel);

@@ -5,7 +5,7 @@
 
 /** One command. Its keys are separate, so that an adapter can route it and add the client's own key prefix. */
 export interface Command {
-  /** In capitals: `EVALSHA`. */
+  /** Uppercase: `EVALSHA`. */
   readonly name: string;
   /** Arguments before the keys. */
   readonly head?: readonly string[];
@@ -58,7 +58,7 @@ export interface Client {
   /** Sends a command without any delay, in the order of the calls. Rejects with the client's own error. */
   send(command: Command): Promise<unknown>;
   /**
-   * Optional: sends two commands on one connection, the second right after the first. An adapter leaves it out if its client may change
+   * Optional: sends two commands on one connection, the second right after the first. An adapter omits it if its client may change
    * their order; Holdfast then acquires a free lock by a script.
    */
   sendPair?(first: Command, second: Command): [Promise<unknown>, Promise<unknown>];

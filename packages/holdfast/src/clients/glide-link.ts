@@ -66,7 +66,7 @@ export class GlideLink implements Link {
   private readonly confirmed = new Set<string>();
   /**
    * How many subscribe and unsubscribe calls of this class are not yet confirmed. If a confirmation arrives while there are none, GLIDE has
-   * connected anew, or a subscription has ended.
+   * reconnected, or a subscription has ended.
    */
   private pending = 0;
   private lastAlone: Promise<unknown> = Promise.resolve();

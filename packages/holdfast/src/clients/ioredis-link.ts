@@ -36,7 +36,7 @@ const ONE_SHOT = {
   enableReadyCheck: false,
   commandTimeout: undefined,
   socketTimeout: undefined,
-  // Ask each Sentinel once; the next link tries again. Without a timeout, ioredis would wait for ever for a Sentinel that hangs.
+  // Ask each Sentinel once; the next link tries again. Without a timeout, ioredis would wait forever for a Sentinel that hangs.
   sentinelRetryStrategy: null,
   sentinelCommandTimeout: 4000,
   failoverDetector: false,

@@ -21,7 +21,7 @@ const PASS = 'pass a connected client of ioredis, iovalkey, node-redis, GLIDE, B
 
 /**
  * The adapters for one client, or for a list of clients.
- * @throws TypeError for a value that is no client, and for a client that is in the list twice
+ * @throws TypeError for a value that is not a client, and for a client that is in the list twice
  */
 export function recogniseClients(value: unknown): Client[] {
   if (!Array.isArray(value)) return [recogniseClient(value)];

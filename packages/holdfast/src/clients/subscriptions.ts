@@ -18,12 +18,13 @@ const PULSE: Pulse = { pingEveryMs: 10_000, timeoutMs: 5_000 };
 const MAX_HOPS = 5;
 /**
  * With which of the growing pauses to begin after an interruption. In a cluster it is a longer one, since the nodes need a moment to learn
- * of a fail-over.
+ * of a failover.
  */
 const FIRST_PAUSE = { single: 1, cluster: 3 };
 /**
- * After a fail-over, the node that ended the subscription may be a replica of the new master. It would accept the channel again, but is the
- * wrong node, and other nodes may still name it for a moment. If they still do after this many failures (about a second), it is the master again.
+ * After a failover, the node that ended the subscription may be a replica of the new master. It would accept the channel again, but is the
+ * wrong node, and other nodes may still name it for a moment. If they still do after this many failures (about a second), it is the master
+ * again.
  */
 const BELIEVED_AFTER = 6;
 
@@ -73,7 +74,7 @@ export class Subscriptions implements Subscriber {
     state.link = undefined;
     // If the connection breaks now, the subscription has ended as well.
     await link?.unsubscribe(channel).catch(() => {});
-    // Close the connection if it has no channel left: after a fail-over, a new connection may lead to another server.
+    // Close the connection if it has no channel left: after a failover, a new connection may lead to another server.
     this.#endUnused();
   }
 

@@ -8,9 +8,9 @@ export class Group {
   /** The ttl of the last hold. */
   ttlMs = 0;
   isRenewed = true;
-  /** Leases that expired although they were renewed, since their process stood still or did not reach the server. */
+  /** Leases that expired although they were renewed, since their process stalled or did not reach the server. */
   expired = 0;
-  /** Leases that were deleted, evicted, released by `forceRelease`, or lost in a fail-over. */
+  /** Leases that were deleted, evicted, released by `forceRelease`, or lost in a failover. */
   gone = 0;
   /** Leases that `maxHoldMs` ended. */
   tooLong = 0;

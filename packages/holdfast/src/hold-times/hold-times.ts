@@ -83,7 +83,7 @@ export class HoldTimes {
     this.session.events.warn('HOLDFAST_CLOSE_TO_TTL', message, template);
   }
 
-  /** Writes the summary if it is due. If the user may not write that key, it is not tried again. */
+  /** Writes the summary if it is due. If the user may not write that key, it is not retried. */
   private report(): void {
     const { session } = this;
     const now = session.clock.now();

@@ -6,13 +6,13 @@ import type { ReadWriteMode, StoredReadWrite } from '../store/store.ts';
 
 export interface ReadWriteInspection {
   readonly name: string;
-  /** Not `free` either while nobody holds it any more, but `minHoldMs` keeps it taken: see `cooling`. */
+  /** Not `free` while `minHoldMs` keeps it reserved after a release: see `cooling`. */
   readonly state: 'free' | 'reading' | 'writing';
   /** The number of readers, without an upgradeable lease. */
   readonly readers: number;
-  /** The current leases, the first to end first. Up to 1,000 are read in one step; more are read in pages, so they may change in between. */
+  /** The current leases, earliest expiry first. Up to 1,000 are read in one step; more are read in pages, so they may change in between. */
   readonly leases: readonly ReadWriteHolder[];
-  /** Released leases whose places `minHoldMs` still keeps taken, the first to be free first. */
+  /** Released leases whose places `minHoldMs` still reserves, earliest expiry first. */
   readonly cooling: readonly CoolingPlace[];
   readonly queueLength: number;
   /** The first 100 waiters. */
@@ -32,7 +32,7 @@ export interface ReadWriteHolder {
   /** How long the lease lasts without another renewal, in ms. */
   readonly remainingMs: number;
   /**
-   * To how many ms each renewal extends the lease; the next renewal is due when a third of that has passed. `undefined` if the lease is not
+   * The TTL that each renewal sets, in ms; the next renewal is due when a third of that has passed. `undefined` if the lease is not
    * renewed, or its process runs a version that does not write this.
    */
   readonly ttlMs?: number | undefined;

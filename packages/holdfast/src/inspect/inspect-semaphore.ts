@@ -14,9 +14,9 @@ export interface SemaphoreInspection {
   readonly held: number;
   /** How many permits the first waiter, or a newcomer if nobody waits, could acquire now. */
   readonly free: number;
-  /** The current leases, the first to end first. Up to 1,000 are read in one step; more are read in pages, so they may change in between. */
+  /** The current leases, earliest expiry first. Up to 1,000 are read in one step; more are read in pages, so they may change in between. */
   readonly leases: readonly SemaphoreHolder[];
-  /** Released permits that `minHoldMs` still keeps taken, the first to be free first. */
+  /** Released permits that `minHoldMs` still reserves, earliest expiry first. */
   readonly cooling: readonly CoolingPermits[];
   readonly queueLength: number;
   /** The first 100 waiters. */
@@ -43,7 +43,7 @@ export interface SemaphoreHolder {
   /** How long the lease lasts without another renewal, in ms. */
   readonly remainingMs: number;
   /**
-   * To how many ms each renewal extends the lease; the next renewal is due when a third of that has passed. `undefined` if the lease is not
+   * The TTL that each renewal sets, in ms; the next renewal is due when a third of that has passed. `undefined` if the lease is not
    * renewed, or its process runs a version that does not write this.
    */
   readonly ttlMs?: number | undefined;

@@ -8,7 +8,7 @@ import { waitsFor } from './waits-for.ts';
 
 export interface Inspection {
   readonly name: string;
-  /** Also `held` while nobody holds the lock any more, but `minHoldMs` keeps it taken: see `freeAgainInMs`. */
+  /** Also `held` while nobody holds the lock any more, but `minHoldMs` keeps it reserved: see `freeAgainInMs`. */
   readonly state: 'held' | 'free';
   /** True if another library holds the lock. Then `holder`, `heldForMs` and `ttlMs` are unknown. */
   readonly foreign: boolean;
@@ -22,11 +22,11 @@ export interface Inspection {
   /** How long the lease lasts without another renewal, in ms; `undefined` if the lock is free, or another library's lock has no expiry. */
   readonly remainingMs: number | undefined;
   /**
-   * To how many ms each renewal extends the lease; the next renewal is due when a third of that has passed. `undefined` if the lease is not
+   * The TTL that each renewal sets, in ms; the next renewal is due when a third of that has passed. `undefined` if the lease is not
    * renewed, or its process runs a version that does not write this.
    */
   readonly ttlMs?: number | undefined;
-  /** If nobody holds the lock any more, but `minHoldMs` keeps it taken: in how many ms it will be free. Otherwise `undefined`. */
+  /** If nobody holds the lock any more, but `minHoldMs` keeps it reserved: in how many ms it will be free. Otherwise `undefined`. */
   readonly freeAgainInMs: number | undefined;
   /** The last fencing token of this name, if the server still has it. */
   readonly fencingToken: number | undefined;

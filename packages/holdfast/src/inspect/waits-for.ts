@@ -1,4 +1,4 @@
-/** Reads what the holders of a lock or semaphore wait for, from the notes that their processes write for finding deadlocks. */
+/** Reads what the holders of a lock or semaphore wait for, from the notes that their processes write for deadlock detection. */
 
 import type { Graph } from '../deadlock/graph.ts';
 import { readGraph } from '../deadlock/look.ts';

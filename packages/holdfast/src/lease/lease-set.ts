@@ -68,7 +68,7 @@ export class LeaseSet implements AsyncDisposable {
     return (['lost', 'expired'] as const).find((one) => outcomes.includes(one)) ?? 'released';
   }
 
-  /** Releases all leases. Never rejects: a release without a reply is tried again in the background, and emits a `warning` event. */
+  /** Releases all leases. Never rejects: a release without a reply is retried in the background, and emits a `warning` event. */
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.leases.toReversed().map((lease) => lease[Symbol.asyncDispose]()));
   }

@@ -11,8 +11,8 @@ import type { RenewOutcome } from './watchdog.ts';
 export class Lease implements AsyncDisposable {
   readonly name: string;
   /**
-   * Grows with every grant of this name. Send it with every write that the lock protects, and let the resource refuse a lower one than it
-   * has seen.
+   * Increases with every grant of this name. Send it with every write that the lock protects, and let the resource refuse a lower one than
+   * it has seen.
    */
   readonly fencingToken: number;
   readonly #hold: Hold;
@@ -37,19 +37,21 @@ export class Lease implements AsyncDisposable {
     return this.#hold.value;
   }
 
-  /** How long `acquire` took, in ms; 0 for a further lease of a re-entrant lock. */
+  /** How long `acquire` took, in ms; 0 for a nested lease of a reentrant lock. */
   get waitedMs(): number {
     return this.#waitedMs;
   }
 
-  /** How long the lease is still valid without another renewal, in ms by this process's own clock; 0 if it is over. No command is sent. */
+  /**
+   * How long the lease is still valid without another renewal, in ms by this process's own clock; 0 if it has ended. No command is sent.
+   */
   remainingMs(): number {
     return this.#released === undefined ? this.#hold.remainingMs() : 0;
   }
 
   /**
-   * False once the lease is released, lost or over. Check it between the steps of long work. No command is sent; it looks at this process's
-   * own clock.
+   * False once the lease is released, lost or expired. Check it between the steps of long work. No command is sent; it looks at this
+   * process's own clock.
    */
   get isHeld(): boolean {
     return this.remainingMs() > 0;
@@ -73,8 +75,8 @@ export class Lease implements AsyncDisposable {
   /**
    * Renews the lease now. One round trip. Rejects only for a bad `ttlMs`: for a lost lease it resolves with `lost`, and if the server did
    * not reply, with `unknown`. After `unknown`, the lease is still valid for `remainingMs()`.
-   * @param ttlMs from now on, each renewal extends the lease to this: 1 to 86,400,000 ms; plain locks may have more. Default: the `ttlMs`
-   *   so far.
+   * @param ttlMs from now on, each renewal extends the lease to this: 1 to 86,400,000 ms; plain locks may have more. Default: the current
+   * `ttlMs`.
    */
   async renew(ttlMs?: number): Promise<RenewOutcome> {
     const checked = ttlMs === undefined ? undefined : checkTtlMs(ttlMs, this.#hold.target.kind);
@@ -82,20 +84,20 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Ends the renewals in the background. Unless you call `renew()`, the lease ends and its `signal` aborts after `remainingMs()`. Use it if the
-   * lock shall stay taken just for the rest of its ttl.
+   * Stops automatic renewal. Unless you call `renew()`, the lease ends and its `signal` aborts after `remainingMs()`. Use it to keep the
+   * lock only for its remaining TTL.
    */
   stopRenewing(): void {
     this.#hold.stopRenewing();
   }
 
   /**
-   * Runs Redis commands in one step, and only if the lease is still held at that moment: `[['SET', key, value], ['INCR', other]]`. The data
+   * Runs Redis commands atomically, and only if the lease is still held at that moment: `[['SET', key, value], ['INCR', other]]`. The data
    * has to be on the lock's own server, and in a Cluster in its slot (put the same `{tag}` into both names). The commands run at most once,
    * even if a connection breaks. Several calls run one after the other. One round trip. Resolves with one reply for each command.
    *
-   * Rejects with a `LeaseLostError` if the lease is over; then no command ran. Rejects with a `GuardedWriteError` if the server refused one
-   * of the commands, and with a `ConnectionError` if no reply came; then they may have run or not. Rejects with a `TypeError` for bad
+   * Rejects with a `LeaseLostError` if the lease has ended; then no command ran. Rejects with a `GuardedWriteError` if the server refused
+   * one of the commands, and with a `ConnectionError` if no reply came; then they may have run or not. Rejects with a `TypeError` for bad
    * commands and a released lease, and since only plain locks on one server have this call, also for the lease of a semaphore, of several
    * servers, or in memory.
    */
@@ -108,28 +110,28 @@ export class Lease implements AsyncDisposable {
 
   /**
    * Releases the lock, and hands it to the next waiter if there is one. Earlier calls of `guard` finish first. One round trip. May be
-   * called again and concurrently: all calls share one reply. Resolves with `expired` or `lost` if the lease was over already.
+   * called again and concurrently: all calls share one reply. Resolves with `expired` or `lost` if the lease had already ended.
    *
-   * Rejects with a `ConnectionError` if no reply comes within `commandTimeoutMs`. Then the release is tried again in the background until
-   * the lease ends by its ttl. If one of these tries succeeds, a `releasedLate` event says so. Calling `release()` again tries at once.
+   * Rejects with a `ConnectionError` if no reply comes within `commandTimeoutMs`. Then the release is retried in the background until
+   * the lease expires. A successful retry emits `releasedLate`. Calling `release()` again retries immediately.
    */
   release(): Promise<ReleaseOutcome> {
     if (this.#released === undefined || this.#hold.isStuck) this.#released = this.#hold.leave();
     return this.#released;
   }
 
-  /** Releases the lock. Never rejects: a release without a reply is tried again in the background, and emits a `warning` event. */
+  /** Releases the lock. Never rejects: a release without a reply is retried in the background, and emits a `warning` event. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#hold.quietly(this.release());
   }
 
   /**
-   * Hands this lease to another process, which calls `holdfast.adopt(text)` with the text that this returns. That works once, and gives the
-   * lease a new holderId and a greater fencing token. In this process the lease is over: nothing renews it, and `release()` resolves with
-   * `handedOver`. The text is a secret, like the holderId.
+   * Hands this lease to another process, which calls `holdfast.adopt(text)` with the returned string. That works once, and gives the
+   * lease a new holderId and a greater fencing token. In this process the lease has ended: nothing renews it, and `release()` resolves with
+   * `handedOver`. The string is a secret, like the holderId.
    *
-   * Returns at once, and sends one renewal in the background. Throws a `LeaseLostError` if the lease is lost, and a `TypeError` if it was
-   * released or other leases of a re-entrant lock share the hold.
+   * Returns immediately, and sends one renewal in the background. Throws a `LeaseLostError` if the lease is lost, and a `TypeError` if it
+   * was released or other leases of a reentrant lock share the hold.
    */
   detach(options?: DetachOptions): string {
     const ttlMs = checkDetachOptions(options, this.#hold.target.kind);

@@ -5,7 +5,7 @@ import { Lease } from './lease.ts';
 /** A numbered permit: one of the numbers 0 to limit-1, which only one lease holds at a time. */
 export interface Slot {
   readonly slot: number;
-  /** Grows with every lease that gets this slot. Use it for what belongs to the slot, like the fencing token of a lock. */
+  /** Increases with every lease that gets this slot. Use it for what belongs to the slot, like the fencing token of a lock. */
   readonly fencingToken: number;
 }
 

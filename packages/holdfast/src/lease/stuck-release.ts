@@ -1,6 +1,6 @@
 /**
  * A release that got no reply. Without a further try, the lock could stay taken for the rest of its ttl although its holder has finished.
- * So the release is tried again in the background until the lease has ended by itself. The timer does not keep the process alive.
+ * So the release is retried in the background until the lease has ended by itself. The timer does not keep the process alive.
  */
 
 import { isTransient } from '../failure.ts';

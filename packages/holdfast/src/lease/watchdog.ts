@@ -17,7 +17,7 @@ import type { Clock } from '../util/clock.ts';
 import { afterPendingIo } from '../util/deadline.ts';
 import { LazyTimeout, type Timed } from '../util/lazy-timeout.ts';
 
-/** The pauses after renewals that got no reply. It is tried again until the validity ends. */
+/** The pauses after renewals that got no reply. It is retried until the validity ends. */
 const RETRY = { firstMs: 20, maxMs: 500 };
 /** The lease ends this much before its validity does, since timers fire late. For a short lease it is a twentieth of the ttl. */
 const TIMER_SLACK_MS = 5;
@@ -88,7 +88,7 @@ export class Watchdog implements Renewing, Timed {
     return this.renews;
   }
 
-  /** When the validity ends; minus infinity once the lease is over. */
+  /** When the validity ends; minus infinity once the lease has ended. */
   get validUntil(): number {
     return this.stopped ? Number.NEGATIVE_INFINITY : this.until;
   }
@@ -162,7 +162,7 @@ export class Watchdog implements Renewing, Timed {
     return attempt;
   }
 
-  /** Ends the renewals in the background. The lease lasts until its end. */
+  /** Stops automatic renewal. The lease lasts until its end. */
   stopRenewing(): void {
     this.renews = false;
     this.renewAt = Number.POSITIVE_INFINITY;

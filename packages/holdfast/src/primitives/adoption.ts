@@ -55,7 +55,7 @@ export async function adopt(
     Lease.holdOf(adopted).isWork();
     return adopted;
   }).catch(async (error: unknown) => {
-    // The server is reachable, so the text can work again by the time the caller hears of the refusal.
+    // The server is reachable, so the text can work again by the time the caller learns of the refusal.
     if (error instanceof ServerRefusedError) await context.session.pendingRelease(stored);
     throw error;
   });

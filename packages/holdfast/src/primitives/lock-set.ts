@@ -1,7 +1,8 @@
 /**
- * Several locks and semaphores, all or none. One script acquires free plain locks on one server (in a Cluster: in one slot). If the parts are
- * of other kinds, or one is taken, they are acquired one after the other, each with a wait in its own queue. All callers use the same order,
- * so two that want the same parts cannot block each other. If one part cannot be had, those already acquired are released, the last first.
+ * Several locks and semaphores, all or none. One script acquires free plain locks on one server (in a Cluster: in one slot). If the parts
+ * are of other kinds, or one is taken, they are acquired one after the other, each with a wait in its own queue. All callers use the same
+ * order, so two that want the same parts cannot block each other. If one part cannot be acquired, those already acquired are released, in
+ * reverse order.
  */
 
 import { acquire, prepare } from '../acquire/acquire.ts';
@@ -228,7 +229,10 @@ export class LockSet {
 /** Tell the acquire of the next part which leases are held already, and end its wait when one of them is lost. */
 type NextPartOptions = Pick<AcquireOptions, 'within' | 'signal'>;
 
-/** The next part is acquired within the leases that are `held` already, for finding deadlocks. Its wait ends as soon as one of them is lost. */
+/**
+ * The next part is acquired within the leases that are `held` already, for deadlock detection. Its wait ends as soon as one of them is
+ * lost.
+ */
 async function together<T>(
   { signal, within = [] }: AcquireOptions,
   held: readonly Lease[],
@@ -245,7 +249,7 @@ async function together<T>(
 }
 
 /**
- * Releases all in one turn of the event loop, the last first. Waits for the replies up to `timeoutMs`; after that the releases go on in
+ * Releases all in one turn of the event loop, in reverse order. Waits for the replies up to `timeoutMs`; after that the releases go on in
  * the background.
  */
 async function giveBack(held: readonly Lease[], timeoutMs: number): Promise<void> {

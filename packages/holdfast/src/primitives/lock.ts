@@ -50,7 +50,7 @@ export class Lock {
    * the next holder: nobody polls, and no newcomer overtakes. One round trip if the lock is free; a wait costs one more command.
    *
    * Rejects with `AcquireTimeoutError` if others held the lock all that time, with `signal.reason` if `signal` aborts,
-   * with `DeadlockError` if it would wait for ever (only for callers that hold something, see `within`),
+   * with `DeadlockError` if it would wait forever (only for callers that hold something, see `within`),
    * with `WrongTypeError`, `ServerRefusedError` (no memory, no permission, …), `ConnectionError` (no reply) or `ClosedError`.
    * Nothing is left on the server then: no key, and no place in the queue.
    */
@@ -101,10 +101,10 @@ export class Lock {
   }
 
   /**
-   * For operators: releases the lease with this fencing token (`inspect` shows it) in place of its holder, and hands the lock to the next
-   * waiter. Without a token it releases whatever is there, another library's lock too. If somebody else has got the lock in the meantime, it
-   * does nothing and resolves with `lost`. The holder learns of it only at its next renewal, after at most a third of its ttl, and may go
-   * on working until then. Two round trips. Rejects as `acquire` does.
+   * For operators: releases the lease with this fencing token (`inspect` shows it) on behalf of its holder, and hands the lock to the next
+   * waiter. Without a token it releases whatever is there, another library's lock too. If somebody else has got the lock in the meantime,
+   * it does nothing and resolves with `lost`. The holder learns of it only at its next renewal, after at most a third of its ttl, and may
+   * keep working until then. Two round trips. Rejects as `acquire` does.
    */
   async forceRelease(fencingToken?: number): Promise<ForceReleaseOutcome> {
     if (fencingToken !== undefined) checkToken(fencingToken);

@@ -65,7 +65,7 @@ export class WriteLease extends ReadWriteLease {
   }
 
   /**
-   * Makes this the lease of a reader, with the same fencing token. Readers at the head of the queue are admitted at once, and no writer
+   * Makes this the lease of a reader, with the same fencing token. Readers at the head of the queue are admitted immediately, and no writer
    * gets in between. The `mode` is `read` as soon as this is called, so write nothing after it. One round trip; further calls send nothing.
    *
    * Rejects with a `LeaseLostError` if the lease was lost, with a `TypeError` if it was released, and with a `ConnectionError` or

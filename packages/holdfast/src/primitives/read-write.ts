@@ -53,9 +53,9 @@ export class ReadWrite {
   }
 
   /**
-   * For operators: releases the lease with this fencing token (`inspect` shows it), whatever its mode, in place of its holder, and serves
+   * For operators: releases the lease with this fencing token (`inspect` shows it), whatever its mode, on behalf of its holder, and serves
    * waiters in the same step. Resolves with `expired` if there is no such lease. The holder learns of it only at its next renewal, and may
-   * go on working until then. Two round trips. Rejects as `inspect` does.
+   * keep working until then. Two round trips. Rejects as `inspect` does.
    */
   async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {
     checkToken(fencingToken);
@@ -85,11 +85,11 @@ export class ReadWriteSide<L extends ReadWriteLease> {
   }
 
   /**
-   * Waits up to `waitMs` (default 10,000) in strict arrival order. Readers and writers share one queue: neighbouring readers are admitted
-   * together, and nobody overtakes. One round trip if nobody is in the way; a wait costs one more command.
+   * Waits up to `waitMs` (default 10,000) in strict arrival order. Readers and writers share one queue: adjacent readers are admitted
+   * together, and nobody overtakes. One round trip if uncontended; a wait costs one more command.
    *
-   * Rejects with `AcquireTimeoutError` if others were in the way all that time, with `signal.reason` if `signal` aborts,
-   * with `DeadlockError` if it would wait for ever (only for callers that hold something, see `within`),
+   * Rejects with `AcquireTimeoutError` if it was blocked for all of `waitMs`, with `signal.reason` if `signal` aborts,
+   * with `DeadlockError` if it would wait forever (only for callers that hold something, see `within`),
    * with `WrongTypeError`, `ServerRefusedError` (no memory, no permission, …), `ConnectionError` (no reply) or `ClosedError`.
    * Nothing is left on the server then: no lease, and no place in the queue.
    */
@@ -98,7 +98,7 @@ export class ReadWriteSide<L extends ReadWriteLease> {
   }
 
   /**
-   * Does not wait: resolves with the lease, or with `undefined` if others are in the way or wait. One round trip.
+   * Does not wait: resolves with the lease, or with `undefined` if there are conflicting holders or any waiters. One round trip.
    * Rejects as `acquire` does, but never for contention. `waitMs` has no effect.
    */
   async tryAcquire(options?: AcquireOptions): Promise<L | undefined> {

@@ -76,7 +76,7 @@ export class Semaphore {
    * round trip if the permits are free; a wait costs one more command.
    *
    * Rejects with `AcquireTimeoutError` if others held them all that time, with `signal.reason` if `signal` aborts, with
-   * `DeadlockError` if it would wait for ever (only for callers that hold something, see `within`), with a
+   * `DeadlockError` if it would wait forever (only for callers that hold something, see `within`), with a
    * `RangeError` as soon as the limit is lower than `permits`, with a `TypeError` if no limit is known, and with
    * `WrongTypeError`, `ServerRefusedError`, `ConnectionError` or `ClosedError`. Nothing is left on the server then.
    */
@@ -98,10 +98,10 @@ export class Semaphore {
   }
 
   /**
-   * Sets the stored limit for everybody: 1 to 1,000,000. A higher limit serves waiters at once. A lower one ends no lease; nobody is
+   * Sets the stored limit for everybody: 1 to 1,000,000. A higher limit serves waiters immediately. A lower one ends no lease; nobody is
    * admitted until enough permits have been released. Waiters that want more permits than the new limit reject with a `RangeError`. One
-   * round trip, and one more for every 500 waiters that are served. The server keeps the limit for 30 days, and at least for 25 hours after the
-   * last use.
+   * round trip, and one more for every 500 waiters that are served. The server keeps the limit for 30 days, and at least for 25 hours after
+   * the last use.
    */
   async setLimit(limit: number): Promise<void> {
     checkLimit(limit);
@@ -144,8 +144,8 @@ export class Semaphore {
   }
 
   /**
-   * For operators: releases the lease with this fencing token (`inspect` shows it) in place of its holder, and serves waiters in the same
-   * step. Resolves with `expired` if there is no such lease. The holder learns of it only at its next renewal, and may go on working until
+   * For operators: releases the lease with this fencing token (`inspect` shows it) on behalf of its holder, and serves waiters in the same
+   * step. Resolves with `expired` if there is no such lease. The holder learns of it only at its next renewal, and may keep working until
    * then. Two round trips. Rejects as `acquire` does.
    */
   async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {

@@ -2,7 +2,7 @@
 
 import type { QueueEntry } from './grant.ts';
 
-/** How a waiter is told of a grant by one server: `p` on a plain channel, `s` on a sharded one. In a quorum these are `q` and `r`. */
+/** How a waiter is notified of a grant by one server: `p` on a plain channel, `s` on a sharded one. In a quorum these are `q` and `r`. */
 export type EntryKind = 'p' | 's' | 'q' | 'r';
 
 export function entryKind(sharded: boolean, quorum: boolean): EntryKind {

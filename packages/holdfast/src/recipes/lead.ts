@@ -64,7 +64,7 @@ export async function lead(
   }
 }
 
-/** Waits for the lock and serves one term. Resolves with whether the back-off starts over, because `fn` has not ended early by itself. */
+/** Waits for the lock and serves one term. Resolves with whether the backoff starts over, because `fn` has not ended early by itself. */
 async function campaign(
   { clock, events }: Session,
   lock: Lock,

@@ -28,7 +28,7 @@ export interface SingleFlightOptions<T = unknown, Encoded extends string | Uint8
    * `waitMs`. With 0, it waits only for a run of its own function.
    */
   readonly waitMs?: number | undefined;
-  /** Ends this caller's wait with `signal.reason`. A run that has begun goes on. */
+  /** Ends this caller's wait with `signal.reason`. A run in progress continues. */
   readonly signal?: AbortSignal | undefined;
   /** How long after this run later callers get its result, too, in ms: 0 to 2,147,483,647. Default 0. */
   readonly keepMs?: number | undefined;

@@ -86,7 +86,7 @@ export interface CallLimits {
   readonly unwanted?: (() => boolean) | undefined;
   /** Called when the server has refused the lease, and the call goes on trying. */
   readonly refused?: (() => void) | undefined;
-  /** Called before a command that got no reply is sent again. The server may have run it already. */
+  /** Called before a command that got no reply is resent. The server may have run it already. */
   readonly resent?: (() => void) | undefined;
   /** Called when a renewal finds that the lease lasts much longer than requested, e.g. because the server's clock was set back. */
   overlong?: (() => void) | undefined;
@@ -253,7 +253,7 @@ export interface WantedBy extends Subject {
   readonly permits?: number | undefined;
 }
 
-/** Who holds what, and what they wait for, as far as it is noted: for finding deadlocks. */
+/** Who holds what, and what they wait for, as far as it is noted: for deadlock detection. */
 export interface Waits {
   /** The holderIds of all who are in the way; `undefined` when not all can be known (another library's, too many). */
   holders(wanted: WantedBy, limits: CallLimits): Promise<readonly string[] | undefined>;
@@ -301,7 +301,9 @@ export interface ReadWriteLeaseState extends PublicHolder {
 
 /** One side of a read-write lock, for one lease. */
 export interface StoredSide extends Acquirable {
-  /** What its lease allows now. A renewal of a writer finds `expired` where the server takes it for less: it lost an upgrade in a fail-over. */
+  /**
+   * What its lease allows now. A renewal of a writer finds `expired` where the server takes it for less: it lost an upgrade in a failover.
+   */
   mode: ReadWriteMode;
 }
 

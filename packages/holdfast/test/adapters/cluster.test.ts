@@ -132,7 +132,7 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
     };
   }
   const CHANNELS = ['wake:{a}', 'wake:{b}', 'wake:{c}', 'other:{a}'];
-  /** Refused while the nodes still talk about a fail-over; once it succeeds, it has been sent once. */
+  /** Refused while the nodes still talk about a failover; once it succeeds, it has been sent once. */
   const publish = (channel: string, text: string) =>
     eventually(
       async () => {

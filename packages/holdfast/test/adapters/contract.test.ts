@@ -137,7 +137,7 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
     await subscriber.close();
   });
 
-  test('a refused subscription is refused, and leaves nothing', async () => {
+  test('a refused subscription rejects, and leaks nothing', async () => {
     await using one = await opened({ username: 'mute', password: 'secret' });
     const { subscriber } = await listening(one);
     await expect(subscriber.subscribe('c')).rejects.toThrow(/^NOPERM/);
@@ -145,7 +145,7 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
     await subscriber.close();
   });
 
-  test('ends with the wanted channels after much coming and going on breaking connections', async () => {
+  test('converges on the wanted channels under subscription churn and disconnects', async () => {
     await using one = await opened();
     const { log, subscriber } = await listening(one);
     const wanted = new Set<string>();
@@ -178,7 +178,7 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
     await eventually(async () => (await subscribers('last')) === 0);
   });
 
-  test('a channel that may no longer be heard is dropped', async () => {
+  test('drops a channel whose permission was revoked', async () => {
     await server.command('ACL', 'SETUSER', 'heard', 'on', '>secret', '~*', '&*', '+@all');
     await using one = await opened({ username: 'heard', password: 'secret' });
     const { log, subscriber } = await listening(one, 'c', 'd');
@@ -190,7 +190,7 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
     await subscriber.close();
   });
 
-  test('close before the server answers rejects what waits', async () => {
+  test('close rejects pending subscriptions', async () => {
     await using one = await opened();
     server.stop();
     const { subscriber } = await listening(one);
@@ -201,7 +201,7 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
     server.cont();
   });
 
-  test('tells its state', async () => {
+  test('reports its state', async () => {
     const one = await open({ port: server.port });
     expect(one.client.state).toBe(connect ? 'not connected' : 'usable');
     await connect?.(one.raw);
@@ -231,7 +231,7 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
   });
 }
 
-test('many Holdfast instances on one client put one listener on it and take it off', async () => {
+test('instances on one client share one listener, and remove it', async () => {
   const kind = KINDS[0];
   const { fromIoredis } = await import('../../src/clients/index.ts');
   if (!kind) throw new Error('no kind');

@@ -36,7 +36,7 @@ if (glide) libraries.push('@valkey/valkey-glide');
 
 describe.each(libraries)('%s', (library) => {
   test.each(['subscriber closed', 'subscriber left open', 'server down'])(
-    'a program ends by itself: %s',
+    'a program exits by itself: %s',
     async (scenario) => {
       const port = scenario === 'server down' ? await closedPort() : server.port;
       await using worker = startWorker(new URL('./fixtures/exit-worker.mjs', import.meta.url), {

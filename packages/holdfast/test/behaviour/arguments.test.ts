@@ -28,7 +28,7 @@ describe('a bad name', () => {
     { name: undefined, error: TypeError, says: /^name: expected a string, got undefined/ },
     { name: 42, error: TypeError, says: /^name: expected a string, got 42/ },
     { name: ['a'], error: TypeError, says: /^name: expected a string, got an array/ },
-  ])('$name is refused when it is handed in', async ({ name, error, says }) => {
+  ])('$name is refused when it is passed in', async ({ name, error, says }) => {
     await using instance = ioredis(server.port);
     for (const call of [
       () => instance.holdfast.lock(name as string),
@@ -40,7 +40,7 @@ describe('a bad name', () => {
     }
   });
 
-  test('names up to the limit, of any characters, are locks of their own', async () => {
+  test('names of any characters, up to the length limit, are distinct locks', async () => {
     await using instance = ioredis(server.port);
     const names = [
       'x'.repeat(512),
@@ -99,7 +99,7 @@ describe('a bad option', () => {
     { options: 1000, error: TypeError, says: /^options: expected an object, got 1000/ },
     { options: [], error: TypeError, says: /^options: expected an object, got an array/ },
     { options: null, error: TypeError, says: /^options: expected an object/ },
-  ])('$options is refused wherever it is handed in', async ({ options, error, says }) => {
+  ])('$options is refused wherever it is passed in', async ({ options, error, says }) => {
     await using instance = ioredis(server.port);
     const bad = options as object;
     const lock = instance.holdfast.lock(freshName());
@@ -139,7 +139,7 @@ describe('a bad option', () => {
     expect((await errorOf(() => call(instance.holdfast))).message).toMatch(says);
   });
 
-  test('a renewal for no time at all is refused, and the lease goes on', async () => {
+  test('a renewal with a zero ttl is rejected, and the lease survives', async () => {
     await using instance = ioredis(server.port);
     const lease = await instance.holdfast.lock(freshName()).acquire();
     expect((await errorOf(() => lease.renew(0))).message).toMatch(/^ttlMs: /);

@@ -45,7 +45,7 @@ describe('errors', () => {
     await server.command('FLUSHALL');
   });
 
-  test('what goes wrong inside use comes out as it was, and a lost lease as LeaseLostError', async () => {
+  test('use rethrows errors unchanged, and reports a lost lease as LeaseLostError', async () => {
     await using instance = ioredis(server.port);
     const lock = instance.holdfast.lock(freshName());
     const own = new Error('my own');
@@ -56,7 +56,7 @@ describe('errors', () => {
     await server.command('FLUSHALL');
   });
 
-  test('a busy lock is neither an error nor a word on the console', async () => {
+  test('contention neither throws nor logs', async () => {
     await using instance = ioredis(server.port);
     const spies = (['log', 'info', 'warn', 'error', 'debug'] as const).map((name) => vi.spyOn(console, name));
     const emitted = vi.spyOn(process, 'emitWarning');

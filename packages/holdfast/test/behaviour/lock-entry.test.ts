@@ -26,7 +26,7 @@ test('a waiter of holdfast/lock gets the lock from a holder of holdfast, with a 
   await server.shutdown();
 });
 
-test('a list of servers is refused with the import that takes it', () => {
+test('a list of servers is rejected with the name of the right entry point', () => {
   const client = () => new Redis({ lazyConnect: true });
   expect(() => new Locks([client(), client(), client()])).toThrow(/complete package 'holdfast'/);
 });

@@ -10,7 +10,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.shutdown());
 
-test('when one is taken that is one round trip, and none of the others is held meanwhile', async () => {
+test('a held part costs one round trip, and no other part is acquired', async () => {
   await using one = await open(server.port);
   await using other = await open(server.port);
   const names = Array.from({ length: 50 }, () => freshName());
@@ -48,7 +48,7 @@ test('plain locks among others are tried in one step, and none is held when one 
   for (const lease of seated) await lease.release();
 });
 
-test('more names or commands than one script can do are refused at once, and many are warned of', {
+test('rejects more names or commands than one script can handle, and warns about large batches', {
   tags: ['extended'],
 }, async () => {
   await using one = await open(server.port, { commandTimeoutMs: 20_000 });
@@ -66,7 +66,7 @@ test('more names or commands than one script can do are refused at once, and man
   await lease.release();
 });
 
-test('whoever waited for one of them and died is in no way of theirs', async () => {
+test('a dead waiter for one part does not block the set', async () => {
   await using one = await open(server.port);
   const names = [freshName(), freshName()];
   const dead = `hf1-${'x'.repeat(22)}.dead 3000 p holdfast:grants:dead`;

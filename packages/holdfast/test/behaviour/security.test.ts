@@ -116,7 +116,7 @@ describe.each(KINDS)('messages that somebody else sends on the channel of a proc
     await (await two.waiting).release();
   });
 
-  test('a grant that carries the holderId of a waiter that gave up is no lease', async () => {
+  test('a grant for a cancelled waiter is discarded', async () => {
     paceClock(server);
     const name = freshName();
     await using lease = await holder.holdfast.lock(name).acquire();
@@ -144,7 +144,7 @@ interface Report {
 }
 
 test.each(['ioredis', 'node-redis'])(
-  'no holderId and no password shows in anything that Holdfast tells, throws, warns of or prints: %s',
+  'no holderId or password appears in events, errors, warnings or output: %s',
   async (kind) => {
     const worker = startWorker(EVERYTHING, { args: [kind, String(server.port), SECRET] });
     const report = await worker.waitFor<Report>((message) => message?.holderIds !== undefined, 20_000);

@@ -7,7 +7,7 @@ contract('in memory', async () => {
   return { open: async (options = {}) => Holdfast.inMemory({ ...options, server }), end: async () => {} };
 });
 
-test('in memory a waiter that asks while its grant is on its way keeps the lock', async () => {
+test('in memory a waiter that polls while its grant is in flight keeps the lock', async () => {
   // A waiter asks as soon as it listens, which is a few microtasks after it has joined the queue.
   for (let microtasks = 0; microtasks < 30; microtasks++) {
     const server = new MemoryServer();

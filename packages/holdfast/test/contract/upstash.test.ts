@@ -9,7 +9,7 @@ const NEED_A_FAIR_QUEUE = [
   /^waiters are served in/,
   /overtake|starve/,
   /^forceRelease (by token|ends the lease)|^a writer with minHoldMs/,
-  /^whoever gives up at the head/,
+  /^a cancelled waiter at the head/,
   /^(raising|lowering) the limit|^a waiter for more than a lowered limit/,
   /^downgrade lets the readers|^upgrade waits for the readers|^an upgrade that is aborted/,
   /^close ends waits and upgrades/,

@@ -76,7 +76,7 @@ test.each([true, false])('a refusal has an attempt for each retry, with queue: %
   await lock.release();
 });
 
-test('a closed client is tried again, since it may be connected again', async () => {
+test('a closed client is retried, since it may be connected again', async () => {
   const client = connect(servers[0] as RedisProcess);
   const redlock = new Redlock([client], { retryCount: 3, retryDelay: 10, retryJitter: 0 });
   await client.quit();

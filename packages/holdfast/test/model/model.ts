@@ -6,7 +6,7 @@ import type { Attempt, History, Hold } from './history.ts';
 
 /** Covers the server's rounding to milliseconds and the library's allowance for clock drift. */
 export const CLOCK_MS = 15;
-/** Healthy time after which a message that was under way has certainly been handled. */
+/** Healthy time after which a message that was in flight has certainly been handled. */
 export const SETTLED_MS = 250;
 
 /** The hold that began with the grant, before any adoption or change of mode. */

@@ -107,7 +107,7 @@ describe('servers that cannot be used', () => {
   });
 
   it.each(['ioredis 5', 'ioredis 6'] as const)(
-    '%s: a wrong password at one node does no harm, at two it is told',
+    '%s: a wrong password is tolerated on one node, and reported on two',
     async (kind) => {
       await using closed = new Nodes(
         await Promise.all([0, 1, 2].map(() => startServer({ password: PASSWORD }))),

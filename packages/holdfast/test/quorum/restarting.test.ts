@@ -76,7 +76,7 @@ describe('nodes that lose their data', () => {
     ['name another limit, and come after both', { limit: 5 }, false],
     ['name none', undefined, true],
     ['name none, and come after both', undefined, false],
-  ])('take a semaphore’s limit from the others, also where programs %s', async (_, options, between) => {
+  ])('take a semaphore’s limit from the others, even if programs %s', async (_, options, between) => {
     await using nodes = await Nodes.start(3);
     await using one = await nodes.open(LONG);
     const name = freshName('seats');

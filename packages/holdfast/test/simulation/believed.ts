@@ -5,7 +5,7 @@ import type { Owner, VirtualTime } from './virtual-time.ts';
 export interface Claim {
   readonly of: string;
   readonly weight: number;
-  /** Grows with every grant of that thing; a part that has none of its own leaves it out. */
+  /** Increases with every grant of that thing; a part that has none of its own omits it. */
   readonly fencingToken?: number;
 }
 

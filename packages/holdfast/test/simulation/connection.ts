@@ -12,7 +12,7 @@ export interface Network {
   readonly log: (text: () => string) => void;
 }
 
-/** One direction and the other, in order; whatever was under way when the line broke is lost, or has just got through. */
+/** One direction and the other, in order; whatever was in flight when the line broke is lost, or has just got through. */
 class Line {
   private epoch = 0;
   private up = 0;
@@ -78,7 +78,7 @@ export class Connection implements Client {
   private readonly unanswered = new Set<Sent>();
   private isUp = true;
 
-  /** @param resends as ioredis does what was under way; otherwise it is rejected, as by node-redis */
+  /** @param resends as ioredis does what was in flight; otherwise it is rejected, as by node-redis */
   constructor(
     private readonly network: Network,
     private readonly owner: Owner,
@@ -112,7 +112,7 @@ export class Connection implements Client {
     this.line.silence(ms);
   }
 
-  /** For so long nobody can be told anything: there is no connection for messages, and no new one. */
+  /** For so long nobody can be told anything: there is no subscriber connection, and no new one. */
   deafen(ms: number): void {
     this.deafUntil = this.network.time.now + ms;
     for (const ear of this.ears) ear.cut(ms);
@@ -175,7 +175,7 @@ interface Channel {
   readonly unconfirmed: (() => void)[];
 }
 
-/** A connection for messages. */
+/** A subscriber connection. */
 export class Ear implements Subscriber {
   private readonly line: Line;
   private readonly channels = new Map<string, Channel>();

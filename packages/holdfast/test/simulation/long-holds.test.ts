@@ -12,7 +12,7 @@ import { VirtualTime } from './virtual-time.ts';
 
 const HOUR_MS = 3_600_000;
 
-test('whoever holds a lock for hours has its host, pid and label in inspect()', async () => {
+test('inspect() shows host, pid and label of a holder after hours', async () => {
   const time = new VirtualTime();
   const uninstall = time.install();
   try {

@@ -1,6 +1,7 @@
 /**
- * Thousands of small crowds in virtual time: the library as it is, with its own scripts, on a model of a server behind a network that is slow, silent
- * and broken, in processes that are stopped and killed. Each is drawn from a seed: `HOLDFAST_SEED=123` runs that one alone, `HOLDFAST_SEEDS=5000` so many.
+ * Thousands of small scenarios in virtual time: the library as it is, with its own scripts, on a model of a server behind a network that is
+ * slow, silent and broken, in processes that are stopped and killed. Each is drawn from a seed: `HOLDFAST_SEED=123` runs that one alone,
+ * `HOLDFAST_SEEDS=5000` so many.
  *
  * @module-tag extended
  */
@@ -33,7 +34,7 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
   describe(`a ${kind}`, () => {
     const seeds = SEEDS ?? (kind === 'semaphore over three servers' ? 10 : 30);
 
-    test('keeps its promises in every crowd', { timeout: 60_000 + 5_000 * seeds }, async () => {
+    test('keeps its guarantees in every scenario', { timeout: 60_000 + 5_000 * seeds }, async () => {
       const first = HOLDFAST_SEED === undefined ? 1 : Number(HOLDFAST_SEED);
       const last = HOLDFAST_SEED === undefined ? seeds : first;
       const found: string[] = [];

@@ -35,7 +35,7 @@ interface Process extends Owner {
   /** To each server one. */
   readonly connections: readonly Connection[];
   readonly holdfast: HoldfastClass;
-  /** While its next release is under way: by chance alone that hardly happens. */
+  /** While its next release is in flight: by chance alone that hardly happens. */
   cutsAtRelease?: () => void;
 }
 
@@ -291,7 +291,7 @@ class World {
     this.trustedUntil.set(`${name} ${fencingToken}`, this.time.now + ms);
   }
 
-  /** A release that was under way for longer than the lease finds another's; before that nobody else can have got it. */
+  /** A release that was in flight for longer than the lease finds another's; before that nobody else can have got it. */
   private lost({ name, fencingToken, reason }: Told & { readonly reason: string }): void {
     if (this.forced.has(fencingToken)) return;
     const until = this.trustedUntil.get(`${name} ${fencingToken}`) ?? 0;

@@ -9,7 +9,7 @@ import type { Operation } from '../suites/storm/resource.ts';
 
 const ROUNDS = 8;
 
-describe('a storm that breaks the promise', { tags: ['extended'] }, () => {
+describe('a stress test detects violations', { tags: ['extended'] }, () => {
   let place: Place;
   beforeAll(async () => {
     place = await serverPlace(['ioredis 5', 'ioredis 5', 'ioredis 5', 'ioredis 5']);
@@ -67,7 +67,7 @@ const at = (ms: number, type: string, fields: object) => ({
   ...fields,
 });
 
-describe('the observer is content with', () => {
+describe('the observer accepts', () => {
   it.each<[string, HistoryEvent[], Operation[]?]>([
     ['as many as there are', [...lease(), ...other({})]],
     ['more that follow each other', [...lease(), ...other({ permits: 7, fromMs: 20, toMs: 30 })]],
@@ -90,7 +90,7 @@ describe('the observer is content with', () => {
   });
 });
 
-describe('the observer objects to', () => {
+describe('the observer rejects', () => {
   it.each<[string, RegExp, HistoryEvent[], Operation[]?]>([
     ['one too many', /8 permits of 7 are held/, [...lease(), ...other({ permits: 4, fromMs: 19 })]],
     [

@@ -40,7 +40,7 @@ export function adoptionContract(
   start: () => Promise<Backend>,
   readsAndWrites: boolean,
 ): void {
-  describe.concurrent(`a lease that moves: ${title}`, () => {
+  describe.concurrent(`adoption: ${title}`, () => {
     let here: Holdfast;
     let there: Holdfast;
     const another = withInstances(start, (opened) => {
@@ -75,7 +75,7 @@ export function adoptionContract(
       await expect(there.adopt(text)).rejects.toBeInstanceOf(NotAdoptedError);
     });
 
-    it('work that is begun again takes its lock over from itself, and from nobody else', async () => {
+    it('a restarted worker takes over its own lock, and no other', async () => {
       const name = fresh('again');
       const first = await here.lock(name).acquire({ identifier: 'job 17' });
       expect(await there.lock(name).tryAcquire()).toBeUndefined();
@@ -88,7 +88,7 @@ export function adoptionContract(
       expect(await again.release()).toBe('released');
     });
 
-    it('whoever got it from the queue leaves its whole ttl, and its old process may close', async () => {
+    it('a lease granted from the queue is detached with its full ttl, and its old process may close', async () => {
       const [name, old] = [fresh('queued'), await another()];
       const first = await there.lock(name).acquire();
       const waiting = old.lock(name).acquire({ ttlMs: 60_000 });

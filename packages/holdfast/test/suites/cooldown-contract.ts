@@ -37,7 +37,7 @@ export function cooldownContract(title: string, start: () => Promise<Backend>): 
       expect((await here.inspect(name)).state).toBe('free');
     });
 
-    it('a lease that nobody releases keeps its place for minHoldMs, also where its ttl is shorter', async () => {
+    it('a lease that nobody releases keeps its place for minHoldMs, even if its ttl is shorter', async () => {
       const name = fresh('crash');
       const options = { minHoldMs: MIN_HOLD_MS, ttlMs: 90, renew: false };
       const lease = await here.lock(name, options).acquire();
@@ -47,7 +47,7 @@ export function cooldownContract(title: string, start: () => Promise<Backend>): 
       await next.release();
     });
 
-    it('a semaphore starts no more than its limit in any time of minHoldMs, and as many as that', async () => {
+    it('a semaphore grants exactly its limit per minHoldMs window', async () => {
       const [name, limit] = [fresh('window'), 3];
       const options = { limit, minHoldMs: MIN_HOLD_MS, ttlMs: 60_000 };
       const starts: number[] = [];
@@ -71,7 +71,7 @@ export function cooldownContract(title: string, start: () => Promise<Backend>): 
       expect(seen.cooling.every(({ freeAgainInMs }) => freeAgainInMs <= MIN_HOLD_MS + 1)).toBe(true);
     });
 
-    it('what was acquired for nobody is free at once', async () => {
+    it('a grant that no caller received is freed immediately', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       await using held = await there.lock(b).acquire();
       expect(await here.all([a, b], { minHoldMs: 60_000 }).tryAcquire()).toBeUndefined();

@@ -1,8 +1,8 @@
 import { eventually, type RedisProcess } from '../../../testkit/src/index.ts';
 
 /**
- * Whether so many stand in the queue with this key, and a release can tell each of them. Whoever waits joins the queue at once, and opens
- * its connection for messages meanwhile.
+ * Whether so many are in the queue with this key, and a release can tell each of them. Whoever waits joins the queue at once, and opens
+ * its subscriber connection meanwhile.
  */
 export async function isWaitedIn(server: RedisProcess, queue: string, count: number): Promise<boolean> {
   if ((await server.command('ZCARD', queue)) !== count) return false;

@@ -28,7 +28,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(again?.fencingToken).toBeGreaterThan(lease.fencingToken);
     });
 
-    it('of 20 that try at once exactly one gets it', async () => {
+    it('exactly one of 20 concurrent attempts succeeds', async () => {
       const name = fresh('race');
       const tries = Array.from({ length: 20 }, (_, i) => (i % 2 ? here : there).lock(name).tryAcquire());
       const leases = (await Promise.all(tries)).filter((lease) => lease !== undefined);
@@ -67,7 +67,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await (await waiting).release();
     });
 
-    it('fencing tokens grow with every grant, handed off or not', async () => {
+    it('fencing tokens increase with every grant, handed off or not', async () => {
       const name = fresh('fence');
       const tokens: number[] = [];
       const worker = async (holdfast: Holdfast) => {
@@ -80,7 +80,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(tokens.every(Number.isSafeInteger)).toBe(true);
     });
 
-    it('a wait that times out rejects with AcquireTimeoutError and leaves its place', async () => {
+    it('a wait that times out rejects with AcquireTimeoutError and leaves the queue', async () => {
       const name = fresh('timeout');
       await using held = await here.lock(name).acquire();
       // Its connection may still be opening.
@@ -99,13 +99,13 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(held.remainingMs()).toBeGreaterThan(0);
     });
 
-    it('waitMs: 0 fails at once', async () => {
+    it('waitMs: 0 fails immediately', async () => {
       const name = fresh('nowait');
       await using _held = await here.lock(name).acquire();
       await expect(there.lock(name).acquire({ waitMs: 0 })).rejects.toBeInstanceOf(AcquireTimeoutError);
     });
 
-    it("an aborted wait rejects with the signal's reason, untouched, and leaves its place", async () => {
+    it("an aborted wait rejects with the signal's reason, untouched, and leaves the queue", async () => {
       const name = fresh('abort');
       await using _held = await here.lock(name).acquire();
       const reason = { my: 'reason' };
@@ -129,7 +129,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(await lease.renew()).toBe('renewed');
     });
 
-    it('all calls of release share one answer', async () => {
+    it('all calls of release share one reply', async () => {
       const lease = await here.lock(fresh('idempotent')).acquire();
       expect(await Promise.all([lease.release(), lease.release()])).toEqual(['released', 'released']);
       expect(await lease.release()).toBe('released');
@@ -171,7 +171,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(await lease.release()).toBe('expired');
     });
 
-    it('maxHoldMs ends a lease that would be renewed for ever', async () => {
+    it('maxHoldMs ends a lease that would be renewed forever', async () => {
       const name = fresh('max');
       // A ttl that no busy machine misses: a lease that nobody could renew in time has expired before its maxHoldMs is over.
       const lease = await here.lock(name, { ttlMs: 10_000, maxHoldMs: 1_500 }).acquire();
@@ -201,7 +201,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await expect(lock.use(slow)).rejects.toBeInstanceOf(LeaseLostError);
     });
 
-    it('inspect tells who holds, since when, and how many wait', async () => {
+    it('inspect reports who holds, since when, and how many wait', async () => {
       const name = fresh('inspect');
       const labelled = await another({ label: 'the worker' });
       expect(await here.inspect(name)).toMatchObject({ state: 'free', queueLength: 0, holder: undefined });
@@ -230,7 +230,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await Promise.all((await Promise.all(waits)).map((lease) => lease.release()));
     });
 
-    it('instances with different prefixes never meet', async () => {
+    it('instances with different prefixes never collide', async () => {
       const name = fresh('prefix');
       const [a, b] = [await another({ prefix: 'a' }), await another({ prefix: 'b' })];
       await using one = await a.lock(name).tryAcquire();
@@ -287,7 +287,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       }
     });
 
-    it('forceRelease by token ends that lease only, and hands on to the next waiter', async () => {
+    it('forceRelease by token ends that lease only, and hands off to the next waiter', async () => {
       const name = fresh('force');
       const first = await there.lock(name, { ttlMs: 60_000, renew: false }).acquire();
       const waiting = there.lock(name).acquire();
@@ -305,7 +305,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(await here.lock(name).forceRelease(second.fencingToken)).toBe('expired');
     });
 
-    it('forceRelease without a token frees whoever holds it, and tells an event without a holderId', async () => {
+    it('forceRelease without a token evicts any holder, and emits an event without a holderId', async () => {
       const name = fresh('force-any');
       const one = await another();
       const told: object[] = [];
@@ -321,7 +321,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(await lease.release()).toBe('lost');
     });
 
-    it('events tell of everything with durations and without a holderId', async () => {
+    it('events cover every step, with durations and without a holderId', async () => {
       const name = fresh('events');
       const one = await another();
       const seen: Record<string, object> = {};

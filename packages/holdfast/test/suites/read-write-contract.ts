@@ -28,7 +28,7 @@ const caught = (promise: Promise<unknown>) =>
     () => undefined,
     (error: unknown) => error,
   );
-/** Of the search for circles. */
+/** Of deadlock detection. */
 const LOOK_MS = 150;
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -108,7 +108,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('waiters are served in strict order, readers that stand together in one batch', async () => {
+    it('waiters are served in strict order, adjacent readers in one batch', async () => {
       const [one, two] = both('batches');
       const held = await one.write.acquire();
       const wanted = ['read', 'read', 'write', 'read', 'upgradeable', 'read', 'write', 'read'] as const;
@@ -131,7 +131,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('inspection tells to what a lease is renewed', async () => {
+    it('inspect reports the renewal ttl', async () => {
       const [one, two] = both('renewed');
       await using _lease = await one.write.acquire({ ttlMs: 12_345 });
       expect(await two.inspect()).toMatchObject({ leases: [{ ttlMs: 12_345 }] });
@@ -181,7 +181,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       }
     });
 
-    it('whoever gives up at the head lets those behind it through', async () => {
+    it('a cancelled waiter at the head unblocks those behind it', async () => {
       const [one, two] = both('head');
       const reader = await one.read.acquire();
       const abort = new AbortController();
@@ -199,7 +199,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('tokens grow with every grant, readers and upgrades too', async () => {
+    it('tokens increase with every grant, readers and upgrades too', async () => {
       const [one, two] = both('tokens');
       const a = await one.upgradeable.acquire();
       const b = await two.read.acquire();
@@ -247,7 +247,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('a writer with minHoldMs keeps everybody out until then, also when it is released before; forceRelease opens it', async () => {
+    it('a writer with minHoldMs keeps everybody out until then, even if it is released before; forceRelease opens it', async () => {
       const [one, two] = [here.readWrite(fresh('rw'), { minHoldMs: 60_000 }), there];
       const lease = await one.write.acquire();
       const waiting = two.readWrite(one.name).read.acquire();
@@ -263,7 +263,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await (await waiting).release();
     });
 
-    it('forceRelease ends the lease with that token, or with that of its upgrade, and serves who waits', async () => {
+    it('forceRelease ends the lease with that token, or with that of its upgrade, and serves the waiters', async () => {
       const [one, two] = both('force', { ttlMs: 60_000 });
       const held = await one.upgradeable.acquire({ renew: false });
       await held.upgrade();
@@ -311,7 +311,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(two);
     });
 
-    it('of those that may upgrade there is one at a time, together with readers', async () => {
+    it('admits one upgradeable lease at a time, alongside readers', async () => {
       const [one, two] = both('one-at-a-time');
       const reader = await one.read.acquire();
       const first = await two.upgradeable.acquire();
@@ -363,7 +363,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('upgrade is at once where nobody reads, is renewed, and may be downgraded', async () => {
+    it('an upgrade without readers is immediate, is renewed, and can be downgraded', async () => {
       const [one, two] = both('at-once', { ttlMs: 3_000 });
       await one.upgradeable.use(async (lease) => {
         await Promise.all([lease.upgrade(), lease.upgrade({ waitMs: 0 })]);
@@ -416,7 +416,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an upgrade waits as long as the lock says, not as long as its lease was waited for', async () => {
+    it('an upgrade uses the waitMs of the lock, not that of its acquire', async () => {
       const [one, two] = both('upgrade-wait', { waitMs: 5_000 });
       const lease = await one.upgradeable.acquire({ waitMs: 0 });
       const reader = await two.read.acquire();
@@ -439,7 +439,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an abort that crosses the grant of an upgrade ends either way, and the lease is what it says', async () => {
+    it('an abort that races with the grant of an upgrade ends either way, and the lease is what it says', async () => {
       const [one, two] = both('crossing');
       const modes = new Set<string>();
       for (let i = 0; i < 40; i++) {
@@ -512,7 +512,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('inspect tells who holds in which mode, and who waits for what', async () => {
+    it('inspect reports who holds in which mode, and who waits for what', async () => {
       const labelled = await another({ label: 'the worker' });
       const name = fresh('inspect');
       const lease = await labelled.readWrite(name).read.acquire();
@@ -547,7 +547,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(here.readWrite(name));
     });
 
-    it('a lock, a semaphore and a read-write lock of the same name do not meet', async () => {
+    it('a lock, a semaphore and a read-write lock cannot share a name', async () => {
       const uses = {
         lock: (one: Holdfast, name: string) => one.lock(name).tryAcquire(),
         semaphore: (one: Holdfast, name: string) => one.semaphore(name, { limit: 2 }).tryAcquire(),
@@ -572,7 +572,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       }
     });
 
-    it('waits of readers, writers and upgrades that go round in a circle are found, and who began last is told', async () => {
+    it('detects a cycle of readers, writers and upgrades, and rejects the youngest holder', async () => {
       const [one, two] = both('circle');
       const [mine, theirs] = both('crossing');
       const [written, alsoWritten] = [await one.write.acquire(), await theirs.write.acquire()];
@@ -616,7 +616,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an upgrade within its own lease that waits for a reader who runs is no circle', async () => {
+    it('an upgrade within its own lease that waits for a running reader is not a deadlock', async () => {
       const [one, two] = both('no-circle');
       const reader = await two.read.acquire();
       await one.upgradeable.use(async (lease) => {
@@ -631,7 +631,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('wrong arguments are refused at once', async () => {
+    it('wrong arguments are rejected immediately', async () => {
       expect(() => here.readWrite('')).toThrow(TypeError);
       expect(() => here.readWrite('args', { limit: 3 } as object)).toThrow(/"limit" is not an option/);
       const lock = here.readWrite(fresh('args'));
@@ -688,7 +688,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       }
     });
 
-    it('in a crowd of all kinds, some of them impatient, no writer meets anybody, and nothing is lost', async () => {
+    it('under a mixed workload with timeouts, writers are exclusive and nothing is lost', async () => {
       const [one, two] = both('crowd', { ttlMs: FOREVER_MS, waitMs: FOREVER_MS });
       const book = new Book();
       const patienceMs = SHORT_WAIT_MS;
@@ -748,7 +748,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('events tell of everything, without a holderId', async () => {
+    it('events cover every step, without a holderId', async () => {
       const one = await another();
       const seen: Record<string, object> = {};
       for (const event of ['acquired', 'waited', 'handedOff', 'released'] as const) {

@@ -110,7 +110,7 @@ export function semaphoreContract(
       await nothingLeft(seats, 4);
     });
 
-    it('inspection tells to what each lease is renewed, and nothing where nobody renews it', async () => {
+    it('inspect reports the renewal ttl of each lease, and none without renewal', async () => {
       const seats = here.semaphore(fresh('renewed'), { limit: 2 });
       await using _one = await seats.acquire({ ttlMs: 12_345 });
       await using _two = await seats.acquire({ ttlMs: 60_000, renew: false });
@@ -138,7 +138,7 @@ export function semaphoreContract(
       await (await small.promise).release();
     });
 
-    it('whoever gives up at the head lets those behind it through', async () => {
+    it('a cancelled waiter at the head unblocks those behind it', async () => {
       const seats = here.semaphore(fresh('head'), { limit: 3 });
       const held = await seats.acquire(2);
       const abort = new AbortController();
@@ -163,7 +163,7 @@ export function semaphoreContract(
       await nothingLeft(seats, 3);
     });
 
-    it('waitMs: 0 fails at once, and an aborted signal before anything is sent', async () => {
+    it('waitMs: 0 fails immediately, and an aborted signal before anything is sent', async () => {
       const seats = here.semaphore(fresh('nowait'), { limit: 1 });
       await using _held = await seats.acquire();
       await expect(seats.acquire({ waitMs: 0 })).rejects.toBeInstanceOf(AcquireTimeoutError);
@@ -171,7 +171,7 @@ export function semaphoreContract(
       await expect(seats.tryAcquire({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
     });
 
-    it('each lease lives its own time, whatever the others do', async () => {
+    it('each lease expires independently', async () => {
       const seats = here.semaphore(fresh('ttls'), { limit: 2 });
       const long = await seats.acquire({ ttlMs: 60_000 });
       const short = await there.semaphore(seats.name).acquire({ ttlMs: SHORT_TTL_MS, renew: false });
@@ -186,7 +186,7 @@ export function semaphoreContract(
       await Promise.all([long.release(), next.release()]);
     });
 
-    it('a permit that ran out is free for whoever tries next, without waiters too', async () => {
+    it('an expired permit is free for the next caller, even without waiters', async () => {
       const seats = here.semaphore(fresh('ran-out'), { limit: 1 });
       const short = await seats.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
       await lostOf(short);
@@ -214,7 +214,7 @@ export function semaphoreContract(
       await nothingLeft(seats, 1);
     });
 
-    it('maxHoldMs ends a lease that would be renewed for ever', async () => {
+    it('maxHoldMs ends a lease that would be renewed forever', async () => {
       const seats = here.semaphore(fresh('max'), { limit: 1, ttlMs: 10_000, maxHoldMs: 1_500 });
       const lease = await seats.acquire();
       await lease.renew();
@@ -279,7 +279,7 @@ export function semaphoreContract(
       await nothingLeft(of(here, 4), 3);
     });
 
-    it('a waiter for more than a lowered limit is told at once, and does not block the others', async () => {
+    it('a waiter for more than a lowered limit is notified at once, and does not block the others', async () => {
       const seats = here.semaphore(fresh('too-many'), { limit: 4 });
       const held = await seats.acquire(1);
       const large = there
@@ -298,7 +298,7 @@ export function semaphoreContract(
       await nothingLeft(seats, 3);
     });
 
-    it('the stored limit wins, the difference is told once, and the limit may be left out where it is set', async () => {
+    it('the stored limit wins with one warning, and limit is optional once stored', async () => {
       const name = fresh('differs');
       const one = await another();
       const warnings: { code: string; message: string }[] = [];
@@ -320,7 +320,7 @@ export function semaphoreContract(
       expect(await one.semaphore(fresh('never-set')).inspect()).toMatchObject({ limit: undefined, held: 0 });
     });
 
-    it('more permits than the limit are refused at once, and so are wrong numbers', async () => {
+    it('more permits than the limit are rejected immediately, and so are wrong numbers', async () => {
       const seats = here.semaphore(fresh('range'), { limit: 3 });
       for (const permits of [0, 4, -1, 1.5, Number.NaN, 1_000_001]) {
         await expect(seats.acquire({ permits }), String(permits)).rejects.toBeInstanceOf(RangeError);
@@ -331,13 +331,13 @@ export function semaphoreContract(
         await expect(seats.setLimit(limit), String(limit)).rejects.toBeInstanceOf(RangeError);
       }
       await using held = await seats.acquire(3);
-      // Without a limit of its own it asks; the answer comes at once all the same, though everything is held.
+      // Without a limit of its own it queries the server; the reply is still immediate, though everything is held.
       const asked = there.semaphore(seats.name).acquire({ permits: 4, waitMs: 60_000 });
       await expect(asked).rejects.toThrow(/from 1 to the limit 3, got 4/);
       expect(held.permits).toBe(3);
     });
 
-    it('a lock and a semaphore of the same name do not meet', async () => {
+    it('a lock and a semaphore cannot share a name', async () => {
       const name = fresh('both');
       const lease = await here.semaphore(name, { limit: 2 }).acquire();
       const lock = await there
@@ -385,7 +385,7 @@ export function semaphoreContract(
         await all?.release();
       });
 
-      it('slots of leases that ran out, and above a lowered limit, are handled', async () => {
+      it('slots of leases that expired, and above a lowered limit, are handled', async () => {
         const shards = here.semaphore(fresh('slot-ends'), { limit: 4, slots: true });
         const kept = await shards.acquire(3);
         const short = await shards.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
@@ -418,7 +418,7 @@ export function semaphoreContract(
         await nothingLeft(shards, 5);
       });
 
-      it('a lease that ran out gives its slot back', async () => {
+      it('a lease that expired gives its slot back', async () => {
         const shards = here.semaphore(fresh('slot-ends'), { limit: 2 });
         const kept = await shards.acquire();
         const short = await shards.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
@@ -431,7 +431,7 @@ export function semaphoreContract(
       });
     }
 
-    it('inspect tells the limit, who holds how many since when, and who waits', async () => {
+    it('inspect reports the limit, who holds how many since when, and who waits', async () => {
       const labelled = await another({ label: 'the worker' });
       const name = fresh('inspect');
       const lease = await labelled.semaphore(name, { limit: 3 }).acquire(2);
@@ -496,7 +496,7 @@ export function semaphoreContract(
       }
     });
 
-    it('in a crowd of mixed weights, some of them impatient, the limit holds and nothing is lost', async () => {
+    it('under mixed weights with timeouts, the limit holds and nothing is lost', async () => {
       const limit = 7;
       const seats = here.semaphore(fresh('crowd'), { limit, ttlMs: FOREVER_MS });
       // Held until some of the impatient have given up and others are about to: on a busy machine too they have their answer by then.
@@ -535,7 +535,7 @@ export function semaphoreContract(
       await nothingLeft(seats, limit);
     });
 
-    it('events tell of everything, without a holderId', async () => {
+    it('events cover every step, without a holderId', async () => {
       const one = await another();
       const seen: Record<string, object> = {};
       for (const event of ['acquired', 'waited', 'handedOff', 'released'] as const) {
@@ -560,7 +560,7 @@ export function semaphoreContract(
       }
     });
 
-    it('forceRelease ends the lease with that token, all its permits and slots, and serves who waits', async () => {
+    it('forceRelease ends the lease with that token, all its permits and slots, and serves the waiters', async () => {
       const seats = here.semaphore(fresh('force'), { limit: 3, slots: true });
       const there1 = there.semaphore(seats.name, { limit: 3, slots: true });
       const two = await there1.acquire({ permits: 2, renew: false, ttlMs: 60_000 });

@@ -11,7 +11,7 @@ import {
 import { type Backend, FOREVER_MS, fresh, SHORT_WAIT_MS, withInstances } from './backend.ts';
 
 export function severalContract(title: string, start: () => Promise<Backend>): void {
-  describe.concurrent(`several at once: ${title}`, () => {
+  describe.concurrent(`multiple locks: ${title}`, () => {
     let here: Holdfast;
     let there: Holdfast;
     const another = withInstances(start, (opened) => {
@@ -49,7 +49,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await leases.release();
     });
 
-    it('a wait that ends without one of them gives the others back, and says for which', async () => {
+    it('a failed wait releases the other parts, and names the missing one', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       await using held = await there.lock(b).acquire();
       const waiting = here.all([b, a]).acquire({ waitMs: SHORT_WAIT_MS });
@@ -67,7 +67,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       expect(held.lost).toBeUndefined();
     });
 
-    it('the reason of an abort is untouched, also when it is what another acquire ended with', async () => {
+    it('the reason of an abort is untouched, even if it is what another acquire ended with', async () => {
       await using held = await there.lock(fresh('a')).acquire();
       const reason = await here
         .lock(held.name)
@@ -80,7 +80,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       expect(await waiting.catch((error: unknown) => error)).toBe(reason);
     });
 
-    it('whatever the order in which they are named, nobody blocks anybody', async () => {
+    it('callers do not deadlock, whatever order they list the parts in', async () => {
       const names = ['a', 'b', 'c'].map(fresh);
       let inside = 0;
       const alone = async (leases: LeaseSet) => {
@@ -122,7 +122,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       ).rejects.toMatchObject({ name: 'LeaseLostError', reason: 'max-hold' });
     });
 
-    it('each lock keeps a bound of its own, also where all are free', async () => {
+    it('each lock keeps a bound of its own, even if all are free', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       const leases = await here.all([a, here.lock(b, { maxHoldMs: 2_000 })]).acquire();
       expect((await here.inspect(a)).remainingMs).toBeGreaterThan(5_000);
@@ -130,13 +130,13 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await leases.release();
     });
 
-    it('what an acquire leaves open is as the set says, also where it says undefined', async () => {
+    it('options that an acquire omits or sets to undefined are inherited from the set', async () => {
       const all = here.all([fresh('a'), fresh('b')], { ttlMs: 60_000 });
       await using leases = await all.acquire({ ttlMs: undefined });
       expect(leases.remainingMs()).toBeGreaterThan(50_000);
     });
 
-    it('more permits than there are is told at once, whatever else would be waited for', async () => {
+    it('more permits than the limit are rejected before any wait', async () => {
       const semaphore = here.semaphore(fresh('s'), { limit: 3 });
       await using held = await there.lock(fresh('a')).acquire();
       const all = here.all([held.name, { semaphore, permits: 4 }]);
@@ -144,7 +144,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await expect(all.tryAcquire()).rejects.toThrow(RangeError);
     });
 
-    it('one that is something else is told by its name, and the others are given back', async () => {
+    it('a part of the wrong type is named in the error, and the others are released', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       await using seat = await here.semaphore(b, { limit: 1 }).acquire();
       const told = { name: 'WrongTypeError', lockName: b };
@@ -154,7 +154,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       expect(seat.lost).toBeUndefined();
     });
 
-    it('bad input is refused at once', async () => {
+    it('bad input is rejected immediately', async () => {
       const semaphore = here.semaphore(fresh('s'), { limit: 3 });
       expect(() => here.all([])).toThrow(
         'all(): expected at least one lock, name or semaphore, got an empty list',
@@ -177,7 +177,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       );
     });
 
-    it('whoever has held something for longest is not given up, although its wait closed the circle', async () => {
+    it('the oldest holder is not the victim, even if its wait closed the cycle', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       const older = await here.lock(a).acquire();
       const younger = await there.lock(b).acquire();
@@ -191,7 +191,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await older.release();
     });
 
-    it('of two that wait for each other, the one that began last is told of the circle', async () => {
+    it('the younger of two deadlocked callers is the victim', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       const one = await here.lock(a).acquire();
       const other = await there.lock(b).acquire();
@@ -211,7 +211,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await one.release();
     });
 
-    it('whoever waits for itself is told so, and again has another lease where that is wanted', async () => {
+    it('a caller that waits for itself is rejected, unless the lock is reentrant', async () => {
       const name = fresh('self');
       await here.lock(name).use(async (lease) => {
         await expect(here.lock(name).acquire()).rejects.toThrow('the caller already holds it');
@@ -236,7 +236,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await there.lock(name).use(() => {});
     });
 
-    it('waits of holders that do not go round in a circle end well', async () => {
+    it('nested waits without a cycle succeed', async () => {
       const holdfast = await another();
       const [a, b, c] = [fresh('a'), fresh('b'), fresh('c')];
       const instances = [here, there, holdfast];

@@ -20,14 +20,14 @@ function late(ms: number): Promise<number> {
   });
 }
 
-it.each([1, 19, 21, 60])('one of %i ms comes after that time', async (ms) => {
+it.each([1, 19, 21, 60])('a timeout of %i ms fires after that time', async (ms) => {
   controlTime();
   const lateMs = late(ms);
   vi.runAllTimers();
   expect(await lateMs).toBe(0);
 });
 
-it('one that is cleared never comes, before or after it has a timer of its own, nor when another one clears it at that moment', () => {
+it('a cleared timeout never fires, with or without its own timer, even if another timeout clears it', () => {
   controlTime();
   const told: string[] = [];
   const timeout = (name: string, ms: number) =>
@@ -46,7 +46,7 @@ it('one that is cleared never comes, before or after it has a timer of its own, 
   expect(told).toEqual([]);
 });
 
-it('a process that did not run hears at once of all that is due', async () => {
+it('all overdue timeouts fire immediately after a stall', async () => {
   const told: number[] = [];
   const now = performance.now();
   for (const ms of [25, 40]) new LazyTimeout({ timeUp: () => void told.push(ms) }, now + ms, false);
@@ -56,7 +56,7 @@ it('a process that did not run hears at once of all that is due', async () => {
   expect(told).toEqual([25, 40]);
 });
 
-it('one whose time has passed when it begins comes at once, and asks Node for no negative time', async () => {
+it('an already expired timeout fires immediately, without a negative delay', async () => {
   const asked = vi.spyOn(globalThis, 'setTimeout');
   try {
     expect(await Promise.race([late(-5), sleep(10, 'too late')])).not.toBe('too late');
@@ -66,7 +66,7 @@ it('one whose time has passed when it begins comes at once, and asks Node for no
   }
 });
 
-it('comes although somebody has given up the fake timers under which another began', async () => {
+it('fires after the fake timers of an earlier timeout were uninstalled', async () => {
   controlTime();
   new LazyTimeout({ timeUp: () => {} }, performance.now() + 100, false);
   vi.useRealTimers();

@@ -59,7 +59,7 @@ describe('validity', () => {
     expect(handedOffAt({ ours: 0, serverUs: 1e15 }, 1e15 + 3_600_000_000, arrived, 0)).toBe(arrived);
   });
 
-  it('of a lease that began before the last ask counts backwards from there, for any delay', () => {
+  it('of a lease that began before the last poll counts backwards from there, for any delay', () => {
     const times = fc.record({
       began: fc.integer({ min: 1_000, max: 1e9 }),
       askedLaterMs: fc.integer({ min: 0, max: 3_600_000 }),
@@ -77,20 +77,20 @@ describe('validity', () => {
     );
   });
 
-  it('takes a server clock that stepped back, or none known, for the earliest that can be', () => {
+  it('assumes the earliest start if the server clock stepped back or is unknown', () => {
     expect(handedOffAt({ ours: 70_000, serverUs: 1e15 }, 1e15 - 80_000_000, 71_000, 5)).toBe(5);
     expect(handedOffAt(undefined, 1e15, 71_000, 5)).toBe(5);
   });
 });
 
 describe('backoff', () => {
-  it('grows, has a bound, and is between half and the whole', () => {
+  it('grows up to a cap, with jitter between half and the full delay', () => {
     const range = { firstMs: 10, maxMs: 250 };
     expect([0, 1, 2, 10, 1_000].map((n) => backoffMs(n, range, 1))).toEqual([10, 20, 40, 250, 250]);
     expect(backoffMs(0, range, 0)).toBe(5);
   });
 
-  it('uses a wait to near its end', () => {
+  it('retries until close to the deadline', () => {
     const range = { firstMs: 10, maxMs: 250 };
     expect(backoffBefore(300, 10, range, 1)).toBe(250);
     expect(backoffBefore(250, 10, range, 1)).toBe(125);
@@ -99,12 +99,12 @@ describe('backoff', () => {
   });
 });
 
-describe('asking again', () => {
+describe('polling', () => {
   const strange = [-1, -2, -1_000, Number.NEGATIVE_INFINITY];
   const huge = [86_400_000, 2 ** 53, Number.POSITIVE_INFINITY];
 
   it.each([...strange, ...huge, 0, 1])(
-    'a remaining time of %d is neither for ever nor at once',
+    'a remaining ttl of %d gives a finite, positive delay',
     (remainingMs) => {
       for (const rank of [0, 1, 10_000]) {
         for (const foreign of [true, false]) {
@@ -116,11 +116,11 @@ describe('asking again', () => {
     },
   );
 
-  it('the front asks right after the expiry', () => {
+  it('the first waiter polls right after the expiry', () => {
     expect(nextPollMs({ remainingMs: 300, foreign: false, rank: 0 }, 0, 0.5)).toBe(302);
   });
 
-  it('a foreign holder is looked at more and more seldom, four times a second at the least', () => {
+  it('polling a foreign holder backs off to four times a second', () => {
     const delays = [0, 1, 2, 3, 20].map((round) =>
       nextPollMs({ remainingMs: 9_000, foreign: true, rank: 0 }, round, 1),
     );
@@ -129,7 +129,7 @@ describe('asking again', () => {
 });
 
 describe('grant messages', () => {
-  it('anything else is not one, whatever it is', () => {
+  it('rejects anything malformed', () => {
     fc.assert(fc.property(fc.string({ unit: 'binary', maxLength: 400 }), (text) => void parseMessage(text)));
     for (const text of [
       '',
@@ -145,7 +145,7 @@ describe('grant messages', () => {
     }
   });
 
-  it('a good one is read', () => {
+  it('parses a valid message', () => {
     const grant = { holderId: 'hf1-x.y', fencingToken: 12, startedUs: 34, leaseMs: 56 };
     expect(parseMessage('hf1-x.y 12 34 56')).toEqual({ kind: 'grant', grant });
     const withSlots = { kind: 'grant', grant: { ...grant, slots: [0, 7] } };

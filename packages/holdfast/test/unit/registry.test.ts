@@ -5,7 +5,7 @@ import { Registry } from '../../src/util/registry.ts';
 const sorted = (members: Iterable<{ id: number }>) => [...members].map(({ id }) => id).sort((a, b) => a - b);
 
 describe('a registry', () => {
-  it('has the members that a set has, whatever is added and deleted in which order', () => {
+  it('behaves like a Set under any sequence of adds and deletes', () => {
     fc.assert(
       fc.property(fc.array(fc.nat({ max: 9 })), (ids) => {
         const members = Array.from({ length: 10 }, (_, id) => ({ id, place: -1 }));
@@ -26,7 +26,7 @@ describe('a registry', () => {
     );
   });
 
-  it('has nothing to delete for one that is not in it', () => {
+  it('ignores the deletion of a non-member', () => {
     const registry = new Registry();
     const one = { place: -1 };
     const other = { place: -1 };
@@ -37,7 +37,7 @@ describe('a registry', () => {
     expect(registry.all()).toEqual([]);
   });
 
-  it('tells of those of the moment it is asked', () => {
+  it('returns a snapshot of its members', () => {
     const registry = new Registry();
     const one = { place: -1 };
     registry.add(one);

@@ -39,11 +39,11 @@ async function renewAll(batchMs: number, ttlMs: number) {
   return { renewed: renewed.size, most, told };
 }
 
-it('each is renewed once, and never are more under way than are answered in time', async () => {
+it('renews each lease once, and bounds the renewals in flight', async () => {
   expect(await renewAll(1, 10_000)).toEqual({ renewed: LEASES, most: 2_000, told: [] });
 });
 
-it('when they take nearly as long as a lease lasts, that is told', async () => {
+it('warns if renewals take nearly a full ttl', async () => {
   const { renewed, told } = await renewAll(50, 10_000);
   expect(renewed).toBe(LEASES);
   expect(told[0]).toBeGreaterThan(3_333);

@@ -22,7 +22,7 @@ function heldFor600Ms() {
   };
 }
 
-it('a lease that nobody renewed in time has expired, also when its maxHoldMs is over by then', () => {
+it('a lease that nobody renewed in time has expired, even if its maxHoldMs is over by then', () => {
   const { clock, reasons, watchdog } = heldFor600Ms();
   clock.ms += 700;
   watchdog.check();

@@ -156,7 +156,7 @@ export class WeightedSemaphore {
     for (const [channel, holderId] of first) this.server.tell(channel, `${holderId} ask`);
   }
 
-  /** All holders, the first to end first. `more` adds what else is shown of a lease. */
+  /** All holders, earliest expiry first. `more` adds what else is shown of a lease. */
   holders<T>(more: (lease: Lease) => T) {
     const now = monotonicClock.now();
     const holders = [...this.leases].map(([holderId, lease]) => {

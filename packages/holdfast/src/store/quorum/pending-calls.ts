@@ -1,6 +1,6 @@
 /**
  * Votes, renewals and top-ups that a node has not replied to yet. If the attempt fails or the lease is released in the meantime, a late yes
- * has to be given back: if a node does not know a script, the script is sent again, and may then run after the release.
+ * has to be given back: if a node does not know a script, the script is resent, and may then run after the release.
  */
 import { type Registered, Registry } from '../../util/registry.ts';
 

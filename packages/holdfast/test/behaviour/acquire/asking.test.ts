@@ -29,7 +29,7 @@ async function commandsSent(): Promise<number> {
   return names.reduce((sum, name) => sum + (counts.get(name) ?? 0), 0);
 }
 
-describe('a remaining time that means nothing', () => {
+describe('an unusable remaining ttl', () => {
   test.each([
     { what: 'a foreign lock without an expiry', set: ['x'], withinMs: 500 },
     { what: 'a lock of ours without an expiry', set: ['hf1-x.y:1'], withinMs: 500 },
@@ -39,7 +39,7 @@ describe('a remaining time that means nothing', () => {
       set: ['hf1-x.y:1', 'PX', '100000000000'],
       withinMs: 5_500,
     },
-  ])('$what is neither waited for for ever nor asked for all the time', async ({ set, withinMs }) => {
+  ])('$what causes neither an endless wait nor busy polling', async ({ set, withinMs }) => {
     paceClock(server);
     await using waiter = ioredis(server.port);
     const name = freshName();
@@ -56,7 +56,7 @@ describe('a remaining time that means nothing', () => {
     expect(await isHeldBy(server, lease)).toBe(true);
   });
 
-  test('a lock that goes without a word, between two asks, is found in time', async () => {
+  test('a lock that is freed silently between two polls is noticed in time', async () => {
     paceClock(server);
     await using waiter = ioredis(server.port);
     const name = freshName();
@@ -70,7 +70,7 @@ describe('a remaining time that means nothing', () => {
   });
 });
 
-describe('a crowd', () => {
+describe('a queue', () => {
   test.each([1, 5])(
     'of fifty waiters in %i processes costs a handful of commands each',
     async (processes) => {
@@ -120,7 +120,7 @@ describe('a crowd', () => {
     expect(Math.max(...handOffs.map(({ pops }) => pops))).toBe(500);
   });
 
-  test('of five thousand live waiters: a hand-over costs the server no more than with one', async () => {
+  test('of five thousand live waiters: a hand-off costs the server no more than with one', async () => {
     const [alone] = await firstHandOffs(1);
     const crowded = await firstHandOffs(5_000);
     expect(crowded).toHaveLength(20);

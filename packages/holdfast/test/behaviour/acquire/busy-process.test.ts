@@ -21,7 +21,7 @@ async function busy(port: number): Promise<void> {
   vi.advanceTimersByTime(3 * TIMEOUT_MS);
 }
 
-test.each(KINDS)('with %s, answers that came in time count, however late they are read', async (kind) => {
+test.each(KINDS)('with %s, replies that arrived in time count, however late they are read', async (kind) => {
   await using server = await startServer();
   paceClock(server);
   await using one = await open(server.port, { kind, commandTimeoutMs: TIMEOUT_MS });
@@ -39,7 +39,7 @@ test.each(KINDS)('with %s, answers that came in time count, however late they ar
 });
 
 test.each(KINDS)(
-  'with %s, a first wait hears of its grant, however late it reads that it can',
+  'with %s, a first wait receives its grant, however late it reads the subscription reply',
   async (kind) => {
     await using server = await startServer();
     await using other = await open(server.port);
@@ -80,11 +80,11 @@ describe.each(KINDS)('a release that makes a waiter with %s the holder', (kind) 
     expect(await working).toBe('renewed');
   });
 
-  test('a holder that hears of its lease when little of it is left gets a full one', async () => {
+  test('a holder that learns of its lease shortly before expiry gets a full ttl', async () => {
     await using server = await startServer();
     await using other = await open(server.port);
     await using waiter = await open(server.port, { kind });
-    // If the message is read before the block, it is another case, and this one is tried again.
+    // If the message is read before the block, it is another case, and this one is retried.
     for (let wasRead = true; wasRead; ) {
       const name = freshName('late');
       const held = await other.holdfast.lock(name).acquire();

@@ -1,6 +1,6 @@
 /**
- * Queue entries of waiters whose acquire is over: an ask that was sent again after a reconnect joins the queue once more, and a server that comes
- * back with older data has everybody in it who waited then. Whoever is handed the lock by mistake gives it back at once.
+ * Queue entries of waiters whose acquire is over: a request that was resent after a reconnect joins the queue once more, and a server that
+ * comes back with older data has everybody in it who waited then. Whoever is handed the lock by mistake gives it back at once.
  */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -12,7 +12,7 @@ import { paceClock } from '../support/paced-clock.ts';
 import { freshName } from '../support/server.ts';
 import { took } from '../support/time.ts';
 
-/** A lease that is handed over to a ghost would last for three seconds at first. */
+/** A lease that is handed off to a stale entry would last for three seconds at first. */
 const SOON_MS = 1_000;
 
 let server: RedisProcess;
@@ -58,7 +58,7 @@ describe.each(subjects)('a $kind', ({ queue, of }) => {
     return { holder: of(holder, name), ghost: of(ghost, name), next: of(next, name) };
   }
 
-  /** The only waiter as the server has it now: put back when it is over, it is a ghost. */
+  /** The only waiter as the server has it now: restored after its acquire has ended, it is a stale entry. */
   async function waiterSeen(): Promise<() => Promise<unknown>> {
     await inQueue(1);
     const [entry = '', ticket = ''] = await entries();
@@ -125,7 +125,7 @@ describe.each(subjects)('a $kind', ({ queue, of }) => {
   });
 });
 
-test('an ask that arrives when its waiter has had the lock leaves the queue again', async () => {
+test('a late poll from a waiter that was already served leaves no queue entry', async () => {
   const name = freshName();
   const redis = new Redis(server.port);
   const held = holdBack(redis, scripts.acquire.sha);

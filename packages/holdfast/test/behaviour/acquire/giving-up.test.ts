@@ -18,7 +18,7 @@ afterAll(async () => {
 beforeEach(() => paceClock(server));
 
 describeUnconnected(({ open }) => {
-  test.each(['abort', 'timeout'])('a wait that ends by %s leaves no place in the queue', async (how) => {
+  test.each(['abort', 'timeout'])('a wait that ends by %s leaves no queue entry', async (how) => {
     await using instance = await open(server.port);
     await using other = ioredis(server.port);
     const name = freshName();
@@ -40,7 +40,7 @@ describeUnconnected(({ open }) => {
     expect(await isFree(server, name)).toBe(true);
   });
 
-  test('a grant that crosses the end of a wait is passed on to the next waiter', async () => {
+  test('a grant that races with the end of a wait is passed on to the next waiter', async () => {
     await using proxy = await startProxy(server);
     await using quitter = await open(proxy.port);
     await using other = ioredis(server.port);
@@ -68,7 +68,7 @@ describeUnconnected(({ open }) => {
     expect(await next.renew()).toBe('renewed');
   });
 
-  test('behind a server that fell silent, the error says how long the acquire lasted, not its last question', async () => {
+  test('on an unresponsive server, the error reports the duration of the acquire, not of its last request', async () => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port, { commandTimeoutMs: 600 });
     const lock = instance.holdfast.lock(freshName());
@@ -79,7 +79,7 @@ describeUnconnected(({ open }) => {
     expect(Number(ms)).toBeGreaterThanOrEqual(600);
   });
 
-  test('an acquire that is aborted while its command is under way is undone, and rejects at once', async () => {
+  test('an acquire that is aborted while its command is in flight is undone, and rejects immediately', async () => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port);
     const lock = instance.holdfast.lock(freshName());

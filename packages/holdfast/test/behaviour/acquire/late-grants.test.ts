@@ -1,5 +1,5 @@
 /**
- * Grants that are heard late, and turns that were served by asking.
+ * Grants that arrive late, and waiters that are served by polling.
  *
  * @module-tag extended
  */
@@ -97,7 +97,7 @@ const KINDS: readonly Kind[] = [
 ];
 
 describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
-  test('a grant that is read after its lease has ended is no lease, though its waiter has asked again meanwhile', async () => {
+  test('a grant that is read after it expired is discarded, even if its waiter has polled since', async () => {
     await using a = new Holdfast(client());
     await using proxy = await startProxy(server);
     const { redis, deliver } = hardOfHearing(proxy.port);
@@ -122,10 +122,10 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     // W must not learn of its lease by asking.
     proxy.silence('up');
     await first.release();
-    // W's lease ends unheard, and somebody who asks lets B in.
+    // W's lease expires unnoticed, and another request admits B.
     await eventually(() => next ?? acquire(a, name, { waitMs: 0 }).catch(() => undefined));
     const held = next as Lease | undefined;
-    // W asks again, and has a place behind B; then comes the message of the lease that it missed.
+    // W polls, and queues behind B; then comes the message of the lease that it missed.
     proxy.heal();
     await queue(1);
     await redis.ping();
@@ -137,7 +137,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     await (await waiting).release();
   });
 
-  test('a grant that came too late is given back, and not what the same acquire gets next', async () => {
+  test('releasing a late grant does not release the next grant of the same acquire', async () => {
     const { redis, slow } = slowToHearOnce(1_600);
     await using w = new Holdfast(redis);
     await using b = new Holdfast(client());
@@ -160,7 +160,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     await held.release();
   });
 
-  test('a try that was answered too late is given back without what the same acquire gets next', async () => {
+  test('undoing a late attempt does not release the next grant of the same acquire', async () => {
     await using other = new Holdfast(client());
     await using proxy = await startProxy(server);
     const far = client(proxy.port);
@@ -190,13 +190,13 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     expect(await lease.release()).toBe('released');
   });
 
-  test('who waits behind one that was served by asking finds the end of a lease all the same', async () => {
+  test('a waiter behind one that was served by polling still notices an expiry', async () => {
     paceClock(server);
     const [x, w, p] = [new Holdfast(client()), new Holdfast(client()), new Holdfast(client())];
     const name = freshName();
     const options = { ttlMs: 400, waitMs: 30_000, renew: false };
     const queue = (length: number) => eventually(async () => (await queueLength(x, name)) === length);
-    // Nobody gives these back: their holders are as good as dead. The first one lasts until all the others stand in the queue.
+    // Nobody gives these back: their holders are as good as dead. The first one lasts until all the others are in the queue.
     await acquire(x, name, { ...options, ttlMs: 4_000 });
     const first = acquire(w, name, options);
     await queue(1);

@@ -1,13 +1,13 @@
 /**
- * A process whose subscription sits at a replica (after a fail-over it can) hears what the master publishes, without being
- * counted there. It must be passed over without being told that it holds.
+ * A process whose subscription sits at a replica (after a failover it can) receives what the master publishes, without being
+ * counted there. It must be skipped without being told that it holds.
  */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startReplica, startServer } from '../../../../testkit/src/index.ts';
 import { type Client, fromIoredis, Holdfast } from '../../../src/index.ts';
 
-describe('a waiter that listens at a replica', () => {
+describe('a waiter subscribed on a replica', () => {
   let master: RedisProcess;
   let replica: RedisProcess;
   const clients: Redis[] = [];
@@ -44,7 +44,7 @@ describe('a waiter that listens at a replica', () => {
     };
   }
 
-  test('is passed over, never holds beside the one that was served, and has its turn', async () => {
+  test('is skipped, never overlaps with the holder, and is served eventually', async () => {
     await using normal = new Holdfast(connect(master));
     await using deaf = new Holdfast(listeningAtReplica());
     const name = 'ears';

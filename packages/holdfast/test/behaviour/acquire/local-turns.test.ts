@@ -57,7 +57,7 @@ async function crowded(name: string, count: number, options = {}) {
 }
 
 describe('a lock with local turns', () => {
-  test('goes to those who waited in the process, then to the next process', async () => {
+  test('serves the local waiters, then the next process', async () => {
     const name = freshName();
     const notes = new Notes();
     const held = await other.holdfast.lock(name).acquire();
@@ -103,7 +103,7 @@ describe('a lock with local turns', () => {
     expectGrowing(notes.tokens);
   });
 
-  test('gives whoever comes after a process that died in the middle a higher token', async () => {
+  test('issues a higher token after a process dies mid-round', async () => {
     const name = freshName();
     const { first, others } = await crowded(name, 3);
     await first.release();
@@ -122,7 +122,7 @@ describe('a lock with local turns', () => {
     expect(next.fencingToken).toBeGreaterThan(fence);
   });
 
-  test('tells the one who has it that it is lost, and nobody else begins before the server says so', async () => {
+  test('reports a loss to the holder, and starts no turn until the server grants one', async () => {
     const name = freshName();
     const { first, others } = await crowded(name, 2, { ttlMs: 60_000, renewEveryMs: 130 });
     await first.release();
@@ -141,7 +141,7 @@ describe('a lock with local turns', () => {
     expect(((await others[1]) as Lease).fencingToken).toBeGreaterThan(next.fencingToken);
   });
 
-  test('a caller may give up, without a word to the server', async () => {
+  test('a caller can cancel without a round trip', async () => {
     const name = freshName();
     const { lock, first } = await crowded(name, 0);
     // No renewal is in flight while commands are counted.
@@ -158,7 +158,7 @@ describe('a lock with local turns', () => {
     await (await lock.acquire()).release();
   });
 
-  test('the one who asks for all may give up: the next one has its place', async () => {
+  test('if the caller that queues for the process cancels, the next one inherits its position', async () => {
     const name = freshName();
     const notes = new Notes();
     const held = await other.holdfast.lock(name).acquire();
@@ -202,7 +202,7 @@ describe('a lock with local turns', () => {
     await second.release();
   });
 
-  test('finds a deadlock of two who wait in one process', async () => {
+  test('detects a deadlock between two local waiters', async () => {
     const [one, other] = [freshName(), freshName()];
     let holders = 0;
     const nested = async ({ holdfast }: Instance, outer: string, inner: string) =>
@@ -216,7 +216,7 @@ describe('a lock with local turns', () => {
     expect(failed.map(({ reason }) => reason)).toEqual([expect.any(DeadlockError)]);
   });
 
-  test('inspect and forceRelease know the turn within the process, and elsewhere the first', async () => {
+  test('inspect and forceRelease see the current turn locally, and the first turn remotely', async () => {
     const name = freshName();
     const { first, others } = await crowded(name, 2);
     await first.release();

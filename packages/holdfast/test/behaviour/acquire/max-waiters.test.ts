@@ -63,7 +63,7 @@ describe.each([false, true])('maxWaiters with localTurns: %s', (localTurns) => {
   });
 });
 
-it('rejects without the server, also while it does not answer', async () => {
+it('rejects without the server, even while it does not answer', async () => {
   await using one = intercepted(server.port);
   const resume = one.wire.pause();
   const lock = one.holdfast.lock(fresh('silent'), { maxWaiters: 1 });

@@ -41,7 +41,7 @@ describe('minReplicas', () => {
     await master?.shutdown();
   });
 
-  it('a lease that a replica has confirmed is there, found free or handed over', async () => {
+  it('a confirmed lease exists on the replica, whether acquired directly or handed off', async () => {
     const name = fresh('confirmed');
     const lease = await open(1).lock(name).acquire();
     const waiting = open(1).lock(name).acquire();
@@ -110,7 +110,7 @@ describe('minReplicas', () => {
     await eventually(async () => (await master.command('EXISTS', name)) === 0);
   });
 
-  it('a lease that was confirmed too late is no lease', async () => {
+  it('a lease that is confirmed too late is rejected', async () => {
     const name = fresh('late');
     const lock = open(1, { commandTimeoutMs: 600_000 }).lock(name, { ttlMs: 60_000 });
     await (await lock.acquire()).release();
@@ -139,7 +139,7 @@ describe('minReplicas', () => {
     expect(await (await plain).release()).toBe('released');
   });
 
-  it('a server that wants more replicas before it writes is waited for', async () => {
+  it('waits for a server that requires more replicas', async () => {
     paceClock(master);
     const lock = open(0).lock(fresh('refused'));
     await master.command('CONFIG', 'SET', 'min-replicas-to-write', '2');
@@ -154,7 +154,7 @@ describe('minReplicas', () => {
     expect(await (await waiting).release()).toBe('released');
   });
 
-  it('says at once where it cannot work', () => {
+  it('rejects unsupported setups immediately', () => {
     const two = [new Redis({ lazyConnect: true }), new Redis({ lazyConnect: true })];
     expect(() => new Holdfast(two, { minReplicas: 1 })).toThrow(
       /minReplicas: expected a client with one connection/,

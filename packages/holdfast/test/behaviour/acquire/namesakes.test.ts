@@ -6,7 +6,7 @@ import { paceClock } from '../support/paced-clock.ts';
 import { queued } from '../support/server.ts';
 import { took } from '../support/time.ts';
 
-test('whoever waits for a key under its other name gets it soon after the release, and is warned', async () => {
+test('a waiter with another prefix for the same key is served soon after the release, with a warning', async () => {
   await using server = await startServer();
   paceClock(server);
   await using one = await open(server.port, { prefix: 'app' });

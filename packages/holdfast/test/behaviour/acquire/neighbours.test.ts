@@ -27,7 +27,7 @@ const CONTENDED = {
 
 describe.each(KINDS)('within one process, with %s', (kind) => {
   test.each(Object.entries(CONTENDED))(
-    'a %s goes from one to the next without a message',
+    'a %s is handed off without pub/sub',
     async (_, make) => {
       await using one = await open(server.port, { kind });
       const contended = make(one.holdfast);
@@ -45,7 +45,7 @@ describe.each(KINDS)('within one process, with %s', (kind) => {
     },
   );
 
-  test('a grant whose answer got lost with its connection is asked for at once', async () => {
+  test('a lost hand-off reply triggers an immediate poll', async () => {
     paceClock(server);
     await using proxy = await startProxy(server);
     const made = await clients[kind]({ port: proxy.port });
@@ -68,7 +68,7 @@ describe.each(KINDS)('within one process, with %s', (kind) => {
   });
 });
 
-/** Its connection for messages goes straight to the server: only that for commands breaks. */
+/** Its subscriber connection goes straight to the server: only that for commands breaks. */
 function listensAt(client: unknown, port: number): void {
   const made = client as { duplicate(override?: object): unknown };
   const duplicate = made.duplicate.bind(made);

@@ -1,4 +1,4 @@
-/** Waiters are served in the order in which they came, in whatever process they wait, and dead ones cost the living next to nothing. */
+/** Waiters are served in FIFO order, in whatever process they wait, and dead ones cost the living next to nothing. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import {
   eventually,
@@ -99,7 +99,7 @@ describe('the queue', () => {
   test('5,000 waiters of one process are all served, in order', { tags: ['extended'] }, async () => {
     const name = freshName('crowd');
     await using holder = await open(server.port);
-    // Without renewals, so that a process that is busy for a second is not passed over.
+    // Without renewals, so that a process that is busy for a second is not skipped.
     const options = { kind: 'node-redis 6', waitMs: 60_000, ttlMs: 60_000, renew: false } as const;
     await using crowd = await open(server.port, options);
     const lock = crowd.holdfast.lock(name);
@@ -152,7 +152,7 @@ describe('600 entries of a dead process in front, more than one script call drop
 });
 
 describe('a process that dies in the queue', () => {
-  test('is passed over at once, and leaves no queue behind', async () => {
+  test('is skipped at once, and leaves no queue behind', async () => {
     paceClock(server);
     await using holder = ioredis(server.port);
     await using live = ioredis(server.port);
@@ -172,7 +172,7 @@ describe('a process that dies in the queue', () => {
     expect(await server.command('EXISTS', queueKey(name))).toBe(0);
   });
 
-  test('costs its claim, not its ttl, when its machine stops without a word', async () => {
+  test('costs one offer, not its ttl, if its machine goes silent', async () => {
     paceClock(server);
     await using holder = ioredis(server.port);
     await using live = ioredis(server.port);

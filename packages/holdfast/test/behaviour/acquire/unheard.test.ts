@@ -1,5 +1,5 @@
 /**
- * Waiters whom no release can tell that they are next: they ask, and get the free lock all the same.
+ * Waiters without pub/sub poll, and still get the lock.
  *
  * @module-tag extended
  */
@@ -36,7 +36,7 @@ afterAll(() => {
   for (const client of connections) client.disconnect();
 });
 
-/** In the queue, heard or not. */
+/** In the queue, subscribed or not. */
 async function standsIn(name: string, count: number): Promise<void> {
   const key = `holdfast:{${name}}:queue:`;
   await eventually(async () => (await server.command('ZCARD', key)) === count, { everyMs: 5 });
@@ -68,7 +68,7 @@ async function servedAfterRelease(holder: Holdfast, waiters: Holdfast, warnings:
   return { firstMs: (at[0] ?? 0) - releasedAt, allMs: (at.at(-1) ?? 0) - releasedAt };
 }
 
-describe.each(KINDS)('%s: a server without room for one more connection', (kind) => {
+describe.each(KINDS)('%s: a server at its connection limit', (kind) => {
   test('serves the waiters soon, and they warn once', async () => {
     paceClock(server);
     await using holder = await open(server.port, { kind });
@@ -89,7 +89,7 @@ describe.each(KINDS)('%s: a server without room for one more connection', (kind)
     }
   });
 
-  test('serves a waiter that is alone soon, too', async () => {
+  test('serves a single waiter promptly', async () => {
     paceClock(server);
     await using holder = await open(server.port, { kind });
     await using waiter = await open(server.port, { kind });
@@ -115,7 +115,7 @@ describe.each(KINDS)('%s: a server without room for one more connection', (kind)
   });
 });
 
-describe('a connection for messages that is accepted and never answered', () => {
+describe('a subscriber connection that is accepted and never answered', () => {
   let silent: Server;
   beforeEach(async () => {
     silent = createServer((socket) => void socket.on('error', () => {}).resume());
@@ -123,7 +123,7 @@ describe('a connection for messages that is accepted and never answered', () => 
     return () => void silent.close();
   });
 
-  test('keeps nobody from a free lock', async () => {
+  test('does not block a free lock', async () => {
     paceClock(server);
     const { port } = silent.address() as { port: number };
     const deaf = fromIoredis(connect(port));
@@ -155,7 +155,7 @@ describe.each(['PUBSUB', 'PUBLISH'])('a service without %s', (command) => {
   });
 });
 
-test('the first wait of an instance stands in the queue before its connection for messages is open', async () => {
+test('the first waiter joins the queue before the subscriber connection is open', async () => {
   const client = fromIoredis(connect(server.port));
   let mayOpen = false;
   const slow = hearing(async (events) => {
@@ -179,7 +179,7 @@ test('the first wait of an instance stands in the queue before its connection fo
   expect(order).toEqual(['first', 'second']);
 });
 
-test('a lock that is kept for a new waiter of an unheard process goes to it, though an older one asks for all', async () => {
+test('a lock reserved for a new waiter without pub/sub goes to it, although an older waiter polls for the process', async () => {
   paceClock(server);
   await using holder = new Holdfast(connect(server.port));
   const refusing = async () => {
@@ -207,7 +207,7 @@ test.each([
   ['lock', (holdfast: Holdfast, name: string) => holdfast.lock(name)],
   ['semaphore', (holdfast: Holdfast, name: string) => holdfast.semaphore(name, { limit: 1 })],
   ['read-write lock', (holdfast: Holdfast, name: string) => holdfast.readWrite(name).write],
-] as const)('who gets a %s before it can be told has its whole ttl, also without renewals', async (_, of) => {
+] as const)('a %s granted before the subscription is ready has its full ttl, even without renewal', async (_, of) => {
   const deaf = hearing(() => Promise.reject(new Error('no room')));
   await using holder = new Holdfast(connect(server.port));
   await using waiter = new Holdfast(deaf);
@@ -221,7 +221,7 @@ test.each([
   expect(next.remainingMs()).toBeGreaterThan(30_000);
 });
 
-test('so has one whose first answer was lost, and that was given the lock meanwhile', async () => {
+test('a lock granted after a lost first reply has its full ttl', async () => {
   await using holder = new Holdfast(connect(server.port));
   const name = freshName();
   const lease = await holder.lock(name).acquire();

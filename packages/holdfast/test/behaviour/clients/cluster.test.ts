@@ -106,7 +106,7 @@ describe('in a cluster', () => {
       times.push(performance.now() - from);
       await next.release();
     }
-    // A waiter that hears nothing asks again after a second. One deaf node would delay a third of the rounds, a pause of the machine one.
+    // A waiter that gets no message polls after a second. One deaf node would delay a third of the rounds, a pause of the machine one.
     expect(times.filter((ms) => ms > 800).length).toBeLessThan(3);
   });
 
@@ -126,7 +126,7 @@ describe('in a cluster', () => {
     },
   );
 
-  test('names whose slot ioredis computes otherwise work with automatic pipelines, too', async () => {
+  test('names that ioredis hashes differently work with auto-pipelining', async () => {
     const nodes = cluster.ports.map((port) => ({ port, host: '127.0.0.1' }));
     const client = new Cluster5(nodes, { enableAutoPipelining: true });
     await using one = instanceOf({ client, end: async () => client.disconnect() });
@@ -135,14 +135,14 @@ describe('in a cluster', () => {
     expect(client.options.enableAutoPipelining).toBe(true);
   });
 
-  test('a node that was removed says how its clients get away from it', async () => {
+  test('the error for a removed node names the remedy', async () => {
     await using removed = await startServer({ lines: ['cluster-enabled yes'] });
     await using one = instanceOf(await clients['node-redis 6'](removed));
     const asked = one.holdfast.lock('any').acquire({ waitMs: 1_000 });
     await expect(asked).rejects.toThrow(/removed from the cluster, shut it down/);
   });
 
-  test('a lock works on with the scripts gone from every node, at any moment', async () => {
+  test('a lock keeps working with the scripts gone from every node, at any moment', async () => {
     const flush = () =>
       Promise.all(cluster.nodes.map(({ server }) => server.command('SCRIPT', 'FLUSH').catch(() => {})));
     await using load = new Load(freshName('flushed'));
@@ -156,7 +156,7 @@ describe('in a cluster', () => {
     expectGrowing(load.tokens);
   });
 
-  test('a lock works on while its slot moves to another node and back, and every waiter is served', async () => {
+  test('a lock keeps working while its slot moves to another node and back, and every waiter is served', async () => {
     await using load = new Load(freshName('moving'));
     const slot = keySlot(load.name);
     await load.more(50);
@@ -171,7 +171,7 @@ describe('in a cluster', () => {
     expectGrowing(load.tokens);
   });
 
-  test('a lock works on through a planned fail-over of its master', { tags: ['extended'] }, async () => {
+  test('a lock keeps working through a planned failover of its master', { tags: ['extended'] }, async () => {
     await using load = new Load(freshName('planned'));
     const master = await cluster.nodeForSlot(keySlot(load.name));
     const [replica] = cluster.replicasOf(cluster.nodes.indexOf(master));
@@ -203,7 +203,7 @@ describe('in a cluster', () => {
     await load.end();
     // node-redis looks for the new master 5 s after it lost the old one.
     expect(performance.now() - from).toBeLessThan(8_000);
-    // A call that was under way when the master died may fail, in a way that says so.
+    // A call that was in flight when the master died may fail, in a way that says so.
     for (const error of load.failures)
       expect(
         [ConnectionError, AcquireTimeoutError].some((kind) => error instanceof kind),

@@ -31,7 +31,7 @@ function followers(group: SentinelGroup) {
   };
 }
 
-test('after a fail-over the lease goes on, and every waiter is served by the new master, one at a time', async () => {
+test('after a failover the lease survives, and every waiter is served by the new master, one at a time', async () => {
   await using group = await startSentinel();
   await using all = followers(group);
   const [holder, ...waiters] = all.instances;

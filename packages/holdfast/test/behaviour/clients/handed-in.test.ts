@@ -24,7 +24,7 @@ afterEach(async () => {
   for (const one of [server, locked]) expect(await keysLeft(one)).toEqual([]);
 });
 
-describe('what is handed in as a client', () => {
+describe('the client argument', () => {
   test.each([
     { what: 'nothing', client: undefined, says: /^client: it is undefined; pass a connected client of / },
     { what: 'null', client: null, says: /^client: it is null; pass a connected client/ },
@@ -108,7 +108,7 @@ describe('what is handed in as a client', () => {
       client: async () => createClient({ url: server.url }),
     },
   ];
-  test.each(CLOSED)('$what: every call says so at once', async ({ client, says }) => {
+  test.each(CLOSED)('$what: every call fails immediately', async ({ client, says }) => {
     await using holdfast = new Holdfast(await client());
     const lock = holdfast.lock(freshName());
     const calls = [
@@ -125,7 +125,7 @@ describe('what is handed in as a client', () => {
   });
 
   describeUnconnected(({ name, open }) => {
-    test('closed under a held lease and a wait: both end, the wait at its next look', async () => {
+    test('closing the client ends a held lease, and a wait at its next poll', async () => {
       paceClock(server);
       const instance = await open(server.port);
       await using other = ioredis(server.port);
@@ -167,7 +167,7 @@ describe('a server that refuses the password', () => {
     { name: 'ioredis, none', open: () => ioredis(locked.port) },
     { name: 'node-redis, wrong', open: () => nodeRedis(locked.port, {}, { password: 'wr0ng-secret' }) },
     { name: 'node-redis, none', open: () => nodeRedis(locked.port) },
-  ])('$name: every call says so in good time, and no secret is told', async ({ open }) => {
+  ])('$name: every call fails promptly, without leaking a secret', async ({ open }) => {
     paceClock(locked);
     await using instance = open();
     const lock = instance.holdfast.lock(freshName(), { waitMs: 20_000 });

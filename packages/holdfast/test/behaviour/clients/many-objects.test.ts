@@ -20,7 +20,7 @@ async function connections(): Promise<number> {
 }
 
 test.each(KINDS)(
-  'with %s they share one connection for messages, which ends with the last of them',
+  'with %s they share one subscriber connection, which ends with the last of them',
   async (kind) => {
     await using holder = await open(server.port);
     await using one = await open(server.port, { kind });

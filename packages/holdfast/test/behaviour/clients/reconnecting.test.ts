@@ -40,7 +40,7 @@ describeUnconnected(({ open }) => {
     expect(order).toEqual([0, 1, 2]);
   });
 
-  test('a waiter that was passed over while its connection was down has the lock soon after it is back', async () => {
+  test('a waiter that was skipped while its connection was down has the lock soon after it is back', async () => {
     paceClock(server);
     await using proxy = await startProxy(server);
     await using holder = ioredis(server.port);
@@ -63,7 +63,7 @@ describeUnconnected(({ open }) => {
   });
 
   test.each(['straight back', 'back after a while'])(
-    'a release whose answer was lost with its connection, and that handed the lock on, was a release (%s)',
+    'a hand-off whose reply was lost still counts as a release (%s)',
     async (when) => {
       await using proxy = await startProxy(server);
       await using releasing = await open(proxy.port);

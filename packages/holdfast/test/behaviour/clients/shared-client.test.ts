@@ -38,7 +38,7 @@ describe.each(Object.keys(CLIENTS))('%s', (kind) => {
   const connect = () => (CLIENTS[kind] as () => Promise<OwnClient>)();
 
   test.each(['lock', 'semaphore'] as const)(
-    'a %s that is asked for inside an open MULTI: an error says so, nothing stays taken, a lease stays',
+    'acquiring a %s inside an open MULTI fails, leaks nothing, and keeps existing leases',
     async (what) => {
       const own = await connect();
       const holdfast = new Holdfast(own.client);
@@ -63,7 +63,7 @@ describe.each(Object.keys(CLIENTS))('%s', (kind) => {
     },
   );
 
-  test('a release that is not awaited before the client quits is done, also where the server does not know the script', async () => {
+  test('an unawaited release completes before the client quits, even with an empty script cache', async () => {
     const own = await connect();
     const holdfast = new Holdfast(own.client);
     const lease = await holdfast.lock(freshName()).acquire();

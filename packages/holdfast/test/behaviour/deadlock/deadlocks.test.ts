@@ -1,4 +1,7 @@
-/** Deadlocks across processes: each is found, by one of those in it, soon; what goes round in no circle is left alone; and nothing is paid for where nothing can happen. */
+/**
+ * Deadlocks across processes: a participant detects each one promptly, there are no false positives, and detection is free where no cycle
+ * can form.
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer, startWorker } from '../../../../testkit/src/index.ts';
 import type { WaitLink } from '../../../src/index.ts';
@@ -45,7 +48,7 @@ const locks = (names: readonly string[]) => names.map((name) => ({ kind: 'lock',
 const ended = (worker: ReturnType<typeof startWorker>) =>
   worker.waitFor<Ended>(({ outcome }) => outcome !== undefined, 20_000);
 
-describe('a circle', () => {
+describe('a cycle', () => {
   /** Each of `size` processes holds its own and waits for the next one's. */
   async function ring(size: number): Promise<{ ends: readonly Ended[]; foundMs: number; names: string[] }> {
     const names = Array.from({ length: size }, () => freshName());
@@ -79,7 +82,7 @@ describe('a circle', () => {
     expect(took.at(-1)).toBeLessThan(SLACK_MS);
   });
 
-  test('is told with names, processes and times', async () => {
+  test('is reported with names, processes and times', async () => {
     const from = performance.now();
     const { ends, names } = await ring(2);
     const { message = '', cycle = [] } = ends.find(({ outcome }) => outcome === 'DeadlockError') ?? {};
@@ -135,7 +138,7 @@ describe('many at once', () => {
     { kind: 'semaphore', name: freshName('desks'), limit: 3 },
   ];
 
-  test('waits that come together but go round in no circle are no deadlocks', async () => {
+  test('converging waits without a cycle are not deadlocks', async () => {
     const orders = [
       [0, 1, 3],
       [0, 2, 4],
@@ -153,7 +156,7 @@ describe('many at once', () => {
     expect(seen.reduce((sum, { done }) => sum + done, 0)).toBe(360);
   });
 
-  test('in any order all get what they want, some after they were a victim', {
+  test('all callers finish whatever their lock order, some after being a victim', {
     tags: ['extended'],
   }, async () => {
     const order = (i: number) =>
@@ -186,7 +189,7 @@ const SHARED = {
 };
 
 test.each(Object.entries(SHARED))(
-  '%s that is free, and not asked for yet, makes no circle',
+  '%s that is free and not yet requested forms no cycle',
   { tags: ['extended'] },
   async (_, partsOf) => {
     const server = await startServer({
@@ -215,7 +218,7 @@ test.each(Object.entries(SHARED))(
   },
 );
 
-test('whoever holds nothing, or does not wait, pays nothing', async () => {
+test('detection costs nothing for callers that hold nothing or do not wait', async () => {
   await using one = await open(server.port);
   await using other = await open(server.port, { kind: 'node-redis 6' });
   const [outer, inner] = [freshName(), freshName()];

@@ -1,4 +1,4 @@
-/** A wait that is over makes no circle, however late the answers come to whoever waited. */
+/** A finished wait forms no cycle, however late its replies arrive. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RedisProcess, startProxy, startServer, type TcpProxy } from '../../../../testkit/src/index.ts';
 import { type Instance, open } from '../support/instance.ts';
@@ -26,7 +26,7 @@ afterAll(async () => {
   await server.shutdown();
 });
 
-test('whoever has got what it waited for, and given it back, is in nobody’s circle', async () => {
+test('a finished wait is not part of any cycle', async () => {
   for (let round = 0; round < ROUNDS; round++) {
     const [outer, inner] = [freshName(), freshName()];
     const first = await near.holdfast.lock(inner).acquire();

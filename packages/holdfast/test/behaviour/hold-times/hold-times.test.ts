@@ -26,7 +26,7 @@ function ageBy(ms: number): void {
 
 const NEVER = 'These leases are never released: they expire after their ttl of 100 ms.';
 
-test('advice() tells the slow tail by kind of name, and what follows for the options', async () => {
+test('advice() reports tail hold times per name template, and suggests options', async () => {
   vi.useFakeTimers();
   const holdfast = Holdfast.inMemory({ ttlMs: 10_000 });
   const hold = async (name: string, ms: number) => {
@@ -57,7 +57,7 @@ test('advice() tells the slow tail by kind of name, and what follows for the opt
   await holdfast.close();
 });
 
-test('whoever runs for a while writes its hold times to a small key that expires, for others to read', async () => {
+test('a long-running process publishes its hold times in a small expiring key', async () => {
   await using here = await open(server.port);
   const summaries = async () => (await allKeys(server)).filter((key) => key.endsWith(':holds'));
   await here.holdfast.lock('order:1').use(() => {});
@@ -75,7 +75,7 @@ test('whoever runs for a while writes its hold times to a small key that expires
   expect(adviceFrom([...broken, '{"format":1,"groups":[null]}'])).toEqual([]);
 });
 
-test('nothing fails, and nobody is warned, where that key may not be written', async () => {
+test('missing permission for the hold times key causes no error or warning', async () => {
   const client = { username: 'narrow', password: 'secret' };
   await using here = await open(server.port, { client });
   const warned: string[] = [];
@@ -87,7 +87,7 @@ test('nothing fails, and nobody is warned, where that key may not be written', a
   expect(await allKeys(server)).not.toContainEqual(expect.stringContaining('process'));
 });
 
-test('a warning tells once that leases without renewal are released just before their end', async () => {
+test('warns once if leases without renewal are released just before they expire', async () => {
   vi.useFakeTimers();
   const holdfast = Holdfast.inMemory({ ttlMs: 1_000, renew: false });
   const warned: string[] = [];

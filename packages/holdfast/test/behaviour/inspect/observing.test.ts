@@ -1,4 +1,4 @@
-/** What Holdfast tells of itself: events, `node:diagnostics_channel`, `inspect`. */
+/** Observability: events, `node:diagnostics_channel`, `inspect`. */
 import { channel, subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { hostname } from 'node:os';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -40,7 +40,7 @@ describe.each(KINDS)('%s', (kind) => {
     await instance[Symbol.asyncDispose]();
   });
 
-  test('a lease tells its story: acquired, renewed, released, with token and durations', async () => {
+  test('a lease emits acquired, renewed and released, with its token and durations', async () => {
     const story: [HoldfastEventName, object][] = [];
     await using own = await open(server.port, { kind });
     for (const name of NAMES) own.holdfast.on(name, (event) => story.push([name, event]));
@@ -57,7 +57,7 @@ describe.each(KINDS)('%s', (kind) => {
     ]);
   });
 
-  test('a hand-off is told by both sides, a wait that ends otherwise by its outcome', async () => {
+  test('both sides report a hand-off, and other waits report their outcome', async () => {
     paceClock(server);
     await using other = await open(server.port, { kind });
     const name = freshName();
@@ -177,7 +177,7 @@ test('inspect shows host, process id and label of a holder in another process, a
   await worker.exited;
 });
 
-test('a card that somebody else has written is taken over field by field, and only what has the right type', async () => {
+test('process info from another writer is validated field by field', async () => {
   const name = freshName();
   await using here = await open(server.port, { label: 'honest' });
   await using _lease = await here.holdfast.lock(name).acquire();
@@ -209,7 +209,7 @@ test('a card that somebody else has written is taken over field by field, and on
   expect(await here.holdfast.inspect(name)).toMatchObject({ state: 'held', holder: { label: undefined } });
 });
 
-test('after a FLUSHDB whoever holds the lock next is known by its label again, also one that waited for it', async () => {
+test('after FLUSHDB the next holder has its label again, even if it was waiting', async () => {
   const name = freshName();
   await using here = await open(server.port);
   const options = { renewEveryMs: 200, waitMs: 30_000 };

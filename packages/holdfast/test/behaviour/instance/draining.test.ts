@@ -41,7 +41,7 @@ function gate() {
 }
 
 describe.each(PLACES)('a close that drains, $place', ({ open }) => {
-  it('lets what runs finish, with all that it needs; nobody else gets anything, and the next process continues', async () => {
+  it('lets running work finish and acquire, rejects other callers, and hands off to the next process', async () => {
     const [old, young] = [open(), open()];
     const names = [freshName(), freshName(), freshName()] as const;
     const [begun, work] = [gate(), gate()];
@@ -78,7 +78,7 @@ describe.each(PLACES)('a close that drains, $place', ({ open }) => {
     await young.close();
   });
 
-  it('ends after drainMs, or with another close(), and tells what still runs', async () => {
+  it('ends after drainMs or a second close(), and aborts running work', async () => {
     for (const end of ['by time', 'by a second close()']) {
       const old = open();
       const begun = gate();
@@ -96,7 +96,7 @@ describe.each(PLACES)('a close that drains, $place', ({ open }) => {
   });
 });
 
-it('an adopted lease is work, too: it is waited for until its release, and may take more', async () => {
+it('waits for an adopted lease, whose holder may acquire more', async () => {
   const holdfast = Holdfast.inMemory();
   const text = (await holdfast.lock('order').acquire()).detach();
   const order = await holdfast.adopt(text);

@@ -37,7 +37,7 @@ const connections = async () =>
     .trim()
     .split('\n').length;
 
-/** All that may remain: the last token of each name, and a card and the hold times of each process; all with an expiry. */
+/** All that may remain: the last token of each name, and the info and hold times of each process; all with an expiry. */
 async function expectOnlyDocumentedKeys(): Promise<void> {
   const keys = await allKeys(server);
   const known = /^holdfast:(\{[^}]+\}:(fence|offers):|process:[\w-]{12}(:holds)?$)/;
@@ -45,7 +45,7 @@ async function expectOnlyDocumentedKeys(): Promise<void> {
   for (const key of keys) expect(Number(await server.command('PTTL', key)), key).toBeGreaterThan(0);
 }
 
-/** Whoever waits so long in vain hears that it was taken. */
+/** A timeout after this long is reported as contention. */
 const PATIENCE_MS = 250;
 
 /** Acquires that end in every way. Resolves when all have, and all leases are given back. */
@@ -70,7 +70,7 @@ async function everyEnd(instances: readonly Instance[], name: string, rounds: nu
 }
 
 describe.each(KINDS)('%s', (kind) => {
-  test('after many acquires, waits, aborts and time-outs and a close only documented keys with an expiry remain', async () => {
+  test('after many acquires, waits, aborts and timeouts and a close only documented keys with an expiry remain', async () => {
     paceClock(server);
     const before = await connections();
     const warnings: Error[] = [];
@@ -96,7 +96,7 @@ describe.each(KINDS)('%s', (kind) => {
   test.each([
     ['close() and the end of its client', 'close'],
     ['the end of its client alone, without close()', 'end'],
-  ])('a process ends by itself within a second after %s', async (_, how) => {
+  ])('a process exits by itself within a second after %s', async (_, how) => {
     const worker = startWorker(FINISHED, { args: [kind.split(' ')[0] as string, String(server.port), how] });
     await worker.waitFor((message) => message === 'finished');
     expect(await worker.exited, worker.stderr).toEqual({ code: 0, signal: null });

@@ -31,7 +31,7 @@ const worker = (script: string, ...args: string[]) =>
   startWorker(new URL(`../workers/${script}.mjs`, import.meta.url), { args });
 
 describeClients(WORKER_KINDS, (kind) => {
-  test('lives on when the connection breaks during renewals and waits, and is served when it is back', async () => {
+  test('survives a disconnect during renewals and waits, and is served after reconnecting', async () => {
     await using proxy = await startProxy(server);
     await using other = ioredis(server.port);
     const name = freshName();
@@ -53,7 +53,7 @@ describeClients(WORKER_KINDS, (kind) => {
   });
 
   test.each(['release', 'close', 'release and close'])(
-    'ends by itself within a second after %s',
+    'exits by itself within a second after %s',
     async (how) => {
       const name = freshName();
       await using program = worker('finished-program', kind, String(server.port), name, how);

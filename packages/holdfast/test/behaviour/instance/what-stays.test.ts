@@ -28,7 +28,7 @@ test('rounds that start each other inside `use` keep no lease of earlier rounds'
   clearTimeout(timer);
 });
 
-test('acquires inside others leave nothing at a signal that lives for long', async () => {
+test('nested acquires leak nothing on a long-lived signal', async () => {
   await using holdfast = Holdfast.inMemory();
   const { signal } = new AbortController();
   const inner = holdfast.lock('inner');
@@ -41,7 +41,7 @@ test('acquires inside others leave nothing at a signal that lives for long', asy
   expect(dependants(signal)).toBe(0);
 });
 
-test('nothing stays of waits when their instance is closed', async () => {
+test('waits leak nothing after their instance is closed', async () => {
   const heapUsed = () => {
     collectGarbage();
     return process.memoryUsage().heapUsed;

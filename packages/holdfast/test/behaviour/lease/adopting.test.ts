@@ -16,7 +16,7 @@ describe('on a server', () => {
     await server.shutdown();
   });
 
-  it('an adoption that hears no answer is taken back: the text works for the next who tries', async () => {
+  it('an adoption without a reply is undone, so it can be retried', async () => {
     paceClock(server);
     await using proxy = await startProxy(server);
     await using api = ioredis(server.port);
@@ -36,7 +36,7 @@ describe('on a server', () => {
     }
   });
 
-  it('the lease of a lock may last for years, also when it was waited for, and says how long that took', async () => {
+  it('the lease of a lock may last for years, even if it was waited for, and says how long that took', async () => {
     await using one = ioredis(server.port);
     await using other = ioredis(server.port);
     const [name, ttlMs] = [freshName(), 900_719_925_474_099];
@@ -56,7 +56,7 @@ describe('on a server', () => {
     await expect(permits.acquire({ ttlMs })).rejects.toThrow('from 1 to 86400000');
   });
 
-  it('whoever adopts it after its time gets nothing', async () => {
+  it('an expired lease cannot be adopted', async () => {
     await using api = ioredis(server.port);
     const lease = await api.holdfast.lock(freshName()).acquire();
     const text = lease.detach({ ttlMs: 50 });
@@ -109,7 +109,7 @@ describe('in memory', () => {
     );
   });
 
-  it('any other text is a TypeError or a RangeError, whatever it holds', async () => {
+  it('any other string is rejected with a TypeError or RangeError', async () => {
     await using holdfast = Holdfast.inMemory();
     const text = (await holdfast.semaphore('s', { limit: 2, slots: true }).acquire()).detach();
     const fields = Object.keys(JSON.parse(text));

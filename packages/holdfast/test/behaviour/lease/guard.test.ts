@@ -24,7 +24,7 @@ beforeAll(async () => {
 afterAll(() => server.shutdown());
 
 describeClients(Object.keys(clients) as ClientName[], (kind) => {
-  test('runs all while it is held, in one round trip, and nothing after that', async () => {
+  test('runs all commands in one round trip while the lease is held, and none afterwards', async () => {
     await using instance = await open(server.port, { kind });
     const [name, key, other] = [freshName(), freshName('key'), freshName('key')];
     const lease = await instance.holdfast.lock(name).acquire();
@@ -57,7 +57,7 @@ describeClients(Object.keys(clients) as ClientName[], (kind) => {
     await server.command('DEL', name);
   });
 
-  test('one that is refused is told, the others are done', async () => {
+  test('reports a failed command, and applies the others', async () => {
     await using instance = await open(server.port, { kind });
     await using lease = await instance.holdfast.lock(freshName()).acquire();
     const [list, key] = [freshName('list'), freshName('key')];
@@ -82,14 +82,14 @@ describeClients(Object.keys(clients) as ClientName[], (kind) => {
   });
 });
 
-test('a call whose reply is lost with the connection is done once', async () => {
+test('a call whose reply is lost is applied once', async () => {
   await using proxy = await startProxy(server);
   await using instance = await open(proxy.port);
   const [name, counter] = [freshName(), freshName('counter')];
   await using lease = await instance.holdfast.lock(name).acquire();
   await lease.guard([['INCR', counter]]);
   proxy.silence('down', 'drop');
-  // ioredis sends it again by itself when it is connected anew.
+  // ioredis sends it again by itself when it reconnects.
   const lost = lease.guard([['INCR', counter]]).catch((error: unknown) => error);
   await eventually(async () => (await server.command('GET', counter)) === '2');
   proxy.heal();
@@ -102,7 +102,7 @@ test('a call whose reply is lost with the connection is done once', async () => 
   expect(await server.command('GET', counter)).toBe('3');
 });
 
-test('it is done once, too, when the lease was renewed meanwhile, and lasts longer than it would have', async () => {
+test('a resent call is applied once, even if the lease was extended in between', async () => {
   await using proxy = await startProxy(server);
   await using instance = await open(proxy.port, { commandTimeoutMs: 30_000 });
   const counter = freshName('counter');
@@ -112,7 +112,7 @@ test('it is done once, too, when the lease was renewed meanwhile, and lasts long
   proxy.silence('down', 'drop');
   const unheard = lease.guard([['INCR', counter]]).catch((error: unknown) => error);
   await eventually(async () => (await server.command('GET', counter)) === '2');
-  // The server does that, too, and nobody here hears of it.
+  // The server does that, too, and the reply is lost.
   void lease.renew(60_000);
   await aborted(lease.signal);
   // What was left of the lease when the server did it is over there as well.
@@ -123,7 +123,7 @@ test('it is done once, too, when the lease was renewed meanwhile, and lasts long
   expect(await server.command('GET', counter)).toBe('2');
 });
 
-test('calls of one lease run one after the other, whatever carries them', async () => {
+test('calls of one lease run in order, whatever the transport', async () => {
   await using instance = await open(server.port);
   await using lease = await instance.holdfast.lock(freshName()).acquire();
   const key = freshName('list');
@@ -142,7 +142,7 @@ test('a release waits for the calls that were made before it', async () => {
   expect(await released).toBe('released');
 });
 
-test('in the pause after its end a lease with a cooldown writes no more', async () => {
+test('an expired lease cannot write during its cooldown', async () => {
   await using instance = await open(server.port);
   const lock = instance.holdfast.lock(freshName(), { ttlMs: 1_500, renew: false, cooldownMs: 5_000 });
   const lease = await lock.acquire();
@@ -154,7 +154,7 @@ test('in the pause after its end a lease with a cooldown writes no more', async 
   await server.command('DEL', lock.name);
 });
 
-test('bad input, and leases that cannot', async () => {
+test('rejects bad input and unsupported leases', async () => {
   await using instance = await open(server.port);
   const lease = await instance.holdfast.lock(freshName()).acquire();
   await expect(lease.guard([])).rejects.toThrow(

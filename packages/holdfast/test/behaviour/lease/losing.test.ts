@@ -46,7 +46,7 @@ describeUnconnected(({ open }) => {
     },
   );
 
-  test('a holder whose renewal to a shorter ttl got no answer knows before anybody else gets the lock', async () => {
+  test('a holder whose renewal to a shorter ttl got no reply knows before anybody else gets the lock', async () => {
     await using proxy = await startProxy(server);
     await using holder = await open(proxy.port, { commandTimeoutMs: 200 });
     await using other = ioredis(server.port);
@@ -61,7 +61,7 @@ describeUnconnected(({ open }) => {
     expect(next.fencingToken).toBeGreaterThan(lease.fencingToken);
   });
 
-  test('a grant whose reply outlasts the lease is no lease', async () => {
+  test('a grant whose reply arrives after its expiry is discarded', async () => {
     await using proxy = await startProxy(server);
     await using late = await open(proxy.port);
     const lock = late.holdfast.lock(freshName(), { ttlMs: 100 });
@@ -79,7 +79,7 @@ describeUnconnected(({ open }) => {
     expect(await isHeldBy(server, lease)).toBe(true);
   });
 
-  test('a handed-over grant whose message outlasts the lease is given back and asked for again', async () => {
+  test('a hand-off whose message arrives after its expiry is released and requested again', async () => {
     await using proxy = await startProxy(server);
     await using late = await open(proxy.port);
     await using holder = ioredis(server.port);
@@ -123,7 +123,7 @@ describe('a key that is no longer ours', () => {
     { what: 'deleted', command: (name: string) => ['DEL', name] },
     { what: 'taken by force', command: (name: string) => ['SET', name, 'somebody else'] },
     { what: 'overwritten by another type', command: (name: string) => ['EVAL', REPLACE, 1, name] },
-  ])('a holder whose key was $what is told at the next renewal', async ({ command }) => {
+  ])('a holder whose key was $what is notified at the next renewal', async ({ command }) => {
     paceClock(server);
     await using holder = ioredis(server.port);
     const name = freshName();
@@ -137,7 +137,7 @@ describe('a key that is no longer ours', () => {
     await server.command('DEL', name);
   });
 
-  test('a renewal asked for by hand tells it at once, and creates nothing', async () => {
+  test('a manual renewal reports the loss immediately, and creates no key', async () => {
     await using holder = ioredis(server.port);
     const name = freshName();
     const lease = await holder.holdfast.lock(name).acquire();

@@ -38,7 +38,7 @@ function writesOf(redis: { readonly stream?: unknown }): () => number {
 describeClients(Object.keys(CLIENTS) as (keyof typeof CLIENTS)[], (kind) => {
   const Client = CLIENTS[kind];
 
-  test('acquires of one turn are few writes, and so are the renewals of leases that are due at about the same time', async () => {
+  test('batches the acquires of one tick, and renewals that are due together', async () => {
     const redis = new (Client as typeof Redis)(server.port);
     await redis.ping();
     await using holdfast = new Holdfast(redis);
@@ -63,7 +63,7 @@ describeClients(Object.keys(CLIENTS) as (keyof typeof CLIENTS)[], (kind) => {
     expect(renewing).toBeLessThanOrEqual(LEASES / 20);
   });
 
-  test('releases of one turn send the text of their script once', async () => {
+  test('releases of one tick send the text of their script once', async () => {
     const redis = new (Client as typeof Redis)(server.port);
     const holdfast = new Holdfast(redis);
     const names = Array.from({ length: LEASES }, (_, i) => `closing:${i}`);

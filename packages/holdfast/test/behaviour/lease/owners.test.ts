@@ -38,7 +38,7 @@ describe('a release that comes too late', () => {
     expect(await expired.release()).toBe('expired');
   });
 
-  test('says that the lease was lost when it was taken by force, and leaves the thief alone', async () => {
+  test('reports a stolen lease as lost, and leaves the new holder alone', async () => {
     await using robbed = ioredis(server.port);
     const name = freshName();
     const lease = await robbed.holdfast.lock(name).acquire();
@@ -77,7 +77,7 @@ test.each(['worker-12', 'worker-1:2'])(
 );
 
 describeUnconnected(({ open }) => {
-  test('an acquire that is sent again after a lost reply recognises itself', async () => {
+  test('an acquire that is resent after a lost reply recognises itself', async () => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port);
     const lock = instance.holdfast.lock(freshName());
@@ -96,7 +96,7 @@ describeUnconnected(({ open }) => {
     }
   });
 
-  test('a release that is sent again after a lost reply says that it released', async () => {
+  test('a release that is resent after a lost reply says that it released', async () => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port);
     const lease = await instance.holdfast.lock(freshName()).acquire();
@@ -109,7 +109,7 @@ describeUnconnected(({ open }) => {
     expect(lease.signal.aborted).toBe(false);
   });
 
-  test('a release that is sent again does not end the lease of whoever came between', async () => {
+  test('a resent release does not end the lease of the next holder', async () => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port);
     await using other = ioredis(server.port);

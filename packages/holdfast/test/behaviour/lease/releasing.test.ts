@@ -19,7 +19,7 @@ afterAll(async () => {
 beforeEach(() => paceClock(server));
 
 describeUnconnected(({ open }) => {
-  test('a release that got no answer is tried again, and another call asks again', async () => {
+  test('a release without a reply is retried, in the background and by another call', async () => {
     await using proxy = await startProxy(server);
     await using holder = await open(proxy.port, { commandTimeoutMs: TIMEOUT_MS });
     const [first, second] = await Promise.all(
@@ -44,7 +44,7 @@ describeUnconnected(({ open }) => {
   });
 });
 
-test('each lock that stays taken is told by a warning of its own', async () => {
+test('each failed release emits its own warning', async () => {
   await using proxy = await startProxy(server);
   await using holder = ioredis(proxy.port, { commandTimeoutMs: TIMEOUT_MS });
   const warnings = recorded(holder.holdfast, 'warning');
@@ -60,7 +60,7 @@ test('each lock that stays taken is told by a warning of its own', async () => {
   expect(warnings.length).toBe(2);
 });
 
-test('close() asks once more for what could not be released', async () => {
+test('close() retries failed releases once', async () => {
   await using proxy = await startProxy(server);
   await using holder = ioredis(proxy.port, { commandTimeoutMs: TIMEOUT_MS });
   const lease = await holder.holdfast.lock(freshName(), { ttlMs: 60_000 }).acquire();

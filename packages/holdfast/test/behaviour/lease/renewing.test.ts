@@ -39,7 +39,7 @@ describeUnconnected(({ open }) => {
     expect(await lease.release()).toBe('released');
   });
 
-  test('a renewal without an answer is unknown, and tried again while the lease is valid', async () => {
+  test('a renewal without a reply is unknown, and retried while the lease is valid', async () => {
     await using proxy = await startProxy(server);
     await using holder = await open(proxy.port, { commandTimeoutMs: 100 });
     await using lease = await holder.holdfast

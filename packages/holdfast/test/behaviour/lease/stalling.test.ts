@@ -18,8 +18,8 @@ afterAll(async () => {
   await server.shutdown();
 });
 
-describe('a process that stands still', () => {
-  test('after a stop that outlasts the lease, the first look at it and the first event are its loss', async () => {
+describe('a stalled process', () => {
+  test('after a pause that outlasts the lease, the first check and the first event report the loss', async () => {
     await using other = ioredis(server.port);
     const name = freshName();
     await using worker = startWorker(new URL('../workers/watching-holder.mjs', import.meta.url), {
@@ -52,7 +52,7 @@ describe('a process that stands still', () => {
   });
 
   test.each(['aborted', 'throwIfAborted'])(
-    '%s of a signal that was taken before tells it to code that never lets a timer run',
+    '%s of an existing signal reports the loss while the event loop is blocked',
     async (how) => {
       await using holder = ioredis(server.port);
       const names = [freshName(), freshName()];
@@ -78,7 +78,7 @@ describe('a process that stands still', () => {
     expect(order).toEqual(['aborted', 'a reply']);
   });
 
-  test('a renewal whose answer is read after the end of the lease does not revive it', async () => {
+  test('a renewal whose reply is read after the end of the lease does not revive it', async () => {
     await using holder = ioredis(server.port);
     const lease = await holder.holdfast.lock(freshName(), { ttlMs: 150 }).acquire();
     const renewing = lease.renew();
@@ -110,7 +110,7 @@ describe('a process that stands still', () => {
     const first = await other.holdfast.lock(name).acquire();
     const waiting = holder.holdfast.lock(name, { ttlMs: 20_000 }).use(() => ttlWhileBusy(server.port, name));
     await queued(server, name, 1);
-    // Other commands of this process are under way as well.
+    // Other commands of this process are in flight as well.
     const also = first.release().then(() => holder.holdfast.lock(freshName()).use(() => {}));
     expect(await waiting).toBeGreaterThan(15_000);
     await also;

@@ -1,5 +1,5 @@
 /**
- * Read-write locks in a crowd: processes with each client, some of them killed; nobody is in with a writer, nobody is passed over.
+ * Read-write locks under contention: processes on every client, some of them killed. Writers are exclusive, and nobody starves.
  *
  * @module-tag extended
  */
@@ -124,8 +124,8 @@ describe.each(KINDS)('killed: %s', { timeout: 90_000 }, (kind) => {
   });
 });
 
-describe('a crowd', { timeout: 90_000 }, () => {
-  test('of processes with each client, one of them killed, loses no change and reads nothing that moves', async () => {
+describe('a workload', { timeout: 90_000 }, () => {
+  test('of processes on every client, one of them killed, has no lost updates or unstable reads', async () => {
     await using one = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('crowd'));
     const number = `${lock.name}:number`;
@@ -173,7 +173,7 @@ describe('a crowd', { timeout: 90_000 }, () => {
   test.each([
     ['many readers and few writers', 20, 4],
     ['many writers and few readers', 4, 20],
-  ])('that never ends, of %s, passes nobody over', async (_, readers, writers) => {
+  ])('of endless %s starves nobody', async (_, readers, writers) => {
     await using one = await open(server.port);
     await using two = await open(server.port, { kind: 'node-redis 6' });
     const name = freshName('endless');

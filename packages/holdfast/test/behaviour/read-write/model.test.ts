@@ -154,7 +154,7 @@ class Run {
     }
     if (command.do === 'renew')
       return expect(await this.lock.side('read').renew(value, TTL_MS, limits())).toBe(model.renew(holder));
-    // A waiter that has not heard of its lease does none of these.
+    // A waiter that has not been notified of its lease does none of these.
     if (actor.token === 0 || model.queue.some(({ id }) => id === holder)) return;
     if (command.do === 'release')
       return expect(plain(await side.release(value, limits()))).toBe(model.release(holder));

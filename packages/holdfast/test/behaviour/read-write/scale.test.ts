@@ -58,7 +58,7 @@ const OPERATIONS: Record<string, (lock: ReadWrite) => Promise<unknown>> = {
 };
 
 describe('a read-write lock', { timeout: 90_000 }, () => {
-  test('with 10,000 readers asks of the server what it asks with 10', async () => {
+  test('sends as many commands with 10,000 readers as with 10', async () => {
     await using one = await open(server.port);
     const seen: Record<string, { calls: number; us: string }[]> = {};
     for (const readers of [10, 10_000]) {
@@ -84,7 +84,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     }
   });
 
-  test('tells of each of many readers, though they are renewed while it looks', async () => {
+  test('inspect lists every reader despite concurrent renewals', async () => {
     await using one = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('pages'), { ttlMs: 60_000 });
     const leases = await inBatches(1_500, () => lock.read.acquire());
@@ -106,7 +106,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     await inBatches(1_500, async (i) => leases[i]?.release());
   });
 
-  test('passes 3,000 readers that ended at once, and counts none of them', async () => {
+  test('skips 3,000 readers that expired together, and counts none of them', async () => {
     await using one = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('ended'), LONG);
     const leases = await inBatches(3_000, () => lock.read.acquire());
@@ -121,7 +121,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     expect(await server.command('ZSCORE', lock.name, '#weight')).toBe('0');
   });
 
-  test('lets 2,000 readers that wait in together, each once, after a release and after a downgrade', async () => {
+  test('admits 2,000 waiting readers together, each once, after a release and after a downgrade', async () => {
     await using one = await open(server.port);
     await using two = await open(server.port, { kind: 'node-redis 6' });
     for (const ends of ['release', 'downgrade'] as const) {
@@ -172,7 +172,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     expect(await server.command('EXISTS', `holdfast:{${lock.name}}:turns:`)).toBe(0);
   });
 
-  test('tells an upgrade and a downgrade whose lease is gone, and those who wait get on', async () => {
+  test('reports a lost lease to an upgrade and a downgrade, and serves the waiters', async () => {
     await using one = await open(server.port);
     await using two = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('gone'), { ttlMs: 60_000 });
@@ -202,7 +202,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     await eventually(() => again.signal.aborted);
   });
 
-  test('tells a writer whose upgrade the server has forgotten', async () => {
+  test('notifies a writer whose upgrade the server has lost', async () => {
     paceClock(server);
     await using one = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('forgotten'), { ttlMs: 60_000, renewEveryMs: 200 });
@@ -245,7 +245,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     await dying.holdfast.close();
   });
 
-  test('a renewal that crosses an upgrade or a downgrade finds its lease', async () => {
+  test('a renewal that races with an upgrade or a downgrade finds its lease', async () => {
     await using one = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('crossing'));
     for (let i = 0; i < 50; i++) {

@@ -149,7 +149,7 @@ describe.each(KINDS)('%s', (kind) => {
     await heldOf(other.holdfast.semaphore(seats.name), 0);
   });
 
-  test('a grant that crosses the end of a wait goes to the next waiter', async () => {
+  test('a grant that races with the end of a wait goes to the next waiter', async () => {
     paceClock(server);
     await using proxy = await startProxy(server);
     await using quitter = await open(proxy.port, { kind });
@@ -206,7 +206,7 @@ describe.each(KINDS)('%s', (kind) => {
     expect(all?.permits).toBe(4);
   });
 
-  test('when the key is deleted the holder is told at the next renewal, and a waiter is served', async () => {
+  test('when the key is deleted the holder is notified at the next renewal, and a waiter is served', async () => {
     paceClock(server);
     await using one = await open(server.port, { kind });
     await using two = await open(server.port, { kind });

@@ -45,7 +45,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     expect(next.slots[0]?.slot).toBe(leases[2]?.slots[0]?.slot);
   });
 
-  test('passes 3,000 leases that ended at once in one acquire, and counts none of them', async () => {
+  test('skips 3,000 expired leases in one acquire, and counts none of them', async () => {
     await using one = await open(server.port);
     const seats = one.holdfast.semaphore(freshName('ended'), { limit: 3_000, ttlMs: 60_000, renew: false });
     const leases = await inBatches(3_000, () => seats.acquire());
@@ -62,7 +62,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     expect(await seats.inspect()).toMatchObject({ held: 0, free: 3_000 });
   });
 
-  test('tells of each of 1,500 leases, also of those that are renewed meanwhile', async () => {
+  test('inspect lists all 1,500 leases despite concurrent renewals', async () => {
     await using one = await open(server.port);
     const seats = one.holdfast.semaphore(freshName('seen'), { limit: 1_500, ttlMs: 60_000, renew: false });
     const leases = await inBatches(1_500, () => seats.acquire());
@@ -83,7 +83,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     proxy.delay({});
   });
 
-  test('tells of each of 100,000 leases', async () => {
+  test('inspect lists all 100,000 leases', async () => {
     await using one = await open(server.port);
     const seats = one.holdfast.semaphore(freshName('crowd'), { limit: 1_000_000, ttlMs: 600_000 });
     await using lease = await seats.acquire();
@@ -101,7 +101,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     expect(seen).toMatchObject({ held: seen.leases.length, limit: 1_000_000, queueLength: 0 });
   });
 
-  test('counts the lease once of somebody who asks again after it ended, behind more ended ones than one call drops', async () => {
+  test('counts a re-requested expired lease once, behind more expired leases than one call prunes', async () => {
     const client = new Redis(server.port);
     const options = {
       clock: { now: () => performance.now() },

@@ -26,7 +26,7 @@ afterAll(() => server?.shutdown());
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 
-test('tokens grow when the clock steps back by less than a quarter of an hour, however old the name is', async () => {
+test('tokens increase when the clock steps back by less than a quarter of an hour, however old the name is', async () => {
   const name = freshName();
   /** By a program that has just begun, and so knows nothing of the name. */
   const token = async () => {

@@ -69,7 +69,7 @@ describe('on one server', () => {
     expectGrowing(tokens);
   });
 
-  test('a server that restarts without its data goes on with greater tokens', async () => {
+  test('a server that restarts without its data continues with greater tokens', async () => {
     const name = freshName();
     const tokens: number[] = [];
     for (let round = 0; round < 4; round++) {
@@ -81,7 +81,7 @@ describe('on one server', () => {
     expectGrowing(tokens);
   });
 
-  test('over 1,000 times FLUSHALL between grants, and with it the loss of the fence, tokens grow', {
+  test('over 1,000 times FLUSHALL between grants, and with it the loss of the fence, tokens increase', {
     tags: ['extended'],
   }, async () => {
     const name = freshName();
@@ -122,7 +122,7 @@ describe('on one server', () => {
   });
 });
 
-describe('over a Sentinel fail-over', { tags: ['extended'] }, () => {
+describe('over a Sentinel failover', { tags: ['extended'] }, () => {
   let group: SentinelGroup;
   let instances: Instance[];
 
@@ -182,7 +182,7 @@ describe('over a Sentinel fail-over', { tags: ['extended'] }, () => {
     return master;
   };
 
-  test('that is planned, tokens grow', async () => {
+  test('that is planned, tokens increase', async () => {
     const old = await currentMaster();
     await expectGrowthThrough(async () => {
       await group.failover();
@@ -192,7 +192,7 @@ describe('over a Sentinel fail-over', { tags: ['extended'] }, () => {
     });
   });
 
-  test('after a kill -9 of the master, tokens grow', async () => {
+  test('after a kill -9 of the master, tokens increase', async () => {
     const master = await currentMaster();
     await expectGrowthThrough(async () => {
       await master.kill9();
@@ -224,7 +224,7 @@ describe('when the clock of the server steps back by 60 s', { tags: ['extended']
     await server?.shutdown();
   });
 
-  test('between leases, and forth again, tokens grow', async (context) => {
+  test('and forward again between leases, tokens increase', async (context) => {
     if (!server) return context.skip(unavailable);
     const name = freshName();
     const tokens: number[] = [];
@@ -239,7 +239,7 @@ describe('when the clock of the server steps back by 60 s', { tags: ['extended']
     expectGrowing(tokens);
   });
 
-  test('during a lease, its holder keeps it, and tokens grow', async (context) => {
+  test('during a lease, its holder keeps it, and tokens increase', async (context) => {
     if (!server) return context.skip(unavailable);
     const name = freshName();
     const lease = await a.holdfast.lock(name).acquire();
@@ -275,7 +275,7 @@ describe('when the clock of the server steps back by 60 s', { tags: ['extended']
     await server.shiftClock(0);
   });
 
-  test('a waiter that came long before the step is served at the release all the same', async (context) => {
+  test('a waiter that came long before the step is served at the release anyway', async (context) => {
     if (!server) return context.skip(unavailable);
     const name = freshName();
     const lease = await a.holdfast.lock(name, { ttlMs: 60_000 }).acquire();

@@ -81,7 +81,7 @@ async function byHand(): Promise<Foreign> {
 }
 
 describe("with redis-py's Lock", { tags: ['extended'] }, () => testsWith(redisPy, RedisPy.whyUnavailable));
-describe('with the protocol by hand', () => testsWith(byHand));
+describe('with a plain SET NX lock', () => testsWith(byHand));
 
 function testsWith(start: () => Promise<Foreign>, whyUnavailable?: () => Promise<string | undefined>): void {
   let foreign: Foreign;
@@ -111,7 +111,7 @@ function testsWith(start: () => Promise<Foreign>, whyUnavailable?: () => Promise
     expect(again?.fencingToken).toBeGreaterThan(lease.fencingToken);
   });
 
-  test('the two of them never are in the critical section at once', async () => {
+  test('the two are never in the critical section together', async () => {
     const name = freshName();
     let inside = 0;
     let rounds = 0;
@@ -164,7 +164,7 @@ function testsWith(start: () => Promise<Foreign>, whyUnavailable?: () => Promise
     expect(await foreign.release(name)).not.toBe('released');
   });
 
-  test('a lock of the other without expiry is waited for at a few looks per second, to the end of waitMs', async () => {
+  test('a foreign lock without expiry is polled a few times a second until waitMs', async () => {
     paceClock(server);
     const name = freshName();
     expect(await foreign.acquire(name)).toBe('acquired');
@@ -204,7 +204,7 @@ function testsWith(start: () => Promise<Foreign>, whyUnavailable?: () => Promise
     expect(await next.renew()).toBe('renewed');
   });
 
-  test("a renewal leaves the other's lock alone and tells that ours is lost", async () => {
+  test("a renewal leaves the other's lock alone and reports that ours is lost", async () => {
     const name = freshName();
     const lease = await here.holdfast.lock(name).acquire();
     await server.command('DEL', name);

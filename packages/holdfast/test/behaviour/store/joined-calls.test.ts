@@ -26,7 +26,7 @@ const freshNames = () => Array.from({ length: MANY }, () => freshName('joined'))
 const scriptsDuring = (work: () => Promise<unknown>) => callsDuring(server, ['eval', 'evalsha'], work);
 
 describeClients(CLIENTS, (kind) => {
-  test('many acquires, renewals and releases of one turn are a few script calls', async () => {
+  test('many acquires, renewals and releases of one tick are a few script calls', async () => {
     await using one = await open(server.port, { kind });
     const locks = freshNames().map((name) => one.holdfast.lock(name));
     await (await one.holdfast.lock(freshName()).acquire()).release();
@@ -38,7 +38,7 @@ describeClients(CLIENTS, (kind) => {
     expect(calls).toBeLessThan(30);
   });
 
-  test('of a semaphore: no more than its limit, and the others are told at once', async () => {
+  test('batched semaphore acquires respect the limit, and the rest are refused immediately', async () => {
     await using one = await open(server.port, { kind });
     const semaphore = one.holdfast.semaphore(freshName('semaphore'), { limit: 5 });
     await (await semaphore.acquire()).release();
@@ -50,7 +50,7 @@ describeClients(CLIENTS, (kind) => {
     expect(calls).toBeLessThan(20);
   });
 
-  test('many renewals of one turn are a few script calls', async () => {
+  test('many renewals of one tick are a few script calls', async () => {
     await using one = await open(server.port, { kind });
     const leases = await Promise.all(freshNames().map((name) => one.holdfast.lock(name).acquire()));
     const calls = await scriptsDuring(async () => {
@@ -60,7 +60,7 @@ describeClients(CLIENTS, (kind) => {
     expect(calls).toBeLessThanOrEqual(4);
   });
 
-  test('one whose keys the user may not touch does not touch the others', async () => {
+  test('a permission error does not affect the rest of the batch', async () => {
     const user = freshName('user');
     const keys = ['~joined:*', '~holdfast:{joined:*', '~holdfast:probe:*'];
     await server.command('ACL', 'SETUSER', user, 'on', '>secret', 'allcommands', 'allchannels', ...keys);
@@ -77,7 +77,7 @@ describeClients(CLIENTS, (kind) => {
     }
   });
 
-  test('one that is refused does not touch the others', async () => {
+  test('a refused call does not affect the rest of the batch', async () => {
     await using one = await open(server.port, { kind });
     const names = freshNames();
     const wrong = names[MANY / 2] ?? '';
@@ -89,7 +89,7 @@ describeClients(CLIENTS, (kind) => {
     }
   });
 
-  test('several that find something else at their name are each told so', async () => {
+  test('each call on a key of the wrong type gets its own error', async () => {
     await using one = await open(server.port, { kind });
     const { holdfast } = one;
     const name = freshName('foreign');
@@ -104,7 +104,7 @@ describeClients(CLIENTS, (kind) => {
     }
   });
 
-  test('what was called first happens first', async () => {
+  test('preserves the call order', async () => {
     await using one = await open(server.port, { kind });
     const lock = one.holdfast.lock(freshName());
     const others = freshNames().map((name) => one.holdfast.lock(name));
@@ -122,7 +122,7 @@ describeClients(CLIENTS, (kind) => {
     }
   });
 
-  test('a server that forgets its scripts costs a round trip, no answer', async () => {
+  test('a script cache flush costs a round trip, and loses no reply', async () => {
     await using one = await open(server.port, { kind });
     const locks = freshNames().map((name) => one.holdfast.lock(name));
     for (let round = 0; round < 3; round++) {
@@ -133,7 +133,7 @@ describeClients(CLIENTS, (kind) => {
   });
 });
 
-test('waiters of one turn are served in the order of their calls', async () => {
+test('waiters of one tick are served in the order of their calls', async () => {
   await using one = await open(server.port, { kind: 'node-redis 6' });
   await using other = await open(server.port);
   const lock = one.holdfast.lock(freshName());
@@ -149,7 +149,7 @@ test('waiters of one turn are served in the order of their calls', async () => {
   expect(order).toEqual([...Array(MANY).keys()]);
 });
 
-test('behind something that looks like one server and is several, calls travel apart', async () => {
+test('calls are not batched behind a sharding proxy', async () => {
   await using cluster = await startCluster({ masters: 1, replicasPerMaster: 0 });
   const [node] = cluster.nodes;
   await using one = await open(node?.server.port ?? 0, { kind: 'node-redis 6' });

@@ -105,7 +105,7 @@ const shared = (one: readonly string[], other: readonly string[]) => one.filter(
 const MANY = { numRuns: 5_000 };
 
 describe('the keys of a name', { tags: ['extended'] }, () => {
-  test('are five different ones, and no other name has any of them', () => {
+  test('are five distinct keys, shared with no other name', () => {
     fc.assert(
       fc.property(twoNames, rules, ([one, other], rule) => {
         const [mine, others] = [keysOf(one, rule), keysOf(other, rule)];
@@ -116,7 +116,7 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
     );
   });
 
-  test('are never the card of a process, which no name can reach', () => {
+  test('never collide with a process info key', () => {
     fc.assert(
       fc.property(name, rules, fc.stringMatching(/^[\w-]{12}$/), (one, rule, clientId) => {
         const card = processKey(clientId, rule.prefix);
@@ -128,7 +128,7 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
     );
   });
 
-  test('never meet the keys of an instance with another prefix', () => {
+  test('never collide with the keys of an instance with another prefix', () => {
     const differ = fc.tuple(prefix, prefix).filter(([p, q]) => p !== q && p !== '' && q !== '');
     fc.assert(
       fc.property(twoNames, differ, clientPrefix, ([one, other], [p, q], client) => {
@@ -153,7 +153,7 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
     );
   });
 
-  test('share one slot, which is the slot of the lock key, with whatever the client puts in front', () => {
+  test('share the slot of the lock key, with any client key prefix', () => {
     fc.assert(
       fc.property(name, rules, (one, rule) => {
         const slots = keysOf(one, rule).map((key) => kitSlot(rule.clientPrefix + key));
@@ -240,7 +240,7 @@ describe('a name', () => {
     expect(() => checkName('\ude00\ud83d')).toThrow(/lone surrogate/);
   });
 
-  test('that is empty or no string is refused', () => {
+  test('that is empty or not a string is rejected', () => {
     for (const wrong of [
       '',
       undefined,
@@ -290,7 +290,7 @@ describe('a prefix', () => {
     for (const wrong of [null, 1, {}, []]) expect(() => checkPrefix(wrong as never)).toThrow(TypeError);
   });
 
-  test('that the helper keys of an instance without one begin with is refused', () => {
+  test('that is reserved for internal keys is rejected', () => {
     for (const wrong of ['holdfast', 'holdfast:'])
       expect(() => checkPrefix(wrong)).toThrow(/choose another word/);
   });

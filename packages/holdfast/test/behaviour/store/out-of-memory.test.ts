@@ -63,7 +63,7 @@ describe('the eviction policy', () => {
     { policy: 'allkeys-lru', warned: true },
     { policy: 'volatile-ttl', warned: true },
     { policy: 'noeviction', warned: false },
-  ])('$policy is warned of at the first use, once: $warned', async ({ policy, warned }) => {
+  ])('$policy warns once at first use: $warned', async ({ policy, warned }) => {
     await server.command('CONFIG', 'SET', 'maxmemory-policy', policy);
     await using instance = ioredis(server.port);
     const warnings = recorded(instance.holdfast, 'warning');

@@ -16,7 +16,7 @@ const USERS = [
   'user all on >secret ~* &* +@all',
   'user changing on >secret ~* &* +@all',
   'user nochannels on >secret ~* resetchannels +@all',
-  // The commands for sharded channels are rights of their own.
+  // The commands for sharded channels need separate permissions.
   'user deaf on >secret ~* &* +@all -subscribe',
   'user nosubscribe on >secret ~* &* +@all -subscribe -ssubscribe',
   'user mute on >secret ~* &* +@all -publish',
@@ -39,9 +39,9 @@ beforeEach(() => paceClock(server));
 
 const as = (username: string) => ioredis(server.port, {}, { username, password: 'secret' });
 
-describe('a user without some right', () => {
+describe('a user with a missing permission', () => {
   test.each(['nochannels', 'nosubscribe', 'nopublish'])(
-    '%s: waits by asking, says so once, and gets the lock',
+    '%s: polls, warns once, and gets the lock',
     async (user) => {
       await using waiter = as(user);
       await using holder = ioredis(server.port);
@@ -64,7 +64,7 @@ describe('a user without some right', () => {
     },
   );
 
-  test('nopublish: its release of a lock that others wait for is no loss, and is told once', async () => {
+  test('nopublish: releasing a contended lock succeeds, and warns once', async () => {
     await using holder = as('nopublish');
     await using waiter = ioredis(server.port);
     const warnings = recorded(holder.holdfast, 'warning');
@@ -83,7 +83,7 @@ describe('a user without some right', () => {
     { user: 'nozadd', right: /zadd|permission|can't run/i },
     { user: 'narrow', right: /key/i },
   ])(
-    '$user: gets a typed error that names the right, at once, and leaves nothing',
+    '$user: fails immediately with a typed error that names the permission, and leaks nothing',
     async ({ user, right }) => {
       await using instance = as(user);
       const name = freshName();
@@ -100,7 +100,7 @@ describe('a user without some right', () => {
   );
 });
 
-test('who is refused while it asks for all waiters of its process leaves the asking to the next', async () => {
+test('if the polling waiter is refused, the next waiter of its process takes over', async () => {
   await using waiter = as('changing');
   const name = freshName();
   // Of a holder that died: nobody will tell of its end.
@@ -126,7 +126,7 @@ describe.each(KINDS)('with %s', (kind) => {
   }
 
   test.each(['deaf', 'nochannels', 'mute'])(
-    'a waiter that is %s polls, gets the lock all the same, and says so once',
+    'a waiter that is %s polls, still gets the lock, and warns once',
     async (user) => {
       await using holder = await openAs('all');
       await using waiter = await openAs(user);
@@ -159,7 +159,7 @@ describe.each(KINDS)('with %s', (kind) => {
   );
 
   test.each(['mute', 'nochannels'])(
-    'a holder that is %s releases, says once that it cannot hand on, and the waiter gets the lock by asking',
+    'a holder that is %s releases, warns once that it cannot hand off, and the waiter gets the lock by polling',
     async (user) => {
       await using holder = await openAs(user);
       await using waiter = await openAs('all');
@@ -193,7 +193,7 @@ describe.each(KINDS)('with %s', (kind) => {
     ['noevalsha', /evalsha/i],
     ['nozadd', /command/i],
     ['nokeys', /key/i],
-  ])('without a right that nothing can replace (%s) a typed error names it, at once', async (user, right) => {
+  ])('a missing essential permission (%s) is named immediately in a typed error', async (user, right) => {
     await using instance = await openAs(user);
     const lock = instance.holdfast.lock(freshName());
     for (const call of [() => lock.acquire(), () => lock.tryAcquire(), () => lock.use(() => {})]) {

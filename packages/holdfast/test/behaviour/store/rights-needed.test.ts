@@ -1,4 +1,4 @@
-/** Which rights a user of the server needs: all of those that docs/safety.md lists, and no others. */
+/** The permissions that a Redis user needs: all of those that docs/safety.md lists, and no others. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError, type Holdfast } from '../../../src/index.ts';
@@ -136,7 +136,7 @@ describe.each(KINDS)('%s', (kind) => {
     await expect(two.lock(name).acquire()).rejects.toMatchObject({ found: 'read-write lock' });
   }
 
-  test('the documented line of rights is enough for everything, with a prefix, without a warning', async () => {
+  test('the documented ACL rule covers everything, with a prefix and without a warning', async () => {
     paceClock(server);
     await using one = await as('minimal', 'app');
     await using two = await as('minimal', 'app');
@@ -144,7 +144,7 @@ describe.each(KINDS)('%s', (kind) => {
     for (let round = 0; round < 3; round++) await everything(one.holdfast, two.holdfast);
     for (let round = 0; round < 3; round++) await everySeat(one.holdfast, two.holdfast);
     for (let round = 0; round < 3; round++) await everySide(one.holdfast, two.holdfast);
-    // The rights to take a subscription back, and to ask again after a message was lost.
+    // The permissions to unsubscribe, and to poll after a message was lost.
     const lease = await one.holdfast.lock('moved', { renew: false }).acquire();
     const waiting = two.holdfast.lock('moved').acquire();
     await server.command('DEL', 'app:moved');
@@ -165,7 +165,7 @@ describe.each(KINDS)('%s', (kind) => {
     });
     const refusals = async () => (await Promise.all(servers.map(refused))).flat();
 
-    test('the rights of that line and those for hashes are enough, without a warning', async () => {
+    test('the ACL rule plus the hash permissions is sufficient, without a warning', async () => {
       paceClock(...servers);
       await using one = await asVoter(servers);
       await using two = await asVoter(servers);
@@ -184,7 +184,7 @@ describe.each(KINDS)('%s', (kind) => {
       expect(await refusals()).toEqual([]);
     });
 
-    test('of the rights for hashes none can be left out', { tags: ['extended'] }, async () => {
+    test('every hash permission is required', { tags: ['extended'] }, async () => {
       paceClock(...servers);
       const missed: string[] = [];
       for (const command of QUORUM) {
@@ -204,7 +204,7 @@ describe.each(KINDS)('%s', (kind) => {
     });
   });
 
-  test('of the rights in that line none can be left out', { tags: ['extended'] }, async () => {
+  test('every permission in the ACL rule is required', { tags: ['extended'] }, async () => {
     paceClock(server);
     const missed: string[] = [];
     for (const command of COMMANDS) {

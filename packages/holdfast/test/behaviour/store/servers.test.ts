@@ -21,7 +21,7 @@ afterAll(async () => {
 });
 
 describeUnconnected(({ open }) => {
-  test('a server that forgets its scripts, at any moment, is no trouble', async () => {
+  test('survives a script cache flush at any moment', async () => {
     await using instance = await open(server.port);
     await using other = ioredis(server.port);
     const lock = instance.holdfast.lock(freshName());

@@ -1,4 +1,4 @@
-/** What tests hear of an instance and its leases. */
+/** Records the events of an instance and its leases. */
 import { once } from 'node:events';
 import type { Holdfast, HoldfastEventName, HoldfastEvents } from '../../../src/index.ts';
 

@@ -48,7 +48,7 @@ export async function allKeys(server: RedisProcess): Promise<string[]> {
   return keys.sort();
 }
 
-/** All keys but the cards that say which process is which. */
+/** All keys but the process info keys. */
 export async function keysLeft(server: RedisProcess): Promise<string[]> {
   return (await allKeys(server)).filter((key) => !key.startsWith('holdfast:process:'));
 }

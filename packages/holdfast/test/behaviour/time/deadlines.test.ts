@@ -91,7 +91,7 @@ describeUnconnected(({ open }) => {
     proxy.heal();
   });
 
-  test('close ends an acquire that has had no answer yet, however long it would wait', async () => {
+  test('close ends an acquire that has had no reply yet, however long it would wait', async () => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port, { commandTimeoutMs: DEADLINE_MS });
     await instance.holdfast.lock(freshName()).use(() => {});
@@ -104,7 +104,7 @@ describeUnconnected(({ open }) => {
     proxy.heal();
   });
 
-  test('a release without an answer is told of, so that every lease that was acquired has an end', async () => {
+  test('a release without a reply emits an event, so every acquired lease has an end event', async () => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port, { commandTimeoutMs: DEADLINE_MS });
     const ends: object[] = [];
@@ -117,7 +117,7 @@ describeUnconnected(({ open }) => {
     proxy.heal();
   });
 
-  test('close settles by its deadline, whatever is under way', async () => {
+  test('close settles by its deadline, whatever is in flight', async () => {
     await using proxy = await startProxy(server);
     await using other = await open(server.port);
     await using instance = await open(proxy.port, { commandTimeoutMs: 1_000 });
@@ -140,7 +140,7 @@ describeUnconnected(({ open }) => {
     proxy.heal();
   });
 
-  test('close waits for releases that are under way, its own and those of others', async () => {
+  test('close waits for releases that are in flight, its own and those of others', async () => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port);
     const { holdfast } = instance;
@@ -177,7 +177,7 @@ describeUnconnected(({ open }) => {
       await eventually(() => isFree(server, name), { what: `${name} is free`, withinMs: 2_000 });
   });
 
-  test('a wait goes on while the server is away, up to its own deadline', async () => {
+  test('a wait survives an outage, up to its own deadline', async () => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port, { commandTimeoutMs: 100 });
     proxy.silence('both');
@@ -189,7 +189,7 @@ describeUnconnected(({ open }) => {
   });
 });
 
-test('while the server loads its data there is an answer by the deadline, and the lock when it is done', async () => {
+test('while the server loads its data there is a reply by the deadline, and the lock when it is done', async () => {
   await using loading = await startServer({
     appendonly: true,
     lines: ['key-load-delay 2000', 'loading-process-events-interval-bytes 1024'],

@@ -23,8 +23,8 @@ describe.each([
       alsoStopTicks();
     },
   },
-])('with fake timers as $like has them', ({ fake }) => {
-  test('in memory nothing hangs although the clock stands still', async () => {
+])('with $like-style fake timers', ({ fake }) => {
+  test('in memory nothing hangs although the clock is frozen', async () => {
     const server = new MemoryServer();
     const [before, other] = [Holdfast.inMemory({ server }), Holdfast.inMemory({ server })];
     await before.lock('warm').use(() => {});

@@ -1,4 +1,4 @@
-/** Holds one lock and waits for another; says what it hears of them. */
+/** Holds one lock and waits for another; reports their events. */
 import { Holdfast } from 'holdfast';
 import { connect } from './connect.mjs';
 import { faults } from './faults.mjs';

@@ -1,4 +1,7 @@
-/** Takes what it is told to, one within the other, in a program's usual way: gives all back and begins anew when it is a deadlock's victim. */
+/**
+ * Takes what it is told to, one within the other, in a program's usual way: releases everything and starts over when it is a deadlock's
+ * victim.
+ */
 import { Holdfast } from 'holdfast';
 import { connect } from './connect.mjs';
 

@@ -1,5 +1,5 @@
 /**
- * A process of a crowd: each of its members changes a number or looks at it, again and again, under the read-write lock. The number is kept by a
+ * A contending process: each of its callers repeatedly updates or reads a number under the read-write lock. The number is kept by a
  * resource that refuses a change whose fencing token is less than one that it was shown. One that was lost, or moved while somebody
  * read, shows that two were in at once. Says what it has seen at the end; may be killed before.
  */

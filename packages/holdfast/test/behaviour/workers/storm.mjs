@@ -45,7 +45,7 @@ const ASK = {
 };
 const boundMs = ({ how, afterMs }) =>
   GRACE_MS + ({ try: 3_000, wait: waitMs, short: afterMs, abort: afterMs }[how] ?? 0);
-/** How an ask may end without a lease. An answer that a crowd delays beyond a very short wait is none. */
+/** How an acquire may fail. Under load, a very short wait can end before the reply arrives. */
 const FINE = {
   try: [],
   wait: [],

@@ -15,7 +15,7 @@ export class Channels {
     return this.ears.get(channel)?.size ?? 0;
   }
 
-  /** Returns how many heard it. */
+  /** Returns the number of receivers. */
   publish(channel: string, text: string): number {
     const ears = [...(this.ears.get(channel) ?? [])];
     for (const { hear } of ears) hear(text);

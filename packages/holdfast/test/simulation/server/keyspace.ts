@@ -42,7 +42,7 @@ export class Keyspace {
     return value;
   }
 
-  /** @param ttlMs without it the key stays for ever */
+  /** @param ttlMs without it the key stays forever */
   put(key: string, value: Value, ttlMs = Infinity): void {
     this.kept.set(key, { value, endsMs: this.nowMs() + ttlMs });
   }

@@ -80,7 +80,7 @@ function learn(memory: Memory, { holder, args }: ScriptCall, reply: Said, heard:
 }
 
 // CPU-bound: the timeout only guards against a hang.
-describe('the model says what a real server says', { timeout: 300_000 }, () => {
+describe('the model replies like a real server', { timeout: 300_000 }, () => {
   test('to plain commands', async () => {
     const property = fc.asyncProperty(plainCommands, async (sequence) => {
       const [model, server] = [modelSide([]), await real.side()];
@@ -113,7 +113,7 @@ describe('the model says what a real server says', { timeout: 300_000 }, () => {
   });
 });
 
-test('a key of the model is over when its clock says so, and not before', () => {
+test('a key expires exactly on time', () => {
   let nowMs = 1_797_497_908_774.5;
   const model = new ModelServer(() => nowMs);
   model.call('SET', 'key', 'value', 'PX', '1000');

@@ -1,6 +1,6 @@
 /**
  * A small Redis 7.0 within this process, for tests that move the clock themselves. It runs the library's own Lua scripts, and knows the
- * commands that the library sends, with the options that it uses; no sharded channels, no limits of memory or rights.
+ * commands that the library sends, with the options that it uses; no sharded channels, no memory limits or ACLs.
  */
 import { Channels } from './channels.ts';
 import { hashCommands } from './hash-commands.ts';

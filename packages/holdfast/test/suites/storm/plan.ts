@@ -32,7 +32,7 @@ export interface Crowd {
   readonly faults: boolean;
 }
 
-/** Each hits all rounds that are under way, so that about every sixth is hit by a kill, and every fourth by a stop. */
+/** Each hits all rounds that are in flight, so that about every sixth is hit by a kill, and every fourth by a stop. */
 const faultOf = (round: number) => (round % 24 === 0 ? 'kill' : round % 16 === 1 ? 'stop' : undefined);
 
 export function planRound(round: number, crowd: Crowd): RoundPlan {
