@@ -5,11 +5,11 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 /** These start many busy processes: run after the others, so that they make nobody's clock late. */
 const PROGRAMS =
   '{examples/{first-run,game-company,streaming,soft-cap}/test/**/*,packages/cli/test/contention}.test.ts';
-const STORMS = 'packages/holdfast/test/{storm/**/*,quorum/storm}.test.ts';
+const STRESS = 'packages/holdfast/test/{stress/**/*,quorum/stress}.test.ts';
 const LAB = 'packages/lab/test/{cli,market,page,steps-locks,steps-semaphores,step-8}.test.ts';
 const BENCH = 'packages/bench/test/main.test.ts';
 const INSTALL = 'packages/holdfast/test/install/*.test.ts';
-/** Their files share a process, since each would load the library and its clients anew, which takes longer than many of them: they leave nothing behind in it. */
+/** Their files share a process, since each would load the library and its clients again, which takes longer than many of them: they leave nothing behind in it. */
 const TOGETHER =
   'packages/holdfast/test/{adapters,behaviour,contract,quorum,simulation,ui,unit}/**/*.test.ts';
 const ALL = ['packages/*/test/**/*.test.ts', 'examples/*/test/**/*.test.ts'];
@@ -53,7 +53,7 @@ export default defineConfig({
         test: {
           name: 'tests',
           include: ALL,
-          exclude: [...EXCLUDED, TOGETHER, PROGRAMS, STORMS, BENCH, LAB, INSTALL],
+          exclude: [...EXCLUDED, TOGETHER, PROGRAMS, STRESS, BENCH, LAB, INSTALL],
           maxWorkers: 4,
           sequence: { groupOrder: 0 },
         },
@@ -63,7 +63,7 @@ export default defineConfig({
         test: {
           name: 'together',
           include: [TOGETHER],
-          exclude: [...EXCLUDED, STORMS],
+          exclude: [...EXCLUDED, STRESS],
           isolate: false,
           maxWorkers: 4,
           sequence: { groupOrder: 0 },
@@ -82,8 +82,8 @@ export default defineConfig({
       {
         extends: true,
         test: {
-          name: 'storms',
-          include: [STORMS],
+          name: 'stress',
+          include: [STRESS],
           exclude: EXCLUDED,
           maxWorkers: 2,
           sequence: { groupOrder: 2 },

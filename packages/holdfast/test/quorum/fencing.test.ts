@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { startWorker } from '../../../testkit/src/index.ts';
-import { FencedResource, type Shown } from '../suites/storm/resource.ts';
+import { FencedResource, type Shown } from '../suites/stress/resource.ts';
 import { freshName, Nodes } from './support/nodes.ts';
 
 const TTL_MS = 500;

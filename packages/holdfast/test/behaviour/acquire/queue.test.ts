@@ -9,7 +9,7 @@ import {
   type Worker,
 } from '../../../../testkit/src/index.ts';
 import { waitedForAWhile } from '../../suites/listening.ts';
-import { crowd } from '../support/crowd.ts';
+import { startWaiters } from '../support/waiters.ts';
 import { handOffsDuring } from '../support/hand-offs.ts';
 import { ioredis, open, several } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
@@ -119,7 +119,7 @@ describe('600 entries of a dead process in front, more than one script call drop
     const name = freshName('dead');
     await using holder = await open(server.port);
     const lease = await holder.holdfast.lock(name).acquire();
-    const dead = crowd(server.port, name, { ttlMs: 60_000, count: 600 });
+    const dead = startWaiters(server.port, name, { ttlMs: 60_000, count: 600 });
     await queued(server, name, 600);
     const waiting = holder.holdfast.lock(name).acquire({ waitMs: 60_000 });
     await queued(server, name, 601);
@@ -138,7 +138,7 @@ describe('600 entries of a dead process in front, more than one script call drop
     const name = freshName('dead-holder');
     await using waiter = await open(server.port);
     // One of them holds the lock.
-    const dead = crowd(server.port, name, { ttlMs: 1_500, count: 601 });
+    const dead = startWaiters(server.port, name, { ttlMs: 1_500, count: 601 });
     await queued(server, name, 600);
     const waiting = waiter.holdfast.lock(name).acquire({ waitMs: 60_000 });
     await queued(server, name, 601);
@@ -158,7 +158,7 @@ describe('a process that dies in the queue', () => {
     await using live = ioredis(server.port);
     const name = freshName();
     const lease = await holder.holdfast.lock(name, { ttlMs: 30_000 }).acquire();
-    await using dead = crowd(server.port, name, { count: 3 });
+    await using dead = startWaiters(server.port, name, { count: 3 });
     await queued(server, name, 3);
     const waiting = live.holdfast.lock(name).acquire();
     await queued(server, name, 4);
@@ -178,7 +178,7 @@ describe('a process that dies in the queue', () => {
     await using live = ioredis(server.port);
     const name = freshName();
     const lease = await holder.holdfast.lock(name).acquire();
-    await using frozen = crowd(server.port, name, { ttlMs: 600_000 });
+    await using frozen = startWaiters(server.port, name, { ttlMs: 600_000 });
     await queued(server, name, 1);
     const waiting = live.holdfast.lock(name).acquire();
     await queued(server, name, 2);
@@ -194,9 +194,9 @@ describe('a process that dies in the queue', () => {
     paceClock(server);
     await using live = ioredis(server.port);
     const name = freshName();
-    await using holder = crowd(server.port, name);
+    await using holder = startWaiters(server.port, name);
     await holder.waitFor((message) => message === 'holds');
-    await using dead = crowd(server.port, name, { count: 5 });
+    await using dead = startWaiters(server.port, name, { count: 5 });
     await queued(server, name, 5);
     await Promise.all([holder.kill9(), dead.kill9()]);
     await server.command('PEXPIRE', name, 1_000);
@@ -209,9 +209,9 @@ describe('a process that dies in the queue', () => {
 
   test('alone: every key it leaves expires by itself', async () => {
     const name = freshName();
-    await using holder = crowd(server.port, name);
+    await using holder = startWaiters(server.port, name);
     await holder.waitFor((message) => message === 'holds');
-    await using dead = crowd(server.port, name, { count: 2 });
+    await using dead = startWaiters(server.port, name, { count: 2 });
     await queued(server, name, 2);
     await Promise.all([holder.kill9(), dead.kill9()]);
     expect(Number(await server.command('PTTL', queueKey(name)))).toBeLessThanOrEqual(300_000);

@@ -1,4 +1,4 @@
-/** What a process of a storm writes down: what it knows, when it knows it. */
+/** What a process of a stress test writes down: what it knows, when it knows it. */
 import { openSync, writeSync } from 'node:fs';
 
 /** Writes to `file`; also what a program must never have: an unhandled rejection, an exception, a warning. */

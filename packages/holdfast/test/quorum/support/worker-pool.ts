@@ -7,7 +7,7 @@ import {
   type TcpProxy,
   type Worker,
 } from '../../../../testkit/src/index.ts';
-import type { FencedResource, Shown } from '../../suites/storm/resource.ts';
+import type { FencedResource, Shown } from '../../suites/stress/resource.ts';
 
 const SCRIPT = new URL('../workers/contender.mjs', import.meta.url);
 /** Every Nth lease triggers a fault, starting with the first. */

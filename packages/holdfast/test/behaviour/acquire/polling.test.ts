@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import type { Lease } from '../../../src/index.ts';
 import { waitedForAWhile } from '../../suites/listening.ts';
-import { crowd } from '../support/crowd.ts';
+import { startWaiters } from '../support/waiters.ts';
 import { type HandOff, handOffsDuring } from '../support/hand-offs.ts';
 import { ioredis, several } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
@@ -103,7 +103,7 @@ describe('a queue', () => {
     await using live = ioredis(server.port);
     const name = freshName();
     const lease = await holder.holdfast.lock(name, { ttlMs: 600_000 }).acquire();
-    await using dead = crowd(server.port, name, { count: 5_000 });
+    await using dead = startWaiters(server.port, name, { count: 5_000 });
     await queued(server, name, 5_000);
     const waiting = live.holdfast.lock(name).acquire();
     await queued(server, name, 5_001);

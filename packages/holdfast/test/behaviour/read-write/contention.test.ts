@@ -20,7 +20,7 @@ import { freshName } from '../support/server.ts';
 import { pass, took } from '../support/time.ts';
 
 const HOLDER = new URL('../workers/read-write-holder.mjs', import.meta.url);
-const CROWD = new URL('../workers/read-write-crowd.mjs', import.meta.url);
+const CONTENDERS = new URL('../workers/read-write-contenders.mjs', import.meta.url);
 const TITLES = Object.keys(clients) as ClientName[];
 const TTL_MS = 1_500;
 
@@ -131,7 +131,7 @@ describe('a workload', { timeout: 90_000 }, () => {
     const number = `${lock.name}:number`;
     const places = { ports: [server.port], place: server.port, name: lock.name, number };
     const member = (title: string, options: { ttlMs: number; rounds: number }) =>
-      startWorker(CROWD, { args: [JSON.stringify({ ...places, title, members: 9, ...options })] });
+      startWorker(CONTENDERS, { args: [JSON.stringify({ ...places, title, members: 9, ...options })] });
     const workers = TITLES.map((title) => member(title, { ttlMs: 10_000, rounds: 9 }));
     await using dying = member('ioredis 5', { ttlMs: TTL_MS, rounds: 10_000 });
     const all = [...workers, dying];

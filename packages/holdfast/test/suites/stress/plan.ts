@@ -23,7 +23,7 @@ export interface RoundPlan {
   readonly contenders: readonly (readonly ContenderPlan[])[];
 }
 
-export interface Crowd {
+export interface Workload {
   readonly seed: number;
   readonly limit: number;
   readonly ttlMs: number;
@@ -35,17 +35,17 @@ export interface Crowd {
 /** Each hits all rounds that are in flight, so that about every sixth is hit by a kill, and every fourth by a stop. */
 const faultOf = (round: number) => (round % 24 === 0 ? 'kill' : round % 16 === 1 ? 'stop' : undefined);
 
-export function planRound(round: number, crowd: Crowd): RoundPlan {
-  const random = seededRandom(crowd.seed * 10_007 + round);
+export function planRound(round: number, workload: Workload): RoundPlan {
+  const random = seededRandom(workload.seed * 10_007 + round);
   const below = (n: number) => Math.floor(random() * n);
   const fresh = below(2) === 0;
-  const fault = crowd.faults ? faultOf(round) : undefined;
+  const fault = workload.faults ? faultOf(round) : undefined;
   const faultAt = 1 + below(16);
-  const stopMs = Math.round(crowd.ttlMs * (1.1 + random() * 0.5));
+  const stopMs = Math.round(workload.ttlMs * (1.1 + random() * 0.5));
   // Only a lease with slots is fenced, and the late write of a stopped holder is to be refused.
   const slotted = fault === 'stop' ? 0 : below(3);
   const contender = (): ContenderPlan => ({
-    permits: below(16) === 0 ? crowd.limit : 1 + below(3),
+    permits: below(16) === 0 ? workload.limit : 1 + below(3),
     how: (['try', 'short', 'abort'] as const)[below(8)] ?? 'wait',
     afterMs: below(60),
     holdMs: below(6),
@@ -53,10 +53,10 @@ export function planRound(round: number, crowd: Crowd): RoundPlan {
     // All with slots, all without, or both on one name.
     slots: slotted === 0 || (slotted === 1 && below(2) === 0),
   });
-  const process = () => Array.from({ length: crowd.contendersEach }, contender);
-  const contenders = Array.from({ length: crowd.processes }, process);
+  const process = () => Array.from({ length: workload.contendersEach }, contender);
+  const contenders = Array.from({ length: workload.processes }, process);
   // While somebody is dead or stopped there is time for leases that are only there because they are renewed.
-  const renewed = { permits: 1, how: 'wait', afterMs: 0, holdMs: crowd.ttlMs * 1.3, renew: true } as const;
+  const renewed = { permits: 1, how: 'wait', afterMs: 0, holdMs: workload.ttlMs * 1.3, renew: true } as const;
   if (fault !== undefined)
     for (const plans of contenders) plans[0] = { ...renewed, slots: plans[0]?.slots ?? false };
   return { round, fresh, fault, faultAt, stopMs, contenders };

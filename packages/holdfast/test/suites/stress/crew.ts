@@ -1,10 +1,10 @@
-/** The processes of a storm: they do several rounds at a time together, and are killed and stopped in the middle of them. */
+/** The processes of a stress test: they do several rounds at a time together, and are killed and stopped in the middle of them. */
 import { join } from 'node:path';
 import { eventually, startWorker, type Worker } from '../../../../testkit/src/index.ts';
 import type { ContenderPlan, RoundPlan } from './plan.ts';
 import type { FencedResource, Shown } from './resource.ts';
 
-const SCRIPT = new URL('../../behaviour/workers/storm.mjs', import.meta.url);
+const SCRIPT = new URL('../../behaviour/workers/stress.mjs', import.meta.url);
 /** One process is an hour ahead, one as much behind. */
 const CLOCKS_OFF_MS = [3_600_000, -3_600_000];
 /** No round lasts that long: whoever waits has given up by then, and said so. */

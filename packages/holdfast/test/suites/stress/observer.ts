@@ -1,5 +1,5 @@
 /**
- * Judges a storm by what its processes wrote down and by what the resource saw. A lease is certainly held from the moment
+ * Judges a stress test by what its processes wrote down and by what the resource saw. A lease is certainly held from the moment
  * its `acquire` had resolved until its release was called, it was told lost, or its validity ended by its holder's monotonic clock,
  * whichever came first; and that of a process that was killed or stopped until its validity ended. CLOCK_MONOTONIC is one clock for all
  * processes of a machine, so the holds of all of them can be laid side by side.

@@ -1,11 +1,11 @@
-/** The storm's observer sees what it looks for: without this its silence would say nothing. */
+/** The stress test's observer sees what it looks for: without this its silence would say nothing. */
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { HistoryEvent } from '../../../testkit/src/index.ts';
-import { type Place, storm } from '../suites/semaphore-storm.ts';
-import { violations } from '../suites/storm/observer.ts';
-import { serverPlace } from '../suites/storm/places.ts';
-import type { Operation } from '../suites/storm/resource.ts';
+import { type Place, stress } from '../suites/semaphore-stress.ts';
+import { violations } from '../suites/stress/observer.ts';
+import { serverPlace } from '../suites/stress/places.ts';
+import type { Operation } from '../suites/stress/resource.ts';
 
 const ROUNDS = 8;
 
@@ -17,7 +17,7 @@ describe('a stress test detects violations', { tags: ['extended'] }, () => {
   afterAll(() => place.end());
 
   async function judged(options: object): Promise<string> {
-    const { folder, ...seen } = await storm(place, { rounds: ROUNDS, faults: false, ...options });
+    const { folder, ...seen } = await runStress(place, { rounds: ROUNDS, faults: false, ...options });
     rmSync(folder, { recursive: true });
     expect(seen.history.filter(({ type }) => type === 'got').length).toBeGreaterThan(100);
     return violations({ ...seen, limit: 7 }).join('\n');

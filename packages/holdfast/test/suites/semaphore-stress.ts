@@ -4,7 +4,7 @@
  * Never are more permits certainly held than there are, no work of a former holder is let through, nobody waits for
  * longer than he wanted, and no permit is lost.
  *
- * HOLDFAST_STORM_ROUNDS sets the minimum number of rounds of every storm, HOLDFAST_STORM_SEED repeats the dice of a run (not its timing).
+ * HOLDFAST_STORM_ROUNDS sets the minimum number of rounds of every stress test, HOLDFAST_STORM_SEED repeats the dice of a run (not its timing).
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,13 +13,13 @@ import { describe, expect, it } from 'vitest';
 import { eventually, type HistoryEvent, readHistory } from '../../../testkit/src/index.ts';
 import { Holdfast } from '../../src/index.ts';
 import type { Made } from './clients.ts';
-import { Crew } from './storm/crew.ts';
-import { violations } from './storm/observer.ts';
-import { planRound } from './storm/plan.ts';
-import { FencedResource, type Operation } from './storm/resource.ts';
+import { Crew } from './stress/crew.ts';
+import { violations } from './stress/observer.ts';
+import { planRound } from './stress/plan.ts';
+import { FencedResource, type Operation } from './stress/resource.ts';
 
 const ALL_ROUNDS = 200;
-/** Where nothing but the client differs from a storm of all rounds. */
+/** Where nothing but the client differs from a stress test of all rounds. */
 export const FEW_ROUNDS = 30;
 const SEED = Number(process.env.HOLDFAST_STORM_SEED ?? Math.floor(Math.random() * 1e6));
 const LIMIT = 7;
@@ -29,7 +29,7 @@ const CONTENDERS_EACH = 16;
 /** Rounds that run at the same time, on names of their own: where one has to wait for a dead holder's lease, others need not. */
 const LANES = 4;
 
-/** Where a storm takes place. */
+/** Where a stress test takes place. */
 export interface Place {
   /** The titles of the four processes' clients in `clients.ts`. */
   readonly titles: readonly string[];
@@ -39,7 +39,7 @@ export interface Place {
   end(): Promise<unknown>;
 }
 
-interface Storm {
+interface StressRun {
   /** Where the histories are, for its user to remove. */
   readonly folder: string;
   readonly history: readonly HistoryEvent[];
@@ -50,7 +50,7 @@ interface Storm {
   readonly inflicted: { readonly kill: number; readonly stop: number };
 }
 
-interface StormOptions {
+interface StressOptions {
   readonly rounds: number;
   readonly limit?: number;
   readonly faults?: boolean;
@@ -58,22 +58,22 @@ interface StormOptions {
 }
 
 /** Runs the rounds, and gives what was seen. */
-export async function storm(place: Place, options: StormOptions): Promise<Storm> {
+export async function runStress(place: Place, options: StressOptions): Promise<StressRun> {
   const { rounds, limit = LIMIT, faults = true, clientClock = false } = options;
   const { titles, ports } = place;
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-storm-'));
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-stress-'));
   const resource = new FencedResource();
   const settings = { titles, ports, folder, limit, ttlMs: TTL_MS, waitMs: WAIT_MS, clientClock };
-  const crowd = { seed: SEED, limit, ttlMs: TTL_MS, processes: 4, contendersEach: CONTENDERS_EACH, faults };
+  const workload = { seed: SEED, limit, ttlMs: TTL_MS, processes: 4, contendersEach: CONTENDERS_EACH, faults };
   const crew = new Crew(settings, resource);
   const names = new Set<string>();
   let next = 0;
-  // Whether a successor takes a stopped holder's slot in time is up to the scheduler, so a short storm goes on until one has.
+  // Whether a successor takes a stopped holder's slot in time is up to the scheduler, so a short stress test goes on until one has.
   const lacksFault = () => crew.inflicted.stop === 0 || resource.operations.every(({ accepted }) => accepted);
   const goesOn = () => next < rounds || (faults && next < ALL_ROUNDS && lacksFault());
   const lane = async (i: number) => {
     for (let name = `storm:${i}`; goesOn(); ) {
-      const plan = planRound(next++, crowd);
+      const plan = planRound(next++, workload);
       if (plan.fresh) name = `storm:${i}:${plan.round}`;
       names.add(name);
       await crew.run(name, plan);
@@ -90,14 +90,14 @@ export async function storm(place: Place, options: StormOptions): Promise<Storm>
   }
 }
 
-export function semaphoreStorm(title: string, start: () => Promise<Place>, some = ALL_ROUNDS): void {
+export function semaphoreStress(title: string, start: () => Promise<Place>, some = ALL_ROUNDS): void {
   const rounds = Number(process.env.HOLDFAST_STORM_ROUNDS ?? some);
-  describe(`semaphore storm: ${title}`, () => {
+  describe(`semaphore stress test: ${title}`, () => {
     it(`never more than the limit, and no permit lost, in ${rounds} rounds of ${4 * CONTENDERS_EACH} contenders`, async () => {
       const place = await start();
       const from = performance.now();
       try {
-        const seen = await storm(place, { rounds });
+        const seen = await runStress(place, { rounds });
         tell(title, seen, performance.now() - from);
         expect(
           [...seen.faults, ...violations({ ...seen, limit: LIMIT })],
@@ -137,7 +137,7 @@ async function expectAllFree(place: Place, names: readonly string[]): Promise<vo
   await end();
 }
 
-function counts({ history, operations }: Storm) {
+function counts({ history, operations }: StressRun) {
   const count = (...types: string[]) => history.filter(({ type }) => types.includes(type)).length;
   return {
     asked: count('ask'),
@@ -148,13 +148,13 @@ function counts({ history, operations }: Storm) {
   };
 }
 
-function tell(title: string, seen: Storm, ms: number): void {
+function tell(title: string, seen: StressRun, ms: number): void {
   const numbers = Object.entries({ ...counts(seen), ...seen.inflicted }).map(([what, n]) => `${what} ${n}`);
-  console.info(`\nStorm: ${title}: ${numbers.join(', ')}; ${(ms / 1000).toFixed(1)} s, seed ${SEED}\n`);
+  console.info(`\nStress test: ${title}: ${numbers.join(', ')}; ${(ms / 1000).toFixed(1)} s, seed ${SEED}\n`);
 }
 
-/** A storm that was none proves nothing. */
-function expectEnough(seen: Storm, rounds: number): void {
+/** A run without enough contention proves nothing. */
+function expectEnough(seen: StressRun, rounds: number): void {
   const { grants, renewals, refused } = counts(seen);
   expect(grants).toBeGreaterThan(rounds * 30);
   expect(seen.inflicted.kill, 'kills').toBeGreaterThan(rounds / 40);

@@ -1,5 +1,5 @@
 /**
- * The semaphore's storm, by each client on the machine's own server.
+ * The semaphore's stress test, by each client on the machine's own server.
  *
  * @module-tag extended
  */
@@ -7,10 +7,10 @@
 import { test } from 'vitest';
 import { type ClientName, clients } from '../suites/clients.ts';
 import { glide } from '../suites/glide.ts';
-import { FEW_ROUNDS, semaphoreStorm } from '../suites/semaphore-storm.ts';
-import { serverPlace } from '../suites/storm/places.ts';
+import { FEW_ROUNDS, semaphoreStress } from '../suites/semaphore-stress.ts';
+import { serverPlace } from '../suites/stress/places.ts';
 
 for (const [i, title] of (Object.keys(clients) as ClientName[]).entries())
-  semaphoreStorm(title, () => serverPlace([title, title, title, title]), i === 0 ? undefined : FEW_ROUNDS);
+  semaphoreStress(title, () => serverPlace([title, title, title, title]), i === 0 ? undefined : FEW_ROUNDS);
 
 if (!glide) test.skip('NOT RUN: GLIDE does not load here', () => {});

@@ -1,14 +1,14 @@
 /**
- * A process of the storm. Does what the plan of each round says, each contender by itself; shows every lease to the resource, at
+ * A process of the stress test. Does what the plan of each round says, each contender by itself; shows every lease to the resource, at
  * its beginning and again right before its release, without looking whether it still holds; and writes down what it knows,
  * when it knows it. Where a stamp begins what it holds it is taken late, and where it ends it, early.
  */
-import './storm-clock.mjs';
+import './stress-clock.mjs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Holdfast } from 'holdfast';
 import { clientClockSemaphore } from './client-clock-semaphore.mjs';
 import { heldLeases, journal } from './journal.mjs';
-import { connectAs } from './storm-connect.mjs';
+import { connectAs } from './stress-connect.mjs';
 
 const { title, ports, file, limit, ttlMs, waitMs, clientClock } = JSON.parse(process.argv[2]);
 const record = journal(file);

@@ -13,8 +13,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { eventually, readHistory } from '../../../testkit/src/index.ts';
-import { violations } from '../suites/storm/observer.ts';
-import { FencedResource } from '../suites/storm/resource.ts';
+import { violations } from '../suites/stress/observer.ts';
+import { FencedResource } from '../suites/stress/resource.ts';
 import { Nodes } from './support/nodes.ts';
 import { WorkerPool } from './support/worker-pool.ts';
 
@@ -22,7 +22,7 @@ const GRANTS = Number(process.env.HOLDFAST_QUORUM_GRANTS ?? 1_000);
 const NAMES = ['storm:a', 'storm:b', 'storm:c'];
 const SETTINGS = { processes: 4, names: NAMES, ttlMs: 500, waitMs: 5_000 };
 
-async function storm(nodes: Nodes, grants: number, { control = false, faults = true } = {}) {
+async function runStress(nodes: Nodes, grants: number, { control = false, faults = true } = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-quorum-'));
   const resource = new FencedResource();
   await using pool = await WorkerPool.start(
@@ -54,10 +54,10 @@ describe('a stress test on three nodes', () => {
   it(`has no overlap and no decreasing token in ${GRANTS} grants`, async () => {
     await using nodes = await Nodes.start(3);
     const from = performance.now();
-    const { found, all, folder } = await storm(nodes, GRANTS);
+    const { found, all, folder } = await runStress(nodes, GRANTS);
     const numbers = Object.entries(all).map(([what, n]) => `${what} ${n}`);
     console.info(
-      `\nStorm over a quorum: ${numbers.join(', ')}; ${((performance.now() - from) / 1000).toFixed(1)} s\n`,
+      `\nStress test over a quorum: ${numbers.join(', ')}; ${((performance.now() - from) / 1000).toFixed(1)} s\n`,
     );
     expect(found, `histories in ${folder}`).toEqual([]);
     // A run without faults proves nothing.
@@ -77,8 +77,8 @@ describe('a stress test on three nodes', () => {
     const seen = new Set<string>();
     const missing = () => wanted.filter((one) => !one.test([...seen].join('\n')));
     // Violations are random, so a slow machine may need several runs to see each kind.
-    for (let storms = 0; storms < 5 && missing().length > 0; storms++) {
-      const { found, folder } = await storm(nodes, 300, { control: true, faults: false });
+    for (let runs = 0; runs < 5 && missing().length > 0; runs++) {
+      const { found, folder } = await runStress(nodes, 300, { control: true, faults: false });
       for (const one of found) seen.add(one);
       rmSync(folder, { recursive: true });
     }

@@ -1,7 +1,7 @@
-/** Servers for a storm to pass over. */
+/** Servers for the stress tests. */
 import { type ServerOptions, startCluster, startServer } from '../../../../testkit/src/index.ts';
 import { type ClientName, clients, clusters } from '../clients.ts';
-import type { Place } from '../semaphore-storm.ts';
+import type { Place } from '../semaphore-stress.ts';
 
 export async function serverPlace(
   titles: readonly [ClientName, ClientName, ClientName, ClientName],
