@@ -63,7 +63,7 @@ export function classify(error: unknown): Failure {
 export class ClusterNeededError extends ServerRefusedError {
   constructor(subject: Subject | undefined) {
     const what =
-      'this server is a Cluster node, and a standalone client reaches only that node\'s slots; pass a cluster client instead (ioredis: new Redis.Cluster([…]), node-redis: createCluster(…), GLIDE: GlideClusterClient)';
+      "this server is a Cluster node, and a standalone client reaches only that node's slots; pass a cluster client instead (ioredis: new Redis.Cluster([…]), node-redis: createCluster(…), GLIDE: GlideClusterClient)";
     super(what, subject, 'MOVED');
   }
 }

@@ -427,9 +427,7 @@ export function checkPrefix(prefix: string | undefined): string {
     );
   }
   if (word === 'holdfast')
-    throw argumentError(
-      'prefix: "holdfast" is reserved for internal keys; choose another word',
-    );
+    throw argumentError('prefix: "holdfast" is reserved for internal keys; choose another word');
   return `${word}:`;
 }
 
@@ -457,7 +455,9 @@ export function checkKeys(options: object | undefined, allowed: readonly string[
   }
   const unknown = Object.keys(options).find((key) => !allowed.includes(key));
   if (unknown !== undefined) {
-    throw argumentError(`options: ${quote(unknown)} is not an option here; valid options: ${allowed.join(', ')}`);
+    throw argumentError(
+      `options: ${quote(unknown)} is not an option here; valid options: ${allowed.join(', ')}`,
+    );
   }
 }
 

@@ -35,7 +35,7 @@ async function check(session: Session, { target, ttlMs }: Request, grant: Grante
       `${replicas} of ${minReplicas} replicas confirmed the lease in time, so it was released`,
     );
   if (validUntil(grant.startedAt, grant.leaseMs) <= clock.now())
-    throw notReplicated(target, 'the lease expired before the replicas\' confirmation arrived');
+    throw notReplicated(target, "the lease expired before the replicas' confirmation arrived");
 }
 
 function notReplicated(subject: Subject, what: string): ServerRefusedError {

@@ -217,6 +217,7 @@ function isPermissionMissing(reason: unknown): boolean {
 }
 
 function noMessages(reason: unknown): string {
-  const why = reason instanceof Error ? withoutSecrets(reason.message) : 'no reply on the subscriber connection';
+  const why =
+    reason instanceof Error ? withoutSecrets(reason.message) : 'no reply on the subscriber connection';
   return `this process cannot receive pub/sub notifications (${why}), so its waiters poll a few times a second and lose their FIFO order; Holdfast needs one more connection while it waits, and a server that allows PUBSUB NUMSUB and PUBLISH in scripts`;
 }

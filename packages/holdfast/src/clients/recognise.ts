@@ -69,7 +69,8 @@ function adapterOf(value: object, has: (...names: string[]) => boolean): Client 
 
 function notAnObject(value: unknown): string {
   if (value === null || value === undefined) return `it is ${value}; ${PASS}`;
-  if (typeof value === 'string') return `it is a string; create a client for that address first, then ${PASS}`;
+  if (typeof value === 'string')
+    return `it is a string; create a client for that address first, then ${PASS}`;
   if (typeof value === 'function')
     return `it is a class or function (${value.name || 'anonymous'}); create an instance first, then ${PASS}`;
   return `it is a ${typeof value}; ${PASS}`;

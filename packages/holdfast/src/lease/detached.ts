@@ -64,7 +64,9 @@ export function parseDetached(text: unknown): Detached {
   const fields = text.length > MAX_LENGTH ? undefined : fieldsOf(text);
   if (fields === undefined) throw argumentError(`${NO_TEXT}, got a different string`);
   if (Number(fields.holdfast) > FORMAT)
-    throw argumentError('adopt: a newer version of Holdfast detached this lease; upgrade Holdfast in this process');
+    throw argumentError(
+      'adopt: a newer version of Holdfast detached this lease; upgrade Holdfast in this process',
+    );
   const { kind, name, key, lease, cooldownMs = 0, permits = 1, slots = [], mode = 'read' } = fields;
   const fits =
     fields.holdfast === FORMAT &&

@@ -90,5 +90,7 @@ function semaphorePart(semaphore: Semaphore, permits: number, context: Context):
 
 function assertOurs(theirs: Context, ours: Context, name: string): void {
   if (theirs !== ours)
-    throw argumentError(`all(): ${quote(name)} belongs to another Holdfast instance; create it with this one`);
+    throw argumentError(
+      `all(): ${quote(name)} belongs to another Holdfast instance; create it with this one`,
+    );
 }

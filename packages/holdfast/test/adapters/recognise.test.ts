@@ -69,7 +69,11 @@ describe('recogniseClient', () => {
     ],
     ['another client', new (class Tedis {})(), /of class Tedis .*docs\/adapters\.md/],
     ['an old GLIDE', { customCommand() {} }, /it is an older GLIDE; Holdfast needs version 2\.5/],
-    ['a GLIDE that hides its configuration', { customCommand() {}, subscribe() {} }, /does not expose its configuration/],
+    [
+      'a GLIDE that hides its configuration',
+      { customCommand() {}, subscribe() {} },
+      /does not expose its configuration/,
+    ],
     ['a mock', { get: vi.fn(), set: vi.fn() }, /looks like a mock/],
     ['an automatic mock', { call: vi.fn(), duplicate: vi.fn(), pipeline: vi.fn() }, /looks like a mock/],
     ['a mock by name', new (class RedisMock {})(), /looks like a mock/],

@@ -26,11 +26,7 @@ describe('an invalid list of clients', () => {
     ['an empty one', /the list is empty; pass clients .*of 3 or 5/, () => []],
     ['one with something else in it', /entry 2: it is a string/, () => [closed(), 'redis://x']],
     ['one with a hole', /entry 3: it is undefined/, () => [closed(), closed(), undefined]],
-    [
-      'a list in the list',
-      /entry 2: it is a nested array/,
-      () => [closed(), [closed()]],
-    ],
+    ['a list in the list', /entry 2: it is a nested array/, () => [closed(), [closed()]]],
   ])('%s is refused by the constructor', (_, message, list) => {
     expect(() => new Holdfast(list())).toThrow(message);
     expect(() => new Holdfast(list())).toThrow(TypeError);

@@ -64,7 +64,14 @@ export async function runStress(place: Place, options: StressOptions): Promise<S
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-stress-'));
   const resource = new FencedResource();
   const settings = { titles, ports, folder, limit, ttlMs: TTL_MS, waitMs: WAIT_MS, clientClock };
-  const workload = { seed: SEED, limit, ttlMs: TTL_MS, processes: 4, contendersEach: CONTENDERS_EACH, faults };
+  const workload = {
+    seed: SEED,
+    limit,
+    ttlMs: TTL_MS,
+    processes: 4,
+    contendersEach: CONTENDERS_EACH,
+    faults,
+  };
   const crew = new Crew(settings, resource);
   const names = new Set<string>();
   let next = 0;

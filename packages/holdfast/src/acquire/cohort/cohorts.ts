@@ -16,9 +16,7 @@ import { Successors } from './successors.ts';
 /** @throws TypeError if the store does not support the option */
 export function assertTurns({ localTurns }: LeaseSettings, { reserve }: Acquirable): void {
   if (localTurns && reserve === undefined)
-    throw argumentError(
-      'localTurns: expected one server; it is not supported over a quorum, so omit it',
-    );
+    throw argumentError('localTurns: expected one server; it is not supported over a quorum, so omit it');
 }
 
 export class Cohorts {

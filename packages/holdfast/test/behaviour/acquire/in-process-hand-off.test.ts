@@ -26,24 +26,21 @@ const CONTENDED = {
 };
 
 describe.each(KINDS)('within one process, with %s', (kind) => {
-  test.each(Object.entries(CONTENDED))(
-    'a %s is handed off without pub/sub',
-    async (_, make) => {
-      await using one = await open(server.port, { kind });
-      const contended = make(one.holdfast);
-      const served: number[] = [];
-      const crowd = (count: number) =>
-        Promise.all(Array.from({ length: count }, (_, n) => contended.use(() => void served.push(n))));
-      // The first wait opens a connection, and tries once whether a message arrives there.
-      const tried = async () => (await commandCounts(server)).get('publish') ?? 0;
-      const before = await tried();
-      await crowd(5);
-      await eventually(async () => (await tried()) > before, { what: 'it listens' });
-      served.length = 0;
-      expect(await callsDuring(server, ['publish'], () => crowd(50))).toBe(0);
-      expect(served).toHaveLength(50);
-    },
-  );
+  test.each(Object.entries(CONTENDED))('a %s is handed off without pub/sub', async (_, make) => {
+    await using one = await open(server.port, { kind });
+    const contended = make(one.holdfast);
+    const served: number[] = [];
+    const crowd = (count: number) =>
+      Promise.all(Array.from({ length: count }, (_, n) => contended.use(() => void served.push(n))));
+    // The first wait opens a connection, and tries once whether a message arrives there.
+    const tried = async () => (await commandCounts(server)).get('publish') ?? 0;
+    const before = await tried();
+    await crowd(5);
+    await eventually(async () => (await tried()) > before, { what: 'it listens' });
+    served.length = 0;
+    expect(await callsDuring(server, ['publish'], () => crowd(50))).toBe(0);
+    expect(served).toHaveLength(50);
+  });
 
   test('a lost hand-off reply triggers an immediate poll', async () => {
     paceClock(server);

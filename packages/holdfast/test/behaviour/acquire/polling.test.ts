@@ -7,12 +7,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import type { Lease } from '../../../src/index.ts';
 import { waitedForAWhile } from '../../suites/listening.ts';
-import { startWaiters } from '../support/waiters.ts';
 import { type HandOff, handOffsDuring } from '../support/hand-offs.ts';
 import { ioredis, several } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
 import { commandCounts, freshName, holderOf, isHeldBy, queued, queueKey } from '../support/server.ts';
 import { pass } from '../support/time.ts';
+import { startWaiters } from '../support/waiters.ts';
 
 let server: RedisProcess;
 beforeAll(async () => {

@@ -9,12 +9,12 @@ import {
   type Worker,
 } from '../../../../testkit/src/index.ts';
 import { waitedForAWhile } from '../../suites/listening.ts';
-import { startWaiters } from '../support/waiters.ts';
 import { handOffsDuring } from '../support/hand-offs.ts';
 import { ioredis, open, several } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isHeldBy, queued, queueKey } from '../support/server.ts';
 import { took } from '../support/time.ts';
+import { startWaiters } from '../support/waiters.ts';
 
 const QUEUE_WORKER = new URL('../workers/queue.mjs', import.meta.url);
 

@@ -207,19 +207,22 @@ test.each([
   ['lock', (holdfast: Holdfast, name: string) => holdfast.lock(name)],
   ['semaphore', (holdfast: Holdfast, name: string) => holdfast.semaphore(name, { limit: 1 })],
   ['read-write lock', (holdfast: Holdfast, name: string) => holdfast.readWrite(name).write],
-] as const)('a %s granted before the subscription is ready has its full ttl, even without renewal', async (_, of) => {
-  const deaf = hearing(() => Promise.reject(new Error('no room')));
-  await using holder = new Holdfast(connect(server.port));
-  await using waiter = new Holdfast(deaf);
-  const name = freshName();
-  const lease = await of(holder, name).acquire();
-  const waiting = of(waiter, name).acquire({ ttlMs: 60_000, renew: false });
-  const queues = ['queue', 'waiters', 'turns'].map((queue) => `holdfast:{${name}}:${queue}:`);
-  await eventually(async () => (await server.command('EXISTS', ...queues)) === 1, { everyMs: 5 });
-  await lease.release();
-  await using next = await waiting;
-  expect(next.remainingMs()).toBeGreaterThan(30_000);
-});
+] as const)(
+  'a %s granted before the subscription is ready has its full ttl, even without renewal',
+  async (_, of) => {
+    const deaf = hearing(() => Promise.reject(new Error('no room')));
+    await using holder = new Holdfast(connect(server.port));
+    await using waiter = new Holdfast(deaf);
+    const name = freshName();
+    const lease = await of(holder, name).acquire();
+    const waiting = of(waiter, name).acquire({ ttlMs: 60_000, renew: false });
+    const queues = ['queue', 'waiters', 'turns'].map((queue) => `holdfast:{${name}}:${queue}:`);
+    await eventually(async () => (await server.command('EXISTS', ...queues)) === 1, { everyMs: 5 });
+    await lease.release();
+    await using next = await waiting;
+    expect(next.remainingMs()).toBeGreaterThan(30_000);
+  },
+);
 
 test('a lock granted after a lost first reply has its full ttl', async () => {
   await using holder = new Holdfast(connect(server.port));
