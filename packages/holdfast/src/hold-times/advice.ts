@@ -117,7 +117,7 @@ function maxHold({ holds, tooLong, isRenewed }: Group): Part {
   if (!isRenewed || holds.count < FEW) return {};
   const maxHoldMs = Math.max(1_000, roomy(5 * holds.longestMs));
   return {
-    text: `A maxHoldMs of ${timeText(maxHoldMs)} would free the lock if a holder hangs.`,
+    text: `A maxHoldMs of ${timeText(maxHoldMs)} would end the lease if a holder hangs.`,
     suggests: { maxHoldMs },
   };
 }

@@ -60,7 +60,7 @@ describe('recogniseClient', () => {
     ['a forgotten await', Promise.resolve(), /it is a promise; await it first/],
     ['a number', 6379, /it is a number/],
     ['a list, where one is wanted', [new Redis(lazy)], /it is a nested array; pass/],
-    ['a class', Redis, /it is a class or function \(Redis\); pass .* an instance/],
+    ['a class', Redis, /it is a class or function \(Redis\); create an instance first, then pass /],
     ['a library', redis6, /it is the library/],
     [
       'options',
@@ -68,7 +68,7 @@ describe('recogniseClient', () => {
       /it is an object, not a supported client; .*docs\/adapters\.md/,
     ],
     ['another client', new (class Tedis {})(), /of class Tedis .*docs\/adapters\.md/],
-    ['an old GLIDE', { customCommand() {} }, /it is an older GLIDE; Holdfast needs version 2\.5/],
+    ['an old GLIDE', { customCommand() {} }, /it is an older GLIDE client; Holdfast needs version 2\.5/],
     [
       'a GLIDE that hides its configuration',
       { customCommand() {}, subscribe() {} },

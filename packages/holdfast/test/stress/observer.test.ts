@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { HistoryEvent } from '../../../testkit/src/index.ts';
-import { type Place, stress } from '../suites/semaphore-stress.ts';
+import { type Place, runStress } from '../suites/semaphore-stress.ts';
 import { violations } from '../suites/stress/observer.ts';
 import { serverPlace } from '../suites/stress/places.ts';
 import type { Operation } from '../suites/stress/resource.ts';

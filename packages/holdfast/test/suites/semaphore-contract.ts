@@ -346,7 +346,9 @@ export function semaphoreContract(
         .catch((e: unknown) => e);
       expect(lock).toBeInstanceOf(WrongTypeError);
       expect(lock).toMatchObject({ found: 'semaphore', lockName: name });
-      expect(String(lock)).toMatch(/^WrongTypeError: lock .*holds a semaphore .*holdfast\.semaphore\(\)/);
+      expect(String(lock)).toMatch(
+        /^WrongTypeError: lock .*holds a Holdfast semaphore, .*holdfast\.semaphore\(\)/,
+      );
       await expect(there.inspect(name)).rejects.toBeInstanceOf(WrongTypeError);
       await lease.release();
       const other = fresh('other');
@@ -356,7 +358,7 @@ export function semaphoreContract(
         .tryAcquire()
         .catch((e: unknown) => e);
       expect(semaphore).toMatchObject({ name: 'WrongTypeError', found: 'lock', lockName: other });
-      expect(String(semaphore)).toMatch(/semaphore .*holds a lock .*holdfast\.lock\(\)/);
+      expect(String(semaphore)).toMatch(/semaphore .*holds a Holdfast lock, .*holdfast\.lock\(\)/);
     });
 
     if (slots === 'lowest') {

@@ -37,7 +37,7 @@ describe('the client argument', () => {
     {
       what: 'a class',
       client: Redis,
-      says: /^client: it is a class or function \(Redis\); pass .* an instance/,
+      says: /^client: it is a class or function \(Redis\); create an instance first, then pass /,
     },
     { what: 'a promise', client: Promise.resolve(), says: /^client: it is a promise; await it first/ },
     { what: 'an empty object', client: {}, says: /^client: it is an object, not a supported client; pass / },
