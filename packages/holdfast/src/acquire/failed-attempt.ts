@@ -1,6 +1,7 @@
 /** What follows when a stage of an acquire has failed: another attempt, or the caller's error. */
 import { ConnectionError, QuorumError } from '../errors.ts';
 import { isTemporary } from '../failure.ts';
+import type { LeaseSettings } from '../options.ts';
 import { pollAfterFailureMs } from './poll-delay.ts';
 import type { Request } from './request.ts';
 
@@ -17,15 +18,23 @@ export function backOffOrThrow(request: Request, error: unknown, attempt: number
   });
 }
 
-/** A healthy server that is far away looks like a dead one to a short wait. */
 function explained({ settings, session, details, obstacles, signal }: Request, error: unknown): unknown {
-  const { waitMs, maxOutageMs } = settings;
-  const isShort =
-    details.mode !== 'try' && waitMs > 0 && waitMs < Math.min(session.commandTimeoutMs, maxOutageMs);
-  if (!isShort || signal?.aborted || (obstacles.wasRefused && !settings.localTurns) || !isUnanswered(error))
-    return error;
-  const message = `${error.message} If the server is up, waitMs (${waitMs} ms) was shorter than one round trip: raise it, or use tryAcquire()`;
-  return Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
+  // The callers of a cohort count as refused from the start.
+  const hadReply = obstacles.wasRefused && !settings.localTurns;
+  if (details.mode !== 'try' && !hadReply && !signal?.aborted)
+    explainShortWait(error, settings, session.commandTimeoutMs);
+  return error;
+}
+
+/** Adds a hint to the error: to a short wait, a healthy server that is far away looks like a dead one. */
+export function explainShortWait(
+  error: unknown,
+  { waitMs, maxOutageMs }: LeaseSettings,
+  commandTimeoutMs: number,
+): void {
+  if (waitMs === 0 || waitMs >= Math.min(commandTimeoutMs, maxOutageMs) || !isUnanswered(error)) return;
+  const message = `${error.message} If the server is up, waitMs (${waitMs} ms) was shorter than one round trip: raise it, or use 0 to try once`;
+  Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
 }
 
 /** Whether our own deadline ended the request, rather than an error of the client. */

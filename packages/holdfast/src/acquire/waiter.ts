@@ -329,6 +329,8 @@ export class Waiter {
     this.claim.obstacles.othersHoldIt(session.clock.now());
     const neverExpires = !isGrant(reply) && reply.foreign && reply.remainingMs === -1;
     this.claim.obstacles.why = neverExpires ? FOREIGN_VALUE : undefined;
+    if (neverExpires && this.claim.deadlineAt === Infinity)
+      session.warnStillTrying(new AcquireTimeoutError(target, this.claim.waitedMs, FOREIGN_VALUE));
     if (reply.status !== 'queued') return;
     this.host?.clocks.learn(target.channel, {
       ours: sentAt,

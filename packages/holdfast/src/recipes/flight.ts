@@ -1,6 +1,7 @@
 /** The callers of one instance that share one result. They cost the server as much as a single caller. */
 import type { AsyncResource } from 'node:async_hooks';
 import type { Context } from '../acquire/context.ts';
+import { explainShortWait } from '../acquire/failed-attempt.ts';
 import { AcquireTimeoutError } from '../errors.ts';
 import { isTemporary } from '../failure.ts';
 import { Lease } from '../lease/lease.ts';
@@ -34,6 +35,8 @@ export class Flight {
   private readonly callers = new Set<Caller>();
   private readonly waiting: ResultOrLease;
   private state: 'new' | 'requesting' | 'queued' | 'running' | 'ended' = 'new';
+  /** Of the local run, while it is being published and released. */
+  private outcome: Outcome | undefined;
 
   /** @param ended gets the callers that need another flight */
   constructor(
@@ -64,6 +67,10 @@ export class Flight {
   }
 
   timeOut(caller: Caller): void {
+    if (this.outcome !== undefined && caller.startedAt <= this.outcome.until) {
+      this.settle(this.outcome);
+      return;
+    }
     const now = this.context.session.clock.now();
     const waitedMs = now - caller.startedAt;
     const obstacles = this.waiting.request?.obstacles;
@@ -71,6 +78,8 @@ export class Flight {
     const blocked = this.state === 'running' ? undefined : obstacles?.why;
     const why = blocked ?? 'the run is still in progress; raise waitMs, or retry later';
     const isRunning = this.state === 'running' || error instanceof AcquireTimeoutError;
+    if (this.state === 'requesting')
+      explainShortWait(error, caller.settings, this.context.session.commandTimeoutMs);
     this.leave(caller, isRunning ? new AcquireTimeoutError(this.lock, waitedMs, why) : error);
   }
 
@@ -107,36 +116,39 @@ export class Flight {
   private async run(runner: Caller, lease: Lease): Promise<void> {
     const { clock } = this.context.session;
     this.becomeBusy('running', runner);
-    let outcome: Outcome | undefined;
     // A function that ignores its signal must not block this name.
     const forget = onAbort(lease.signal, () =>
-      this.settle(outcome ?? { error: lease.lost, until: Infinity }),
+      this.settle(this.outcome ?? { error: lease.lost, until: Infinity }),
     );
     await runUnder(lease, async () => {
-      outcome = await this.produce(runner, lease).then(
-        (payload) => ({ payload, until: clock.now() + runner.keepMs }),
-        (error: unknown) => ({ error, until: clock.now() }),
-      );
+      try {
+        const payload = await encode(this.lock, runner.codec, await runner.fn(lease));
+        lease.signal.throwIfAborted();
+        await this.publish(runner, lease, { payload, until: clock.now() + runner.keepMs });
+      } catch (error) {
+        this.outcome = { error, until: clock.now() };
+      }
     });
     forget();
-    if (outcome !== undefined) this.settle(outcome);
+    if (this.outcome !== undefined) this.settle(this.outcome);
   }
 
-  private async produce({ fn, codec, keepMs }: Caller, lease: Lease): Promise<string> {
-    const { session } = this.context;
-    const payload = await encode(this.lock, codec, await fn(lease));
-    lease.signal.throwIfAborted();
-    const result = { payload, keepMs, ttlMs: Math.max(keepMs, MIN_RESULT_TTL_MS) };
-    const isHeld = await this.result
-      .publish(lease.holderId, result, session.limits())
-      .catch((error: Error) => {
-        // The work is done, and may be impossible to repeat. So the local callers still get its result.
-        const message = `a singleFlight result could not be published, so other processes may run it again: ${error.message}`;
-        session.events.warn('HOLDFAST_RESULT_NOT_SHARED', message, this.lock.key);
-        return true;
-      });
-    if (!isHeld) throw Lease.holdOf(lease).refused('lost');
-    return payload;
+  /** The work may be impossible to repeat. So the local callers get its result unless the server says that the lease was lost. */
+  private async publish({ keepMs, settings }: Caller, lease: Lease, shared: Shared): Promise<void> {
+    const { clock, events, commandTimeoutMs } = this.context.session;
+    const result = { payload: shared.payload, keepMs, ttlMs: Math.max(keepMs, MIN_RESULT_TTL_MS) };
+    const deadlineAt = clock.now() + Math.min(commandTimeoutMs, settings.maxOutageMs);
+    this.outcome = shared;
+    try {
+      if (await this.result.publish(lease.holderId, result, { deadlineAt })) return;
+    } catch (error) {
+      const message = `a singleFlight result could not be published, so other processes may run it again: ${(error as Error).message}`;
+      events.warn('HOLDFAST_RESULT_NOT_SHARED', message, this.lock.key);
+      this.settle(shared);
+      return;
+    }
+    this.outcome = undefined;
+    throw Lease.holdOf(lease).refused('lost');
   }
 
   private settle(outcome: Outcome): void {

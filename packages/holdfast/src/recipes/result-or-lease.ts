@@ -79,13 +79,16 @@ export class ResultOrLease {
 
   private async read(limits: CallLimits): Promise<void> {
     const { clock } = this.context.session;
+    // Lets the other callers of this tick join first.
+    if (this.previous === undefined) await Promise.resolve();
     const readAt = clock.now();
     const { id, result } = await this.result.read(this.previous?.id, limits);
     this.previous ??= { id, readAt };
     if (result === undefined) return;
+    // Counted from before the request: a caller that may have come after the run gets a new one.
     this.shared ??= {
       payload: result.payload,
-      until: Math.max(this.previous.readAt, clock.now() + result.keptMs),
+      until: Math.max(this.previous.readAt, readAt + result.keptMs),
     };
     this.cancel();
   }

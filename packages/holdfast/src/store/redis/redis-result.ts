@@ -13,7 +13,8 @@ export function redisResult(runner: ScriptRunner, name: string, rules: KeyRules)
     async read(known, limits) {
       const reply = await runner.script(scripts.resultRead, [lock, key], [known ?? ''], { limits, subject });
       const [id = '0', keptMs, payload] = texts(reply);
-      return payload === undefined ? { id } : { id, result: { payload, keptMs: Number(keptMs) } };
+      // The server counts in whole milliseconds.
+      return payload === undefined ? { id } : { id, result: { payload, keptMs: Number(keptMs) - 1 } };
     },
     async publish(value, { payload, keepMs, ttlMs }, limits) {
       const args = [value, String(keepMs), String(ttlMs), payload];

@@ -94,6 +94,16 @@ describe.concurrent('waitMs: Infinity', () => {
     expect(order).toEqual([1, 2]);
   });
 
+  it('warns if the key holds a foreign value that never expires', async () => {
+    await using server = await startServer();
+    await using one = await open(server.port);
+    await server.command('SET', 'user:7', 'cached');
+    const result = one.holdfast.lock('user:7').use(() => 'done', FOREVER);
+    expect(await stillTrying(one.holdfast)).toContain('has no expiry');
+    await server.command('DEL', 'user:7');
+    expect(await result).toBe('done');
+  });
+
   it('starts all() over if an earlier part is lost', async () => {
     await using holdfast = Holdfast.inMemory();
     const held = await holdfast.lock('b').acquire();

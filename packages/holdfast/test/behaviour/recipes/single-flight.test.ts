@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { deserialize, serialize } from 'node:v8';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
@@ -86,13 +87,20 @@ it('starts a new run for a caller that came after the end, although its process 
   const { name, finish, outcome } = await running(runner.holdfast);
   const early = slow.holdfast.singleFlight(name, () => 'new');
   await queued(runner.holdfast, name);
-  const resume = slow.wire.pause();
+  const replies = withResolvers<void>();
+  let isRead = false;
+  slow.wire.forward = async (command) => {
+    const reply = await slow.wire.deliver(command);
+    if (!String(reply).includes('"old"')) return reply;
+    isRead = true;
+    return replies.promise.then(() => reply);
+  };
   finish('old');
   await outcome;
-  // The end of a run is only known to within the latency of a reply.
-  await eventually(async () => (await resultTtl(name)) < 9_000);
+  await eventually(() => isRead);
   const late = slow.holdfast.singleFlight(name, () => 'new');
-  resume();
+  await sleep(20); // the latency of the reply
+  replies.resolve();
   expect(await Promise.all([early, late])).toEqual(['old', 'new']);
 });
 
@@ -178,15 +186,35 @@ it('returns a result that the server refuses to store, with a warning', async ()
   ]);
 });
 
+it.concurrent.each([{ maxOutageMs: 1_500 }, { waitMs: 1_500 }, { ttlMs: 1_500 }])(
+  'returns a finished result although the server stalls before it is published (%j)',
+  async (options) => {
+    await using one = intercepted(server.port, { ...PATIENT, commandTimeoutMs: FOREVER_MS });
+    one.holdfast.on('warning', () => {});
+    let resume = () => {};
+    const fn = () => {
+      resume = one.wire.pause();
+      return 'done';
+    };
+    const timeout = AbortSignal.timeout(15_000);
+    const outcome = await one.holdfast
+      .singleFlight(fresh('flight'), fn, { ...options, signal: timeout })
+      .catch((error) => error);
+    resume();
+    expect(outcome).toBe('done');
+  },
+);
+
 it('reports an outage to the impatient callers only', async () => {
   await using one = intercepted(server.port, PATIENT);
   const resume = one.wire.pause();
   const name = fresh('flight');
-  const [outage, timeout, patient] = [{ maxOutageMs: 50 }, { waitMs: 50 }, {}].map((options) =>
+  const [outage, timeout, patient] = [{ maxOutageMs: 100 }, { waitMs: 50 }, {}].map((options) =>
     one.holdfast.singleFlight(name, () => 'done', options).catch((error) => error),
   );
   expect([await outage, await timeout]).toEqual([expect.any(ConnectionError), expect.any(ConnectionError)]);
   resume();
+  expect((await timeout).message).toContain('shorter than one round trip');
   expect(await patient).toBe('done');
 });
 
