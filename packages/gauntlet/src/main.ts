@@ -5,11 +5,11 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { findServer } from '@holdfast/testkit';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { saying } from './check/violation.ts';
-import { type Head, pageOf } from './report/page.ts';
+import { formatViolation } from './check/violation.ts';
+import { pageOf, type RunInfo } from './report/page.ts';
 import { tableOf } from './report/table.ts';
 import { seconds } from './report/text.ts';
-import { type Ran, runAll, standing } from './run.ts';
+import { runAll, type ScenarioResult, worstStatus } from './run.ts';
 import { scenarios } from './scenarios/index.ts';
 import type { Scenario } from './scenarios/scenario.ts';
 
@@ -22,13 +22,13 @@ interface Options {
   readonly list?: true;
 }
 
-const CODES = `
+const HELP_FOOTER = `
 Exit code: 0 all held, 1 violated, 2 wrong usage or no server, 3 inconclusive:
 a fault hit too seldom, or a control was not found, so that the run says nothing.
 It starts servers of its own on free ports of 127.0.0.1. The histories of what was
 violated stay in a folder that is named at the end.`;
 
-function whole(text: string): number {
+function parseSeed(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected a whole number from 0 to 999999999.');
   return Number(text);
 }
@@ -43,11 +43,11 @@ const program = new Command('gauntlet')
       .choices(scenarios.map(({ id }) => id))
       .default([] as string[], 'all'),
   )
-  .option('--seed <n>', 'for the schedule of the faults; the same seed gives the same schedule', whole)
+  .option('--seed <n>', 'for the schedule of the faults; the same seed gives the same schedule', parseSeed)
   .option('--json', 'print one JSON document, and nothing else')
   .option('--page <file>', 'write the results as Markdown')
   .option('--list', 'say which scenarios there are')
-  .addHelpText('after', CODES)
+  .addHelpText('after', HELP_FOOTER)
   .showHelpAfterError('(--help says more)')
   .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
 
@@ -72,11 +72,11 @@ if (server === undefined) {
   process.exit(2);
 }
 
-const say = (text: string) => void process.stderr.write(`${text}\n`);
-say(`Seed ${seed}; ${server.label}; Node ${process.version}`);
+const log = (text: string) => void process.stderr.write(`${text}\n`);
+log(`Seed ${seed}; ${server.label}; Node ${process.version}`);
 const from = performance.now();
-const all = await runAll(chosen(), { full, seed }, say);
-const head: Head = {
+const all = await runAll(chosen(), { full, seed }, log);
+const head: RunInfo = {
   date: new Date().toISOString().slice(0, 10),
   seed,
   full,
@@ -98,11 +98,11 @@ function versions(): string[] {
   });
 }
 
-function tell(ran: readonly Ran[]): void {
+function printResults(ran: readonly ScenarioResult[]): void {
   console.log(tableOf(ran));
   for (const { outcomes } of ran)
     for (const { what, violations, folder, notes, explained } of outcomes) {
-      for (const one of violations.slice(0, 20)) console.log(`${what}: ${saying(one)}`);
+      for (const one of violations.slice(0, 20)) console.log(`${what}: ${formatViolation(one)}`);
       if (violations.length > 20) console.log(`${what}: and ${violations.length - 20} more`);
       if (folder !== undefined) console.log(`${what}: the histories are in ${folder}`);
       if (notes.length > 0) console.log(`${what}: ${notes.join('; ')}`);
@@ -110,11 +110,11 @@ function tell(ran: readonly Ran[]): void {
     }
 }
 
-const is = standing(all.flatMap(({ outcomes }) => outcomes));
-if (options.json) console.log(JSON.stringify({ ...head, standing: is, ran: all }, null, 2));
+const status = worstStatus(all.flatMap(({ outcomes }) => outcomes));
+if (options.json) console.log(JSON.stringify({ ...head, standing: status, ran: all }, null, 2));
 else {
-  tell(all);
-  console.log(`\nSeed ${seed}: ${is}, ${seconds(head.tookMs)}`);
+  printResults(all);
+  console.log(`\nSeed ${seed}: ${status}, ${seconds(head.tookMs)}`);
 }
 if (options.page !== undefined) writeFileSync(options.page, pageOf(head, all));
-process.exitCode = { held: 0, violated: 1, inconclusive: 3 }[is];
+process.exitCode = { held: 0, violated: 1, inconclusive: 3 }[status];

@@ -1,10 +1,10 @@
 /** Runs the scenarios one after the other. If a check fails, the scenario runs again with the same seed, to see whether it fails each time. */
 import type { Context, Outcome, Scenario } from './scenarios/scenario.ts';
-import { type Standing, standingOf } from './scenarios/scenario.ts';
+import { type Status, statusOf } from './scenarios/scenario.ts';
 
-const AGAIN = 5;
+const RERUNS = 5;
 
-export interface Ran {
+export interface ScenarioResult {
   readonly scenario: Scenario;
   readonly outcomes: readonly Outcome[];
   readonly tookMs: number;
@@ -13,40 +13,44 @@ export interface Ran {
 export async function runAll(
   scenarios: readonly Scenario[],
   context: Context,
-  say: (text: string) => void,
-): Promise<Ran[]> {
-  const all: Ran[] = [];
+  log: (text: string) => void,
+): Promise<ScenarioResult[]> {
+  const all: ScenarioResult[] = [];
   for (const [i, scenario] of scenarios.entries()) {
-    say(`${i + 1}/${scenarios.length} ${scenario.id}: ${scenario.what}`);
-    const ran = await runOne(scenario, context, say);
-    say(`    ${standing(ran.outcomes)}, ${Math.round(ran.tookMs / 1000)} s`);
-    all.push(ran);
+    log(`${i + 1}/${scenarios.length} ${scenario.id}: ${scenario.what}`);
+    const result = await runOne(scenario, context, log);
+    log(`    ${worstStatus(result.outcomes)}, ${Math.round(result.tookMs / 1000)} s`);
+    all.push(result);
   }
   return all;
 }
 
-async function runOne(scenario: Scenario, context: Context, say: (text: string) => void): Promise<Ran> {
+async function runOne(
+  scenario: Scenario,
+  context: Context,
+  log: (text: string) => void,
+): Promise<ScenarioResult> {
   const from = performance.now();
   const outcomes = await scenario.run(context);
-  const ran = { scenario, outcomes, tookMs: performance.now() - from };
-  if (standing(outcomes) === 'violated') {
+  const result = { scenario, outcomes, tookMs: performance.now() - from };
+  if (worstStatus(outcomes) === 'violated') {
     // Print this at once, in case somebody stops the run now.
     for (const { what, violations } of outcomes)
-      for (const { check, text } of violations.slice(0, 3)) say(`    ${what}: ${check}: ${text}`);
-    await again(scenario, context, say);
+      for (const { check, text } of violations.slice(0, 3)) log(`    ${what}: ${check}: ${text}`);
+    await rerun(scenario, context, log);
   }
-  return ran;
+  return result;
 }
 
-async function again(scenario: Scenario, context: Context, say: (text: string) => void): Promise<void> {
-  say(`${scenario.id} was violated; ${AGAIN} more times with the seed ${context.seed}`);
+async function rerun(scenario: Scenario, context: Context, log: (text: string) => void): Promise<void> {
+  log(`${scenario.id} was violated; ${RERUNS} more times with the seed ${context.seed}`);
   let times = 0;
-  for (let i = 0; i < AGAIN; i++) if (standing(await scenario.run(context)) === 'violated') times++;
-  say(`${scenario.id} was violated again in ${times} of ${AGAIN}`);
+  for (let i = 0; i < RERUNS; i++) if (worstStatus(await scenario.run(context)) === 'violated') times++;
+  log(`${scenario.id} was violated again in ${times} of ${RERUNS}`);
 }
 
 /** The worst result among the outcomes. */
-export function standing(outcomes: readonly Outcome[]): Standing {
-  const all = outcomes.map(standingOf);
+export function worstStatus(outcomes: readonly Outcome[]): Status {
+  const all = outcomes.map(statusOf);
   return (['violated', 'inconclusive'] as const).find((one) => all.includes(one)) ?? 'held';
 }

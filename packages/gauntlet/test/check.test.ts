@@ -1,75 +1,83 @@
 /** Each check finds what it is for, and nothing else: on histories that are right but for one thing. */
 import { describe, expect, it } from 'vitest';
 import { verdictOn } from '../src/check/verdict.ts';
-import { event, late, life, ns, seen, strike, write } from './history.ts';
+import { event, evidenceFrom, injection, late, lease, ns, write } from './history.ts';
 
-const checks = (...events: Parameters<typeof seen>[0]) =>
-  verdictOn(seen(events), { ordered: true }).violations.map(({ check }) => check);
+const checks = (...events: Parameters<typeof evidenceFrom>[0]) =>
+  verdictOn(evidenceFrom(events), { ordered: true }).violations.map(({ check }) => check);
 
 const A = { id: 'A', got: 10, token: 1 };
 const B = { id: 'B', got: 60, token: 2, pid: 2 };
 
 describe('C1, exclusion', () => {
   it('accepts one after the other', () => {
-    expect(checks(life({ ...A, released: 50 }), life({ ...B, released: 80 }))).toEqual([]);
+    expect(checks(lease({ ...A, released: 50 }), lease({ ...B, released: 80 }))).toEqual([]);
   });
 
   it('finds two holders', () => {
-    expect(checks(life({ ...A, released: 70 }), life({ ...B, released: 80 }))).toEqual(['C1']);
+    expect(checks(lease({ ...A, released: 70 }), lease({ ...B, released: 80 }))).toEqual(['C1']);
   });
 
   it('counts a lease until it was told lost, or until its validity ended', () => {
-    expect(checks(life({ ...A, validMs: 48, lost: 55, released: 90 }), life({ ...B, released: 80 }))).toEqual(
-      [],
-    );
-    expect(checks(life({ ...A, validMs: 45, lost: 56, released: 90 }), life({ ...B, released: 80 }))).toEqual(
-      [],
-    );
+    expect(
+      checks(lease({ ...A, validMs: 48, lost: 55, released: 90 }), lease({ ...B, released: 80 })),
+    ).toEqual([]);
+    expect(
+      checks(lease({ ...A, validMs: 45, lost: 56, released: 90 }), lease({ ...B, released: 80 })),
+    ).toEqual([]);
   });
 
   it('counts a renewed lease on', () => {
     const renewed = event(50, 'renewed', { id: 'A', until: ns(250) });
-    const found = checks(life({ ...A, validMs: 45, released: 90 }), renewed, life({ ...B, released: 80 }));
+    const found = checks(lease({ ...A, validMs: 45, released: 90 }), renewed, lease({ ...B, released: 80 }));
     expect(found).toEqual(['C1']);
   });
 
   it('does not count on what was renewed when it was over already', () => {
     const late = event(88, 'renewed', { id: 'A', until: ns(88) });
     expect(
-      checks(life({ ...A, validMs: 45, lost: 87, released: 90 }), late, life({ ...B, released: 80 })),
+      checks(lease({ ...A, validMs: 45, lost: 87, released: 90 }), late, lease({ ...B, released: 80 })),
     ).toEqual([]);
   });
 
   it('counts nothing of a lease that was over before its holder had written down that it has it', () => {
-    const stopped = life({ ...A, asked: 5, got: 60, validMs: -15, lost: 61, released: 90, outcome: 'lost' });
-    expect(checks(stopped, life({ ...B, got: 50, released: 80 }))).toEqual([]);
+    const stopped = lease({
+      ...A,
+      requestedAt: 5,
+      got: 60,
+      validMs: -15,
+      lost: 61,
+      released: 90,
+      outcome: 'lost',
+    });
+    expect(checks(stopped, lease({ ...B, got: 50, released: 80 }))).toEqual([]);
   });
 
   it('sums the permits of a semaphore', () => {
-    const both = [life({ ...A, permits: 2, released: 70 }), life({ ...B, permits: 2, released: 80 })];
+    const both = [lease({ ...A, permits: 2, released: 70 }), lease({ ...B, permits: 2, released: 80 })];
     const slots = (events: typeof both) =>
       events.flat().map((one) => (one.type === 'got' ? { ...one, slots: [] } : one));
-    expect(verdictOn(seen(slots(both), 4)).violations).toEqual([]);
-    expect(verdictOn(seen(slots(both), 3)).violations.map(({ check }) => check)).toEqual(['C1']);
+    expect(verdictOn(evidenceFrom(slots(both), 4)).violations).toEqual([]);
+    expect(verdictOn(evidenceFrom(slots(both), 3)).violations.map(({ check }) => check)).toEqual(['C1']);
   });
 
   it('does not blame a lock whose server had lost its data in between', () => {
-    const flush = strike(55, 56, { erasing: true });
+    const flush = injection(55, 56, { losesData: true });
     const { violations, explained } = verdictOn(
-      seen([life({ ...A, released: 70 }), flush, life({ ...B, released: 80 })]),
+      evidenceFrom([lease({ ...A, released: 70 }), flush, lease({ ...B, released: 80 })]),
     );
     expect(violations).toEqual([]);
     expect(explained.map(({ check }) => check)).toEqual(['C1']);
   });
 
   it('blames it when the data were lost at another time', () => {
-    const flush = strike(300, 301, { erasing: true });
-    expect(checks(life({ ...A, released: 70 }), life({ ...B, released: 80 }), flush)).toEqual(['C1']);
+    const flush = injection(300, 301, { losesData: true });
+    expect(checks(lease({ ...A, released: 70 }), lease({ ...B, released: 80 }), flush)).toEqual(['C1']);
   });
 });
 
 describe('C2, the resource', () => {
-  const leases = [life({ ...A, validMs: 40, lost: 50, released: 90 }), life({ ...B, released: 80 })];
+  const leases = [lease({ ...A, validMs: 40, lost: 50, released: 90 }), lease({ ...B, released: 80 })];
 
   it('accepts work in turn, and a refused late write', () => {
     const writes = [write(11, 'A', 1), write(61, 'B', 2), write(70, 'A', 1, false)];
@@ -91,34 +99,37 @@ describe('C2, the resource', () => {
 
 describe('C3, tokens', () => {
   it('finds a later grant with a lower token', () => {
-    expect(checks(life({ ...A, token: 5, released: 50 }), life({ ...B, token: 4, released: 80 }))).toEqual([
+    expect(checks(lease({ ...A, token: 5, released: 50 }), lease({ ...B, token: 4, released: 80 }))).toEqual([
       'C3',
     ]);
   });
 
   it('does not blame two masters at once, as in a fail-over, but one that came back without its data', () => {
-    const failOver = strike(1, 200, { erasing: true });
-    const [first, second] = [life({ ...A, token: 5, released: 50 }), life({ ...B, token: 4, released: 80 })];
+    const failOver = injection(1, 200, { losesData: true });
+    const [first, second] = [
+      lease({ ...A, token: 5, released: 50 }),
+      lease({ ...B, token: 4, released: 80 }),
+    ];
     expect(checks(first, failOver, second)).toEqual([]);
-    const much = life({ ...B, asked: 150, got: 160, token: 4, released: 180 });
-    expect(checks(first, failOver, much)).toEqual(['C3']);
-    const holdsOn = life({ ...A, token: 5, released: 170 });
-    expect(checks(holdsOn, failOver, much)).toEqual(['C3']);
+    const muchLater = lease({ ...B, requestedAt: 150, got: 160, token: 4, released: 180 });
+    expect(checks(first, failOver, muchLater)).toEqual(['C3']);
+    const holdsOn = lease({ ...A, token: 5, released: 170 });
+    expect(checks(holdsOn, failOver, muchLater)).toEqual(['C3']);
   });
 
   it('finds two leases with one token', () => {
     // Asked for at the same time: their order says nothing.
     const found = checks(
-      life({ ...A, asked: 1, token: 5, released: 50 }),
-      life({ ...B, asked: 2, token: 5, released: 80 }),
+      lease({ ...A, requestedAt: 1, token: 5, released: 50 }),
+      lease({ ...B, requestedAt: 2, token: 5, released: 80 }),
     );
     expect(found).toEqual(['C3']);
   });
 
   it('says nothing about leases that were asked for at the same time', () => {
     const pair = [
-      life({ ...A, asked: 1, token: 5, released: 50 }),
-      life({ ...B, asked: 2, token: 4, released: 80 }),
+      lease({ ...A, requestedAt: 1, token: 5, released: 50 }),
+      lease({ ...B, requestedAt: 2, token: 4, released: 80 }),
     ];
     expect(checks(...pair)).toEqual([]);
   });
@@ -128,82 +139,82 @@ describe('C4, being told', () => {
   const long = { ...A, validMs: 100 };
 
   it('allows 50 ms', () => {
-    expect(checks(life({ ...long, lost: 159, released: 300 }))).toEqual([]);
-    expect(checks(life({ ...long, lost: 161, released: 300 }))).toEqual(['C4']);
+    expect(checks(lease({ ...long, lost: 159, released: 300 }))).toEqual([]);
+    expect(checks(lease({ ...long, lost: 161, released: 300 }))).toEqual(['C4']);
   });
 
   it('allows as much after a time in which the process did not run', () => {
-    expect(checks(life({ ...long, lost: 440, released: 450 }), late(50, 400))).toEqual([]);
-    expect(checks(life({ ...long, lost: 460, released: 470 }), late(50, 400))).toEqual(['C4']);
+    expect(checks(lease({ ...long, lost: 440, released: 450 }), late(50, 400))).toEqual([]);
+    expect(checks(lease({ ...long, lost: 460, released: 470 }), late(50, 400))).toEqual(['C4']);
   });
 
   it('finds a lease that nobody was told of', () => {
-    expect(checks(life({ ...long, released: 300 }))).toEqual(['C4']);
-    expect(checks(life(long))).toEqual(['C4']);
+    expect(checks(lease({ ...long, released: 300 }))).toEqual(['C4']);
+    expect(checks(lease(long))).toEqual(['C4']);
   });
 
   it('expects nothing of the dead', () => {
-    expect(checks(life(long), strike(50, 51, { pid: 1, killed: true }))).toEqual([]);
+    expect(checks(lease(long), injection(50, 51, { pid: 1, killed: true }))).toEqual([]);
   });
 });
 
 describe('C5, a lease that is gone although valid', () => {
   it('finds it by the answer to the release', () => {
-    expect(checks(life({ ...A, released: 50, outcome: 'lost' }))).toEqual(['C5']);
+    expect(checks(lease({ ...A, released: 50, outcome: 'lost' }))).toEqual(['C5']);
   });
 
   it('finds it by the signal', () => {
-    expect(checks(life({ ...A, lost: 50, reason: 'lost', released: 60 }))).toEqual(['C5']);
+    expect(checks(lease({ ...A, lost: 50, reason: 'lost', released: 60 }))).toEqual(['C5']);
   });
 
   it('does not mind an end by its own clock', () => {
-    expect(checks(life({ ...A, validMs: 40, lost: 50, released: 80, outcome: 'expired' }))).toEqual([]);
+    expect(checks(lease({ ...A, validMs: 40, lost: 50, released: 80, outcome: 'expired' }))).toEqual([]);
   });
 
   it('does not mind that its timer comes a little before it has to, and not much', () => {
     const ended = { ...A, validMs: 50, reason: 'expired', outcome: 'expired' };
-    expect(checks(life({ ...ended, lost: 57, released: 58 }))).toEqual([]);
-    expect(checks(life({ ...ended, lost: 50, released: 58 }))).toEqual(['C5']);
-    expect(checks(life({ ...ended, lost: 57, released: 58, outcome: 'lost' }))).toEqual(['C5']);
-    expect(checks(life({ ...ended, lost: 57, released: 61, outcome: 'lost' }))).toEqual([]);
+    expect(checks(lease({ ...ended, lost: 57, released: 58 }))).toEqual([]);
+    expect(checks(lease({ ...ended, lost: 50, released: 58 }))).toEqual(['C5']);
+    expect(checks(lease({ ...ended, lost: 57, released: 58, outcome: 'lost' }))).toEqual(['C5']);
+    expect(checks(lease({ ...ended, lost: 57, released: 61, outcome: 'lost' }))).toEqual([]);
   });
 });
 
 describe('C6, a free lock that somebody waits for', () => {
   it('allows 250 ms', () => {
-    expect(checks(life({ ...A, asked: 1, got: 250, released: 260 }))).toEqual([]);
-    expect(checks(life({ ...A, asked: 1, got: 260, released: 270 }))).toEqual(['C6']);
+    expect(checks(lease({ ...A, requestedAt: 1, got: 250, released: 260 }))).toEqual([]);
+    expect(checks(lease({ ...A, requestedAt: 1, got: 260, released: 270 }))).toEqual(['C6']);
   });
 
   it('allows a lease more after a kill', () => {
-    const killed = strike(2, 3, { pid: 2, killed: true, graceMs: 200 });
-    expect(checks(life({ ...A, asked: 1, got: 440, released: 450 }), killed)).toEqual([]);
-    expect(checks(life({ ...A, asked: 1, got: 460, released: 470 }), killed)).toEqual(['C6']);
+    const killed = injection(2, 3, { pid: 2, killed: true, graceMs: 200 });
+    expect(checks(lease({ ...A, requestedAt: 1, got: 440, released: 450 }), killed)).toEqual([]);
+    expect(checks(lease({ ...A, requestedAt: 1, got: 460, released: 470 }), killed)).toEqual(['C6']);
   });
 
   it('does not count the time in which a process did not run', () => {
-    expect(checks(life({ ...A, asked: 1, got: 330, released: 340 }), late(5, 95))).toEqual([]);
+    expect(checks(lease({ ...A, requestedAt: 1, got: 330, released: 340 }), late(5, 95))).toEqual([]);
   });
 
   it('finds a waiter that was never served', () => {
-    const asked = event(10, 'ask', { id: 'A', name: 'a', how: 'wait', permits: 1 });
-    expect(checks(asked, event(500, 'closed'))).toEqual(['C6']);
+    const requestedAt = event(10, 'ask', { id: 'A', name: 'a', mode: 'wait', permits: 1 });
+    expect(checks(requestedAt, event(500, 'closed'))).toEqual(['C6']);
   });
 
   it('does not expect anything for who does not wait', () => {
-    const asked = event(10, 'ask', { id: 'A', name: 'a', how: 'try', permits: 1 });
-    expect(checks(asked, event(500, 'closed'))).toEqual([]);
+    const requestedAt = event(10, 'ask', { id: 'A', name: 'a', mode: 'try', permits: 1 });
+    expect(checks(requestedAt, event(500, 'closed'))).toEqual([]);
   });
 });
 
 describe('C7, arrival order', () => {
-  const first = { ...A, asked: 1, queued: 3 };
+  const first = { ...A, requestedAt: 1, queued: 3 };
 
   it('finds who was served before somebody that stood in the queue when it asked', () => {
     expect(
       checks(
-        life({ ...first, token: 2, got: 60, released: 70 }),
-        life({ ...B, asked: 5, got: 20, token: 1, released: 30 }),
+        lease({ ...first, token: 2, got: 60, released: 70 }),
+        lease({ ...B, requestedAt: 5, got: 20, token: 1, released: 30 }),
       ),
     ).toEqual(['C7']);
   });
@@ -211,8 +222,8 @@ describe('C7, arrival order', () => {
   it('says nothing where the order of arrival is not known', () => {
     expect(
       checks(
-        life({ ...first, token: 2, got: 60, released: 70 }),
-        life({ ...B, asked: 2, got: 20, token: 1, released: 30 }),
+        lease({ ...first, token: 2, got: 60, released: 70 }),
+        lease({ ...B, requestedAt: 2, got: 20, token: 1, released: 30 }),
       ),
     ).toEqual([]);
   });
@@ -227,39 +238,39 @@ describe('C9, what a process itself found', () => {
 });
 
 describe('C10, a lease that expires although the faults were short', () => {
-  const checksAt = (ttlMs: number, ...events: Parameters<typeof seen>[0]) =>
-    verdictOn({ ...seen(events), ttlMs }).violations.map(({ check }) => check);
-  const expired = life({ ...A, validMs: 6_000, lost: 6_010, released: 7_000, outcome: 'expired' });
+  const checksAt = (ttlMs: number, ...events: Parameters<typeof evidenceFrom>[0]) =>
+    verdictOn({ ...evidenceFrom(events), ttlMs }).violations.map(({ check }) => check);
+  const expired = lease({ ...A, validMs: 6_000, lost: 6_010, released: 7_000, outcome: 'expired' });
 
   it('draws the line at half the ttl', () => {
-    expect(checksAt(6_000, expired, strike(2_000, 4_990))).toEqual(['C10']);
-    expect(checksAt(6_000, expired, strike(2_000, 5_010))).toEqual([]);
+    expect(checksAt(6_000, expired, injection(2_000, 4_990))).toEqual(['C10']);
+    expect(checksAt(6_000, expired, injection(2_000, 5_010))).toEqual([]);
   });
 
   it('adds up faults, the time to reconnect, and stalls of the holder', () => {
-    const fault = strike(2_000, 4_000, { recoveryMs: 500 });
+    const fault = injection(2_000, 4_000, { recoveryMs: 500 });
     expect(checksAt(6_000, expired, fault)).toEqual(['C10']);
     expect(checksAt(6_000, expired, fault, late(5_000, 5_600))).toEqual([]);
   });
 
   it('ignores faults of other processes, and faults after the expiry', () => {
-    const others = [strike(100, 6_000, { pid: 2 }), late(100, 6_000, 2), strike(6_010, 12_000)];
+    const others = [injection(100, 6_000, { pid: 2 }), late(100, 6_000, 2), injection(6_010, 12_000)];
     expect(checksAt(6_000, expired, others)).toEqual(['C10']);
   });
 
   it('finds a short first lease whose holder was too busy to be told', () => {
-    expect(checksAt(6_000, life({ ...A, validMs: 1_000, released: 1_210 }), late(10, 1_210))).toEqual([
+    expect(checksAt(6_000, lease({ ...A, validMs: 1_000, released: 1_210 }), late(10, 1_210))).toEqual([
       'C10',
     ]);
   });
 
   it('accepts a killed holder, and a server that has lost its data', () => {
-    expect(checksAt(6_000, life(A), strike(50, 51, { pid: 1, killed: true }))).toEqual([]);
-    expect(checksAt(6_000, expired, strike(50, 51, { erasing: true }))).toEqual([]);
+    expect(checksAt(6_000, lease(A), injection(50, 51, { pid: 1, killed: true }))).toEqual([]);
+    expect(checksAt(6_000, expired, injection(50, 51, { losesData: true }))).toEqual([]);
   });
 
   it('leaves room for unmeasured delays if the ttl is short', () => {
-    const short = life({ ...A, validMs: 600, lost: 610, released: 700, outcome: 'expired' });
+    const short = lease({ ...A, validMs: 600, lost: 610, released: 700, outcome: 'expired' });
     expect(checksAt(600, short, late(200, 290))).toEqual(['C10']);
     expect(checksAt(600, short, late(200, 310))).toEqual([]);
   });

@@ -13,9 +13,9 @@ export const event = (at: number, type: string, fields: Fields = {}): HistoryEve
 
 export const ns = (at: number): string => String(BigInt(Math.round(at * 1e6)));
 
-export interface Life {
+export interface LeaseSpec {
   readonly id: string;
-  readonly asked?: number;
+  readonly requestedAt?: number;
   readonly got: number;
   readonly validMs?: number;
   readonly token: number;
@@ -29,13 +29,13 @@ export interface Life {
 }
 
 /** One lease of the lock `a`, from its ask to its end. */
-export function life(one: Life): HistoryEvent[] {
+export function lease(one: LeaseSpec): HistoryEvent[] {
   const {
     id,
     got,
     token,
     validMs = 200,
-    asked = got - 1,
+    requestedAt = got - 1,
     released,
     lost,
     queued,
@@ -44,7 +44,7 @@ export function life(one: Life): HistoryEvent[] {
   } = one;
   const mine = { id, pid };
   return [
-    event(asked, 'ask', { ...mine, name: 'a', how: 'wait', permits }),
+    event(requestedAt, 'ask', { ...mine, name: 'a', mode: 'wait', permits }),
     ...(queued === undefined ? [] : [event(queued, 'queued', mine)]),
     event(got, 'got', { ...mine, token, slots: [[0, token]], until: ns(got + validMs) }),
     ...(lost === undefined ? [] : [event(lost, 'lost', { ...mine, reason: one.reason ?? 'expired' })]),
@@ -60,7 +60,7 @@ export function life(one: Life): HistoryEvent[] {
 export const write = (at: number, id: string, token: number, accepted = true): HistoryEvent =>
   event(at, 'write', { id, name: 'a', slot: 0, token, accepted });
 
-export const strike = (from: number, to: number, fields: Fields = {}): HistoryEvent =>
+export const injection = (from: number, to: number, fields: Fields = {}): HistoryEvent =>
   event(to, 'strike', {
     fault: 'test',
     from: ns(from),
@@ -68,14 +68,17 @@ export const strike = (from: number, to: number, fields: Fields = {}): HistoryEv
     graceMs: 0,
     recoveryMs: 0,
     pid: undefined,
-    erasing: false,
+    losesData: false,
     ...fields,
   });
 
 export const late = (from: number, to: number, pid = 1): HistoryEvent =>
   event(to, 'late', { pid, from: ns(from), ms: to - from });
 
-export function seen(events: readonly (HistoryEvent | readonly HistoryEvent[])[], limit = 1): Evidence {
+export function evidenceFrom(
+  events: readonly (HistoryEvent | readonly HistoryEvent[])[],
+  limit = 1,
+): Evidence {
   const history = events.flat().sort((a, b) => Number(a.t - b.t));
   return evidenceOf(history, { limit, ttlMs: 200 });
 }

@@ -29,12 +29,12 @@ describe('npm run gauntlet', () => {
   });
 
   it.each([
-    { args: ['--only', 'nothing'], says: /'nothing' is invalid.*Allowed choices are calm/ },
-    { args: ['--seed', '-1'], says: /Expected a whole number/ },
-    { args: ['--ful'], says: /unknown option '--ful'/ },
-  ])('refuses $args', ({ args, says }) => {
+    { args: ['--only', 'nothing'], message: /'nothing' is invalid.*Allowed choices are calm/ },
+    { args: ['--seed', '-1'], message: /Expected a whole number/ },
+    { args: ['--ful'], message: /unknown option '--ful'/ },
+  ])('refuses $args', ({ args, message }) => {
     const { status, stderr } = gauntlet(...args);
     expect(status).toBe(2);
-    expect(stderr).toMatch(says);
+    expect(stderr).toMatch(message);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { pageOf } from '../src/report/page.ts';
 import { bound } from '../src/report/text.ts';
-import { type Ran, standing } from '../src/run.ts';
+import { type ScenarioResult, worstStatus } from '../src/run.ts';
 import type { Outcome } from '../src/scenarios/scenario.ts';
 
 const outcome: Outcome = {
@@ -13,7 +13,7 @@ const outcome: Outcome = {
   largestHandOverMs: 219.4,
   notes: ['a note'],
 };
-const ran = (id: string, outcomes: readonly Outcome[]): Ran => ({
+const ran = (id: string, outcomes: readonly Outcome[]): ScenarioResult => ({
   scenario: { id, what: `about ${id}`, run: async () => outcomes },
   outcomes,
   tookMs: 1,
@@ -33,14 +33,14 @@ const head = {
 
 describe('a run', () => {
   it('held when every fault hit often enough and nothing was violated', () => {
-    expect(standing([outcome])).toBe('held');
+    expect(worstStatus([outcome])).toBe('held');
   });
 
   it('is inconclusive when a fault hit too seldom, and violated before all else', () => {
-    const seldom = { ...outcome, hits: [{ fault: 'x', hits: 1, wanted: 2 }] };
+    const tooFewHits = { ...outcome, hits: [{ fault: 'x', hits: 1, wanted: 2 }] };
     const violated = { ...outcome, violations: [{ check: 'C1', text: 'two' } as const] };
-    expect(standing([outcome, seldom])).toBe('inconclusive');
-    expect(standing([seldom, violated])).toBe('violated');
+    expect(worstStatus([outcome, tooFewHits])).toBe('inconclusive');
+    expect(worstStatus([tooFewHits, violated])).toBe('violated');
   });
 });
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { FencedResource } from '../src/resource/fenced.ts';
 
-const shown = (id: string, token: number, what: 'enter' | 'leave' = 'enter') =>
+const access = (id: string, token: number, what: 'enter' | 'leave' = 'enter') =>
   ({ id, name: 'a', what, permits: 1, slots: [[0, token]] }) as const;
-const accepted = (resource: FencedResource, ...args: Parameters<typeof shown>) =>
-  resource.take(1, shown(...args))[0]?.accepted;
+const accepted = (resource: FencedResource, ...args: Parameters<typeof access>) =>
+  resource.apply(1, access(...args))[0]?.accepted;
 
 describe('the resource', () => {
   it('refuses a token that is older than one it has seen, and takes the same one again', () => {
@@ -22,12 +22,12 @@ describe('the resource', () => {
 
   it('counts who is inside at once, and not the dead', () => {
     const resource = new FencedResource({ fenced: true });
-    resource.take(1, shown('A', 1));
-    resource.take(2, shown('B', 2));
+    resource.apply(1, access('A', 1));
+    resource.apply(2, access('B', 2));
     expect(resource.holders('a')).toEqual([1, 2]);
-    resource.gone(1);
-    resource.take(3, shown('C', 3));
+    resource.removeProcess(1);
+    resource.apply(3, access('C', 3));
     expect(resource.holders('a')).toEqual([2, 3]);
-    expect(resource.most).toEqual({ a: 2 });
+    expect(resource.peak).toEqual({ a: 2 });
   });
 });

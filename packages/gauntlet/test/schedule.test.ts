@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { scheduleOf } from '../src/arena/schedule.ts';
+import { scheduleOf } from '../src/harness/schedule.ts';
 
 const PLANNED = [
   { fault: 'kill', count: 20 },
@@ -13,12 +13,12 @@ describe('the schedule of the faults', () => {
   });
 
   it('has each fault as often as planned, spread over the time, in order', () => {
-    const blows = scheduleOf(PLANNED, 5_000, 1);
-    const kills = blows.filter(({ fault }) => fault === 'kill').map(({ atMs }) => atMs);
+    const schedule = scheduleOf(PLANNED, 5_000, 1);
+    const kills = schedule.filter(({ fault }) => fault === 'kill').map(({ atMs }) => atMs);
     expect(kills).toHaveLength(20);
-    expect(blows).toHaveLength(27);
+    expect(schedule).toHaveLength(27);
     expect(kills.filter((at) => at < 2_500)).toHaveLength(10);
-    expect(blows.map(({ atMs }) => atMs)).toEqual(blows.map(({ atMs }) => atMs).sort((a, b) => a - b));
+    expect(schedule.map(({ atMs }) => atMs)).toEqual(schedule.map(({ atMs }) => atMs).sort((a, b) => a - b));
     expect(Math.max(...kills)).toBeLessThanOrEqual(5_000);
   });
 

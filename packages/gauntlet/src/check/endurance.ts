@@ -2,9 +2,9 @@
  * Check C10: no lease expires under its holder because of faults that last less than half its ttl. (C5 covers leases that are taken away.)
  * All faults in the last ttl before the expiry are added up, with the time to reconnect and the measured stalls of the holder's process.
  */
-import type { Evidence, LeaseSeen } from './evidence.ts';
+import type { Evidence, ObservedLease } from './evidence.ts';
+import { formatLease } from './format-lease.ts';
 import { intersect, length, union } from './intervals.ts';
-import { shown } from './shown.ts';
 import type { Violation } from './violation.ts';
 
 /** The allowance for delays that nobody measures: a busy server or proxy, and stalls too short to be recorded. */
@@ -17,26 +17,26 @@ export function endurance(evidence: Evidence): Violation[] {
   return leases.filter(expiredInUse).flatMap((lease) => {
     const faultMs = faultMsBeforeExpiry(lease, evidence);
     if (faultMs >= toleratedMs) return [];
-    const text = `${lease.name}: a lease of ${ttlMs} ms expired after ${faultMs.toFixed(0)} ms of faults: ${shown(lease)}`;
-    return [{ check: 'C10', text, span: { from: lease.asked, to: lease.validUntil } }];
+    const text = `${lease.name}: a lease of ${ttlMs} ms expired after ${faultMs.toFixed(0)} ms of faults: ${formatLease(lease)}`;
+    return [{ check: 'C10', text, span: { from: lease.requestedAt, to: lease.validUntil } }];
   });
 }
 
 /** The holder was told so before its release, or released after the end of its validity. A killed holder does neither. */
-function expiredInUse({ lostAt, lostReason, releaseAt, validUntil }: LeaseSeen): boolean {
+function expiredInUse({ lostAt, lostReason, releaseAt, validUntil }: ObservedLease): boolean {
   if (lostAt !== undefined && lostAt <= (releaseAt ?? lostAt)) return lostReason === 'expired';
   return releaseAt !== undefined && releaseAt > validUntil;
 }
 
 function faultMsBeforeExpiry(
-  { pid, asked, validUntil }: LeaseSeen,
-  { strikes, gaps, ttlMs }: Evidence,
+  { pid, requestedAt, validUntil }: ObservedLease,
+  { injections, gaps, ttlMs }: Evidence,
 ): number {
   const faults = union([
-    ...strikes
-      .filter((strike) => (strike.pid ?? pid) === pid)
+    ...injections
+      .filter((inject) => (inject.pid ?? pid) === pid)
       .map(({ from, to, recoveryMs }) => ({ from, to: to + recoveryMs })),
     ...gaps.filter((gap) => gap.pid === pid),
   ]);
-  return length(intersect([{ from: Math.max(asked, validUntil - ttlMs), to: validUntil }], faults));
+  return length(intersect([{ from: Math.max(requestedAt, validUntil - ttlMs), to: validUntil }], faults));
 }

@@ -8,14 +8,14 @@ import type { HistoryEvent } from '@holdfast/testkit';
 import type { Operation } from '../resource/fenced.ts';
 import type { Interval } from './intervals.ts';
 
-export interface LeaseSeen extends Interval {
+export interface ObservedLease extends Interval {
   readonly id: string;
   readonly name: string;
   readonly pid: number;
   readonly permits: number;
   readonly token: number;
   readonly slots: readonly (readonly [slot: number, token: number])[];
-  readonly asked: number;
+  readonly requestedAt: number;
   /** By when the waiter was certainly in the queue, if the run has determined that. */
   readonly queued: number | undefined;
   readonly validUntil: number;
@@ -38,7 +38,7 @@ export interface Gap extends Interval {
 }
 
 /** One injected fault. */
-export interface Strike extends Interval {
+export interface Injection extends Interval {
   readonly fault: string;
   /** The process that it affected, if it affected a single one. */
   readonly pid: number | undefined;
@@ -48,7 +48,7 @@ export interface Strike extends Interval {
   /** The part of `graceMs` that does not depend on the ttl: the time until clients reach a server again. */
   readonly recoveryMs: number;
   /** True if the server may have lost leases. */
-  readonly erasing: boolean;
+  readonly losesData: boolean;
 }
 
 export interface Write extends Operation {
@@ -58,10 +58,10 @@ export interface Write extends Operation {
 export interface Evidence {
   readonly limit: number;
   readonly ttlMs: number;
-  readonly leases: readonly LeaseSeen[];
+  readonly leases: readonly ObservedLease[];
   readonly waits: readonly Wait[];
   readonly gaps: readonly Gap[];
-  readonly strikes: readonly Strike[];
+  readonly injections: readonly Injection[];
   readonly writes: readonly Write[];
   /** When each process had closed its Holdfast instance and its clients. */
   readonly closings: readonly number[];
@@ -69,14 +69,14 @@ export interface Evidence {
   readonly faults: readonly string[];
   /** Holds whose process was blocked between its check of the lease and its write. */
   readonly blocked: ReadonlySet<string>;
-  readonly asks: number;
+  readonly requests: number;
   /** How many acquires ended with each error. */
   readonly refused: ReadonlyMap<string, number>;
 }
 
 const ms = (t: bigint): number => Number(t) / 1e6;
 
-type Open<T> = { -readonly [K in keyof T]: T[K] };
+type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 interface Rules {
   readonly limit: number;
@@ -84,22 +84,22 @@ interface Rules {
 }
 
 export function evidenceOf(history: readonly HistoryEvent[], { limit, ttlMs }: Rules): Evidence {
-  const strikes = history.filter(({ type }) => type === 'strike').map(strikeOf);
+  const injections = history.filter(({ type }) => type === 'strike').map(injectionOf);
   const blocked = new Set(history.filter(({ type }) => type === 'block').map(({ id }) => String(id)));
   return {
     limit,
     ttlMs,
     leases: leasesOf(history),
-    waits: waitsOf(history, strikes),
+    waits: waitsOf(history, injections),
     gaps: history.filter(({ type }) => type === 'late').map(gapOf),
-    strikes,
+    injections,
     writes: history
       .filter(({ type }) => type === 'write')
       .map((event) => ({ ...(event as unknown as Operation), at: ms(event.t) })),
     closings: history.filter(({ type }) => type === 'closed').map(({ t }) => ms(t)),
     faults: history.flatMap(faultOf),
     blocked,
-    asks: history.filter(({ type }) => type === 'ask').length,
+    requests: history.filter(({ type }) => type === 'ask').length,
     refused: refusedIn(history),
   };
 }
@@ -111,21 +111,21 @@ function refusedIn(history: readonly HistoryEvent[]): Map<string, number> {
   return refused;
 }
 
-function strikeOf(event: HistoryEvent): Strike {
+function injectionOf(event: HistoryEvent): Injection {
   const {
     fault,
     pid,
     killed = false,
     graceMs,
     recoveryMs,
-    erasing,
+    losesData,
     from,
     to,
-  } = event as unknown as Omit<Strike, 'from' | 'to'> & {
+  } = event as unknown as Omit<Injection, 'from' | 'to'> & {
     readonly from: string;
     readonly to: string;
   };
-  return { fault, pid, killed, graceMs, recoveryMs, erasing, from: ms(BigInt(from)), to: ms(BigInt(to)) };
+  return { fault, pid, killed, graceMs, recoveryMs, losesData, from: ms(BigInt(from)), to: ms(BigInt(to)) };
 }
 
 const gapOf = (event: HistoryEvent): Gap => ({
@@ -139,34 +139,38 @@ function faultOf({ type, what, pid }: HistoryEvent): string[] {
   return type === 'stuck' ? [`process ${pid}: ${what} did not settle by its deadline`] : [];
 }
 
-interface Asked {
+interface Requested {
   readonly at: number;
   readonly name: string;
   readonly permits: number;
-  readonly how: string;
+  readonly mode: string;
 }
 
-function leasesOf(history: readonly HistoryEvent[]): LeaseSeen[] {
-  const asks = new Map<string, Asked & { queued?: number }>();
-  const leases = new Map<string, Open<LeaseSeen>>();
+function leasesOf(history: readonly HistoryEvent[]): ObservedLease[] {
+  const requests = new Map<string, Requested & { queued?: number }>();
+  const leases = new Map<string, Mutable<ObservedLease>>();
   for (const event of history) {
     const id = String(event.id);
     const at = ms(event.t);
-    if (event.type === 'ask') asks.set(id, { ...(event as unknown as Asked), at });
-    const asked = asks.get(id);
-    if (asked === undefined) continue;
-    if (event.type === 'queued') asked.queued = at;
-    if (event.type === 'got') leases.set(id, newLease(event, at, asked));
+    if (event.type === 'ask') requests.set(id, { ...(event as unknown as Requested), at });
+    const request = requests.get(id);
+    if (request === undefined) continue;
+    if (event.type === 'queued') request.queued = at;
+    if (event.type === 'got') leases.set(id, newLease(event, at, request));
     const lease = leases.get(id);
-    if (lease !== undefined) follow(lease, event, at);
+    if (lease !== undefined) applyEvent(lease, event, at);
   }
-  for (const [id, lease] of leases) lease.queued = asks.get(id)?.queued;
+  for (const [id, lease] of leases) lease.queued = requests.get(id)?.queued;
   return [...leases.values()].map((lease) => ({ ...lease, to: endOf(lease) }));
 }
 
-function newLease(event: HistoryEvent, at: number, { name, permits, at: asked }: Asked): Open<LeaseSeen> {
-  const { id, pid, token, slots } = event as unknown as LeaseSeen;
-  const held = { id, pid, token, slots, name, permits, asked, from: at, to: at };
+function newLease(
+  event: HistoryEvent,
+  at: number,
+  { name, permits, at: requestedAt }: Requested,
+): Mutable<ObservedLease> {
+  const { id, pid, token, slots } = event as unknown as ObservedLease;
+  const held = { id, pid, token, slots, name, permits, requestedAt, from: at, to: at };
   return { ...held, ...NOT_ENDED, validUntil: untilOf(event) };
 }
 
@@ -181,7 +185,7 @@ const NOT_ENDED = {
   outcome: undefined,
 };
 
-function follow(lease: Open<LeaseSeen>, event: HistoryEvent, at: number): void {
+function applyEvent(lease: Mutable<ObservedLease>, event: HistoryEvent, at: number): void {
   // If no validity is left, it is not counted as a renewal: the process was stopped between the answer and this line of its history.
   if (event.type === 'renewed' && untilOf(event) > at)
     lease.validUntil = Math.max(lease.validUntil, untilOf(event));
@@ -196,18 +200,18 @@ function follow(lease: Open<LeaseSeen>, event: HistoryEvent, at: number): void {
   }
 }
 
-const endOf = ({ releaseAt, lostAt, validUntil }: LeaseSeen): number =>
+const endOf = ({ releaseAt, lostAt, validUntil }: ObservedLease): number =>
   Math.min(validUntil, releaseAt ?? validUntil, lostAt ?? validUntil);
 
 /** The acquires that waited in the queue, until they settled or their process died. */
-function waitsOf(history: readonly HistoryEvent[], strikes: readonly Strike[]): Wait[] {
-  const deaths = deathsOf(strikes);
+function waitsOf(history: readonly HistoryEvent[], injections: readonly Injection[]): Wait[] {
+  const deaths = deathsOf(injections);
   const last = history.at(-1);
-  const open = new Map<string, Open<Wait>>();
+  const open = new Map<string, Mutable<Wait>>();
   for (const event of history) {
     const id = String(event.id);
     const at = ms(event.t);
-    if (event.type === 'ask' && event.how === 'wait') {
+    if (event.type === 'ask' && event.mode === 'wait') {
       const to = deaths.get(Number(event.pid)) ?? (last === undefined ? at : ms(last.t));
       open.set(id, { id, name: String(event.name), pid: Number(event.pid), from: at, to });
     }
@@ -218,5 +222,5 @@ function waitsOf(history: readonly HistoryEvent[], strikes: readonly Strike[]): 
 }
 
 /** When each killed process died, by its process id. */
-export const deathsOf = (strikes: readonly Strike[]): ReadonlyMap<number | undefined, number> =>
-  new Map(strikes.filter(({ killed }) => killed).map(({ pid, from }) => [pid, from]));
+export const deathsOf = (injections: readonly Injection[]): ReadonlyMap<number | undefined, number> =>
+  new Map(injections.filter(({ killed }) => killed).map(({ pid, from }) => [pid, from]));

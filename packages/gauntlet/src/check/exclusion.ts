@@ -2,9 +2,9 @@
  * Check C1: no two processes believe at the same time that they hold a lock, no semaphore has more permits in use than its limit, and no
  * slot belongs to two leases.
  */
-import type { Evidence, LeaseSeen } from './evidence.ts';
-import { grouped } from './grouped.ts';
-import { shown } from './shown.ts';
+import type { Evidence, ObservedLease } from './evidence.ts';
+import { formatLease } from './format-lease.ts';
+import { groupBy } from './group-by.ts';
 import type { Violation } from './violation.ts';
 
 export function exclusion({ leases, limit }: Evidence): Violation[] {
@@ -12,8 +12,8 @@ export function exclusion({ leases, limit }: Evidence): Violation[] {
   const slotted = limit > 1 ? leases : [];
   const parts = slotted.flatMap((lease) => lease.slots.map(([slot]) => ({ ...lease, slot, permits: 1 })));
   return [
-    ...[...grouped(leases, ({ name }) => name)].flatMap(([name, all]) => overLimit(name, all, limit)),
-    ...[...grouped(parts, ({ name, slot }) => `slot ${slot} of ${name}`)].flatMap(([slot, all]) =>
+    ...[...groupBy(leases, ({ name }) => name)].flatMap(([name, all]) => overLimit(name, all, limit)),
+    ...[...groupBy(parts, ({ name, slot }) => `slot ${slot} of ${name}`)].flatMap(([slot, all]) =>
       overLimit(slot, all, 1),
     ),
   ];
@@ -21,12 +21,12 @@ export function exclusion({ leases, limit }: Evidence): Violation[] {
 
 interface Edge {
   readonly at: number;
-  readonly lease: LeaseSeen;
+  readonly lease: ObservedLease;
   readonly begins: boolean;
 }
 
 /** The beginnings and ends of all leases, sorted by time. At the same time, an end comes before a beginning. */
-function edges(all: readonly LeaseSeen[]): Edge[] {
+function edges(all: readonly ObservedLease[]): Edge[] {
   const both = all
     .filter(({ from, to }) => from < to)
     .flatMap((lease) => [
@@ -37,8 +37,8 @@ function edges(all: readonly LeaseSeen[]): Edge[] {
 }
 
 /** One violation for each time at which the sum of the permits exceeds the limit. */
-function overLimit(what: string, all: readonly LeaseSeen[], limit: number): Violation[] {
-  const now = new Set<LeaseSeen>();
+function overLimit(what: string, all: readonly ObservedLease[], limit: number): Violation[] {
+  const now = new Set<ObservedLease>();
   const found: Violation[] = [];
   let sum = 0;
   for (const { at, lease, begins } of edges(all)) {
@@ -50,7 +50,7 @@ function overLimit(what: string, all: readonly LeaseSeen[], limit: number): Viol
   return found;
 }
 
-function overlap(what: string, leases: readonly LeaseSeen[], at: number): Violation {
-  const from = Math.min(...leases.map(({ asked }) => asked));
-  return { check: 'C1', text: `${what}: ${leases.map(shown)}`, span: { from, to: at } };
+function overlap(what: string, leases: readonly ObservedLease[], at: number): Violation {
+  const from = Math.min(...leases.map(({ requestedAt }) => requestedAt));
+  return { check: 'C1', text: `${what}: ${leases.map(formatLease)}`, span: { from, to: at } };
 }

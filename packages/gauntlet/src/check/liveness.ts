@@ -4,23 +4,23 @@
  * rest of its lease).
  */
 import type { Evidence } from './evidence.ts';
-import { grouped } from './grouped.ts';
+import { groupBy } from './group-by.ts';
 import { type Interval, intersect, length, subtract, union } from './intervals.ts';
 import type { Violation } from './violation.ts';
 
 const FREE_MS = 250;
 
-export interface HandOver extends Interval {
+export interface HandOff extends Interval {
   readonly name: string;
   /** The duration, without the time that faults may cost. */
   readonly chargedMs: number;
 }
 
 /** All times in which a lock was free while somebody waited for it. */
-export function handOvers(evidence: Evidence): HandOver[] {
-  const leasesOf = grouped(evidence.leases, ({ name }) => name);
+export function handOffs(evidence: Evidence): HandOff[] {
+  const leasesOf = groupBy(evidence.leases, ({ name }) => name);
   const excused = excusesOf(evidence);
-  return [...grouped(evidence.waits, ({ name }) => name)].flatMap(([name, waits]) => {
+  return [...groupBy(evidence.waits, ({ name }) => name)].flatMap(([name, waits]) => {
     const waited = union(waits);
     const spans = subtract(waited, union(leasesOf.get(name) ?? []));
     return spans.map((span) => ({
@@ -31,9 +31,9 @@ export function handOvers(evidence: Evidence): HandOver[] {
   });
 }
 
-function excusesOf({ strikes, gaps, closings, ttlMs }: Evidence): Interval[] {
+function excusesOf({ injections, gaps, closings, ttlMs }: Evidence): Interval[] {
   return union([
-    ...strikes.map(({ from, to, graceMs }) => ({ from, to: to + graceMs })),
+    ...injections.map(({ from, to, graceMs }) => ({ from, to: to + graceMs })),
     // If a lock is handed to a process just as that ends, the next one has to wait for the whole lease, as after a kill.
     ...closings.map((at) => ({ from: at - 1, to: at + ttlMs })),
     // A long gap may mean that the whole machine stood still. Then the leases of the process end, and the next holder may not be running
@@ -42,11 +42,11 @@ function excusesOf({ strikes, gaps, closings, ttlMs }: Evidence): Interval[] {
   ]);
 }
 
-export function liveness(handedOver: readonly HandOver[]): Violation[] {
-  return handedOver.filter(({ chargedMs }) => chargedMs > FREE_MS).map(tooLong);
+export function liveness(idle: readonly HandOff[]): Violation[] {
+  return idle.filter(({ chargedMs }) => chargedMs > FREE_MS).map(tooLong);
 }
 
-function tooLong({ name, from, to, chargedMs }: HandOver): Violation {
+function tooLong({ name, from, to, chargedMs }: HandOff): Violation {
   const times = `${(to - from).toFixed(0)} ms, of which no fault explains ${chargedMs.toFixed(0)} ms, from ${from.toFixed(1)}`;
   return { check: 'C6', text: `${name}: free and waited for, for ${times}` };
 }

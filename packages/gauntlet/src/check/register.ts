@@ -2,13 +2,13 @@
  * Check C2: the tokens that the resource accepts never decrease, the writes of two leases are never mixed, and a certain holder is never
  * refused.
  */
-import type { Evidence, LeaseSeen, Write } from './evidence.ts';
-import { grouped } from './grouped.ts';
+import type { Evidence, ObservedLease, Write } from './evidence.ts';
+import { groupBy } from './group-by.ts';
 import type { Violation } from './violation.ts';
 
 export function register({ writes, leases }: Evidence): Violation[] {
   const accepted = writes.filter((one) => one.accepted);
-  const bySlot = grouped(accepted, ({ name, slot }) => `slot ${slot} of ${name}`);
+  const bySlot = groupBy(accepted, ({ name, slot }) => `slot ${slot} of ${name}`);
   return [...[...bySlot].flatMap(([slot, all]) => stale(all).map(late(slot))), ...refused(writes, leases)];
 }
 
@@ -16,13 +16,13 @@ const late =
   (slot: string) =>
   (id: string): Violation => ({ check: 'C2', text: `${slot}: a late write of ${id} was accepted` });
 
-function refused(writes: readonly Write[], leases: readonly LeaseSeen[]): Violation[] {
+function refused(writes: readonly Write[], leases: readonly ObservedLease[]): Violation[] {
   const byId = new Map(leases.map((lease) => [lease.id, lease]));
   return writes.flatMap(({ accepted, id, name, slot, at }) => {
     const lease = byId.get(id);
     if (accepted || lease === undefined || !(lease.from <= at && at < lease.to)) return [];
     const text = `slot ${slot} of ${name}: its holder ${id} was refused`;
-    return [{ check: 'C2', text, span: { from: lease.asked, to: at } }];
+    return [{ check: 'C2', text, span: { from: lease.requestedAt, to: at } }];
   });
 }
 

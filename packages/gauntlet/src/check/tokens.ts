@@ -2,30 +2,30 @@
  * Check C3: if a lease was granted before another one was asked for, it has the lower token, and no two leases have the same token. Check
  * C7: waiters are served in the order in which they joined the queue.
  */
-import type { Evidence, LeaseSeen } from './evidence.ts';
-import { grouped } from './grouped.ts';
-import { shown } from './shown.ts';
+import type { Evidence, ObservedLease } from './evidence.ts';
+import { formatLease } from './format-lease.ts';
+import { groupBy } from './group-by.ts';
 import type { Violation } from './violation.ts';
 
 /** @param bySlot over a quorum the tokens of a semaphore are in order for each slot, not for the whole semaphore */
 export function tokens({ leases: seen }: Evidence, bySlot: boolean): Violation[] {
-  const ofSlots = (lease: LeaseSeen) =>
+  const ofSlots = (lease: ObservedLease) =>
     lease.slots.map(([slot, token]) => ({ ...lease, name: `${lease.name}, slot ${slot}`, token }));
   const leases = bySlot ? seen.flatMap(ofSlots) : seen;
-  return [...grouped(leases, ({ name }) => name)].flatMap(([name, all]) => [
-    ...twice(name, all),
-    ...older(all, ({ from }) => from).map(({ lease, before }) => ({
-      ...saying('C3', `${name}: a later grant has a lower token`, lease),
-      ...(lease.asked < before.from + TWO_MASTERS_MS && { span: { from: before.from, to: lease.to } }),
+  return [...groupBy(leases, ({ name }) => name)].flatMap(([name, all]) => [
+    ...duplicates(name, all),
+    ...inversions(all, ({ from }) => from).map(({ lease, before }) => ({
+      ...violation('C3', `${name}: a later grant has a lower token`, lease),
+      ...(lease.requestedAt < before.from + TWO_MASTERS_MS && { span: { from: before.from, to: lease.to } }),
     })),
   ]);
 }
 
 /** The check C7. Only for runs without faults in which all ask for the same number of permits. */
 export function arrival({ leases }: Evidence): Violation[] {
-  return [...grouped(leases, ({ name }) => name)].flatMap(([name, all]) =>
-    older(all, ({ queued = NEVER }) => queued).map(({ lease }) =>
-      saying('C7', `${name}: it came later and was served earlier`, lease),
+  return [...groupBy(leases, ({ name }) => name)].flatMap(([name, all]) =>
+    inversions(all, ({ queued = NEVER }) => queued).map(({ lease }) =>
+      violation('C7', `${name}: it came later and was served earlier`, lease),
     ),
   );
 }
@@ -39,30 +39,30 @@ const NEVER = Number.POSITIVE_INFINITY;
  */
 const TWO_MASTERS_MS = 55;
 
-const saying = <C extends 'C3' | 'C7'>(check: C, what: string, lease: LeaseSeen) => ({
+const violation = <C extends 'C3' | 'C7'>(check: C, what: string, lease: ObservedLease) => ({
   check,
-  text: `${what}: ${shown(lease)}`,
+  text: `${what}: ${formatLease(lease)}`,
 });
 
-function twice(name: string, all: readonly LeaseSeen[]): Violation[] {
+function duplicates(name: string, all: readonly ObservedLease[]): Violation[] {
   const distinct = new Set(all.map(({ token }) => token)).size;
   return distinct === all.length ? [] : [{ check: 'C3', text: `${name}: two leases have one token` }];
 }
 
-interface Reversed {
-  readonly lease: LeaseSeen;
+interface Inversion {
+  readonly lease: ObservedLease;
   /** The earlier lease, which has the greater token. */
-  readonly before: LeaseSeen;
+  readonly before: ObservedLease;
 }
 
 /** Leases whose token is lower than that of a lease that was certainly earlier, by the time that `sinceOf` returns. */
-function older(all: readonly LeaseSeen[], sinceOf: (lease: LeaseSeen) => number): Reversed[] {
+function inversions(all: readonly ObservedLease[], sinceOf: (lease: ObservedLease) => number): Inversion[] {
   const first = [...all].sort((a, b) => sinceOf(a) - sinceOf(b));
-  const byAsk = [...all].sort((a, b) => a.asked - b.asked);
-  let highest: LeaseSeen | undefined;
+  const byRequest = [...all].sort((a, b) => a.requestedAt - b.requestedAt);
+  let highest: ObservedLease | undefined;
   let next = 0;
-  return byAsk.flatMap((lease) => {
-    for (let one = first[next]; one !== undefined && sinceOf(one) < lease.asked; one = first[++next])
+  return byRequest.flatMap((lease) => {
+    for (let one = first[next]; one !== undefined && sinceOf(one) < lease.requestedAt; one = first[++next])
       if (one.token > (highest?.token ?? 0)) highest = one;
     return highest !== undefined && lease.token <= highest.token ? [{ lease, before: highest }] : [];
   });

@@ -2,29 +2,29 @@
 import { endurance } from './endurance.ts';
 import type { Evidence } from './evidence.ts';
 import { exclusion } from './exclusion.ts';
-import { type HandOver, handOvers, liveness } from './liveness.ts';
+import { type HandOff, handOffs, liveness } from './liveness.ts';
+import { lateNotifications, prematureLosses } from './loss.ts';
 import { register } from './register.ts';
 import { arrival, tokens } from './tokens.ts';
-import { takenAway, told } from './told.ts';
 import type { Violation } from './violation.ts';
 
 export interface Verdict {
   readonly violations: readonly Violation[];
   /** Overlaps and losses at a time when the server had lost its data. No lock can prevent them, so they are only counted. */
   readonly explained: readonly Violation[];
-  readonly handOvers: readonly HandOver[];
+  readonly handOffs: readonly HandOff[];
 }
 
 export function verdictOn(evidence: Evidence, { ordered = false, bySlot = false } = {}): Verdict {
-  const handedOver = handOvers(evidence);
+  const idle = handOffs(evidence);
   const found = [
     ...exclusion(evidence),
     ...register(evidence),
     ...tokens(evidence, bySlot),
-    ...told(evidence),
-    ...takenAway(evidence),
+    ...lateNotifications(evidence),
+    ...prematureLosses(evidence),
     ...endurance(evidence),
-    ...liveness(handedOver),
+    ...liveness(idle),
     ...(ordered ? arrival(evidence) : []),
     ...evidence.faults.map((text) => ({ check: 'C9', text }) as const),
   ];
@@ -32,13 +32,13 @@ export function verdictOn(evidence: Evidence, { ordered = false, bySlot = false 
   return {
     violations: found.filter((one) => !explained.has(one)),
     explained: [...explained],
-    handOvers: handedOver,
+    handOffs: idle,
   };
 }
 
-function isExplained({ span }: Violation, { strikes }: Evidence): boolean {
+function isExplained({ span }: Violation, { injections }: Evidence): boolean {
   if (span === undefined) return false;
-  return strikes.some(
-    ({ erasing, from, to, graceMs }) => erasing && from <= span.to && to + graceMs >= span.from,
+  return injections.some(
+    ({ losesData, from, to, graceMs }) => losesData && from <= span.to && to + graceMs >= span.from,
   );
 }

@@ -10,4 +10,4 @@ export interface Violation {
   readonly span?: Interval;
 }
 
-export const saying = ({ check, text }: Violation): string => `${check} ${text}`;
+export const formatViolation = ({ check, text }: Violation): string => `${check} ${text}`;

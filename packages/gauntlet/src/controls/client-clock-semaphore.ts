@@ -3,7 +3,7 @@
  * the others' by two ttls.
  */
 import type { Control } from './control.ts';
-import { handMade } from './hold.ts';
+import { controlHold } from './hold.ts';
 import { newHolder, newStamp, polling } from './polling.ts';
 
 const TAKE = `redis.call('zremrangebyscore', KEYS[1], '-inf', ARGV[1] - ARGV[2])
@@ -17,7 +17,7 @@ export const clientClockSemaphore: Control = (redis, { ttlMs, limit, odd }) => {
   return polling(async (name) => {
     const holder = newHolder();
     if ((await redis.eval(TAKE, 1, name, Date.now() + skewMs, ttlMs, holder, limit)) !== 1) return undefined;
-    const hold = handMade(ttlMs, newStamp(), async () => (await redis.zrem(name, holder)) === 1);
+    const hold = controlHold(ttlMs, newStamp(), async () => (await redis.zrem(name, holder)) === 1);
     return { ...hold, slots: [] };
   });
 };

@@ -1,6 +1,6 @@
 /** The controls: locks and semaphores with known faults, as people write them by hand on ioredis. The checks have to find each of them. */
 import type { Redis } from 'ioredis';
-import type { Contended } from '../worker/subject.ts';
+import type { Lockable } from '../worker/subject.ts';
 
 interface ControlSettings {
   readonly ttlMs: number;
@@ -9,4 +9,4 @@ interface ControlSettings {
   readonly odd: boolean;
 }
 
-export type Control = (redis: Redis, settings: ControlSettings) => Contended;
+export type Control = (redis: Redis, settings: ControlSettings) => Lockable;

@@ -1,6 +1,6 @@
 /** A correct lock whose fencing token is a counter (INCR). If the server loses its data, the counter begins again, and tokens go back. */
 import type { Control } from './control.ts';
-import { handMade } from './hold.ts';
+import { controlHold } from './hold.ts';
 import { newHolder, polling } from './polling.ts';
 
 const ACQUIRE = `if not redis.call('set', KEYS[1], ARGV[1], 'PX', ARGV[2], 'NX') then return 0 end
@@ -12,5 +12,5 @@ export const counterFence: Control = (redis, { ttlMs }) =>
     const holder = newHolder();
     const token = Number(await redis.eval(ACQUIRE, 1, name, holder, ttlMs));
     if (token === 0) return undefined;
-    return handMade(ttlMs, token, async () => (await redis.eval(RELEASE, 1, name, holder)) === 1);
+    return controlHold(ttlMs, token, async () => (await redis.eval(RELEASE, 1, name, holder)) === 1);
   });

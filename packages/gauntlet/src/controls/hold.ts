@@ -1,7 +1,7 @@
 /** The hold of a hand-made lock. It counts as valid for its ttl by the monotonic clock, and never learns of a loss. */
 import type { Hold } from '../worker/subject.ts';
 
-export function handMade(ttlMs: number, fencingToken: number, release: () => Promise<boolean>): Hold {
+export function controlHold(ttlMs: number, fencingToken: number, release: () => Promise<boolean>): Hold {
   const endsAt = performance.now() + ttlMs;
   return {
     fencingToken,

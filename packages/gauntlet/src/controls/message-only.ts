@@ -2,7 +2,7 @@
 import type { Redis } from 'ioredis';
 import type { Hold } from '../worker/subject.ts';
 import type { Control } from './control.ts';
-import { handMade } from './hold.ts';
+import { controlHold } from './hold.ts';
 import { newHolder, newStamp, timedOut } from './polling.ts';
 
 const RELEASE = `if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end
@@ -21,18 +21,18 @@ export const messageOnly: Control = (redis, { ttlMs }) => {
   async function tryOnce(name: string): Promise<Hold | undefined> {
     const holder = newHolder();
     if ((await redis.set(name, holder, 'PX', ttlMs, 'NX')) !== 'OK') return undefined;
-    return handMade(ttlMs, newStamp(), async () => (await redis.eval(RELEASE, 1, name, holder)) === 1);
+    return controlHold(ttlMs, newStamp(), async () => (await redis.eval(RELEASE, 1, name, holder)) === 1);
   }
 
   return {
-    async ask(name, { waitMs = 0 }) {
+    async acquire(name, { waitMs = 0 }) {
       const until = performance.now() + waitMs;
       while (performance.now() < until) {
         const message = nextMessage(subscriber, waiting, `free:${name}`, until);
         await message.listening;
         const hold = await tryOnce(name);
         if (hold !== undefined) return hold;
-        await message.came;
+        await message.received;
       }
       throw timedOut(name);
     },
@@ -48,7 +48,7 @@ function nextMessage(
 ) {
   const wakes = waiting.get(channel) ?? new Set();
   waiting.set(channel, wakes);
-  const came = new Promise<void>((resolve) => {
+  const received = new Promise<void>((resolve) => {
     const timer = setTimeout(done, Math.max(0, until - performance.now()));
     function done(): void {
       clearTimeout(timer);
@@ -57,5 +57,5 @@ function nextMessage(
     }
     wakes.add(done);
   });
-  return { listening: subscriber.subscribe(channel), came };
+  return { listening: subscriber.subscribe(channel), received };
 }

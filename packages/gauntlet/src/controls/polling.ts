@@ -1,16 +1,18 @@
 /** Polls until it has the lock, or its time is over. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Ask, Contended, Hold } from '../worker/subject.ts';
+import type { AcquireRequest, Hold, Lockable } from '../worker/subject.ts';
 
 const EVERY_MS = 5;
 
-export function polling(tryOnce: (name: string, ask: Ask) => Promise<Hold | undefined>): Contended {
+export function polling(
+  tryOnce: (name: string, request: AcquireRequest) => Promise<Hold | undefined>,
+): Lockable {
   return {
-    async ask(name, ask) {
-      const until = performance.now() + (ask.waitMs ?? 0);
+    async acquire(name, request) {
+      const until = performance.now() + (request.waitMs ?? 0);
       for (;;) {
-        const hold = await tryOnce(name, ask);
-        if (hold !== undefined || ask.waitMs === undefined) return hold;
+        const hold = await tryOnce(name, request);
+        if (hold !== undefined || request.waitMs === undefined) return hold;
         if (performance.now() >= until) throw timedOut(name);
         await sleep(EVERY_MS);
       }

@@ -1,6 +1,6 @@
 /** SETNX, and then EXPIRE. A process that dies in between leaves a lock that never ends, and some processes here die exactly then. */
 import type { Control } from './control.ts';
-import { handMade } from './hold.ts';
+import { controlHold } from './hold.ts';
 import { newHolder, newStamp, polling } from './polling.ts';
 
 const DEATHS = 0.02;
@@ -12,7 +12,7 @@ export const setnxExpire: Control = (redis, { ttlMs }) =>
     if ((await redis.setnx(name, holder)) !== 1) return undefined;
     if (Math.random() < DEATHS) process.kill(process.pid, 'SIGKILL');
     await redis.pexpire(name, ttlMs);
-    return handMade(
+    return controlHold(
       ttlMs,
       newStamp(),
       async () => (await redis.eval(COMPARE_AND_DELETE, 1, name, holder)) === 1,

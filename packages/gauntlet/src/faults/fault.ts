@@ -1,17 +1,17 @@
 /** A fault that can be injected at any time of a run. */
 import type { RedisProcess, TcpProxy } from '@holdfast/testkit';
-import type { Crew } from '../arena/crew.ts';
-import type { ResourceProcess } from '../arena/resource.ts';
+import type { ResourceProcess } from '../harness/resource.ts';
+import type { WorkerPool } from '../harness/worker-pool.ts';
 import type { Random } from '../random.ts';
 
 /** Everything that a fault can affect. */
-export interface Arena {
-  readonly crew: Crew;
+export interface FaultTargets {
+  readonly pool: WorkerPool;
   readonly resource: ResourceProcess;
   /** The server, or the nodes of a quorum. */
   readonly servers: readonly RedisProcess[];
   /** The proxies of each worker, if it connects through proxies. */
-  readonly ways: readonly (readonly TcpProxy[])[];
+  readonly proxies: readonly (readonly TcpProxy[])[];
   readonly names: readonly string[];
   readonly ttlMs: number;
 }
@@ -28,13 +28,13 @@ export interface Fault {
   /** For how long after its end it may still delay calls, in ms. For a ttl of 0, this is the time until clients reach a server again. */
   readonly graceMs: (ttlMs: number) => number;
   /** Set if no other such fault may be active at the same time. */
-  readonly alone?: true;
+  readonly exclusive?: true;
   /** Set if the server may lose leases. */
-  readonly erasing?: true;
+  readonly losesData?: true;
   /** Injects the fault, and resolves when it is over; with `undefined` if there was nothing to affect. */
-  strike(arena: Arena, random: Random): Promise<Hit | undefined>;
+  inject(targets: FaultTargets, random: Random): Promise<Hit | undefined>;
 }
 
-export const aLease = (ttlMs: number): number => ttlMs;
+export const oneTtl = (ttlMs: number): number => ttlMs;
 /** The time of a lease, plus that of a client to reconnect. */
-export const aLeaseAndReconnect = (ttlMs: number): number => ttlMs + 250;
+export const oneTtlPlusReconnect = (ttlMs: number): number => ttlMs + 250;

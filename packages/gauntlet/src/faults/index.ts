@@ -3,7 +3,7 @@ import type { Fault } from './fault.ts';
 import { delay, halfOpen, loseReplies, reset } from './network.ts';
 import { killHolder, killWaiter, stopHolder } from './processes.ts';
 import { clockBack, clockForward, noPermission, outOfMemory, readOnly } from './refusals.ts';
-import { restartForgetting, restartKeeping, restoreOlder } from './restarts.ts';
+import { restartWithData, restartWithoutData, restoreOlder } from './restarts.ts';
 import {
   flushAll,
   flushScripts,
@@ -33,8 +33,8 @@ export const faults = {
   halfOpen,
   delay,
   reset,
-  restartKeeping,
-  restartForgetting,
+  restartWithData,
+  restartWithoutData,
   restoreOlder,
   outOfMemory,
   readOnly,

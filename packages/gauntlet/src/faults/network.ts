@@ -2,43 +2,43 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TcpProxy } from '@holdfast/testkit';
 import type { Random } from '../random.ts';
-import { type Arena, aLeaseAndReconnect, type Fault } from './fault.ts';
+import { type Fault, type FaultTargets, oneTtlPlusReconnect } from './fault.ts';
 
-function onOneWay(
+function onOneProxy(
   what: string,
-  strike: (way: TcpProxy, random: Random, ttlMs: number) => Promise<void>,
+  inject: (proxy: TcpProxy, random: Random, ttlMs: number) => Promise<void>,
 ): Fault {
   return {
     what,
-    graceMs: aLeaseAndReconnect,
-    async strike({ ways, ttlMs }: Arena, random) {
-      const way = random.pick(random.pick(ways));
-      await strike(way, random, ttlMs);
+    graceMs: oneTtlPlusReconnect,
+    async inject({ proxies, ttlMs }: FaultTargets, random) {
+      const proxy = random.pick(random.pick(proxies));
+      await inject(proxy, random, ttlMs);
       return {};
     },
   };
 }
 
 /** Silences the connections, and then closes them, as the kernel would do at last. Only then a client notices that they are dead. */
-async function silent(way: TcpProxy, direction: 'up' | 'down' | 'both', ms: number): Promise<void> {
-  way.silence(direction, 'drop');
+async function silent(proxy: TcpProxy, direction: 'up' | 'down' | 'both', ms: number): Promise<void> {
+  proxy.silence(direction, 'drop');
   await sleep(ms);
-  way.heal();
-  way.cut();
+  proxy.heal();
+  proxy.cut();
 }
 
-export const loseReplies = onOneWay('replies only lost', (way, random, ttlMs) =>
-  silent(way, 'down', ttlMs * random.between(0.3, 1.5)),
+export const loseReplies = onOneProxy('replies only lost', (proxy, random, ttlMs) =>
+  silent(proxy, 'down', ttlMs * random.between(0.3, 1.5)),
 );
 
-export const halfOpen = onOneWay('half-open: both ways silent, later cut', (way, random, ttlMs) =>
-  silent(way, 'both', ttlMs * random.between(1, 3)),
+export const halfOpen = onOneProxy('half-open: both ways silent, later cut', (proxy, random, ttlMs) =>
+  silent(proxy, 'both', ttlMs * random.between(1, 3)),
 );
 
-export const delay = onOneWay('delay of 20 to 30 ms each way', async (way, random, ttlMs) => {
-  way.delay({ upMs: random.between(20, 30), downMs: random.between(20, 30) });
+export const delay = onOneProxy('delay of 20 to 30 ms each way', async (proxy, random, ttlMs) => {
+  proxy.delay({ upMs: random.between(20, 30), downMs: random.between(20, 30) });
   await sleep(ttlMs * 3);
-  way.delay({});
+  proxy.delay({});
 });
 
-export const reset = onOneWay('connection reset (RST)', async (way) => way.reset());
+export const reset = onOneProxy('connection reset (RST)', async (proxy) => proxy.reset());

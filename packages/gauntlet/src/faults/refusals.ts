@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RedisProcess } from '@holdfast/testkit';
 import type { Random } from '../random.ts';
-import { aLeaseAndReconnect, type Fault } from './fault.ts';
+import { type Fault, oneTtlPlusReconnect } from './fault.ts';
 
 type Step = (server: RedisProcess) => Promise<unknown>;
 
@@ -17,9 +17,9 @@ function refusing(
   return {
     ...more,
     what,
-    graceMs: aLeaseAndReconnect,
-    alone: true,
-    async strike({ servers }, random) {
+    graceMs: oneTtlPlusReconnect,
+    exclusive: true,
+    async inject({ servers }, random) {
       for (const server of servers) await begin(server);
       await sleep(lasts(random));
       for (const server of servers) await end(server);
@@ -53,7 +53,7 @@ export const noPermission = refusing(
 );
 
 /** If the server's clock is set forward, leases end early. That also happens when a clock that was set back is corrected. */
-const STEPS = { erasing: true } as const;
+const STEPS = { losesData: true } as const;
 
 /** Sets the server's clock forward, and back at the end. */
 export const clockForward = refusing(

@@ -6,33 +6,37 @@ import type { RedisProcess } from '@holdfast/testkit';
 import type { Fault } from './fault.ts';
 
 /** How long the clients may take to reconnect, since they try at growing intervals. */
-const BACK_MS = 1_000;
+const RECONNECT_MS = 1_000;
 
-async function restarted(server: RedisProcess, awayMs: number, before: () => void = () => {}): Promise<void> {
+async function restart(
+  server: RedisProcess,
+  downtimeMs: number,
+  before: () => void = () => {},
+): Promise<void> {
   await server.kill9();
   before();
-  await sleep(awayMs);
+  await sleep(downtimeMs);
   await server.start();
 }
 
 /** For a server with an append-only file that is fsynced at each write. */
-export const restartKeeping: Fault = {
+export const restartWithData: Fault = {
   what: 'server killed and restarted with its AOF',
-  graceMs: () => BACK_MS,
-  alone: true,
-  async strike({ servers }, random) {
-    await restarted(random.pick(servers), random.between(0, 100));
+  graceMs: () => RECONNECT_MS,
+  exclusive: true,
+  async inject({ servers }, random) {
+    await restart(random.pick(servers), random.between(0, 100));
     return {};
   },
 };
 
-export const restartForgetting: Fault = {
+export const restartWithoutData: Fault = {
   what: 'server killed and restarted without its data',
-  graceMs: () => BACK_MS,
-  alone: true,
-  erasing: true,
-  async strike({ servers }, random) {
-    await restarted(random.pick(servers), random.between(0, 100));
+  graceMs: () => RECONNECT_MS,
+  exclusive: true,
+  losesData: true,
+  async inject({ servers }, random) {
+    await restart(random.pick(servers), random.between(0, 100));
     return {};
   },
 };
@@ -40,16 +44,16 @@ export const restartForgetting: Fault = {
 /** Like a loss of power: the last writes are lost. */
 export const restoreOlder: Fault = {
   what: 'server killed and an older AOF restored',
-  graceMs: () => BACK_MS,
-  alone: true,
-  erasing: true,
-  async strike({ servers }, random) {
+  graceMs: () => RECONNECT_MS,
+  exclusive: true,
+  losesData: true,
+  async inject({ servers }, random) {
     const server = random.pick(servers);
     const [data, copy] = ['appendonlydir', 'older'].map((folder) => join(server.dir, folder));
     if (data === undefined || copy === undefined || !existsSync(data)) return undefined;
     cpSync(data, copy, { recursive: true });
     await sleep(random.between(50, 400));
-    await restarted(server, 0, () => {
+    await restart(server, 0, () => {
       rmSync(data, { recursive: true });
       cpSync(copy, data, { recursive: true });
       rmSync(copy, { recursive: true });

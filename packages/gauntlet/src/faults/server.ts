@@ -1,17 +1,17 @@
 /** Faults of the server's connections and state while it keeps running. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Arena, aLease, aLeaseAndReconnect, type Fault } from './fault.ts';
+import { type Fault, type FaultTargets, oneTtl, oneTtlPlusReconnect } from './fault.ts';
 
-const every = (arena: Arena, ...command: string[]) =>
-  Promise.all(arena.servers.map((server) => server.command(...command)));
+const onAllServers = (targets: FaultTargets, ...command: string[]) =>
+  Promise.all(targets.servers.map((server) => server.command(...command)));
 
 function clientKill(type: 'normal' | 'pubsub', what: string): Fault {
   return {
     what,
-    graceMs: aLeaseAndReconnect,
-    async strike(arena, random) {
+    graceMs: oneTtlPlusReconnect,
+    async inject(targets, random) {
       for (let time = 0; time < 2; time++) {
-        await every(arena, 'CLIENT', 'KILL', 'TYPE', type, 'SKIPME', 'yes');
+        await onAllServers(targets, 'CLIENT', 'KILL', 'TYPE', type, 'SKIPME', 'yes');
         await sleep(random.between(50, 450));
       }
       return {};
@@ -24,10 +24,10 @@ export const killSubscriptions = clientKill('pubsub', 'CLIENT KILL TYPE pubsub, 
 
 export const pauseClients: Fault = {
   what: 'CLIENT PAUSE 100 to 600 ms',
-  graceMs: aLeaseAndReconnect,
-  async strike(arena, random) {
+  graceMs: oneTtlPlusReconnect,
+  async inject(targets, random) {
     const ms = Math.round(random.between(100, 600));
-    await every(arena, 'CLIENT', 'PAUSE', String(ms), random.pick(['ALL', 'WRITE']));
+    await onAllServers(targets, 'CLIENT', 'PAUSE', String(ms), random.pick(['ALL', 'WRITE']));
     await sleep(ms);
     return {};
   },
@@ -36,8 +36,8 @@ export const pauseClients: Fault = {
 export const flushScripts: Fault = {
   what: 'SCRIPT FLUSH',
   graceMs: () => 0,
-  async strike(arena) {
-    await every(arena, 'SCRIPT', 'FLUSH');
+  async inject(targets) {
+    await onAllServers(targets, 'SCRIPT', 'FLUSH');
     return {};
   },
 };
@@ -45,19 +45,19 @@ export const flushScripts: Fault = {
 /** Forbids all users to subscribe and publish, so that waiters get no messages and have to ask. */
 export const noMessages: Fault = {
   what: 'no messages for 0.3 to 1.5 s (ACL)',
-  graceMs: aLeaseAndReconnect,
-  async strike(arena, random) {
-    await every(arena, 'ACL', 'SETUSER', 'default', 'resetchannels');
+  graceMs: oneTtlPlusReconnect,
+  async inject(targets, random) {
+    await onAllServers(targets, 'ACL', 'SETUSER', 'default', 'resetchannels');
     await sleep(random.between(300, 1_500));
-    await every(arena, 'ACL', 'SETUSER', 'default', 'allchannels');
+    await onAllServers(targets, 'ACL', 'SETUSER', 'default', 'allchannels');
     return {};
   },
 };
 
 export const loseQueues: Fault = {
   what: 'the queues deleted',
-  graceMs: aLease,
-  async strike({ servers, names }) {
+  graceMs: oneTtl,
+  async inject({ servers, names }) {
     const queues = names.map((name) => `holdfast:{${name}}:queue:`);
     await Promise.all(servers.map((server) => server.command('DEL', ...queues)));
     return {};
@@ -66,9 +66,9 @@ export const loseQueues: Fault = {
 
 export const stopServer: Fault = {
   what: 'server stopped past the ttl (SIGSTOP)',
-  graceMs: aLeaseAndReconnect,
-  alone: true,
-  async strike({ servers, ttlMs }, random) {
+  graceMs: oneTtlPlusReconnect,
+  exclusive: true,
+  async inject({ servers, ttlMs }, random) {
     for (const server of servers) server.stop();
     await sleep(ttlMs * random.between(1.1, 1.8));
     for (const server of servers) server.cont();
@@ -78,9 +78,9 @@ export const stopServer: Fault = {
 
 export const stopNode: Fault = {
   what: 'one node stopped past the ttl (SIGSTOP)',
-  graceMs: aLeaseAndReconnect,
-  alone: true,
-  async strike({ servers, ttlMs }, random) {
+  graceMs: oneTtlPlusReconnect,
+  exclusive: true,
+  async inject({ servers, ttlMs }, random) {
     const node = random.pick(servers);
     node.stop();
     await sleep(ttlMs * random.between(1.1, 1.8));
@@ -91,11 +91,11 @@ export const stopNode: Fault = {
 
 export const flushAll: Fault = {
   what: 'FLUSHALL',
-  graceMs: aLease,
-  alone: true,
-  erasing: true,
-  async strike(arena) {
-    await every(arena, 'FLUSHALL');
+  graceMs: oneTtl,
+  exclusive: true,
+  losesData: true,
+  async inject(targets) {
+    await onAllServers(targets, 'FLUSHALL');
     return {};
   },
 };

@@ -6,18 +6,18 @@ import type { Fault } from './fault.ts';
 /** An offer may expire during the stall. The other waiters notice that by their next poll, at the latest after this time. */
 const POLL_MS = 2_400;
 
-const STALL = { graceMs: (ttlMs: number) => Math.min(ttlMs, POLL_MS), alone: true } as const;
+const STALL = { graceMs: (ttlMs: number) => Math.min(ttlMs, POLL_MS), exclusive: true } as const;
 const stallMs = (ttlMs: number, random: Random): number => ttlMs * random.between(0.4, 0.45);
 
 /** The affected workers still receive the grants of the others, but cannot renew them. */
 export const stallRequests: Fault = {
   ...STALL,
   what: 'requests of every other process held for 0.4 to 0.45 ttl',
-  async strike({ ways, ttlMs }, random) {
-    const stalled = ways.filter((_, worker) => worker % 2 === 0).flat();
-    for (const way of stalled) way.silence('up', 'hold');
+  async inject({ proxies, ttlMs }, random) {
+    const stalled = proxies.filter((_, worker) => worker % 2 === 0).flat();
+    for (const proxy of stalled) proxy.silence('up', 'hold');
     await sleep(stallMs(ttlMs, random));
-    for (const way of stalled) way.heal();
+    for (const proxy of stalled) proxy.heal();
     return {};
   },
 };
@@ -25,7 +25,7 @@ export const stallRequests: Fault = {
 export const stallServer: Fault = {
   ...STALL,
   what: 'server stopped for 0.4 to 0.45 ttl (SIGSTOP)',
-  async strike({ servers, ttlMs }, random) {
+  async inject({ servers, ttlMs }, random) {
     for (const server of servers) server.stop();
     await sleep(stallMs(ttlMs, random));
     for (const server of servers) server.cont();
@@ -36,8 +36,8 @@ export const stallServer: Fault = {
 export const stallProcess: Fault = {
   ...STALL,
   what: 'process stopped for 0.4 to 0.45 ttl (SIGSTOP)',
-  async strike({ crew, ttlMs }, random) {
-    const { pid } = random.pick(crew.running);
-    return (await crew.stop(pid, stallMs(ttlMs, random))) ? { pid } : undefined;
+  async inject({ pool, ttlMs }, random) {
+    const { pid } = random.pick(pool.running);
+    return (await pool.stop(pid, stallMs(ttlMs, random))) ? { pid } : undefined;
   },
 };

@@ -1,9 +1,9 @@
 /** Writes the results as a page of `docs/`. */
-import type { Ran } from '../run.ts';
-import { type Outcome, standingOf } from '../scenarios/scenario.ts';
-import { bound, handOver, seconds } from './text.ts';
+import type { ScenarioResult } from '../run.ts';
+import { type Outcome, statusOf } from '../scenarios/scenario.ts';
+import { bound, formatHandOff, seconds } from './text.ts';
 
-export interface Head {
+export interface RunInfo {
   readonly date: string;
   readonly seed: number;
   readonly full: boolean;
@@ -14,13 +14,13 @@ export interface Head {
   readonly tookMs: number;
 }
 
-export function pageOf(head: Head, all: readonly Ran[]): string {
+export function pageOf(head: RunInfo, all: readonly ScenarioResult[]): string {
   const parts = all.filter(({ scenario }) => scenario.id !== 'controls').flatMap((ran) => sectionOf(ran));
   const controls = all.filter(({ scenario }) => scenario.id === 'controls').flatMap(controlsOf);
   return `${[...intro(head), ...parts, ...controls].join('\n')}\n`;
 }
 
-function intro({ date, seed, full, server, node, clients, cores, tookMs }: Head): string[] {
+function intro({ date, seed, full, server, node, clients, cores, tookMs }: RunInfo): string[] {
   return [
     '# The gauntlet: one run',
     '',
@@ -32,7 +32,7 @@ function intro({ date, seed, full, server, node, clients, cores, tookMs }: Head)
   ];
 }
 
-function sectionOf({ scenario, outcomes }: Ran): string[] {
+function sectionOf({ scenario, outcomes }: ScenarioResult): string[] {
   return [
     `## ${scenario.id}: ${scenario.what}`,
     '',
@@ -53,8 +53,8 @@ function rowsOf(outcome: Outcome): string[] {
       String(hits.hits),
       bound(hits, outcome.violations.length),
       first ? String(outcome.acquisitions) : '',
-      first ? handOver(outcome) : '',
-      first ? standingOf(outcome) : '',
+      first ? formatHandOff(outcome) : '',
+      first ? statusOf(outcome) : '',
     ];
     return `| ${cells.join(' | ')} |`;
   });
@@ -68,7 +68,7 @@ function notesOf({ what, notes, explained }: Outcome): string[] {
   return all.length === 0 ? [] : [`${what}: ${all.join('; ')}.`, ''];
 }
 
-function controlsOf({ outcomes }: Ran): string[] {
+function controlsOf({ outcomes }: ScenarioResult): string[] {
   return [
     '## Controls: wrong locks, which have to be found',
     '',

@@ -11,7 +11,7 @@ export function bound({ hits }: Hits, violations: number): string {
   return `0 of ${hits}, ≤ ${Number(Math.min(100, 300 / hits).toPrecision(2))} %`;
 }
 
-export const handOver = ({ largestHandOverMs }: Outcome): string =>
+export const formatHandOff = ({ largestHandOverMs }: Outcome): string =>
   largestHandOverMs === undefined ? '–' : `${largestHandOverMs.toFixed(0)} ms`;
 
 export const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;

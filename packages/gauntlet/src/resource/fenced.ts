@@ -3,7 +3,7 @@
  * seen before, and it counts how many holders use it at the same time, whatever their tokens are.
  */
 
-export interface Shown {
+export interface Access {
   readonly id: string;
   readonly name: string;
   readonly what: 'enter' | 'leave';
@@ -20,7 +20,7 @@ export interface Operation {
   readonly accepted: boolean;
 }
 
-interface Inside {
+interface Holder {
   readonly pid: number;
   readonly permits: number;
 }
@@ -30,16 +30,16 @@ export class FencedResource {
   readonly #fenced: boolean;
   /** The highest token so far, for each name and slot. */
   readonly #highest = new Map<string, number>();
-  readonly #inside = new Map<string, Map<string, Inside>>();
-  readonly #most = new Map<string, number>();
+  readonly #active = new Map<string, Map<string, Holder>>();
+  readonly #peak = new Map<string, number>();
 
   constructor({ fenced }: { readonly fenced: boolean }) {
     this.#fenced = fenced;
   }
 
-  take(pid: number, { id, name, what, slots, permits }: Shown): Operation[] {
+  apply(pid: number, { id, name, what, slots, permits }: Access): Operation[] {
     if (what === 'enter') this.#enter(name, id, { pid, permits });
-    else this.#inside.get(name)?.delete(id);
+    else this.#active.get(name)?.delete(id);
     return slots.map(([slot, token]) => ({
       id,
       name,
@@ -56,25 +56,25 @@ export class FencedResource {
     return true;
   }
 
-  #enter(name: string, id: string, one: Inside): void {
-    const inside = this.#inside.get(name) ?? new Map<string, Inside>();
-    this.#inside.set(name, inside.set(id, one));
-    const permits = [...inside.values()].reduce((sum, { permits }) => sum + permits, 0);
-    this.#most.set(name, Math.max(permits, this.#most.get(name) ?? 0));
+  #enter(name: string, id: string, one: Holder): void {
+    const active = this.#active.get(name) ?? new Map<string, Holder>();
+    this.#active.set(name, active.set(id, one));
+    const permits = [...active.values()].reduce((sum, { permits }) => sum + permits, 0);
+    this.#peak.set(name, Math.max(permits, this.#peak.get(name) ?? 0));
   }
 
   /** The processes that use the resource under this lock's name. */
   holders(name: string): number[] {
-    return [...(this.#inside.get(name)?.values() ?? [])].map(({ pid }) => pid);
+    return [...(this.#active.get(name)?.values() ?? [])].map(({ pid }) => pid);
   }
 
-  gone(pid: number): void {
-    for (const inside of this.#inside.values())
-      for (const [id, one] of inside) if (one.pid === pid) inside.delete(id);
+  removeProcess(pid: number): void {
+    for (const active of this.#active.values())
+      for (const [id, one] of active) if (one.pid === pid) active.delete(id);
   }
 
   /** For each name, the greatest number of permits that were in use at the same time. */
-  get most(): Record<string, number> {
-    return Object.fromEntries(this.#most);
+  get peak(): Record<string, number> {
+    return Object.fromEntries(this.#peak);
   }
 }

@@ -6,7 +6,7 @@
 import { createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { openHistory } from '@holdfast/testkit';
-import { FencedResource, type Shown } from './fenced.ts';
+import { type Access, FencedResource } from './fenced.ts';
 
 interface Settings {
   readonly path: string;
@@ -15,7 +15,7 @@ interface Settings {
 }
 
 /** A message that a lane has begun or ended to wait for a lock. */
-interface Stands {
+interface WaitStatus {
   readonly n?: undefined;
   readonly waits: boolean;
   readonly name: string;
@@ -34,28 +34,28 @@ function serve(socket: Socket): void {
   const lines = createInterface({ input: socket });
   lines.on('error', () => {});
   lines.on('line', (line) => {
-    const message = JSON.parse(line) as { pid: number } | Stands | (Shown & { readonly n: number });
+    const message = JSON.parse(line) as { pid: number } | WaitStatus | (Access & { readonly n: number });
     if ('pid' in message) pid = message.pid;
-    else if (message.n === undefined) stand(message, pid);
-    else answer(socket, pid, message);
+    else if (message.n === undefined) setWaiting(message, pid);
+    else reply(socket, pid, message);
   });
 }
 
-function stand({ id, name, waits }: Stands, pid: number): void {
+function setWaiting({ id, name, waits }: WaitStatus, pid: number): void {
   if (waits) waiting.set(id, { name, pid });
   else waiting.delete(id);
 }
 
-function answer(socket: Socket, pid: number, { n, ...shown }: Shown & { readonly n: number }): void {
-  waiting.delete(shown.id);
-  const operations = resource.take(pid, shown);
-  for (const operation of operations) history.record({ type: 'write', what: shown.what, ...operation });
+function reply(socket: Socket, pid: number, { n, ...access }: Access & { readonly n: number }): void {
+  waiting.delete(access.id);
+  const operations = resource.apply(pid, access);
+  for (const operation of operations) history.record({ type: 'write', what: access.what, ...operation });
   const accepted = operations.every((operation) => operation.accepted);
   socket.write(`${JSON.stringify({ n, accepted })}\n`);
 }
 
 function forget(pid: number): void {
-  resource.gone(pid);
+  resource.removeProcess(pid);
   for (const [id, one] of waiting) if (one.pid === pid) waiting.delete(id);
 }
 
@@ -65,7 +65,7 @@ const waitersFor = (name: string) =>
 process.on('message', (message: { readonly who?: string }) => {
   const { who } = message;
   if (who !== undefined) process.send?.({ who, holders: resource.holders(who), waiters: waitersFor(who) });
-  else process.send?.({ most: resource.most });
+  else process.send?.({ peak: resource.peak });
 });
 process.on('disconnect', () => process.exit());
 

@@ -7,10 +7,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, type RedisProcess } from '@holdfast/testkit';
 import fc from 'fast-check';
 import { Holdfast } from 'holdfast';
-import { Gate } from '../arena/gate.ts';
-import { stageOf } from '../arena/stage.ts';
 import type { Violation } from '../check/violation.ts';
-import type { ClientKind } from '../place.ts';
+import { Gate } from '../harness/gate.ts';
+import { startTestbed } from '../harness/testbed.ts';
+import type { ClientKind } from '../topology.ts';
 import { connectTo } from '../worker/connect.ts';
 import type { Outcome, Scenario } from './scenario.ts';
 
@@ -29,7 +29,7 @@ interface Parts {
   readonly others: Holdfast;
 }
 
-interface Draw {
+interface TestCase {
   readonly scheduler: fc.Scheduler;
   readonly kind: 'lock' | 'semaphore';
   readonly held: boolean;
@@ -61,21 +61,21 @@ async function until(settled: Promise<unknown>, scheduler: fc.Scheduler): Promis
   await settled;
 }
 
-const subject = (holdfast: Holdfast, kind: Draw['kind'], name: string) =>
+const subject = (holdfast: Holdfast, kind: TestCase['kind'], name: string) =>
   kind === 'lock'
     ? holdfast.lock(name, { ttlMs: TTL_MS })
     : holdfast.semaphore(name, { ttlMs: TTL_MS, limit: 1 });
 
-async function abortSomewhere(parts: Parts, { scheduler, kind, held }: Draw): Promise<void> {
+async function abortSomewhere(parts: Parts, { scheduler, kind, held }: TestCase): Promise<void> {
   const name = `gauntlet:abort:${++names}`;
-  const inTheWay = held ? await subject(parts.others, kind, name).acquire() : undefined;
+  const holder = held ? await subject(parts.others, kind, name).acquire() : undefined;
   const controller = new AbortController();
   const { signal } = controller;
-  parts.gate.keep((what, pass) => void scheduler.schedule(Promise.resolve(), what).then(pass));
+  parts.gate.intercept((what, pass) => void scheduler.schedule(Promise.resolve(), what).then(pass));
   void scheduler.schedule(Promise.resolve(), 'abort').then(() => controller.abort());
-  const released = scheduler.schedule(Promise.resolve(), 'release').then(() => inTheWay?.release());
-  const asking = subject(parts.ours, kind, name).acquire({ waitMs: TTL_MS, signal });
-  const ended = asking.then(
+  const released = scheduler.schedule(Promise.resolve(), 'release').then(() => holder?.release());
+  const acquiring = subject(parts.ours, kind, name).acquire({ waitMs: TTL_MS, signal });
+  const ended = acquiring.then(
     (lease) => lease.release(),
     (error) => {
       if (error !== signal.reason) throw error;
@@ -83,16 +83,16 @@ async function abortSomewhere(parts: Parts, { scheduler, kind, held }: Draw): Pr
   );
   await until(Promise.all([ended, released]), scheduler);
   parts.gate.open();
-  await nothingLeft(parts, { kind, name, signal });
+  await assertNoLeaks(parts, { kind, name, signal });
 }
 
-interface Over {
-  readonly kind: Draw['kind'];
+interface Aborted {
+  readonly kind: TestCase['kind'];
   readonly name: string;
   readonly signal: AbortSignal;
 }
 
-async function nothingLeft({ server, others }: Parts, { kind, name, signal }: Over): Promise<void> {
+async function assertNoLeaks({ server, others }: Parts, { kind, name, signal }: Aborted): Promise<void> {
   const listeners = getEventListeners(signal, 'abort').length;
   if (listeners > 0) throw new Error(`${listeners} listeners are left on the signal`);
   const next = await subject(others, kind, name).acquire({ waitMs: FREE_MS });
@@ -114,16 +114,18 @@ async function schedules(
   server: RedisProcess,
   { seed, numRuns }: Runs,
 ): Promise<Violation[]> {
-  await using gate = await Gate.before(server.port);
+  await using gate = await Gate.start(server.port);
   const near = await connectTo({ kind: 'single', ports: [server.port] }, client);
   const far = await connectTo({ kind: 'single', ports: [gate.port] }, client);
   const [others, ours] = [new Holdfast(near.client), new Holdfast(far.client)];
-  const draws = fc.record({
+  const testCases = fc.record({
     scheduler: fc.scheduler(),
     kind: fc.constantFrom('lock' as const, 'semaphore' as const),
     held: fc.boolean(),
   });
-  const property = fc.asyncProperty(draws, (draw) => abortSomewhere({ server, gate, ours, others }, draw));
+  const property = fc.asyncProperty(testCases, (testCase) =>
+    abortSomewhere({ server, gate, ours, others }, testCase),
+  );
   const { failed, counterexample, errorInstance } = await fc.check(property, {
     seed,
     numRuns,
@@ -140,8 +142,8 @@ export const abort: Scenario = {
   id: 'abort',
   what: 'an abort at every point of an acquire',
   async run({ full, seed }) {
-    await using stage = await stageOf();
-    const [server] = stage.servers;
+    await using testbed = await startTestbed();
+    const [server] = testbed.servers;
     if (server === undefined) throw new Error('there is no server');
     const wanted = full ? SCHEDULES.full : SCHEDULES.fast;
     const runs = { seed, numRuns: wanted / CLIENTS.length };

@@ -2,9 +2,10 @@
  * Blocks the event loop of a holder between its check of the signal and its write, for longer than its lease. No lock can prevent that late
  * write, but the resource refuses it by its fencing token.
  */
-import { contest, type Result } from '../arena/contest.ts';
-import { stageOf } from '../arena/stage.ts';
+
 import type { Evidence } from '../check/evidence.ts';
+import { startTestbed } from '../harness/testbed.ts';
+import { type Result, runTrial } from '../harness/trial.ts';
 import { outcomeOf, type Scenario } from './scenario.ts';
 
 /** With these settings, somebody else gets the lock and writes while a holder is blocked. */
@@ -32,11 +33,15 @@ export const blocked: Scenario = {
   id: 'blocked',
   what: 'event loop blocked between check and write; the fenced resource refuses the late write',
   async run({ full, seed }) {
-    await using stage = await stageOf();
+    await using testbed = await startTestbed();
     const wanted = full ? 200 : 30;
     const isEnough = (evidence: Evidence): boolean =>
       Math.min(evidence.blocked.size, lateWrites({ evidence }, false)) >= wanted;
-    const result = await contest(stage, { ...BLOCKING, durationMs: full ? 27_000 : 4_500, isEnough }, seed);
+    const result = await runTrial(
+      testbed,
+      { ...BLOCKING, durationMs: full ? 27_000 : 4_500, isEnough },
+      seed,
+    );
     const refused = lateWrites(result, false);
     const outcome = outcomeOf({ what: '8 locks', result, wanted: { block: wanted } });
     return [

@@ -1,7 +1,8 @@
 /** Runs without faults: many names with a few callers each, and one name for all callers, which have to be served in arrival order. */
-import { contest } from '../arena/contest.ts';
-import { stageOf } from '../arena/stage.ts';
+
 import type { Evidence } from '../check/evidence.ts';
+import { startTestbed } from '../harness/testbed.ts';
+import { runTrial } from '../harness/trial.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
 const MANY = Array.from({ length: 64 }, (_, i) => `gauntlet:many:${i}`);
@@ -12,10 +13,14 @@ const LONG = { ttlMs: 5_000, waitMs: 20_000, longHolds: 0, holdMs: 0, mix: ALL_W
 const ENOUGH = 20_000;
 
 async function many(full: boolean, seed: number): Promise<Outcome> {
-  await using stage = await stageOf();
-  const plan = { workers: 5, lanes: 16, names: MANY, durationMs: full ? 10_000 : 3_000, ...LONG };
+  await using testbed = await startTestbed();
+  const plan = { workers: 5, callers: 16, names: MANY, durationMs: full ? 10_000 : 3_000, ...LONG };
   const enough = full ? ENOUGH : 500;
-  const result = await contest(stage, { ...plan, isEnough: ({ leases }) => leases.length >= enough }, seed);
+  const result = await runTrial(
+    testbed,
+    { ...plan, isEnough: ({ leases }) => leases.length >= enough },
+    seed,
+  );
   const hits = [
     { fault: 'acquisitions without a fault', hits: result.evidence.leases.length, wanted: enough },
   ];
@@ -23,14 +28,18 @@ async function many(full: boolean, seed: number): Promise<Outcome> {
 }
 
 async function one(full: boolean, seed: number): Promise<Outcome> {
-  await using stage = await stageOf();
+  await using testbed = await startTestbed();
   const durationMs = full ? 4_000 : 2_000;
-  const plan = { workers: 5, lanes: 12, names: ['gauntlet:one'], durationMs, ordered: true, ...LONG };
+  const plan = { workers: 5, callers: 12, names: ['gauntlet:one'], durationMs, ordered: true, ...LONG };
   const wanted = 100;
   const placed = ({ leases }: Evidence): number => leases.filter(({ queued }) => queued !== undefined).length;
-  const result = await contest(stage, { ...plan, isEnough: (evidence) => placed(evidence) >= wanted }, seed);
+  const result = await runTrial(
+    testbed,
+    { ...plan, isEnough: (evidence) => placed(evidence) >= wanted },
+    seed,
+  );
   const hits = [{ fault: 'grants whose place in the queue is known', hits: placed(result.evidence), wanted }];
-  const notes = [`at most ${result.mostInside} inside at once`];
+  const notes = [`at most ${result.peakPermits} inside at once`];
   return { ...outcomeOf({ what: '60 waiters on one lock, in arrival order', result, notes }), hits };
 }
 

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { makeClockShift } from '@holdfast/testkit';
-import { contest } from '../arena/contest.ts';
-import { stageOf } from '../arena/stage.ts';
+import { startTestbed } from '../harness/testbed.ts';
+import { runTrial } from '../harness/trial.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
 const HOUR_MS = 3_600_000;
@@ -13,9 +13,9 @@ const HOUR_MS = 3_600_000;
 async function clients(seed: number): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-clocks-'));
   try {
-    await using stage = await stageOf();
+    await using testbed = await startTestbed();
     const env = await hourOff(folder);
-    const result = await contest(stage, { workers: 6, durationMs: 5_000, ...(env && { env }) }, seed);
+    const result = await runTrial(testbed, { workers: 6, durationMs: 5_000, ...(env && { env }) }, seed);
     const hits = [{ fault: 'clock of a process an hour off', hits: env ? 4 : 0, wanted: 4 }];
     return { ...outcomeOf({ what: '2 of 6 processes ahead, 2 behind', result }), hits };
   } finally {
@@ -39,9 +39,9 @@ async function hourOff(folder: string): Promise<((worker: number) => Record<stri
 }
 
 async function server(seed: number): Promise<Outcome> {
-  await using stage = await stageOf({ clockShift: true });
+  await using testbed = await startTestbed({ clockShift: true });
   const planned = { clockForward: 6, clockBack: 6 };
-  const result = await contest(stage, { workers: 5, ttlMs: 400, durationMs: 12_000, planned }, seed);
+  const result = await runTrial(testbed, { workers: 5, ttlMs: 400, durationMs: 12_000, planned }, seed);
   return outcomeOf({ what: 'one server', result, wanted: { clockForward: 5, clockBack: 5 } });
 }
 

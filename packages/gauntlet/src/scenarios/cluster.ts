@@ -1,27 +1,27 @@
 /** Runs on a Cluster in which slots move to other masters, masters hand over to their replicas, and masters are killed. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Cluster, type ClusterNode, eventually, keySlot, startCluster } from '@holdfast/testkit';
-import { contest } from '../arena/contest.ts';
-import { clusterStage } from '../arena/stage.ts';
 import type { Fault } from '../faults/fault.ts';
+import { clusterTestbed } from '../harness/testbed.ts';
+import { runTrial } from '../harness/trial.ts';
 import type { Random } from '../random.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
-const FINE = ['ConnectionError', 'AcquireTimeoutError'];
+const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError'];
 /** The errors of calls during an outage that lasts longer than their deadline. */
 const DOWN = ['ConnectionError', 'ServerRefusedError'];
 const NAMES = ['gauntlet:a', 'gauntlet:b', 'gauntlet:c', 'gauntlet:d', 'gauntlet:e', 'gauntlet:f'];
 /** For how long the keys of a moving slot are on both masters. */
 const BETWEEN_MS = 200;
 /** How long it takes until every client has the new map of the cluster. */
-const FOUND_MS = 2_000;
+const DISCOVERY_MS = 2_000;
 
 function migration(cluster: Cluster): Fault {
   return {
     what: 'slot migrated under load',
     graceMs: (ttlMs) => ttlMs + 500,
-    alone: true,
-    async strike({ names }, random) {
+    exclusive: true,
+    async inject({ names }, random) {
       const slot = keySlot(random.pick(names));
       const home = cluster.nodes.indexOf(await cluster.nodeForSlot(slot));
       const moving = await cluster.startMigration(slot, (home + 1 + random.below(2)) % 3);
@@ -52,9 +52,9 @@ async function somePair(
 function planned(cluster: Cluster): Fault {
   return {
     what: 'planned CLUSTER FAILOVER',
-    graceMs: (ttlMs) => ttlMs + FOUND_MS,
-    alone: true,
-    async strike(_, random) {
+    graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
+    exclusive: true,
+    async inject(_, random) {
       const [, replica] = await somePair(cluster, random);
       await cluster.failover(replica);
       return {};
@@ -65,10 +65,10 @@ function planned(cluster: Cluster): Fault {
 function death(cluster: Cluster): Fault {
   return {
     what: 'master of a Cluster killed',
-    graceMs: (ttlMs) => ttlMs + FOUND_MS,
-    alone: true,
-    erasing: true,
-    async strike(_, random) {
+    graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
+    exclusive: true,
+    losesData: true,
+    async inject(_, random) {
       const [master, replica] = await somePair(cluster, random);
       await master.server.kill9();
       const promoted = async () => ((await replica.server.command('ROLE')) as unknown[])[0] === 'master';
@@ -89,30 +89,38 @@ interface Part {
   readonly fault: (cluster: Cluster) => Fault;
   readonly times: number;
   readonly durationMs: number;
-  readonly fineShort?: readonly string[];
-  readonly fineReleases?: readonly string[];
+  readonly allowedShortErrors?: readonly string[];
+  readonly allowedReleaseErrors?: readonly string[];
 }
 
 const parts: readonly Part[] = [
-  { what: 'slots', fault: migration, times: 10, durationMs: 8_000, fineShort: DOWN },
+  { what: 'slots', fault: migration, times: 10, durationMs: 8_000, allowedShortErrors: DOWN },
   { what: 'planned fail-overs', fault: planned, times: 5, durationMs: 10_000 },
   {
     what: 'deaths of masters',
     fault: death,
     times: 3,
     durationMs: 9_000,
-    fineShort: DOWN,
-    fineReleases: DOWN,
+    allowedShortErrors: DOWN,
+    allowedReleaseErrors: DOWN,
   },
 ];
 
 async function run({ what, fault, times, ...rest }: Part, cluster: Cluster, seed: number): Promise<Outcome> {
   const own = fault(cluster);
   const plan = {
-    ...{ workers: 4, lanes: 3, ttlMs: 400, waitMs: 10_000, fine: FINE, names: NAMES, ...rest },
-    ...{ ownFaults: { fault: own }, ownPlanned: { fault: times } },
+    ...{
+      workers: 4,
+      callers: 3,
+      ttlMs: 400,
+      waitMs: 10_000,
+      allowedErrors: ALLOWED_ERRORS,
+      names: NAMES,
+      ...rest,
+    },
+    ...{ customFaults: { fault: own }, customPlanned: { fault: times } },
   };
-  const result = await contest(clusterStage(cluster), plan, seed);
+  const result = await runTrial(clusterTestbed(cluster), plan, seed);
   const hits = [{ fault: own.what, hits: result.hits.get('fault') ?? 0, wanted: times }];
   return { ...outcomeOf({ what: `Cluster, ${what}`, result }), hits };
 }

@@ -1,16 +1,17 @@
 /** Runs in which the server keeps running, but loses its connections or scripts, or the network fails. */
-import { contest } from '../arena/contest.ts';
-import { stageOf } from '../arena/stage.ts';
+
 import type { FaultName } from '../faults/index.ts';
+import { startTestbed } from '../harness/testbed.ts';
+import { runTrial } from '../harness/trial.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
 type Planned = Readonly<Partial<Record<FaultName, number>>>;
 
 /** If an answer never comes, the outcome is unknown. Then the call has to reject with one of these, and gives no lease. */
-const FINE = ['ConnectionError', 'AcquireTimeoutError'];
+const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError'];
 
 async function cut(full: boolean, seed: number): Promise<Outcome> {
-  await using stage = await stageOf();
+  await using testbed = await startTestbed();
   const planned: Planned = full
     ? {
         killConnections: 20,
@@ -28,19 +29,31 @@ async function cut(full: boolean, seed: number): Promise<Outcome> {
         noMessages: 1,
         loseQueues: 4,
       };
-  const plan = { workers: 5, lanes: 4, durationMs: full ? 14_000 : 5_000, planned, fine: FINE };
-  return outcomeOf({ what: '8 locks', result: await contest(stage, plan, seed), planned });
+  const plan = {
+    workers: 5,
+    callers: 4,
+    durationMs: full ? 14_000 : 5_000,
+    planned,
+    allowedErrors: ALLOWED_ERRORS,
+  };
+  return outcomeOf({ what: '8 locks', result: await runTrial(testbed, plan, seed), planned });
 }
 
 async function network(full: boolean, seed: number): Promise<Outcome> {
-  await using stage = await stageOf({ farWorkers: 5 });
+  await using testbed = await startTestbed({ proxiedWorkers: 5 });
   const planned: Planned = full
     ? { loseReplies: 40, halfOpen: 10, delay: 10, reset: 30, stopServer: 20 }
     : { loseReplies: 8, reset: 5, delay: 2 };
-  const plan = { workers: 5, lanes: 4, durationMs: full ? 16_000 : 5_000, planned, fine: FINE };
+  const plan = {
+    workers: 5,
+    callers: 4,
+    durationMs: full ? 16_000 : 5_000,
+    planned,
+    allowedErrors: ALLOWED_ERRORS,
+  };
   return outcomeOf({
     what: '8 locks, a proxy before each process',
-    result: await contest(stage, plan, seed),
+    result: await runTrial(testbed, plan, seed),
     planned,
   });
 }

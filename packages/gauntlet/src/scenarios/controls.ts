@@ -1,16 +1,16 @@
 /** Runs locks with known faults. The checks have to find every one of them; otherwise they would prove nothing about Holdfast. */
 import { rmSync } from 'node:fs';
-import { type ContestPlan, contest, type Result } from '../arena/contest.ts';
-import { type StageOptions, stageOf } from '../arena/stage.ts';
 import type { Check } from '../check/violation.ts';
+import { startTestbed, type TestbedOptions } from '../harness/testbed.ts';
+import { type Result, runTrial, type TrialPlan } from '../harness/trial.ts';
 import { derived } from '../random.ts';
 import { BLOCKING, lateWrites } from './blocked.ts';
 import { type Context, type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
-interface Wrong {
+interface ControlCase {
   readonly what: string;
-  readonly plan: ContestPlan;
-  readonly stage?: StageOptions;
+  readonly plan: TrialPlan;
+  readonly testbed?: TestbedOptions;
   /** How much longer it runs in the full run. Default 1. */
   readonly timesLonger?: number;
   /** The violation that the checks have to find. */
@@ -25,11 +25,17 @@ export const found = (check: Check) => (result: Result) =>
 const control = (name: string, limit = 1) => ({ kind: 'control', control: name, limit }) as const;
 
 const ALL_WAIT = { mix: { wait: 1, try: 0, short: 0, abort: 0 }, isControl: true } as const;
-const IMPATIENT = { ...ALL_WAIT, waitMs: 2_500, fine: ['AcquireTimeoutError'] } as const;
+const SHORT_WAIT = { ...ALL_WAIT, waitMs: 2_500, allowedErrors: ['AcquireTimeoutError'] } as const;
 /** Errors that a lost connection may cause. They do not count against these locks. */
-const CUT = ['AcquireTimeoutError', 'Error', 'MaxRetriesPerRequestError', 'ReplyError', 'AbortError'];
+const CONNECTION_ERRORS = [
+  'AcquireTimeoutError',
+  'Error',
+  'MaxRetriesPerRequestError',
+  'ReplyError',
+  'AbortError',
+];
 
-const wrong: readonly Wrong[] = [
+const cases: readonly ControlCase[] = [
   {
     what: 'released by a blind DEL, holders stopped',
     plan: {
@@ -55,7 +61,13 @@ const wrong: readonly Wrong[] = [
   },
   {
     what: 'SETNX, then EXPIRE, killed in between',
-    plan: { ...IMPATIENT, subject: control('setnxExpire'), names: ['a', 'b'], workers: 3, durationMs: 3_000 },
+    plan: {
+      ...SHORT_WAIT,
+      subject: control('setnxExpire'),
+      names: ['a', 'b'],
+      workers: 3,
+      durationMs: 3_000,
+    },
     of: 'a lock that never comes back (C6)',
     found: found('C6'),
     wanted: () => 1,
@@ -67,7 +79,7 @@ const wrong: readonly Wrong[] = [
       subject: control('clientClockSemaphore', 2),
       names: ['a', 'b'],
       workers: 6,
-      lanes: 1,
+      callers: 1,
       durationMs: 2_500,
       holdMs: 40,
     },
@@ -78,14 +90,14 @@ const wrong: readonly Wrong[] = [
   {
     what: 'waiting by message only, holders killed',
     plan: {
-      ...IMPATIENT,
+      ...SHORT_WAIT,
       subject: control('messageOnly'),
       names: ['a'],
       workers: 2,
       durationMs: 4_000,
       planned: { killHolder: 2 },
-      fine: CUT,
-      fineReleases: CUT,
+      allowedErrors: CONNECTION_ERRORS,
+      allowedReleaseErrors: CONNECTION_ERRORS,
     },
     of: 'waiting for a free lock (C6)',
     found: found('C6'),
@@ -100,9 +112,9 @@ const wrong: readonly Wrong[] = [
       workers: 3,
       durationMs: 4_000,
       // Three restarts, so that at least one of them has leases before it and after it, whatever their random times are.
-      planned: { restartForgetting: 3 },
-      fine: CUT,
-      fineReleases: CUT,
+      planned: { restartWithoutData: 3 },
+      allowedErrors: CONNECTION_ERRORS,
+      allowedReleaseErrors: CONNECTION_ERRORS,
     },
     of: 'tokens that go back (C3)',
     found: found('C3'),
@@ -111,16 +123,16 @@ const wrong: readonly Wrong[] = [
 ];
 
 /** How many of them run at the same time. Their speed does not matter. */
-const AT_ONCE = 6;
+const CONCURRENCY = 6;
 /** How often a wrong lock runs until its violation is found. A fault that comes very early or late may affect nobody. */
-const CHANCES = 5;
+const ATTEMPTS = 5;
 
-export async function convicted(one: Wrong, { full, seed }: Context): Promise<Outcome> {
+export async function runControl(one: ControlCase, { full, seed }: Context): Promise<Outcome> {
   const wanted = one.wanted(full);
   const outcomes: Outcome[] = [];
   let hits = 0;
-  for (let chance = 0; chance < CHANCES && hits < wanted; chance++) {
-    const result = await tried(one, full, chance === 0 ? seed : derived(seed, chance));
+  for (let attempt = 0; attempt < ATTEMPTS && hits < wanted; attempt++) {
+    const result = await runOnce(one, full, attempt === 0 ? seed : derived(seed, attempt));
     outcomes.push(outcomeOf({ what: one.what, result }));
     hits += one.found(result);
   }
@@ -135,10 +147,14 @@ export async function convicted(one: Wrong, { full, seed }: Context): Promise<Ou
   };
 }
 
-async function tried({ plan, stage, timesLonger = 1 }: Wrong, full: boolean, seed: number): Promise<Result> {
-  await using servers = await stageOf(stage);
+async function runOnce(
+  { plan, testbed, timesLonger = 1 }: ControlCase,
+  full: boolean,
+  seed: number,
+): Promise<Result> {
+  await using servers = await startTestbed(testbed);
   const durationMs = plan.durationMs * (full ? timesLonger : 1);
-  const result = await contest(servers, { ...plan, durationMs }, seed);
+  const result = await runTrial(servers, { ...plan, durationMs }, seed);
   rmSync(result.folder, { recursive: true, force: true });
   return result;
 }
@@ -153,9 +169,9 @@ export const controls: Scenario = {
   what: 'wrong locks that the checks have to find',
   async run(context) {
     const outcomes: Outcome[] = [];
-    for (let i = 0; i < wrong.length; i += AT_ONCE) {
-      const some = wrong.slice(i, i + AT_ONCE);
-      outcomes.push(...(await Promise.all(some.map((one) => convicted(one, context)))));
+    for (let i = 0; i < cases.length; i += CONCURRENCY) {
+      const some = cases.slice(i, i + CONCURRENCY);
+      outcomes.push(...(await Promise.all(some.map((one) => runControl(one, context)))));
     }
     return outcomes;
   },

@@ -5,7 +5,7 @@
 import { type RedisProcess, startServer } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import type { Violation } from '../check/violation.ts';
-import { CLIENTS, type ClientKind } from '../place.ts';
+import { CLIENTS, type ClientKind } from '../topology.ts';
 import { connectTo } from '../worker/connect.ts';
 import type { Outcome, Scenario } from './scenario.ts';
 
@@ -18,16 +18,16 @@ const COOLDOWN_MS = 300;
 interface Probe {
   readonly fault: string;
   readonly expected: RegExp;
-  readonly call: (client: ClientKind) => Promise<Seen>;
+  readonly call: (client: ClientKind) => Promise<Observation>;
 }
 
 /** The result or the error that the user gets, and after how long. */
-interface Seen {
+interface Observation {
   readonly got: string;
   readonly ms: number;
 }
 
-async function asked(port: number, kind: ClientKind, name: string): Promise<Seen> {
+async function tryOnce(port: number, kind: ClientKind, name: string): Promise<Observation> {
   const { client, end } = await connectTo({ kind: 'single', ports: [port] }, kind);
   const holdfast = new Holdfast(client, { commandTimeoutMs: TIMEOUT_MS });
   const from = performance.now();
@@ -47,7 +47,7 @@ function wrongType(server: RedisProcess): Probe {
     expected: /^WrongTypeError/,
     async call(client) {
       await server.command('RPUSH', `gauntlet:list:${client}`, 'x');
-      return asked(server.port, client, `gauntlet:list:${client}`);
+      return tryOnce(server.port, client, `gauntlet:list:${client}`);
     },
   };
 }
@@ -56,7 +56,7 @@ function plainToTls(server: RedisProcess): Probe {
   return {
     fault: 'a plain client on a TLS port',
     expected: /^ConnectionError/,
-    call: (client) => asked(server.port, client, 'gauntlet:tls'),
+    call: (client) => tryOnce(server.port, client, 'gauntlet:tls'),
   };
 }
 
@@ -107,8 +107,8 @@ function cooldown(server: RedisProcess): Probe {
 async function withTwo(
   server: RedisProcess,
   kind: ClientKind,
-  what: (one: Holdfast, two: Holdfast) => Promise<Seen>,
-): Promise<Seen> {
+  what: (one: Holdfast, two: Holdfast) => Promise<Observation>,
+): Promise<Observation> {
   const all = await Promise.all([1, 2].map(() => connectTo({ kind: 'single', ports: [server.port] }, kind)));
   const [one, two] = all.map(({ client }) => new Holdfast(client)) as [Holdfast, Holdfast];
   const seen = await what(one, two);

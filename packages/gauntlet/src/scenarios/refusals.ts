@@ -1,14 +1,14 @@
 /** Runs in which the server refuses commands (out of memory, read-only, loading, missing permissions), or evicts keys. */
 import { eventually, type RedisProcess } from '@holdfast/testkit';
-import { type ContestPlan, contest } from '../arena/contest.ts';
-import { type StageOptions, stageOf } from '../arena/stage.ts';
-import { aLeaseAndReconnect, type Fault } from '../faults/fault.ts';
+import { type Fault, oneTtlPlusReconnect } from '../faults/fault.ts';
+import { startTestbed, type TestbedOptions } from '../harness/testbed.ts';
+import { runTrial, type TrialPlan } from '../harness/trial.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
-const FINE = ['ConnectionError', 'AcquireTimeoutError', 'ServerRefusedError'];
+const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError', 'ServerRefusedError'];
 /** The errors of a release during an outage that lasts longer than its deadline. */
 const REFUSED = ['ConnectionError', 'ServerRefusedError'];
-const CREW = { workers: 5, lanes: 3, fine: FINE } as const;
+const WORKLOAD = { workers: 5, callers: 3, allowedErrors: ALLOWED_ERRORS } as const;
 
 const FILLING = 3_000;
 const VALUE = 'x'.repeat(2_000);
@@ -16,10 +16,10 @@ const VALUE = 'x'.repeat(2_000);
 /** With this policy the server evicts keys that have an expiry, and so locks, too. */
 const evict: Fault = {
   what: 'eviction (volatile-lru)',
-  graceMs: aLeaseAndReconnect,
-  alone: true,
-  erasing: true,
-  async strike({ servers }) {
+  graceMs: oneTtlPlusReconnect,
+  exclusive: true,
+  losesData: true,
+  async inject({ servers }) {
     for (const server of servers)
       await server.pipeline(
         Array.from({ length: FILLING }, (_, i) => ['SET', `fill:${i}`, VALUE, 'EX', '60']),
@@ -30,7 +30,7 @@ const evict: Fault = {
 
 const KEYS = 8_000;
 /** How long it takes until the slowest client is connected again. */
-const BACK_MS = 3_000;
+const RECONNECT_MS = 3_000;
 
 async function fill(server: RedisProcess): Promise<void> {
   await server.pipeline(Array.from({ length: KEYS }, (_, i) => ['SET', `many:${i}`, 'x']));
@@ -39,9 +39,9 @@ async function fill(server: RedisProcess): Promise<void> {
 /** While the server is loading its data, it answers every command with LOADING. */
 const load: Fault = {
   what: 'LOADING for seconds after a restart',
-  graceMs: () => BACK_MS,
-  alone: true,
-  async strike({ servers }) {
+  graceMs: () => RECONNECT_MS,
+  exclusive: true,
+  async inject({ servers }) {
     for (const server of servers) {
       await server.kill9();
       await server.start({ until: 'answer' });
@@ -53,9 +53,9 @@ const load: Fault = {
 
 interface Part {
   readonly what: string;
-  readonly stage?: StageOptions;
+  readonly testbed?: TestbedOptions;
   readonly filled?: true;
-  readonly plan: Omit<ContestPlan, 'workers'>;
+  readonly plan: Omit<TrialPlan, 'workers'>;
   readonly wanted?: Readonly<Record<string, number>>;
 }
 
@@ -71,35 +71,35 @@ const parts: readonly Part[] = [
     plan: {
       planned: { noPermission: 5 },
       durationMs: 3_500,
-      fineReleases: REFUSED,
+      allowedReleaseErrors: REFUSED,
     },
     wanted: { noPermission: 5 },
   },
   {
     what: 'loading',
-    stage: { appendonly: true, lines: ['key-load-delay 100'] },
+    testbed: { appendonly: true, lines: ['key-load-delay 100'] },
     filled: true,
     plan: {
-      ownFaults: { load },
-      ownPlanned: { load: 2 },
+      customFaults: { load },
+      customPlanned: { load: 2 },
       durationMs: 7_000,
       waitMs: 10_000,
-      fineReleases: REFUSED,
+      allowedReleaseErrors: REFUSED,
     },
     wanted: { load: 2 },
   },
   {
     what: 'evicting',
-    stage: { args: ['--maxmemory', '8mb', '--maxmemory-policy', 'volatile-lru'] },
-    plan: { ownFaults: { evict }, ownPlanned: { evict: 4 }, durationMs: 3_500 },
+    testbed: { args: ['--maxmemory', '8mb', '--maxmemory-policy', 'volatile-lru'] },
+    plan: { customFaults: { evict }, customPlanned: { evict: 4 }, durationMs: 3_500 },
     wanted: { evict: 3 },
   },
 ];
 
-async function run({ what, stage, filled, plan, wanted = {} }: Part, seed: number): Promise<Outcome> {
-  await using servers = await stageOf(stage);
+async function run({ what, testbed, filled, plan, wanted = {} }: Part, seed: number): Promise<Outcome> {
+  await using servers = await startTestbed(testbed);
   if (filled) for (const server of servers.servers) await fill(server);
-  const result = await contest(servers, { ...CREW, ...plan }, seed);
+  const result = await runTrial(servers, { ...WORKLOAD, ...plan }, seed);
   const outcome = outcomeOf({ what, result, wanted });
   return { ...outcome, hits: outcome.hits.map((one) => ({ ...one, fault: titles[one.fault] ?? one.fault })) };
 }

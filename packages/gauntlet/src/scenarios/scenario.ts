@@ -1,7 +1,8 @@
 /** A scenario of the gauntlet, and its outcomes. */
-import type { Result } from '../arena/contest.ts';
+
 import type { Violation } from '../check/violation.ts';
 import { faults } from '../faults/index.ts';
+import type { Result } from '../harness/trial.ts';
 
 export interface Context {
   /** True for the full run, false for the short one. */
@@ -36,9 +37,9 @@ export interface Outcome {
   readonly folder?: string;
 }
 
-export type Standing = 'held' | 'violated' | 'inconclusive';
+export type Status = 'held' | 'violated' | 'inconclusive';
 
-export function standingOf({ violations, hits }: Outcome): Standing {
+export function statusOf({ violations, hits }: Outcome): Status {
   if (violations.length > 0) return 'violated';
   return hits.some((one) => one.hits < one.wanted) ? 'inconclusive' : 'held';
 }
@@ -46,7 +47,7 @@ export function standingOf({ violations, hits }: Outcome): Standing {
 /** Some faults find no target. At least this part of the planned ones has to find one. */
 const ENOUGH = 0.8;
 
-export interface Told {
+export interface OutcomeInput {
   readonly what: string;
   readonly result: Result;
   readonly planned?: Readonly<Record<string, number>>;
@@ -55,18 +56,18 @@ export interface Told {
   readonly notes?: readonly string[];
 }
 
-export function outcomeOf({ what, result, planned = {}, wanted = {}, notes = [] }: Told): Outcome {
+export function outcomeOf({ what, result, planned = {}, wanted = {}, notes = [] }: OutcomeInput): Outcome {
   const { evidence, verdict, violations, hits, folder } = result;
   const enough = Object.entries(planned).map(([fault, count]) => [fault, Math.ceil(count * ENOUGH)] as const);
   const needed = Object.entries({ ...Object.fromEntries(enough), ...wanted });
-  const longest = Math.max(0, ...verdict.handOvers.map(({ from, to }) => to - from));
+  const longest = Math.max(0, ...verdict.handOffs.map(({ from, to }) => to - from));
   return {
     what,
     hits: needed.map(([fault, wanted]) => ({ fault: titleOf(fault), hits: hits.get(fault) ?? 0, wanted })),
     acquisitions: evidence.leases.length,
     violations,
     explained: verdict.explained.length,
-    largestHandOverMs: verdict.handOvers.length > 0 ? longest : undefined,
+    largestHandOverMs: verdict.handOffs.length > 0 ? longest : undefined,
     notes,
     ...(violations.length > 0 && { folder }),
   };

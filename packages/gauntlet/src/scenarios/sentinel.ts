@@ -5,17 +5,17 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, type RedisProcess, type SentinelGroup, startSentinel } from '@holdfast/testkit';
-import { contest } from '../arena/contest.ts';
-import { sentinelStage } from '../arena/stage.ts';
-import type { LeaseSeen } from '../check/evidence.ts';
+import type { ObservedLease } from '../check/evidence.ts';
 import type { Violation } from '../check/violation.ts';
 import type { Fault } from '../faults/fault.ts';
+import { sentinelTestbed } from '../harness/testbed.ts';
+import { runTrial } from '../harness/trial.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
-const FINE = ['ConnectionError', 'AcquireTimeoutError', 'ServerRefusedError'];
+const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError', 'ServerRefusedError'];
 /** How long it takes until the slowest client has found the new master. */
-const FOUND_MS = 2_500;
-const CREW = { workers: 4, lanes: 3, waitMs: 10_000, fine: FINE } as const;
+const DISCOVERY_MS = 2_500;
+const WORKLOAD = { workers: 4, callers: 3, waitMs: 10_000, allowedErrors: ALLOWED_ERRORS } as const;
 
 /** A time in which the replica did not get the master's grants, on the clock of the histories. */
 interface Cut {
@@ -28,10 +28,10 @@ const now = () => Number(process.hrtime.bigint()) / 1e6;
 function planned(group: SentinelGroup): Fault {
   return {
     what: 'planned fail-over by Sentinel',
-    graceMs: (ttlMs) => ttlMs + FOUND_MS,
-    alone: true,
-    erasing: true,
-    async strike() {
+    graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
+    exclusive: true,
+    losesData: true,
+    async inject() {
       // The Sentinels may give up a fail-over, so it is tried a second time.
       await group.failover().catch(() => group.failover());
       await group.agreed();
@@ -40,22 +40,25 @@ function planned(group: SentinelGroup): Fault {
   };
 }
 
-function unheard(group: SentinelGroup, cuts: Cut[]): Fault {
+function unreplicated(group: SentinelGroup, cuts: Cut[]): Fault {
   return {
     what: 'replication cut, then the master killed',
-    graceMs: (ttlMs) => ttlMs + FOUND_MS,
-    alone: true,
-    erasing: true,
-    async strike() {
+    graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
+    exclusive: true,
+    losesData: true,
+    async inject() {
       const { master, replica, port } = await roles(group);
       // After the last fail-over, wait until the clients use this master, so that there are grants during the cut.
-      await eventually(() => isGranting(master), { withinMs: 2 * FOUND_MS, what: 'the master grants locks' });
+      await eventually(() => isGranting(master), {
+        withinMs: 2 * DISCOVERY_MS,
+        what: 'the master grants locks',
+      });
       await cutOff(master, replica);
       const from = now();
       await sleep(400);
       cuts.push({ from, to: now() });
       await master.kill9();
-      await mend(replica);
+      await heal(replica);
       await group.failedOver(port);
       await master.start();
       await group.agreed();
@@ -90,7 +93,7 @@ async function cutOff(master: RedisProcess, replica: RedisProcess): Promise<void
   await eventually(isDown, { everyMs: 5, what: 'the replica has lost its master' });
 }
 
-async function mend(replica: RedisProcess): Promise<void> {
+async function heal(replica: RedisProcess): Promise<void> {
   await replica.command('CONFIG', 'SET', 'masterauth', '');
   await replica.command('CONFIG', 'SET', 'masteruser', '');
 }
@@ -112,23 +115,23 @@ const long = { ttlMs: 4_000, longHolds: 0 };
 
 const parts: readonly Part[] = [
   { what: 'planned', fault: planned, times: 5, durationMs: 15_000, minReplicas: 0, ...short },
-  { what: 'without minReplicas', fault: unheard, times: 2, durationMs: 7_000, minReplicas: 0, ...long },
-  { what: 'minReplicas: 1', fault: unheard, times: 5, durationMs: 14_000, minReplicas: 1, ...short },
+  { what: 'without minReplicas', fault: unreplicated, times: 2, durationMs: 7_000, minReplicas: 0, ...long },
+  { what: 'minReplicas: 1', fault: unreplicated, times: 5, durationMs: 14_000, minReplicas: 1, ...short },
 ];
 
 async function run({ what, fault, times, durationMs, ...rules }: Part, seed: number): Promise<Outcome> {
   const cuts: Cut[] = [];
   const group = await startSentinel();
-  await using stage = sentinelStage(group);
+  await using testbed = sentinelTestbed(group);
   const own = fault(group, cuts);
   const plan = {
-    ...CREW,
+    ...WORKLOAD,
     ...rules,
     durationMs,
-    ownFaults: { fault: own },
-    ownPlanned: { fault: times },
+    customFaults: { fault: own },
+    customPlanned: { fault: times },
   };
-  const result = await contest(stage, plan, seed);
+  const result = await runTrial(testbed, plan, seed);
   const unsafe = grantedDuring(cuts, result.evidence.leases);
   const outcome = outcomeOf({ what: `Sentinel, ${what}`, result, wanted: { fault: times } });
   return {
@@ -140,10 +143,10 @@ async function run({ what, fault, times, durationMs, ...rules }: Part, seed: num
 }
 
 /** The leases that were asked for and granted while the replica was cut off. */
-const grantedDuring = (cuts: readonly Cut[], leases: readonly LeaseSeen[]): LeaseSeen[] =>
-  leases.filter(({ asked, from }) => cuts.some((cut) => cut.from <= asked && from <= cut.to));
+const grantedDuring = (cuts: readonly Cut[], leases: readonly ObservedLease[]): ObservedLease[] =>
+  leases.filter(({ requestedAt, from }) => cuts.some((cut) => cut.from <= requestedAt && from <= cut.to));
 
-const unconfirmed = ({ name, id }: LeaseSeen): Violation => ({
+const unconfirmed = ({ name, id }: ObservedLease): Violation => ({
   check: 'C1',
   text: `${name}: ${id} was granted although no replica had heard of it`,
 });

@@ -1,28 +1,28 @@
 /** Stalls of less than half a ttl, which may cost no lease (C10). The control is version 1.0.0, whose hand-off grants only a second. */
 import { RELEASES, releaseOf, whyMissing } from '@holdfast/testkit';
-import { type ContestPlan, contest } from '../arena/contest.ts';
-import { stageOf } from '../arena/stage.ts';
-import { convicted, found } from './controls.ts';
+import { startTestbed } from '../harness/testbed.ts';
+import { runTrial, type TrialPlan } from '../harness/trial.ts';
+import { found, runControl } from './controls.ts';
 import { type Context, type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
-const [WORKERS, LANES] = [4, 48];
-const FINE = ['ConnectionError', 'QuorumError'];
+const [WORKERS, CALLERS] = [4, 48];
+const ALLOWED_ERRORS = ['ConnectionError', 'QuorumError'];
 const namesOf = (length: number): string[] => Array.from({ length }, (_, i) => `gauntlet:${i}`);
 
 /** Holds and waits last seconds, so there are both full grants and offers. */
 const SHORT = {
   workers: WORKERS,
-  lanes: LANES,
+  callers: CALLERS,
   names: namesOf(96),
   mix: { wait: 1 },
   ttlMs: 5_000,
   waitMs: 60_000,
   holdMs: 2_000,
   longHolds: 0,
-  fineReleases: FINE,
+  allowedReleaseErrors: ALLOWED_ERRORS,
   durationMs: 4_000,
   planned: { stallRequests: 1 },
-} satisfies ContestPlan;
+} satisfies TrialPlan;
 
 /** Some holds outlast their ttl, so they depend on renewals that are stalled. */
 const FULL = {
@@ -31,11 +31,11 @@ const FULL = {
   longHolds: 0.15,
   durationMs: 18_000,
   planned: { stallRequests: 2, stallServer: 1, stallProcess: 1 },
-} satisfies ContestPlan;
+} satisfies TrialPlan;
 
 interface Part {
   readonly what: string;
-  readonly plan: ContestPlan & { readonly planned: Readonly<Record<string, number>> };
+  readonly plan: TrialPlan & { readonly planned: Readonly<Record<string, number>> };
   readonly nodes?: number;
 }
 
@@ -48,18 +48,18 @@ const FULL_PARTS: readonly Part[] = [
   },
   {
     what: '48 read-write locks',
-    plan: { ...FULL, names: namesOf(48), subject: { kind: 'readWrite', limit: WORKERS * LANES } },
+    plan: { ...FULL, names: namesOf(48), subject: { kind: 'readWrite', limit: WORKERS * CALLERS } },
   },
 ];
 
 async function run({ what, plan, nodes = 1 }: Part, seed: number): Promise<Outcome> {
-  await using stage = await stageOf({ nodes, farWorkers: WORKERS });
-  return outcomeOf({ what, result: await contest(stage, plan, seed), planned: plan.planned });
+  await using testbed = await startTestbed({ nodes, proxiedWorkers: WORKERS });
+  return outcomeOf({ what, result: await runTrial(testbed, plan, seed), planned: plan.planned });
 }
 
 async function control(context: Context): Promise<Outcome> {
   using old = await releaseOf(RELEASES['1.0.0']);
-  const wrong = {
+  const controlCase = {
     what: 'control: 96 locks of version 1.0.0',
     // Two stalls, since one at the very start finds few waiters.
     plan: {
@@ -69,12 +69,12 @@ async function control(context: Context): Promise<Outcome> {
       libraryOf: () => old.module,
       isControl: true,
     },
-    stage: { farWorkers: WORKERS },
+    testbed: { proxiedWorkers: WORKERS },
     of: 'leases lost by a short fault (C10)',
     found: found('C10'),
     wanted: () => 1,
   };
-  return await convicted(wrong, context);
+  return await runControl(controlCase, context);
 }
 
 export const stalls: Scenario = {

@@ -1,35 +1,38 @@
 /** After many leases, a process must not have more memory, timers or connections than before, and has to end by itself. */
 import { performance } from 'node:perf_hooks';
 import { startWorker } from '@holdfast/testkit';
-import { stageOf } from '../arena/stage.ts';
 import type { Violation } from '../check/violation.ts';
-import { CLIENTS, type ClientKind, type Place } from '../place.ts';
-import type { Cycled } from '../worker/cycles.ts';
+import { startTestbed } from '../harness/testbed.ts';
+import { CLIENTS, type ClientKind, type Topology } from '../topology.ts';
+import type { LeakReport } from '../worker/cycles.ts';
 import type { Outcome, Scenario } from './scenario.ts';
 
 const SCRIPT = new URL('../worker/cycles.js', import.meta.url);
 const GROWTH_BYTES = 2 << 20;
 const EXIT_MS = 1_000;
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
-interface Seen extends Cycled {
+interface Observation extends LeakReport {
   readonly exitMs: number;
   readonly code: number | null;
   readonly stderr: string;
 }
 
-async function cycled(place: Place, client: ClientKind, cycles: number): Promise<Seen> {
+async function runCycles(topology: Topology, client: ClientKind, cycles: number): Promise<Observation> {
   await using worker = startWorker(SCRIPT, {
-    args: [JSON.stringify({ place, client, cycles })],
+    args: [JSON.stringify({ topology, client, cycles })],
     execArgv: ['--expose-gc'],
   });
-  const told = await worker.waitFor<Cycled>(({ grownBytes }) => grownBytes !== undefined, PATIENCE_MS);
-  const toldAt = performance.now();
+  const report = await worker.waitFor<LeakReport>(({ grownBytes }) => grownBytes !== undefined, TIMEOUT_MS);
+  const reportedAt = performance.now();
   const { code } = await worker.exited;
-  return { ...told, exitMs: performance.now() - toldAt, code, stderr: worker.stderr };
+  return { ...report, exitMs: performance.now() - reportedAt, code, stderr: worker.stderr };
 }
 
-function wrong(client: string, { grownBytes, resources, exitMs, code, stderr }: Seen): Violation[] {
+function violationsOf(
+  client: string,
+  { grownBytes, resources, exitMs, code, stderr }: Observation,
+): Violation[] {
   const texts = [
     grownBytes > GROWTH_BYTES && `the heap grew by ${grownBytes} bytes`,
     resources.length > 0 && `there are more than before: ${resources.join(', ')}`,
@@ -43,18 +46,18 @@ export const tidy: Scenario = {
   id: 'tidy',
   what: 'memory, timers and connections after many leases; the process ends by itself',
   async run({ full }) {
-    await using stage = await stageOf();
+    await using testbed = await startTestbed();
     const clients: readonly ClientKind[] = full ? CLIENTS : [CLIENTS[0], CLIENTS[1]];
     const cycles = full ? 20_000 : 4_000;
-    const seen: Seen[] = [];
-    for (const client of clients) seen.push(await cycled(stage.straight, client, cycles));
+    const seen: Observation[] = [];
+    for (const client of clients) seen.push(await runCycles(testbed.direct, client, cycles));
     const acquisitions = clients.length * cycles;
     const grown = seen.map(({ grownBytes }) => `${(grownBytes / 1024).toFixed(0)} KiB`);
     const outcome: Outcome = {
       what: `${clients.join(', ')}, ${cycles} leases each`,
       hits: [{ fault: 'leases', hits: acquisitions, wanted: acquisitions }],
       acquisitions,
-      violations: seen.flatMap((one, i) => wrong(clients[i] ?? '', one)),
+      violations: seen.flatMap((one, i) => violationsOf(clients[i] ?? '', one)),
       explained: 0,
       largestHandOverMs: undefined,
       notes: [`heap after them: ${grown.join(', ')} more`],

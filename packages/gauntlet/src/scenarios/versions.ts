@@ -1,25 +1,25 @@
 /** Runs like a deployment that never ends: half of the processes use an earlier version, with the faults of the other scenarios. */
 import { RELEASES, type Release, releaseOf, whyMissing } from '@holdfast/testkit';
-import { type ContestPlan, contest } from '../arena/contest.ts';
-import { type StageOptions, stageOf } from '../arena/stage.ts';
 import type { FaultName } from '../faults/index.ts';
+import { startTestbed, type TestbedOptions } from '../harness/testbed.ts';
+import { runTrial, type TrialPlan } from '../harness/trial.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
-const FINE = ['ConnectionError', 'AcquireTimeoutError', 'QuorumError'];
-const [WORKERS, LANES] = [5, 4];
-const CREW = {
+const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError', 'QuorumError'];
+const [WORKERS, CALLERS] = [5, 4];
+const WORKLOAD = {
   workers: WORKERS,
-  lanes: LANES,
+  callers: CALLERS,
   ttlMs: 1_000,
   waitMs: 15_000,
   holdMs: 20,
-  fine: FINE,
-  fineReleases: FINE,
+  allowedErrors: ALLOWED_ERRORS,
+  allowedReleaseErrors: ALLOWED_ERRORS,
 };
 
-interface Part extends Pick<ContestPlan, 'subject' | 'names' | 'bySlot'> {
+interface Part extends Pick<TrialPlan, 'subject' | 'names' | 'bySlot'> {
   readonly what: string;
-  readonly stage: StageOptions;
+  readonly testbed: TestbedOptions;
   readonly planned: Readonly<Partial<Record<FaultName, number>>>;
 }
 
@@ -27,29 +27,29 @@ const PROCESSES = { killHolder: 8, killWaiter: 4, stopHolder: 8 };
 const CONNECTIONS = { killConnections: 4, killSubscriptions: 4, flushScripts: 6 };
 
 const QUORUM = {
-  stage: { nodes: 3, farWorkers: WORKERS, appendonly: true },
-  planned: { ...PROCESSES, loseReplies: 6, reset: 6, restartKeeping: 3, stopNode: 3 },
+  testbed: { nodes: 3, proxiedWorkers: WORKERS, appendonly: true },
+  planned: { ...PROCESSES, loseReplies: 6, reset: 6, restartWithData: 3, stopNode: 3 },
 };
 
 const parts: readonly Part[] = [
   {
     what: '4 locks',
-    stage: {},
+    testbed: {},
     planned: { ...PROCESSES, ...CONNECTIONS },
     names: ['gauntlet:a', 'gauntlet:b', 'gauntlet:c', 'gauntlet:d'],
   },
   {
     what: '2 semaphores with 3 slots',
-    stage: {},
+    testbed: {},
     planned: { ...PROCESSES, ...CONNECTIONS },
     subject: { kind: 'semaphore', limit: 3, slots: true },
     names: ['gauntlet:seats:a', 'gauntlet:seats:b'],
   },
   {
     what: '2 read-write locks',
-    stage: {},
+    testbed: {},
     planned: { ...PROCESSES, ...CONNECTIONS },
-    subject: { kind: 'readWrite', limit: WORKERS * LANES },
+    subject: { kind: 'readWrite', limit: WORKERS * CALLERS },
     names: ['gauntlet:doc:a', 'gauntlet:doc:b'],
   },
   { what: '8 locks over three nodes', ...QUORUM },
@@ -65,11 +65,15 @@ const parts: readonly Part[] = [
 /** The workers with the old version, chosen so that both versions use ioredis and node-redis. */
 const OLD: readonly number[] = [0, 3, 4];
 
-async function run({ what, stage, planned, ...subject }: Part, old: Release, seed: number): Promise<Outcome> {
-  await using servers = await stageOf(stage);
+async function run(
+  { what, testbed, planned, ...subject }: Part,
+  old: Release,
+  seed: number,
+): Promise<Outcome> {
+  await using servers = await startTestbed(testbed);
   const libraryOf = (worker: number) => (OLD.includes(worker) ? old.module : undefined);
-  const plan = { ...CREW, ...subject, planned, libraryOf, durationMs: 18_000 };
-  return outcomeOf({ what, result: await contest(servers, plan, seed), planned });
+  const plan = { ...WORKLOAD, ...subject, planned, libraryOf, durationMs: 18_000 };
+  return outcomeOf({ what, result: await runTrial(servers, plan, seed), planned });
 }
 
 function nothing(version: string, why: string): Outcome {

@@ -1,5 +1,5 @@
 /** Makes the clients as users make them, with their own default way to reconnect. A process loads only the client library that it uses. */
-import type { ClientKind, Place } from '../place.ts';
+import type { ClientKind, Topology } from '../topology.ts';
 
 export interface Connected {
   /** The argument for `new Holdfast(…)`: one client, or one for each node of a quorum. */
@@ -9,10 +9,12 @@ export interface Connected {
   end(): Promise<void>;
 }
 
-export async function connectTo(place: Place, kind: ClientKind): Promise<Connected> {
+export async function connectTo(topology: Topology, kind: ClientKind): Promise<Connected> {
   const make = kind === 'GLIDE' ? glide : kind.startsWith('node-redis') ? nodeRedis : ioredis;
-  if (place.kind !== 'quorum') return make(place, kind);
-  const nodes = await Promise.all(place.ports.map((port) => make({ kind: 'single', ports: [port] }, kind)));
+  if (topology.kind !== 'quorum') return make(topology, kind);
+  const nodes = await Promise.all(
+    topology.ports.map((port) => make({ kind: 'single', ports: [port] }, kind)),
+  );
   return {
     client: nodes.map(({ client }) => client),
     ping: () => Promise.all(nodes.map((node) => node.ping())),
@@ -48,22 +50,24 @@ interface IoLibrary {
   readonly Cluster: new (nodes: readonly object[], options?: object) => IoClient;
 }
 
-async function ioredis(place: Place, kind: ClientKind): Promise<Connected> {
+async function ioredis(topology: Topology, kind: ClientKind): Promise<Connected> {
   const { Redis, Cluster } = await load<IoLibrary>(IO, kind);
-  const client = place.kind === 'cluster' ? new Cluster(place.ports.map(at)) : new Redis(ioTarget(place));
+  const client =
+    topology.kind === 'cluster' ? new Cluster(topology.ports.map(at)) : new Redis(ioTarget(topology));
   client.on('error', () => {});
   return { client, ping: () => client.ping(), end: async () => client.disconnect() };
 }
 
 /** By default, ioredis waits for up to ten seconds before it tries again a server that was loading its data. */
-const SOON = { maxLoadingRetryTime: 500 };
+const LOADING_RETRY = { maxLoadingRetryTime: 500 };
 
-function ioTarget(place: Place): object {
-  if (place.kind === 'sentinel') return { sentinels: place.ports.map(at), name: place.master, ...SOON };
-  return { ...at(place.ports[0] ?? 0), ...SOON };
+function ioTarget(topology: Topology): object {
+  if (topology.kind === 'sentinel')
+    return { sentinels: topology.ports.map(at), name: topology.master, ...LOADING_RETRY };
+  return { ...at(topology.ports[0] ?? 0), ...LOADING_RETRY };
 }
 
-async function glide({ kind, ports }: Place): Promise<Connected> {
+async function glide({ kind, ports }: Topology): Promise<Connected> {
   const { GlideClient, GlideClusterClient, Logger } = await import('@valkey/valkey-glide');
   Logger.setLoggerConfig('off');
   const library = kind === 'cluster' ? GlideClusterClient : GlideClient;
@@ -90,18 +94,18 @@ interface NodeLibrary {
   createSentinel(options: object): NodeClient;
 }
 
-async function nodeRedis(place: Place, kind: ClientKind): Promise<Connected> {
+async function nodeRedis(topology: Topology, kind: ClientKind): Promise<Connected> {
   const library = await load<NodeLibrary>(NODE, kind);
-  const client = nodeClient(library, place);
+  const client = nodeClient(library, topology);
   client.on('error', () => {});
   await client.connect();
   return { client, ping: () => client.ping(), end: async () => client.destroy() };
 }
 
-function nodeClient(library: NodeLibrary, place: Place): NodeClient {
-  if (place.kind === 'cluster')
-    return library.createCluster({ rootNodes: place.ports.map((port) => ({ socket: at(port) })) });
-  if (place.kind === 'sentinel')
-    return library.createSentinel({ name: place.master, sentinelRootNodes: place.ports.map(at) });
-  return library.createClient({ socket: at(place.ports[0] ?? 0) });
+function nodeClient(library: NodeLibrary, topology: Topology): NodeClient {
+  if (topology.kind === 'cluster')
+    return library.createCluster({ rootNodes: topology.ports.map((port) => ({ socket: at(port) })) });
+  if (topology.kind === 'sentinel')
+    return library.createSentinel({ name: topology.master, sentinelRootNodes: topology.ports.map(at) });
+  return library.createClient({ socket: at(topology.ports[0] ?? 0) });
 }

@@ -5,29 +5,29 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Holdfast } from 'holdfast';
-import type { ClientKind, Place } from '../place.ts';
+import type { ClientKind, Topology } from '../topology.ts';
 import { connectTo } from './connect.ts';
 
 interface Settings {
-  readonly place: Place;
+  readonly topology: Topology;
   readonly client: ClientKind;
   readonly cycles: number;
 }
 
-export interface Cycled {
+export interface LeakReport {
   readonly grownBytes: number;
   /** The kinds of timers, sockets and so on that exist now, but did not exist before. */
   readonly resources: readonly string[];
 }
 
 const NAMES = 50;
-const LANES = 10;
+const CALLERS = 10;
 const WARM_UP = 2_000;
 const PARTS = 5;
 const CLOSED_MS = 500;
 /** The resources of this program itself: its connection to the parent process. */
 const OWN = new Set(['PipeWrap']);
-const { place, client: kind, cycles } = JSON.parse(process.argv[2] ?? '') as Settings;
+const { topology, client: kind, cycles } = JSON.parse(process.argv[2] ?? '') as Settings;
 const before = process.getActiveResourcesInfo();
 
 function heapBytes(): number {
@@ -37,8 +37,8 @@ function heapBytes(): number {
 
 /** Each lane uses its own names. */
 async function cycle(holdfast: Holdfast, count: number): Promise<void> {
-  const lane = async (_: unknown, first: number) => {
-    for (let i = first; i < count; i += LANES) {
+  const caller = async (_: unknown, first: number) => {
+    for (let i = first; i < count; i += CALLERS) {
       const name = `gauntlet:cycle:${i % NAMES}`;
       const lease = await (i % 4 < 2
         ? holdfast.lock(name).acquire()
@@ -46,17 +46,17 @@ async function cycle(holdfast: Holdfast, count: number): Promise<void> {
       await lease.release();
     }
   };
-  await Promise.all(Array.from({ length: LANES }, lane));
+  await Promise.all(Array.from({ length: CALLERS }, caller));
 }
 
-const { client, end } = await connectTo(place, kind);
+const { client, end } = await connectTo(topology, kind);
 const holdfast = new Holdfast(client);
 // Warm up first: compile the code, and fill the caches that are allocated only once.
 await cycle(holdfast, WARM_UP);
 const grownBytes = await growth();
 await holdfast.close();
 await end();
-process.send?.({ grownBytes, resources: await leftOf(before) } satisfies Cycled);
+process.send?.({ grownBytes, resources: await leftOf(before) } satisfies LeakReport);
 process.disconnect();
 
 /**

@@ -3,15 +3,15 @@ import { pathToFileURL } from 'node:url';
 import type * as Library from 'holdfast';
 import { controls } from '../controls/index.ts';
 import { derived, seeded } from '../random.ts';
+import { type Caller, COMMAND_TIMEOUT_MS, runCaller } from './caller.ts';
 import { type Connected, connectTo } from './connect.ts';
-import { goodUntil } from './good-until.ts';
 import { journal, type Record } from './journal.ts';
-import { COMMAND_TIMEOUT_MS, type Lane, runLane } from './lane.ts';
 import { Pending } from './pending.ts';
 import { connectResource } from './resource.ts';
 import type { WorkerSettings } from './settings.ts';
 import { librarySeveral } from './several.ts';
-import { type Contended, libraryLock, libraryReadWrite, librarySemaphore } from './subject.ts';
+import { type Lockable, libraryLock, libraryReadWrite, librarySemaphore } from './subject.ts';
+import { validUntil } from './valid-until.ts';
 
 const settings = JSON.parse(process.argv[2] ?? '') as WorkerSettings;
 const pending = new Pending();
@@ -22,7 +22,7 @@ const record: Record = journal(settings.file, {
 });
 pending.record = record;
 
-const connected = await connectTo(settings.place, settings.client);
+const connected = await connectTo(settings.topology, settings.client);
 const { ttlMs, minReplicas, library } = settings;
 const { Holdfast }: typeof Library = await import(
   library === undefined ? 'holdfast' : pathToFileURL(library).href
@@ -34,15 +34,15 @@ const holdfast = new Holdfast(connected.client, {
 });
 const resource = await connectResource(settings.resource);
 
-const held: Lane['held'] = new Map();
+const held: Caller['held'] = new Map();
 holdfast.on('warning', ({ code }) => record('warning', { code }));
 holdfast.on('renewed', ({ name, fencingToken }) => {
   for (const [id, one] of held)
     if (one.name === name && one.hold.fencingToken === fencingToken)
-      record('renewed', { id, until: goodUntil(one.hold) });
+      record('renewed', { id, until: validUntil(one.hold) });
 });
 
-function contended({ client }: Connected): Contended {
+function lockable({ client }: Connected): Lockable {
   const { subject } = settings;
   if (subject.kind === 'lock') return libraryLock(holdfast, { ttlMs });
   if (subject.kind === 'several')
@@ -61,12 +61,12 @@ function contended({ client }: Connected): Contended {
 
 let ids = 0;
 let ending = false;
-const subject = contended(connected);
+const subject = lockable(connected);
 
-function lane(index: number): Lane {
+function caller(index: number): Caller {
   return {
     settings,
-    contended: subject,
+    lockable: subject,
     resource,
     record,
     pending,
@@ -75,13 +75,13 @@ function lane(index: number): Lane {
     nextId: () => `${process.pid}:${++ids}`,
     ping: connected.ping,
     ending: () => ending,
-    listens: false,
+    subscribed: false,
   };
 }
 
-async function finish(lanes: readonly Promise<void>[]): Promise<void> {
+async function finish(callers: readonly Promise<void>[]): Promise<void> {
   ending = true;
-  await Promise.all(lanes);
+  await Promise.all(callers);
   await pending.within(2 * COMMAND_TIMEOUT_MS, 'close', () => holdfast.close());
   await connected.end();
   resource.close();
@@ -91,8 +91,8 @@ async function finish(lanes: readonly Promise<void>[]): Promise<void> {
 }
 
 process.once('message', () => {
-  const lanes = Array.from({ length: settings.lanes }, (_, index) => runLane(lane(index)));
-  process.once('message', () => void finish(lanes));
+  const callers = Array.from({ length: settings.callers }, (_, index) => runCaller(caller(index)));
+  process.once('message', () => void finish(callers));
 });
 started = true;
 process.send?.('ready');

@@ -1,5 +1,5 @@
 /** The settings of a worker process: JSON on its command line. */
-import type { ClientKind, Place } from '../place.ts';
+import type { ClientKind, Topology } from '../topology.ts';
 
 /** What the worker acquires: a lock of Holdfast, or one of the wrong locks that the checks have to find. */
 export type Subject =
@@ -12,12 +12,12 @@ export type Subject =
   | { readonly kind: 'control'; readonly control: string; readonly limit: number };
 
 /** The kinds of acquires: with a normal wait, for two locks, without a wait, with a very short wait, or with an abort. */
-export type How = 'wait' | 'both' | 'try' | 'short' | 'abort';
+export type AcquireMode = 'wait' | 'both' | 'try' | 'short' | 'abort';
 
 export interface WorkerSettings {
   /** The module of an earlier version of the library; `undefined` = this one. */
   readonly library?: string | undefined;
-  readonly place: Place;
+  readonly topology: Topology;
   readonly client: ClientKind;
   readonly file: string;
   /** The unix socket of the resource. */
@@ -26,14 +26,14 @@ export interface WorkerSettings {
   readonly subject: Subject;
   readonly names: readonly string[];
   /** How many callers contend at the same time in this process. */
-  readonly lanes: number;
+  readonly callers: number;
   readonly ttlMs: number;
   /** The `waitMs` of an acquire with a normal wait. */
   readonly waitMs: number;
   /** The longest time for which a lock is held. Each time is random. */
   readonly holdMs: number;
   /** How often each kind of acquire occurs, relative to the others. */
-  readonly mix: Readonly<Partial<Record<How, number>>>;
+  readonly mix: Readonly<Partial<Record<AcquireMode, number>>>;
   /** The share of holds that last longer than their ttl, by renewals. */
   readonly longHolds: number;
   /** The share of holds whose process is blocked between its check of the signal and its write. */
@@ -41,10 +41,10 @@ export interface WorkerSettings {
   /** Whether to record by when each waiter is in the queue, by round trips on the same connection. */
   readonly ordered: boolean;
   /** The names of the errors that an acquire may end with in this run. */
-  readonly fine: readonly string[];
+  readonly allowedErrors: readonly string[];
   /** Further errors for acquires whose deadline is shorter than a fault: those with a very short wait, or none. */
-  readonly fineShort: readonly string[];
+  readonly allowedShortErrors: readonly string[];
   /** The names of the errors that a release may end with. */
-  readonly fineReleases: readonly string[];
+  readonly allowedReleaseErrors: readonly string[];
   readonly minReplicas: number;
 }

@@ -1,26 +1,26 @@
 /** Acquires more than one lock at the same time. */
 import type { Holdfast } from 'holdfast';
 import type { Random } from '../random.ts';
-import { type Ask, type Contended, type Hold, holdOf, type Settings } from './subject.ts';
+import { type AcquireRequest, type Hold, holdOf, type Lockable, type Settings } from './subject.ts';
 
 /** Acquires `name` and another lock together, or the other lock first and then `name`, or `name` twice as a re-entrant lock. */
 export function librarySeveral(
   holdfast: Holdfast,
   { ttlMs, names, random }: Settings & { readonly names: readonly string[]; readonly random: Random },
-): Contended {
+): Lockable {
   return {
-    async ask(name, ask) {
+    async acquire(name, request) {
       const other = random.pick(names.filter((one) => one !== name));
       const draw = random.below(5);
-      if (draw === 0) return nested(holdfast, [name, name], ttlMs, ask);
+      if (draw === 0) return nested(holdfast, [name, name], ttlMs, request);
       return draw % 2 === 0
-        ? together(holdfast, [name, other], ttlMs, ask)
-        : nested(holdfast, [other, name], ttlMs, ask);
+        ? together(holdfast, [name, other], ttlMs, request)
+        : nested(holdfast, [other, name], ttlMs, request);
     },
   };
 }
 
-const waiting = ({ waitMs, signal }: Ask) => ({
+const waiting = ({ waitMs, signal }: AcquireRequest) => ({
   ...(waitMs !== undefined && { waitMs }),
   ...(signal && { signal }),
 });
@@ -29,10 +29,10 @@ async function together(
   holdfast: Holdfast,
   [name, other]: readonly [string, string],
   ttlMs: number,
-  ask: Ask,
+  request: AcquireRequest,
 ): Promise<Hold | undefined> {
   const both = holdfast.all([name, other], { ttlMs });
-  const leases = await (ask.waitMs === undefined ? both.tryAcquire() : both.acquire(waiting(ask)));
+  const leases = await (request.waitMs === undefined ? both.tryAcquire() : both.acquire(waiting(request)));
   const own = leases?.leases.find((one) => one.name === name);
   if (leases === undefined || own === undefined) return undefined;
   // Only the outcome for this name counts, since the other lease may have ended earlier.
@@ -44,14 +44,14 @@ async function nested(
   holdfast: Holdfast,
   [other, name]: readonly [string, string],
   ttlMs: number,
-  ask: Ask,
+  request: AcquireRequest,
 ): Promise<Hold | undefined> {
-  const until = performance.now() + (ask.waitMs ?? 0);
+  const until = performance.now() + (request.waitMs ?? 0);
   const take = (one: string, more: object) => {
     const lock = holdfast.lock(one, { ttlMs, reentrant: true });
-    if (ask.waitMs === undefined) return lock.tryAcquire(more);
+    if (request.waitMs === undefined) return lock.tryAcquire(more);
     const waitMs = Math.max(0, Math.floor(until - performance.now()));
-    return lock.acquire({ ...waiting(ask), ...more, waitMs });
+    return lock.acquire({ ...waiting(request), ...more, waitMs });
   };
   const outer = await take(other, {});
   if (outer === undefined) return undefined;

@@ -14,25 +14,25 @@ export interface Hold {
   release(): Promise<string>;
 }
 
-export interface Ask {
+export interface AcquireRequest {
   readonly permits: number;
   /** `undefined` = do not wait. */
   readonly waitMs: number | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
-export interface Contended {
+export interface Lockable {
   /** Resolves with `undefined` if the lock is taken. */
-  ask(name: string, ask: Ask): Promise<Hold | undefined>;
+  acquire(name: string, acquire: AcquireRequest): Promise<Hold | undefined>;
 }
 
 export interface Settings {
   readonly ttlMs: number;
 }
 
-export function libraryLock(holdfast: Holdfast, { ttlMs }: Settings): Contended {
+export function libraryLock(holdfast: Holdfast, { ttlMs }: Settings): Lockable {
   return {
-    async ask(name, { waitMs, signal }) {
+    async acquire(name, { waitMs, signal }) {
       const lock = holdfast.lock(name, { ttlMs });
       const lease = await (waitMs === undefined
         ? lock.tryAcquire()
@@ -45,9 +45,9 @@ export function libraryLock(holdfast: Holdfast, { ttlMs }: Settings): Contended 
 export function librarySemaphore(
   holdfast: Holdfast,
   { ttlMs, limit, slots }: Settings & { readonly limit: number; readonly slots: boolean },
-): Contended {
+): Lockable {
   return {
-    async ask(name, { permits, waitMs, signal }) {
+    async acquire(name, { permits, waitMs, signal }) {
       const semaphore = holdfast.semaphore(name, { ttlMs, limit, slots });
       const lease = await (waitMs === undefined
         ? semaphore.tryAcquire({ permits })
@@ -67,9 +67,9 @@ export function librarySemaphore(
 export function libraryReadWrite(
   holdfast: Holdfast,
   { ttlMs, limit }: Settings & { readonly limit: number },
-): Contended {
+): Lockable {
   return {
-    async ask(name, { permits, waitMs, signal }) {
+    async acquire(name, { permits, waitMs, signal }) {
       const lock = holdfast.readWrite(name, { ttlMs });
       const writes = permits === limit;
       const side = writes ? lock.write : lock.read;

@@ -2,27 +2,27 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Exit, startWorker, type Worker } from '@holdfast/testkit';
-import { clientsFor, type Place } from '../place.ts';
 import { derived } from '../random.ts';
+import { clientsFor, type Topology } from '../topology.ts';
 import type { WorkerSettings } from '../worker/settings.ts';
 
 const SCRIPT = new URL('../worker/main.js', import.meta.url);
 const START_MS = 30_000;
 /** The controls are written for this client. With another one, a process would only fail. */
-const HAND_MADE = ['ioredis 5'] as const;
+const CONTROL_CLIENTS = ['ioredis 5'] as const;
 /** How long a process may take to end after it has closed everything. */
 const EXIT_MS = 1_000;
 
 /** A killed worker of a wrong lock is replaced only after this time, so that the others are seen to wait for the lock that it held. */
-const UNRULY_AWAY_MS = 1_000;
+const CONTROL_RESTART_MS = 1_000;
 
 /** The settings that all workers share. */
-export type Contest = Omit<WorkerSettings, 'place' | 'client' | 'file' | 'resource' | 'seed' | 'library'>;
+export type Workload = Omit<WorkerSettings, 'topology' | 'client' | 'file' | 'resource' | 'seed' | 'library'>;
 
-export interface CrewOptions {
-  readonly contest: Contest;
+export interface PoolOptions {
+  readonly workload: Workload;
   readonly workers: number;
-  readonly placeOf: (worker: number) => Place;
+  readonly topologyOf: (worker: number) => Topology;
   readonly folder: string;
   readonly resource: string;
   readonly seed: number;
@@ -30,29 +30,29 @@ export interface CrewOptions {
   /** The module of an earlier version of the library, for some of the workers. */
   readonly libraryOf?: ((worker: number) => string | undefined) | undefined;
   /** True for a wrong lock. It may keep its process from ending, so the process is killed at the end. */
-  readonly unruly: boolean;
+  readonly isControl: boolean;
 }
 
-export class Crew implements AsyncDisposable {
+export class WorkerPool implements AsyncDisposable {
   readonly files: string[] = [];
   /** What its processes did wrong, e.g. an unexpected exit. */
   readonly faults: string[] = [];
-  readonly #options: CrewOptions;
+  readonly #options: PoolOptions;
   readonly #workers: Worker[] = [];
   readonly #starting = new Set<Promise<void>>();
   readonly #stopped = new Set<Worker>();
   readonly #dead = new Set<Worker>();
   #ending = false;
 
-  constructor(options: CrewOptions) {
+  constructor(options: PoolOptions) {
     this.#options = options;
   }
 
-  static async start(options: CrewOptions): Promise<Crew> {
-    const crew = new Crew(options);
-    await Promise.all(Array.from({ length: options.workers }, (_, index) => crew.#launch(index)));
-    for (const worker of crew.#workers) worker.send('go');
-    return crew;
+  static async start(options: PoolOptions): Promise<WorkerPool> {
+    const pool = new WorkerPool(options);
+    await Promise.all(Array.from({ length: options.workers }, (_, index) => pool.#launch(index)));
+    for (const worker of pool.#workers) worker.send('go');
+    return pool;
   }
 
   get running(): readonly { readonly index: number; readonly pid: number }[] {
@@ -91,17 +91,17 @@ export class Crew implements AsyncDisposable {
   }
 
   async #end(worker: Worker): Promise<void> {
-    if (this.#options.unruly) return void (await worker.kill9());
+    if (this.#options.isControl) return void (await worker.kill9());
     if (worker.running) worker.send('end');
-    const exit = await Promise.race([worker.exited, sleep(this.#patienceMs, undefined, { ref: false })]);
+    const exit = await Promise.race([worker.exited, sleep(this.#exitTimeoutMs, undefined, { ref: false })]);
     if (exit === undefined) this.faults.push(`a process did not end by itself: ${worker.stderr}`);
-    else if (exit.code !== 0 || worker.stderr !== '') this.faults.push(ended(exit, worker.stderr));
+    else if (exit.code !== 0 || worker.stderr !== '') this.faults.push(describeExit(exit, worker.stderr));
     await worker.kill9();
   }
 
   /** How long a worker may take to end: each of its lanes may just have begun to wait. */
-  get #patienceMs(): number {
-    return this.#options.contest.waitMs + 5_000 + EXIT_MS;
+  get #exitTimeoutMs(): number {
+    return this.#options.workload.waitMs + 5_000 + EXIT_MS;
   }
 
   #indexOf(pid: number): number {
@@ -112,7 +112,7 @@ export class Crew implements AsyncDisposable {
   }
 
   #relaunch(index: number): void {
-    const pauseMs = this.#options.unruly ? UNRULY_AWAY_MS : 0;
+    const pauseMs = this.#options.isControl ? CONTROL_RESTART_MS : 0;
     const starting = sleep(pauseMs)
       .then(() => this.#launch(index))
       .then(() => this.#workers[index]?.send('go'))
@@ -122,20 +122,21 @@ export class Crew implements AsyncDisposable {
   }
 
   async #launch(index: number): Promise<void> {
-    const { contest, placeOf, folder, resource, seed, env, libraryOf } = this.#options;
-    const place = placeOf(index);
-    const clients = contest.subject.kind === 'control' ? HAND_MADE : clientsFor(place, contest.minReplicas);
+    const { workload, topologyOf, folder, resource, seed, env, libraryOf } = this.#options;
+    const topology = topologyOf(index);
+    const clients =
+      workload.subject.kind === 'control' ? CONTROL_CLIENTS : clientsFor(topology, workload.minReplicas);
     const file = join(folder, `worker-${this.files.length}.jsonl`);
     const client = clients[index % clients.length];
     const library = libraryOf?.(index);
-    const own = { place, client, file, resource, library, seed: derived(seed, this.files.length) };
+    const own = { topology, client, file, resource, library, seed: derived(seed, this.files.length) };
     this.files.push(file);
     const worker = startWorker(SCRIPT, {
-      args: [JSON.stringify({ ...contest, ...own })],
+      args: [JSON.stringify({ ...workload, ...own })],
       ...(env && { env: env(index) }),
     });
     this.#workers[index] = worker;
-    worker.exited.then((exit) => this.#left(worker, exit));
+    worker.exited.then((exit) => this.#onExit(worker, exit));
     await worker
       .waitFor((message) => message === 'ready', START_MS)
       .catch((error: Error) => {
@@ -144,12 +145,12 @@ export class Crew implements AsyncDisposable {
   }
 
   /** Called when a worker ends by itself. Some wrong locks kill their own process, and that is replaced. */
-  #left(worker: Worker, exit: Exit): void {
+  #onExit(worker: Worker, exit: Exit): void {
     if (this.#ending || this.#dead.has(worker)) return;
     this.#dead.add(worker);
     const index = this.#workers.indexOf(worker);
-    if (this.#options.unruly) this.#relaunch(index);
-    else this.faults.push(ended(exit, worker.stderr));
+    if (this.#options.isControl) this.#relaunch(index);
+    else this.faults.push(describeExit(exit, worker.stderr));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -158,5 +159,5 @@ export class Crew implements AsyncDisposable {
   }
 }
 
-const ended = ({ code, signal }: Exit, stderr: string): string =>
+const describeExit = ({ code, signal }: Exit, stderr: string): string =>
   `a process ended with ${signal ?? code}: ${stderr}`;

@@ -7,7 +7,7 @@
 import { eventually, type RedisProcess } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import type { Violation } from '../check/violation.ts';
-import type { Place } from '../place.ts';
+import type { Topology } from '../topology.ts';
 import { connectTo } from '../worker/connect.ts';
 import type { Subject } from '../worker/settings.ts';
 
@@ -16,13 +16,13 @@ const WITHIN_MS = 2_000;
  * Keys that may stay: the fences, which keep tokens growing, the offers that a process never answered, and the cards of processes.
  * docs/protocol.md lists them. Each has an expiry.
  */
-const STAYS = /^holdfast:(\{.*\}:(fence|offers):|process:)/;
+const LONG_LIVED = /^holdfast:(\{.*\}:(fence|offers):|process:)/;
 
 /** Keys that faults have written. */
-const BALLAST = /^(fill|many):/;
+const FILLER = /^(fill|many):/;
 
-export interface Left {
-  readonly place: Place;
+export interface LeakScope {
+  readonly topology: Topology;
   readonly servers: readonly RedisProcess[];
   readonly names: readonly string[];
   readonly subject: Subject;
@@ -30,31 +30,31 @@ export interface Left {
   readonly shared?: true;
 }
 
-export async function leftovers(left: Left): Promise<Violation[]> {
-  const running = left.servers.filter((server) => server.running);
+export async function findLeaks(scope: LeakScope): Promise<Violation[]> {
+  const running = scope.servers.filter((server) => server.running);
   try {
-    await Promise.all(running.map((server) => hungUp(server, left)));
-    await passOver(left);
+    await Promise.all(running.map((server) => waitForDisconnects(server, scope)));
+    await drainQueues(scope);
   } catch (error) {
     return [{ check: 'C8', text: `afterwards a name could not be acquired any more: ${error}` }];
   }
-  const looked = await Promise.all(running.map((server) => look(server, left)));
-  return looked.flat().map((text) => ({ check: 'C8', text }));
+  const leaks = await Promise.all(running.map((server) => leaksOn(server, scope)));
+  return leaks.flat().map((text) => ({ check: 'C8', text }));
 }
 
 /** Waits until the workers' connections are closed. Any that stay open are reported by the final check. */
-async function hungUp(server: RedisProcess, { shared }: Left): Promise<void> {
+async function waitForDisconnects(server: RedisProcess, { shared }: LeakScope): Promise<void> {
   if (shared) return;
-  const nobody = async () => (await listenersLeft(server)).length === 0;
-  await eventually(nobody, { withinMs: WITHIN_MS }).catch(() => {});
+  const isIdle = async () => (await leakedConnections(server)).length === 0;
+  await eventually(isIdle, { withinMs: WITHIN_MS }).catch(() => {});
 }
 
-async function passOver({ place, names, subject, ttlMs }: Left): Promise<void> {
-  const { client, end } = await connectTo(place, 'ioredis 5');
+async function drainQueues({ topology, names, subject, ttlMs }: LeakScope): Promise<void> {
+  const { client, end } = await connectTo(topology, 'ioredis 5');
   const holdfast = new Holdfast(client, { ttlMs });
   try {
     for (const name of names) {
-      const lease = await everythingOf(holdfast, name, subject);
+      const lease = await acquireExclusively(holdfast, name, subject);
       await lease.release();
     }
   } finally {
@@ -63,41 +63,41 @@ async function passOver({ place, names, subject, ttlMs }: Left): Promise<void> {
   }
 }
 
-const PATIENCE = { waitMs: 10_000 };
+const WAIT = { waitMs: 10_000 };
 
-function everythingOf(holdfast: Holdfast, name: string, subject: Subject) {
-  if (subject.kind === 'readWrite') return holdfast.readWrite(name).write.acquire(PATIENCE);
-  if (subject.kind !== 'semaphore') return holdfast.lock(name).acquire(PATIENCE);
+function acquireExclusively(holdfast: Holdfast, name: string, subject: Subject) {
+  if (subject.kind === 'readWrite') return holdfast.readWrite(name).write.acquire(WAIT);
+  if (subject.kind !== 'semaphore') return holdfast.lock(name).acquire(WAIT);
   const { limit, slots } = subject;
-  return holdfast.semaphore(name, { limit, slots }).acquire({ permits: limit, ...PATIENCE });
+  return holdfast.semaphore(name, { limit, slots }).acquire({ permits: limit, ...WAIT });
 }
 
 /** What is still left on the server after some time. */
-async function look(server: RedisProcess, left: Left): Promise<string[]> {
+async function leaksOn(server: RedisProcess, scope: LeakScope): Promise<string[]> {
   let found: string[] = [];
-  const nothing = async () => {
-    found = [...(await keysLeft(server, left)), ...(left.shared ? [] : await listenersLeft(server))];
+  const isClean = async () => {
+    found = [...(await leakedKeys(server, scope)), ...(scope.shared ? [] : await leakedConnections(server))];
     return found.length === 0;
   };
-  await eventually(nothing, { withinMs: WITHIN_MS }).catch(() => {});
+  await eventually(isClean, { withinMs: WITHIN_MS }).catch(() => {});
   return found;
 }
 
 /** Keys that should be gone, or that have no expiry. */
-export async function keysLeft(
+export async function leakedKeys(
   server: RedisProcess,
-  { names, subject }: Pick<Left, 'names' | 'subject'>,
+  { names, subject }: Pick<LeakScope, 'names' | 'subject'>,
 ): Promise<string[]> {
   const all = (await server.command('KEYS', '*')) as string[];
-  const keys = all.filter((key) => !BALLAST.test(key));
+  const keys = all.filter((key) => !FILLER.test(key));
   const own = subject.kind === 'semaphore' || subject.kind === 'readWrite' ? names : [];
-  const wrong = keys.filter((key) => !STAYS.test(key) && !own.includes(key));
+  const unexpected = keys.filter((key) => !LONG_LIVED.test(key) && !own.includes(key));
   const expiries = (await server.pipeline(keys.map((key) => ['PTTL', key]))).map(Number);
-  const endless = keys.filter((_, i) => expiries[i] === -1);
-  const contents = await Promise.all(wrong.map((key) => contentOf(server, key)));
+  const persistent = keys.filter((_, i) => expiries[i] === -1);
+  const contents = await Promise.all(unexpected.map((key) => contentOf(server, key)));
   return [
-    ...wrong.map((key, i) => `the key ${key} is left at port ${server.port}: ${contents[i]}`),
-    ...endless.map((key) => `the key ${key} has no expiry`),
+    ...unexpected.map((key, i) => `the key ${key} is left at port ${server.port}: ${contents[i]}`),
+    ...persistent.map((key) => `the key ${key} has no expiry`),
   ];
 }
 
@@ -107,7 +107,7 @@ async function contentOf(server: RedisProcess, key: string): Promise<string> {
   return JSON.stringify(await server.command(...(read as [string, ...string[]])).catch(() => type));
 }
 
-async function listenersLeft(server: RedisProcess): Promise<string[]> {
+async function leakedConnections(server: RedisProcess): Promise<string[]> {
   const [plain, sharded, clients] = await server.pipeline([
     ['PUBSUB', 'CHANNELS'],
     ['PUBSUB', 'SHARDCHANNELS'],

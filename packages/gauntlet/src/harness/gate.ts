@@ -8,21 +8,21 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
 /** Gets each chunk, and calls `pass` to let it through. */
-export type Keeper = (what: string, pass: () => void) => void;
+export type Interceptor = (what: string, pass: () => void) => void;
 
-const OPEN: Keeper = (_, pass) => pass();
+const OPEN: Interceptor = (_, pass) => pass();
 
 export class Gate implements AsyncDisposable {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly #held = new Set<() => void>();
-  #keeper: Keeper = OPEN;
+  #interceptor: Interceptor = OPEN;
 
   private constructor(targetPort: number) {
     this.#server = createServer({ noDelay: true }, (client) => this.#join(client, targetPort));
   }
 
-  static async before(targetPort: number): Promise<Gate> {
+  static async start(targetPort: number): Promise<Gate> {
     const gate = new Gate(targetPort);
     await once(gate.#server.listen(0, '127.0.0.1'), 'listening');
     return gate;
@@ -32,23 +32,23 @@ export class Gate implements AsyncDisposable {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  keep(keeper: Keeper): void {
-    this.#keeper = keeper;
+  intercept(interceptor: Interceptor): void {
+    this.#interceptor = interceptor;
   }
 
   /** Lets everything through from now on, including the chunks that are held back. */
   open(): void {
-    this.#keeper = OPEN;
+    this.#interceptor = OPEN;
     for (const pass of [...this.#held]) pass();
   }
 
   #join(client: Socket, targetPort: number): void {
     const server = connect({ port: targetPort, host: '127.0.0.1', noDelay: true });
-    this.#lead(client, server, 'command');
-    this.#lead(server, client, 'reply');
+    this.#forward(client, server, 'command');
+    this.#forward(server, client, 'reply');
   }
 
-  #lead(from: Socket, to: Socket, what: string): void {
+  #forward(from: Socket, to: Socket, what: string): void {
     const chunks: Buffer[] = [];
     this.#sockets.add(from);
     from.on('error', () => {});
@@ -67,7 +67,7 @@ export class Gate implements AsyncDisposable {
       if (this.#held.delete(pass)) write();
     };
     this.#held.add(pass);
-    this.#keeper(what, pass);
+    this.#interceptor(what, pass);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -8,66 +8,70 @@ import {
   startServers,
   type TcpProxy,
 } from '@holdfast/testkit';
-import type { Place } from '../place.ts';
+import type { Topology } from '../topology.ts';
 
-export interface Stage extends AsyncDisposable {
+export interface Testbed extends AsyncDisposable {
   readonly servers: readonly RedisProcess[];
   /** The proxies of each worker; empty for a worker that connects directly. */
-  readonly ways: readonly (readonly TcpProxy[])[];
-  placeOf(worker: number): Place;
+  readonly proxies: readonly (readonly TcpProxy[])[];
+  topologyOf(worker: number): Topology;
   /** The direct addresses of the servers, for the check of what is left at the end. */
-  readonly straight: Place;
+  readonly direct: Topology;
   /** Set if other programs are connected to the servers and subscribe there, too: Sentinels, or the nodes of a cluster. */
   readonly shared?: true;
 }
 
-export interface StageOptions extends ServerOptions {
+export interface TestbedOptions extends ServerOptions {
   /** The number of independent servers. More than one makes a quorum. */
   readonly nodes?: number;
   /** How many workers connect through proxies of their own. */
-  readonly farWorkers?: number;
+  readonly proxiedWorkers?: number;
 }
 
 /** One server, or a quorum of independent ones. */
-export async function stageOf({ nodes = 1, farWorkers = 0, ...options }: StageOptions = {}): Promise<Stage> {
+export async function startTestbed({
+  nodes = 1,
+  proxiedWorkers = 0,
+  ...options
+}: TestbedOptions = {}): Promise<Testbed> {
   const servers = await startServers(nodes, options);
-  const waysOfOne = () => Promise.all(servers.map(({ port }) => startProxy({ port })));
-  const ways = await Promise.all(Array.from({ length: farWorkers }, waysOfOne));
+  const startProxies = () => Promise.all(servers.map(({ port }) => startProxy({ port })));
+  const proxies = await Promise.all(Array.from({ length: proxiedWorkers }, startProxies));
   return {
     servers,
-    ways,
-    straight: placeAt(servers),
-    placeOf: (worker) => placeAt(ways[worker] ?? servers),
+    proxies,
+    direct: topologyAt(servers),
+    topologyOf: (worker) => topologyAt(proxies[worker] ?? servers),
     async [Symbol.asyncDispose]() {
-      await Promise.all(ways.flat().map((way) => way.shutdown()));
+      await Promise.all(proxies.flat().map((proxy) => proxy.shutdown()));
       await Promise.all(servers.map((server) => server.shutdown()));
     },
   };
 }
 
-export function sentinelStage(group: SentinelGroup): Stage {
-  const place = { kind: 'sentinel', ports: group.sentinelPorts, master: group.masterName } as const;
-  return sharedStage(place, group.servers, group);
+export function sentinelTestbed(group: SentinelGroup): Testbed {
+  const topology = { kind: 'sentinel', ports: group.sentinelPorts, master: group.masterName } as const;
+  return sharedTestbed(topology, group.servers, group);
 }
 
-export function clusterStage(cluster: Cluster): Stage {
+export function clusterTestbed(cluster: Cluster): Testbed {
   const servers = cluster.nodes.map(({ server }) => server);
-  return sharedStage({ kind: 'cluster', ports: servers.map(({ port }) => port) }, servers, cluster);
+  return sharedTestbed({ kind: 'cluster', ports: servers.map(({ port }) => port) }, servers, cluster);
 }
 
-function sharedStage(place: Place, servers: readonly RedisProcess[], all: AsyncDisposable): Stage {
+function sharedTestbed(topology: Topology, servers: readonly RedisProcess[], all: AsyncDisposable): Testbed {
   const dispose = () => all[Symbol.asyncDispose]();
   return {
     servers,
-    ways: [],
-    straight: place,
-    placeOf: () => place,
+    proxies: [],
+    direct: topology,
+    topologyOf: () => topology,
     shared: true,
     [Symbol.asyncDispose]: dispose,
   };
 }
 
-function placeAt(all: readonly { readonly port: number }[]): Place {
+export function topologyAt(all: readonly { readonly port: number }[]): Topology {
   const [first, ...others] = all.map(({ port }) => port);
   if (first === undefined) throw new RangeError('there is no server');
   return others.length === 0

@@ -1,7 +1,16 @@
-import type { LeaseSeen } from './evidence.ts';
+import type { ObservedLease } from './evidence.ts';
 
 /** A lease as text. Its times are in ms, as in the histories. */
-export function shown({ id, permits, token, slots, from, to, validUntil, outcome }: LeaseSeen): string {
+export function formatLease({
+  id,
+  permits,
+  token,
+  slots,
+  from,
+  to,
+  validUntil,
+  outcome,
+}: ObservedLease): string {
   const numbers = slots.map(([slot]) => slot).join(' ');
   const times = `from ${from.toFixed(1)} to ${to.toFixed(1)}, valid until ${validUntil.toFixed(1)}`;
   return `\n  ${permits} by ${id} with token ${token}, slots [${numbers}], ${times}, ${outcome ?? 'not released'}`;

@@ -3,27 +3,29 @@
  * that no other process gets the lock before.) Check C5: no holder is told that its lease is gone while it is still valid, unless the
  * server has lost its data.
  */
-import { deathsOf, type Evidence, type Gap, type LeaseSeen } from './evidence.ts';
-import { grouped } from './grouped.ts';
-import { shown } from './shown.ts';
+import { deathsOf, type Evidence, type Gap, type ObservedLease } from './evidence.ts';
+import { formatLease } from './format-lease.ts';
+import { groupBy } from './group-by.ts';
 import type { Violation } from './violation.ts';
 
-const TOLD_WITHIN_MS = 50;
+const NOTIFY_WITHIN_MS = 50;
 /** The library ends a lease this much before the end of its validity (`TIMER_SLACK_MS` in its watchdog.ts). */
 const TIMER_SLACK_MS = 5;
 const NEVER = Number.POSITIVE_INFINITY;
 
-export function told({ leases, gaps, strikes }: Evidence): Violation[] {
-  const gapsOf = grouped(gaps, ({ pid }) => pid);
-  const deaths = deathsOf(strikes);
+export function lateNotifications({ leases, gaps, injections }: Evidence): Violation[] {
+  const gapsOf = groupBy(gaps, ({ pid }) => pid);
+  const deaths = deathsOf(injections);
   return leases.flatMap((lease) => {
-    const by = afterRunning(lease.validUntil, TOLD_WITHIN_MS, gapsOf.get(lease.pid) ?? []);
+    const by = afterRunning(lease.validUntil, NOTIFY_WITHIN_MS, gapsOf.get(lease.pid) ?? []);
     // It is unknown whether a killed process has run in the meantime, so it is not blamed.
     const over = deaths.has(lease.pid) ? by : (lease.releaseAt ?? NEVER);
-    const toldAt = lease.lostAt ?? NEVER;
-    if (over <= by || toldAt <= by) return [];
-    const lateMs = (toldAt - lease.validUntil).toFixed(1);
-    return [{ check: 'C4', text: `${lease.name}: told ${lateMs} ms after its validity: ${shown(lease)}` }];
+    const notifiedAt = lease.lostAt ?? NEVER;
+    if (over <= by || notifiedAt <= by) return [];
+    const lateMs = (notifiedAt - lease.validUntil).toFixed(1);
+    return [
+      { check: 'C4', text: `${lease.name}: told ${lateMs} ms after its validity: ${formatLease(lease)}` },
+    ];
   });
 }
 
@@ -34,12 +36,12 @@ function afterRunning(from: number, forMs: number, gaps: readonly Gap[]): number
   return by;
 }
 
-export function takenAway({ leases }: Evidence): Violation[] {
+export function prematureLosses({ leases }: Evidence): Violation[] {
   return leases.flatMap((lease) => {
-    const at = toldGoneAt(lease);
+    const at = revokedAt(lease);
     if (!(at < lease.validUntil)) return [];
-    const text = `${lease.name}: it was gone although valid: ${shown(lease)}`;
-    return [{ check: 'C5', text, span: { from: lease.asked, to: at } }];
+    const text = `${lease.name}: it was gone although valid: ${formatLease(lease)}`;
+    return [{ check: 'C5', text, span: { from: lease.requestedAt, to: at } }];
   });
 }
 
@@ -47,10 +49,10 @@ export function takenAway({ leases }: Evidence): Violation[] {
  * When the holder was told that somebody has taken its lease: by the signal, or by the answer to its release. The normal end of its
  * validity does not count.
  */
-function toldGoneAt(lease: LeaseSeen): number {
+function revokedAt(lease: ObservedLease): number {
   const { lostAt = NEVER, lostReason, releasedAt = Number.NaN, outcome, validUntil } = lease;
   const bySelf = lostReason === 'expired' && lostAt >= validUntil - TIMER_SLACK_MS;
-  const byAnswer = outcome === 'lost' || (outcome === 'expired' && !bySelf) ? releasedAt : NEVER;
+  const byReply = outcome === 'lost' || (outcome === 'expired' && !bySelf) ? releasedAt : NEVER;
   const bySignal = lostReason === 'lost' || (lostReason === 'expired' && !bySelf) ? lostAt : NEVER;
-  return Math.min(byAnswer, bySignal);
+  return Math.min(byReply, bySignal);
 }

@@ -10,7 +10,7 @@ export const CLIENTS = [
 ] as const;
 export type ClientKind = (typeof CLIENTS)[number];
 
-export type Place =
+export type Topology =
   | { readonly kind: 'single'; readonly ports: readonly [number] }
   | { readonly kind: 'sentinel'; readonly ports: readonly number[]; readonly master: string }
   | { readonly kind: 'cluster'; readonly ports: readonly number[] }
@@ -21,7 +21,7 @@ export type Place =
  * with Sentinel. GLIDE does not support Sentinel. `minReplicas` needs a client with one connection, and node-redis's Sentinel client has
  * several.
  */
-export function clientsFor({ kind }: Place, minReplicas: number): readonly ClientKind[] {
+export function clientsFor({ kind }: Topology, minReplicas: number): readonly ClientKind[] {
   if (kind === 'single' || kind === 'quorum') return CLIENTS;
   const single = minReplicas > 0 ? CLIENTS.filter((one) => one.startsWith('ioredis')) : CLIENTS;
   return single.filter((one) => one !== 'iovalkey' && (one !== 'GLIDE' || kind === 'cluster'));

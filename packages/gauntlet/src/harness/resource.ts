@@ -4,7 +4,7 @@ import { startWorker, type Worker } from '@holdfast/testkit';
 
 const SCRIPT = new URL('../resource/main.js', import.meta.url);
 
-export interface Present {
+export interface Contenders {
   readonly holders: readonly number[];
   readonly waiters: readonly number[];
 }
@@ -29,18 +29,18 @@ export class ResourceProcess implements AsyncDisposable {
   }
 
   /** The processes that hold this lock at the resource, and those that wait for it. */
-  async present(name: string): Promise<Present> {
+  async contenders(name: string): Promise<Contenders> {
     this.#worker.send({ who: name });
-    return this.#worker.waitFor<Present & { who: string }>((message) => message.who === name);
+    return this.#worker.waitFor<Contenders & { who: string }>((message) => message.who === name);
   }
 
   /** The greatest number of permits that were in use at the same time, for any name. */
-  async most(): Promise<number> {
+  async peak(): Promise<number> {
     this.#worker.send({});
-    const { most } = await this.#worker.waitFor<{ most: Record<string, number> }>(
-      ({ most }) => most !== undefined,
+    const { peak } = await this.#worker.waitFor<{ peak: Record<string, number> }>(
+      ({ peak }) => peak !== undefined,
     );
-    return Math.max(0, ...Object.values(most));
+    return Math.max(0, ...Object.values(peak));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -6,7 +6,7 @@ export interface Planned {
   readonly count: number;
 }
 
-export interface Blow {
+export interface ScheduledFault {
   readonly atMs: number;
   readonly fault: string;
   /** The seed for the fault's own random choices. */
@@ -14,16 +14,16 @@ export interface Blow {
 }
 
 /** Divides the time into equal parts for each kind of fault, and injects one at a random moment of each part. */
-export function scheduleOf(planned: readonly Planned[], durationMs: number, seed: number): Blow[] {
+export function scheduleOf(planned: readonly Planned[], durationMs: number, seed: number): ScheduledFault[] {
   const random = seeded(seed);
-  const blows = planned.flatMap(({ fault, count }, kind) =>
+  const schedule = planned.flatMap(({ fault, count }, kind) =>
     Array.from({ length: count }, (_, i) => ({
       fault,
       atMs: at(random, i, count, durationMs),
       seed: derived(derived(seed, kind), i),
     })),
   );
-  return blows.sort((a, b) => a.atMs - b.atMs);
+  return schedule.sort((a, b) => a.atMs - b.atMs);
 }
 
 function at(random: Random, part: number, parts: number, durationMs: number): number {

@@ -1,0 +1,183 @@
+/**
+ * One caller in a loop: it acquires a lock, writes to the resource, holds the lock for a while, writes again right before the release, and
+ * releases. It does not check whether it still holds the lock, with one exception: for the fault of a blocked event loop it checks the
+ * lease, is then blocked, and writes too late. The recorded time of a beginning is taken late, and that of an end early, so that the
+ * recorded hold is never longer than the real one.
+ */
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import type { Random } from '../random.ts';
+import type { Record } from './journal.ts';
+import type { Pending } from './pending.ts';
+import type { Resource } from './resource.ts';
+import type { AcquireMode, WorkerSettings } from './settings.ts';
+import type { Hold, Lockable } from './subject.ts';
+import { validUntil } from './valid-until.ts';
+import { whenLost } from './when-lost.ts';
+
+interface Held {
+  readonly name: string;
+  readonly hold: Hold;
+}
+
+export interface Caller {
+  readonly settings: WorkerSettings;
+  readonly lockable: Lockable;
+  readonly resource: Resource;
+  readonly record: Record;
+  readonly pending: Pending;
+  readonly random: Random;
+  /** The holds of this process by id. The events of the instance name a lease by its name and token, which several leases of a semaphore over a quorum share. */
+  readonly held: Map<string, Held>;
+  readonly nextId: () => string;
+  readonly ping: () => Promise<unknown>;
+  readonly ending: () => boolean;
+  /** True once the process has waited, and so is subscribed. */
+  subscribed: boolean;
+}
+
+export const COMMAND_TIMEOUT_MS = 1_000;
+const SHORT_MS = 40;
+/** How long after its deadline a call may settle: a healthy server needs this for its answer, and for that to the undo. */
+const REPLY_GRACE_MS = 100;
+/** For how many ttls a holder is blocked. By then, somebody else has got the lock and has written. */
+const BLOCK_TTLS = 1.6;
+
+export async function runCaller(caller: Caller): Promise<void> {
+  while (!caller.ending()) await iterate(caller);
+}
+
+async function iterate(caller: Caller): Promise<void> {
+  const { settings, random, record } = caller;
+  const name = random.pick(settings.names);
+  const id = caller.nextId();
+  const permits = permitsOf(caller);
+  const hold = await acquire(caller, { id, name, permits });
+  if (hold === undefined) return sleep(random.below(5));
+  caller.held.set(id, { name, hold });
+  await work(caller, { id, name, permits }, hold);
+  record('release', { id });
+  const outcome = await release(caller, hold);
+  caller.held.delete(id);
+  record('released', { id, outcome });
+}
+
+function permitsOf({ settings: { subject }, random }: Caller): number {
+  if (subject.kind === 'readWrite') return random.below(4) === 0 ? subject.limit : 1;
+  if (subject.kind !== 'semaphore') return 1;
+  return random.below(16) === 0 ? subject.limit : 1 + random.below(Math.min(2, subject.limit));
+}
+
+interface Request {
+  readonly id: string;
+  readonly name: string;
+  readonly permits: number;
+}
+
+async function acquire(caller: Caller, request: Request): Promise<Hold | undefined> {
+  const { record, resource, settings } = caller;
+  const { id, name, permits } = request;
+  const mode = pickMode(caller);
+  record('ask', { id, name, mode, permits });
+  if (mode === 'wait') resource.setWaiting(id, name, true);
+  try {
+    const hold = await sendRequest(caller, request, mode);
+    if (hold === undefined) return void record('none', { id, why: 'busy' });
+    caller.subscribed ||= mode === 'wait';
+    record('got', { id, token: hold.fencingToken, slots: hold.slots, until: validUntil(hold) });
+    whenLost(hold.signal, () => record('lost', { id, reason: hold.signal.reason?.reason }));
+    return hold;
+  } catch (error) {
+    const { name: why = '', message } = error as Error;
+    const isAllowed =
+      isOwnTimeout(mode, why) ||
+      settings.allowedErrors.includes(why) ||
+      isAllowedIfShort(settings, mode, why);
+    record(isAllowed ? 'none' : 'fault', { id, why, what: `${mode} for ${name}: ${why}: ${message}` });
+    return undefined;
+  } finally {
+    if (mode === 'wait') resource.setWaiting(id, name, false);
+  }
+}
+
+/** Whether a fault explains this error of a call whose own deadline is shorter than the fault. */
+const isAllowedIfShort = ({ allowedShortErrors }: WorkerSettings, mode: AcquireMode, why: string): boolean =>
+  (mode === 'short' || mode === 'try') && allowedShortErrors.includes(why);
+
+/** Whether the call has just reached its own short deadline. With many callers, the answer may come too late for a very short wait. */
+const isOwnTimeout = (mode: AcquireMode, why: string): boolean =>
+  (mode === 'short' && (why === 'AcquireTimeoutError' || why === 'ConnectionError')) ||
+  (mode === 'abort' && why === 'TimeoutError');
+
+function sendRequest(
+  caller: Caller,
+  { id, name, permits }: Request,
+  mode: AcquireMode,
+): Promise<Hold | undefined> {
+  const { waitMs } = caller.settings;
+  const shortMs = caller.random.below(SHORT_MS);
+  const signal = mode === 'abort' ? AbortSignal.timeout(shortMs) : undefined;
+  const waits = { try: undefined, short: shortMs, abort: waitMs, wait: waitMs, both: waitMs }[mode];
+  // With `minReplicas`, the confirmation may take this much longer: a renewal, WAIT, and its answer.
+  const replicasMs = caller.settings.minReplicas > 0 ? caller.settings.ttlMs : 0;
+  // With `waitMs: 0` the call does not wait, and has the deadline of a single command.
+  const shortest = shortMs === 0 ? COMMAND_TIMEOUT_MS : shortMs;
+  const endMs = { try: COMMAND_TIMEOUT_MS, short: shortest, abort: shortMs, wait: waitMs, both: waitMs }[
+    mode
+  ];
+  const call = () => caller.lockable.acquire(name, { permits, waitMs: waits, signal });
+  const acquiring = caller.pending.within(endMs + replicasMs + REPLY_GRACE_MS, `${mode} for ${name}`, call);
+  if (caller.settings.ordered && mode === 'wait') void recordQueued(caller, id);
+  return acquiring;
+}
+
+/** After so many round trips a waiter is certainly in the queue. It needs up to two commands for that, a try and the join. */
+const JOIN_ROUND_TRIPS = 3;
+
+/** Records by when a waiter is in the queue. Only once the process is subscribed, which happens at its first wait. */
+async function recordQueued(caller: Caller, id: string): Promise<void> {
+  if (!caller.subscribed) return;
+  for (let i = 0; i < JOIN_ROUND_TRIPS; i++) {
+    await caller.ping();
+    await setImmediate();
+  }
+  caller.record('queued', { id });
+}
+
+function pickMode({ settings: { mix }, random }: Caller): AcquireMode {
+  const all = Object.entries(mix) as [AcquireMode, number][];
+  let left = random.next() * all.reduce((sum, [, weight]) => sum + weight, 0);
+  for (const [mode, weight] of all) {
+    left -= weight;
+    if (left < 0) return mode;
+  }
+  return 'wait';
+}
+
+async function work(caller: Caller, { id, name, permits }: Request, hold: Hold): Promise<void> {
+  const { settings, resource, random } = caller;
+  const write = (what: 'enter' | 'leave') => resource.write({ id, name, what, permits, slots: hold.slots });
+  await write('enter');
+  const long = random.next() < settings.longHolds;
+  const holdMs = long ? settings.ttlMs * random.between(1.1, 1.5) : random.between(0, settings.holdMs);
+  if (holdMs > 0) await sleep(holdMs);
+  if (random.next() < settings.blocks && !hold.signal.aborted) block(caller, id);
+  await write('leave');
+}
+
+/** Blocks the event loop, like a long computation or garbage collection. */
+function block({ settings, record }: Caller, id: string): void {
+  const ms = settings.ttlMs * BLOCK_TTLS;
+  record('block', { id, ms });
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+async function release(caller: Caller, hold: Hold): Promise<string> {
+  try {
+    return await caller.pending.within(COMMAND_TIMEOUT_MS, 'release', () => hold.release());
+  } catch (error) {
+    const { name, message } = error as Error;
+    if (!caller.settings.allowedReleaseErrors.includes(name))
+      caller.record('fault', { what: `release: ${name}: ${message}` });
+    return 'unknown';
+  }
+}
