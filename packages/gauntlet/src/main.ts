@@ -1,4 +1,4 @@
-/** `npm run gauntlet`: injects faults, checks the histories afterwards, and runs wrong locks that the checks have to find. */
+/** `npm run gauntlet`: injects faults, checks the histories, and verifies the checks against deliberately broken locks. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
@@ -23,32 +23,30 @@ interface Options {
 }
 
 const HELP_FOOTER = `
-Exit code: 0 all held, 1 violated, 2 wrong usage or no server, 3 inconclusive:
-a fault hit too seldom, or a control was not found, so that the run says nothing.
-It starts servers of its own on free ports of 127.0.0.1. The histories of what was
-violated stay in a folder that is named at the end.`;
+Exit codes: 0 passed, 1 violation, 2 usage error or no server, 3 inconclusive
+(too few faults hit, or a control went undetected).
+Starts its own servers on 127.0.0.1. The histories of failed runs are kept,
+and their directory is printed at the end.`;
 
 function parseSeed(text: string): number {
-  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected a whole number from 0 to 999999999.');
+  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected an integer from 0 to 999999999.');
   return Number(text);
 }
 
 const program = new Command('gauntlet')
-  .description(
-    'Faults on purpose: processes, connections, servers and clocks break, and every history is checked.',
-  )
-  .option('--full', 'every scenario instead of the short form; both take minutes')
+  .description('Inject process, network, server and clock faults, and check the resulting histories.')
+  .option('--full', 'run every scenario at full length')
   .addOption(
-    new Option('--only <scenario...>', 'some of the scenarios')
+    new Option('--only <scenario...>', 'run only these scenarios')
       .choices(scenarios.map(({ id }) => id))
       .default([] as string[], 'all'),
   )
-  .option('--seed <n>', 'for the schedule of the faults; the same seed gives the same schedule', parseSeed)
-  .option('--json', 'print one JSON document, and nothing else')
+  .option('--seed <n>', 'seed for the fault schedule (default: random)', parseSeed)
+  .option('--json', 'print the results as JSON')
   .option('--page <file>', 'write the results as Markdown')
-  .option('--list', 'say which scenarios there are')
+  .option('--list', 'list the scenarios')
   .addHelpText('after', HELP_FOOTER)
-  .showHelpAfterError('(--help says more)')
+  .showHelpAfterError('(run with --help for usage)')
   .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
 
 const options = program.parse().opts<Options>();
@@ -68,7 +66,7 @@ if (options.list) {
 
 const server = await findServer();
 if (server === undefined) {
-  console.error('There is no redis-server or valkey-server to start: install one, or see CONTRIBUTING.md.');
+  console.error('redis-server or valkey-server not found: install one, or see CONTRIBUTING.md.');
   process.exit(2);
 }
 
@@ -106,7 +104,7 @@ function printResults(ran: readonly ScenarioResult[]): void {
       if (violations.length > 20) console.log(`${what}: and ${violations.length - 20} more`);
       if (folder !== undefined) console.log(`${what}: the histories are in ${folder}`);
       if (notes.length > 0) console.log(`${what}: ${notes.join('; ')}`);
-      if (explained > 0) console.log(`${what}: ${explained} overlaps or losses that lost data explain`);
+      if (explained > 0) console.log(`${what}: ${explained} overlaps or losses explained by data loss`);
     }
 }
 

@@ -1,4 +1,4 @@
-/** Runs the scenarios one after the other. If a check fails, the scenario runs again with the same seed, to see whether it fails each time. */
+/** Runs the scenarios in sequence. A failed scenario is rerun with the same seed to see whether it reproduces. */
 import type { Context, Outcome, Scenario } from './scenarios/scenario.ts';
 import { type Status, statusOf } from './scenarios/scenario.ts';
 
@@ -34,7 +34,7 @@ async function runOne(
   const outcomes = await scenario.run(context);
   const result = { scenario, outcomes, tookMs: performance.now() - from };
   if (worstStatus(outcomes) === 'violated') {
-    // Print this at once, in case somebody stops the run now.
+    // Print this now, in case the reruns are interrupted.
     for (const { what, violations } of outcomes)
       for (const { check, text } of violations.slice(0, 3)) log(`    ${what}: ${check}: ${text}`);
     await rerun(scenario, context, log);
@@ -43,10 +43,10 @@ async function runOne(
 }
 
 async function rerun(scenario: Scenario, context: Context, log: (text: string) => void): Promise<void> {
-  log(`${scenario.id} was violated; ${RERUNS} more times with the seed ${context.seed}`);
+  log(`${scenario.id} failed; rerunning ${RERUNS} times with seed ${context.seed}`);
   let times = 0;
   for (let i = 0; i < RERUNS; i++) if (worstStatus(await scenario.run(context)) === 'violated') times++;
-  log(`${scenario.id} was violated again in ${times} of ${RERUNS}`);
+  log(`${scenario.id} failed again in ${times} of ${RERUNS} reruns`);
 }
 
 /** The worst result among the outcomes. */

@@ -1,4 +1,4 @@
-/** Each check finds what it is for, and nothing else: on histories that are right but for one thing. */
+/** Each check detects its own violation and no other, in histories with a single defect. */
 import { describe, expect, it } from 'vitest';
 import { verdictOn } from '../src/check/verdict.ts';
 import { event, evidenceFrom, injection, late, lease, ns, write } from './history.ts';
@@ -10,7 +10,7 @@ const A = { id: 'A', got: 10, token: 1 };
 const B = { id: 'B', got: 60, token: 2, pid: 2 };
 
 describe('C1, exclusion', () => {
-  it('accepts one after the other', () => {
+  it('accepts consecutive leases', () => {
     expect(checks(lease({ ...A, released: 50 }), lease({ ...B, released: 80 }))).toEqual([]);
   });
 
@@ -18,7 +18,7 @@ describe('C1, exclusion', () => {
     expect(checks(lease({ ...A, released: 70 }), lease({ ...B, released: 80 }))).toEqual(['C1']);
   });
 
-  it('counts a lease until it was told lost, or until its validity ended', () => {
+  it('ends a lease when it is reported lost or expires', () => {
     expect(
       checks(lease({ ...A, validMs: 48, lost: 55, released: 90 }), lease({ ...B, released: 80 })),
     ).toEqual([]);
@@ -27,20 +27,20 @@ describe('C1, exclusion', () => {
     ).toEqual([]);
   });
 
-  it('counts a renewed lease on', () => {
+  it('extends a renewed lease', () => {
     const renewed = event(50, 'renewed', { id: 'A', until: ns(250) });
     const found = checks(lease({ ...A, validMs: 45, released: 90 }), renewed, lease({ ...B, released: 80 }));
     expect(found).toEqual(['C1']);
   });
 
-  it('does not count on what was renewed when it was over already', () => {
+  it('ignores a renewal recorded after its own expiry', () => {
     const late = event(88, 'renewed', { id: 'A', until: ns(88) });
     expect(
       checks(lease({ ...A, validMs: 45, lost: 87, released: 90 }), late, lease({ ...B, released: 80 })),
     ).toEqual([]);
   });
 
-  it('counts nothing of a lease that was over before its holder had written down that it has it', () => {
+  it('ignores a lease that expired before it was recorded', () => {
     const stopped = lease({
       ...A,
       requestedAt: 5,
@@ -61,7 +61,7 @@ describe('C1, exclusion', () => {
     expect(verdictOn(evidenceFrom(slots(both), 3)).violations.map(({ check }) => check)).toEqual(['C1']);
   });
 
-  it('does not blame a lock whose server had lost its data in between', () => {
+  it('excuses an overlap caused by data loss', () => {
     const flush = injection(55, 56, { losesData: true });
     const { violations, explained } = verdictOn(
       evidenceFrom([lease({ ...A, released: 70 }), flush, lease({ ...B, released: 80 })]),
@@ -70,7 +70,7 @@ describe('C1, exclusion', () => {
     expect(explained.map(({ check }) => check)).toEqual(['C1']);
   });
 
-  it('blames it when the data were lost at another time', () => {
+  it('reports an overlap if data was lost at another time', () => {
     const flush = injection(300, 301, { losesData: true });
     expect(checks(lease({ ...A, released: 70 }), lease({ ...B, released: 80 }), flush)).toEqual(['C1']);
   });
@@ -79,7 +79,7 @@ describe('C1, exclusion', () => {
 describe('C2, the resource', () => {
   const leases = [lease({ ...A, validMs: 40, lost: 50, released: 90 }), lease({ ...B, released: 80 })];
 
-  it('accepts work in turn, and a refused late write', () => {
+  it('accepts sequential writes and a rejected late write', () => {
     const writes = [write(11, 'A', 1), write(61, 'B', 2), write(70, 'A', 1, false)];
     expect(checks(...leases, ...writes)).toEqual([]);
   });
@@ -88,7 +88,7 @@ describe('C2, the resource', () => {
     expect(checks(...leases, write(11, 'A', 1), write(61, 'B', 2), write(70, 'A', 1))).toEqual(['C2']);
   });
 
-  it('finds a write after another’s, even without an order of tokens', () => {
+  it('finds interleaved writes even with equal tokens', () => {
     expect(checks(...leases, write(11, 'A', 2), write(61, 'B', 2), write(70, 'A', 2))).toEqual(['C2']);
   });
 
@@ -104,7 +104,7 @@ describe('C3, tokens', () => {
     ]);
   });
 
-  it('does not blame two masters at once, as in a fail-over, but one that came back without its data', () => {
+  it('excuses inverted tokens during a failover only within 55 ms', () => {
     const failOver = injection(1, 200, { losesData: true });
     const [first, second] = [
       lease({ ...A, token: 5, released: 50 }),
@@ -117,8 +117,8 @@ describe('C3, tokens', () => {
     expect(checks(holdsOn, failOver, muchLater)).toEqual(['C3']);
   });
 
-  it('finds two leases with one token', () => {
-    // Asked for at the same time: their order says nothing.
+  it('finds duplicate tokens', () => {
+    // Concurrent requests have no defined order.
     const found = checks(
       lease({ ...A, requestedAt: 1, token: 5, released: 50 }),
       lease({ ...B, requestedAt: 2, token: 5, released: 80 }),
@@ -126,7 +126,7 @@ describe('C3, tokens', () => {
     expect(found).toEqual(['C3']);
   });
 
-  it('says nothing about leases that were asked for at the same time', () => {
+  it('accepts any token order for concurrent requests', () => {
     const pair = [
       lease({ ...A, requestedAt: 1, token: 5, released: 50 }),
       lease({ ...B, requestedAt: 2, token: 4, released: 80 }),
@@ -135,7 +135,7 @@ describe('C3, tokens', () => {
   });
 });
 
-describe('C4, being told', () => {
+describe('C4, loss notification', () => {
   const long = { ...A, validMs: 100 };
 
   it('allows 50 ms', () => {
@@ -143,35 +143,35 @@ describe('C4, being told', () => {
     expect(checks(lease({ ...long, lost: 161, released: 300 }))).toEqual(['C4']);
   });
 
-  it('allows as much after a time in which the process did not run', () => {
+  it('allows 50 ms after a process stall', () => {
     expect(checks(lease({ ...long, lost: 440, released: 450 }), late(50, 400))).toEqual([]);
     expect(checks(lease({ ...long, lost: 460, released: 470 }), late(50, 400))).toEqual(['C4']);
   });
 
-  it('finds a lease that nobody was told of', () => {
+  it('finds an unreported expiry', () => {
     expect(checks(lease({ ...long, released: 300 }))).toEqual(['C4']);
     expect(checks(lease(long))).toEqual(['C4']);
   });
 
-  it('expects nothing of the dead', () => {
+  it('exempts killed processes', () => {
     expect(checks(lease(long), injection(50, 51, { pid: 1, killed: true }))).toEqual([]);
   });
 });
 
-describe('C5, a lease that is gone although valid', () => {
-  it('finds it by the answer to the release', () => {
+describe('C5, premature loss', () => {
+  it('detects it from the release reply', () => {
     expect(checks(lease({ ...A, released: 50, outcome: 'lost' }))).toEqual(['C5']);
   });
 
-  it('finds it by the signal', () => {
+  it('detects it from the signal', () => {
     expect(checks(lease({ ...A, lost: 50, reason: 'lost', released: 60 }))).toEqual(['C5']);
   });
 
-  it('does not mind an end by its own clock', () => {
+  it('accepts normal expiry', () => {
     expect(checks(lease({ ...A, validMs: 40, lost: 50, released: 80, outcome: 'expired' }))).toEqual([]);
   });
 
-  it('does not mind that its timer comes a little before it has to, and not much', () => {
+  it('accepts an expiry timer that fires at most 5 ms early', () => {
     const ended = { ...A, validMs: 50, reason: 'expired', outcome: 'expired' };
     expect(checks(lease({ ...ended, lost: 57, released: 58 }))).toEqual([]);
     expect(checks(lease({ ...ended, lost: 50, released: 58 }))).toEqual(['C5']);
@@ -180,19 +180,19 @@ describe('C5, a lease that is gone although valid', () => {
   });
 });
 
-describe('C6, a free lock that somebody waits for', () => {
+describe('C6, liveness', () => {
   it('allows 250 ms', () => {
     expect(checks(lease({ ...A, requestedAt: 1, got: 250, released: 260 }))).toEqual([]);
     expect(checks(lease({ ...A, requestedAt: 1, got: 260, released: 270 }))).toEqual(['C6']);
   });
 
-  it('allows a lease more after a kill', () => {
+  it('allows one more ttl after a kill', () => {
     const killed = injection(2, 3, { pid: 2, killed: true, graceMs: 200 });
     expect(checks(lease({ ...A, requestedAt: 1, got: 440, released: 450 }), killed)).toEqual([]);
     expect(checks(lease({ ...A, requestedAt: 1, got: 460, released: 470 }), killed)).toEqual(['C6']);
   });
 
-  it('does not count the time in which a process did not run', () => {
+  it('discounts process stalls', () => {
     expect(checks(lease({ ...A, requestedAt: 1, got: 330, released: 340 }), late(5, 95))).toEqual([]);
   });
 
@@ -201,7 +201,7 @@ describe('C6, a free lock that somebody waits for', () => {
     expect(checks(requestedAt, event(500, 'closed'))).toEqual(['C6']);
   });
 
-  it('does not expect anything for who does not wait', () => {
+  it('ignores callers that do not wait', () => {
     const requestedAt = event(10, 'ask', { id: 'A', name: 'a', mode: 'try', permits: 1 });
     expect(checks(requestedAt, event(500, 'closed'))).toEqual([]);
   });
@@ -210,7 +210,7 @@ describe('C6, a free lock that somebody waits for', () => {
 describe('C7, arrival order', () => {
   const first = { ...A, requestedAt: 1, queued: 3 };
 
-  it('finds who was served before somebody that stood in the queue when it asked', () => {
+  it('finds a caller that overtook a queued waiter', () => {
     expect(
       checks(
         lease({ ...first, token: 2, got: 60, released: 70 }),
@@ -219,7 +219,7 @@ describe('C7, arrival order', () => {
     ).toEqual(['C7']);
   });
 
-  it('says nothing where the order of arrival is not known', () => {
+  it('accepts any order if the arrival order is unknown', () => {
     expect(
       checks(
         lease({ ...first, token: 2, got: 60, released: 70 }),
@@ -229,8 +229,8 @@ describe('C7, arrival order', () => {
   });
 });
 
-describe('C9, what a process itself found', () => {
-  it('is passed on', () => {
+describe('C9, errors reported by workers', () => {
+  it('reports each as a violation', () => {
     expect(
       checks(event(1, 'fault', { what: 'unhandled rejection' }), event(2, 'stuck', { what: 'release' })),
     ).toEqual(['C9', 'C9']);
@@ -258,7 +258,7 @@ describe('C10, a lease that expires although the faults were short', () => {
     expect(checksAt(6_000, expired, others)).toEqual(['C10']);
   });
 
-  it('finds a short first lease whose holder was too busy to be told', () => {
+  it('finds a short first lease whose holder was too busy to be notified', () => {
     expect(checksAt(6_000, lease({ ...A, validMs: 1_000, released: 1_210 }), late(10, 1_210))).toEqual([
       'C10',
     ]);

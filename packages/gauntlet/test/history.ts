@@ -1,4 +1,4 @@
-/** Histories written by hand: `at` in ms. */
+/** Builders for synthetic histories. Times are in ms. */
 import type { HistoryEvent } from '../../testkit/src/index.ts';
 import { type Evidence, evidenceOf } from '../src/check/evidence.ts';
 
@@ -28,7 +28,7 @@ export interface LeaseSpec {
   readonly permits?: number;
 }
 
-/** One lease of the lock `a`, from its ask to its end. */
+/** The events of one lease of lock `a`, from request to release. */
 export function lease(one: LeaseSpec): HistoryEvent[] {
   const {
     id,

@@ -8,11 +8,11 @@ const intervals = fc.array(
   { maxLength: 12 },
 );
 const covers = (all: readonly Interval[], at: number) => all.some(({ from, to }) => from <= at && at < to);
-/** Halves lie inside of an interval or outside, never on an edge. */
+/** Half-integers never fall on the boundary of an interval. */
 const moments = Array.from({ length: points }, (_, i) => i + 0.5);
 
 describe('intervals', () => {
-  it('are sets of moments', () => {
+  it('behave like sets of points', () => {
     fc.assert(
       fc.property(intervals, intervals, (a, b) => {
         const [left, right] = [union(a), union(b)];

@@ -1,5 +1,5 @@
 /**
- * The command itself; what it runs is for `npm run gauntlet`.
+ * Tests only the command line; `npm run gauntlet` runs the scenarios.
  *
  * @module-tag extended
  */
@@ -22,17 +22,17 @@ describe('npm run gauntlet', () => {
     expect(stdout).toMatch(/sentinel .*\(--full only\)/);
   });
 
-  it('says how it is used', () => {
+  it('prints its usage', () => {
     const { status, stdout } = gauntlet('--help');
     expect(status).toBe(0);
-    expect(stdout).toMatch(/Exit code: 0 all held, 1 violated, 2 wrong usage or no server, 3 inconclusive/);
+    expect(stdout).toMatch(/Exit codes: 0 passed, 1 violation, 2 usage error or no server, 3 inconclusive/);
   });
 
   it.each([
     { args: ['--only', 'nothing'], message: /'nothing' is invalid.*Allowed choices are calm/ },
-    { args: ['--seed', '-1'], message: /Expected a whole number/ },
+    { args: ['--seed', '-1'], message: /Expected an integer/ },
     { args: ['--ful'], message: /unknown option '--ful'/ },
-  ])('refuses $args', ({ args, message }) => {
+  ])('rejects $args', ({ args, message }) => {
     const { status, stderr } = gauntlet(...args);
     expect(status).toBe(2);
     expect(stderr).toMatch(message);

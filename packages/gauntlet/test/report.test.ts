@@ -32,11 +32,11 @@ const head = {
 };
 
 describe('a run', () => {
-  it('held when every fault hit often enough and nothing was violated', () => {
+  it('passes with enough hits and no violations', () => {
     expect(worstStatus([outcome])).toBe('held');
   });
 
-  it('is inconclusive when a fault hit too seldom, and violated before all else', () => {
+  it('is inconclusive with too few hits, unless there is a violation', () => {
     const tooFewHits = { ...outcome, hits: [{ fault: 'x', hits: 1, wanted: 2 }] };
     const violated = { ...outcome, violations: [{ check: 'C1', text: 'two' } as const] };
     expect(worstStatus([outcome, tooFewHits])).toBe('inconclusive');
@@ -45,7 +45,7 @@ describe('a run', () => {
 });
 
 describe('the bound', () => {
-  it('is 3/n, and no more than everything', () => {
+  it('is 3/n, capped at 100 %', () => {
     expect(bound({ fault: '', hits: 200, wanted: 0 }, 0)).toBe('0 of 200, ≤ 1.5 %');
     expect(bound({ fault: '', hits: 2, wanted: 0 }, 0)).toBe('0 of 2, ≤ 100 %');
     expect(bound({ fault: '', hits: 0, wanted: 0 }, 0)).toBe('–');
@@ -54,13 +54,13 @@ describe('the bound', () => {
 });
 
 describe('the page', () => {
-  it('has date, seed, versions, a row for each fault, notes, and the controls apart', () => {
+  it('includes the date, seed, versions, faults, notes and a section for controls', () => {
     const page = pageOf(head, [ran('processes', [outcome]), ran('controls', [outcome])]);
     expect(page).toContain(
       '2026-12-02, the full run, seed 7, 60.0 s on 2 cores; Redis 7.0.15; Node v20; ioredis 5.11.1.',
     );
     expect(page).toContain('| 8 locks | holder killed | 60 | 0 of 60, ≤ 5 % | 1234 | 219 ms | held |');
-    expect(page).toContain('8 locks: a note; 2 overlaps or losses that lost data explain.');
+    expect(page).toContain('8 locks: a note; 2 overlaps or losses explained by data loss.');
     expect(page).toContain('| 8 locks | holder killed | 60 | 60 | found |');
   });
 });

@@ -7,7 +7,7 @@ const accepted = (resource: FencedResource, ...args: Parameters<typeof access>) 
   resource.apply(1, access(...args))[0]?.accepted;
 
 describe('the resource', () => {
-  it('refuses a token that is older than one it has seen, and takes the same one again', () => {
+  it('rejects a stale token and accepts a repeated one', () => {
     const resource = new FencedResource({ fenced: true });
     expect(accepted(resource, 'A', 5)).toBe(true);
     expect(accepted(resource, 'B', 7)).toBe(true);
@@ -15,12 +15,12 @@ describe('the resource', () => {
     expect(accepted(resource, 'B', 7, 'leave')).toBe(true);
   });
 
-  it('takes everything when it does not look at tokens', () => {
+  it('accepts every token when fencing is off', () => {
     const resource = new FencedResource({ fenced: false });
     expect([accepted(resource, 'B', 7), accepted(resource, 'A', 5)]).toEqual([true, true]);
   });
 
-  it('counts who is inside at once, and not the dead', () => {
+  it('counts concurrent holders, excluding dead processes', () => {
     const resource = new FencedResource({ fenced: true });
     resource.apply(1, access('A', 1));
     resource.apply(2, access('B', 2));

@@ -6,13 +6,13 @@ const PLANNED = [
   { fault: 'stop', count: 7 },
 ];
 
-describe('the schedule of the faults', () => {
-  it('is the same for the same seed, and another for another', () => {
+describe('the fault schedule', () => {
+  it('is determined by the seed', () => {
     expect(scheduleOf(PLANNED, 5_000, 42)).toEqual(scheduleOf(PLANNED, 5_000, 42));
     expect(scheduleOf(PLANNED, 5_000, 42)).not.toEqual(scheduleOf(PLANNED, 5_000, 43));
   });
 
-  it('has each fault as often as planned, spread over the time, in order', () => {
+  it('spreads the planned faults over the run, in order', () => {
     const schedule = scheduleOf(PLANNED, 5_000, 1);
     const kills = schedule.filter(({ fault }) => fault === 'kill').map(({ atMs }) => atMs);
     expect(kills).toHaveLength(20);
@@ -22,7 +22,7 @@ describe('the schedule of the faults', () => {
     expect(Math.max(...kills)).toBeLessThanOrEqual(5_000);
   });
 
-  it('gives every blow a seed of its own', () => {
+  it('gives each fault its own seed', () => {
     const seeds = scheduleOf(PLANNED, 5_000, 1).map(({ seed }) => seed);
     expect(new Set(seeds).size).toBe(seeds.length);
   });

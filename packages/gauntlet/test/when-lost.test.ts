@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { whenLost } from '../src/worker/when-lost.ts';
 
-test('a loss is noted once, also when it came before anybody could listen', () => {
+test('reports a loss once, even if it precedes the listener', () => {
   const controller = new AbortController();
   let noted = 0;
   whenLost(controller.signal, () => noted++);

@@ -22,7 +22,7 @@ export function endurance(evidence: Evidence): Violation[] {
   });
 }
 
-/** The holder was told so before its release, or released after the end of its validity. A killed holder does neither. */
+/** The holder was notified before its release, or released after its validity ended. A killed holder does neither. */
 function expiredInUse({ lostAt, lostReason, releaseAt, validUntil }: ObservedLease): boolean {
   if (lostAt !== undefined && lostAt <= (releaseAt ?? lostAt)) return lostReason === 'expired';
   return releaseAt !== undefined && releaseAt > validUntil;

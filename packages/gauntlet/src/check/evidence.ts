@@ -16,7 +16,7 @@ export interface ObservedLease extends Interval {
   readonly token: number;
   readonly slots: readonly (readonly [slot: number, token: number])[];
   readonly requestedAt: number;
-  /** By when the waiter was certainly in the queue, if the run has determined that. */
+  /** An upper bound on when the waiter joined the queue, if recorded. */
   readonly queued: number | undefined;
   readonly validUntil: number;
   readonly lostAt: number | undefined;
@@ -32,7 +32,7 @@ interface Wait extends Interval {
   readonly pid: number;
 }
 
-/** A time in which a process did not run. */
+/** An interval in which a process was stalled. */
 export interface Gap extends Interval {
   readonly pid: number;
 }
@@ -43,7 +43,7 @@ export interface Injection extends Interval {
   /** The process that it affected, if it affected a single one. */
   readonly pid: number | undefined;
   readonly killed: boolean;
-  /** For how long after its end it may still delay calls. */
+  /** How long after its end it may still delay calls. */
   readonly graceMs: number;
   /** The part of `graceMs` that does not depend on the ttl: the time until clients reach a server again. */
   readonly recoveryMs: number;
@@ -186,7 +186,7 @@ const NOT_ENDED = {
 };
 
 function applyEvent(lease: Mutable<ObservedLease>, event: HistoryEvent, at: number): void {
-  // If no validity is left, it is not counted as a renewal: the process was stopped between the answer and this line of its history.
+  // A renewal with no validity left does not count: the process was paused between the reply and this event.
   if (event.type === 'renewed' && untilOf(event) > at)
     lease.validUntil = Math.max(lease.validUntil, untilOf(event));
   if (event.type === 'release') lease.releaseAt = at;

@@ -25,7 +25,7 @@ interface Edge {
   readonly begins: boolean;
 }
 
-/** The beginnings and ends of all leases, sorted by time. At the same time, an end comes before a beginning. */
+/** The start and end points of all leases in time order. Ends come first on a tie. */
 function edges(all: readonly ObservedLease[]): Edge[] {
   const both = all
     .filter(({ from, to }) => from < to)

@@ -1,6 +1,6 @@
 import type { ObservedLease } from './evidence.ts';
 
-/** A lease as text. Its times are in ms, as in the histories. */
+/** Times are in ms, on the clock of the histories. */
 export function formatLease({
   id,
   permits,

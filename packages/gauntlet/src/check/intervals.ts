@@ -1,4 +1,4 @@
-/** Operations on sets of times. A set is a sorted list of intervals that do not overlap, in ms. */
+/** Set operations on sorted lists of disjoint time intervals, in ms. */
 
 export interface Interval {
   readonly from: number;

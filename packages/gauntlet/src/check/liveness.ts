@@ -16,7 +16,7 @@ export interface HandOff extends Interval {
   readonly chargedMs: number;
 }
 
-/** All times in which a lock was free while somebody waited for it. */
+/** All intervals in which a lock was free although it had a waiter. */
 export function handOffs(evidence: Evidence): HandOff[] {
   const leasesOf = groupBy(evidence.leases, ({ name }) => name);
   const excused = excusesOf(evidence);
@@ -34,9 +34,9 @@ export function handOffs(evidence: Evidence): HandOff[] {
 function excusesOf({ injections, gaps, closings, ttlMs }: Evidence): Interval[] {
   return union([
     ...injections.map(({ from, to, graceMs }) => ({ from, to: to + graceMs })),
-    // If a lock is handed to a process just as that ends, the next one has to wait for the whole lease, as after a kill.
+    // A hand-off to an exiting process costs the next waiter a whole lease, like a kill.
     ...closings.map((at) => ({ from: at - 1, to: at + ttlMs })),
-    // A long gap may mean that the whole machine stood still. Then the leases of the process end, and the next holder may not be running
+    // A long gap may mean that the whole machine stalled. Then the leases of the process end, and the next holder may not be running
     // either.
     ...gaps.map(({ from, to }) => ({ from, to: to - from > ttlMs / 2 ? to + ttlMs : to })),
   ]);
@@ -48,5 +48,5 @@ export function liveness(idle: readonly HandOff[]): Violation[] {
 
 function tooLong({ name, from, to, chargedMs }: HandOff): Violation {
   const times = `${(to - from).toFixed(0)} ms, of which no fault explains ${chargedMs.toFixed(0)} ms, from ${from.toFixed(1)}`;
-  return { check: 'C6', text: `${name}: free and waited for, for ${times}` };
+  return { check: 'C6', text: `${name}: free with a waiter for ${times}` };
 }

@@ -24,7 +24,7 @@ export function lateNotifications({ leases, gaps, injections }: Evidence): Viola
     if (over <= by || notifiedAt <= by) return [];
     const lateMs = (notifiedAt - lease.validUntil).toFixed(1);
     return [
-      { check: 'C4', text: `${lease.name}: told ${lateMs} ms after its validity: ${formatLease(lease)}` },
+      { check: 'C4', text: `${lease.name}: loss reported ${lateMs} ms after expiry: ${formatLease(lease)}` },
     ];
   });
 }
@@ -40,15 +40,12 @@ export function prematureLosses({ leases }: Evidence): Violation[] {
   return leases.flatMap((lease) => {
     const at = revokedAt(lease);
     if (!(at < lease.validUntil)) return [];
-    const text = `${lease.name}: it was gone although valid: ${formatLease(lease)}`;
+    const text = `${lease.name}: lease lost before its expiry: ${formatLease(lease)}`;
     return [{ check: 'C5', text, span: { from: lease.requestedAt, to: at } }];
   });
 }
 
-/**
- * When the holder was told that somebody has taken its lease: by the signal, or by the answer to its release. The normal end of its
- * validity does not count.
- */
+/** When the signal or the release reply reported that the lease was revoked. Normal expiry does not count. */
 function revokedAt(lease: ObservedLease): number {
   const { lostAt = NEVER, lostReason, releasedAt = Number.NaN, outcome, validUntil } = lease;
   const bySelf = lostReason === 'expired' && lostAt >= validUntil - TIMER_SLACK_MS;

@@ -1,7 +1,4 @@
-/**
- * Check C2: the tokens that the resource accepts never decrease, the writes of two leases are never mixed, and a certain holder is never
- * refused.
- */
+/** Check C2: accepted tokens never decrease, the writes of two leases never interleave, and a valid holder is never rejected. */
 import type { Evidence, ObservedLease, Write } from './evidence.ts';
 import { groupBy } from './group-by.ts';
 import type { Violation } from './violation.ts';

@@ -1,5 +1,5 @@
 /**
- * Check C3: if a lease was granted before another one was asked for, it has the lower token, and no two leases have the same token. Check
+ * Check C3: if a lease was granted before another one was requested, it has the lower token, and no two leases have the same token. Check
  * C7: waiters are served in the order in which they joined the queue.
  */
 import type { Evidence, ObservedLease } from './evidence.ts';
@@ -21,11 +21,11 @@ export function tokens({ leases: seen }: Evidence, bySlot: boolean): Violation[]
   ]);
 }
 
-/** The check C7. Only for runs without faults in which all ask for the same number of permits. */
+/** Check C7. Applies only to fault-free runs in which all callers request the same number of permits. */
 export function arrival({ leases }: Evidence): Violation[] {
   return [...groupBy(leases, ({ name }) => name)].flatMap(([name, all]) =>
     inversions(all, ({ queued = NEVER }) => queued).map(({ lease }) =>
-      violation('C7', `${name}: it came later and was served earlier`, lease),
+      violation('C7', `${name}: served out of order`, lease),
     ),
   );
 }
@@ -33,8 +33,8 @@ export function arrival({ leases }: Evidence): Violation[] {
 const NEVER = Number.POSITIVE_INFINITY;
 
 /**
- * During a fail-over, two masters may grant leases for a while, and neither knows the tokens of the other. A token may be this much behind
- * the server's clock (`PROMPT_MS` in the library's plain-pair.ts, plus drift). So tokens that are reversed by less than this can be
+ * During a failover, two masters may grant leases for a while, and neither knows the tokens of the other. A token may be this much behind
+ * the server's clock (`PROMPT_MS` in the library's fast path, plus drift). So tokens that are reversed by less than this can be
  * explained by a fault that loses data.
  */
 const TWO_MASTERS_MS = 55;
@@ -46,7 +46,7 @@ const violation = <C extends 'C3' | 'C7'>(check: C, what: string, lease: Observe
 
 function duplicates(name: string, all: readonly ObservedLease[]): Violation[] {
   const distinct = new Set(all.map(({ token }) => token)).size;
-  return distinct === all.length ? [] : [{ check: 'C3', text: `${name}: two leases have one token` }];
+  return distinct === all.length ? [] : [{ check: 'C3', text: `${name}: duplicate fencing token` }];
 }
 
 interface Inversion {

@@ -6,7 +6,7 @@ export type Check = 'C1' | 'C2' | 'C3' | 'C4' | 'C5' | 'C6' | 'C7' | 'C8' | 'C9'
 export interface Violation {
   readonly check: Check;
   readonly text: string;
-  /** Set if the server's loss of data could explain this: the time in which it would have had to lose them. */
+  /** Set if data loss on the server during this interval would explain the violation. */
   readonly span?: Interval;
 }
 

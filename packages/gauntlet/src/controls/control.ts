@@ -1,11 +1,11 @@
-/** The controls: locks and semaphores with known faults, as people write them by hand on ioredis. The checks have to find each of them. */
+/** The controls: hand-rolled locks and semaphores with known bugs. The checks must detect each of them. */
 import type { Redis } from 'ioredis';
 import type { Lockable } from '../worker/subject.ts';
 
 interface ControlSettings {
   readonly ttlMs: number;
   readonly limit: number;
-  /** True for every second process, for faults that need a difference between processes. */
+  /** True forevery second process, for faults that need a difference between processes. */
   readonly odd: boolean;
 }
 

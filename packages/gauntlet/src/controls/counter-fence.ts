@@ -1,4 +1,4 @@
-/** A correct lock whose fencing token is a counter (INCR). If the server loses its data, the counter begins again, and tokens go back. */
+/** A correct lock whose fencing token is a counter (INCR). After data loss the counter restarts, and tokens decrease. */
 import type { Control } from './control.ts';
 import { controlHold } from './hold.ts';
 import { newHolder, polling } from './polling.ts';

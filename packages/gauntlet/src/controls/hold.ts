@@ -1,4 +1,4 @@
-/** The hold of a hand-made lock. It counts as valid for its ttl by the monotonic clock, and never learns of a loss. */
+/** A control's hold: valid for its ttl on the monotonic clock, and never notified of a loss. */
 import type { Hold } from '../worker/subject.ts';
 
 export function controlHold(ttlMs: number, fencingToken: number, release: () => Promise<boolean>): Hold {

@@ -1,4 +1,4 @@
-/** By their names in a worker's settings. */
+/** The controls, keyed by the name used in worker settings. */
 import { blindDelete } from './blind-delete.ts';
 import { clientClockSemaphore } from './client-clock-semaphore.ts';
 import type { Control } from './control.ts';

@@ -1,4 +1,4 @@
-/** Polls until it has the lock, or its time is over. */
+/** Polls until it acquires the lock or times out. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AcquireRequest, Hold, Lockable } from '../worker/subject.ts';
 
@@ -21,7 +21,7 @@ export function polling(
 }
 
 export const timedOut = (name: string): Error =>
-  Object.assign(new Error(`no ${name} in time`), { name: 'AcquireTimeoutError' });
+  Object.assign(new Error(`timed out waiting for ${name}`), { name: 'AcquireTimeoutError' });
 
 let holders = 0;
 /** Unique among processes. */

@@ -1,4 +1,4 @@
-/** SETNX, and then EXPIRE. A process that dies in between leaves a lock that never ends, and some processes here die exactly then. */
+/** SETNX followed by EXPIRE. Some processes crash in between, which leaves a lock that never expires. */
 import type { Control } from './control.ts';
 import { controlHold } from './hold.ts';
 import { newHolder, newStamp, polling } from './polling.ts';

@@ -25,7 +25,7 @@ interface Hit {
 export interface Fault {
   /** The name in the table of results. */
   readonly what: string;
-  /** For how long after its end it may still delay calls, in ms. For a ttl of 0, this is the time until clients reach a server again. */
+  /** How long after its end it may still delay calls, in ms. For a ttl of 0, this is the time until clients reach a server again. */
   readonly graceMs: (ttlMs: number) => number;
   /** Set if no other such fault may be active at the same time. */
   readonly exclusive?: true;
@@ -36,5 +36,5 @@ export interface Fault {
 }
 
 export const oneTtl = (ttlMs: number): number => ttlMs;
-/** The time of a lease, plus that of a client to reconnect. */
+/** One ttl, plus the time a client takes to reconnect. */
 export const oneTtlPlusReconnect = (ttlMs: number): number => ttlMs + 250;

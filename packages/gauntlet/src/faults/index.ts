@@ -1,4 +1,4 @@
-/** By their names in a schedule. */
+/** The faults, keyed by the name used in schedules. */
 import type { Fault } from './fault.ts';
 import { delay, halfOpen, loseReplies, reset } from './network.ts';
 import { killHolder, killWaiter, stopHolder } from './processes.ts';

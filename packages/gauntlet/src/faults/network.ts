@@ -19,7 +19,7 @@ function onOneProxy(
   };
 }
 
-/** Silences the connections, and then closes them, as the kernel would do at last. Only then a client notices that they are dead. */
+/** Drops all traffic, then closes the connections as the kernel eventually would. Only then does a client notice. */
 async function silent(proxy: TcpProxy, direction: 'up' | 'down' | 'both', ms: number): Promise<void> {
   proxy.silence(direction, 'drop');
   await sleep(ms);
@@ -27,11 +27,11 @@ async function silent(proxy: TcpProxy, direction: 'up' | 'down' | 'both', ms: nu
   proxy.cut();
 }
 
-export const loseReplies = onOneProxy('replies only lost', (proxy, random, ttlMs) =>
+export const loseReplies = onOneProxy('replies dropped', (proxy, random, ttlMs) =>
   silent(proxy, 'down', ttlMs * random.between(0.3, 1.5)),
 );
 
-export const halfOpen = onOneProxy('half-open: both ways silent, later cut', (proxy, random, ttlMs) =>
+export const halfOpen = onOneProxy('half-open connection, closed later', (proxy, random, ttlMs) =>
   silent(proxy, 'both', ttlMs * random.between(1, 3)),
 );
 

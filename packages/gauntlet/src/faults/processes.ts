@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../random.ts';
 import { type Fault, type FaultTargets, oneTtl } from './fault.ts';
 
-/** How often to look for a target. While the processes are starting, or the servers cannot be reached, nobody holds a lock for a while. */
+/** Attempts to find a target. Nobody holds a lock while processes are starting or the servers are unreachable. */
 const ATTEMPTS = 100;
 
-/** A random process that holds or waits for any of the locks. If there is none, it looks again for a while. */
+/** Picks a random holder or waiter of any lock, retrying briefly if there is none. */
 async function pickProcess(
   targets: FaultTargets,
   random: Random,

@@ -1,4 +1,4 @@
-/** Faults by which a running server refuses commands for a while. */
+/** Faults that make a running server reject commands for a while. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RedisProcess } from '@holdfast/testkit';
 import type { Random } from '../random.ts';
@@ -6,7 +6,7 @@ import { type Fault, oneTtlPlusReconnect } from './fault.ts';
 
 type Step = (server: RedisProcess) => Promise<unknown>;
 
-/** Makes a fault: the server refuses commands from the step `begin` to the step `end`. */
+/** A fault in which the server rejects commands between `begin` and `end`. */
 function refusing(
   what: string,
   begin: Step,
@@ -39,14 +39,14 @@ export const outOfMemory = refusing(
 
 /** Makes the server a replica of a master that does not exist, so that it is read-only and keeps its data. */
 export const readOnly = refusing(
-  'READONLY: made a replica for a while',
+  'READONLY: demoted to a replica temporarily',
   (server) => server.command('REPLICAOF', '127.0.0.1', '1'),
   (server) => server.command('REPLICAOF', 'NO', 'ONE'),
   short,
 );
 
 export const noPermission = refusing(
-  'ACL: no right to the keys for a while',
+  'ACL: key permissions revoked temporarily',
   (server) => server.command('ACL', 'SETUSER', 'default', 'resetkeys', '~nothing:*'),
   (server) => server.command('ACL', 'SETUSER', 'default', '~*'),
   short,
@@ -57,7 +57,7 @@ const STEPS = { losesData: true } as const;
 
 /** Sets the server's clock forward, and back at the end. */
 export const clockForward = refusing(
-  'clock of the server +30 s, and back',
+  'server clock +30 s, and back',
   (server) => server.shiftClock(30_000),
   (server) => server.shiftClock(0),
   (random) => random.between(300, 600),
@@ -65,7 +65,7 @@ export const clockForward = refusing(
 );
 
 export const clockBack = refusing(
-  'clock of the server −60 s, and forward again',
+  'server clock −60 s, and forward again',
   (server) => server.shiftClock(-60_000),
   (server) => server.shiftClock(0),
   (random) => random.between(300, 600),

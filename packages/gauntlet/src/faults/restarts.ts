@@ -1,11 +1,11 @@
-/** Faults by which the server is killed and restarted: with its data, without them, or with older ones. */
+/** Faults that kill the server and restart it with its data, without it, or from an older copy. */
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RedisProcess } from '@holdfast/testkit';
 import type { Fault } from './fault.ts';
 
-/** How long the clients may take to reconnect, since they try at growing intervals. */
+/** How long clients may take to reconnect, given their backoff. */
 const RECONNECT_MS = 1_000;
 
 async function restart(
@@ -41,7 +41,7 @@ export const restartWithoutData: Fault = {
   },
 };
 
-/** Like a loss of power: the last writes are lost. */
+/** Like a power failure: the latest writes are lost. */
 export const restoreOlder: Fault = {
   what: 'server killed and an older AOF restored',
   graceMs: () => RECONNECT_MS,

@@ -42,7 +42,7 @@ export const flushScripts: Fault = {
   },
 };
 
-/** Forbids all users to subscribe and publish, so that waiters get no messages and have to ask. */
+/** Revokes pub/sub permissions, so waiters have to poll. */
 export const noMessages: Fault = {
   what: 'no messages for 0.3 to 1.5 s (ACL)',
   graceMs: oneTtlPlusReconnect,
@@ -55,7 +55,7 @@ export const noMessages: Fault = {
 };
 
 export const loseQueues: Fault = {
-  what: 'the queues deleted',
+  what: 'queues deleted',
   graceMs: oneTtl,
   async inject({ servers, names }) {
     const queues = names.map((name) => `holdfast:{${name}}:queue:`);

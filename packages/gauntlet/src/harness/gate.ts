@@ -1,6 +1,6 @@
 /**
- * A proxy to a server that holds back every chunk of bytes, commands and replies alike, until the test lets it through. So the test decides
- * in which order things happen. The order within each direction of a connection stays.
+ * A proxy that holds every chunk of commands and replies until the test lets it through, so the test controls the interleaving. Each
+ * direction of a connection stays in order.
  */
 
 import { once } from 'node:events';

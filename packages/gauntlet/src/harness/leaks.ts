@@ -1,8 +1,7 @@
 /**
- * Check C8: nothing is left when all workers have ended: no leases, no queues, no channels, and no connections of theirs. The next release
- * removes a dead waiter from the queue, so each name is first acquired and released once more. Before that, it waits until the server has
- * noticed that the connections are closed. Otherwise it could hand a lock to a dead process, and at one node of a quorum no later release
- * might clean that up.
+ * Check C8: no leases, queues, channels or connections remain after all workers have exited. Dead waiters are removed by the next
+ * release, so each name is first acquired and released once more. That has to wait until the server has seen the disconnects, or it
+ * could hand a lock to a dead process, which no later release might clean up on one node of a quorum.
  */
 import { eventually, type RedisProcess } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
@@ -12,10 +11,7 @@ import { connectTo } from '../worker/connect.ts';
 import type { Subject } from '../worker/settings.ts';
 
 const WITHIN_MS = 2_000;
-/**
- * Keys that may stay: the fences, which keep tokens growing, the offers that a process never answered, and the cards of processes.
- * docs/protocol.md lists them. Each has an expiry.
- */
+/** Keys that may remain until they expire: fences, unanswered offers and process info. See docs/protocol.md. */
 const LONG_LIVED = /^holdfast:(\{.*\}:(fence|offers):|process:)/;
 
 /** Keys that faults have written. */
@@ -36,7 +32,7 @@ export async function findLeaks(scope: LeakScope): Promise<Violation[]> {
     await Promise.all(running.map((server) => waitForDisconnects(server, scope)));
     await drainQueues(scope);
   } catch (error) {
-    return [{ check: 'C8', text: `afterwards a name could not be acquired any more: ${error}` }];
+    return [{ check: 'C8', text: `failed to acquire a lock after the run: ${error}` }];
   }
   const leaks = await Promise.all(running.map((server) => leaksOn(server, scope)));
   return leaks.flat().map((text) => ({ check: 'C8', text }));
@@ -72,7 +68,7 @@ function acquireExclusively(holdfast: Holdfast, name: string, subject: Subject) 
   return holdfast.semaphore(name, { limit, slots }).acquire({ permits: limit, ...WAIT });
 }
 
-/** What is still left on the server after some time. */
+/** The leaks that remain after a grace period. */
 async function leaksOn(server: RedisProcess, scope: LeakScope): Promise<string[]> {
   let found: string[] = [];
   const isClean = async () => {
@@ -96,7 +92,7 @@ export async function leakedKeys(
   const persistent = keys.filter((_, i) => expiries[i] === -1);
   const contents = await Promise.all(unexpected.map((key) => contentOf(server, key)));
   return [
-    ...unexpected.map((key, i) => `the key ${key} is left at port ${server.port}: ${contents[i]}`),
+    ...unexpected.map((key, i) => `leaked key ${key} on port ${server.port}: ${contents[i]}`),
     ...persistent.map((key) => `the key ${key} has no expiry`),
   ];
 }
@@ -116,7 +112,7 @@ async function leakedConnections(server: RedisProcess): Promise<string[]> {
   const channels = [plain, sharded].flatMap((reply) => (Array.isArray(reply) ? reply : []));
   const connections = String(clients).trim().split('\n').length - 1;
   return [
-    ...channels.map((channel) => `channel ${channel} is listened to`),
-    ...(connections > 0 ? [`${connections} connections are left`] : []),
+    ...channels.map((channel) => `leaked subscription to ${channel}`),
+    ...(connections > 0 ? [`${connections} leaked connections`] : []),
   ];
 }

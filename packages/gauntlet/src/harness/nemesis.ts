@@ -5,7 +5,7 @@ import type { Fault, FaultTargets } from '../faults/fault.ts';
 import { derived, seeded } from '../random.ts';
 import type { ScheduledFault } from './schedule.ts';
 
-/** How often a fault is tried again if it found no target: the process may just have been killed, or be starting. */
+/** Retries for a fault that finds no target, because the process was just killed or is still starting. */
 const RETRIES = 3;
 const RETRY_MS = 250;
 
@@ -54,7 +54,7 @@ export async function injectFaults(
 
   async function injectWhenDue(one: ScheduledFault): Promise<void> {
     const fault = faults[one.fault];
-    if (fault === undefined) throw new Error(`there is no fault ${one.fault}`);
+    if (fault === undefined) throw new Error(`unknown fault ${one.fault}`);
     await sleep(Math.max(0, one.atMs - (performance.now() - startedAt)));
     await enqueue(one, fault).catch((error) => void errors.push(`${one.fault}: ${error?.stack ?? error}`));
   }

@@ -34,7 +34,7 @@ export class ResourceProcess implements AsyncDisposable {
     return this.#worker.waitFor<Contenders & { who: string }>((message) => message.who === name);
   }
 
-  /** The greatest number of permits that were in use at the same time, for any name. */
+  /** The peak number of permits in use, for any name. */
   async peak(): Promise<number> {
     this.#worker.send({});
     const { peak } = await this.#worker.waitFor<{ peak: Record<string, number> }>(

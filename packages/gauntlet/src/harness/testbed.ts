@@ -15,7 +15,7 @@ export interface Testbed extends AsyncDisposable {
   /** The proxies of each worker; empty for a worker that connects directly. */
   readonly proxies: readonly (readonly TcpProxy[])[];
   topologyOf(worker: number): Topology;
-  /** The direct addresses of the servers, for the check of what is left at the end. */
+  /** The server addresses without proxies, for the leak check. */
   readonly direct: Topology;
   /** Set if other programs are connected to the servers and subscribe there, too: Sentinels, or the nodes of a cluster. */
   readonly shared?: true;
@@ -24,7 +24,7 @@ export interface Testbed extends AsyncDisposable {
 export interface TestbedOptions extends ServerOptions {
   /** The number of independent servers. More than one makes a quorum. */
   readonly nodes?: number;
-  /** How many workers connect through proxies of their own. */
+  /** How many workers connect through their own proxies. */
   readonly proxiedWorkers?: number;
 }
 
@@ -73,7 +73,7 @@ function sharedTestbed(topology: Topology, servers: readonly RedisProcess[], all
 
 export function topologyAt(all: readonly { readonly port: number }[]): Topology {
   const [first, ...others] = all.map(({ port }) => port);
-  if (first === undefined) throw new RangeError('there is no server');
+  if (first === undefined) throw new RangeError('at least one server is required');
   return others.length === 0
     ? { kind: 'single', ports: [first] }
     : { kind: 'quorum', ports: [first, ...others] };

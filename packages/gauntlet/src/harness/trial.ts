@@ -1,4 +1,4 @@
-/** One run: worker processes contend for locks while faults are injected. Then the histories are checked. */
+/** A trial: worker processes contend for locks while faults are injected, then the histories are checked. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ export interface TrialPlan extends Partial<Workload> {
   /** While this is false, the run is extended by another `durationMs`, since a busy machine gets less done. */
   readonly isEnough?: (evidence: Evidence) => boolean;
   readonly planned?: Readonly<Partial<Record<FaultName, number>>>;
-  /** Faults of this run only, by the names in `planned`. */
+  /** Scenario-specific faults, keyed by the names in `customPlanned`. */
   readonly customFaults?: Readonly<Record<string, Fault>>;
   readonly customPlanned?: Readonly<Record<string, number>>;
   readonly env?: (worker: number) => Record<string, string>;
@@ -32,7 +32,7 @@ export interface TrialPlan extends Partial<Workload> {
   readonly bySlot?: true | undefined;
   /** Whether the resource checks fencing tokens. Default true. */
   readonly fenced?: boolean;
-  /** True for a lock that is wrong on purpose. It need not clean up everything. */
+  /** True for a deliberately broken lock, which skips the leak check. */
   readonly isControl?: boolean;
 }
 
@@ -41,7 +41,7 @@ export interface Result {
   readonly verdict: Verdict;
   readonly violations: readonly Violation[];
   readonly hits: ReadonlyMap<string, number>;
-  /** The greatest number of permits that were in use at the resource at the same time. */
+  /** The peak number of permits in use at the resource. */
   readonly peakPermits: number;
   /** The folder with the histories. It is removed unless a check has failed. */
   readonly folder: string;

@@ -1,4 +1,4 @@
-/** The worker processes of one run. It starts them, kills and replaces them, stops and continues them. */
+/** The worker processes of a trial: starts, kills, replaces, pauses and resumes them. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Exit, startWorker, type Worker } from '@holdfast/testkit';
@@ -8,12 +8,12 @@ import type { WorkerSettings } from '../worker/settings.ts';
 
 const SCRIPT = new URL('../worker/main.js', import.meta.url);
 const START_MS = 30_000;
-/** The controls are written for this client. With another one, a process would only fail. */
+/** The controls support only this client. */
 const CONTROL_CLIENTS = ['ioredis 5'] as const;
-/** How long a process may take to end after it has closed everything. */
+/** How long a process may take to exit after it has closed everything. */
 const EXIT_MS = 1_000;
 
-/** A killed worker of a wrong lock is replaced only after this time, so that the others are seen to wait for the lock that it held. */
+/** A control's killed worker restarts only after this delay, so that the others are seen waiting for its lock. */
 const CONTROL_RESTART_MS = 1_000;
 
 /** The settings that all workers share. */
@@ -29,13 +29,13 @@ export interface PoolOptions {
   readonly env?: (worker: number) => Record<string, string>;
   /** The module of an earlier version of the library, for some of the workers. */
   readonly libraryOf?: ((worker: number) => string | undefined) | undefined;
-  /** True for a wrong lock. It may keep its process from ending, so the process is killed at the end. */
+  /** True for a broken lock, which may keep its process alive, so the process is killed at the end. */
   readonly isControl: boolean;
 }
 
 export class WorkerPool implements AsyncDisposable {
   readonly files: string[] = [];
-  /** What its processes did wrong, e.g. an unexpected exit. */
+  /** Worker failures, such as an unexpected exit. */
   readonly faults: string[] = [];
   readonly #options: PoolOptions;
   readonly #workers: Worker[] = [];
@@ -61,7 +61,7 @@ export class WorkerPool implements AsyncDisposable {
     );
   }
 
-  /** Kills a worker and replaces it by another process. Resolves when it has ended, with `false` if it was not running any more. */
+  /** Kills and replaces a worker. Resolves once it has exited, with `false` if it was not running. */
   async kill(pid: number): Promise<boolean> {
     const index = this.#indexOf(pid);
     const worker = this.#workers[index];
@@ -83,7 +83,7 @@ export class WorkerPool implements AsyncDisposable {
     return true;
   }
 
-  /** Tells all workers to end, and waits for them. */
+  /** Asks all workers to exit, and waits for them. */
   async end(): Promise<void> {
     this.#ending = true;
     await Promise.all(this.#starting);
@@ -94,12 +94,12 @@ export class WorkerPool implements AsyncDisposable {
     if (this.#options.isControl) return void (await worker.kill9());
     if (worker.running) worker.send('end');
     const exit = await Promise.race([worker.exited, sleep(this.#exitTimeoutMs, undefined, { ref: false })]);
-    if (exit === undefined) this.faults.push(`a process did not end by itself: ${worker.stderr}`);
+    if (exit === undefined) this.faults.push(`a worker did not exit: ${worker.stderr}`);
     else if (exit.code !== 0 || worker.stderr !== '') this.faults.push(describeExit(exit, worker.stderr));
     await worker.kill9();
   }
 
-  /** How long a worker may take to end: each of its lanes may just have begun to wait. */
+  /** Each of a worker's callers may have just started waiting. */
   get #exitTimeoutMs(): number {
     return this.#options.workload.waitMs + 5_000 + EXIT_MS;
   }
@@ -116,7 +116,7 @@ export class WorkerPool implements AsyncDisposable {
     const starting = sleep(pauseMs)
       .then(() => this.#launch(index))
       .then(() => this.#workers[index]?.send('go'))
-      .catch((error) => void this.faults.push(`a process could not be started again: ${error}`))
+      .catch((error) => void this.faults.push(`failed to restart a worker: ${error}`))
       .finally(() => this.#starting.delete(starting));
     this.#starting.add(starting);
   }
@@ -140,11 +140,11 @@ export class WorkerPool implements AsyncDisposable {
     await worker
       .waitFor((message) => message === 'ready', START_MS)
       .catch((error: Error) => {
-        throw new Error(`a process with ${client} did not get ready: ${error.message}`, { cause: error });
+        throw new Error(`a worker using ${client} failed to start: ${error.message}`, { cause: error });
       });
   }
 
-  /** Called when a worker ends by itself. Some wrong locks kill their own process, and that is replaced. */
+  /** Handles an unrequested exit. Some controls kill their own process, which is then replaced. */
   #onExit(worker: Worker, exit: Exit): void {
     if (this.#ending || this.#dead.has(worker)) return;
     this.#dead.add(worker);
@@ -160,4 +160,4 @@ export class WorkerPool implements AsyncDisposable {
 }
 
 const describeExit = ({ code, signal }: Exit, stderr: string): string =>
-  `a process ended with ${signal ?? code}: ${stderr}`;
+  `a worker exited with ${signal ?? code}: ${stderr}`;

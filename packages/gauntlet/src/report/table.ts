@@ -5,7 +5,7 @@ import type { ScenarioResult } from '../run.ts';
 import { type Hits, type Outcome, type Status, statusOf } from '../scenarios/scenario.ts';
 import { bound, formatHandOff } from './text.ts';
 
-const HEAD = ['scenario', 'fault', 'hits', 'needed', 'acquired', 'violations', 'longest hand-over', ''];
+const HEAD = ['scenario', 'fault', 'hits', 'needed', 'acquired', 'violations', 'longest hand-off', ''];
 const VIOLATIONS = HEAD.indexOf('violations');
 const LABELS: Readonly<Record<Status, string>> = {
   held: 'held',

@@ -1,4 +1,4 @@
-/** Formats figures for people. */
+/** Number formatting for reports. */
 import type { Hits, Outcome } from '../scenarios/scenario.ts';
 
 /**

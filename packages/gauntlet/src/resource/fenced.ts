@@ -1,6 +1,6 @@
 /**
- * The resource that the locks protect. It runs all operations one after the other. It refuses a fencing token that is lower than one it has
- * seen before, and it counts how many holders use it at the same time, whatever their tokens are.
+ * The resource that the locks protect. It serializes operations, rejects a fencing token lower than one it has seen, and counts
+ * concurrent holders regardless of their tokens.
  */
 
 export interface Access {
@@ -26,7 +26,7 @@ interface Holder {
 }
 
 export class FencedResource {
-  /** If false, it accepts every token, so that the harm of a wrong lock can be seen. */
+  /** If false, every token is accepted, which exposes the damage of a late write. */
   readonly #fenced: boolean;
   /** The highest token so far, for each name and slot. */
   readonly #highest = new Map<string, number>();
@@ -73,7 +73,7 @@ export class FencedResource {
       for (const [id, one] of active) if (one.pid === pid) active.delete(id);
   }
 
-  /** For each name, the greatest number of permits that were in use at the same time. */
+  /** For each name, the peak number of permits in use. */
   get peak(): Record<string, number> {
     return Object.fromEntries(this.#peak);
   }

@@ -14,7 +14,7 @@ interface Settings {
   readonly fenced: boolean;
 }
 
-/** A message that a lane has begun or ended to wait for a lock. */
+/** Reports that a caller has started or stopped waiting. */
 interface WaitStatus {
   readonly n?: undefined;
   readonly waits: boolean;

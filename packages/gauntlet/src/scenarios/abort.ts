@@ -1,6 +1,6 @@
 /**
- * Aborts an acquire at every possible point. fast-check's scheduler chooses the order of all its commands and replies, of the abort, and of
- * the release of the current holder. In every order, nothing must be left on the server, and the next caller must get the lock at once.
+ * Aborts an acquire at every possible point. fast-check's scheduler interleaves its commands and replies, the abort, and the current
+ * holder's release. No interleaving may leak anything on the server or delay the next caller.
  */
 import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -36,7 +36,7 @@ interface TestCase {
 }
 
 let names = 0;
-/** The different orders that have occurred. */
+/** The distinct interleavings seen so far. */
 const orders = new Set<string>();
 /** How long to wait for further bytes to arrive at the gate before the scheduler chooses the next chunk. */
 const ARRIVE_MS = 1;
@@ -94,14 +94,14 @@ interface Aborted {
 
 async function assertNoLeaks({ server, others }: Parts, { kind, name, signal }: Aborted): Promise<void> {
   const listeners = getEventListeners(signal, 'abort').length;
-  if (listeners > 0) throw new Error(`${listeners} listeners are left on the signal`);
+  if (listeners > 0) throw new Error(`${listeners} leaked listeners on the signal`);
   const next = await subject(others, kind, name).acquire({ waitMs: FREE_MS });
   await next.release();
   const keys = [`holdfast:{${name}}:queue:`, `holdfast:{${name}}:waiters:`];
-  // The key of a semaphore stays. The acquire before has shown that its permit is free.
+  // A semaphore's key remains, but the acquire above showed that its permit is free.
   if (kind === 'lock') keys.push(name);
   const left = async () => Number(await server.command('EXISTS', ...keys)) === 0;
-  await eventually(left, { withinMs: 1_000, everyMs: 2, what: 'nobody holds it and nobody waits for it' });
+  await eventually(left, { withinMs: 1_000, everyMs: 2, what: 'the lock has no holder or waiter' });
 }
 
 interface Runs {
@@ -144,19 +144,19 @@ export const abort: Scenario = {
   async run({ full, seed }) {
     await using testbed = await startTestbed();
     const [server] = testbed.servers;
-    if (server === undefined) throw new Error('there is no server');
+    if (server === undefined) throw new Error('at least one server is required');
     const wanted = full ? SCHEDULES.full : SCHEDULES.fast;
     const runs = { seed, numRuns: wanted / CLIENTS.length };
     const violations: Violation[] = [];
     for (const client of CLIENTS) violations.push(...(await schedules(client, server, runs)));
     const outcome: Outcome = {
       what: 'locks and semaphores, free and held',
-      hits: [{ fault: 'abort, in an order drawn by fast-check', hits: names, wanted }],
+      hits: [{ fault: 'abort, interleaved by fast-check', hits: names, wanted }],
       acquisitions: names,
       violations,
       explained: 0,
       largestHandOverMs: undefined,
-      notes: [`${orders.size} different orders`],
+      notes: [`${orders.size} distinct interleavings`],
     };
     return [outcome];
   },

@@ -8,10 +8,10 @@ import { startTestbed } from '../harness/testbed.ts';
 import { type Result, runTrial } from '../harness/trial.ts';
 import { outcomeOf, type Scenario } from './scenario.ts';
 
-/** With these settings, somebody else gets the lock and writes while a holder is blocked. */
+/** With these settings, another caller gets the lock and writes while a holder is blocked. */
 export const BLOCKING = { workers: 8, blocks: 0.08, ttlMs: 150, longHolds: 0 } as const;
 
-/** Counts the writes of blocked holders that came after somebody else's write. */
+/** Counts the writes of blocked holders that came after another caller's write. */
 export const lateWrites = (
   { evidence: { writes, blocked } }: Pick<Result, 'evidence'>,
   accepted: boolean,

@@ -24,7 +24,7 @@ async function many(full: boolean, seed: number): Promise<Outcome> {
   const hits = [
     { fault: 'acquisitions without a fault', hits: result.evidence.leases.length, wanted: enough },
   ];
-  return { ...outcomeOf({ what: '5 clients × 16 lanes on 64 locks', result }), hits };
+  return { ...outcomeOf({ what: '5 clients × 16 callers on 64 locks', result }), hits };
 }
 
 async function one(full: boolean, seed: number): Promise<Outcome> {
@@ -38,14 +38,14 @@ async function one(full: boolean, seed: number): Promise<Outcome> {
     { ...plan, isEnough: (evidence) => placed(evidence) >= wanted },
     seed,
   );
-  const hits = [{ fault: 'grants whose place in the queue is known', hits: placed(result.evidence), wanted }];
-  const notes = [`at most ${result.peakPermits} inside at once`];
+  const hits = [{ fault: 'grants with a known queue position', hits: placed(result.evidence), wanted }];
+  const notes = [`peak concurrent holders: ${result.peakPermits}`];
   return { ...outcomeOf({ what: '60 waiters on one lock, in arrival order', result, notes }), hits };
 }
 
 export const calm: Scenario = {
   id: 'calm',
-  what: 'no fault: exclusion, growing tokens, arrival order, nothing left behind',
+  what: 'no faults: mutual exclusion, increasing tokens, FIFO order, no leaks',
   async run({ full, seed }) {
     return [await many(full, seed), await one(full, seed)];
   },

@@ -1,4 +1,4 @@
-/** Runs with wrong wall clocks. A client's clock must not matter. If the server's clock is set forward, leases end early. */
+/** Skewed wall clocks. A client's clock must not matter. If the server's clock steps forward, leases expire early. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ async function clients(seed: number): Promise<Outcome> {
     await using testbed = await startTestbed();
     const env = await hourOff(folder);
     const result = await runTrial(testbed, { workers: 6, durationMs: 5_000, ...(env && { env }) }, seed);
-    const hits = [{ fault: 'clock of a process an hour off', hits: env ? 4 : 0, wanted: 4 }];
+    const hits = [{ fault: 'client clock off by an hour', hits: env ? 4 : 0, wanted: 4 }];
     return { ...outcomeOf({ what: '2 of 6 processes ahead, 2 behind', result }), hits };
   } finally {
     rmSync(folder, { recursive: true });
@@ -47,7 +47,7 @@ async function server(seed: number): Promise<Outcome> {
 
 export const clocks: Scenario = {
   id: 'clocks',
-  what: 'wall clocks of clients and of the server that are wrong, and that step',
+  what: 'clock skew and clock steps on clients and the server',
   onlyFull: true,
   async run({ seed }) {
     return [await clients(seed), await server(seed)];

@@ -11,9 +11,9 @@ const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError'];
 /** The errors of calls during an outage that lasts longer than their deadline. */
 const DOWN = ['ConnectionError', 'ServerRefusedError'];
 const NAMES = ['gauntlet:a', 'gauntlet:b', 'gauntlet:c', 'gauntlet:d', 'gauntlet:e', 'gauntlet:f'];
-/** For how long the keys of a moving slot are on both masters. */
+/** How long the keys of a moving slot are on both masters. */
 const BETWEEN_MS = 200;
-/** How long it takes until every client has the new map of the cluster. */
+/** Time until every client has the new map of the cluster. */
 const DISCOVERY_MS = 2_000;
 
 function migration(cluster: Cluster): Fault {
@@ -64,7 +64,7 @@ function planned(cluster: Cluster): Fault {
 
 function death(cluster: Cluster): Fault {
   return {
-    what: 'master of a Cluster killed',
+    what: 'Cluster master killed',
     graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
     exclusive: true,
     losesData: true,
@@ -95,9 +95,9 @@ interface Part {
 
 const parts: readonly Part[] = [
   { what: 'slots', fault: migration, times: 10, durationMs: 8_000, allowedShortErrors: DOWN },
-  { what: 'planned fail-overs', fault: planned, times: 5, durationMs: 10_000 },
+  { what: 'planned failovers', fault: planned, times: 5, durationMs: 10_000 },
   {
-    what: 'deaths of masters',
+    what: 'master crashes',
     fault: death,
     times: 3,
     durationMs: 9_000,
@@ -127,7 +127,7 @@ async function run({ what, fault, times, ...rest }: Part, cluster: Cluster, seed
 
 export const cluster: Scenario = {
   id: 'cluster',
-  what: 'slot migrations, planned fail-overs and deaths of masters in a Cluster',
+  what: 'slot migrations, planned failovers and master crashes in a Cluster',
   onlyFull: true,
   async run({ seed }) {
     await using started = await startCluster();

@@ -7,7 +7,7 @@ import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
 type Planned = Readonly<Partial<Record<FaultName, number>>>;
 
-/** If an answer never comes, the outcome is unknown. Then the call has to reject with one of these, and gives no lease. */
+/** Without a reply the outcome is unknown, so the call must reject with one of these. */
 const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError'];
 
 async function cut(full: boolean, seed: number): Promise<Outcome> {
@@ -52,7 +52,7 @@ async function network(full: boolean, seed: number): Promise<Outcome> {
     allowedErrors: ALLOWED_ERRORS,
   };
   return outcomeOf({
-    what: '8 locks, a proxy before each process',
+    what: '8 locks, one proxy per process',
     result: await runTrial(testbed, plan, seed),
     planned,
   });

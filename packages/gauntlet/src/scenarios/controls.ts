@@ -1,4 +1,4 @@
-/** Runs locks with known faults. The checks have to find every one of them; otherwise they would prove nothing about Holdfast. */
+/** Runs locks with known bugs. The checks must detect every one, or they would prove nothing about Holdfast. */
 import { rmSync } from 'node:fs';
 import type { Check } from '../check/violation.ts';
 import { startTestbed, type TestbedOptions } from '../harness/testbed.ts';
@@ -52,7 +52,7 @@ const cases: readonly ControlCase[] = [
     wanted: () => 1,
   },
   {
-    what: 'a right lock, the resource without its fencing check, blocked on purpose',
+    what: 'a correct lock without a fencing check, event loop blocked',
     plan: { ...BLOCKING, workers: 6, durationMs: 5_000, fenced: false },
     timesLonger: 4,
     of: 'late writes accepted (C2)',
@@ -68,12 +68,12 @@ const cases: readonly ControlCase[] = [
       workers: 3,
       durationMs: 3_000,
     },
-    of: 'a lock that never comes back (C6)',
+    of: 'a lock that never expires (C6)',
     found: found('C6'),
     wanted: () => 1,
   },
   {
-    what: 'a semaphore by the clients’ clocks, off by a ttl',
+    what: 'a semaphore that uses client clocks, skewed by a ttl',
     plan: {
       ...ALL_WAIT,
       subject: control('clientClockSemaphore', 2),
@@ -83,12 +83,12 @@ const cases: readonly ControlCase[] = [
       durationMs: 2_500,
       holdMs: 40,
     },
-    of: 'more than the limit (C1)',
+    of: 'limit exceeded (C1)',
     found: found('C1'),
     wanted: () => 1,
   },
   {
-    what: 'waiting by message only, holders killed',
+    what: 'waiters that never poll, holders killed',
     plan: {
       ...SHORT_WAIT,
       subject: control('messageOnly'),
@@ -116,7 +116,7 @@ const cases: readonly ControlCase[] = [
       allowedErrors: CONNECTION_ERRORS,
       allowedReleaseErrors: CONNECTION_ERRORS,
     },
-    of: 'tokens that go back (C3)',
+    of: 'decreasing tokens (C3)',
     found: found('C3'),
     wanted: () => 1,
   },
@@ -124,7 +124,7 @@ const cases: readonly ControlCase[] = [
 
 /** How many of them run at the same time. Their speed does not matter. */
 const CONCURRENCY = 6;
-/** How often a wrong lock runs until its violation is found. A fault that comes very early or late may affect nobody. */
+/** Attempts to detect a control's bug. A very early or late fault may affect nobody. */
 const ATTEMPTS = 5;
 
 export async function runControl(one: ControlCase, { full, seed }: Context): Promise<Outcome> {
@@ -166,7 +166,7 @@ function longest(outcomes: readonly Outcome[]): number | undefined {
 
 export const controls: Scenario = {
   id: 'controls',
-  what: 'wrong locks that the checks have to find',
+  what: 'broken locks that the checks must detect',
   async run(context) {
     const outcomes: Outcome[] = [];
     for (let i = 0; i < cases.length; i += CONCURRENCY) {

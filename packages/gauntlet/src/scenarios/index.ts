@@ -1,4 +1,4 @@
-/** In the order in which they run. */
+/** All scenarios, in execution order. */
 import { abort } from './abort.ts';
 import { blocked } from './blocked.ts';
 import { calm } from './calm.ts';

@@ -1,7 +1,4 @@
-/**
- * Single mistakes, such as a wrong password. Each has to end soon, with an error that says what is wrong, and must leave nothing on the
- * server.
- */
+/** Isolated mistakes, such as a key of the wrong type. Each must fail fast with a clear error. */
 import { type RedisProcess, startServer } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import type { Violation } from '../check/violation.ts';
@@ -60,7 +57,7 @@ function plainToTls(server: RedisProcess): Probe {
   };
 }
 
-/** The holder's process stands still for longer than its lease, somebody else writes in that time, and then the holder tries to write, too. */
+/** The lease expires, another holder writes, and then the first holder tries to write. */
 function lateGuard(server: RedisProcess): Probe {
   return {
     fault: 'a guarded write after the lease had ended',
@@ -138,7 +135,7 @@ async function outcome({ call, fault, expected }: Probe, clients: readonly Clien
 
 export const probes: Scenario = {
   id: 'probes',
-  what: 'a key of another type, a plain client on a TLS port, a guarded write that comes too late, a cooldown',
+  what: 'a key of the wrong type, a plaintext client on a TLS port, a late guarded write, a cooldown',
   onlyFull: true,
   async run() {
     await using server = await startServer();

@@ -1,4 +1,4 @@
-/** Runs on three independent servers: every combination in which a client can be cut off from them, and many faults at the same time. */
+/** Three independent servers: every possible partition of one client, and a stress test with mixed faults. */
 import { eventually, type RedisProcess, startProxy, type TcpProxy } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import type { Violation } from '../check/violation.ts';
@@ -16,7 +16,7 @@ type LinkState = (typeof LINK_STATES)[number];
 
 const TTL_MS = 1_000;
 const WAIT_MS = 600;
-/** By then, a lease has ended that was granted to a client without its knowledge. */
+/** By then, any lease granted without the client's knowledge has expired. */
 const AFTER_MS = TTL_MS + 250;
 
 /** How many of the 64 combinations run at the same time. */
@@ -42,7 +42,7 @@ async function peer(topology: Topology, client: ClientKind): Promise<Peer> {
   };
 }
 
-/** The lock has to be granted exactly if a majority can answer. Afterwards, the next caller has to get it. */
+/** The lock must be granted if and only if a majority is reachable. Afterwards, the next caller must get it. */
 async function partitioned(
   servers: readonly RedisProcess[],
   near: Peer,
@@ -101,7 +101,7 @@ async function partitions(): Promise<Outcome> {
   await Promise.all(Array.from({ length: CONCURRENCY }, worker));
   problems.push(...(await leaksOn(testbed.servers)));
   return {
-    what: 'one client cut off, in every way',
+    what: 'every partition of one client',
     hits: [{ fault: 'partitions of three nodes', hits: COMBINATIONS.length, wanted: COMBINATIONS.length }],
     acquisitions: COMBINATIONS.length,
     violations: problems.map((text): Violation => ({ check: 'C1', text })),
@@ -144,7 +144,7 @@ async function stress(seed: number): Promise<Outcome> {
 
 export const quorum: Scenario = {
   id: 'quorum',
-  what: 'three servers: all partitions, and a storm',
+  what: 'three servers: all partitions, and mixed faults',
   onlyFull: true,
   async run({ seed }) {
     return [await partitions(), await stress(seed)];

@@ -29,7 +29,7 @@ const evict: Fault = {
 };
 
 const KEYS = 8_000;
-/** How long it takes until the slowest client is connected again. */
+/** Time until the slowest client is connected again. */
 const RECONNECT_MS = 3_000;
 
 async function fill(server: RedisProcess): Promise<void> {
@@ -45,7 +45,7 @@ const load: Fault = {
     for (const server of servers) {
       await server.kill9();
       await server.start({ until: 'answer' });
-      await eventually(() => server.command('PING'), { withinMs: 30_000, what: 'the data are loaded' });
+      await eventually(() => server.command('PING'), { withinMs: 30_000, what: 'the data is loaded' });
     }
     return {};
   },
@@ -67,7 +67,7 @@ const parts: readonly Part[] = [
   },
   { what: 'read-only', plan: { planned: { readOnly: 5 }, durationMs: 3_500 }, wanted: { readOnly: 5 } },
   {
-    what: 'without rights to the keys',
+    what: 'without key permissions',
     plan: {
       planned: { noPermission: 5 },
       durationMs: 3_500,
@@ -108,7 +108,7 @@ const titles: Readonly<Record<string, string>> = { load: load.what, evict: evict
 
 export const refusals: Scenario = {
   id: 'refusals',
-  what: 'out of memory, READONLY, no rights, LOADING, eviction',
+  what: 'out of memory, READONLY, missing permissions, LOADING, eviction',
   onlyFull: true,
   async run({ seed }) {
     const outcomes: Outcome[] = [];

@@ -1,11 +1,11 @@
-/** Runs in which the server is killed and restarted. With its data, no lease may be lost; without them, tokens still have to grow. */
+/** Runs in which the server is killed and restarted. With its data, no lease may be lost; without it, tokens still have to increase. */
 
 import type { FaultName } from '../faults/index.ts';
 import { startTestbed, type TestbedOptions } from '../harness/testbed.ts';
 import { runTrial, type TrialPlan } from '../harness/trial.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
-/** The errors that calls may end with. A server that is loading its data refuses commands. */
+/** The errors that calls may reject with. A server that is loading its data refuses commands. */
 const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError', 'ServerRefusedError'];
 const WORKLOAD = { workers: 5, callers: 4, ttlMs: 400, allowedErrors: ALLOWED_ERRORS } as const;
 
@@ -51,7 +51,7 @@ async function run(
 
 export const restarts: Scenario = {
   id: 'restarts',
-  what: 'server killed and restarted, with its data, without, with older ones; FLUSHALL',
+  what: 'server restarted with its data, without it, or from an older copy; FLUSHALL',
   onlyFull: true,
   async run({ seed }) {
     const outcomes: Outcome[] = [];

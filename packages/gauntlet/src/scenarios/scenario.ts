@@ -44,7 +44,7 @@ export function statusOf({ violations, hits }: Outcome): Status {
   return hits.some((one) => one.hits < one.wanted) ? 'inconclusive' : 'held';
 }
 
-/** Some faults find no target. At least this part of the planned ones has to find one. */
+/** Some faults find no target. At least this fraction of the planned ones must hit. */
 const ENOUGH = 0.8;
 
 export interface OutcomeInput {

@@ -1,6 +1,6 @@
 /**
- * Runs with fail-overs by Sentinel: planned ones, and ones after a master was killed whose replica had lost the connection to it.
- * Replication is asynchronous, so both may lose grants, and then two processes hold a lock. Tokens still have to grow, and with
+ * Runs with failovers by Sentinel: planned ones, and ones after a master was killed whose replica had lost the connection to it.
+ * Replication is asynchronous, so both may lose grants, and then two processes hold a lock. Tokens still have to increase, and with
  * `minReplicas` nobody may get a lease that the replica does not have.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,11 +13,11 @@ import { runTrial } from '../harness/trial.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
 const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError', 'ServerRefusedError'];
-/** How long it takes until the slowest client has found the new master. */
+/** Time until the slowest client has found the new master. */
 const DISCOVERY_MS = 2_500;
 const WORKLOAD = { workers: 4, callers: 3, waitMs: 10_000, allowedErrors: ALLOWED_ERRORS } as const;
 
-/** A time in which the replica did not get the master's grants, on the clock of the histories. */
+/** An interval in which the replica did not get the master's grants, on the clock of the histories. */
 interface Cut {
   readonly from: number;
   readonly to: number;
@@ -27,12 +27,12 @@ const now = () => Number(process.hrtime.bigint()) / 1e6;
 
 function planned(group: SentinelGroup): Fault {
   return {
-    what: 'planned fail-over by Sentinel',
+    what: 'planned failover by Sentinel',
     graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
     exclusive: true,
     losesData: true,
     async inject() {
-      // The Sentinels may give up a fail-over, so it is tried a second time.
+      // The Sentinels may give up a failover, so it is retried once.
       await group.failover().catch(() => group.failover());
       await group.agreed();
       return {};
@@ -48,7 +48,7 @@ function unreplicated(group: SentinelGroup, cuts: Cut[]): Fault {
     losesData: true,
     async inject() {
       const { master, replica, port } = await roles(group);
-      // After the last fail-over, wait until the clients use this master, so that there are grants during the cut.
+      // After the last failover, wait until the clients use this master, so that there are grants during the cut.
       await eventually(() => isGranting(master), {
         withinMs: 2 * DISCOVERY_MS,
         what: 'the master grants locks',
@@ -71,7 +71,7 @@ async function roles(group: SentinelGroup) {
   const port = await group.currentMasterPort();
   const master = group.servers.find((server) => server.port === port);
   const replica = group.servers.find((server) => server.port !== port);
-  if (master === undefined || replica === undefined) throw new Error(`nobody is the master on ${port}`);
+  if (master === undefined || replica === undefined) throw new Error(`no master on port ${port}`);
   return { master, replica, port };
 }
 
@@ -104,7 +104,7 @@ interface Part {
   readonly times: number;
   readonly durationMs: number;
   readonly minReplicas: number;
-  /** If it is longer than the fail-over, two processes may hold a lock. */
+  /** If it is longer than the failover, two processes may hold a lock. */
   readonly ttlMs: number;
   /** None with a long ttl: all workers would soon wait for that one lock, and there would be no grants during the cut. */
   readonly longHolds: number;
@@ -142,18 +142,18 @@ async function run({ what, fault, times, durationMs, ...rules }: Part, seed: num
   };
 }
 
-/** The leases that were asked for and granted while the replica was cut off. */
+/** The leases that were requested and granted while the replica was cut off. */
 const grantedDuring = (cuts: readonly Cut[], leases: readonly ObservedLease[]): ObservedLease[] =>
   leases.filter(({ requestedAt, from }) => cuts.some((cut) => cut.from <= requestedAt && from <= cut.to));
 
 const unconfirmed = ({ name, id }: ObservedLease): Violation => ({
   check: 'C1',
-  text: `${name}: ${id} was granted although no replica had heard of it`,
+  text: `${name}: ${id} was granted without being replicated`,
 });
 
 export const sentinel: Scenario = {
   id: 'sentinel',
-  what: 'fail-overs by Sentinel, planned and after a cut link, with minReplicas and without',
+  what: 'Sentinel failovers, planned and after a replication outage, with and without minReplicas',
   onlyFull: true,
   async run({ seed }) {
     const outcomes: Outcome[] = [];

@@ -33,7 +33,7 @@ async function several(full: boolean, seed: number): Promise<Outcome> {
   );
   const outcome = outcomeOf({ what: 'two locks at a time', result, planned });
   const deadlocks = {
-    fault: 'circles, each with its victim',
+    fault: 'deadlocks detected',
     hits: result.evidence.refused.get('DeadlockError') ?? 0,
     wanted: full ? 10 : 3,
   };
@@ -57,7 +57,7 @@ async function readersAndWriters(full: boolean, seed: number): Promise<Outcome> 
 
 export const severalLocks: Scenario = {
   id: 'several',
-  what: 'two locks at a time, together and nested in any order, and one twice: circles are found; readers and writers',
+  what: 'multiple, nested and reentrant locks with deadlock detection; read-write locks',
   async run({ full, seed }) {
     return [await several(full, seed), await readersAndWriters(full, seed)];
   },

@@ -1,4 +1,4 @@
-/** After many leases, a process must not have more memory, timers or connections than before, and has to end by itself. */
+/** After many leases, a process must not have leaked memory, timers or connections, and must exit on its own. */
 import { performance } from 'node:perf_hooks';
 import { startWorker } from '@holdfast/testkit';
 import type { Violation } from '../check/violation.ts';
@@ -35,16 +35,16 @@ function violationsOf(
 ): Violation[] {
   const texts = [
     grownBytes > GROWTH_BYTES && `the heap grew by ${grownBytes} bytes`,
-    resources.length > 0 && `there are more than before: ${resources.join(', ')}`,
-    exitMs > EXIT_MS && `it took ${exitMs.toFixed(0)} ms to end`,
-    (code !== 0 || stderr !== '') && `it ended with ${code}: ${stderr}`,
+    resources.length > 0 && `leaked handles: ${resources.join(', ')}`,
+    exitMs > EXIT_MS && `took ${exitMs.toFixed(0)} ms to exit`,
+    (code !== 0 || stderr !== '') && `exited with ${code}: ${stderr}`,
   ];
   return texts.filter((text) => text !== false).map((text) => ({ check: 'C8', text: `${client}: ${text}` }));
 }
 
 export const tidy: Scenario = {
   id: 'tidy',
-  what: 'memory, timers and connections after many leases; the process ends by itself',
+  what: 'no leaked memory, timers or connections after many leases; clean exit',
   async run({ full }) {
     await using testbed = await startTestbed();
     const clients: readonly ClientKind[] = full ? CLIENTS : [CLIENTS[0], CLIENTS[1]];
@@ -60,7 +60,7 @@ export const tidy: Scenario = {
       violations: seen.flatMap((one, i) => violationsOf(clients[i] ?? '', one)),
       explained: 0,
       largestHandOverMs: undefined,
-      notes: [`heap after them: ${grown.join(', ')} more`],
+      notes: [`heap growth: ${grown.join(', ')}`],
     };
     return [outcome];
   },

@@ -1,8 +1,7 @@
 /**
- * One caller in a loop: it acquires a lock, writes to the resource, holds the lock for a while, writes again right before the release, and
- * releases. It does not check whether it still holds the lock, with one exception: for the fault of a blocked event loop it checks the
- * lease, is then blocked, and writes too late. The recorded time of a beginning is taken late, and that of an end early, so that the
- * recorded hold is never longer than the real one.
+ * One caller's loop: acquire, write to the resource, hold, write again, release. It does not check that it still holds the lock, except
+ * just before it deliberately blocks the event loop. Starts are recorded late and ends early, so a recorded hold is never longer than
+ * the real one.
  */
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../random.ts';
@@ -37,9 +36,9 @@ export interface Caller {
 
 export const COMMAND_TIMEOUT_MS = 1_000;
 const SHORT_MS = 40;
-/** How long after its deadline a call may settle: a healthy server needs this for its answer, and for that to the undo. */
+/** How long after its deadline a call may settle: the time a healthy server takes to reply to it and to its undo. */
 const REPLY_GRACE_MS = 100;
-/** For how many ttls a holder is blocked. By then, somebody else has got the lock and has written. */
+/** For how many ttls a holder is blocked. By then, another caller has got the lock and has written. */
 const BLOCK_TTLS = 1.6;
 
 export async function runCaller(caller: Caller): Promise<void> {
@@ -103,7 +102,7 @@ async function acquire(caller: Caller, request: Request): Promise<Hold | undefin
 const isAllowedIfShort = ({ allowedShortErrors }: WorkerSettings, mode: AcquireMode, why: string): boolean =>
   (mode === 'short' || mode === 'try') && allowedShortErrors.includes(why);
 
-/** Whether the call has just reached its own short deadline. With many callers, the answer may come too late for a very short wait. */
+/** Whether the call has just reached its own short deadline. With many callers, the reply may come too late for a very short wait. */
 const isOwnTimeout = (mode: AcquireMode, why: string): boolean =>
   (mode === 'short' && (why === 'AcquireTimeoutError' || why === 'ConnectionError')) ||
   (mode === 'abort' && why === 'TimeoutError');
@@ -117,7 +116,7 @@ function sendRequest(
   const shortMs = caller.random.below(SHORT_MS);
   const signal = mode === 'abort' ? AbortSignal.timeout(shortMs) : undefined;
   const waits = { try: undefined, short: shortMs, abort: waitMs, wait: waitMs, both: waitMs }[mode];
-  // With `minReplicas`, the confirmation may take this much longer: a renewal, WAIT, and its answer.
+  // With `minReplicas`, the confirmation may take this much longer: a renewal, WAIT, and its reply.
   const replicasMs = caller.settings.minReplicas > 0 ? caller.settings.ttlMs : 0;
   // With `waitMs: 0` the call does not wait, and has the deadline of a single command.
   const shortest = shortMs === 0 ? COMMAND_TIMEOUT_MS : shortMs;
@@ -130,10 +129,10 @@ function sendRequest(
   return acquiring;
 }
 
-/** After so many round trips a waiter is certainly in the queue. It needs up to two commands for that, a try and the join. */
+/** Round trips after which a waiter must be queued. Joining takes up to two commands. */
 const JOIN_ROUND_TRIPS = 3;
 
-/** Records by when a waiter is in the queue. Only once the process is subscribed, which happens at its first wait. */
+/** Records an upper bound on when a waiter joined the queue. Needs the subscription, which the first wait creates. */
 async function recordQueued(caller: Caller, id: string): Promise<void> {
   if (!caller.subscribed) return;
   for (let i = 0; i < JOIN_ROUND_TRIPS; i++) {

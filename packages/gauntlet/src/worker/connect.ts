@@ -1,4 +1,4 @@
-/** Makes the clients as users make them, with their own default way to reconnect. A process loads only the client library that it uses. */
+/** Creates clients with their default reconnect behaviour. A process loads only the client library that it uses. */
 import type { ClientKind, Topology } from '../topology.ts';
 
 export interface Connected {
@@ -29,7 +29,7 @@ type Libraries = Readonly<Partial<Record<ClientKind, () => Promise<unknown>>>>;
 
 function load<Library>(libraries: Libraries, kind: ClientKind): Promise<Library> {
   const one = libraries[kind];
-  if (one === undefined) throw new Error(`there is no client ${kind}`);
+  if (one === undefined) throw new Error(`unknown client ${kind}`);
   return one() as Promise<Library>;
 }
 
@@ -58,7 +58,7 @@ async function ioredis(topology: Topology, kind: ClientKind): Promise<Connected>
   return { client, ping: () => client.ping(), end: async () => client.disconnect() };
 }
 
-/** By default, ioredis waits for up to ten seconds before it tries again a server that was loading its data. */
+/** By default, ioredis waits up to ten seconds before retrying a server that is loading its data. */
 const LOADING_RETRY = { maxLoadingRetryTime: 500 };
 
 function ioTarget(topology: Topology): object {

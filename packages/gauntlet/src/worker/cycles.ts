@@ -1,7 +1,6 @@
 /**
- * Check C8 in one process: what is left in it after many acquires and releases. Its argument contains the server's address and the number
- * of cycles. It reports how much the heap has grown, and which timers, sockets and so on are new. After that, nothing may keep the process
- * alive.
+ * Check C8 within one process: runs many acquire and release cycles, then reports heap growth and leaked handles. After that, nothing
+ * may keep the process alive.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Holdfast } from 'holdfast';
@@ -25,7 +24,7 @@ const CALLERS = 10;
 const WARM_UP = 2_000;
 const PARTS = 5;
 const CLOSED_MS = 500;
-/** The resources of this program itself: its connection to the parent process. */
+/** This program's own handle: the IPC channel to its parent. */
 const OWN = new Set(['PipeWrap']);
 const { topology, client: kind, cycles } = JSON.parse(process.argv[2] ?? '') as Settings;
 const before = process.getActiveResourcesInfo();
@@ -35,7 +34,7 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-/** Each lane uses its own names. */
+/** Each caller uses its own names. */
 async function cycle(holdfast: Holdfast, count: number): Promise<void> {
   const caller = async (_: unknown, first: number) => {
     for (let i = first; i < count; i += CALLERS) {

@@ -16,7 +16,7 @@ interface Fields {
 export type Record = (type: string, fields?: Fields) => void;
 
 interface Watcher {
-  /** Called at each tick with the time for which the process has run since the last one. A time in which it did not run counts as one tick. */
+  /** Called at each tick with the time for which the process has run since the last one. An interval in which it did not run counts as one tick. */
   onTick(ranMs: number): void;
   /** True once the worker has started. Before that, an unhandled error ends the process. */
   started(): boolean;

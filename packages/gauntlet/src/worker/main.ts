@@ -1,4 +1,4 @@
-/** A worker process of the gauntlet. Several lanes contend for locks until the process is told to end. Then it has to end by itself. */
+/** A worker process. Its callers contend for locks until it is asked to stop; then it must exit on its own. */
 import { pathToFileURL } from 'node:url';
 import type * as Library from 'holdfast';
 import { controls } from '../controls/index.ts';
@@ -55,7 +55,7 @@ function lockable({ client }: Connected): Lockable {
     return librarySemaphore(holdfast, { ttlMs, limit: subject.limit, slots: subject.slots });
   if (subject.kind === 'readWrite') return libraryReadWrite(holdfast, { ttlMs, limit: subject.limit });
   const make = controls[subject.control];
-  if (make === undefined) throw new Error(`there is no control ${subject.control}`);
+  if (make === undefined) throw new Error(`unknown control ${subject.control}`);
   return make(client as never, { ttlMs, limit: subject.limit, odd: settings.seed % 2 !== 0 });
 }
 

@@ -6,7 +6,7 @@ import type { Access } from '../resource/fenced.ts';
 export interface Resource {
   /** Writes to the resource. Resolves with true if it accepted all tokens. */
   write(access: Access): Promise<boolean>;
-  /** Tells the resource who waits, so that faults can find a waiter. Has no answer. */
+  /** Tells the resource who is waiting, so that faults can target a waiter. There is no reply. */
   setWaiting(id: string, name: string, waits: boolean): void;
   close(): void;
 }

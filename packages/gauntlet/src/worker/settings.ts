@@ -1,7 +1,7 @@
 /** The settings of a worker process: JSON on its command line. */
 import type { ClientKind, Topology } from '../topology.ts';
 
-/** What the worker acquires: a lock of Holdfast, or one of the wrong locks that the checks have to find. */
+/** What the worker acquires: a Holdfast primitive or a control. */
 export type Subject =
   | { readonly kind: 'lock' }
   /** Two locks at the same time, or the same lock twice. */
@@ -34,17 +34,17 @@ export interface WorkerSettings {
   readonly holdMs: number;
   /** How often each kind of acquire occurs, relative to the others. */
   readonly mix: Readonly<Partial<Record<AcquireMode, number>>>;
-  /** The share of holds that last longer than their ttl, by renewals. */
+  /** The fraction of holds that last longer than their ttl, by renewals. */
   readonly longHolds: number;
-  /** The share of holds whose process is blocked between its check of the signal and its write. */
+  /** The fraction of holds whose process is blocked between its check of the signal and its write. */
   readonly blocks: number;
-  /** Whether to record by when each waiter is in the queue, by round trips on the same connection. */
+  /** Whether to record when each waiter has joined the queue, using round trips on the same connection. */
   readonly ordered: boolean;
-  /** The names of the errors that an acquire may end with in this run. */
+  /** The names of the errors that an acquire may reject with in this run. */
   readonly allowedErrors: readonly string[];
   /** Further errors for acquires whose deadline is shorter than a fault: those with a very short wait, or none. */
   readonly allowedShortErrors: readonly string[];
-  /** The names of the errors that a release may end with. */
+  /** The names of the errors that a release may reject with. */
   readonly allowedReleaseErrors: readonly string[];
   readonly minReplicas: number;
 }

@@ -1,4 +1,4 @@
-/** Computes until when a hold is valid, on the clock of the histories. */
+/** Computes a hold's expiry on the clock of the histories. */
 interface Expiring {
   remainingMs(): number;
 }
