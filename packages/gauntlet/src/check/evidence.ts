@@ -12,6 +12,8 @@ export interface ObservedLease extends Interval {
   readonly id: string;
   readonly name: string;
   readonly pid: number;
+  /** The module of the released version that held it; `undefined` for the working copy. */
+  readonly library: string | undefined;
   readonly permits: number;
   readonly token: number;
   readonly slots: readonly (readonly [slot: number, token: number])[];
@@ -169,8 +171,8 @@ function newLease(
   at: number,
   { name, permits, at: requestedAt }: Requested,
 ): Mutable<ObservedLease> {
-  const { id, pid, token, slots } = event as unknown as ObservedLease;
-  const held = { id, pid, token, slots, name, permits, requestedAt, from: at, to: at };
+  const { id, pid, library, token, slots } = event as unknown as ObservedLease;
+  const held = { id, pid, library, token, slots, name, permits, requestedAt, from: at, to: at };
   return { ...held, ...NOT_ENDED, validUntil: untilOf(event) };
 }
 

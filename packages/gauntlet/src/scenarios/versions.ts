@@ -1,12 +1,14 @@
-/** Runs like a deployment that never ends: half of the processes use an earlier version, with the faults of the other scenarios. */
-import { RELEASES, type Release, releaseOf, whyMissing } from '@holdfast/testkit';
+/** A rolling deployment that never ends: every released version and the working copy contend for the same locks under faults. */
+import { RELEASES, releaseOf, whyMissing } from '@holdfast/testkit';
+import type { Evidence } from '../check/evidence.ts';
+import { groupBy } from '../check/group-by.ts';
 import type { FaultName } from '../faults/index.ts';
 import { startTestbed, type TestbedOptions } from '../harness/testbed.ts';
 import { runTrial, type TrialPlan } from '../harness/trial.ts';
-import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
+import { type Hits, type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
 const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError', 'QuorumError'];
-const [WORKERS, CALLERS] = [5, 4];
+const [WORKERS, CALLERS] = [6, 3];
 const WORKLOAD = {
   workers: WORKERS,
   callers: CALLERS,
@@ -62,44 +64,67 @@ const parts: readonly Part[] = [
   },
 ];
 
-/** The workers with the old version, chosen so that both versions use ioredis and node-redis. */
-const OLD: readonly number[] = [0, 3, 4];
+const VERSIONS = [...Object.keys(RELEASES), 'working copy'];
+/** Each version must get this many leases directly after each other version, or they have not contended. */
+const MIN_SUCCESSIONS = 3;
+
+/** The module of each of `VERSIONS`; `undefined` for the working copy. */
+type Modules = readonly (string | undefined)[];
+
+function successions({ leases }: Evidence, modules: Modules): Hits[] {
+  const pairs = [...groupBy(leases, ({ name }) => name).values()].flatMap((all) =>
+    all
+      .slice(1)
+      .map((next, i) => [all[i]?.library, next.library].map((one) => VERSIONS[modules.indexOf(one)])),
+  );
+  return VERSIONS.flatMap((from) =>
+    VERSIONS.filter((to) => to !== from).map((to) => ({
+      fault: `lease passed from ${from} to ${to}`,
+      hits: pairs.filter((pair) => pair[0] === from && pair[1] === to).length,
+      wanted: MIN_SUCCESSIONS,
+    })),
+  );
+}
 
 async function run(
   { what, testbed, planned, ...subject }: Part,
-  old: Release,
+  modules: Modules,
   seed: number,
 ): Promise<Outcome> {
   await using servers = await startTestbed(testbed);
-  const libraryOf = (worker: number) => (OLD.includes(worker) ? old.module : undefined);
-  const plan = { ...WORKLOAD, ...subject, planned, libraryOf, durationMs: 18_000 };
-  return outcomeOf({ what, result: await runTrial(servers, plan, seed), planned });
+  // Two workers per version. The working copy gets the last one, which uses GLIDE.
+  const libraryOf = (worker: number) => modules[worker % modules.length];
+  const result = await runTrial(
+    servers,
+    { ...WORKLOAD, ...subject, planned, libraryOf, durationMs: 18_000 },
+    seed,
+  );
+  const outcome = outcomeOf({ what, result, planned });
+  return { ...outcome, hits: [...outcome.hits, ...successions(result.evidence, modules)] };
 }
 
-function nothing(version: string, why: string): Outcome {
-  const hits = [{ fault: `processes of ${version}`, hits: 0, wanted: 1 }];
+function notRun(notes: readonly string[]): Outcome {
+  const hits = [{ fault: 'processes of released versions', hits: 0, wanted: 1 }];
   const none = { acquisitions: 0, violations: [], explained: 0, largestHandOverMs: undefined };
-  return { what: `version ${version}`, hits, ...none, notes: [why] };
-}
-
-async function beside(version: string, commit: string, seed: number): Promise<Outcome[]> {
-  const missing = whyMissing(commit);
-  if (missing !== undefined) return [nothing(version, missing)];
-  using old = await releaseOf(commit);
-  const outcomes: Outcome[] = [];
-  for (const part of parts)
-    outcomes.push(await run({ ...part, what: `${version}: ${part.what}` }, old, seed));
-  return outcomes;
+  return { what: 'released versions', hits, ...none, notes };
 }
 
 export const versions: Scenario = {
   id: 'versions',
-  what: 'processes of each earlier version and of this one together: killed, stopped, cut off',
+  what: 'all released versions and the working copy in one run, with kills, pauses and disconnects',
   onlyFull: true,
   async run({ seed }) {
-    const outcomes: Outcome[] = [];
-    for (const [version, commit] of Object.entries(RELEASES))
-      outcomes.push(...(await beside(version, commit, seed)));
-    return outcomes;
+    const commits = Object.values(RELEASES);
+    const missing = commits.flatMap((commit) => whyMissing(commit) ?? []);
+    if (missing.length > 0) return [notRun(missing)];
+    const releases = await Promise.all(commits.map(releaseOf));
+    try {
+      const modules = [...releases.map(({ module }) => module), undefined];
+      const outcomes: Outcome[] = [];
+      for (const part of parts) outcomes.push(await run(part, modules, seed));
+      return outcomes;
+    } finally {
+      for (const release of releases) release[Symbol.dispose]();
+    }
   },
 };

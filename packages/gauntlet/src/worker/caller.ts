@@ -82,7 +82,8 @@ async function acquire(caller: Caller, request: Request): Promise<Hold | undefin
     const hold = await sendRequest(caller, request, mode);
     if (hold === undefined) return void record('none', { id, why: 'busy' });
     caller.subscribed ||= mode === 'wait';
-    record('got', { id, token: hold.fencingToken, slots: hold.slots, until: validUntil(hold) });
+    const { library } = settings;
+    record('got', { id, library, token: hold.fencingToken, slots: hold.slots, until: validUntil(hold) });
     whenLost(hold.signal, () => record('lost', { id, reason: hold.signal.reason?.reason }));
     return hold;
   } catch (error) {
