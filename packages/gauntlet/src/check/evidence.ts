@@ -6,6 +6,7 @@
  */
 import type { HistoryEvent } from '@holdfast/testkit';
 import type { Operation } from '../resource/fenced.ts';
+import { groupBy } from './group-by.ts';
 import type { Interval } from './intervals.ts';
 
 export interface ObservedLease extends Interval {
@@ -26,6 +27,12 @@ export interface ObservedLease extends Interval {
   readonly releaseAt: number | undefined;
   readonly releasedAt: number | undefined;
   readonly outcome: string | undefined;
+}
+
+/** A leader's term, from its first heartbeat to its last. */
+interface Term extends Interval {
+  readonly id: string;
+  readonly token: number;
 }
 
 interface Wait extends Interval {
@@ -61,6 +68,7 @@ export interface Evidence {
   readonly limit: number;
   readonly ttlMs: number;
   readonly leases: readonly ObservedLease[];
+  readonly terms: readonly Term[];
   readonly waits: readonly Wait[];
   readonly gaps: readonly Gap[];
   readonly injections: readonly Injection[];
@@ -92,6 +100,7 @@ export function evidenceOf(history: readonly HistoryEvent[], { limit, ttlMs }: R
     limit,
     ttlMs,
     leases: leasesOf(history),
+    terms: termsOf(history),
     waits: waitsOf(history, injections),
     gaps: history.filter(({ type }) => type === 'late').map(gapOf),
     injections,
@@ -104,6 +113,14 @@ export function evidenceOf(history: readonly HistoryEvent[], { limit, ttlMs }: R
     requests: history.filter(({ type }) => type === 'ask').length,
     refused: refusedIn(history),
   };
+}
+
+function termsOf(history: readonly HistoryEvent[]): Term[] {
+  const heartbeats = history.filter(({ type }) => type === 'leading');
+  return [...groupBy(heartbeats, ({ id }) => String(id))].map(([id, all]) => {
+    const times = all.map(({ t }) => ms(t));
+    return { id, token: Number(all[0]?.token), from: Math.min(...times), to: Math.max(...times) };
+  });
 }
 
 function refusedIn(history: readonly HistoryEvent[]): Map<string, number> {

@@ -2,6 +2,7 @@
 import { endurance } from './endurance.ts';
 import type { Evidence } from './evidence.ts';
 import { exclusion } from './exclusion.ts';
+import { leadership } from './leadership.ts';
 import { type HandOff, handOffs, liveness } from './liveness.ts';
 import { lateNotifications, prematureLosses } from './loss.ts';
 import { register } from './register.ts';
@@ -15,7 +16,10 @@ export interface Verdict {
   readonly handOffs: readonly HandOff[];
 }
 
-export function verdictOn(evidence: Evidence, { ordered = false, bySlot = false } = {}): Verdict {
+export function verdictOn(
+  evidence: Evidence,
+  { ordered = false, bySlot = false, election = false } = {},
+): Verdict {
   const idle = handOffs(evidence);
   const found = [
     ...exclusion(evidence),
@@ -25,6 +29,7 @@ export function verdictOn(evidence: Evidence, { ordered = false, bySlot = false 
     ...prematureLosses(evidence),
     ...endurance(evidence),
     ...liveness(idle),
+    ...(election ? leadership(evidence) : []),
     ...(ordered ? arrival(evidence) : []),
     ...evidence.faults.map((text) => ({ check: 'C9', text }) as const),
   ];

@@ -29,6 +29,8 @@ export interface Fault {
   readonly graceMs: (ttlMs: number) => number;
   /** Set if no other such fault may be active at the same time. */
   readonly exclusive?: true;
+  /** How long to wait afterwards, before the next exclusive fault or the end of the run. */
+  readonly quietMs?: number;
   /** Set if the server may lose leases. */
   readonly losesData?: true;
   /** Injects the fault, and resolves when it is over; with `undefined` if there was nothing to affect. */

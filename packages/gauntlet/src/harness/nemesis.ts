@@ -42,6 +42,7 @@ export async function injectFaults(
       losesData: fault.losesData === true,
     };
     history.record({ type: 'strike', fault: name, from, to: process.hrtime.bigint(), ...hit, ...effects });
+    if (fault.quietMs !== undefined) await sleep(fault.quietMs);
   }
 
   let previous: Promise<unknown> = Promise.resolve();

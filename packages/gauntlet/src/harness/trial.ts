@@ -140,7 +140,11 @@ function checkHistories(
   faults: readonly string[],
 ) {
   const evidence = evidenceIn(folder, workload);
-  const verdict = verdictOn(evidence, { ordered: workload.ordered, bySlot: workload.bySlot });
+  const verdict = verdictOn(evidence, {
+    ordered: workload.ordered,
+    bySlot: workload.bySlot,
+    election: workload.subject.kind === 'leader',
+  });
   const own = faults.map((text): Violation => ({ check: 'C9', text }));
   return { evidence, verdict, violations: [...verdict.violations, ...own] };
 }

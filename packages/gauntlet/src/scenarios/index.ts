@@ -6,6 +6,7 @@ import { clocks } from './clocks.ts';
 import { cluster } from './cluster.ts';
 import { connections } from './connections.ts';
 import { controls } from './controls.ts';
+import { leader } from './leader.ts';
 import { probes } from './probes.ts';
 import { processes } from './processes.ts';
 import { quorum } from './quorum.ts';
@@ -26,6 +27,7 @@ export const scenarios: readonly Scenario[] = [
   stalls,
   abort,
   severalLocks,
+  leader,
   tidy,
   restarts,
   sentinel,

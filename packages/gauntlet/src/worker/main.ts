@@ -6,6 +6,7 @@ import { derived, seeded } from '../random.ts';
 import { type Caller, COMMAND_TIMEOUT_MS, runCaller } from './caller.ts';
 import { type Connected, connectTo } from './connect.ts';
 import { journal, type Record } from './journal.ts';
+import { campaign } from './leader.ts';
 import { Pending } from './pending.ts';
 import { connectResource } from './resource.ts';
 import type { WorkerSettings } from './settings.ts';
@@ -44,7 +45,7 @@ holdfast.on('renewed', ({ name, fencingToken }) => {
 
 function lockable({ client }: Connected): Lockable {
   const { subject } = settings;
-  if (subject.kind === 'lock') return libraryLock(holdfast, { ttlMs });
+  if (subject.kind === 'lock' || subject.kind === 'leader') return libraryLock(holdfast, { ttlMs });
   if (subject.kind === 'several')
     return librarySeveral(holdfast, {
       ttlMs,
@@ -60,7 +61,7 @@ function lockable({ client }: Connected): Lockable {
 }
 
 let ids = 0;
-let ending = false;
+const shutdown = new AbortController();
 const subject = lockable(connected);
 
 function caller(index: number): Caller {
@@ -74,13 +75,13 @@ function caller(index: number): Caller {
     held,
     nextId: () => `${process.pid}:${++ids}`,
     ping: connected.ping,
-    ending: () => ending,
+    ending: () => shutdown.signal.aborted,
     subscribed: false,
   };
 }
 
 async function finish(callers: readonly Promise<void>[]): Promise<void> {
-  ending = true;
+  shutdown.abort();
   await Promise.all(callers);
   await pending.within(2 * COMMAND_TIMEOUT_MS, 'close', () => holdfast.close());
   await connected.end();
@@ -91,7 +92,11 @@ async function finish(callers: readonly Promise<void>[]): Promise<void> {
 }
 
 process.once('message', () => {
-  const callers = Array.from({ length: settings.callers }, (_, index) => runCaller(caller(index)));
+  const callers = Array.from({ length: settings.callers }, (_, index) =>
+    settings.subject.kind === 'leader'
+      ? campaign(holdfast, caller(index), shutdown.signal)
+      : runCaller(caller(index)),
+  );
   process.once('message', () => void finish(callers));
 });
 started = true;

@@ -4,6 +4,7 @@ import type { ClientKind, Topology } from '../topology.ts';
 /** What the worker acquires: a Holdfast primitive or a control. */
 export type Subject =
   | { readonly kind: 'lock' }
+  | { readonly kind: 'leader' }
   /** Two locks at the same time, or the same lock twice. */
   | { readonly kind: 'several' }
   | { readonly kind: 'semaphore'; readonly limit: number; readonly slots: boolean }
