@@ -1,0 +1,65 @@
+/** Finds where Holdfast did worse than a baseline. Each lock is judged separately, so a gain on one cannot hide a loss on another. */
+import type { Metrics } from './measure.ts';
+import type { Cell, Measurement } from './run.ts';
+
+/** The timetable keeps events this far apart. After a longer event loop delay, the libraries may have met different situations. */
+export const MAX_LAG_MS = 250;
+/** Covers the random reconnect and retry delays of clients and libraries. */
+const JITTER_MS = 500;
+/** A round trip through the proxy takes this many event loop turns. */
+const TURNS = 4;
+/** What a silent waiter may cost the queue: see docs/safety.md. */
+const SILENT_WAITER_MS = 3_000;
+
+export interface Finding {
+  readonly text: string;
+  /** Why this is a documented trade-off. Without it, the finding fails the run. */
+  readonly tradeOff: string | undefined;
+}
+
+/** Whether a poll just catches or just misses a release is chance, and worth one round trip per call. */
+function idleToleranceMs({ rttMs, lagMs }: Cell, { traces }: Measurement): number {
+  const remoteCalls = traces.filter(({ host }) => host !== 'local').length;
+  return JITTER_MS + remoteCalls * rttMs + traces.length * TURNS * lagMs;
+}
+
+/** The first metric, in order of severity, in which they differ, if Holdfast is the worse one. */
+function worseIn(cell: Cell, ours: Measurement, theirs: Measurement): keyof Metrics | undefined {
+  for (const metric of ['overlaps', 'lost', 'failed'] as const)
+    if (ours[metric] !== theirs[metric]) return ours[metric] > theirs[metric] ? metric : undefined;
+  return ours.idleMs - theirs.idleMs > idleToleranceMs(cell, ours) ? 'idleMs' : undefined;
+}
+
+function tradeOffOf(
+  cell: Cell,
+  ours: Measurement,
+  metric: keyof Metrics,
+  excess: number,
+): string | undefined {
+  const isSilentWaiter =
+    metric === 'idleMs' && ours.lock === 'queue behind the victim' && cell.fault !== 'none';
+  if (isSilentWaiter && excess <= SILENT_WAITER_MS + idleToleranceMs(cell, ours))
+    return 'a fair queue waits for a silent waiter';
+  if (metric === 'lost' && cell.fault === 'no-replies-12s' && excess === 1)
+    return 'a holder stops after a ttl without replies';
+  return undefined;
+}
+
+export function compare(cell: Cell): Finding[] {
+  const { fault, nodes, rttMs, lagMs, measurements } = cell;
+  // No delay excuses an overlap.
+  const judged = measurements.filter((one) => !one.isBaseline && (lagMs <= MAX_LAG_MS || one.overlaps > 0));
+  return judged.flatMap((ours) =>
+    measurements
+      .filter(({ isBaseline, lock }) => isBaseline && lock === ours.lock)
+      .flatMap((theirs) => {
+        const metric = worseIn(cell, ours, theirs);
+        if (metric === undefined) return [];
+        const where = `${fault}, ${nodes === 1 ? 'one server' : 'quorum'}, ${rttMs} ms, "${ours.lock}"`;
+        return {
+          text: `${where}: ${metric} ${ours[metric]} with ${ours.library}, ${theirs[metric]} with ${theirs.library}`,
+          tradeOff: tradeOffOf(cell, ours, metric, ours[metric] - theirs[metric]),
+        };
+      }),
+  );
+}
