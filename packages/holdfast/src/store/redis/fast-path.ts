@@ -32,9 +32,8 @@ const MAX_AGE_MS = 1_000;
 
 /** No server that died has restarted, with a client connected to it again, in less time. */
 const PROMPT_MS = 50;
-/** After this many slow replies in a row, the script is used at once for a while: over a slow network, one round trip is better than two. */
+/** After this many slow replies in a row, only the script is used until it gets a prompt reply: a slow fast path costs a second round trip. */
 const SLOW_IN_A_ROW = 3;
-const SLOW_FOR_MS = 30_000;
 
 /** Means that both commands succeeded. No lock has this value. */
 export const TAKEN = '';
@@ -65,13 +64,12 @@ export class FastPath {
   /** The token that the latest call of `take` has proposed. */
   lastStamp = 0;
   private slowInARow = 0;
-  private slowUntil = Number.NEGATIVE_INFINITY;
   private supported = true;
 
   constructor(
     private readonly client: Client,
     private readonly batcher: Batcher,
-    private readonly clock: Clock,
+    readonly clock: Clock,
     private readonly commandTimeoutMs: number,
   ) {
     // In a cluster, every node has its own clock.
@@ -105,7 +103,7 @@ export class FastPath {
   ): Promise<AcquireReply | undefined> | undefined {
     const { sendPair, drops } = this.client;
     const sentAt = this.clock.now();
-    const canTake = sendPair !== undefined && sentAt >= this.slowUntil && this.canTake(keys, sentAt);
+    const canTake = sendPair !== undefined && this.slowInARow < SLOW_IN_A_ROW && this.canTake(keys, sentAt);
     const stamp = canTake ? this.stamp(sentAt) : undefined;
     if (stamp === undefined) return undefined;
     const granted = { status: 'granted', fencingToken: stamp, leaseMs: ttlMs } as const;
@@ -116,7 +114,8 @@ export class FastPath {
     const args = offered({ value: `${holderId}:${stamp}`, ttlMs, stamp });
     const call = { script: scripts.take, keys: [keys.lock, keys.fence], args, asPair };
     return this.read(this.batcher.send(call, new Deferred(limit)), holderId).then((found) => {
-      const prompt = this.isPrompt(this.clock.now() - sentAt) && this.client.drops === drops;
+      this.recordReply(sentAt);
+      const prompt = this.slowInARow === 0 && this.client.drops === drops;
       if (found === undefined || (found === TAKEN && !prompt)) return undefined;
       if (found === TAKEN) return granted;
       return { status: 'busy', remainingMs: -2, foreign: !found.startsWith(HOLDER_MARK) };
@@ -144,10 +143,9 @@ export class FastPath {
     if (error instanceof Error && /syntax error/i.test(error.message)) this.supported = false;
   };
 
-  private isPrompt(tookMs: number): boolean {
-    this.slowInARow = tookMs > PROMPT_MS ? this.slowInARow + 1 : 0;
-    if (this.slowInARow >= SLOW_IN_A_ROW) this.slowUntil = this.clock.now() + SLOW_FOR_MS;
-    return this.slowInARow === 0;
+  /** Records how long an acquire took, by either path. */
+  recordReply(sentAt: number): void {
+    this.slowInARow = this.clock.now() - sentAt > PROMPT_MS ? this.slowInARow + 1 : 0;
   }
 
   private stamp(now: number): number | undefined {

@@ -95,6 +95,7 @@ export class RedisLock implements StoredLock {
       String(QUEUE_TTL_MS),
     ];
     if (stamp !== undefined) args.push(String(stamp));
+    const sentAt = this.fastPath.clock.now();
     const raw = await this.runner.run({
       script: scripts.acquire,
       keys: this.scriptKeys,
@@ -104,6 +105,7 @@ export class RedisLock implements StoredLock {
       parse: acquireReply,
       lateGrant: late,
     });
+    this.fastPath.recordReply(sentAt);
     const reply = acquireReply(raw);
     this.learn(reply);
     return reply;
