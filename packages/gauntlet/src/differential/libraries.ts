@@ -54,6 +54,8 @@ const redisSemaphore: Library = {
       const options = {
         lockTimeout: ttlMs,
         refreshInterval: Math.round(ttlMs / 3),
+        // At the default of 10 ms, polling saturates the process that all cells share.
+        retryInterval: 50,
         onLockLost: () => lost.abort(),
         ...(waitMs === 0 ? { acquireAttemptsLimit: 1 } : { acquireTimeout: waitMs }),
       };

@@ -55,8 +55,6 @@ async function join(library: Library, routes: Record<Host, Endpoints>): Promise<
     const connected = await connectTo(topologyAt(routes[host]), library.client);
     await connected.ping();
     const locker = library.open(connected.client);
-    // Loads the scripts, which would otherwise cost the first caller a round trip.
-    await locker.use({ name: crypto.randomUUID(), ttlMs: TTL_MS, waitMs: 60_000 }, async () => {});
     return [host, { ...connected, locker }];
   });
   return { library, hosts: Object.fromEntries(hosts) };
@@ -67,6 +65,18 @@ async function setUp(rttMs: number, local: Endpoints, libraries: readonly Librar
   for (const proxy of Object.values(proxies).flat()) proxy.delay({ upMs: rttMs / 2, downMs: rttMs / 2 });
   const participants = await mapAll(libraries, (library) => join(library, { ...proxies, local }));
   return { rttMs, nodes: local.length, proxies, participants };
+}
+
+/**
+ * Loads the scripts. With node-redis, a second caller also opens the subscriber connection, because creating that client blocks the
+ * shared event loop. With ioredis it is opened during the run.
+ */
+async function warmUp({ library, hosts }: Participant, until: Promise<void>): Promise<void> {
+  const length = library.client === 'node-redis 6' ? 2 : 1;
+  await mapAll(Object.values(hosts), ({ locker }) => {
+    const request = { name: crypto.randomUUID(), ttlMs: 6 * TTL_MS, waitMs: 6 * TTL_MS };
+    return Promise.allSettled(Array.from({ length }, () => locker.use(request, () => until)));
+  });
 }
 
 async function tearDown({ participants, proxies }: Setup): Promise<void> {
@@ -112,9 +122,10 @@ export async function runFault(
     ),
   );
   const proxies = setups.flatMap(({ proxies }) => proxies.victim);
-  const clients = setups
-    .flatMap(({ participants }) => participants)
-    .flatMap(({ hosts }) => hosts.victim.client as SharedClient | SharedClient[]);
+  const participants = setups.flatMap(({ participants }) => participants);
+  const warm = sleep(4 * Math.max(...rtts));
+  await mapAll(participants, (participant) => warmUp(participant, warm));
+  const clients = participants.flatMap(({ hosts }) => hosts.victim.client as SharedClient | SharedClient[]);
   const lag = monitorEventLoopDelay();
   lag.enable();
   const startedAt = performance.now();

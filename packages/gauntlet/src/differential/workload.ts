@@ -34,11 +34,13 @@ const times = (length: number, make: (i: number) => Call): Call[] =>
 export function workload(rttMs: number, faultMs: number): Record<string, readonly Call[]> {
   const during = FAULT_AT_MS + 500;
   const after = FAULT_AT_MS + faultMs + 1_500;
+  // By then, the slowest library has reported a lost lease.
+  const lossKnown = after + 3 * rttMs;
   return {
-    'hold through the fault': [call('victim', 0, { untilMs: after }), call('peer', during)],
+    'hold through the fault': [call('victim', 0, { untilMs: lossKnown }), call('peer', during)],
     'hand-off before the fault': [
       call('peer', 0, { untilMs: FAULT_AT_MS - 3 * rttMs - 1_000 }),
-      call('victim', 1_000, { untilMs: after }),
+      call('victim', 1_000, { untilMs: lossKnown }),
     ],
     'hand-off during the fault': [call('peer', 0, { untilMs: during }), call('victim', 2_000)],
     'release during the fault': [call('victim', 0, { untilMs: during }), call('peer', 2_000)],
