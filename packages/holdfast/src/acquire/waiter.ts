@@ -96,6 +96,8 @@ export class Waiter {
   grant: Granted | undefined;
   /** Grows whenever it may have lost its place, which outdates the reply to a request in flight. */
   private epoch = 0;
+  /** Since when its requests have gone unanswered, and the latest error. */
+  private silence: { readonly since: number; readonly error: unknown } | undefined;
   private readonly contended: boolean;
   private readonly outcome = withResolvers<Granted | undefined>();
 
@@ -138,7 +140,7 @@ export class Waiter {
     }
     this.state = 'requesting';
     const request = { holderId, ttlMs: claim.ttlMs, entry: this.firstEntry, contended };
-    this.inFlight = this.send(request, startedAt + claim.callTimeoutMs).then(
+    this.inFlight = this.send(request, Math.min(claim.callTimeoutMs, this.maxSilenceMs)).then(
       (reply) => this.firstReply(reply),
       (error: unknown) => this.firstFailure(error),
     );
@@ -158,13 +160,13 @@ export class Waiter {
       offer,
       contended: true,
     };
-    const handled = this.send(request, sentAt + Math.min(session.commandTimeoutMs, claim.callTimeoutMs)).then(
+    const handled = this.send(request, Math.min(session.commandTimeoutMs, claim.callTimeoutMs)).then(
       async (reply) => {
         // The reply to a local release may have come in the same read, and its caller goes first.
         if (isGrant(reply)) await afterMicrotasks();
         return this.pollReply(reply, sentAt, epoch);
       },
-      (error: unknown) => this.pollFailure(error),
+      (error: unknown) => this.pollFailure(error, sentAt),
     );
     this.inFlight = handled;
     const hasPosition = await handled;
@@ -216,9 +218,35 @@ export class Waiter {
     return this.host !== undefined && (this.contended || !this.target.manyQueues) ? this.entry : undefined;
   }
 
-  private send(request: AcquireRequest, atLatest: number): Promise<AcquireReply> {
-    const { claim, session } = this;
-    const reply = this.target.acquire(request, this.limits(atLatest), this.lateGrant);
+  /**
+   * Each request extends a lease that an earlier one has won. If only the replies are lost, retries would keep the lock taken for the
+   * whole wait, so they pause after this long. A lease shorter than the command timeout expires between two retries anyway.
+   */
+  private get maxSilenceMs(): number {
+    const { ttlMs } = this.claim;
+    return this.host !== undefined && ttlMs > this.session.commandTimeoutMs ? ttlMs : Infinity;
+  }
+
+  private recordFailure(error: unknown, sentAt: number): void {
+    this.silence =
+      error instanceof ServerRefusedError ? undefined : { since: this.silence?.since ?? sentAt, error };
+  }
+
+  /** Resolves once the server has replied to a command that takes no lease, even with a refusal. Otherwise rejects with `lastError`. */
+  private async probe(timeoutMs: number, lastError: unknown): Promise<void> {
+    const { channel, key } = this.target;
+    const isSilent = await this.session.store
+      .probe(channel, key, this.limits(timeoutMs))
+      .then(() => false, isTransient);
+    if (isSilent || this.state === 'settled') throw lastError;
+    this.silence = undefined;
+  }
+
+  private send(request: AcquireRequest, timeoutMs: number): Promise<AcquireReply> {
+    const { claim, session, silence } = this;
+    const acquire = () => this.target.acquire(request, this.limits(timeoutMs), this.lateGrant);
+    const isPaused = silence !== undefined && session.clock.now() - silence.since >= this.maxSilenceMs;
+    const reply = isPaused ? this.probe(timeoutMs, silence.error).then(acquire) : acquire();
     claim.outage?.track(
       reply,
       () => this.state !== 'settled' && claim.deadlineAt - session.clock.now() > REPLY_GRACE_MS,
@@ -226,11 +254,11 @@ export class Waiter {
     return reply;
   }
 
-  private limits(atLatest: number): CallLimits {
+  private limits(timeoutMs: number): CallLimits {
     const { claim, session } = this;
     const atLeast = this.startedAt + Math.min(REPLY_GRACE_MS, session.commandTimeoutMs);
     return {
-      deadlineAt: Math.min(Math.max(claim.deadlineAt, atLeast), atLatest),
+      deadlineAt: Math.min(Math.max(claim.deadlineAt, atLeast), session.clock.now() + timeoutMs),
       unwanted: () => this.state === 'settled',
       refused: () => {
         claim.obstacles.othersHoldIt(session.clock.now());
@@ -272,6 +300,7 @@ export class Waiter {
     // Over a quorum, the message of a grant can also end a request early.
     if (this.host !== undefined && now < claim.deadlineAt && this.outlasts(error)) {
       claim.obstacles.failed(error, now);
+      this.recordFailure(error, this.startedAt);
       this.enqueue();
       return;
     }
@@ -295,6 +324,7 @@ export class Waiter {
   }
 
   private pollReply(reply: AcquireReply, sentAt: number, epoch: number): boolean {
+    this.silence = undefined;
     if (this.state === 'settled') this.discard(reply);
     else if (isGrant(reply)) {
       // Normally a release hands the lock over. If it was free, the holder has died or the key was deleted.
@@ -306,7 +336,8 @@ export class Waiter {
     return reply.status === 'queued';
   }
 
-  private pollFailure(error: unknown): false {
+  private pollFailure(error: unknown, sentAt: number): false {
+    this.recordFailure(error, sentAt);
     if (this.state === 'settled') return false;
     this.claim.obstacles.failed(error, this.session.clock.now());
     // A server that is out of memory refuses the poll, but its releases still serve the queue.
