@@ -1,6 +1,7 @@
 /** Finds where Holdfast did worse than a baseline. Each lock is judged separately, so a gain on one cannot hide a loss on another. */
 import type { Metrics } from './measure.ts';
 import type { Cell, Measurement } from './run.ts';
+import { TTL_MS } from './workload.ts';
 
 /** The timetable keeps events this far apart. After a longer event loop delay, the libraries may have met different situations. */
 export const MAX_LAG_MS = 250;
@@ -8,8 +9,9 @@ export const MAX_LAG_MS = 250;
 const JITTER_MS = 500;
 /** A round trip through the proxy takes this many event loop turns. */
 const TURNS = 4;
-/** What a silent waiter may cost the queue: see docs/safety.md. */
-const SILENT_WAITER_MS = 3_000;
+/** What a silent waiter may cost the queue, which is more if its requests still arrive: see docs/safety.md. */
+const silentWaiterMs = ({ fault }: Cell): number =>
+  /^(no-replies|large-reply)/.test(fault) ? 2 * TTL_MS : 3_000;
 
 export interface Finding {
   readonly text: string;
@@ -36,9 +38,8 @@ function tradeOffOf(
   metric: keyof Metrics,
   excess: number,
 ): string | undefined {
-  const isSilentWaiter =
-    metric === 'idleMs' && ours.lock === 'queue behind the victim' && cell.fault !== 'none';
-  if (isSilentWaiter && excess <= SILENT_WAITER_MS + idleToleranceMs(cell, ours))
+  const isSilentWaiter = metric === 'idleMs' && ours.lock.startsWith('queue behind') && cell.fault !== 'none';
+  if (isSilentWaiter && excess <= silentWaiterMs(cell) + idleToleranceMs(cell, ours))
     return 'a fair queue waits for a silent waiter';
   if (metric === 'lost' && cell.fault === 'no-replies-12s' && excess === 1)
     return 'a holder stops after a ttl without replies';

@@ -45,6 +45,7 @@ export function workload(rttMs: number, faultMs: number): Record<string, readonl
     'hand-off during the fault': [call('peer', 0, { untilMs: during }), call('victim', 2_000)],
     'release during the fault': [call('victim', 0, { untilMs: during }), call('peer', 2_000)],
     'acquire during the fault': [call('victim', during)],
+    'queue behind a new request': [call('victim', during), call('peer', during + 1_500)],
     'timeout during the fault': [call('victim', during, { waitMs: 2_000 }), call('peer', after)],
     'queue behind the victim': [
       call('peer', 0, { untilMs: during }),
