@@ -24,8 +24,8 @@ jobs:
       - run: npm ci
       # The lab draws what a real server answers.
       - run: sudo apt-get update && sudo apt-get install -y redis-server
-      # Ten minutes. What it finds is on the page too, so it does not keep the site from being published.
-      - run: npm run gauntlet:full -- --page docs/gauntlet-results.md
+      # The results go to the job summary, and do not block publishing.
+      - run: npm run gauntlet:full -- --page "$GITHUB_STEP_SUMMARY"
         continue-on-error: true
       - run: npm run docs
       - uses: actions/upload-pages-artifact@v3
