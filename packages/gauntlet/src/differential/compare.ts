@@ -5,6 +5,8 @@ import { TTL_MS } from './workload.ts';
 
 /** The timetable keeps events this far apart. After a longer event loop delay, the libraries may have met different situations. */
 export const MAX_LAG_MS = 250;
+/** A short lease has less room for delays. */
+const maxLagMs = ({ lock }: Measurement): number => (lock === 'short ttl' ? 100 : MAX_LAG_MS);
 /** Covers the random reconnect and retry delays of clients and libraries. */
 const JITTER_MS = 500;
 /** A round trip through the proxy takes this many event loop turns. */
@@ -49,7 +51,9 @@ function tradeOffOf(
 export function compare(cell: Cell): Finding[] {
   const { fault, nodes, rttMs, lagMs, measurements } = cell;
   // No delay excuses an overlap.
-  const judged = measurements.filter((one) => !one.isBaseline && (lagMs <= MAX_LAG_MS || one.overlaps > 0));
+  const judged = measurements.filter(
+    (one) => !one.isBaseline && (lagMs <= maxLagMs(one) || one.overlaps > 0),
+  );
   return judged.flatMap((ours) =>
     measurements
       .filter(({ isBaseline, lock }) => isBaseline && lock === ours.lock)

@@ -5,6 +5,8 @@ import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export const BYTES_PER_MS = 250;
+/** Unused bandwidth carries over for this long, so late timers do not add up. */
+const BURST_MS = 200;
 
 export interface Throttle {
   readonly port: number;
@@ -13,8 +15,10 @@ export interface Throttle {
 }
 
 async function* paced(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+  let dueAt = 0;
   for await (const chunk of chunks) {
-    if (chunk.length > BYTES_PER_MS) await sleep(chunk.length / BYTES_PER_MS);
+    dueAt = Math.max(dueAt, performance.now() - BURST_MS) + chunk.length / BYTES_PER_MS;
+    if (dueAt > performance.now()) await sleep(dueAt - performance.now());
     yield chunk;
   }
 }
