@@ -1,11 +1,25 @@
-/// <reference path="./redlock.d.ts" />
 /** The compared libraries behind one interface. All renew after a third of the ttl, so a fault finds their leases in the same state. */
+import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Holdfast } from 'holdfast';
 import type { Redis } from 'ioredis';
 import { Mutex, RedlockMutex } from 'redis-semaphore';
-import Redlock from 'redlock';
 import type { ClientKind } from '../topology.ts';
+
+/** The `exports` of redlock omit its type declarations. */
+type RedlockClass = new (
+  clients: Redis[],
+  settings: object,
+) => {
+  using(
+    names: string[],
+    ttlMs: number,
+    settings: object,
+    work: (signal: AbortSignal) => Promise<void>,
+  ): Promise<void>;
+};
+const require = createRequire(import.meta.url);
+const Redlock: RedlockClass = require('redlock').default;
 
 interface LockRequest {
   readonly name: string;
