@@ -1,12 +1,12 @@
-/** The controls: locks and semaphores with known faults, as people write them by hand on ioredis. The checks have to find each of them. */
+/** The controls: hand-rolled locks and semaphores with known bugs. The checks must detect each of them. */
 import type { Redis } from 'ioredis';
-import type { Contended } from '../worker/subject.ts';
+import type { Lockable } from '../worker/subject.ts';
 
 interface ControlSettings {
   readonly ttlMs: number;
   readonly limit: number;
-  /** True for every second process, for faults that need a difference between processes. */
+  /** True forevery second process, for faults that need a difference between processes. */
   readonly odd: boolean;
 }
 
-export type Control = (redis: Redis, settings: ControlSettings) => Contended;
+export type Control = (redis: Redis, settings: ControlSettings) => Lockable;

@@ -1,16 +1,16 @@
 /**
- * Aborts an acquire at every possible point. fast-check's scheduler chooses the order of all its commands and replies, of the abort, and of
- * the release of the current holder. In every order, nothing must be left on the server, and the next caller must get the lock at once.
+ * Aborts an acquire at every possible point. fast-check's scheduler interleaves its commands and replies, the abort, and the current
+ * holder's release. No interleaving may leak anything on the server or delay the next caller.
  */
 import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, type RedisProcess } from '@holdfast/testkit';
 import fc from 'fast-check';
 import { Holdfast } from 'holdfast';
-import { Gate } from '../arena/gate.ts';
-import { stageOf } from '../arena/stage.ts';
 import type { Violation } from '../check/violation.ts';
-import type { ClientKind } from '../place.ts';
+import { Gate } from '../harness/gate.ts';
+import { startTestbed } from '../harness/testbed.ts';
+import type { ClientKind } from '../topology.ts';
 import { connectTo } from '../worker/connect.ts';
 import type { Outcome, Scenario } from './scenario.ts';
 
@@ -29,14 +29,14 @@ interface Parts {
   readonly others: Holdfast;
 }
 
-interface Draw {
+interface TestCase {
   readonly scheduler: fc.Scheduler;
   readonly kind: 'lock' | 'semaphore';
   readonly held: boolean;
 }
 
 let names = 0;
-/** The different orders that have occurred. */
+/** The distinct interleavings seen so far. */
 const orders = new Set<string>();
 /** How long to wait for further bytes to arrive at the gate before the scheduler chooses the next chunk. */
 const ARRIVE_MS = 1;
@@ -61,21 +61,21 @@ async function until(settled: Promise<unknown>, scheduler: fc.Scheduler): Promis
   await settled;
 }
 
-const subject = (holdfast: Holdfast, kind: Draw['kind'], name: string) =>
+const subject = (holdfast: Holdfast, kind: TestCase['kind'], name: string) =>
   kind === 'lock'
     ? holdfast.lock(name, { ttlMs: TTL_MS })
     : holdfast.semaphore(name, { ttlMs: TTL_MS, limit: 1 });
 
-async function abortSomewhere(parts: Parts, { scheduler, kind, held }: Draw): Promise<void> {
+async function abortSomewhere(parts: Parts, { scheduler, kind, held }: TestCase): Promise<void> {
   const name = `gauntlet:abort:${++names}`;
-  const inTheWay = held ? await subject(parts.others, kind, name).acquire() : undefined;
+  const holder = held ? await subject(parts.others, kind, name).acquire() : undefined;
   const controller = new AbortController();
   const { signal } = controller;
-  parts.gate.keep((what, pass) => void scheduler.schedule(Promise.resolve(), what).then(pass));
+  parts.gate.intercept((what, pass) => void scheduler.schedule(Promise.resolve(), what).then(pass));
   void scheduler.schedule(Promise.resolve(), 'abort').then(() => controller.abort());
-  const released = scheduler.schedule(Promise.resolve(), 'release').then(() => inTheWay?.release());
-  const asking = subject(parts.ours, kind, name).acquire({ waitMs: TTL_MS, signal });
-  const ended = asking.then(
+  const released = scheduler.schedule(Promise.resolve(), 'release').then(() => holder?.release());
+  const acquiring = subject(parts.ours, kind, name).acquire({ waitMs: TTL_MS, signal });
+  const ended = acquiring.then(
     (lease) => lease.release(),
     (error) => {
       if (error !== signal.reason) throw error;
@@ -83,25 +83,25 @@ async function abortSomewhere(parts: Parts, { scheduler, kind, held }: Draw): Pr
   );
   await until(Promise.all([ended, released]), scheduler);
   parts.gate.open();
-  await nothingLeft(parts, { kind, name, signal });
+  await assertNoLeaks(parts, { kind, name, signal });
 }
 
-interface Over {
-  readonly kind: Draw['kind'];
+interface Aborted {
+  readonly kind: TestCase['kind'];
   readonly name: string;
   readonly signal: AbortSignal;
 }
 
-async function nothingLeft({ server, others }: Parts, { kind, name, signal }: Over): Promise<void> {
+async function assertNoLeaks({ server, others }: Parts, { kind, name, signal }: Aborted): Promise<void> {
   const listeners = getEventListeners(signal, 'abort').length;
-  if (listeners > 0) throw new Error(`${listeners} listeners are left on the signal`);
+  if (listeners > 0) throw new Error(`${listeners} leaked listeners on the signal`);
   const next = await subject(others, kind, name).acquire({ waitMs: FREE_MS });
   await next.release();
   const keys = [`holdfast:{${name}}:queue:`, `holdfast:{${name}}:waiters:`];
-  // The key of a semaphore stays. The acquire before has shown that its permit is free.
+  // A semaphore's key remains, but the acquire above showed that its permit is free.
   if (kind === 'lock') keys.push(name);
   const left = async () => Number(await server.command('EXISTS', ...keys)) === 0;
-  await eventually(left, { withinMs: 1_000, everyMs: 2, what: 'nobody holds it and nobody waits for it' });
+  await eventually(left, { withinMs: 1_000, everyMs: 2, what: 'the lock has no holder or waiter' });
 }
 
 interface Runs {
@@ -114,16 +114,18 @@ async function schedules(
   server: RedisProcess,
   { seed, numRuns }: Runs,
 ): Promise<Violation[]> {
-  await using gate = await Gate.before(server.port);
+  await using gate = await Gate.start(server.port);
   const near = await connectTo({ kind: 'single', ports: [server.port] }, client);
   const far = await connectTo({ kind: 'single', ports: [gate.port] }, client);
   const [others, ours] = [new Holdfast(near.client), new Holdfast(far.client)];
-  const draws = fc.record({
+  const testCases = fc.record({
     scheduler: fc.scheduler(),
     kind: fc.constantFrom('lock' as const, 'semaphore' as const),
     held: fc.boolean(),
   });
-  const property = fc.asyncProperty(draws, (draw) => abortSomewhere({ server, gate, ours, others }, draw));
+  const property = fc.asyncProperty(testCases, (testCase) =>
+    abortSomewhere({ server, gate, ours, others }, testCase),
+  );
   const { failed, counterexample, errorInstance } = await fc.check(property, {
     seed,
     numRuns,
@@ -140,21 +142,21 @@ export const abort: Scenario = {
   id: 'abort',
   what: 'an abort at every point of an acquire',
   async run({ full, seed }) {
-    await using stage = await stageOf();
-    const [server] = stage.servers;
-    if (server === undefined) throw new Error('there is no server');
+    await using testbed = await startTestbed();
+    const [server] = testbed.servers;
+    if (server === undefined) throw new Error('at least one server is required');
     const wanted = full ? SCHEDULES.full : SCHEDULES.fast;
     const runs = { seed, numRuns: wanted / CLIENTS.length };
     const violations: Violation[] = [];
     for (const client of CLIENTS) violations.push(...(await schedules(client, server, runs)));
     const outcome: Outcome = {
       what: 'locks and semaphores, free and held',
-      hits: [{ fault: 'abort, in an order drawn by fast-check', hits: names, wanted }],
+      hits: [{ fault: 'abort, interleaved by fast-check', hits: names, wanted }],
       acquisitions: names,
       violations,
       explained: 0,
       largestHandOverMs: undefined,
-      notes: [`${orders.size} different orders`],
+      notes: [`${orders.size} distinct interleavings`],
     };
     return [outcome];
   },

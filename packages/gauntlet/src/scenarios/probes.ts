@@ -1,11 +1,8 @@
-/**
- * Single mistakes, such as a wrong password. Each has to end soon, with an error that says what is wrong, and must leave nothing on the
- * server.
- */
+/** Isolated mistakes, such as a key of the wrong type. Each must fail fast with a clear error. */
 import { type RedisProcess, startServer } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import type { Violation } from '../check/violation.ts';
-import { CLIENTS, type ClientKind } from '../place.ts';
+import { CLIENTS, type ClientKind } from '../topology.ts';
 import { connectTo } from '../worker/connect.ts';
 import type { Outcome, Scenario } from './scenario.ts';
 
@@ -18,16 +15,16 @@ const COOLDOWN_MS = 300;
 interface Probe {
   readonly fault: string;
   readonly expected: RegExp;
-  readonly call: (client: ClientKind) => Promise<Seen>;
+  readonly call: (client: ClientKind) => Promise<Observation>;
 }
 
 /** The result or the error that the user gets, and after how long. */
-interface Seen {
+interface Observation {
   readonly got: string;
   readonly ms: number;
 }
 
-async function asked(port: number, kind: ClientKind, name: string): Promise<Seen> {
+async function tryOnce(port: number, kind: ClientKind, name: string): Promise<Observation> {
   const { client, end } = await connectTo({ kind: 'single', ports: [port] }, kind);
   const holdfast = new Holdfast(client, { commandTimeoutMs: TIMEOUT_MS });
   const from = performance.now();
@@ -47,7 +44,7 @@ function wrongType(server: RedisProcess): Probe {
     expected: /^WrongTypeError/,
     async call(client) {
       await server.command('RPUSH', `gauntlet:list:${client}`, 'x');
-      return asked(server.port, client, `gauntlet:list:${client}`);
+      return tryOnce(server.port, client, `gauntlet:list:${client}`);
     },
   };
 }
@@ -56,11 +53,11 @@ function plainToTls(server: RedisProcess): Probe {
   return {
     fault: 'a plain client on a TLS port',
     expected: /^ConnectionError/,
-    call: (client) => asked(server.port, client, 'gauntlet:tls'),
+    call: (client) => tryOnce(server.port, client, 'gauntlet:tls'),
   };
 }
 
-/** The holder's process stands still for longer than its lease, somebody else writes in that time, and then the holder tries to write, too. */
+/** The lease expires, another holder writes, and then the first holder tries to write. */
 function lateGuard(server: RedisProcess): Probe {
   return {
     fault: 'a guarded write after the lease had ended',
@@ -107,8 +104,8 @@ function cooldown(server: RedisProcess): Probe {
 async function withTwo(
   server: RedisProcess,
   kind: ClientKind,
-  what: (one: Holdfast, two: Holdfast) => Promise<Seen>,
-): Promise<Seen> {
+  what: (one: Holdfast, two: Holdfast) => Promise<Observation>,
+): Promise<Observation> {
   const all = await Promise.all([1, 2].map(() => connectTo({ kind: 'single', ports: [server.port] }, kind)));
   const [one, two] = all.map(({ client }) => new Holdfast(client)) as [Holdfast, Holdfast];
   const seen = await what(one, two);
@@ -138,7 +135,7 @@ async function outcome({ call, fault, expected }: Probe, clients: readonly Clien
 
 export const probes: Scenario = {
   id: 'probes',
-  what: 'a key of another type, a plain client on a TLS port, a guarded write that comes too late, a cooldown',
+  what: 'a key of the wrong type, a plaintext client on a TLS port, a late guarded write, a cooldown',
   onlyFull: true,
   async run() {
     await using server = await startServer();

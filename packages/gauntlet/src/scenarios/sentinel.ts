@@ -1,23 +1,23 @@
 /**
- * Runs with fail-overs by Sentinel: planned ones, and ones after a master was killed whose replica had lost the connection to it.
- * Replication is asynchronous, so both may lose grants, and then two processes hold a lock. Tokens still have to grow, and with
+ * Runs with failovers by Sentinel: planned ones, and ones after a master was killed whose replica had lost the connection to it.
+ * Replication is asynchronous, so both may lose grants, and then two processes hold a lock. Tokens still have to increase, and with
  * `minReplicas` nobody may get a lease that the replica does not have.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, type RedisProcess, type SentinelGroup, startSentinel } from '@holdfast/testkit';
-import { contest } from '../arena/contest.ts';
-import { sentinelStage } from '../arena/stage.ts';
-import type { LeaseSeen } from '../check/evidence.ts';
+import type { ObservedLease } from '../check/evidence.ts';
 import type { Violation } from '../check/violation.ts';
 import type { Fault } from '../faults/fault.ts';
+import { sentinelTestbed } from '../harness/testbed.ts';
+import { runTrial } from '../harness/trial.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
-const FINE = ['ConnectionError', 'AcquireTimeoutError', 'ServerRefusedError'];
-/** How long it takes until the slowest client has found the new master. */
-const FOUND_MS = 2_500;
-const CREW = { workers: 4, lanes: 3, waitMs: 10_000, fine: FINE } as const;
+const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError', 'ServerRefusedError'];
+/** Time until the slowest client has found the new master. */
+const DISCOVERY_MS = 2_500;
+const WORKLOAD = { workers: 4, callers: 3, waitMs: 10_000, allowedErrors: ALLOWED_ERRORS } as const;
 
-/** A time in which the replica did not get the master's grants, on the clock of the histories. */
+/** An interval in which the replica did not get the master's grants, on the clock of the histories. */
 interface Cut {
   readonly from: number;
   readonly to: number;
@@ -27,12 +27,12 @@ const now = () => Number(process.hrtime.bigint()) / 1e6;
 
 function planned(group: SentinelGroup): Fault {
   return {
-    what: 'planned fail-over by Sentinel',
-    graceMs: (ttlMs) => ttlMs + FOUND_MS,
-    alone: true,
-    erasing: true,
-    async strike() {
-      // The Sentinels may give up a fail-over, so it is tried a second time.
+    what: 'planned failover by Sentinel',
+    graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
+    exclusive: true,
+    losesData: true,
+    async inject() {
+      // The Sentinels may give up a failover, so it is retried once.
       await group.failover().catch(() => group.failover());
       await group.agreed();
       return {};
@@ -40,22 +40,25 @@ function planned(group: SentinelGroup): Fault {
   };
 }
 
-function unheard(group: SentinelGroup, cuts: Cut[]): Fault {
+function unreplicated(group: SentinelGroup, cuts: Cut[]): Fault {
   return {
     what: 'replication cut, then the master killed',
-    graceMs: (ttlMs) => ttlMs + FOUND_MS,
-    alone: true,
-    erasing: true,
-    async strike() {
+    graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
+    exclusive: true,
+    losesData: true,
+    async inject() {
       const { master, replica, port } = await roles(group);
-      // After the last fail-over, wait until the clients use this master, so that there are grants during the cut.
-      await eventually(() => isGranting(master), { withinMs: 2 * FOUND_MS, what: 'the master grants locks' });
+      // After the last failover, wait until the clients use this master, so that there are grants during the cut.
+      await eventually(() => isGranting(master), {
+        withinMs: 2 * DISCOVERY_MS,
+        what: 'the master grants locks',
+      });
       await cutOff(master, replica);
       const from = now();
       await sleep(400);
       cuts.push({ from, to: now() });
       await master.kill9();
-      await mend(replica);
+      await heal(replica);
       await group.failedOver(port);
       await master.start();
       await group.agreed();
@@ -68,7 +71,7 @@ async function roles(group: SentinelGroup) {
   const port = await group.currentMasterPort();
   const master = group.servers.find((server) => server.port === port);
   const replica = group.servers.find((server) => server.port !== port);
-  if (master === undefined || replica === undefined) throw new Error(`nobody is the master on ${port}`);
+  if (master === undefined || replica === undefined) throw new Error(`no master on port ${port}`);
   return { master, replica, port };
 }
 
@@ -90,7 +93,7 @@ async function cutOff(master: RedisProcess, replica: RedisProcess): Promise<void
   await eventually(isDown, { everyMs: 5, what: 'the replica has lost its master' });
 }
 
-async function mend(replica: RedisProcess): Promise<void> {
+async function heal(replica: RedisProcess): Promise<void> {
   await replica.command('CONFIG', 'SET', 'masterauth', '');
   await replica.command('CONFIG', 'SET', 'masteruser', '');
 }
@@ -101,7 +104,7 @@ interface Part {
   readonly times: number;
   readonly durationMs: number;
   readonly minReplicas: number;
-  /** If it is longer than the fail-over, two processes may hold a lock. */
+  /** If it is longer than the failover, two processes may hold a lock. */
   readonly ttlMs: number;
   /** None with a long ttl: all workers would soon wait for that one lock, and there would be no grants during the cut. */
   readonly longHolds: number;
@@ -112,23 +115,23 @@ const long = { ttlMs: 4_000, longHolds: 0 };
 
 const parts: readonly Part[] = [
   { what: 'planned', fault: planned, times: 5, durationMs: 15_000, minReplicas: 0, ...short },
-  { what: 'without minReplicas', fault: unheard, times: 2, durationMs: 7_000, minReplicas: 0, ...long },
-  { what: 'minReplicas: 1', fault: unheard, times: 5, durationMs: 14_000, minReplicas: 1, ...short },
+  { what: 'without minReplicas', fault: unreplicated, times: 2, durationMs: 7_000, minReplicas: 0, ...long },
+  { what: 'minReplicas: 1', fault: unreplicated, times: 5, durationMs: 14_000, minReplicas: 1, ...short },
 ];
 
 async function run({ what, fault, times, durationMs, ...rules }: Part, seed: number): Promise<Outcome> {
   const cuts: Cut[] = [];
   const group = await startSentinel();
-  await using stage = sentinelStage(group);
+  await using testbed = sentinelTestbed(group);
   const own = fault(group, cuts);
   const plan = {
-    ...CREW,
+    ...WORKLOAD,
     ...rules,
     durationMs,
-    ownFaults: { fault: own },
-    ownPlanned: { fault: times },
+    customFaults: { fault: own },
+    customPlanned: { fault: times },
   };
-  const result = await contest(stage, plan, seed);
+  const result = await runTrial(testbed, plan, seed);
   const unsafe = grantedDuring(cuts, result.evidence.leases);
   const outcome = outcomeOf({ what: `Sentinel, ${what}`, result, wanted: { fault: times } });
   return {
@@ -139,18 +142,18 @@ async function run({ what, fault, times, durationMs, ...rules }: Part, seed: num
   };
 }
 
-/** The leases that were asked for and granted while the replica was cut off. */
-const grantedDuring = (cuts: readonly Cut[], leases: readonly LeaseSeen[]): LeaseSeen[] =>
-  leases.filter(({ asked, from }) => cuts.some((cut) => cut.from <= asked && from <= cut.to));
+/** The leases that were requested and granted while the replica was cut off. */
+const grantedDuring = (cuts: readonly Cut[], leases: readonly ObservedLease[]): ObservedLease[] =>
+  leases.filter(({ requestedAt, from }) => cuts.some((cut) => cut.from <= requestedAt && from <= cut.to));
 
-const unconfirmed = ({ name, id }: LeaseSeen): Violation => ({
+const unconfirmed = ({ name, id }: ObservedLease): Violation => ({
   check: 'C1',
-  text: `${name}: ${id} was granted although no replica had heard of it`,
+  text: `${name}: ${id} was granted without being replicated`,
 });
 
 export const sentinel: Scenario = {
   id: 'sentinel',
-  what: 'fail-overs by Sentinel, planned and after a cut link, with minReplicas and without',
+  what: 'Sentinel failovers, planned and after a replication outage, with and without minReplicas',
   onlyFull: true,
   async run({ seed }) {
     const outcomes: Outcome[] = [];

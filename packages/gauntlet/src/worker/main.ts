@@ -1,17 +1,18 @@
-/** A worker process of the gauntlet. Several lanes contend for locks until the process is told to end. Then it has to end by itself. */
+/** A worker process. Its callers contend for locks until it is asked to stop; then it must exit on its own. */
 import { pathToFileURL } from 'node:url';
 import type * as Library from 'holdfast';
 import { controls } from '../controls/index.ts';
 import { derived, seeded } from '../random.ts';
+import { type Caller, COMMAND_TIMEOUT_MS, runCaller } from './caller.ts';
 import { type Connected, connectTo } from './connect.ts';
-import { goodUntil } from './good-until.ts';
 import { journal, type Record } from './journal.ts';
-import { COMMAND_TIMEOUT_MS, type Lane, runLane } from './lane.ts';
+import { campaign } from './leader.ts';
 import { Pending } from './pending.ts';
 import { connectResource } from './resource.ts';
 import type { WorkerSettings } from './settings.ts';
 import { librarySeveral } from './several.ts';
-import { type Contended, libraryLock, libraryReadWrite, librarySemaphore } from './subject.ts';
+import { type Lockable, libraryLock, libraryReadWrite, librarySemaphore } from './subject.ts';
+import { validUntil } from './valid-until.ts';
 
 const settings = JSON.parse(process.argv[2] ?? '') as WorkerSettings;
 const pending = new Pending();
@@ -22,7 +23,7 @@ const record: Record = journal(settings.file, {
 });
 pending.record = record;
 
-const connected = await connectTo(settings.place, settings.client);
+const connected = await connectTo(settings.topology, settings.client);
 const { ttlMs, minReplicas, library } = settings;
 const { Holdfast }: typeof Library = await import(
   library === undefined ? 'holdfast' : pathToFileURL(library).href
@@ -34,17 +35,17 @@ const holdfast = new Holdfast(connected.client, {
 });
 const resource = await connectResource(settings.resource);
 
-const held: Lane['held'] = new Map();
+const held: Caller['held'] = new Map();
 holdfast.on('warning', ({ code }) => record('warning', { code }));
 holdfast.on('renewed', ({ name, fencingToken }) => {
   for (const [id, one] of held)
     if (one.name === name && one.hold.fencingToken === fencingToken)
-      record('renewed', { id, until: goodUntil(one.hold) });
+      record('renewed', { id, until: validUntil(one.hold) });
 });
 
-function contended({ client }: Connected): Contended {
+function lockable({ client }: Connected): Lockable {
   const { subject } = settings;
-  if (subject.kind === 'lock') return libraryLock(holdfast, { ttlMs });
+  if (subject.kind === 'lock' || subject.kind === 'leader') return libraryLock(holdfast, { ttlMs });
   if (subject.kind === 'several')
     return librarySeveral(holdfast, {
       ttlMs,
@@ -55,18 +56,18 @@ function contended({ client }: Connected): Contended {
     return librarySemaphore(holdfast, { ttlMs, limit: subject.limit, slots: subject.slots });
   if (subject.kind === 'readWrite') return libraryReadWrite(holdfast, { ttlMs, limit: subject.limit });
   const make = controls[subject.control];
-  if (make === undefined) throw new Error(`there is no control ${subject.control}`);
+  if (make === undefined) throw new Error(`unknown control ${subject.control}`);
   return make(client as never, { ttlMs, limit: subject.limit, odd: settings.seed % 2 !== 0 });
 }
 
 let ids = 0;
-let ending = false;
-const subject = contended(connected);
+const shutdown = new AbortController();
+const subject = lockable(connected);
 
-function lane(index: number): Lane {
+function caller(index: number): Caller {
   return {
     settings,
-    contended: subject,
+    lockable: subject,
     resource,
     record,
     pending,
@@ -74,14 +75,14 @@ function lane(index: number): Lane {
     held,
     nextId: () => `${process.pid}:${++ids}`,
     ping: connected.ping,
-    ending: () => ending,
-    listens: false,
+    ending: () => shutdown.signal.aborted,
+    subscribed: false,
   };
 }
 
-async function finish(lanes: readonly Promise<void>[]): Promise<void> {
-  ending = true;
-  await Promise.all(lanes);
+async function finish(callers: readonly Promise<void>[]): Promise<void> {
+  shutdown.abort();
+  await Promise.all(callers);
   await pending.within(2 * COMMAND_TIMEOUT_MS, 'close', () => holdfast.close());
   await connected.end();
   resource.close();
@@ -91,8 +92,12 @@ async function finish(lanes: readonly Promise<void>[]): Promise<void> {
 }
 
 process.once('message', () => {
-  const lanes = Array.from({ length: settings.lanes }, (_, index) => runLane(lane(index)));
-  process.once('message', () => void finish(lanes));
+  const callers = Array.from({ length: settings.callers }, (_, index) =>
+    settings.subject.kind === 'leader'
+      ? campaign(holdfast, caller(index), shutdown.signal)
+      : runCaller(caller(index)),
+  );
+  process.once('message', () => void finish(callers));
 });
 started = true;
 process.send?.('ready');

@@ -1,0 +1,118 @@
+/**
+ * Check C8: no leases, queues, channels or connections remain after all workers have exited. Dead waiters are removed by the next
+ * release, so each name is first acquired and released once more. That has to wait until the server has seen the disconnects, or it
+ * could hand a lock to a dead process, which no later release might clean up on one node of a quorum.
+ */
+import { eventually, type RedisProcess } from '@holdfast/testkit';
+import { Holdfast } from 'holdfast';
+import type { Violation } from '../check/violation.ts';
+import type { Topology } from '../topology.ts';
+import { connectTo } from '../worker/connect.ts';
+import type { Subject } from '../worker/settings.ts';
+
+const WITHIN_MS = 2_000;
+/** Keys that may remain until they expire: fences, unanswered offers and process info. See docs/protocol.md. */
+const LONG_LIVED = /^holdfast:(\{.*\}:(fence|offers):|process:)/;
+
+/** Keys that faults have written. */
+const FILLER = /^(fill|many):/;
+
+export interface LeakScope {
+  readonly topology: Topology;
+  readonly servers: readonly RedisProcess[];
+  readonly names: readonly string[];
+  readonly subject: Subject;
+  readonly ttlMs: number;
+  readonly shared?: true;
+}
+
+export async function findLeaks(scope: LeakScope): Promise<Violation[]> {
+  const running = scope.servers.filter((server) => server.running);
+  try {
+    await Promise.all(running.map((server) => waitForDisconnects(server, scope)));
+    await drainQueues(scope);
+  } catch (error) {
+    return [{ check: 'C8', text: `failed to acquire a lock after the run: ${error}` }];
+  }
+  const leaks = await Promise.all(running.map((server) => leaksOn(server, scope)));
+  return leaks.flat().map((text) => ({ check: 'C8', text }));
+}
+
+/** Waits until the workers' connections are closed. Any that stay open are reported by the final check. */
+async function waitForDisconnects(server: RedisProcess, { shared }: LeakScope): Promise<void> {
+  if (shared) return;
+  const isIdle = async () => (await leakedConnections(server)).length === 0;
+  await eventually(isIdle, { withinMs: WITHIN_MS }).catch(() => {});
+}
+
+async function drainQueues({ topology, names, subject, ttlMs }: LeakScope): Promise<void> {
+  const { client, end } = await connectTo(topology, 'ioredis 5');
+  const holdfast = new Holdfast(client, { ttlMs });
+  try {
+    for (const name of names) {
+      const lease = await acquireExclusively(holdfast, name, subject);
+      await lease.release();
+    }
+  } finally {
+    await holdfast.close();
+    await end();
+  }
+}
+
+const WAIT = { waitMs: 10_000 };
+
+function acquireExclusively(holdfast: Holdfast, name: string, subject: Subject) {
+  if (subject.kind === 'readWrite') return holdfast.readWrite(name).write.acquire(WAIT);
+  if (subject.kind !== 'semaphore') return holdfast.lock(name).acquire(WAIT);
+  const { limit, slots } = subject;
+  return holdfast.semaphore(name, { limit, slots }).acquire({ permits: limit, ...WAIT });
+}
+
+/** The leaks that remain after a grace period. */
+async function leaksOn(server: RedisProcess, scope: LeakScope): Promise<string[]> {
+  let found: string[] = [];
+  const isClean = async () => {
+    found = [...(await leakedKeys(server, scope)), ...(scope.shared ? [] : await leakedConnections(server))];
+    return found.length === 0;
+  };
+  await eventually(isClean, { withinMs: WITHIN_MS }).catch(() => {});
+  return found;
+}
+
+/** Keys that should be gone, or that have no expiry. */
+export async function leakedKeys(
+  server: RedisProcess,
+  { names, subject }: Pick<LeakScope, 'names' | 'subject'>,
+): Promise<string[]> {
+  const all = (await server.command('KEYS', '*')) as string[];
+  const keys = all.filter((key) => !FILLER.test(key));
+  const own = subject.kind === 'semaphore' || subject.kind === 'readWrite' ? names : [];
+  const unexpected = keys.filter((key) => !LONG_LIVED.test(key) && !own.includes(key));
+  const expiries = (await server.pipeline(keys.map((key) => ['PTTL', key]))).map(Number);
+  const persistent = keys.filter((_, i) => expiries[i] === -1);
+  const contents = await Promise.all(unexpected.map((key) => contentOf(server, key)));
+  return [
+    ...unexpected.map((key, i) => `leaked key ${key} on port ${server.port}: ${contents[i]}`),
+    ...persistent.map((key) => `the key ${key} has no expiry`),
+  ];
+}
+
+async function contentOf(server: RedisProcess, key: string): Promise<string> {
+  const type = await server.command('TYPE', key);
+  const read = type === 'zset' ? ['ZRANGE', key, 0, 4, 'WITHSCORES'] : ['GET', key];
+  return JSON.stringify(await server.command(...(read as [string, ...string[]])).catch(() => type));
+}
+
+async function leakedConnections(server: RedisProcess): Promise<string[]> {
+  const [plain, sharded, clients] = await server.pipeline([
+    ['PUBSUB', 'CHANNELS'],
+    ['PUBSUB', 'SHARDCHANNELS'],
+    ['CLIENT', 'LIST', 'TYPE', 'NORMAL'],
+  ]);
+  const channels = [plain, sharded].flatMap((reply) => (Array.isArray(reply) ? reply : []));
+  const connections = String(clients).trim().split('\n').length - 1;
+  return [
+    ...channels.map((channel) => `leaked subscription to ${channel}`),
+    ...(connections > 0 ? [`${connections} leaked connections`] : []),
+  ];
+}

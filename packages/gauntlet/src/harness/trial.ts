@@ -1,0 +1,156 @@
+/** A trial: worker processes contend for locks while faults are injected, then the histories are checked. */
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { readHistory } from '@holdfast/testkit';
+import { type Evidence, evidenceOf } from '../check/evidence.ts';
+import { type Verdict, verdictOn } from '../check/verdict.ts';
+import type { Violation } from '../check/violation.ts';
+import type { Fault, FaultTargets } from '../faults/fault.ts';
+import { faults as allFaults, type FaultName } from '../faults/index.ts';
+import type { Subject } from '../worker/settings.ts';
+import { findLeaks } from './leaks.ts';
+import { type Injected, injectFaults } from './nemesis.ts';
+import { ResourceProcess } from './resource.ts';
+import { scheduleOf } from './schedule.ts';
+import type { Testbed } from './testbed.ts';
+import { WorkerPool, type Workload } from './worker-pool.ts';
+
+export interface TrialPlan extends Partial<Workload> {
+  readonly workers: number;
+  readonly durationMs: number;
+  /** While this is false, the run is extended by another `durationMs`, since a busy machine gets less done. */
+  readonly isEnough?: (evidence: Evidence) => boolean;
+  readonly planned?: Readonly<Partial<Record<FaultName, number>>>;
+  /** Scenario-specific faults, keyed by the names in `customPlanned`. */
+  readonly customFaults?: Readonly<Record<string, Fault>>;
+  readonly customPlanned?: Readonly<Record<string, number>>;
+  readonly env?: (worker: number) => Record<string, string>;
+  readonly libraryOf?: (worker: number) => string | undefined;
+  /** The tokens of a semaphore grow for each slot only, as over a quorum. */
+  readonly bySlot?: true | undefined;
+  /** Whether the resource checks fencing tokens. Default true. */
+  readonly fenced?: boolean;
+  /** True for a deliberately broken lock, which skips the leak check. */
+  readonly isControl?: boolean;
+}
+
+export interface Result {
+  readonly evidence: Evidence;
+  readonly verdict: Verdict;
+  readonly violations: readonly Violation[];
+  readonly hits: ReadonlyMap<string, number>;
+  /** The peak number of permits in use at the resource. */
+  readonly peakPermits: number;
+  /** The folder with the histories. It is removed unless a check has failed. */
+  readonly folder: string;
+}
+
+const DEFAULTS: Workload = {
+  subject: { kind: 'lock' },
+  names: [
+    'gauntlet:a',
+    'gauntlet:b',
+    'gauntlet:c',
+    'gauntlet:d',
+    'gauntlet:e',
+    'gauntlet:f',
+    'gauntlet:g',
+    'gauntlet:h',
+  ],
+  callers: 3,
+  ttlMs: 200,
+  waitMs: 5_000,
+  holdMs: 4,
+  mix: { wait: 7, try: 1, short: 1, abort: 1 },
+  longHolds: 0.02,
+  blocks: 0,
+  ordered: false,
+  allowedErrors: [],
+  allowedShortErrors: [],
+  allowedReleaseErrors: ['ConnectionError'],
+  minReplicas: 0,
+};
+
+const MAX_EXTENSIONS = 9;
+
+const limitOf = (subject: Subject): number => ('limit' in subject ? subject.limit : 1);
+
+export async function runTrial(testbed: Testbed, plan: TrialPlan, seed: number): Promise<Result> {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-gauntlet-'));
+  const workload = workloadOf(plan);
+  await using resource = await ResourceProcess.start(folder, { fenced: plan.fenced ?? true });
+  await using pool = await WorkerPool.start({
+    workload,
+    workers: plan.workers,
+    topologyOf: testbed.topologyOf,
+    folder,
+    resource: resource.path,
+    seed,
+    isControl: plan.isControl ?? false,
+    libraryOf: plan.libraryOf,
+    ...(plan.env && { env: plan.env }),
+  });
+  const { names, ttlMs } = workload;
+  const targets = { pool, resource, servers: testbed.servers, proxies: testbed.proxies, names, ttlMs };
+  const injected = await run(targets, plan, join(folder, 'nemesis.jsonl'), seed);
+  for (let i = 0; i < MAX_EXTENSIONS && plan.isEnough?.(evidenceIn(folder, workload)) === false; i++)
+    await sleep(plan.durationMs);
+  await pool.end();
+  const peakPermits = await resource.peak();
+  const leaks = plan.isControl ? [] : await findLeaks({ ...testbed, topology: testbed.direct, ...workload });
+  const result = checkHistories(folder, { ...workload, bySlot: plan.bySlot }, [
+    ...pool.faults,
+    ...injected.errors,
+  ]);
+  if (result.violations.length + leaks.length === 0) rmSync(folder, { recursive: true });
+  const { hits } = withBlocks(injected, result.evidence);
+  return { ...result, violations: [...result.violations, ...leaks], hits, peakPermits, folder };
+}
+
+function workloadOf(plan: TrialPlan): Workload {
+  const own = Object.entries(plan).filter(([key]) => key in DEFAULTS);
+  return { ...DEFAULTS, ...Object.fromEntries(own) };
+}
+
+async function run(targets: FaultTargets, plan: TrialPlan, file: string, seed: number): Promise<Injected> {
+  const { planned = {}, customPlanned = {}, customFaults = {}, durationMs } = plan;
+  const all = Object.entries({ ...planned, ...customPlanned }).map(([fault, count = 0]) => ({
+    fault,
+    count,
+  }));
+  const schedule = scheduleOf(all, durationMs, seed);
+  const [injected] = await Promise.all([
+    injectFaults(targets, schedule, { ...allFaults, ...customFaults }, file),
+    sleep(durationMs),
+  ]);
+  return injected;
+}
+
+function evidenceIn(folder: string, workload: Workload): Evidence {
+  const files = readdirSync(folder).filter((file) => file.endsWith('.jsonl'));
+  const history = readHistory(files.map((file) => join(folder, file)));
+  return evidenceOf(history, { ttlMs: workload.ttlMs, limit: limitOf(workload.subject) });
+}
+
+function checkHistories(
+  folder: string,
+  workload: Workload & Pick<TrialPlan, 'bySlot'>,
+  faults: readonly string[],
+) {
+  const evidence = evidenceIn(folder, workload);
+  const verdict = verdictOn(evidence, {
+    ordered: workload.ordered,
+    bySlot: workload.bySlot,
+    election: workload.subject.kind === 'leader',
+  });
+  const own = faults.map((text): Violation => ({ check: 'C9', text }));
+  return { evidence, verdict, violations: [...verdict.violations, ...own] };
+}
+
+/** Adds the blocked event loops to the faults. The workers cause them themselves, so the nemesis does not count them. */
+function withBlocks(injected: Injected, { blocked }: Evidence): { hits: ReadonlyMap<string, number> } {
+  if (blocked.size === 0) return injected;
+  return { hits: new Map([...injected.hits, ['block', blocked.size]]) };
+}
