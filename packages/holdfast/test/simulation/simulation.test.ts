@@ -10,8 +10,13 @@ import { scripts } from '../../src/lua/generated-all.ts';
 import { CONTESTS, type Contest, type Kind } from './contest.ts';
 import { type Library, simulate } from './world.ts';
 
-// The library takes the real one, whatever is in its place; here that is the virtual one.
-vi.mock('node:timers', () => ({ setImmediate: (run: () => void) => setImmediate(run) }));
+// The library bypasses fake timers through this module. Here it has to get the virtual ones.
+vi.mock('node:timers', () => ({
+  default: {
+    setImmediate: (run: () => void) => setImmediate(run),
+    setTimeout: (run: () => void, ms: number) => setTimeout(run, ms),
+  },
+}));
 
 const PROCESSES = 3;
 const { HOLDFAST_SEED, HOLDFAST_SEEDS } = process.env;
