@@ -2,15 +2,15 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** These start many busy processes: run after the others, so that they make nobody's clock late. */
+/** These start many busy processes: they run last, so that they do not delay other tests' timers. */
 const PROGRAMS =
   '{examples/{first-run,game-company,streaming,soft-cap}/test/**/*,packages/cli/test/contention}.test.ts';
 const STRESS = 'packages/holdfast/test/{stress/**/*,quorum/stress}.test.ts';
 const LAB = 'packages/lab/test/{cli,market,page,steps-locks,steps-semaphores,step-8}.test.ts';
 const BENCH = 'packages/bench/test/main.test.ts';
 const INSTALL = 'packages/holdfast/test/install/*.test.ts';
-/** Their files share a process, since each would load the library and its clients again, which takes longer than many of them: they leave nothing behind in it. */
-const TOGETHER =
+/** These files run without isolation, since reloading the library and the clients takes longer than many of them. They must not leak state. */
+const UNISOLATED =
   'packages/holdfast/test/{adapters,behaviour,contract,quorum,simulation,ui,unit}/**/*.test.ts';
 const ALL = ['packages/*/test/**/*.test.ts', 'examples/*/test/**/*.test.ts'];
 /** To filter by tag, vitest has to load a file. `npm test` saves that time for files that are extended as a whole. */
@@ -27,7 +27,7 @@ function extendedFiles(): string[] {
     );
 }
 
-/** Begins with what lasts longest: the contracts, the model and the install tests. By size they would come last, and end alone. */
+/** Starts the slowest files first: the contracts, the model and the install tests. Sorted by size, they would run last while the other workers idle. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
@@ -44,16 +44,16 @@ export default defineConfig({
     testTimeout: 60_000,
     tags: [{ name: 'extended', description: 'Slow, or needs more than a Redis: not part of `npm test`.' }],
     hookTimeout: 60_000,
-    // The contracts' tests run at the same time, as they mostly wait. More of them would make each other late.
+    // Contract tests mostly wait, so they run concurrently. A higher limit would delay their timers.
     maxConcurrency: 4,
     projects: [
       {
         extends: true,
-        // Four, since the tests mostly wait: two kept two cores busy for less than half of the time, four for three quarters. More would make clocks late.
+        // Four, since the tests mostly wait: two kept two cores busy for less than half of the time, four for three quarters. More would delay timers.
         test: {
           name: 'tests',
           include: ALL,
-          exclude: [...EXCLUDED, TOGETHER, PROGRAMS, STRESS, BENCH, LAB, INSTALL],
+          exclude: [...EXCLUDED, UNISOLATED, PROGRAMS, STRESS, BENCH, LAB, INSTALL],
           maxWorkers: 4,
           sequence: { groupOrder: 0 },
         },
@@ -61,8 +61,8 @@ export default defineConfig({
       {
         extends: true,
         test: {
-          name: 'together',
-          include: [TOGETHER],
+          name: 'unisolated',
+          include: [UNISOLATED],
           exclude: [...EXCLUDED, STRESS],
           isolate: false,
           maxWorkers: 4,

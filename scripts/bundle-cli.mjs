@@ -1,5 +1,5 @@
-// Writes packages/cli/bundle/ from the compiled files: one module for each subcommand. A lock that a cron job takes shall not cost more than 150 ms over the
-// start of node itself: the client and the subcommands, module by module, take 180, bundled 125 (`npm run start-cost`).
+// Writes packages/cli/bundle/ from the compiled files: one module per subcommand. `holdfast run` should add at most 150 ms to
+// Node's own startup time: it adds 180 ms unbundled, and 125 ms bundled (`npm run start-cost`).
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
@@ -9,12 +9,12 @@ import { inAscii } from './in-ascii.mjs';
 const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const bundle = at('packages/cli/bundle');
 
-function newest(folder) {
+function newestMtime(folder) {
   const files = readdirSync(folder, { recursive: true }).filter((file) => file.endsWith('.js'));
   return Math.max(0, ...files.map((file) => statSync(`${folder}/${file}`).mtimeMs));
 }
 
-/** The licences of what is in the bundle have to go with it. */
+/** The licences of the bundled packages must ship with the bundle. */
 function licences(output) {
   const modules = output.flatMap(({ moduleIds = [] }) => moduleIds);
   const folders = modules.map((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id)?.[0]);
@@ -37,15 +37,15 @@ const alias = Object.fromEntries(
   ]),
 );
 
-const sources = [at('packages/cli/dist'), at('packages/holdfast/dist')].map(newest);
-const rules = [
+const sources = [at('packages/cli/dist'), at('packages/holdfast/dist')].map(newestMtime);
+const buildInputs = [
   'package-lock.json',
   'scripts/bundle-cli.mjs',
   'scripts/entries.mjs',
   'scripts/in-ascii.mjs',
 ].map((file) => statSync(at(file)).mtimeMs);
-const made = existsSync(`${bundle}/main.js`) ? statSync(`${bundle}/main.js`).mtimeMs : 0;
-if (made <= Math.max(...sources, ...rules)) {
+const builtAt = existsSync(`${bundle}/main.js`) ? statSync(`${bundle}/main.js`).mtimeMs : 0;
+if (builtAt <= Math.max(...sources, ...buildInputs)) {
   rmSync(bundle, { recursive: true, force: true });
   const build = await rolldown({
     input: { main: at('packages/cli/dist/main.js') },

@@ -1,6 +1,6 @@
-// The library as its users load it, from what the compiler wrote: few files, since Node takes most of an import to find a hundred modules.
-// Readable in a stack trace, but without comments (the types have them) and in ASCII. The entries share their modules, and so their state.
-// Put in place whole, and only where it changed: a program that starts while a build runs finds the library.
+// Bundles the compiled library into a few files, since resolving a hundred modules would dominate the import time.
+// The output is unminified ASCII without comments (the declarations have them). Entry points share their modules, and so their state.
+// Only changed files are written, atomically, so that a program can start during a build.
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
@@ -13,34 +13,34 @@ const input = Object.fromEntries(
   Object.entries(ENTRIES).map(([entry, module]) => [bundleName(entry), `${root}dist/${module}.js`]),
 );
 
-const isOurs = (id) => id.startsWith('.') || id.startsWith(`${root}dist`);
+const isInternal = (id) => id.startsWith('.') || id.startsWith(`${root}dist`);
 
 const build = await rolldown({
   input,
   platform: 'node',
-  // Clients and frameworks are the user's own.
-  external: (id) => !isOurs(id),
+  // Clients and frameworks are peer dependencies.
+  external: (id) => !isInternal(id),
   plugins: [inAscii],
 });
 
 const written = new Set();
-for (const [format, ending] of [
+for (const [format, extension] of [
   ['esm', 'js'],
   ['cjs', 'cjs'],
 ]) {
   const { output } = await build.generate({
     format,
     exports: 'named',
-    // What `require` of an ES module gives in Node, too.
+    // Matches what Node returns for `require` of an ES module.
     footer: ({ exports }) =>
       format === 'cjs' && exports.includes('module.exports')
         ? "module.exports = exports['module.exports'];"
         : '',
     comments: false,
-    // The names stay, so that a program that starts between two files of a build finds them.
+    // Stable names keep old and new chunks compatible during a build.
     minifyInternalExports: false,
-    entryFileNames: `[name].${ending}`,
-    chunkFileNames: `shared-[name].${ending}`,
+    entryFileNames: `[name].${extension}`,
+    chunkFileNames: `shared-[name].${extension}`,
     codeSplitting: {
       // One file for what `holdfast/lock` needs, and one for the rest of the library, however many entries there are.
       groups: [
@@ -51,13 +51,13 @@ for (const [format, ending] of [
   });
   for (const { fileName, code } of output) {
     written.add(fileName);
-    putInPlace(`${bundle}/${fileName}`, code);
+    writeAtomically(`${bundle}/${fileName}`, code);
   }
 }
 await build.close();
 for (const file of readdirSync(bundle)) if (!written.has(file)) rmSync(`${bundle}/${file}`);
 
-function putInPlace(file, code) {
+function writeAtomically(file, code) {
   if (existsSync(file) && readFileSync(file, 'utf8') === code) return;
   mkdirSync(bundle, { recursive: true });
   writeFileSync(`${file}.${process.pid}`, code);

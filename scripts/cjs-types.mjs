@@ -1,10 +1,10 @@
 // Types for CommonJS users: a copy of each declaration of the library as .d.cts. `require()` loads the same ES modules there
-// (Node 20.19 and later), but TypeScript takes a .d.ts of an ES module for something that CommonJS cannot import.
+// (Node 20.19 and later), but TypeScript does not let CommonJS import the .d.ts of an ES module.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 
 const dist = new URL('../packages/holdfast/dist/', import.meta.url);
 
-/** A compiler that reads while a build runs shall not find half a file. */
+/** Skips unchanged files, so that a concurrent compiler does not read them half-written. */
 function writeIfChanged(file, text) {
   if (!existsSync(file) || readFileSync(file, 'utf8') !== text) writeFileSync(file, text);
 }

@@ -1,5 +1,5 @@
-// Writes packages/review/drawings.json: for each fault the shortest order of commands in which it breaks, found by the lab on a real server, and
-// drawn by it. Run it after a change to the lab's steps or drawings: npm run build && node scripts/drawings.mjs
+// Writes packages/review/drawings.json: for each bug, a diagram of the shortest failing interleaving that the lab finds on
+// a real server. Run it after a change to the lab's steps or drawings: npm run build && node scripts/drawings.mjs
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { runToEnd } from '../examples/common/dist/index.js';
@@ -24,12 +24,12 @@ await runToEnd(async (cleanup) => {
       ?.scenarios.find(({ name }) => name === shown.scenario);
     if (scenario === undefined) throw new Error(`the lab's step ${shown.step} has no “${shown.scenario}”`);
     const found = scenarioReport(await explore(scenario, connections, { seed: 1, maxOrders: 1_500 }));
-    if (found.shown === undefined) throw new Error(`“${shown.scenario}” shows no bad order`);
+    if (found.shown === undefined) throw new Error(`“${shown.scenario}” has no failing interleaving`);
     const { about, orders, bad } = found;
     const svg = String(diagram(found, rowsOf(found, found.shown)));
     drawings[fault] = { about, why: found.shown.why, orders, bad, svg };
   }
-  const made = { server: label, style: STYLE, key: String(drawingKey()), drawings };
-  writeFileSync(FILE, `${JSON.stringify(made, null, 2)}\n`);
+  const output = { server: label, style: STYLE, key: String(drawingKey()), drawings };
+  writeFileSync(FILE, `${JSON.stringify(output, null, 2)}\n`);
   return 0;
 });

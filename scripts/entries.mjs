@@ -1,4 +1,4 @@
-// The entries of the package `holdfast`: what a user may import, and the module of packages/holdfast/src that is behind it.
+// The entry points of the package `holdfast`, and the module of packages/holdfast/src that implements each.
 // An integration is a line like `'./redlock': 'integrations/redlock/index'`. The bundler makes an ES module and a CommonJS build of each entry;
 // `npm run generate` writes package.json's `exports` from this list, and `npm run check` compares them.
 export const ENTRIES = {
@@ -13,12 +13,12 @@ export const ENTRIES = {
   './redis-semaphore': 'integrations/redis-semaphore/index',
 };
 
-/** Of an entry in `bundle/`, without its ending. */
+/** An entry point's file name in `bundle/`, without the extension. */
 export const bundleName = (entry) => (entry === '.' ? 'index' : entry.slice(2).replaceAll('/', '-'));
 
 /**
  * One instance of the module's state in every program: `import` and `require` both get the ES module from Node and from bundlers. The CommonJS build is
- * for what loads nothing else, such as Jest in its default mode.
+ * for loaders without ESM support, such as Jest in its default mode.
  */
 function conditionsOf(entry, module) {
   const code = `./packages/holdfast/bundle/${bundleName(entry)}`;
@@ -36,7 +36,7 @@ function conditionsOf(entry, module) {
 
 const typesOf = (module) => `packages/holdfast/dist/${module}.d.cts`;
 
-/** For what does not read `exports`, such as TypeScript with `"module": "commonjs"` and old bundlers: the CommonJS build, and the types of each entry. */
+/** For tools that ignore `exports`, such as TypeScript with `"module": "commonjs"` and old bundlers: the CommonJS build, and the types of each entry. */
 export const WITHOUT_EXPORTS = {
   main: './packages/holdfast/bundle/index.cjs',
   types: `./${typesOf(ENTRIES['.'])}`,
@@ -49,7 +49,7 @@ export const WITHOUT_EXPORTS = {
   },
 };
 
-/** What `exports` in package.json has to be. */
+/** The `exports` field of package.json. */
 export const EXPORTS = {
   ...Object.fromEntries(
     Object.entries(ENTRIES).map(([entry, module]) => [entry, conditionsOf(entry, module)]),

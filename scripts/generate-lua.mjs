@@ -1,5 +1,5 @@
-// Writes packages/holdfast/src/lua/generated.ts, and generated-all.ts, from the .lua files beside them: parts put in, comments and indentation
-// taken off, headers checked against bodies. `--check` writes nothing and fails when the file is out of date.
+// Writes packages/holdfast/src/lua/generated.ts, and generated-all.ts, from the .lua files beside them: inlines parts, strips comments and
+// indentation, and checks headers against bodies. `--check` writes nothing and fails when the file is out of date.
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 
@@ -24,7 +24,7 @@ function camelCase(name) {
   return name.replace(/-(\w)/g, (_, letter) => letter.toUpperCase());
 }
 
-/** Every KEYS[n] and ARGV[n] that the body uses is named in the header, in order, and the other way round. */
+/** Every KEYS[n] and ARGV[n] that the body uses is named in the header, in order, and vice versa. */
 function checkHeader(file, source) {
   for (const kind of ['KEYS', 'ARGV']) {
     const named = [...source.matchAll(new RegExp(`^-- ${kind}\\[(\\d)\\] \\w+`, 'gm'))].map((match) =>
@@ -43,12 +43,12 @@ function checkHeader(file, source) {
         `${file}: header names ${kind} ${named.join(', ')}, body uses ${[...used].sort().join(', ')}`,
       );
   }
-  if (!/^-- Returns /m.test(source)) throw new Error(`${file}: header says not what it returns`);
+  if (!/^-- Returns /m.test(source)) throw new Error(`${file}: the header has no "Returns" line`);
 }
 
 /**
- * For these a second try may come too late, so their text is sent until the server is known to have it: a program may release without
- * waiting for the answer, and then close its connection; or work for long at once, while the answer to its first renewal waits to be read.
+ * A retry after NOSCRIPT may be too late for these, so their source is sent until the server has cached it: a program may release without
+ * waiting for the reply and then disconnect, or block the event loop before it reads the reply to its first renewal.
  * A distant node's vote has to arrive within the ttl.
  */
 const isSentOnce = (file) => /(^|-)(release|renew|vote)\.lua$/.test(file);
@@ -62,15 +62,15 @@ function entryOf(file) {
   return `  ${camelCase(file.replace('.lua', ''))}: {\n    sha: '${sha}',\n    body: ${JSON.stringify(body)},\n${once}  },\n`;
 }
 
-const MADE = '// Made by scripts/generate-lua.mjs from the .lua files in this folder. Do not edit.\n\n';
+const BANNER = '// Made by scripts/generate-lua.mjs from the .lua files in this folder. Do not edit.\n\n';
 const files = readdirSync(folder)
   .filter((file) => file.endsWith('.lua'))
   .sort();
 const entriesOf = (some) => some.map(entryOf).join('');
 const others = entriesOf(files.filter((file) => NOT_FOR_LOCKS.test(file)));
 const texts = {
-  'generated.ts': `${MADE}export const scripts = {\n${entriesOf(files.filter((file) => !NOT_FOR_LOCKS.test(file)))}} as const;\n`,
-  'generated-all.ts': `${MADE}import { scripts as ofLocks } from './generated.ts';\n\nexport const scripts = {\n  ...ofLocks,\n${others}} as const;\n`,
+  'generated.ts': `${BANNER}export const scripts = {\n${entriesOf(files.filter((file) => !NOT_FOR_LOCKS.test(file)))}} as const;\n`,
+  'generated-all.ts': `${BANNER}import { scripts as ofLocks } from './generated.ts';\n\nexport const scripts = {\n  ...ofLocks,\n${others}} as const;\n`,
 };
 
 for (const [name, text] of Object.entries(texts)) {

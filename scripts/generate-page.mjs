@@ -1,5 +1,5 @@
-// Writes packages/holdfast/src/integrations/ui/generated.ts: the page of `holdfast/ui`, from packages/holdfast/page, as three texts that are served as
-// they are. `--check` writes nothing and fails when the file is out of date.
+// Writes packages/holdfast/src/integrations/ui/generated.ts: the dashboard's HTML, CSS and script, built from
+// packages/holdfast/page. `--check` writes nothing and fails when the file is out of date.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
@@ -13,14 +13,14 @@ await build.close();
 
 const read = (file) => readFileSync(new URL(file, page), 'utf8').trim();
 const style = read('style.css').replace(/\n\s*/g, '\n');
-// What would end the element in which it stands.
+// An unescaped `</` could close the inline script element.
 const script = output[0].code.trim().replaceAll('</', '<\\/');
-const texts = { html: read('page.html'), style, script };
-const lines = Object.entries(texts).map(([name, text]) => `  ${name}: ${JSON.stringify(text)},`);
-const made = `// Made by scripts/generate-page.mjs from packages/holdfast/page. Do not edit.\n\nexport const PAGE = {\n${lines.join('\n')}\n} as const;\n`;
+const assets = { html: read('page.html'), style, script };
+const lines = Object.entries(assets).map(([name, text]) => `  ${name}: ${JSON.stringify(text)},`);
+const generated = `// Made by scripts/generate-page.mjs from packages/holdfast/page. Do not edit.\n\nexport const PAGE = {\n${lines.join('\n')}\n} as const;\n`;
 
-if (!process.argv.includes('--check')) writeFileSync(target, made);
-else if (readFileSync(target, 'utf8') !== made) {
+if (!process.argv.includes('--check')) writeFileSync(target, generated);
+else if (readFileSync(target, 'utf8') !== generated) {
   console.error(`${fileURLToPath(target)} is out of date: run \`npm run generate\``);
   process.exit(1);
 }

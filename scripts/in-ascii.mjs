@@ -1,4 +1,4 @@
-// A plugin of a bundler: writes what is not ASCII as an escape. Node reads a file with anything else in it at half the speed.
+// A bundler plugin that escapes non-ASCII characters. Node decodes a pure ASCII file twice as fast.
 export const inAscii = {
   name: 'in-ascii',
   generateBundle(_, bundle) {

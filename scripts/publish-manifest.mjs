@@ -1,5 +1,5 @@
 // Turns the manifests of the published packages, in a throwaway checkout, into what users get: no longer private, and without development fields.
-// Given the tag that is published, it refuses another version.
+// Fails if the given tag does not match the version.
 import { readFileSync, writeFileSync } from 'node:fs';
 
 const [tag] = process.argv.slice(2);
@@ -18,10 +18,10 @@ for (const directory of ['.', 'packages/review']) {
     ...manifest
   } = JSON.parse(readFileSync(file, 'utf8'));
   if (tag !== `v${manifest.version}`) {
-    console.error(`${manifest.name} has version ${manifest.version}, which the tag ${tag} does not name`);
+    console.error(`${manifest.name} has version ${manifest.version}, which does not match the tag ${tag}`);
     process.exit(1);
   }
-  // npm compares it with where the workflow ran.
+  // For provenance, npm requires the repository in which the workflow runs.
   const repository = name && {
     type: 'git',
     url: `git+${host}/${name}.git`,

@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 
 const VERSION_PATTERN = /^\d+\.\d+\.\d+(-[a-z]+\.\d+)?$/;
-/** Where the version stands, and the text around it. */
-const PLACES = {
+/** The files that contain the version, with its surrounding text. */
+const VERSION_FILES = {
   'package.json': (version) => [`"version": "${version}"`],
   'package-lock.json': (version) => [
     `"name": "holdfast",\n  "version": "${version}"`,
@@ -24,30 +24,29 @@ const read = (file) => readFileSync(at(file), 'utf8');
 const root = at('.');
 const run = (command, ...args) => execFileSync(command, args, { cwd: root, stdio: 'inherit' });
 
-function refuse(why) {
+function fail(why) {
   console.error(`release: ${why}`);
   process.exit(1);
 }
 
-function replaced(file, before, after) {
+function replaceInFile(file, before, after) {
   const text = read(file);
-  if (!text.includes(before)) refuse(`${file} has no ${JSON.stringify(before)}`);
+  if (!text.includes(before)) fail(`${file} has no ${JSON.stringify(before)}`);
   writeFileSync(at(file), text.replace(before, after));
 }
 
 const version = process.argv[2] ?? '';
 const { version: current } = JSON.parse(read('package.json'));
-if (!VERSION_PATTERN.test(version))
-  refuse(`expected a version such as 1.2.3, got ${JSON.stringify(version)}`);
-if (version === current) refuse(`${version} is the version that package.json has already`);
+if (!VERSION_PATTERN.test(version)) fail(`expected a version such as 1.2.3, got ${JSON.stringify(version)}`);
+if (version === current) fail(`${version} is already the current version`);
 if (execFileSync('git', ['status', '--porcelain'], { cwd: root, encoding: 'utf8' }) !== '')
-  refuse('there are changes that are not committed');
+  fail('the working tree has uncommitted changes');
 const [, unreleased = ''] = /^## Unreleased\n(.*?)^## /ms.exec(read('CHANGELOG.md')) ?? [];
-if (!/^- /m.test(unreleased)) refuse('CHANGELOG.md has nothing under "Unreleased"');
+if (!/^- /m.test(unreleased)) fail('CHANGELOG.md has nothing under "Unreleased"');
 
-for (const [file, texts] of Object.entries(PLACES))
-  for (const [i, before] of texts(current).entries()) replaced(file, before, texts(version)[i]);
-replaced('CHANGELOG.md', HEADING, `${HEADING}\n### New\n\n### Fixed\n\n## ${version}\n`);
+for (const [file, texts] of Object.entries(VERSION_FILES))
+  for (const [i, before] of texts(current).entries()) replaceInFile(file, before, texts(version)[i]);
+replaceInFile('CHANGELOG.md', HEADING, `${HEADING}\n### New\n\n### Fixed\n\n## ${version}\n`);
 
 if (!process.argv.includes('--no-check')) run('npm', 'run', 'check');
 run('git', 'commit', '--quiet', '--all', '--message', `Release ${version}`);

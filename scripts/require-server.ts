@@ -1,4 +1,4 @@
-/** Before any test: one server that can be started, fetched if need be, or one sentence that says why there is none. */
+/** Global setup: finds or downloads a server, or fails once with the reason. */
 import { tryFindServer } from '../packages/testkit/src/index.ts';
 
 export default async function requireServer(): Promise<void> {
@@ -6,7 +6,7 @@ export default async function requireServer(): Promise<void> {
   if ('why' in found) {
     const how = 'install redis-server or valkey-server, or put one on the PATH';
     throw new Error(
-      `the tests need a real Redis or Valkey server, and none can be had: ${found.why}; ${how}`,
+      `the tests need a real Redis or Valkey server, and none is available: ${found.why}; ${how}`,
     );
   }
 }

@@ -1,7 +1,7 @@
 /*
  * Preloaded into one process, moves that process's wall clock by an offset that can change while it runs: a 64-bit
  * number of microseconds at the start of the file named by CLOCK_SHIFT_FILE, which is mapped into memory.
- * The monotonic clock stays true. Uses neither malloc nor locks, since a program's allocator may ask for the time.
+ * The monotonic clock is unaffected. Uses neither malloc nor locks, since a program's allocator may ask for the time.
  */
 #define _GNU_SOURCE
 #include <fcntl.h>

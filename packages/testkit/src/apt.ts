@@ -50,7 +50,7 @@ async function configuredSources(folder: string): Promise<Source[]> {
   return [...found].map(([, uri = '', release = '']) => ({ uri, release }));
 }
 
-/** The server from which this machine gets its main packages. */
+/** The mirror that this machine gets its main packages from. */
 async function mirror(publisher: string, codename: string, folder: string): Promise<string> {
   const listed = await listedSources(publisher);
   const sources = listed.length > 0 ? listed : await configuredSources(folder);

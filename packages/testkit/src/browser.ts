@@ -1,4 +1,4 @@
-/** A real browser for the tests of pages: Debian's chromium, or the program that HOLDFAST_CHROMIUM names. */
+/** A real browser for page tests: Debian's chromium, or the binary in HOLDFAST_CHROMIUM. */
 import { existsSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
 
@@ -12,21 +12,24 @@ const QUIET = ['background-networking', 'component-update', 'sync', 'quic', 'gpu
  * @param what the test that is skipped
  */
 export function hasBrowser(what: string): boolean {
-  const there = existsSync(program);
-  if (!there)
-    console.warn(`\nNOT RUN: ${what} in a browser: there is no ${program} (apt-get install chromium)\n`);
-  return there;
+  const installed = existsSync(program);
+  if (!installed)
+    console.warn(`\nNOT RUN: ${what} in a browser: ${program} not found (apt-get install chromium)\n`);
+  return installed;
 }
 
 export function startBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath: program, args: ['--no-sandbox', '--no-first-run', ...QUIET] });
 }
 
-/** Collects a page's console messages, its errors, and its requests for anything but files. For a good page, the list stays empty. */
+/** Collects a page's console messages, errors and network requests. Tests expect the list to stay empty. */
 export function complaintsOf(tab: Page): readonly string[] {
-  const said: string[] = [];
-  tab.on('console', (message) => said.push(message.text()));
-  tab.on('pageerror', (error) => said.push(error.message));
-  tab.on('request', (request) => request.url().startsWith('file:') || said.push(`asks for ${request.url()}`));
-  return said;
+  const problems: string[] = [];
+  tab.on('console', (message) => problems.push(message.text()));
+  tab.on('pageerror', (error) => problems.push(error.message));
+  tab.on(
+    'request',
+    (request) => request.url().startsWith('file:') || problems.push(`requested ${request.url()}`),
+  );
+  return problems;
 }

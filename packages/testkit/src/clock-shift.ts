@@ -8,12 +8,12 @@ import { onPath } from './server-binary.ts';
 const run = promisify(execFile);
 const SOURCE = fileURLToPath(new URL('../native/clock-shift.c', import.meta.url));
 
-/** Changes the wall clock of processes that preload the library. Their monotonic clock stays true. */
+/** Changes the wall clock of processes that preload the library. Their monotonic clock is unaffected. */
 export interface ClockShift {
   library: string;
   /** What the process needs in its environment, besides the preload. */
   env: { CLOCK_SHIFT_FILE: string };
-  /** Sets the distance from the true time, in milliseconds; 0 is the true time. */
+  /** Sets the offset from the real time, in milliseconds. */
   shift(ms: number): void;
 }
 

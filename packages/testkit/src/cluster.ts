@@ -41,7 +41,7 @@ export class Cluster implements AsyncDisposable {
     const range = ranges.find(([from, to]) => Number(from) <= slot && slot <= Number(to));
     const port = (range?.[2] as Reply[] | undefined)?.[1];
     const node = this.nodes.find(({ server }) => server.port === port);
-    if (!node) throw new Error(`nobody has slot ${slot}`);
+    if (!node) throw new Error(`no node owns slot ${slot}`);
     return node;
   }
 
@@ -53,34 +53,34 @@ export class Cluster implements AsyncDisposable {
     return moved;
   }
 
-  /** The same in steps. Between them, the nodes redirect clients by ASK. */
+  /** Migrates a slot step by step. Between steps, the nodes send ASK redirects. */
   async startMigration(slot: number, toIndex: number): Promise<SlotMigration> {
     const migration = new SlotMigration(this, slot, await this.nodeForSlot(slot), this.node(toIndex));
     await migration.begin();
     return migration;
   }
 
-  /** Makes a replica the master in its place, as planned maintenance does. */
+  /** Promotes a replica with a manual failover. */
   async failover(replica: ClusterNode): Promise<void> {
     await replica.server.command('CLUSTER', 'FAILOVER');
     const what = `the node on port ${replica.server.port} is a master`;
     await eventually(async () => (await ownFlags(replica)).includes('master'), { withinMs: 10_000, what });
   }
 
-  /** Resolves when every running node says that the cluster works, and knows all nodes. */
+  /** Resolves when every running node reports a healthy cluster and knows all nodes. */
   async settled(withinMs = 30_000): Promise<void> {
     const running = () => this.nodes.filter(({ server }) => server.running);
     const all = async () => Promise.all(running().map((node) => isSettled(node, this.nodes.length)));
     await eventually(async () => (await all()).every(Boolean), {
       withinMs,
       everyMs: 50,
-      what: 'a working cluster',
+      what: 'a healthy cluster',
     });
   }
 
   #anyRunning(): ClusterNode {
     const node = this.nodes.find(({ server }) => server.running);
-    if (!node) throw new Error('no node runs');
+    if (!node) throw new Error('no node is running');
     return node;
   }
 

@@ -7,7 +7,7 @@ import { isExecutable, onPath, type Tried, tryServer } from './server-binary.ts'
 
 /** The git-ignored folder of private servers. The relative path is right from both src/ and dist/. */
 const SERVERS = fileURLToPath(new URL('../../../.servers/', import.meta.url));
-const PATIENCE_MS = 180_000;
+const LOCK_TIMEOUT_MS = 180_000;
 
 export type Unpacked = { root: string } | { why: string };
 
@@ -15,7 +15,7 @@ export type Unpacked = { root: string } | { why: string };
 interface Bundle {
   /** The name in the progress line. */
   readonly what: string;
-  /** The end of its folder's name, after the suite. */
+  /** The suffix of its directory name. */
   readonly suffix: string;
   readonly packages: string[];
   /** Which of the fetched packages to unpack: without the system tools that a package needs only to be installed. */
@@ -40,7 +40,7 @@ const POSTGRES_BUNDLE: Bundle = {
   what: 'a private PostgreSQL',
   suffix: '-postgres',
   packages: ['postgresql'],
-  // These programs run with the machine's own loader, which needs the machine's own C library. The compiler for queries (LLVM) is large and
+  // These programs run with the machine's own loader, which needs the machine's own C library. The JIT compiler (LLVM) is large and
   // not needed.
   wanted: /^(postgresql-\d|lib(?!pam|c6|c-bin|llvm|clang|z3))/,
 };
@@ -58,10 +58,10 @@ async function unpack(suite: string, bundle: Bundle): Promise<Unpacked> {
   const home = join(SERVERS, `${suite}-${process.arch}${bundle.suffix}`);
   if (isFinished(home)) return { root: join(home, 'root') };
   if (!onPath('apt-get') || !onPath('dpkg-deb'))
-    return { why: 'this system has no apt-get to get a private copy with' };
+    return { why: 'cannot download a private copy without apt-get' };
   try {
     mkdirSync(SERVERS, { recursive: true });
-    await oneAtATime(`${home}.lock`, PATIENCE_MS, () => unpackOnce(suite, bundle, home));
+    await oneAtATime(`${home}.lock`, LOCK_TIMEOUT_MS, () => unpackOnce(suite, bundle, home));
     return { root: join(home, 'root') };
   } catch (error) {
     return { why: `getting ${bundle.what} of ${suite} failed: ${shortReason(error)}` };
@@ -75,33 +75,33 @@ function isFinished(home: string): boolean {
 async function unpackOnce(suite: string, bundle: Bundle, home: string): Promise<void> {
   if (isFinished(home)) return;
   process.stderr.write(`getting ${bundle.what} from Debian's packages (about 15 s)…\n`);
-  const draft = `${home}.${process.pid}`;
+  const staging = `${home}.${process.pid}`;
   try {
-    await unpackInto(suite, bundle, draft);
-    publish(draft, home);
+    await unpackInto(suite, bundle, staging);
+    publish(staging, home);
   } finally {
-    rmSync(draft, { recursive: true, force: true });
+    rmSync(staging, { recursive: true, force: true });
   }
 }
 
-async function unpackInto(suite: string, bundle: Bundle, draft: string): Promise<void> {
-  const root = join(draft, 'root');
+async function unpackInto(suite: string, bundle: Bundle, staging: string): Promise<void> {
+  const root = join(staging, 'root');
   mkdirSync(root, { recursive: true });
-  const files = await fetchPackages(suite, bundle.packages, join(draft, 'apt'));
+  const files = await fetchPackages(suite, bundle.packages, join(staging, 'apt'));
   const wanted = files.filter((file) => bundle.wanted.test(basename(file)));
   for (const file of wanted) await unpackPackage(file, root);
-  rmSync(join(draft, 'apt'), { recursive: true });
-  writeFileSync(join(draft, 'finished'), `${wanted.map((file) => basename(file)).join('\n')}\n`);
+  rmSync(join(staging, 'apt'), { recursive: true });
+  writeFileSync(join(staging, 'finished'), `${wanted.map((file) => basename(file)).join('\n')}\n`);
 }
 
 /**
- * Puts the copy in its place by one rename, so that other processes see a whole copy or none. If another process was faster, its copy
+ * Publishes the copy with an atomic rename, so that other processes see a whole copy or none. If another process was faster, its copy
  * stays.
  */
-function publish(draft: string, home: string): void {
+function publish(staging: string, home: string): void {
   if (!isFinished(home)) rmSync(home, { recursive: true, force: true });
   try {
-    renameSync(draft, home);
+    renameSync(staging, home);
   } catch (error) {
     if (!isFinished(home)) throw error;
   }

@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
  * Runs `work` while no other process on this machine runs it under the same lock file. This saves doing the same work twice, but guarantees
- * nothing: after `patienceMs`, or if the holder has died, it runs `work` anyway.
+ * nothing: after `timeoutMs`, or if the holder has died, it runs `work` anyway.
  */
-export async function oneAtATime<T>(file: string, patienceMs: number, work: () => Promise<T>): Promise<T> {
-  const deadline = performance.now() + patienceMs;
-  while (!take(file)) {
-    if (holderIsGone(file) || performance.now() > deadline) rmSync(file, { force: true });
+export async function oneAtATime<T>(file: string, timeoutMs: number, work: () => Promise<T>): Promise<T> {
+  const deadline = performance.now() + timeoutMs;
+  while (!tryLock(file)) {
+    if (holderIsDead(file) || performance.now() > deadline) rmSync(file, { force: true });
     else await sleep(200);
   }
   try {
@@ -19,7 +19,7 @@ export async function oneAtATime<T>(file: string, patienceMs: number, work: () =
 }
 
 /** Takes the lock by linking a file that has its content already, so nobody ever reads a lock file without a pid. */
-function take(file: string): boolean {
+function tryLock(file: string): boolean {
   const mine = `${file}.${process.pid}`;
   writeFileSync(mine, String(process.pid));
   try {
@@ -41,7 +41,7 @@ function holder(file: string): number | undefined {
   }
 }
 
-function holderIsGone(file: string): boolean {
+function holderIsDead(file: string): boolean {
   const pid = holder(file);
   if (pid === undefined) return false;
   try {

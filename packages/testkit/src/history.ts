@@ -13,7 +13,7 @@ export interface HistoryEvent {
 }
 
 export interface History {
-  /** Appends an event with the time now. A bigint field is written as a string. */
+  /** Appends an event with the current time. A bigint field is written as a string. */
   record(event: { type: string; [field: string]: unknown }): void;
   close(): void;
 }
@@ -45,7 +45,7 @@ export function readHistory(files: readonly string[]): HistoryEvent[] {
 
 function readFile(file: string): HistoryEvent[] {
   const lines = readFileSync(file, 'utf8').split('\n');
-  lines.pop(); // what follows the last line end: nothing, or an incomplete line
+  lines.pop(); // what follows the last newline: nothing, or an incomplete line
   return lines.map((line, i) => parseLine(line, `${file}:${i + 1}`));
 }
 

@@ -26,7 +26,7 @@ export interface Postgres {
   shutdown(): Promise<void>;
 }
 
-/** Starts the machine's own PostgreSQL, or a private copy. If there is neither, `why` says the reason. */
+/** Starts the machine's own PostgreSQL, or a private copy. If there is neither, `why` gives the reason. */
 export async function startPostgres(): Promise<Postgres | { why: string }> {
   const dir = mkdtempSync(join(tmpdir(), 'holdfast-postgres-'));
   trackFolder(dir);

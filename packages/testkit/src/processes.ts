@@ -1,7 +1,7 @@
 /*
  * Every process that the kit starts ends with the process that started it. At an exit or a signal, the handlers below end it. If the parent
  * is killed by kill -9, the kernel's parent-death signal does, if `setpriv` exists, which sets it. (The kernel sends that signal when the
- * thread ends that has forked: a child that a worker thread has started ends with that thread.)
+ * forking thread exits, so the child of a worker thread dies with that thread.)
  */
 import type { ChildProcess } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
@@ -42,7 +42,7 @@ export interface Exit {
   signal: NodeJS.Signals | null;
 }
 
-/** Resolves when the process has ended, or could not be started (then code and signal are null). */
+/** Resolves when the process exits or fails to spawn (then code and signal are null). */
 export function exitOf(child: ChildProcess): Promise<Exit> {
   return new Promise((resolve) => {
     child.once('exit', (code, signal) => resolve({ code, signal }));
@@ -60,7 +60,7 @@ process.on('exit', cleanUp);
 /* A signal ends node without an `exit` event, and test runners end their workers like that. So clean up at a signal, and then let it end the process. */
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.once(signal, () => {
-    if (process.listenerCount(signal) > 0) return; // somebody else decides what the signal means
+    if (process.listenerCount(signal) > 0) return; // another listener handles the signal
     cleanUp();
     process.kill(process.pid, signal);
   });

@@ -1,5 +1,5 @@
 /*
- * One direction of a proxied connection. Arriving bytes are queued, and passed on when their delay is over and the direction is open.
+ * One direction of a proxied connection. Arriving bytes are queued, and forwarded when their delay has elapsed and the direction is open.
  * The end of the stream is queued as well, so that silence and delay apply to it, too.
  */
 import type { Socket } from 'node:net';
@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 export type Gate = 'open' | 'hold' | 'drop';
 
 /** The state of one direction, which all connections of the proxy share. The proxy changes it while connections are open. */
-export interface Way {
+export interface DirectionState {
   gate: Gate;
   delayMs: number;
   passedBytes: number;
@@ -22,28 +22,28 @@ type Item = { dueMs: number } & ({ bytes: Buffer } | { end: 'fin' | 'rst' });
 export class Lane {
   readonly #from: Socket;
   readonly #to: Socket;
-  readonly #way: Way;
+  readonly #state: DirectionState;
   readonly #queue: Item[] = [];
   #queuedBytes = 0;
   #timer: NodeJS.Timeout | undefined;
   /** Set once bytes were dropped, since TCP never delivers anything after a gap. */
   #broken = false;
 
-  constructor(from: Socket, to: Socket, way: Way) {
+  constructor(from: Socket, to: Socket, state: DirectionState) {
     this.#from = from;
     this.#to = to;
-    this.#way = way;
-    from.on('data', (bytes: Buffer) => this.#put({ dueMs: this.#due(), bytes }));
-    from.on('end', () => this.#put({ dueMs: this.#due(), end: 'fin' }));
-    from.on('error', () => this.#put({ dueMs: this.#due(), end: 'rst' }));
+    this.#state = state;
+    from.on('data', (bytes: Buffer) => this.#enqueue({ dueMs: this.#due(), bytes }));
+    from.on('end', () => this.#enqueue({ dueMs: this.#due(), end: 'fin' }));
+    from.on('error', () => this.#enqueue({ dueMs: this.#due(), end: 'rst' }));
     to.on('drain', () => this.pump());
     to.on('close', () => clearTimeout(this.#timer));
   }
 
-  /** Passes on everything that is due. Called when bytes arrive, a delay ends, or the direction opens. */
+  /** Forwards everything that is due. Called when bytes arrive, a delay ends, or the direction opens. */
   pump(): void {
     clearTimeout(this.#timer);
-    while (this.#queue[0] && this.#mayPass(this.#queue[0])) this.#pass(this.#queue.shift() as Item);
+    while (this.#queue[0] && this.#canForward(this.#queue[0])) this.#forward(this.#queue.shift() as Item);
     if (this.#queuedBytes < LIMIT_BYTES && this.#from.isPaused()) this.#from.resume();
     const [next] = this.#queue;
     // Needed even if the next item has become due just now, since there may be no other event that would pass it on.
@@ -52,42 +52,42 @@ export class Lane {
   }
 
   #due(): number {
-    return performance.now() + this.#way.delayMs;
+    return performance.now() + this.#state.delayMs;
   }
 
-  #put(item: Item): void {
+  #enqueue(item: Item): void {
     this.#queue.push(item);
     if ('bytes' in item) this.#queuedBytes += item.bytes.length;
     if (this.#queuedBytes >= LIMIT_BYTES) this.#from.pause();
     this.pump();
   }
 
-  #mayPass({ dueMs }: Item): boolean {
+  #canForward({ dueMs }: Item): boolean {
     return dueMs <= performance.now() && this.#isOpen();
   }
 
   #isOpen(): boolean {
-    return this.#way.gate !== 'hold' && (this.#swallows() || !this.#to.writableNeedDrain);
+    return this.#state.gate !== 'hold' && (this.#drops() || !this.#to.writableNeedDrain);
   }
 
-  #swallows(): boolean {
-    return this.#broken || this.#way.gate === 'drop';
+  #drops(): boolean {
+    return this.#broken || this.#state.gate === 'drop';
   }
 
-  #pass(item: Item): void {
-    if ('bytes' in item) this.#passBytes(item.bytes);
-    else if (this.#swallows()) this.#broken = true;
+  #forward(item: Item): void {
+    if ('bytes' in item) this.#forwardBytes(item.bytes);
+    else if (this.#drops()) this.#broken = true;
     else if (item.end === 'fin') this.#to.end();
     else this.#to.resetAndDestroy();
   }
 
-  #passBytes(bytes: Buffer): void {
+  #forwardBytes(bytes: Buffer): void {
     this.#queuedBytes -= bytes.length;
-    if (this.#swallows()) {
+    if (this.#drops()) {
       this.#broken = true;
-      this.#way.droppedBytes += bytes.length;
+      this.#state.droppedBytes += bytes.length;
     } else if (this.#to.writable) {
-      this.#way.passedBytes += bytes.length;
+      this.#state.passedBytes += bytes.length;
       this.#to.write(bytes);
     }
   }

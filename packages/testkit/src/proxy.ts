@@ -1,9 +1,9 @@
 /*
- * A TCP proxy in front of a server, which can make the network slow, silent or broken. It passes on any bytes, so TLS works, too.
+ * A TCP proxy in front of a server, which can make the network slow, silent or broken. It forwards raw bytes, so TLS works, too.
  * It cannot ignore new connections, since the kernel accepts them before the proxy sees them.
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { type Gate, Lane, type Way } from './proxy-lane.ts';
+import { type DirectionState, type Gate, Lane } from './proxy-lane.ts';
 import { freePort } from './wait.ts';
 
 /** `up` is towards the server: commands. `down` is towards the client: replies. */
@@ -34,8 +34,8 @@ export async function startProxy(target: { port: number; host?: string }): Promi
 class TcpProxy implements AsyncDisposable {
   readonly port: number;
   readonly #target: { port: number; host: string };
-  readonly #up: Way = { gate: 'open', delayMs: 0, passedBytes: 0, droppedBytes: 0 };
-  readonly #down: Way = { gate: 'open', delayMs: 0, passedBytes: 0, droppedBytes: 0 };
+  readonly #up: DirectionState = { gate: 'open', delayMs: 0, passedBytes: 0, droppedBytes: 0 };
+  readonly #down: DirectionState = { gate: 'open', delayMs: 0, passedBytes: 0, droppedBytes: 0 };
   readonly #links = new Set<Link>();
   #listener: Server | undefined;
   #accepted = 0;
@@ -56,7 +56,7 @@ class TcpProxy implements AsyncDisposable {
     };
   }
 
-  /** Delays all bytes that arrive from now on. Their order stays the same. */
+  /** Delays all bytes that arrive from now on. Order is preserved. */
   delay({ upMs = 0, downMs = 0 }: { upMs?: number; downMs?: number }): void {
     this.#up.delayMs = upMs;
     this.#down.delayMs = downMs;
@@ -65,13 +65,13 @@ class TcpProxy implements AsyncDisposable {
   /**
    * Silences a direction, including the ends of connections. With `hold` (default), everything is kept and delivered at
    * `heal()`, as TCP does after a short outage. With `drop`, bytes are lost, and a connection that has lost some stays silent in that
-   * direction even after `heal()`: it is half-open for ever, since TCP never delivers anything after a gap.
+   * direction even after `heal()`: it is half-open forever, since TCP never delivers anything after a gap.
    */
   silence(direction: Direction, how: 'hold' | 'drop' = 'hold'): void {
     this.#set(direction, how);
   }
 
-  /** Ends silences. Delays and refusing stay as they are. */
+  /** Resumes traffic. Does not affect delays or `refuse`. */
   heal(direction: Direction = 'both'): void {
     this.#set(direction, 'open');
   }
@@ -82,7 +82,7 @@ class TcpProxy implements AsyncDisposable {
     for (const { lanes } of this.#links) for (const lane of lanes) lane.pump();
   }
 
-  /** Closes both sides of every connection now. Bytes that were on their way are lost. */
+  /** Closes both sides of every connection now. Bytes in flight are lost. */
   cut(): void {
     for (const { client, server } of this.#links) for (const socket of [client, server]) socket.destroy();
   }
@@ -117,9 +117,9 @@ class TcpProxy implements AsyncDisposable {
     const lanes = [new Lane(client, server, this.#up), new Lane(server, client, this.#down)];
     const link = { client, server, lanes };
     this.#links.add(link);
-    const gone = () => client.destroyed && server.destroyed && this.#links.delete(link);
-    client.once('close', gone);
-    server.once('close', gone);
+    const onClose = () => client.destroyed && server.destroyed && this.#links.delete(link);
+    client.once('close', onClose);
+    server.once('close', onClose);
   }
 
   async shutdown(): Promise<void> {

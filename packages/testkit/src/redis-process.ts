@@ -9,7 +9,7 @@ import { type Exit, exitOf, removeFolder } from './processes.ts';
 import { type Arg, connectResp, type RespClient, type RespOptions } from './resp.ts';
 import type { Reply } from './resp-parser.ts';
 import type { ServerBinary } from './server-binary.ts';
-import type { Place, ServerOptions } from './server-config.ts';
+import type { ServerLocation, ServerOptions } from './server-config.ts';
 import { awaitAnswer, launch, type Readiness } from './server-launch.ts';
 import type { Certificate } from './tls-cert.ts';
 
@@ -20,38 +20,38 @@ export interface RestartOptions {
   until?: Readiness;
 }
 
-/** A server that is set up and can be run; `startServer` makes them. */
+/** A configured server, created by `startServer`. */
 export class RedisProcess implements AsyncDisposable {
   readonly binary: ServerBinary;
   readonly options: ServerOptions;
-  readonly #place: Place;
+  readonly #location: ServerLocation;
   readonly #clock: ClockShift | undefined;
   #child: ChildProcess | undefined;
   #exit: Promise<Exit> | undefined;
   #client: Promise<RespClient> | undefined;
   #open: RespClient | undefined;
 
-  constructor(binary: ServerBinary, options: ServerOptions, place: Place, clock?: ClockShift) {
+  constructor(binary: ServerBinary, options: ServerOptions, location: ServerLocation, clock?: ClockShift) {
     this.binary = binary;
     this.options = options;
-    this.#place = place;
+    this.#location = location;
     this.#clock = clock;
   }
 
   get port(): number {
-    return this.#place.port;
+    return this.#location.port;
   }
 
   get dir(): string {
-    return this.#place.dir;
+    return this.#location.dir;
   }
 
   get socketPath(): string | undefined {
-    return this.#place.socketPath;
+    return this.#location.socketPath;
   }
 
   get tls(): Certificate | undefined {
-    return this.#place.tls;
+    return this.#location.tls;
   }
 
   /** The URL for a client, as the default user. */
@@ -63,7 +63,7 @@ export class RedisProcess implements AsyncDisposable {
 
   /** The running process. Throws if none runs. */
   get pid(): number {
-    if (!this.running || !this.#child?.pid) throw new Error(`the server on port ${this.port} does not run`);
+    if (!this.running || !this.#child?.pid) throw new Error(`the server on port ${this.port} is not running`);
     return this.#child.pid;
   }
 
@@ -72,24 +72,24 @@ export class RedisProcess implements AsyncDisposable {
     return child?.pid !== undefined && child.exitCode === null && child.signalCode === null;
   }
 
-  /** When the running process ends, and how. */
+  /** Resolves with the exit status of the running process. */
   get exited(): Promise<Exit> {
     return this.#exit ?? Promise.resolve({ code: null, signal: null });
   }
 
-  /** Sends one command on the kit's own connection; error replies and silence (5 s) reject. */
+  /** Sends one command on the kit's own connection; error replies and timeouts (5 s) reject. */
   async command(...args: Arg[]): Promise<Reply> {
     return (await this.#connection()).command(...args);
   }
 
-  /** Sends all in one write; error replies are values. */
+  /** Pipelines the commands. Error replies are returned, not thrown. */
   async pipeline(commands: Arg[][]): Promise<Reply[]> {
     return (await this.#connection()).pipeline(commands);
   }
 
-  /** A further connection with every right, for the caller to close. */
+  /** Opens another connection with full permissions. The caller must close it. */
   connect(options: RespOptions = {}): Promise<RespClient> {
-    const { port, tls, admin } = this.#place;
+    const { port, tls, admin } = this.#location;
     const { password } = this.options;
     const login = admin ?? (password === undefined ? {} : { password });
     return connectResp({ port, ...login, ...(tls && { ca: tls.ca }), ...options });
@@ -120,8 +120,8 @@ export class RedisProcess implements AsyncDisposable {
 
   /** Runs the server until it answers. Called by `startServer`; by others only after `kill9`. */
   async start({ until = 'pong' }: RestartOptions = {}): Promise<void> {
-    if (this.running) throw new Error(`the server on port ${this.port} runs already`);
-    this.#child = launch(this.binary, this.options, this.#place, this.#clock);
+    if (this.running) throw new Error(`the server on port ${this.port} is already running`);
+    this.#child = launch(this.binary, this.options, this.#location, this.#clock);
     this.#exit = exitOf(this.#child);
     await awaitAnswer(this, until);
   }
@@ -135,7 +135,7 @@ export class RedisProcess implements AsyncDisposable {
   /** Like a crash: no signal handler runs, and nothing is saved. Resolves when the process has ended. */
   async kill9(): Promise<void> {
     this.#signal('SIGKILL');
-    await this.#gone();
+    await this.#waitForExit();
   }
 
   /** Stops the process by SIGSTOP: connections stay open, but nothing is answered. */
@@ -148,7 +148,7 @@ export class RedisProcess implements AsyncDisposable {
   }
 
   /**
-   * Sets the server's wall clock to `ms` from the true time. Its monotonic clock stays true. Resolves when the server uses the new time:
+   * Sets the server's wall clock to `ms` from the true time. Its monotonic clock is unaffected. Resolves when the server uses the new time:
    * Valkey 9.1 reads the wall clock only once per millisecond.
    */
   async shiftClock(ms: number): Promise<void> {
@@ -157,7 +157,7 @@ export class RedisProcess implements AsyncDisposable {
     await sleep(5);
   }
 
-  /** Ends the process (SIGTERM, after 3 s SIGKILL) and removes its folder. May be called again. */
+  /** Terminates the process (SIGTERM, then SIGKILL after 3 s) and removes its directory. Idempotent. */
   async shutdown(): Promise<void> {
     await this.#end();
     removeFolder(this.dir);
@@ -175,12 +175,12 @@ export class RedisProcess implements AsyncDisposable {
     this.#signal('SIGTERM');
     this.#signal('SIGCONT');
     const timer = setTimeout(() => this.#signal('SIGKILL'), GRACE_MS);
-    await this.#gone();
+    await this.#waitForExit();
     clearTimeout(timer);
   }
 
-  /** Waits for the end of the process. Only in that time, the child keeps this process alive. */
-  async #gone(): Promise<void> {
+  /** Waits for the child to exit. Only during this wait does it keep the event loop alive. */
+  async #waitForExit(): Promise<void> {
     if (this.running) this.#child?.ref();
     await this.exited;
     const client = await this.#client?.catch(() => undefined);

@@ -11,12 +11,15 @@ export async function startReplica(master: RedisProcess, options: ServerOptions 
     ...options,
     lines: [`replicaof 127.0.0.1 ${master.port}`, ...masterAuth(master.options), ...(options.lines ?? [])],
   });
-  await eventually(() => isLinked(replica), { withinMs: 15_000, what: 'the replica has its master' });
+  await eventually(() => isLinked(replica), {
+    withinMs: 15_000,
+    what: 'the replica is connected to its master',
+  });
   await eventually(() => isCounted(master, replica), { what: 'the master counts its replica as online' });
   return replica;
 }
 
-/** The configuration lines by which a replica logs in to a master with these options. */
+/** The configuration lines that let a replica authenticate to a master with these options. */
 export function masterAuth({ password }: ServerOptions): string[] {
   return password === undefined ? [] : [`masterauth ${quoted(password)}`];
 }

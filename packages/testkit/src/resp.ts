@@ -20,13 +20,13 @@ export interface RespOptions {
   password?: string;
   /** The certificate (PEM) to trust; gives a TLS connection. */
   ca?: string;
-  /** Milliseconds a reply may take, then the connection is dropped. Default 5000; 0 waits for ever. */
+  /** Reply timeout in milliseconds, after which the connection is dropped. Default 5000; 0 disables it. */
   timeoutMs?: number;
-  /** Called with every reply that answers no command: messages on a subscribed connection. */
+  /** Called with unsolicited replies, such as Pub/Sub messages. */
   onMessage?: (message: Reply) => void;
 }
 
-interface Waiting {
+interface PendingReply {
   resolve(reply: Reply): void;
   reject(error: Error): void;
 }
@@ -60,8 +60,8 @@ function openSocket({ host = '127.0.0.1', port = 6379, path, ca }: RespOptions):
 
 function connected(socket: Socket, event: string, timeoutMs: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    const late = () => socket.destroy(new Error(`no connection within ${timeoutMs} ms`));
-    const timer = timeoutMs > 0 ? setTimeout(late, timeoutMs) : undefined;
+    const onTimeout = () => socket.destroy(new Error(`no connection within ${timeoutMs} ms`));
+    const timer = timeoutMs > 0 ? setTimeout(onTimeout, timeoutMs) : undefined;
     const settle = (error?: Error) => {
       clearTimeout(timer);
       error ? reject(error) : resolve();
@@ -77,7 +77,7 @@ export class RespClient {
   readonly #timeoutMs: number;
   readonly #onMessage: ((message: Reply) => void) | undefined;
   readonly #parser = new RespParser();
-  readonly #waiting: Waiting[] = [];
+  readonly #waiting: PendingReply[] = [];
 
   constructor(socket: Socket, timeoutMs: number, onMessage?: (message: Reply) => void) {
     this.#socket = socket;
@@ -108,7 +108,7 @@ export class RespClient {
     const replies = commands.map(() => this.#expect());
     this.#socket.ref();
     this.#socket.write(Buffer.concat(commands.map(encodeCommand)));
-    return this.#inTime(Promise.all(replies), commands[0]?.[0]);
+    return this.#withTimeout(Promise.all(replies), commands[0]?.[0]);
   }
 
   close(): void {
@@ -119,9 +119,10 @@ export class RespClient {
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
   }
 
-  async #inTime(replies: Promise<Reply[]>, name: Arg | undefined): Promise<Reply[]> {
-    const late = () => this.#socket.destroy(new Error(`no reply to ${name} within ${this.#timeoutMs} ms`));
-    const timer = this.#timeoutMs > 0 ? setTimeout(late, this.#timeoutMs) : undefined;
+  async #withTimeout(replies: Promise<Reply[]>, name: Arg | undefined): Promise<Reply[]> {
+    const onTimeout = () =>
+      this.#socket.destroy(new Error(`no reply to ${name} within ${this.#timeoutMs} ms`));
+    const timer = this.#timeoutMs > 0 ? setTimeout(onTimeout, this.#timeoutMs) : undefined;
     try {
       return await replies;
     } finally {

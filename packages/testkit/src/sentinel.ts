@@ -30,47 +30,47 @@ export class SentinelGroup implements AsyncDisposable {
 
   /** The master's port according to the first Sentinel that answers. That may still be a master that has just died. */
   async currentMasterPort(): Promise<number> {
-    const address = await this.#ask('GET-MASTER-ADDR-BY-NAME');
+    const address = await this.#query('GET-MASTER-ADDR-BY-NAME');
     return Array.isArray(address) ? Number(address[1]) : Number.NaN;
   }
 
-  /** Makes a replica the master, as planned maintenance does, and resolves with the new master's port. */
+  /** Triggers a manual failover, and resolves with the new master's port. */
   async failover(): Promise<number> {
     const before = await this.currentMasterPort();
-    // On a busy machine, the Sentinels may give up a fail-over that they have begun, without an error.
+    // On a busy machine, the Sentinels may give up a failover that they have begun, without an error.
     const attempt = async () => {
-      await this.#ask('FAILOVER').catch(unlessUnderWay);
+      await this.#query('FAILOVER').catch(ignoreInProgress);
       return this.failedOver(before, 5_000);
     };
-    return eventually(attempt, { withinMs: 40_000, what: 'a fail-over' });
+    return eventually(attempt, { withinMs: 40_000, what: 'a failover' });
   }
 
   /** Resolves with the new master's port once a Sentinel names one and that server is a master. */
   failedOver(oldPort: number, withinMs = 15_000): Promise<number> {
-    const look = async () => {
+    const check = async () => {
       const port = await this.currentMasterPort();
       const server = this.servers.find((one) => one.port === port);
       return port !== oldPort && server && (await roleOf(server)) === 'master' ? port : undefined;
     };
-    return eventually(look, { withinMs, what: 'a new master' });
+    return eventually(check, { withinMs, what: 'a new master' });
   }
 
   /**
-   * Resolves when all Sentinels name the same master, and the other servers follow it. Another fail-over before that may leave no master at
+   * Resolves when all Sentinels name the same master, and the other servers follow it. Another failover before that may leave no master at
    * all.
    */
   async agreed(withinMs = 20_000): Promise<void> {
-    const look = async () => {
+    const check = async () => {
       const named = await Promise.all(this.sentinels.filter((one) => one.running).map(masterOf));
       const port = named[0];
       if (port === undefined || named.some((one) => one !== port)) return false;
       const others = this.servers.filter((server) => server.port !== port && server.running);
       return (await Promise.all(others.map((server) => follows(server, port)))).every(Boolean);
     };
-    await eventually(look, { withinMs, everyMs: 50, what: 'one master, and all others in step with it' });
+    await eventually(check, { withinMs, everyMs: 50, what: 'one master, and all others in sync with it' });
   }
 
-  /** Resolves when every Sentinel knows the other Sentinels and the replicas. Only then a fail-over can succeed. */
+  /** Resolves when every Sentinel knows the other Sentinels and the replicas. A failover cannot succeed before that. */
   async settled(): Promise<void> {
     await Promise.all(this.sentinels.map(hasten));
     const all = () => Promise.all(this.sentinels.map((one) => this.#knowsAll(one)));
@@ -86,9 +86,9 @@ export class SentinelGroup implements AsyncDisposable {
     );
   }
 
-  async #ask(subcommand: string): Promise<Reply> {
+  async #query(subcommand: string): Promise<Reply> {
     const sentinel = this.sentinels.find((one) => one.running);
-    if (!sentinel) throw new Error('no Sentinel runs');
+    if (!sentinel) throw new Error('no Sentinel is running');
     return sentinel.command('SENTINEL', subcommand, MASTER_NAME);
   }
 
@@ -107,7 +107,7 @@ export class SentinelGroup implements AsyncDisposable {
   }
 }
 
-function unlessUnderWay(error: Error): void {
+function ignoreInProgress(error: Error): void {
   if (!error.message.includes('INPROG')) throw error;
 }
 
@@ -121,7 +121,7 @@ async function follows(server: RedisProcess, port: number): Promise<boolean> {
   return info.includes(`master_port:${port}\r`) && info.includes('master_link_status:up');
 }
 
-/** Sentinels look for each other every 2 s, and ask the servers every 10 s. Redis 7 has a command to make both faster. */
+/** Sentinels discover each other every 2 s, and poll the servers every 10 s. Redis 7 has a command to make both faster. */
 async function hasten(sentinel: RedisProcess): Promise<void> {
   await sentinel
     .command('SENTINEL', 'DEBUG', 'PUBLISH-PERIOD', 200, 'INFO-PERIOD', 500)

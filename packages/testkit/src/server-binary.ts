@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-/** A server program that works: it was run, and printed its version. */
+/** A server binary that has been verified with `--version`. */
 export interface ServerBinary {
   /** The name for messages: "Redis 7.0.15". */
   label: string;
@@ -20,7 +20,7 @@ export interface ServerBinary {
 
 export type Tried = { server: ServerBinary } | { why: string };
 
-/** Runs the program with `--version` and reads the answer. */
+/** Runs the binary with `--version` and parses the output. */
 export async function tryServer(launch: {
   command: string;
   args?: string[];
@@ -39,7 +39,7 @@ export async function tryServer(launch: {
   }
 }
 
-/** The program's full path, if a folder of PATH has it. */
+/** The program's full path, if it is on PATH. */
 export function onPath(program: string): string | undefined {
   const folders = (process.env.PATH ?? '').split(delimiter).filter(Boolean);
   return folders.map((folder) => join(folder, program)).find(isExecutable);

@@ -16,7 +16,7 @@ export interface ServerOptions {
   /** Keep an append-only file, with an fsync at each write, so that a killed server loses no data. Default false. */
   appendonly?: boolean;
   lines?: string[];
-  /** Further arguments, which win over the file: `['--maxmemory', '8mb']`. */
+  /** Extra arguments, which override the configuration file: `['--maxmemory', '8mb']`. */
   args?: string[];
   /** Preload the library for `server.shiftClock`. If it cannot be compiled, the start rejects. */
   clockShift?: boolean;
@@ -26,29 +26,29 @@ export interface ServerOptions {
 /** Options for the servers of a Sentinel group or a cluster. Each has its own port, and they connect to each other without TLS. */
 export type GroupServerOptions = Omit<ServerOptions, 'port' | 'tls' | 'sentinel'>;
 
-export interface Place {
+export interface ServerLocation {
   port: number;
   dir: string;
   socketPath?: string;
   tls?: Certificate;
   /** The kit's own user, if there are `aclLines`. */
-  admin?: Login;
+  admin?: Credentials;
 }
 
-interface Login {
+interface Credentials {
   username?: string;
   password: string;
 }
 
 /** The configuration file. It is written only once: a server may rewrite it, and a restart has to use the rewritten file. */
-export function configFile(options: ServerOptions, place: Place): string {
-  const { dir } = place;
-  const common = ['bind 127.0.0.1', 'daemonize no', `dir ${dir}`, ...listening(place)];
+export function configFile(options: ServerOptions, location: ServerLocation): string {
+  const { dir } = location;
+  const common = ['bind 127.0.0.1', 'daemonize no', `dir ${dir}`, ...listening(location)];
   const role = options.sentinel ? [] : persistence(options);
-  return [...common, ...role, ...access(options, place), ...(options.lines ?? []), ''].join('\n');
+  return [...common, ...role, ...access(options, location), ...(options.lines ?? []), ''].join('\n');
 }
 
-function listening({ port, socketPath, tls }: Place): string[] {
+function listening({ port, socketPath, tls }: ServerLocation): string[] {
   const socket = socketPath ? [`unixsocket ${socketPath}`] : [];
   if (!tls) return [`port ${port}`, ...socket];
   const files = [
@@ -68,10 +68,10 @@ function persistence({ appendonly = false }: ServerOptions): string[] {
   ];
 }
 
-function access({ password, aclLines = [] }: ServerOptions, { admin }: Place): string[] {
+function access({ password, aclLines = [] }: ServerOptions, { admin }: ServerLocation): string[] {
   const own = admin ? [`user ${admin.username} on >${admin.password} ~* &* +@all`] : [];
   return [...(password === undefined ? [] : [`requirepass ${quoted(password)}`]), ...aclLines, ...own];
 }
 
-/** Quotes a text as one word of a configuration file. */
+/** Quotes a string as one argument in a configuration file. */
 export const quoted = (text: string): string => JSON.stringify(text);

@@ -6,15 +6,15 @@ import type { ClockShift } from './clock-shift.ts';
 import { type Command, dyingWithParent, track } from './processes.ts';
 import type { RedisProcess } from './redis-process.ts';
 import type { ServerBinary } from './server-binary.ts';
-import type { Place, ServerOptions } from './server-config.ts';
+import type { ServerLocation, ServerOptions } from './server-config.ts';
 
 const START_MS = 15_000;
-const LOOK_MS = 10;
+const POLL_MS = 10;
 
 /** Whether a server counts as ready when it answers PING, or at any answer. */
 export type Readiness = 'pong' | 'answer';
 
-/** The process ended before it answered, because another program has its port. */
+/** The server exited during startup because its port is in use. */
 export class PortTakenError extends Error {
   override name = 'PortTakenError';
 }
@@ -25,22 +25,22 @@ const logFile = (dir: string): string => join(dir, 'server.log');
 export function launch(
   binary: ServerBinary,
   options: ServerOptions,
-  place: Place,
+  location: ServerLocation,
   clock?: ClockShift,
 ): ChildProcess {
   const own = [
-    join(place.dir, 'server.conf'),
+    join(location.dir, 'server.conf'),
     ...(options.sentinel ? ['--sentinel'] : []),
     ...(options.args ?? []),
   ];
   const { command, args } = dyingWithParent(withClock(binary, own, clock));
-  const log = openSync(logFile(place.dir), 'w');
+  const log = openSync(logFile(location.dir), 'w');
   const env = {
     ...process.env,
     ...clock?.env,
     ...(clock && !binary.loader && { LD_PRELOAD: clock.library }),
   };
-  const child = spawn(command, args, { cwd: place.dir, stdio: ['ignore', log, log], env });
+  const child = spawn(command, args, { cwd: location.dir, stdio: ['ignore', log, log], env });
   closeSync(log);
   track(child);
   child.unref();
@@ -64,8 +64,8 @@ export async function awaitAnswer(server: RedisProcess, until: Readiness): Promi
     const died = server.exited.then(() => false); // another program may have the port, and never answer
     if (await Promise.race([answers(server, until), died])) return;
     if (performance.now() > deadline)
-      throw new Error(`no answer within ${START_MS} ms; its log ends:\n${logEnd(server)}`);
-    await sleep(LOOK_MS);
+      throw new Error(`no reply within ${START_MS} ms; last log lines:\n${logTail(server)}`);
+    await sleep(POLL_MS);
   }
 }
 
@@ -81,11 +81,11 @@ async function answers(server: RedisProcess, until: Readiness): Promise<boolean>
 }
 
 function diedEarly(server: RedisProcess): Error {
-  const log = logEnd(server);
-  const message = `${server.binary.label} ended before it answered; its log ends:\n${log}`;
+  const log = logTail(server);
+  const message = `${server.binary.label} exited during startup; last log lines:\n${log}`;
   return /Address already in use/i.test(log) ? new PortTakenError(message) : new Error(message);
 }
 
-function logEnd({ dir }: RedisProcess): string {
+function logTail({ dir }: RedisProcess): string {
   return readFileSync(logFile(dir), 'utf8').trim().split('\n').slice(-8).join('\n');
 }

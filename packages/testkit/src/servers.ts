@@ -19,7 +19,7 @@ let own: Promise<Tried> | undefined;
 
 /** The machine's own server, or a private copy from its package sources. If there is neither, the result says why. */
 export async function tryFindServer(): Promise<Tried> {
-  if (wishes().includes('none')) return { why: 'HOLDFAST_TEST_SERVERS is none' };
+  if (requestedServers().includes('none')) return { why: 'HOLDFAST_TEST_SERVERS is none' };
   own ??= searchOwn();
   const found = await own;
   if ('why' in found) own = undefined;
@@ -57,29 +57,29 @@ export function newerServers(): Promise<ServerList> {
 
 /** The machine's own server, and those that HOLDFAST_TEST_SERVERS names. Each has been run to make sure that it works. */
 export async function listServers(): Promise<ServerList> {
-  const asked = wishes();
+  const asked = requestedServers();
   if (asked.includes('none')) return { servers: [], missing: [] };
-  return gather(['own', ...asked.flatMap((word) => (word === 'all' ? NEWER : [word]))]);
+  return gather(['own', ...asked.flatMap((spec) => (spec === 'all' ? NEWER : [spec]))]);
 }
 
-function wishes(): string[] {
-  const words = (process.env.HOLDFAST_TEST_SERVERS ?? '').split(',');
-  return words.map((word) => word.trim()).filter(Boolean);
+function requestedServers(): string[] {
+  const specs = (process.env.HOLDFAST_TEST_SERVERS ?? '').split(',');
+  return specs.map((spec) => spec.trim()).filter(Boolean);
 }
 
 /** Tries them one after the other, since the private copies of one suite are unpacked together. */
-async function gather(words: string[]): Promise<ServerList> {
+async function gather(specs: string[]): Promise<ServerList> {
   const list: ServerList = { servers: [], missing: [] };
-  for (const what of new Set(words)) {
-    const tried = await tryWord(what);
+  for (const what of new Set(specs)) {
+    const tried = await resolveServer(what);
     if ('server' in tried) list.servers.push(tried.server);
     else list.missing.push({ what, why: tried.why });
   }
   return list;
 }
 
-function tryWord(word: string): Promise<Tried> {
-  if (word === 'own') return tryFindServer();
-  const [, suite, kind] = /^([a-z]+)-(redis|valkey)$/.exec(word) ?? [];
-  return suite ? suiteServer(suite, `${kind}-server`) : tryServer({ command: word });
+function resolveServer(spec: string): Promise<Tried> {
+  if (spec === 'own') return tryFindServer();
+  const [, suite, kind] = /^([a-z]+)-(redis|valkey)$/.exec(spec) ?? [];
+  return suite ? suiteServer(suite, `${kind}-server`) : tryServer({ command: spec });
 }

@@ -12,7 +12,7 @@ export class SlotMigration {
   readonly target: ClusterNode;
 
   constructor(cluster: Cluster, slot: number, source: ClusterNode, target: ClusterNode) {
-    if (source === target) throw new Error(`slot ${slot} is already there`);
+    if (source === target) throw new Error(`slot ${slot} is already on the target node`);
     this.#cluster = cluster;
     this.slot = slot;
     this.source = source;

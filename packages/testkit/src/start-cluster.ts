@@ -11,7 +11,7 @@ import { startServers } from './start-server.ts';
 import { eventually } from './wait.ts';
 
 export interface ClusterOptions {
-  /** Default 3, the smallest number that can agree on a fail-over. */
+  /** Default 3, the smallest number that can agree on a failover. */
   masters?: number;
   /** Default 1. */
   replicasPerMaster?: number;

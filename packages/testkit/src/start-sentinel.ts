@@ -9,7 +9,7 @@ export interface SentinelOptions {
   replicas?: number;
   /** Default 3. */
   sentinels?: number;
-  /** How many Sentinels must miss the master. Default: a majority of them. */
+  /** How many Sentinels must agree that the master is down. Default: a majority of them. */
   quorum?: number;
   /** Default 500. */
   downAfterMs?: number;
@@ -34,7 +34,7 @@ export async function startSentinel(options: SentinelOptions = {}): Promise<Sent
   }
 }
 
-/** The master also gets the password for masters, since it becomes a replica after a fail-over. */
+/** The master also gets `masterauth`, since it becomes a replica after a failover. */
 async function startReplication(
   group: SentinelGroup,
   replicas: number,

@@ -6,7 +6,7 @@ import { type ClockShift, makeClockShift } from './clock-shift.ts';
 import { removeFolder, trackFolder } from './processes.ts';
 import { RedisProcess } from './redis-process.ts';
 import type { ServerBinary } from './server-binary.ts';
-import { configFile, type Place, type ServerOptions } from './server-config.ts';
+import { configFile, type ServerLocation, type ServerOptions } from './server-config.ts';
 import { PortTakenError } from './server-launch.ts';
 import { tryFindServer } from './servers.ts';
 import { makeCertificate } from './tls-cert.ts';
@@ -52,16 +52,16 @@ async function prepare(binary: ServerBinary, options: ServerOptions): Promise<Re
   const dir = mkdtempSync(join(tmpdir(), 'holdfast-'));
   trackFolder(dir);
   try {
-    const place = await settle(options, dir);
-    writeFileSync(join(dir, 'server.conf'), configFile(options, place));
-    return new RedisProcess(binary, options, place, options.clockShift ? await clockFor(dir) : undefined);
+    const location = await settle(options, dir);
+    writeFileSync(join(dir, 'server.conf'), configFile(options, location));
+    return new RedisProcess(binary, options, location, options.clockShift ? await clockFor(dir) : undefined);
   } catch (error) {
     removeFolder(dir);
     throw error;
   }
 }
 
-async function settle(options: ServerOptions, dir: string): Promise<Place> {
+async function settle(options: ServerOptions, dir: string): Promise<ServerLocation> {
   const admin = { username: 'testkit', password: randomBytes(12).toString('hex') };
   return {
     dir,

@@ -7,14 +7,14 @@ import { onPath } from './server-binary.ts';
 const run = promisify(execFile);
 
 export interface Certificate {
-  /** Path of the self-signed certificate, which is its own authority. */
+  /** Path of the self-signed certificate, which is its own CA. */
   certFile: string;
   keyFile: string;
   /** The certificate's text (PEM), to be trusted by a client. */
   ca: string;
 }
 
-/** Makes a certificate for localhost and 127.0.0.1, by the program `openssl`, since node cannot sign one. */
+/** Creates a certificate for localhost and 127.0.0.1 with `openssl`, since Node cannot sign one. */
 export async function makeCertificate(folder: string): Promise<Certificate> {
   const openssl = onPath('openssl');
   if (!openssl)
@@ -22,7 +22,7 @@ export async function makeCertificate(folder: string): Promise<Certificate> {
   const certFile = join(folder, 'cert.pem');
   const keyFile = join(folder, 'key.pem');
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', keyFile];
-  // Clients written in Rust refuse a server certificate that is marked as one of an authority.
+  // Clients written in Rust refuse a server certificate that is marked as a CA.
   const extensions = ['subjectAltName=IP:127.0.0.1,DNS:localhost', 'basicConstraints=critical,CA:FALSE'];
   const names = ['-subj', '/CN=localhost', ...extensions.flatMap((one) => ['-addext', one])];
   await run(openssl, ['req', '-x509', ...key, ...names, '-days', '30', '-out', certFile]);

@@ -27,7 +27,7 @@ export default class CountsReporter implements Reporter {
       tests.filter((test) => wanted.includes(test.result().state)).length;
     const failures = [
       ...tests.filter((test) => test.result().state === 'failed').map(failedTest),
-      ...modules.flatMap(brokenParts),
+      ...modules.flatMap(suiteErrors),
       ...errors.map((error) => `outside a test: ${firstLine(error)}`),
     ];
     const failed = failures.length || (reason === 'passed' ? 0 : 1);
@@ -47,13 +47,13 @@ function failedTest(test: TestCase): string {
   return `${test.module.relativeModuleId} > ${test.fullName}: ${firstLine(test.result().errors?.[0])}`;
 }
 
-/** The errors of files and groups that failed to load or in a hook. Their tests may be reported as skipped. */
-function brokenParts(module: TestModule): string[] {
+/** The errors of files and suites that failed to load or in a hook. Their tests may be reported as skipped. */
+function suiteErrors(module: TestModule): string[] {
   return [module, ...module.children.allSuites()].flatMap((part) =>
     part.errors().map((error) => `${module.relativeModuleId}, outside a test: ${firstLine(error)}`),
   );
 }
 
 function firstLine(error: { message: string } | undefined): string {
-  return error?.message.split('\n', 1)[0] ?? 'without a word';
+  return error?.message.split('\n', 1)[0] ?? 'no error message';
 }

@@ -5,14 +5,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 export interface EventuallyOptions {
   /** How long to wait, in ms. Default 15,000. */
   withinMs?: number;
-  /** The pause between two calls of `fn`, in ms. Default 20. */
+  /** The polling interval, in ms. Default 20. */
   everyMs?: number;
   /** What the caller waits for, for the error message. */
   what?: string;
 }
 
 /**
- * Calls `fn` again and again until it returns something truthy, and resolves with that.
+ * Polls `fn` until it returns something truthy, and resolves with that.
  * After `withinMs` it rejects. The error contains the last value, or has the last error of `fn` as its `cause`.
  */
 export async function eventually<T>(
@@ -23,7 +23,7 @@ export async function eventually<T>(
   for (;;) {
     const seen = await look(fn);
     if ('value' in seen && seen.value) return seen.value;
-    if (performance.now() >= deadline) throw gaveUp(what, withinMs, seen);
+    if (performance.now() >= deadline) throw timeoutError(what, withinMs, seen);
     await sleep(everyMs);
   }
 }
@@ -38,9 +38,9 @@ async function look<T>(fn: () => T | Promise<T>): Promise<Seen<T>> {
   }
 }
 
-function gaveUp(what: string, withinMs: number, seen: Seen<unknown>): Error {
-  const last = 'error' in seen ? `it threw: ${seen.error}` : `it gave: ${String(seen.value)}`;
-  return new Error(`${what} did not come true within ${withinMs} ms; last, ${last}`, {
+function timeoutError(what: string, withinMs: number, seen: Seen<unknown>): Error {
+  const last = 'error' in seen ? `it threw: ${seen.error}` : `it returned: ${String(seen.value)}`;
+  return new Error(`timed out after ${withinMs} ms waiting for: ${what}; on the last attempt, ${last}`, {
     cause: 'error' in seen ? seen.error : undefined,
   });
 }
@@ -60,15 +60,15 @@ export function aborted(signal: AbortSignal): Promise<void> {
 const FIRST_PORT = 12_000;
 const PORTS = 10_000;
 const BUS_OFFSET = 10_000;
-const handedOut = new Set<number>();
+const allocated = new Set<number>();
 
 /** A free port of 127.0.0.1; the port 10000 above it is free, too. Never returns the same port twice. */
 export async function freePort(): Promise<number> {
   for (let attempt = 0; attempt < 200; attempt++) {
     const port = FIRST_PORT + Math.floor(Math.random() * PORTS);
-    if (handedOut.has(port)) continue;
+    if (allocated.has(port)) continue;
     if ((await canListen(port)) && (await canListen(port + BUS_OFFSET))) {
-      handedOut.add(port);
+      allocated.add(port);
       return port;
     }
   }

@@ -9,7 +9,7 @@ export interface WorkerOptions {
   args?: string[];
   /** Arguments for node itself: `['--expose-gc']`. */
   execArgv?: string[];
-  /** Another node program. Default: the one that runs this process. */
+  /** The Node binary. Default: the one that runs this process. */
   execPath?: string;
 }
 
@@ -33,9 +33,9 @@ export function startWorker(script: string | URL, options: WorkerOptions = {}): 
 
 class Worker implements AsyncDisposable {
   readonly #child: ChildProcess;
-  /** When the process ends, and how. */
+  /** Resolves with the exit status. */
   readonly exited: Promise<Exit>;
-  /** The messages that nobody has taken yet. Iterating takes them in their order, and ends with the process. */
+  /** The unread messages. Iteration consumes them in order, and ends when the process exits. */
   readonly messages = new Inbox<unknown>();
   stdout = '';
   stderr = '';
@@ -63,12 +63,12 @@ class Worker implements AsyncDisposable {
     this.#child.send(message);
   }
 
-  /** Takes the first message that `wants` accepts, among those not taken yet and those to come. */
-  waitFor<T = unknown>(wants: (message: T) => boolean, withinMs = 45_000): Promise<T> {
-    return this.messages.take((message) => wants(message as T), withinMs) as Promise<T>;
+  /** Consumes the first unread or future message that matches `predicate`. */
+  waitFor<T = unknown>(predicate: (message: T) => boolean, withinMs = 45_000): Promise<T> {
+    return this.messages.take((message) => predicate(message as T), withinMs) as Promise<T>;
   }
 
-  /** Resolves when the process is gone. */
+  /** Resolves when the process has exited. */
   async kill9(): Promise<Exit> {
     if (this.running) this.#child.kill('SIGKILL');
     return this.exited;
@@ -89,7 +89,7 @@ class Worker implements AsyncDisposable {
 
   #ended({ code, signal }: Exit): Error {
     const how = signal ? `by ${signal}` : `with code ${code}`;
-    return new Error(`the worker ended ${how}; it wrote: ${this.stderr.slice(-500)}`);
+    return new Error(`the worker ended ${how}; stderr: ${this.stderr.slice(-500)}`);
   }
 }
 

@@ -40,7 +40,7 @@ describe.each((await listServers()).servers)('a cluster of $label', (binary) => 
     );
   });
 
-  test('a migration in steps sends clients there with ASK', async () => {
+  test('redirects clients with ASK during a migration', async () => {
     const key = 'stepwise';
     const slot = keySlot(key);
     const source = await cluster.nodeForSlot(slot);
@@ -51,7 +51,7 @@ describe.each((await listServers()).servers)('a cluster of $label', (binary) => 
     expect(await cluster.nodeForSlot(slot)).toBe(cluster.node(to));
   });
 
-  test('a replica takes over when asked, and another one when its master is killed', async () => {
+  test('promotes a replica on a manual failover, and when its master is killed', async () => {
     const [first] = cluster.replicasOf(0);
     if (first) await cluster.failover(first);
     const [second] = cluster.replicasOf(1);

@@ -29,7 +29,7 @@ test('the lock of a process that died is taken over', async () => {
   expect(await oneAtATime(file, 60_000, async () => 'done')).toBe('done');
 });
 
-test('patience ends', async () => {
+test('runs the work anyway after the timeout', async () => {
   const file = join(folder, 'patience.lock');
   writeFileSync(file, String(process.ppid));
   expect(await oneAtATime(file, 100, async () => 'done')).toBe('done');

@@ -24,7 +24,7 @@ test('the histories of several writers are merged by time', () => {
   for (const one of [a, b]) one?.close();
 });
 
-test('a torn last line is left out, and cut off by the next writer', () => {
+test('a torn last line is ignored, and truncated by the next writer', () => {
   const file = join(folder, 'torn');
   openHistory(file).record({ type: 'whole' });
   appendFileSync(file, '{"t":"12","type":"to');

@@ -19,7 +19,7 @@ afterEach(() => proxy.shutdown());
 
 const through = (timeoutMs = 0) => connectResp({ port: proxy.port, timeoutMs });
 
-test('bytes pass both ways, and are counted', async () => {
+test('forwards and counts bytes in both directions', async () => {
   const client = await through();
   const big = 'x'.repeat(12 << 20);
   expect(await client.command('SET', 'big', big)).toBe('OK');
@@ -30,7 +30,7 @@ test('bytes pass both ways, and are counted', async () => {
   await eventually(() => proxy.stats.open === 0);
 });
 
-test('a delay is felt in each direction, and order stays', async () => {
+test('delays each direction and preserves order', async () => {
   const client = await through();
   proxy.delay({ upMs: 40, downMs: 60 });
   const began = performance.now();
@@ -40,7 +40,7 @@ test('a delay is felt in each direction, and order stays', async () => {
   client.close();
 });
 
-test.each([1, 2, 3])('silence up: the command does not arrive until healed (%i)', async (round) => {
+test.each([1, 2, 3])('holding commands: the command does not arrive until healed (%i)', async (round) => {
   const client = await through();
   proxy.silence('up');
   const reply = client.command('SET', 'up', round);
@@ -52,7 +52,7 @@ test.each([1, 2, 3])('silence up: the command does not arrive until healed (%i)'
 });
 
 test.each([1, 2, 3])(
-  'silence down, dropping: the command runs, its reply never comes (%i)',
+  'dropping replies: the command runs, but its reply never arrives (%i)',
   async (round) => {
     const client = await through(300);
     proxy.silence('down', 'drop');
@@ -67,7 +67,7 @@ test.each([1, 2, 3])(
   },
 );
 
-test('a silent proxy keeps even the end of a connection to itself', async () => {
+test('a silenced proxy also holds back the end of a connection', async () => {
   const client = await through();
   await client.command('CLIENT', 'SETNAME', 'behind');
   proxy.silence('down');
@@ -99,7 +99,7 @@ test('cut and reset end connections, and new ones work', async () => {
   client.close();
 });
 
-test('refusing keeps new connections out and leaves open ones alone', async () => {
+test('refuses new connections without affecting open ones', async () => {
   const client = await through();
   await client.command('PING');
   await proxy.refuse();
@@ -112,7 +112,7 @@ test('refusing keeps new connections out and leaves open ones alone', async () =
   client.close();
 });
 
-test('a server that is down is seen as a reset', async () => {
+test('resets the connection when the server is down', async () => {
   await server.kill9();
   await expect(through().then((client) => client.command('PING'))).rejects.toThrow(
     /ECONNRESET|connection closed/,

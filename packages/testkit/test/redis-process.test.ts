@@ -18,7 +18,7 @@ describe('a server', () => {
   });
   afterAll(() => server.shutdown());
 
-  test('is told by its url, and asks for its password', async () => {
+  test('has a URL and requires its password', async () => {
     expect(server.url).toBe(`redis://:${encodeURIComponent(SECRET)}@127.0.0.1:${server.port}`);
     expect(await server.command('PING')).toBe('PONG');
     const stranger = await connectResp({ port: server.port });
@@ -26,7 +26,7 @@ describe('a server', () => {
     stranger.close();
   });
 
-  test('is asked over one connection, whoever asks', async () => {
+  test('shares one connection between concurrent commands', async () => {
     const other = await server.connect();
     await other.command('CLIENT', 'KILL', 'TYPE', 'normal');
     await eventually(() => Promise.all([1, 2, 3].map(() => server.command('PING'))));
@@ -52,7 +52,7 @@ describe('a server', () => {
     expect(await server.command('GET', 'round')).toBe(String(round));
   });
 
-  test('is silent while it is stopped and answers when it goes on', async () => {
+  test('does not reply while paused, and replies once resumed', async () => {
     // No password: the short timeout must not apply to an AUTH.
     const client = await connectResp({ port: server.port, timeoutMs: 200 });
     server.stop();
@@ -61,7 +61,7 @@ describe('a server', () => {
     expect(await server.command('PING')).toBe('PONG');
   });
 
-  test('can be waited for while it still loads', { tags: ['extended'] }, async () => {
+  test('can be awaited while it is still loading', { tags: ['extended'] }, async () => {
     // Loading takes over 10 s, and the server answers after every 1,024 commands that it has replayed.
     await server.command('CONFIG', 'SET', 'key-load-delay', 250);
     await server.command('CONFIG', 'REWRITE');
@@ -73,7 +73,7 @@ describe('a server', () => {
   });
 });
 
-test('a server that was shut down is gone, even one that was frozen', async () => {
+test('shutdown terminates even a paused server', async () => {
   const server = await startServer();
   const { pid, dir, port } = server;
   server.stop();
@@ -84,18 +84,18 @@ test('a server that was shut down is gone, even one that was frozen', async () =
   await server.shutdown();
 });
 
-test('a server that cannot start says what its log says', async () => {
+test('a startup error includes the server log', async () => {
   await expect(startServer({ args: ['--no-such-setting', '1'] })).rejects.toThrow('no-such-setting');
 });
 
-test('a port that is taken is an error, not another server', async () => {
+test('rejects a port that another server is using', async () => {
   const port = await freePort();
   const squatter = createServer().listen(port, '127.0.0.1');
   await expect(startServer({ port })).rejects.toThrow('Address already in use');
   squatter.close();
 });
 
-test('users come from aclLines, and the kit keeps a user of its own', async () => {
+test('creates the users in aclLines, plus a separate one for the kit', async () => {
   await using server = await startServer({ aclLines: ['user default off', 'user reader on >pw ~r:* +get'] });
   expect(await server.command('SET', 'r:1', 'x')).toBe('OK');
   const reader = await connectResp({ port: server.port, username: 'reader', password: 'pw' });
@@ -104,7 +104,7 @@ test('users come from aclLines, and the kit keeps a user of its own', async () =
   reader.close();
 });
 
-test('a TLS server answers over TLS and not in the clear', async () => {
+test('a TLS server rejects plaintext connections', async () => {
   await using server = await startServer({ tls: true });
   expect(server.url).toMatch(/^rediss:/);
   const client = await connectResp({ port: server.port, ca: server.tls?.ca ?? '' });
@@ -115,7 +115,7 @@ test('a TLS server answers over TLS and not in the clear', async () => {
 });
 
 test.runIf(canShiftClock())(
-  'the clock shift moves TIME and leaves time-outs of running keys to it',
+  'the clock shift affects TIME and the expiry of existing keys',
   { tags: ['extended'] },
   async () => {
     await using server = await startServer({ clockShift: true });

@@ -6,7 +6,7 @@ import { startServer } from '../src/start-server.ts';
 import { closedPort, eventually } from '../src/wait.ts';
 
 describe('the parser', () => {
-  test('reads replies that come byte by byte as if they came at once', () => {
+  test('parses replies that arrive byte by byte', () => {
     const whole = Buffer.from('*3\r\n:1\r\n$4\r\na\r\nb\r\n$-1\r\n+OK\r\n');
     const parser = new RespParser();
     const replies = [...whole].flatMap((byte) => parser.push(Buffer.from([byte])));
@@ -19,7 +19,7 @@ describe('the parser', () => {
     expect(reply).toEqual(['é', new ReplyError('ERR no')]);
   });
 
-  test('reads a long string in chunks, with what comes before and after it', () => {
+  test('parses a long string that is split across chunks', () => {
     const text = 'x'.repeat(300_000);
     const whole = Buffer.from(`*2\r\n:1\r\n$300000\r\n${text}\r\n+A\r\n$1\r\nb\r\n`);
     const parser = new RespParser();
@@ -29,7 +29,7 @@ describe('the parser', () => {
     expect(replies).toEqual([[1, text], 'A', 'b']);
   });
 
-  test('refuses what is not RESP2', () => {
+  test('rejects invalid RESP2', () => {
     expect(() => new RespParser().push(Buffer.from('HTTP/1.1 200\r\n'))).toThrow('not a RESP2 reply');
   });
 
@@ -40,7 +40,7 @@ describe('the parser', () => {
   });
 });
 
-/** What the end of a connection looks like depends on whether bytes were still on their way. */
+/** The error for a closed connection depends on whether bytes were still in flight. */
 const LOST = /connection closed|ECONNRESET/;
 
 describe('the client', () => {
@@ -78,7 +78,7 @@ describe('the client', () => {
     client.close();
   });
 
-  test('a connection that is closed under a command rejects it', async () => {
+  test('rejects an in-flight command when the connection closes', async () => {
     const client = await server.connect({ timeoutMs: 0 });
     await client.command('PING'); // CLIENT KILL only sees connections that the server has accepted
     const rejected = expect(client.command('BLPOP', 'no such list', 0)).rejects.toThrow(LOST);
@@ -87,7 +87,7 @@ describe('the client', () => {
     await expect(client.command('PING')).rejects.toThrow('connection closed');
   });
 
-  test('connecting to nobody rejects', async () => {
+  test('rejects when the connection is refused', async () => {
     await expect(connectResp({ port: await closedPort() })).rejects.toThrow('ECONNREFUSED');
   });
 });

@@ -4,7 +4,7 @@ import { listServers } from '../src/servers.ts';
 import { startSentinel } from '../src/start-sentinel.ts';
 import { startServer } from '../src/start-server.ts';
 
-test('a replica has what its master has', async () => {
+test('a replica receives the data of its master', async () => {
   await using master = await startServer({ password: 'secret' });
   await master.command('SET', 'before', 1);
   await using replica = await startReplica(master);
@@ -14,12 +14,12 @@ test('a replica has what its master has', async () => {
   await expect(replica.command('SET', 'x', 1)).rejects.toMatchObject({ code: 'READONLY' });
 });
 
-// At the same time: they wait for the fail-over.
+// Concurrent, since they mostly wait for the failover.
 describe.concurrent.each((await listServers()).servers)(
   'Sentinel of $label',
   { tags: ['extended'] },
   (binary) => {
-    test.each([1, 2])('a planned fail-over changes the master (%i)', async () => {
+    test.each([1, 2])('a planned failover changes the master (%i)', async () => {
       await using group = await startSentinel({ server: { binary } });
       expect(group.sentinelPorts).toHaveLength(3);
       expect(await group.currentMasterPort()).toBe(group.master.port);

@@ -23,7 +23,7 @@ test('a program named in HOLDFAST_TEST_SERVERS is listed, or missing with a reas
   ]);
 });
 
-test('none stands for a machine without servers', async () => {
+test('none simulates a machine without servers', async () => {
   vi.stubEnv('HOLDFAST_TEST_SERVERS', 'none');
   expect(await listServers()).toEqual({ servers: [], missing: [] });
   expect(await tryFindServer()).toEqual({ why: 'HOLDFAST_TEST_SERVERS is none' });
@@ -32,9 +32,9 @@ test('none stands for a machine without servers', async () => {
   );
 });
 
-test('a suite that is not there is a reason, not an exception', { tags: ['extended'] }, async () => {
+test('returns a reason for an unknown suite instead of throwing', { tags: ['extended'] }, async () => {
   expect(await unpackSuite('no-such-suite')).toEqual({
-    why: expect.stringMatching(/no-such-suite|no apt-get/),
+    why: expect.stringMatching(/no-such-suite|without apt-get/),
   });
   expect(await unpackSuite('../etc')).toEqual({ why: '"../etc" is not the name of a suite' });
 });
@@ -42,11 +42,11 @@ test('a suite that is not there is a reason, not an exception', { tags: ['extend
 /* With HOLDFAST_TEST_SERVERS=all these are the newer ones too. */
 const { servers, missing } = await listServers();
 
-test('every server asked for is there', () => expect(missing).toEqual([]));
+test('every requested server is available', () => expect(missing).toEqual([]));
 
 describe.each(servers)('$label', (binary) => {
   test.runIf(canShiftClock())(
-    'starts, is the version it says, can have its clock shifted, and ends',
+    'starts, reports its version, supports a clock shift, and shuts down',
     { tags: ['extended'] },
     async () => {
       await using server = await startServer({ binary, clockShift: true });

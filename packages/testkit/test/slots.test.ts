@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { keySlot, splitSlots } from '../src/slots.ts';
 import { startServer } from '../src/start-server.ts';
 
-test('the slot of a key is the one the server gives it', async () => {
+test('keySlot matches CLUSTER KEYSLOT', async () => {
   await using server = await startServer({ lines: ['cluster-enabled yes'] });
   const keys = [
     '',

@@ -4,14 +4,14 @@ import { describe, expect, test } from 'vitest';
 import { aborted, closedPort, eventually, freePort } from '../src/wait.ts';
 
 describe('eventually', () => {
-  test('gives the first truthy value', async () => {
-    let looks = 0;
-    expect(await eventually(() => ++looks >= 3 && `look ${looks}`)).toBe('look 3');
+  test('resolves with the first truthy value', async () => {
+    let attempts = 0;
+    expect(await eventually(() => ++attempts >= 3 && `look ${attempts}`)).toBe('look 3');
   });
 
-  test('says what it saw last, as a value or as an error', async () => {
-    await expect(eventually(() => 0, { withinMs: 30, what: 'more than nothing' })).rejects.toThrow(
-      'more than nothing did not come true within 30 ms; last, it gave: 0',
+  test('reports the last value or error on timeout', async () => {
+    await expect(eventually(() => 0, { withinMs: 30, what: 'a positive count' })).rejects.toThrow(
+      'timed out after 30 ms waiting for: a positive count; on the last attempt, it returned: 0',
     );
     const cause = new Error('not there');
     const fails = eventually(() => Promise.reject(cause), { withinMs: 30 });
@@ -33,7 +33,7 @@ test('a closed port refuses connections', async () => {
   expect(error).toMatchObject({ code: 'ECONNREFUSED', port });
 });
 
-test('an abort is seen when it comes, and when it came before', async () => {
+test('aborted resolves for both a future and a past abort', async () => {
   const early = AbortSignal.abort();
   await aborted(early);
   const controller = new AbortController();

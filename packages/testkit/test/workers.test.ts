@@ -24,7 +24,7 @@ test('messages can be iterated, and end with the process', async () => {
   expect(types.slice(0, 3)).toEqual(['ready', 'tick', 'tick']);
 });
 
-test.each([1, 2, 3])('the death of a worker is seen by who waits for it (%i)', async () => {
+test.each([1, 2, 3])('a pending waitFor rejects when the worker dies (%i)', async () => {
   const worker = startWorker(SCRIPT);
   await worker.waitFor(ofType('ready'));
   const waiting = worker.waitFor(ofType('never'));
@@ -34,7 +34,7 @@ test.each([1, 2, 3])('the death of a worker is seen by who waits for it (%i)', a
   expect(isAlive(worker.pid)).toBe(false);
 });
 
-test('an exit code and what was written are seen', async () => {
+test('reports the exit code and the output', async () => {
   const worker = startWorker(SCRIPT);
   worker.send({ task: 'write', text: 'some text' });
   await worker.waitFor(ofType('written'));
@@ -44,7 +44,7 @@ test('an exit code and what was written are seen', async () => {
   expect(worker.stdout).toBe('some text');
 });
 
-test('a stopped worker says nothing until it goes on', async () => {
+test('a paused worker sends nothing until it is resumed', async () => {
   await using worker = startWorker(SCRIPT);
   await worker.waitFor(ofType('ready'));
   worker.stop();
@@ -54,16 +54,16 @@ test('a stopped worker says nothing until it goes on', async () => {
   expect(await worker.waitFor(ofType('echoed'))).toMatchObject({ text: 'late' });
 });
 
-test('a script that is not there ends the worker', async () => {
+test('the worker exits if its script is missing', async () => {
   const worker = startWorker('no-such-script.mjs');
   await expect(worker.waitFor(ofType('ready'))).rejects.toThrow('Cannot find module');
 });
 
-test.runIf(process.platform === 'linux')('what a worker started dies with it, even by kill -9', async () => {
+test.runIf(process.platform === 'linux')('child processes die with the worker, even on kill -9', async () => {
   const worker = startWorker(SCRIPT);
   worker.send({ task: 'spawn', ...dyingWithParent({ command: 'sleep', args: ['60'] }) });
   const { pid } = (await worker.waitFor(ofType('spawned'))) as unknown as { pid: number };
-  // The tie is made between fork and exec: before that nobody could have heard of the child.
+  // The parent-death signal is set before the program is executed.
   await eventually(() => listProcesses().some((one) => one.pid === pid && one.command === 'sleep 60'), {
     what: 'the child runs',
   });
