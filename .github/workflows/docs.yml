@@ -27,7 +27,11 @@ jobs:
       # The results go to the job summary, and do not block publishing.
       - run: npm run gauntlet:full -- --page "$GITHUB_STEP_SUMMARY"
         continue-on-error: true
-      - run: npm run docs
+      - id: pages
+        uses: actions/configure-pages@v5
+      - run: npm run docs -- --base "$BASE_PATH"
+        env:
+          BASE_PATH: ${{ steps.pages.outputs.base_path }}
       - uses: actions/upload-pages-artifact@v3
         with:
           path: site

@@ -1,30 +1,31 @@
-/** Every link of the built site that leads to no file or to no place in it. Links to other sites are not followed. */
+/** Finds links in the built site whose file or anchor is missing. External links are not followed. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { join } from 'node:path';
+import { isExternal } from './links.ts';
 
-export function deadLinks(folder: string): string[] {
-  const pages = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.html'))
-    .map((name) => join(folder, name));
-  const places = new Map(pages.map((page) => [page, placesIn(readFileSync(page, 'utf8'))]));
-  return [...places].flatMap(([page, { links }]) =>
-    links
-      .filter((link) => {
-        const [path = '', anchor = ''] = link.split('#');
-        const target = path === '' ? page : join(dirname(page), decodeURI(path));
-        if (!existsSync(target)) return true;
-        return anchor !== '' && !places.get(target)?.ids.has(decodeURIComponent(anchor));
-      })
-      .map((link) => `${relative(folder, page)}: ${link}`),
+export function deadLinks(outDir: string, base: string): string[] {
+  const pages = new Map(
+    readdirSync(outDir, { recursive: true, encoding: 'utf8' })
+      .filter((file) => file.endsWith('.html'))
+      .map((file) => [file, parsePage(readFileSync(join(outDir, file), 'utf8'))]),
+  );
+  function exists({ pathname, hash }: URL): boolean {
+    const file = decodeURI(pathname.replace(/\/$/, '/index.html')).slice(base.length);
+    if (!pathname.startsWith(base) || !existsSync(join(outDir, file))) return false;
+    return hash === '' || pages.get(file)?.ids.has(decodeURIComponent(hash.slice(1))) === true;
+  }
+  return [...pages].flatMap(([page, { links }]) =>
+    links.filter((link) => !exists(new URL(link, `file://${base}${page}`))).map((link) => `${page}: ${link}`),
   );
 }
 
-function placesIn(html: string) {
-  const links = [...html.matchAll(/<[^>]*? (?:href|src|srcset)="([^"]*)"/g)].map(([, link = '']) =>
-    unescaped(link),
-  );
-  const ids = [...html.matchAll(/<[^>]*? (?:id|name)="([^"]*)"/g)].map(([, id = '']) => unescaped(id));
-  return { links: links.filter((link) => !/^[a-z][a-z\d+.-]*:/i.test(link)), ids: new Set(ids) };
+function parsePage(html: string): { links: string[]; ids: Set<string> } {
+  const values = (pattern: RegExp) =>
+    [...html.matchAll(pattern)].map(([, value = '']) =>
+      value.replaceAll('&quot;', '"').replaceAll('&amp;', '&'),
+    );
+  return {
+    links: values(/<[^>]*? (?:href|src|srcset)="([^"]*)"/g).filter((link) => !isExternal(link)),
+    ids: new Set(values(/<[^>]*? (?:id|name)="([^"]*)"/g)),
+  };
 }
-
-const unescaped = (text: string): string => text.replaceAll('&quot;', '"').replaceAll('&amp;', '&');

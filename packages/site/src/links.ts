@@ -1,36 +1,37 @@
-/** Where the links of the Markdown files lead on the site. The site has the folders of the repository, so that links between its files stay as they are. */
+/** Maps links between the repository's files to URLs on the site. */
 import { posix } from 'node:path';
 
-/** `README.md` is the first page of its folder. */
-export function pathOf(markdownFile: string): string {
-  return markdownFile.replace(/README\.md$/, 'index.md').replace(/\.md$/, '.html');
-}
-
-/** From one page to another file of the site, so that the site works in any folder. */
-export function relativePath(from: string, to: string): string {
-  return posix.relative(posix.dirname(from), to) || posix.basename(to);
-}
-
-export interface Places {
-  /** Every file of the repository that the site has, and where it is there. */
-  readonly onSite: ReadonlyMap<string, string>;
-  /** Where the repository can be read, such as `https://github.com/owner/name`; `undefined` when package.json does not say. */
+export interface LinkTargets {
+  /** The Markdown files that are on the site. */
+  readonly pages: readonly string[];
+  /** Such as `https://github.com/owner/name`, if known. */
   readonly repository: string | undefined;
 }
 
-/** The new address of a link in this file; `undefined` for a file of the repository when nobody knows where that can be read. */
-export function addressOf(link: string, file: string, { onSite, repository }: Places): string | undefined {
-  if (/^([a-z][a-z\d+.-]*:|#)/i.test(link)) return link;
+export const isExternal = (link: string): boolean => /^[a-z][a-z\d+.-]*:/i.test(link);
+
+/** A README is the index page of its directory. */
+export const sitePath = (file: string): string => file.replace(/README\.md$/, 'index.md');
+
+/** The URL for a link in `file`; `undefined` if its target is not on the site and the repository's URL is unknown. */
+export function resolveLink(
+  link: string,
+  file: string,
+  { pages, repository }: LinkTargets,
+): string | undefined {
+  if (isExternal(link) || link.startsWith('#')) return link;
   const [path = '', anchor] = link.split('#');
-  const target = posix.join(posix.dirname(file), decodeURI(path)).replace(/\/$/, '');
-  const after = anchor === undefined ? '' : `#${anchor}`;
-  const there = onSite.get(target);
-  if (there !== undefined) return encodeURI(relativePath(pathOf(file), there)) + after;
-  return repository && `${repository}/blob/HEAD/${encodeURI(target)}${after}`;
+  const target = posix.join(posix.dirname(file), decodeURI(path));
+  // The site has the full reference in place of the report of signatures.
+  if (target === 'API.md') return '/api/index.html';
+  const hash = anchor === undefined ? '' : `#${anchor}`;
+  const page = [target, posix.join(target, 'README.md')].find((candidate) => pages.includes(candidate));
+  if (page) return `/${encodeURI(sitePath(page).replace(/\.md$/, '.html'))}${hash}`;
+  return repository && `${repository}/blob/HEAD/${encodeURI(target)}${hash}`;
 }
 
-/** From package.json's `repository`, as npm allows to write it, or from what GitHub tells its workflows. */
-export function repositoryOf(
+/** From the `repository` field of package.json, or else from the environment of GitHub Actions. */
+export function repositoryUrl(
   field: string | { readonly url?: string } | undefined,
   env: Readonly<Record<string, string | undefined>>,
 ): string | undefined {

@@ -1,46 +1,67 @@
-/** `npm run docs`: builds the site, and fails when one of its links is dead. */
-import { existsSync, readdirSync, rmSync } from 'node:fs';
-import { resolve } from 'node:path';
+/** `npm run docs`: builds the site, and fails on a dead link. */
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join, posix, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { apiReference } from './api.ts';
 import { buildSite } from './build.ts';
 import { deadLinks } from './dead-links.ts';
-import { labPages } from './lab.ts';
+import { LAB_PAGES, writeLabPages } from './lab.ts';
+import { repositoryUrl } from './links.ts';
+import { readSidebar } from './navigation.ts';
+import { readPages } from './pages.ts';
+import { serveSite } from './serve.ts';
+import { installTools, ROOT } from './tools.ts';
 
-const DEFAULT_FOLDER = 'site';
-const HELP = `npm run docs -- [--out FOLDER] [--steps 0,3]
+const OPTIONS = {
+  out: { type: 'string', default: 'site' },
+  base: { type: 'string', default: '/' },
+  steps: { type: 'string', default: 'all' },
+  serve: { type: 'boolean' },
+  help: { type: 'boolean', short: 'h' },
+} as const;
 
-Builds the documentation as a folder of static pages, which also works when it
-is opened from the disk.
+const HELP = `Usage: npm run docs -- [options]
 
-  --out FOLDER   default: ${DEFAULT_FOLDER}, which is emptied first; another one has to be empty
-  --steps LIST   of the lab, which tries them on a server of its own; default: all, half a minute
-`;
+Build the documentation site. The first run installs VitePress and TypeDoc.
 
-function optionsOf(words: string[]) {
-  const options = {
-    out: { type: 'string', default: DEFAULT_FOLDER },
-    steps: { type: 'string', default: 'all' },
-    help: { type: 'boolean', short: 'h' },
-  } as const;
-  return parseArgs({ args: words, options }).values;
+  --serve        serve the site on 127.0.0.1 after building it
+  --out DIR      empty output directory (default: site, which is overwritten)
+  --base PATH    URL path where the site will be hosted (default: /)
+  --steps LIST   lab steps to include, such as 0,3 (default: all)`;
+
+async function build(outDir: string, base: string, steps: readonly string[]): Promise<void> {
+  await installTools();
+  console.error('Generating the API reference…');
+  const api = await apiReference();
+  const pages = new Map([...readPages(ROOT), ...api.pages]);
+  const { repository } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  const targets = { pages: [...pages.keys()], repository: repositoryUrl(repository, process.env) };
+  const sidebar = [
+    ...readSidebar(pages.get('docs/README.md') ?? '', targets),
+    { text: 'API', items: api.items },
+  ];
+  console.error(`Building ${pages.size} pages…`);
+  await buildSite(pages, { outDir, base, sidebar, lab: LAB_PAGES, targets });
+  console.error(`Running the lab (steps: ${steps})…`);
+  await writeLabPages(outDir, steps);
+  const dead = deadLinks(outDir, base);
+  if (dead.length > 0) throw new Error(`dead links:\n  ${dead.join('\n  ')}`);
 }
 
 async function main(): Promise<void> {
-  const { out, steps, help } = optionsOf(process.argv.slice(2));
-  if (help) return void process.stdout.write(HELP);
-  const folder = resolve(out);
-  if (out === DEFAULT_FOLDER) rmSync(folder, { recursive: true, force: true });
-  else if (existsSync(folder) && readdirSync(folder).length > 0)
-    throw new Error(`--out: ${out} is not empty`);
-  process.stderr.write(`The lab tries its commands (steps: ${steps}) …\n`);
-  const lab = await labPages(folder, steps.split(','));
-  const pages = await buildSite(folder, lab);
-  const dead = deadLinks(folder);
-  if (dead.length > 0) throw new Error(`these links lead nowhere:\n  ${dead.join('\n  ')}`);
-  process.stdout.write(`${pages.length + lab.length} pages: ${resolve(folder, 'index.html')}\n`);
+  const { values } = parseArgs({ options: OPTIONS });
+  if (values.help) return console.log(HELP);
+  const outDir = resolve(values.out);
+  const base = posix.join('/', values.base, '/');
+  if (values.out === OPTIONS.out.default) rmSync(outDir, { recursive: true, force: true });
+  else if (existsSync(outDir) && readdirSync(outDir).length > 0)
+    throw new Error(`--out: ${values.out} is not empty`);
+  await build(outDir, base, values.steps.split(','));
+  if (values.serve) console.log(`Serving ${(await serveSite(outDir, base)).url} (Ctrl+C to stop)`);
+  else console.log(`Built ${outDir}. Viewing it needs a web server: npm run docs -- --serve`);
 }
 
 main().catch((error: Error) => {
-  process.stderr.write(`docs: ${error.message}\n`);
+  console.error(`docs: ${error.message}`);
   process.exitCode = 1;
 });

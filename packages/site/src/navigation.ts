@@ -1,35 +1,28 @@
-/** The order of the pages, as docs/README.md has it: a heading for each group, and a list of links under it. */
-import { addressOf, type Places } from './links.ts';
+/** The sidebar comes from docs/README.md: a group per heading, and an item per list entry or table row that starts with a link. */
+import { type LinkTargets, resolveLink } from './links.ts';
 
-export interface Group {
-  readonly title: string;
-  readonly entries: readonly Entry[];
+export interface NavItem {
+  readonly text: string;
+  readonly link: string;
 }
 
-export interface Entry {
-  readonly title: string;
-  /** On the site, such as `docs/locks.html`. */
-  readonly path: string;
+export interface NavGroup {
+  readonly text: string;
+  readonly items: NavItem[];
 }
 
-export function readNavigation(text: string, places: Places): Group[] {
-  return text
+export function readSidebar(index: string, targets: LinkTargets): NavGroup[] {
+  return index
     .split(/^## /m)
     .slice(1)
-    .map((part) => ({
-      title: part.split('\n', 1)[0] ?? '',
-      entries: [...part.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].map(([, title = '', link = '']) => ({
-        title,
-        // As seen from the first page of the site.
-        path: addressOf(`docs/${link}`, 'README.md', places) ?? '',
-      })),
+    .map((section) => ({
+      text: label(section.split('\n', 1)[0] ?? ''),
+      items: [...section.matchAll(/^[-*|] \[(.+?)\]\((.+?)\)/gm)].flatMap(([, text = '', href = '']) => {
+        const link = resolveLink(href, 'docs/README.md', targets);
+        return link ? [{ text: label(text), link }] : [];
+      }),
     }));
 }
 
-/** With pages that only the site has, at the beginning of a group. */
-export function withPages(groups: readonly Group[], title: string, entries: readonly Entry[]): Group[] {
-  if (!groups.some((group) => group.title === title)) throw new Error(`docs/README.md has no “${title}”`);
-  return groups.map((group) =>
-    group.title === title ? { ...group, entries: [...entries, ...group.entries] } : group,
-  );
-}
+/** VitePress renders labels as HTML. */
+const label = (markdown: string): string => markdown.replaceAll('`', '').replaceAll('<', '&lt;');

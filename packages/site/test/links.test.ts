@@ -1,0 +1,51 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { deadLinks } from '../src/dead-links.ts';
+import { repositoryUrl, resolveLink } from '../src/links.ts';
+import { readSidebar } from '../src/navigation.ts';
+import { readPages } from '../src/pages.ts';
+import { ROOT } from '../src/tools.ts';
+
+const repository = 'https://github.com/owner/name';
+
+test('the sidebar lists every page of docs/', () => {
+  const pages = readPages(ROOT);
+  const sidebar = readSidebar(pages.get('docs/README.md') ?? '', { pages: [...pages.keys()], repository });
+  const links = sidebar.flatMap(({ items }) => items.map(({ link }) => link));
+  const expected = [...pages.keys()].filter((file) => /^docs\/(?!README)[^/]+$/.test(file));
+  expect(expected.filter((file) => !links.includes(`/${file.replace(/md$/, 'html')}`))).toEqual([]);
+});
+
+test.each([
+  ['a.md#b', '/docs/a.html#b'],
+  ['../README.md', '/index.html'],
+  ['more/', '/docs/more/index.html'],
+  ['../API.md#lock', '/api/index.html'],
+  ['../scripts/a.mjs', `${repository}/blob/HEAD/scripts/a.mjs`],
+  ['https://example.com/a.md', 'https://example.com/a.md'],
+])('resolves %s to %s', (link, url) => {
+  const pages = ['README.md', 'docs/a.md', 'docs/more/README.md'];
+  expect(resolveLink(link, 'docs/x.md', { pages, repository })).toBe(url);
+});
+
+test('reads the repository URL from package.json', () => {
+  expect(repositoryUrl({ url: `git+${repository}.git` }, {})).toBe(repository);
+  expect(repositoryUrl('github:owner/name', {})).toBe(repository);
+});
+
+test('the link check reports missing files, missing anchors and links outside the base path', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-links-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const dead = ['gone.html', '#gone', '/else/index.html'];
+  const links = ['/base/#top', 'index.html', ...dead].map((link) => `<a href="${link}"></a>`);
+  writeFileSync(join(directory, 'index.html'), `<h1 id="top"></h1>${links.join('')}`);
+  expect(deadLinks(directory, '/base/')).toEqual(dead.map((link) => `index.html: ${link}`));
+});
+
+test('npm ci does not install the site tools', () => {
+  expect(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')).not.toMatch(
+    /node_modules\/(vitepress|typedoc)"/,
+  );
+});

@@ -1,0 +1,45 @@
+/** markdown-it plugins for pages that are written for GitHub. */
+import type { MarkdownRenderer } from 'vitepress';
+import { type LinkTargets, resolveLink } from '../src/links.ts';
+
+const ALLOWED_HTML = /^\s*<(!--|(a|img|source)\s|\/a>|\/?(br|details|kbd|picture|sub|summary|sup)[\s/>])/;
+
+/** VitePress compiles each page as a Vue template. This keeps `<placeholder>` and `{{` as text. */
+export function githubMarkdown(md: MarkdownRenderer): void {
+  md.core.ruler.after('block', 'placeholder-blocks', (state) => {
+    state.tokens = state.tokens.flatMap((token) =>
+      token.type !== 'html_block' || ALLOWED_HTML.test(token.content)
+        ? token
+        : [
+            new state.Token('paragraph_open', 'p', 1),
+            Object.assign(token, { type: 'inline', children: [] }),
+            new state.Token('paragraph_close', 'p', -1),
+          ],
+    );
+  });
+  md.core.ruler.after('inline', 'placeholders', ({ tokens }) => {
+    for (const token of tokens.flatMap(({ children }) => children ?? []))
+      if (token.type === 'html_inline' && !ALLOWED_HTML.test(token.content)) token.type = 'text';
+  });
+  const render = md.renderer.render.bind(md.renderer);
+  md.renderer.render = (...args) =>
+    render(...args)
+      .replaceAll('{{', '&#123;&#123;')
+      // Vite would take `src="chart.svg"` for the name of a package.
+      .replace(/(<(?:img|source)\b[^>]* (?:src|srcset)=")(?![./]|\w+:)/g, '$1./');
+}
+
+/** Points each link at the site or at the repository. A link with neither target becomes plain text. */
+export function rewriteLinks(md: MarkdownRenderer, targets: LinkTargets): void {
+  md.core.ruler.after('inline', 'rewrite-links', ({ tokens, env }) => {
+    let href: string | undefined;
+    for (const block of tokens)
+      block.children &&= block.children.filter((token) => {
+        if (token.type === 'link_open') {
+          href = resolveLink(token.attrGet('href') ?? '', env.relativePath, targets);
+          token.attrSet('href', href ?? '');
+        }
+        return !token.type.startsWith('link_') || href !== undefined;
+      });
+  });
+}
