@@ -1,0 +1,88 @@
+// Reads the compiler's .d.ts files, and resolves names across them. TypeScript 7 has no stable API for this.
+import { readFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { parseSync } from 'rolldown/utils';
+
+/**
+ * @typedef {{ name: string, text: string, references: (() => Declaration | undefined)[] }} Declaration
+ *   `text` has no comments, private members or members marked as internal.
+ * @typedef {Map<string, () => Declaration | undefined>} Scope
+ *   Lazy, because imports can be cyclic. A name from another package resolves to `undefined`.
+ */
+
+/** @type {Map<string, Scope>} */
+const cache = new Map();
+
+/** @type {(file: string) => Scope} */
+export function exportsOf(file) {
+  if (!cache.has(file)) cache.set(file, readExports(file));
+  return cache.get(file);
+}
+
+const nameOf = (identifier) => identifier.name ?? identifier.value;
+
+/** @type {(file: string) => Scope} */
+function readExports(file) {
+  const source = readFileSync(file, 'utf8');
+  const { program, comments, errors } = parseSync(file, source);
+  if (errors.length > 0) throw new Error(`${file}: ${errors[0].message}`);
+  const locals = new Map();
+  const exports = new Map();
+
+  const load = ({ value: path }) =>
+    path.startsWith('.') ? exportsOf(resolve(dirname(file), path.replace(/\.[jt]s$/, '.d.ts'))) : new Map();
+  const lookup = (name, from) => () => (from ? load(from) : locals).get(name)?.();
+  const internal = new Set(
+    comments
+      .filter(({ value }) => value.includes('@internal'))
+      .map(({ end }) => end + source.slice(end).search(/\S/)),
+  );
+  const isHidden = (node) =>
+    internal.has(node.start) || node.accessibility === 'private' || node.key?.type === 'PrivateIdentifier';
+
+  function declare(name, root) {
+    // Overloads and merged declarations share a name.
+    const declaration = locals.get(name)?.() ?? { name, text: '', references: [] };
+    const omitted = [...comments];
+    (function visit(node) {
+      if (node !== root && isHidden(node)) return omitted.push(node);
+      const reference =
+        node.typeName ?? node.exprName ?? node.superClass ?? node.expression ?? node.qualifier;
+      if (reference) declaration.references.push(lookup((reference.left ?? reference).name, node.source));
+      // Moving a file must not change the text of `import('./file.ts').Type`.
+      if (node.qualifier && node.source.value.startsWith('.'))
+        omitted.push({ start: node.start, end: node.qualifier.start });
+      for (const child of Object.values(node)) if (child && typeof child === 'object') visit(child);
+    })(root);
+    declaration.text += `${textWithout(source, root, omitted)}\n`;
+    locals.set(name, () => declaration);
+  }
+
+  for (const statement of program.body) {
+    const { type, source: from, specifiers = [] } = statement;
+    const node = statement.declaration ?? statement;
+    for (const { local, imported, exported } of specifiers) {
+      if (exported) exports.set(nameOf(exported), lookup(nameOf(local), from));
+      else locals.set(local.name, lookup(imported ? nameOf(imported) : 'default', from));
+    }
+    for (const { id } of node.declarations ?? (node.id ? [node] : [])) {
+      declare(nameOf(id), node);
+      if (type === 'ExportNamedDeclaration') exports.set(id.name, lookup(id.name));
+    }
+    if (type === 'ExportDefaultDeclaration') exports.set('default', lookup((node.id ?? node).name));
+    if (type === 'ExportAllDeclaration')
+      for (const [name, target] of load(from))
+        exports.set(statement.exported ? `${nameOf(statement.exported)}.${name}` : name, target);
+  }
+  return exports;
+}
+
+function textWithout(source, { start, end }, ranges) {
+  const characters = source.split('');
+  for (const range of ranges) characters.fill('', range.start, range.end);
+  return characters
+    .slice(start, end)
+    .join('')
+    .replace(/^declare /, '')
+    .replace(/\s+\n/g, '\n');
+}
