@@ -40,7 +40,7 @@ test('a release has its version everywhere, a heading in the changelog, and a ma
     /nothing under "Unreleased"/,
   );
 
-  expect(() => run('node', 'scripts/publish-manifest.mjs', 'v9.8.6')).toThrow(/does not name/);
+  expect(() => run('node', 'scripts/publish-manifest.mjs', 'v9.8.6')).toThrow(/does not match/);
   run('node', 'scripts/publish-manifest.mjs', 'v9.8.7');
   const manifest = JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')) as Record<string, unknown>;
   expect(manifest).toMatchObject({ name: 'holdfast', version: '9.8.7', type: 'module', license: 'MIT' });
