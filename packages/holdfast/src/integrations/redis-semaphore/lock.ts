@@ -63,6 +63,7 @@ export abstract class Lock {
     };
   }
 
+  /** @internal */
   protected abstract _backend(): Backend;
 
   /** A secret. Any process can renew or release the lock with `{ identifier, acquiredExternally: true }`. */

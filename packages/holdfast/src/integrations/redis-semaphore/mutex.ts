@@ -16,6 +16,7 @@ export class Mutex extends Lock {
     this._key = `mutex:${required('key', key, 'string')}`;
   }
 
+  /** @internal */
   protected _backend(): Backend {
     return mutexBackend([this._client], this._key, this._identifier);
   }
@@ -36,6 +37,7 @@ export class RedlockMutex extends Lock {
     this._key = `mutex:${required('key', key, 'string')}`;
   }
 
+  /** @internal */
   protected _backend(): Backend {
     return mutexBackend(this._clients, this._key, this._identifier);
   }

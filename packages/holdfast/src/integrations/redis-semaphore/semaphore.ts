@@ -16,6 +16,7 @@ export class Semaphore extends Mutex {
     this._limit = required('limit', limit, 'number');
   }
 
+  /** @internal */
   protected override _backend(): Backend {
     return semaphoreBackend([this._client], this._key, this._identifier, { maxCount: this._limit });
   }
@@ -32,6 +33,7 @@ export class MultiSemaphore extends Semaphore {
     this._permits = required('permits', permits, 'number');
   }
 
+  /** @internal */
   protected override _backend(): Backend {
     const size = { maxCount: this._limit, weight: this._permits };
     return semaphoreBackend([this._client], this._key, this._identifier, size);
@@ -50,6 +52,7 @@ export class RedlockSemaphore extends RedlockMutex {
     this._limit = required('limit', limit, 'number');
   }
 
+  /** @internal */
   protected override _backend(): Backend {
     return semaphoreBackend(this._clients, this._key, this._identifier, { maxCount: this._limit });
   }
@@ -72,6 +75,7 @@ export class RedlockMultiSemaphore extends RedlockSemaphore {
     this._permits = required('permits', permits, 'number');
   }
 
+  /** @internal */
   protected override _backend(): Backend {
     const size = { maxCount: this._limit, weight: this._permits };
     return semaphoreBackend(this._clients, this._key, this._identifier, size);
