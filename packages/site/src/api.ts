@@ -1,6 +1,7 @@
 /** The API reference: TypeDoc writes one Markdown page per entry point, from the published declarations. */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pageUrl } from './links.ts';
 import type { NavItem } from './navigation.ts';
 import { readMarkdown } from './pages.ts';
 import { ROOT, runTool, TOOLS } from './tools.ts';
@@ -26,8 +27,8 @@ export async function apiReference(): Promise<{ pages: Map<string, string>; item
     await runTool('typedoc', [...files, '--tsconfig', tsconfig, '--out', join(stage, 'api')]);
     const pages = readMarkdown(stage, 'api');
     // TypeDoc chooses the file names, and lists them on its index page.
-    const links = [...(pages.get('api/README.md') ?? '').matchAll(/\[(.+?)\]\((.+?)\.md\)/g)];
-    return { pages, items: links.map(([, text = '', path]) => ({ text, link: `/api/${path}.html` })) };
+    const links = [...(pages.get('api/README.md') ?? '').matchAll(/\[(.+?)\]\((.+?\.md)\)/g)];
+    return { pages, items: links.map(([, text = '', file]) => ({ text, link: pageUrl(`api/${file}`) })) };
   } finally {
     rmSync(stage, { recursive: true });
   }

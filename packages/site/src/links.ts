@@ -13,6 +13,8 @@ export const isExternal = (link: string): boolean => /^[a-z][a-z\d+.-]*:/i.test(
 /** A README is the index page of its directory. */
 export const sitePath = (file: string): string => file.replace(/README\.md$/, 'index.md');
 
+export const pageUrl = (page: string): string => `/${encodeURI(sitePath(page).replace(/\.md$/, '.html'))}`;
+
 /** The URL for a link in `file`; `undefined` if its target is not on the site and the repository's URL is unknown. */
 export function resolveLink(
   link: string,
@@ -26,7 +28,7 @@ export function resolveLink(
   if (target === 'API.md') return '/api/index.html';
   const hash = anchor === undefined ? '' : `#${anchor}`;
   const page = [target, posix.join(target, 'README.md')].find((candidate) => pages.includes(candidate));
-  if (page) return `/${encodeURI(sitePath(page).replace(/\.md$/, '.html'))}${hash}`;
+  if (page) return pageUrl(page) + hash;
   return repository && `${repository}/blob/HEAD/${encodeURI(target)}${hash}`;
 }
 
