@@ -11,7 +11,7 @@ const BENCH = 'packages/bench/test/main.test.ts';
 const INSTALL = 'packages/holdfast/test/install/*.test.ts';
 /** These files run without isolation, since reloading the library and the clients takes longer than many of them. They must not leak state. */
 const UNISOLATED =
-  'packages/holdfast/test/{adapters,behaviour,contract,quorum,simulation,ui,unit}/**/*.test.ts';
+  'packages/holdfast/test/{adapters,behaviour,contract,quorum,ui,unit}/**/*.test.ts';
 const ALL = ['packages/*/test/**/*.test.ts', 'examples/*/test/**/*.test.ts'];
 /** To filter by tag, vitest has to load a file. `npm test` saves that time for files that are extended as a whole. */
 const EXCLUDED = [
