@@ -88,6 +88,10 @@ export class Request implements Claim, PendingAcquire {
     return this.session.clock.now() - this.startedAt;
   }
 
+  get mayTimeOut(): boolean {
+    return this.details.mode !== 'try' && this.deadlineAt < Infinity;
+  }
+
   get isCancelled(): boolean {
     return this.cancelled !== undefined;
   }

@@ -45,6 +45,8 @@ export interface Claim {
   readonly minHoldMs?: number;
   readonly deadlineAt: number;
   readonly waitedMs: number;
+  /** Whether contention can end it with an `AcquireTimeoutError`. */
+  readonly mayTimeOut: boolean;
   readonly obstacles: Obstacles;
   readonly outage: Outage | undefined;
   /** How long one call to the store may take, with its retries. */
@@ -305,9 +307,7 @@ export class Waiter {
       return;
     }
     const isTaken =
-      claim.deadlineAt < Infinity &&
-      isTransient(error) &&
-      claim.obstacles.isHeld(now, session.commandTimeoutMs);
+      claim.mayTimeOut && isTransient(error) && claim.obstacles.isHeld(now, session.commandTimeoutMs);
     this.cancel(
       isTaken ? new AcquireTimeoutError(target, claim.waitedMs) : failureOfAll(error, target, claim.waitedMs),
     );

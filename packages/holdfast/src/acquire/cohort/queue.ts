@@ -58,6 +58,10 @@ export class CohortQueue implements Cohort, Claim {
     return this.head.waitedMs;
   }
 
+  get mayTimeOut(): boolean {
+    return this.head.mayTimeOut;
+  }
+
   get outage(): Outage | undefined {
     return this.head.outage;
   }

@@ -1,5 +1,6 @@
 /** `waitMs: Infinity`, `maxOutageMs`, and a `waitMs` below one round trip. */
 import { mkdirSync, rmdirSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import {
   eventually,
@@ -19,6 +20,7 @@ import {
   WrongTypeError,
 } from '../../../src/index.ts';
 import { ioredis, nodeRedis, open } from '../support/instance.ts';
+import { intercepted } from '../support/intercept.ts';
 
 /** Each takes another path through the acquire. */
 const CALLS = [
@@ -222,4 +224,21 @@ it('says when waitMs was shorter than one round trip', async () => {
     expect(error).toBeInstanceOf(ConnectionError);
     expect(error.message).toContain('waitMs (100 ms) was shorter than one round trip');
   }
+});
+
+it('never rejects tryAcquire for contention, even if the server refuses and then falls silent', async () => {
+  await using server = await startServer();
+  await using one = intercepted(server.port, { commandTimeoutMs: 1_000 });
+  const lock = one.holdfast.lock('job', { ttlMs: 600_000 });
+  await lock.acquire();
+  let resume = () => {};
+  one.wire.forward = async (command) => {
+    const reply = await one.wire.deliver(command);
+    await sleep(300); // a slow link
+    resume = one.wire.pause();
+    return reply;
+  };
+  const error = await lock.tryAcquire({ identifier: 'worker' }).catch((error) => error);
+  resume();
+  expect(error).toBeInstanceOf(ConnectionError);
 });
