@@ -16,7 +16,7 @@ export async function within<T>(withinMs: number, work: Promise<T>): Promise<T> 
 /** What was rejected or thrown in this process with nobody to catch it: an ordinary program would have ended there. */
 export const unhandled: string[] = [];
 
-export function noteUnhandled(): void {
+export function recordUnhandled(): void {
   const note = (reason: unknown) => {
     unhandled.push(reason instanceof Error ? reason.message : String(reason));
   };

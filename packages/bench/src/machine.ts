@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { findServer } from '@holdfast/testkit';
-import { contenders } from './rivals/index.ts';
+import { contenders } from './libraries/index.ts';
 
 export interface Machine {
   readonly cores: number;
@@ -20,8 +20,8 @@ export interface Machine {
 const require = createRequire(import.meta.url);
 
 export async function machine(): Promise<Machine> {
-  const rivals = contenders.flatMap((one) => (one.package ? [one.package] : []));
-  const names = [...new Set(['ioredis', 'ioredis6', 'redis', ...rivals])];
+  const others = contenders.flatMap((one) => (one.package ? [one.package] : []));
+  const names = [...new Set(['ioredis', 'ioredis6', 'redis', ...others])];
   return {
     cores: availableParallelism(),
     cpu: cpus()[0]?.model.trim() || 'unknown',

@@ -1,11 +1,11 @@
 /** `npm run bench`: Holdfast beside the bare commands and every rival. It prints what was reached beside what was aimed at, and never fails on a time. */
 import { Command, Option } from 'commander';
-import { noteUnhandled } from './bounded.ts';
+import { recordUnhandled } from './bounded.ts';
+import { messageOf } from './libraries/contender.ts';
+import { installRedlockUniversal } from './libraries/install.ts';
 import { PART_IDS, parts } from './parts/index.ts';
 import { save } from './report/save.ts';
 import { textOf } from './report/text.ts';
-import { messageOf } from './rivals/contender.ts';
-import { installRival } from './rivals/install.ts';
 import { runParts } from './run.ts';
 
 interface Options {
@@ -54,10 +54,10 @@ function sinceStart(): string {
   return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
 }
 
-noteUnhandled();
+recordUnhandled();
 const chosen = parts.filter(({ id }) => options.only.length === 0 || options.only.includes(id));
 const progress = (text: string) => void process.stderr.write(`${sinceStart()} ${text} …\n`);
-await installRival().catch((error: unknown) =>
+await installRedlockUniversal().catch((error: unknown) =>
   progress(`redlock-universal could not be installed: ${messageOf(error)}`),
 );
 const result = await runParts(chosen, { quick: options.quick === true, progress }, (part) => {

@@ -20,7 +20,7 @@ export interface Table {
   /** Without it the first column says what each row is, and no row is a library. */
   readonly columns: readonly Column[];
   readonly rows: readonly Row[];
-  readonly aims: readonly Aim[];
+  readonly aims: readonly Target[];
   /** What a reader needs in order to understand the figures. */
   readonly notes: readonly string[];
   /** The column that is drawn. */
@@ -47,7 +47,7 @@ export interface Row {
   readonly word?: string;
 }
 
-export interface Aim {
+export interface Target {
   readonly what: string;
   /** `null`: there was nothing to compare. */
   readonly reached: number | null;
@@ -58,7 +58,7 @@ export interface Aim {
 }
 
 /** By the three digits that are shown. `undefined`: nothing was reached that could be compared. */
-export function isMet({ reached, aim, atLeast }: Aim): boolean | undefined {
+export function isMet({ reached, aim, atLeast }: Target): boolean | undefined {
   if (reached === null || !Number.isFinite(reached)) return undefined;
   const shown = threeDigits(reached);
   return atLeast ? shown >= threeDigits(aim) : shown <= threeDigits(aim);
@@ -72,7 +72,7 @@ export const figureOf = (rows: readonly Row[], id: string, column: string): numb
   rows.find((row) => row.id === id)?.figures[column] ?? Number.NaN;
 
 /** The best figure of a rival, and whose it is. */
-export function bestRival(
+export function bestOther(
   rows: readonly Row[],
   column: string,
   better: 'less' | 'more',
@@ -86,23 +86,23 @@ export function bestRival(
 }
 
 /** Holdfast's figure as a multiple of the best rival's. */
-export function toBestRival(
+export function ratioToBest(
   rows: readonly Row[],
   column: string,
   better: 'less' | 'more',
   ours = 'holdfast',
 ): number {
-  return figureOf(rows, ours, column) / (bestRival(rows, column, better)?.value ?? Number.NaN);
+  return figureOf(rows, ours, column) / (bestOther(rows, column, better)?.value ?? Number.NaN);
 }
 
 /** What JSON would make of a number that is none. */
 const orNull = (value: number): number | null => (Number.isFinite(value) ? value : null);
 
-export function aim(what: string, reached: number, limit: number, unit = '×'): Aim {
+export function aim(what: string, reached: number, limit: number, unit = '×'): Target {
   return { what, reached: orNull(reached), aim: limit, unit };
 }
 
-export function aimAtLeast(what: string, reached: number, limit: number, unit = '×'): Aim {
+export function atLeast(what: string, reached: number, limit: number, unit = '×'): Target {
   return { ...aim(what, reached, limit, unit), atLeast: true };
 }
 

@@ -1,40 +1,40 @@
 /** Rounds of all contenders in turns, so that a slow minute of the machine hits everybody. Whoever hangs or throws is left out from then on. */
 import { within } from './bounded.ts';
-import { type Contender, messageOf } from './rivals/contender.ts';
+import { type Contender, messageOf } from './libraries/contender.ts';
 
 /** One round of one contender; longer, and it hangs. */
 const ROUND_WITHIN_MS = 20_000;
 
 export interface Runner<T> {
   readonly contender: Contender;
-  readonly seen: T[];
+  readonly measured: T[];
   /** Why it was left out. */
   failed?: string;
 }
 
 /**
  * @param open makes what runs one round
- * @param unkept rounds at first that are not kept: a connection is new, and code that has not run often is slow
+ * @param warmUpRounds rounds at first that are not kept: a connection is new, and code that has not run often is slow
  */
 export async function inRounds<T>(
   contenders: readonly Contender[],
   rounds: number,
   open: (contender: Contender) => Promise<() => Promise<T>>,
-  unkept = 1,
+  warmUpRounds = 1,
 ): Promise<Runner<T>[]> {
-  const runners = contenders.map((contender) => ({ contender, seen: [] as T[] }) as Runner<T>);
+  const runners = contenders.map((contender) => ({ contender, measured: [] as T[] }) as Runner<T>);
   const steps = new Map<Runner<T>, () => Promise<T>>();
   for (const runner of runners)
     await unlessFailed(runner, async () => {
       const step = await open(runner.contender);
-      for (let i = 0; i < unkept; i++) await step();
+      for (let i = 0; i < warmUpRounds; i++) await step();
       steps.set(runner, step);
     });
   for (let i = 0; i < rounds; i++)
     for (const runner of runners)
       await unlessFailed(runner, async () => {
         const one = await steps.get(runner)?.();
-        if (one !== undefined) runner.seen.push(one);
+        if (one !== undefined) runner.measured.push(one);
       });
   return runners;
 }

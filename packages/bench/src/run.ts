@@ -1,8 +1,8 @@
 /** Runs parts one after the other. One that breaks down does not keep the others from running. */
 import { unhandled } from './bounded.ts';
+import { messageOf } from './libraries/contender.ts';
 import { loadNow, type Machine, machine } from './machine.ts';
 import type { Part, Settings, Table } from './part.ts';
-import { messageOf } from './rivals/contender.ts';
 
 export interface Result {
   /** Of the day, as 2026-12-02. */
@@ -11,10 +11,10 @@ export interface Result {
   readonly machine: Machine;
   /** The machine's load average when it began: other programs' work. */
   readonly load: number;
-  readonly parts: readonly Ran[];
+  readonly parts: readonly PartResult[];
 }
 
-export interface Ran {
+export interface PartResult {
   readonly id: string;
   readonly what: string;
   readonly tookMs: number;
@@ -34,7 +34,7 @@ export async function runParts(
   const { quick, progress } = settings;
   const date = new Date().toISOString().slice(0, 10);
   const run = { date, quick, machine: await machine(), load: loadNow() };
-  const ran: Ran[] = [];
+  const ran: PartResult[] = [];
   for (const part of parts) {
     progress(part.what);
     const own = await runPart(part, { quick, progress: (text) => progress(`  ${part.id}: ${text}`) });
@@ -44,7 +44,7 @@ export async function runParts(
   return { ...run, parts: ran };
 }
 
-async function runPart(part: Part, settings: Settings): Promise<Ran> {
+async function runPart(part: Part, settings: Settings): Promise<PartResult> {
   const startedAt = performance.now();
   const before = unhandled.length;
   const outcome = await part.run(settings).then(

@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { aim, aimAtLeast, bestRival, isMet, type Row, rowOf, type Table, toBestRival } from '../src/part.ts';
+import { aim, atLeast, bestOther, isMet, type Row, ratioToBest, rowOf, type Table } from '../src/part.ts';
 import { PART_IDS } from '../src/parts/index.ts';
 import { chartOf } from '../src/report/chart.ts';
 import { cellsBehind, numberText } from '../src/report/figures.ts';
 import { pageOf } from '../src/report/page.ts';
-import { docsOf, keptResults } from '../src/report/save.ts';
+import { docsOf, savedResults } from '../src/report/save.ts';
 import { textOf } from '../src/report/text.ts';
 import type { Result } from '../src/run.ts';
 
@@ -25,8 +25,8 @@ const table: Table = {
   ],
   rows,
   aims: [
-    aim('latency / best rival', toBestRival(rows, 'us', 'less'), 1),
-    aimAtLeast('use', 80.04, 50, '%'),
+    aim('latency / best rival', ratioToBest(rows, 'us', 'less'), 1),
+    atLeast('use', 80.04, 50, '%'),
     aim('nobody there', Number.NaN, 1),
   ],
   notes: ['A note.'],
@@ -51,10 +51,10 @@ const result: Result = {
   ],
 };
 
-test('the best rival is no floor, is not Holdfast, and has a figure', () => {
-  expect(bestRival(rows, 'us', 'less')).toMatchObject({ value: 110, row: { id: 'quick' } });
-  expect(bestRival(rows, 'use', 'more')?.value).toBe(20);
-  expect(bestRival(rows, 'lunch', 'more')).toBeUndefined();
+test('the best rival is no baseline, is not Holdfast, and has a figure', () => {
+  expect(bestOther(rows, 'us', 'less')).toMatchObject({ value: 110, row: { id: 'quick' } });
+  expect(bestOther(rows, 'use', 'more')?.value).toBe(20);
+  expect(bestOther(rows, 'lunch', 'more')).toBeUndefined();
 });
 
 test('an aim is met, missed, or has nothing to go by', () => {
@@ -95,8 +95,8 @@ test('where a rival is ahead by less than two per cent nobody is', () => {
 });
 
 test('what is reached to the digits that are shown is reached', () => {
-  expect(isMet(aimAtLeast('use', 0.9996, 1))).toBe(true);
-  expect(isMet(aimAtLeast('use', 0.9994, 1))).toBe(false);
+  expect(isMet(atLeast('use', 0.9996, 1))).toBe(true);
+  expect(isMet(atLeast('use', 0.9994, 1))).toBe(false);
   expect(isMet(aim('latency', 1.004, 1))).toBe(true);
   expect(isMet(aim('latency', 1.006, 1))).toBe(false);
 });
@@ -123,7 +123,7 @@ test('figures have three digits, and as many as are before the point', () => {
 });
 
 test('the committed page and charts are what the committed results give', () => {
-  const kept = keptResults(PART_IDS);
+  const kept = savedResults(PART_IDS);
   expect(kept.map(({ parts }) => parts.map(({ id }) => id))).toEqual(PART_IDS.map((id) => [id]));
   const docs = new URL('../../../docs/', import.meta.url);
   const files = docsOf(kept);
@@ -133,5 +133,5 @@ test('the committed page and charts are what the committed results give', () => 
 });
 
 test('results name no host and no path', () => {
-  expect(JSON.stringify(keptResults(PART_IDS))).not.toMatch(/\/(home|root|tmp|work|usr)\/|hostname/);
+  expect(JSON.stringify(savedResults(PART_IDS))).not.toMatch(/\/(home|root|tmp|work|usr)\/|hostname/);
 });

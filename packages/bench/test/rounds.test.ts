@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { within } from '../src/bounded.ts';
-import type { Contender } from '../src/rivals/contender.ts';
-import { alone, contenderOf, contenders } from '../src/rivals/index.ts';
+import type { Contender } from '../src/libraries/contender.ts';
+import { contenderOf, contenders, withDefaults } from '../src/libraries/index.ts';
 import { inRounds } from '../src/rounds.ts';
 
 const named = (id: string): Contender => ({ ...contenderOf('floor'), id });
@@ -13,7 +13,11 @@ test('contenders take turns, the first round of each is not kept, and whoever th
     return async () => order.push(id);
   });
   expect(order).toEqual(['a', 'c', 'a', 'c', 'a', 'c']);
-  expect(runners).toMatchObject([{ seen: [3, 5] }, { failed: 'no luck', seen: [] }, { seen: [4, 6] }]);
+  expect(runners).toMatchObject([
+    { measured: [3, 5] },
+    { failed: 'no luck', measured: [] },
+    { measured: [4, 6] },
+  ]);
 });
 
 test('who breaks down in a later round is not asked again', async () => {
@@ -34,6 +38,6 @@ test('whoever hangs is given up on', async () => {
 test('every contender has an id of its own, and whoever has a best setting is also measured at its defaults', () => {
   const ids = contenders.map(({ id }) => id);
   expect(new Set(ids).size).toBe(ids.length);
-  for (const { id } of contenders.filter(({ onlyWaiting, role }) => onlyWaiting && role === 'rival'))
-    expect(alone.map((one) => one.id)).toContain(id.replace(/-best$/, ''));
+  for (const { id } of contenders.filter(({ tuned, role }) => tuned && role === 'rival'))
+    expect(withDefaults.map((one) => one.id)).toContain(id.replace(/-best$/, ''));
 });

@@ -1,34 +1,34 @@
 /** The entries for programs of other libraries: beside Holdfast's own API for a free lock, and beside the originals where many want one lock. */
 import { type RedisProcess, startServer } from '@holdfast/testkit';
 import { connect } from '../clients.ts';
-import { type Aim, aim, aimAtLeast, figureOf, type Part, type Row, rowOf, type Table } from '../part.ts';
-import { type Contender, TTL_MS } from '../rivals/contender.ts';
+import { type Contender, TTL_MS } from '../libraries/contender.ts';
 import {
   dropIns as all,
-  changedRedisSemaphore,
-  changedRedlock,
-  changedRedlock4,
+  dropInRedisSemaphore,
+  dropInRedlock,
+  dropInRedlock4,
   unrenewed,
-} from '../rivals/drop-ins.ts';
-import { holdfast } from '../rivals/holdfast.ts';
-import { redisSemaphore } from '../rivals/redis-semaphore.ts';
-import { redlock4 } from '../rivals/redlock4.ts';
-import { redlock5 } from '../rivals/redlock5.ts';
+} from '../libraries/drop-ins.ts';
+import { holdfast } from '../libraries/holdfast.ts';
+import { redisSemaphore } from '../libraries/redis-semaphore.ts';
+import { redlock4 } from '../libraries/redlock4.ts';
+import { redlock5 } from '../libraries/redlock5.ts';
+import { aim, atLeast, figureOf, type Part, type Row, rowOf, type Table, type Target } from '../part.ts';
 import { inRounds } from '../rounds.ts';
 import { median } from '../stats.ts';
-import { CROWD_COLUMNS, CROWD_NOTE, crowdRows, WARM_UP_MS } from './crowd-table.ts';
+import { CLOSED_LOOP_COLUMNS, CLOSED_LOOP_NOTE, closedLoopRows, WARM_UP_MS } from './closed-loop-table.ts';
 
 interface Pair {
-  readonly changed: Contender;
+  readonly dropIn: Contender;
   readonly original: Contender;
   /** The same with Holdfast's own API. */
   readonly native: Contender;
 }
 
 const PAIRS: readonly Pair[] = [
-  { changed: changedRedlock, original: redlock5, native: unrenewed },
-  { changed: changedRedlock4, original: redlock4, native: unrenewed },
-  { changed: changedRedisSemaphore, original: redisSemaphore, native: holdfast },
+  { dropIn: dropInRedlock, original: redlock5, native: unrenewed },
+  { dropIn: dropInRedlock4, original: redlock4, native: unrenewed },
+  { dropIn: dropInRedisSemaphore, original: redisSemaphore, native: holdfast },
 ];
 
 /** µs of one acquire + release, by round. */
@@ -52,15 +52,15 @@ async function freeLock(server: RedisProcess, rounds: number, pairs: number) {
 
 async function freeTable(server: RedisProcess, rounds: number, pairs: number): Promise<Table> {
   const runners = await freeLock(server, rounds, pairs);
-  const seenOf = (one: Contender) => runners.find(({ contender }) => contender === one)?.seen ?? [];
+  const seenOf = (one: Contender) => runners.find(({ contender }) => contender === one)?.measured ?? [];
   const toNative = (one: Contender) => {
-    const native = seenOf(PAIRS.find(({ changed }) => changed === one)?.native ?? one);
+    const native = seenOf(PAIRS.find(({ dropIn }) => dropIn === one)?.native ?? one);
     return median(seenOf(one).map((us, i) => us / (native[i] ?? Number.NaN)));
   };
-  const isChanged = (one: Contender) => PAIRS.some(({ changed }) => changed === one);
-  const rows = runners.map(({ contender, seen, failed }) => {
-    const ratio = isChanged(contender) ? { toNative: toNative(contender) } : {};
-    return rowOf(contender, { us: median(seen), ...ratio }, failed && `did not run: ${failed}`);
+  const isDropIn = (one: Contender) => PAIRS.some(({ dropIn }) => dropIn === one);
+  const rows = runners.map(({ contender, measured, failed }) => {
+    const ratio = isDropIn(contender) ? { toNative: toNative(contender) } : {};
+    return rowOf(contender, { us: median(measured), ...ratio }, failed && `did not run: ${failed}`);
   });
   return {
     id: 'drop-ins-free',
@@ -70,8 +70,8 @@ async function freeTable(server: RedisProcess, rounds: number, pairs: number): P
       { id: 'toNative', label: '/ the same with Holdfast’s own API', digits: 2 },
     ],
     rows,
-    aims: PAIRS.map(({ changed }) =>
-      aim(`${changed.label}: latency / Holdfast’s own API`, figureOf(rows, changed.id, 'toNative'), 1.1),
+    aims: PAIRS.map(({ dropIn }) =>
+      aim(`${dropIn.label}: latency / Holdfast’s own API`, figureOf(rows, dropIn.id, 'toNative'), 1.1),
     ),
     notes: [
       'The redlocks are compared with `renew: false`, since they renew only around a function (`using`). Medians of the ratios in each round.',
@@ -79,13 +79,12 @@ async function freeTable(server: RedisProcess, rounds: number, pairs: number): P
   };
 }
 
-function contendedAims(rows: readonly Row[]): Aim[] {
-  return PAIRS.flatMap(({ changed, original }) => {
-    const ratio = (column: string) =>
-      figureOf(rows, changed.id, column) / figureOf(rows, original.id, column);
+function contendedAims(rows: readonly Row[]): Target[] {
+  return PAIRS.flatMap(({ dropIn, original }) => {
+    const ratio = (column: string) => figureOf(rows, dropIn.id, column) / figureOf(rows, original.id, column);
     return [
-      aimAtLeast(`${changed.label}: grants per second / ${original.label}`, ratio('perSecond'), 1),
-      aim(`${changed.label}: p99 wait / ${original.label}`, ratio('p99'), 1),
+      atLeast(`${dropIn.label}: grants per second / ${original.label}`, ratio('perSecond'), 1),
+      aim(`${dropIn.label}: p99 wait / ${original.label}`, ratio('p99'), 1),
     ];
   });
 }
@@ -97,7 +96,7 @@ export const dropIns: Part = {
     await using server = await startServer();
     progress('a free lock');
     const free = await freeTable(server, quick ? 2 : 25, quick ? 40 : 300);
-    const crowd = {
+    const workload = {
       kind: 'lock',
       processes: quick ? 2 : 4,
       workers: quick ? 2 : 5,
@@ -107,15 +106,15 @@ export const dropIns: Part = {
       ttlMs: TTL_MS,
       limit: 1,
     } as const;
-    const both = (quick ? PAIRS.slice(0, 1) : PAIRS).flatMap(({ changed, original }) => [changed, original]);
-    const rows = await crowdRows(both, [server], crowd, quick ? 1 : 2, progress);
+    const both = (quick ? PAIRS.slice(0, 1) : PAIRS).flatMap(({ dropIn, original }) => [dropIn, original]);
+    const rows = await closedLoopRows(both, [server], workload, quick ? 1 : 2, progress);
     const contended: Table = {
       id: 'drop-ins-contended',
-      title: `One lock, ${crowd.processes} processes × ${crowd.workers} workers, held 2 ms, with one import changed`,
-      columns: CROWD_COLUMNS.map(({ id, label, digits }) => ({ id, label, digits })),
+      title: `One lock, ${workload.processes} processes × ${workload.workers} workers, held 2 ms, with one import changed`,
+      columns: CLOSED_LOOP_COLUMNS.map(({ id, label, digits }) => ({ id, label, digits })),
       rows,
       aims: quick ? [] : contendedAims(rows),
-      notes: [CROWD_NOTE],
+      notes: [CLOSED_LOOP_NOTE],
     };
     return [free, contended];
   },

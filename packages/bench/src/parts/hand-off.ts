@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startServer, startWorker, type Worker } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
-import { next } from '../crowd/crowd.ts';
+import { next } from '../closed-loop/closed-loop.ts';
 import { aim, figureOf, type Part, type Row, type Table } from '../part.ts';
 import { median } from '../stats.ts';
 
@@ -71,7 +71,7 @@ const tableOf = (rows: Row[]): Table => ({
   rows,
   aims: [aim('hand-off / one bare message', figureOf(rows, 'holdfast', 'toMessage'), 1.6)],
   notes: [
-    'Nobody else hands over: rivals poll, or all ask again at a release (hot-lock has what that comes to).',
+    'Nobody else hands over: others poll, or all ask again at a release (hot-lock has what that comes to).',
   ],
 });
 

@@ -1,19 +1,19 @@
 /** One hot lock: workers in several processes take it, hold it, give it back, again and again. */
 import { startServer } from '@holdfast/testkit';
+import { TTL_MS } from '../libraries/contender.ts';
+import { waiting } from '../libraries/index.ts';
 import {
-  type Aim,
   aim,
-  aimAtLeast,
-  bestRival,
+  atLeast,
+  bestOther,
   figureOf,
   type Part,
   type Row,
+  ratioToBest,
   type Table,
-  toBestRival,
+  type Target,
 } from '../part.ts';
-import { TTL_MS } from '../rivals/contender.ts';
-import { waiting } from '../rivals/index.ts';
-import { CROWD_COLUMNS, CROWD_NOTE, crowdRows, WARM_UP_MS } from './crowd-table.ts';
+import { CLOSED_LOOP_COLUMNS, CLOSED_LOOP_NOTE, closedLoopRows, WARM_UP_MS } from './closed-loop-table.ts';
 
 const PROCESSES = 4;
 const WORKERS = 5;
@@ -32,23 +32,19 @@ const measureOf = (holdMs: number) =>
   holdMs === 0 ? { id: 'perSecond', label: 'grants per second' } : { id: 'use', label: 'use of the lock' };
 
 /** For whoever wants as much of the lock as can be had: beside the bare commands, the best rival, and the best one that is fair. */
-function crowdAims(holdMs: number, rows: readonly Row[]): Aim[] {
+function crowdAims(holdMs: number, rows: readonly Row[]): Target[] {
   const { id, label } = measureOf(holdMs);
   const named = `held ${holdMs} ms, localTurns`;
   const of = (column: string, whose = TURNS) => figureOf(rows, whose, column);
-  const best = bestRival(rows, id, 'more')?.row;
+  const best = bestOther(rows, id, 'more')?.row;
   const who = best && ` (${best.label}, Jain ${(best.figures.jain ?? 0).toFixed(2)})`;
   const fair = rows.filter(({ role, figures }) => role !== 'rival' || (figures.jain ?? 0) >= FAIR);
   return [
-    aimAtLeast(`${named}: ${label} / bare commands, asked again every 1 ms`, of(id) / of(id, 'polling'), 1),
-    aimAtLeast(`${named}: ${label} / best rival${who ?? ''}`, toBestRival(rows, id, 'more', TURNS), 1),
-    aimAtLeast(
-      `${named}: ${label} / best rival with Jain ≥ ${FAIR}`,
-      toBestRival(fair, id, 'more', TURNS),
-      1,
-    ),
+    atLeast(`${named}: ${label} / bare commands, asked again every 1 ms`, of(id) / of(id, 'polling'), 1),
+    atLeast(`${named}: ${label} / best rival${who ?? ''}`, ratioToBest(rows, id, 'more', TURNS), 1),
+    atLeast(`${named}: ${label} / best rival with Jain ≥ ${FAIR}`, ratioToBest(fair, id, 'more', TURNS), 1),
     aim(`${named}: p99 wait / that of the best rival`, of('p99') / of('p99', best?.id), 0.2),
-    aimAtLeast(`${named}: Jain fairness`, of('jain'), FAIR, ''),
+    atLeast(`${named}: Jain fairness`, of('jain'), FAIR, ''),
   ];
 }
 
@@ -58,16 +54,16 @@ function tableOf(holdMs: number, rows: Row[]): Table {
   return {
     id: `hot-lock-${holdMs}`,
     title: `One lock, ${PROCESSES} processes × ${WORKERS} workers, ${named}`,
-    columns: CROWD_COLUMNS.filter(({ id }) => id !== 'use' || holdMs > 0),
+    columns: CLOSED_LOOP_COLUMNS.filter(({ id }) => id !== 'use' || holdMs > 0),
     rows,
     aims: [
       ...crowdAims(holdMs, rows),
-      aimAtLeast(`${named}: Jain fairness`, of('jain'), FAIR, ''),
+      atLeast(`${named}: Jain fairness`, of('jain'), FAIR, ''),
       // A tenth: whose acquire lies in the window and whose release does not is worth a hundredth.
       aim(`${named}: commands per acquisition`, Math.round(of('commands') * 10) / 10, 2, ''),
       aim(`${named}: p99 wait / median wait`, of('p99') / of('p50'), 1.5),
     ],
-    notes: [CROWD_NOTE],
+    notes: [CLOSED_LOOP_NOTE],
     chart: measureOf(holdMs).id,
   };
 }
@@ -79,7 +75,7 @@ export const hotLock: Part = {
     await using server = await startServer();
     const tables: Table[] = [];
     for (const { holdMs, runMs, rounds } of quick ? HOLDS.slice(1, 2) : HOLDS) {
-      const crowd = {
+      const workload = {
         kind: 'lock',
         processes: quick ? 2 : PROCESSES,
         workers: WORKERS,
@@ -90,7 +86,9 @@ export const hotLock: Part = {
         limit: 1,
       } as const;
       const chosen = waiting.filter(({ id }) => !quick || QUICK.includes(id));
-      tables.push(tableOf(holdMs, await crowdRows(chosen, [server], crowd, quick ? 1 : rounds, progress)));
+      tables.push(
+        tableOf(holdMs, await closedLoopRows(chosen, [server], workload, quick ? 1 : rounds, progress)),
+      );
     }
     return tables;
   },

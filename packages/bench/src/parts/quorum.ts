@@ -2,30 +2,33 @@
 import { type RedisProcess, startServers } from '@holdfast/testkit';
 import { Redis } from 'ioredis';
 import { within } from '../bounded.ts';
-import { aim, aimAtLeast, figureOf, type Part, type Row, rowOf, type Table, toBestRival } from '../part.ts';
-import { type Contender, type Lock, TTL_MS } from '../rivals/contender.ts';
-import { alone, waiting } from '../rivals/index.ts';
+import { type Contender, type Lock, TTL_MS } from '../libraries/contender.ts';
+import { waiting, withDefaults } from '../libraries/index.ts';
+import { aim, atLeast, figureOf, type Part, type Row, ratioToBest, rowOf, type Table } from '../part.ts';
 import { inRounds } from '../rounds.ts';
 import { median } from '../stats.ts';
-import { CROWD_COLUMNS, CROWD_NOTE, crowdRows, WARM_UP_MS } from './crowd-table.ts';
+import { CLOSED_LOOP_COLUMNS, CLOSED_LOOP_NOTE, closedLoopRows, WARM_UP_MS } from './closed-loop-table.ts';
 
 const hasQuorum = ({ quorum }: Contender) => quorum !== undefined;
 
 interface Size {
   readonly rounds: number;
-  readonly unkept: number;
+  readonly warmUpRounds: number;
   readonly pairs: number;
 }
 
 /** So often has the code run before it counts: V8 has compiled it by then, of whoever's library. */
-const FULL: Size = { rounds: 15, unkept: 10, pairs: 200 };
-const QUICK_SIZE: Size = { rounds: 2, unkept: 1, pairs: 20 };
+const FULL: Size = { rounds: 15, warmUpRounds: 10, pairs: 200 };
+const QUICK_SIZE: Size = { rounds: 2, warmUpRounds: 1, pairs: 20 };
 
-async function freeRows(servers: readonly RedisProcess[], { rounds, unkept, pairs }: Size): Promise<Row[]> {
+async function freeRows(
+  servers: readonly RedisProcess[],
+  { rounds, warmUpRounds, pairs }: Size,
+): Promise<Row[]> {
   const nodes = servers.map(({ port }) => new Redis({ port }));
   const opened: Lock[] = [];
   const runners = await inRounds(
-    alone.filter(hasQuorum),
+    withDefaults.filter(hasQuorum),
     rounds,
     async (contender) => {
       const lock = await contender.quorum?.(nodes);
@@ -38,15 +41,15 @@ async function freeRows(servers: readonly RedisProcess[], { rounds, unkept, pair
         return ((performance.now() - startedAt) * 1_000) / pairs;
       };
     },
-    unkept,
+    warmUpRounds,
   );
   for (const lock of opened) await within(5_000, Promise.resolve(lock.close?.())).catch(() => {});
   for (const node of nodes) node.disconnect();
-  const floor = runners.find(({ contender }) => contender.id === 'floor')?.seen ?? [];
-  return runners.map(({ contender, seen, failed }) => {
+  const baseline = runners.find(({ contender }) => contender.id === 'floor')?.measured ?? [];
+  return runners.map(({ contender, measured, failed }) => {
     if (failed !== undefined) return rowOf(contender, {}, `did not run: ${failed}`);
-    const toFloor = median(seen.map((us, i) => us / (floor[i] ?? Number.NaN)));
-    return rowOf(contender, { pairUs: median(seen), toFloor });
+    const toFloor = median(measured.map((us, i) => us / (baseline[i] ?? Number.NaN)));
+    return rowOf(contender, { pairUs: median(measured), toFloor });
   });
 }
 
@@ -59,11 +62,11 @@ const freeTable = (count: number, rows: Row[]): Table => ({
   ],
   rows,
   aims: [
-    aim(`${count} servers: latency / floor`, figureOf(rows, 'holdfast', 'toFloor'), 1.3),
-    aim(`${count} servers: latency / best rival`, toBestRival(rows, 'pairUs', 'less'), 1),
+    aim(`${count} servers: latency / baseline`, figureOf(rows, 'holdfast', 'toFloor'), 1.3),
+    aim(`${count} servers: latency / best rival`, ratioToBest(rows, 'pairUs', 'less'), 1),
   ],
   notes: [
-    'The floor: the two bare commands sent to all servers in parallel, all replies awaited. Libraries that go on at the first majority of replies can be quicker than it.',
+    'The baseline: the two bare commands sent to all servers in parallel, all replies awaited. Libraries that go on at the first majority of replies can be quicker than it.',
   ],
   chart: 'pairUs',
 });
@@ -71,14 +74,14 @@ const freeTable = (count: number, rows: Row[]): Table => ({
 const contendedTable = (count: number, rows: Row[]): Table => ({
   id: `quorum-${count}-contended`,
   title: `One lock on ${count} servers, 4 processes × 5 workers, held 2 ms`,
-  columns: CROWD_COLUMNS,
+  columns: CLOSED_LOOP_COLUMNS,
   rows,
   aims: [
-    aimAtLeast(`${count} servers: use of the lock / best rival`, toBestRival(rows, 'use', 'more'), 1),
-    aim(`${count} servers: p99 wait / best rival`, toBestRival(rows, 'p99', 'less'), 1 / 3),
+    atLeast(`${count} servers: use of the lock / best rival`, ratioToBest(rows, 'use', 'more'), 1),
+    aim(`${count} servers: p99 wait / best rival`, ratioToBest(rows, 'p99', 'less'), 1 / 3),
   ],
   notes: [
-    CROWD_NOTE,
+    CLOSED_LOOP_NOTE,
     'redlock 5 and its fork at their best: every try is a call of its own, asked again after 0 to 20 ms, since a call that fails gives its votes back and one that retries keeps them.',
   ],
   chart: 'use',
@@ -98,7 +101,7 @@ export const quorum: Part = {
         const rows = await freeRows(servers.slice(0, count), quick ? QUICK_SIZE : FULL);
         tables.push(freeTable(count, rows));
       }
-      const crowd = {
+      const workload = {
         kind: 'quorum',
         processes: quick ? 2 : 4,
         workers: 5,
@@ -111,7 +114,7 @@ export const quorum: Part = {
       for (const count of quick ? [3] : [3, 5]) {
         const chosen = waiting.filter(hasQuorum).filter(({ id }) => !quick || QUICK.includes(id));
         const nodes = servers.slice(0, count);
-        tables.push(contendedTable(count, await crowdRows(chosen, nodes, crowd, 1, progress)));
+        tables.push(contendedTable(count, await closedLoopRows(chosen, nodes, workload, 1, progress)));
       }
       return tables;
     } finally {

@@ -1,14 +1,14 @@
 /** A process of the recovery part: it takes one lock when it is told to, holds it, gives it back. */
-import { noteUnhandled } from '../bounded.ts';
+import { recordUnhandled } from '../bounded.ts';
 import { connect } from '../clients.ts';
-import { nowMs } from '../crowd/turn.ts';
-import { messageOf, type Release } from '../rivals/contender.ts';
-import { contenderOf } from '../rivals/index.ts';
+import { nowMs } from '../closed-loop/turn.ts';
+import { messageOf, type Release } from '../libraries/contender.ts';
+import { contenderOf } from '../libraries/index.ts';
 import type { Assignment } from './recovery.ts';
 
 const { port, contender, name, ttlMs } = JSON.parse(process.env.ASSIGNMENT ?? '{}') as Assignment;
 process.once('disconnect', () => process.exit());
-noteUnhandled();
+recordUnhandled();
 const one = contenderOf(contender);
 const client = await connect(one.on[0] ?? 'ioredis5', port);
 const lock = await one.lock?.(client, { ttlMs });

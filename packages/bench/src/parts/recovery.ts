@@ -1,11 +1,11 @@
 /** Something dies: how long until the next one has the lock. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type RedisProcess, startServer, startWorker, type Worker } from '@holdfast/testkit';
-import { next } from '../crowd/crowd.ts';
-import { nowMs } from '../crowd/turn.ts';
+import { next } from '../closed-loop/closed-loop.ts';
+import { nowMs } from '../closed-loop/turn.ts';
+import { type Contender, messageOf } from '../libraries/contender.ts';
+import { waiting } from '../libraries/index.ts';
 import { aim, figureOf, type Part, type Row, rowOf, type Table } from '../part.ts';
-import { type Contender, messageOf } from '../rivals/contender.ts';
-import { waiting } from '../rivals/index.ts';
 import { median } from '../stats.ts';
 
 /** Handed to a worker when it starts. */
@@ -29,10 +29,10 @@ const SETTLE_MS = 150;
 let trials = 0;
 
 /** Waits for the lock no longer than this. */
-const patienceMs = (ttlMs: number) => ttlMs * 3 + 2_000;
+const timeoutMs = (ttlMs: number) => ttlMs * 3 + 2_000;
 
 /** Starts so many processes for one new lock; the first one holds it, the others wait. */
-async function crew(trial: Trial, count: number): Promise<Worker[]> {
+async function startWorkers(trial: Trial, count: number): Promise<Worker[]> {
   const { server, contender, ttlMs } = trial;
   const name = `bench:recovery:${contender.id}:${++trials}`;
   const ASSIGNMENT = JSON.stringify({
@@ -56,16 +56,16 @@ async function crew(trial: Trial, count: number): Promise<Worker[]> {
   }
 }
 
-type Strike = (trial: Trial, workers: readonly Worker[]) => Promise<{ readonly since: number }>;
+type Fault = (trial: Trial, workers: readonly Worker[]) => Promise<{ readonly since: number }>;
 
-/** From the strike until the last of the crew has the lock, in ms. */
-async function recover(trial: Trial, count: number, strike: Strike): Promise<number> {
-  const workers = await crew(trial, count);
+/** From the inject until the last of the startWorkers has the lock, in ms. */
+async function recover(trial: Trial, count: number, inject: Fault): Promise<number> {
+  const workers = await startWorkers(trial, count);
   try {
-    const { since } = await strike(trial, workers);
+    const { since } = await inject(trial, workers);
     const last = workers.at(-1);
     if (last === undefined) throw new Error('nobody waits');
-    const withinMs = patienceMs(trial.ttlMs);
+    const withinMs = timeoutMs(trial.ttlMs);
     const got = next(last, 'got', withinMs) as Promise<{ at: number }>;
     const { at } = await got.catch((error: unknown) => {
       throw last.running ? new Error(`not within ${withinMs / 1_000} s`) : error;
@@ -77,13 +77,13 @@ async function recover(trial: Trial, count: number, strike: Strike): Promise<num
   }
 }
 
-const killHolder: Strike = async (_, [holder]) => {
+const killHolder: Fault = async (_, [holder]) => {
   const since = nowMs();
   await holder?.kill9();
   return { since };
 };
 
-const killWaiter: Strike = async (_, [holder, waiter]) => {
+const killWaiter: Fault = async (_, [holder, waiter]) => {
   await waiter?.kill9();
   const since = nowMs();
   holder?.send('release');
@@ -91,32 +91,32 @@ const killWaiter: Strike = async (_, [holder, waiter]) => {
 };
 
 /** From when the server answers again; it has lost the lock. */
-const restartServer: Strike = async ({ server }) => {
+const restartServer: Fault = async ({ server }) => {
   await server.kill9();
   await server.start();
   return { since: nowMs() };
 };
 
-const STRIKES = [
-  { id: 'holder', count: 2, strike: killHolder },
-  { id: 'waiter', count: 3, strike: killWaiter },
-  { id: 'restart', count: 2, strike: restartServer },
+const FAULTS = [
+  { id: 'holder', count: 2, inject: killHolder },
+  { id: 'waiter', count: 3, inject: killWaiter },
+  { id: 'restart', count: 2, inject: restartServer },
 ] as const;
 
 async function rowFor(trial: Trial, rounds: number): Promise<Row> {
   const figures: Record<string, number> = {};
   const words: string[] = [];
-  for (const { id, count, strike } of STRIKES) {
-    const seen: number[] = [];
+  for (const { id, count, inject } of FAULTS) {
+    const measured: number[] = [];
     for (let i = 0; i < rounds; i++) {
-      const tried = await recover(trial, count, strike).catch(messageOf);
-      if (typeof tried === 'number') seen.push(tried);
+      const outcome = await recover(trial, count, inject).catch(messageOf);
+      if (typeof outcome === 'number') measured.push(outcome);
       else {
-        words.push(`${id}: ${tried.slice(0, 120)}`);
+        words.push(`${id}: ${outcome.slice(0, 120)}`);
         break;
       }
     }
-    figures[id] = seen.length === rounds ? median(seen) : Number.NaN;
+    figures[id] = measured.length === rounds ? median(measured) : Number.NaN;
   }
   return rowOf(trial.contender, figures, words.join('; '));
 }

@@ -1,13 +1,13 @@
 /** A semaphore of five: with 64 contenders that wait, with 64 that do not, and with nobody else. */
 import { type RedisProcess, startServer } from '@holdfast/testkit';
 import { type Client, connect } from '../clients.ts';
-import { aim, aimAtLeast, figureOf, type Part, type Row, rowOf, type Table, toBestRival } from '../part.ts';
-import { type Contender, type Semaphore, TTL_MS } from '../rivals/contender.ts';
-import { alone, waiting } from '../rivals/index.ts';
+import { type Contender, type Semaphore, TTL_MS } from '../libraries/contender.ts';
+import { waiting, withDefaults } from '../libraries/index.ts';
+import { aim, atLeast, figureOf, type Part, type Row, ratioToBest, rowOf, type Table } from '../part.ts';
 import { inRounds } from '../rounds.ts';
-import { commandUs, resetStats } from '../server-use.ts';
+import { commandUs, resetStats } from '../server-usage.ts';
 import { median, quantile } from '../stats.ts';
-import { CROWD_COLUMNS, CROWD_NOTE, crowdRows, WARM_UP_MS } from './crowd-table.ts';
+import { CLOSED_LOOP_COLUMNS, CLOSED_LOOP_NOTE, closedLoopRows, WARM_UP_MS } from './closed-loop-table.ts';
 
 const LIMIT = 5;
 const CONTENDERS = 64;
@@ -26,7 +26,7 @@ async function opened(contender: Contender, client: Client): Promise<Semaphore> 
 
 async function freeTable(server: RedisProcess, rounds: number, pairs: number): Promise<Table> {
   const clients: Client[] = [];
-  const runners = await inRounds(alone.filter(hasSemaphore), rounds, async (contender) => {
+  const runners = await inRounds(withDefaults.filter(hasSemaphore), rounds, async (contender) => {
     const client = await connect('ioredis5', server.port);
     clients.push(client);
     const semaphore = await opened(contender, client);
@@ -39,12 +39,12 @@ async function freeTable(server: RedisProcess, rounds: number, pairs: number): P
     };
   });
   for (const client of clients) client.close();
-  const floor = runners[0]?.seen ?? [];
-  const rows = runners.map(({ contender, seen, failed }) => {
+  const baseline = runners[0]?.measured ?? [];
+  const rows = runners.map(({ contender, measured, failed }) => {
     if (failed !== undefined) return rowOf(contender, {}, `did not run: ${failed}`);
-    const toFloor = median(seen.map(({ pairUs }, i) => pairUs / (floor[i]?.pairUs ?? Number.NaN)));
-    const pairUs = median(seen.map((one) => one.pairUs));
-    return rowOf(contender, { pairUs, toFloor, serverUs: median(seen.map((one) => one.serverUs)) });
+    const toFloor = median(measured.map(({ pairUs }, i) => pairUs / (baseline[i]?.pairUs ?? Number.NaN)));
+    const pairUs = median(measured.map((one) => one.pairUs));
+    return rowOf(contender, { pairUs, toFloor, serverUs: median(measured.map((one) => one.serverUs)) });
   });
   return {
     id: 'semaphore-free',
@@ -57,13 +57,13 @@ async function freeTable(server: RedisProcess, rounds: number, pairs: number): P
     rows,
     aims: [
       aim('semaphore alone: latency / floor', figureOf(rows, 'holdfast', 'toFloor'), 1.3),
-      aim('semaphore alone: latency / best rival', toBestRival(rows, 'pairUs', 'less'), 1),
+      aim('semaphore alone: latency / best rival', ratioToBest(rows, 'pairUs', 'less'), 1),
     ],
-    notes: [`The floor: two bare scripts, one ZADD and one ZREM, which count nothing. ${ONLY}`],
+    notes: [`The baseline: two bare scripts, one ZADD and one ZREM, which count nothing. ${ONLY}`],
   };
 }
 
-interface Asked {
+interface FailFastResult {
   readonly perSecond: number;
   readonly admittedPercent: number;
   readonly refusedP50Us: number;
@@ -71,15 +71,15 @@ interface Asked {
 }
 
 /** 64 loops in this process; whoever is refused asks again, whoever is not holds for 5 ms. */
-async function failFast(semaphore: Semaphore, name: string, runMs: number): Promise<Asked> {
+async function failFast(semaphore: Semaphore, name: string, runMs: number): Promise<FailFastResult> {
   const refusedUs: number[] = [];
   let admitted = 0;
   const until = performance.now() + runMs;
   const loop = async () => {
     while (performance.now() < until) {
-      const askedAt = performance.now();
+      const requestedAt = performance.now();
       const release = await semaphore.tryAcquire(name);
-      if (release === undefined) refusedUs.push((performance.now() - askedAt) * 1_000);
+      if (release === undefined) refusedUs.push((performance.now() - requestedAt) * 1_000);
       else {
         admitted++;
         await new Promise((resolve) => setTimeout(resolve, HOLD_MS));
@@ -99,7 +99,7 @@ async function failFast(semaphore: Semaphore, name: string, runMs: number): Prom
 
 async function failFastTable(server: RedisProcess, rounds: number, runMs: number): Promise<Table> {
   const clients: Client[] = [];
-  const chosen = alone.filter(hasSemaphore).filter(({ role }) => role !== 'floor');
+  const chosen = withDefaults.filter(hasSemaphore).filter(({ role }) => role !== 'floor');
   const runners = await inRounds(chosen, rounds, async (contender) => {
     const client = await connect('ioredis5', server.port);
     clients.push(client);
@@ -107,9 +107,9 @@ async function failFastTable(server: RedisProcess, rounds: number, runMs: number
     return () => failFast(semaphore, `bench:fast:${contender.id}`, runMs);
   });
   for (const client of clients) client.close();
-  const rows = runners.map(({ contender, seen, failed }) => {
+  const rows = runners.map(({ contender, measured, failed }) => {
     if (failed !== undefined) return rowOf(contender, {}, `did not run: ${failed}`);
-    const over = (key: keyof Asked) => median(seen.map((one) => one[key]));
+    const over = (key: keyof FailFastResult) => median(measured.map((one) => one[key]));
     return rowOf(contender, {
       perSecond: over('perSecond'),
       admittedPercent: over('admittedPercent'),
@@ -135,18 +135,18 @@ async function failFastTable(server: RedisProcess, rounds: number, runMs: number
 const waitingTable = (rows: Row[]): Table => ({
   id: 'semaphore-waiting',
   title: `Limit ${LIMIT}, ${CONTENDERS} that wait in 4 processes, held ${HOLD_MS} ms`,
-  columns: CROWD_COLUMNS,
+  columns: CLOSED_LOOP_COLUMNS,
   rows,
   aims: [
-    aimAtLeast(
+    atLeast(
       'semaphore, localTurns: use of the permits / best rival',
-      toBestRival(rows, 'use', 'more', 'holdfast-turns'),
+      ratioToBest(rows, 'use', 'more', 'holdfast-turns'),
       1,
     ),
-    aimAtLeast('semaphore, localTurns: Jain fairness', figureOf(rows, 'holdfast-turns', 'jain'), 0.99, ''),
-    aimAtLeast('semaphore: Jain fairness', figureOf(rows, 'holdfast', 'jain'), 0.99, ''),
+    atLeast('semaphore, localTurns: Jain fairness', figureOf(rows, 'holdfast-turns', 'jain'), 0.99, ''),
+    atLeast('semaphore: Jain fairness', figureOf(rows, 'holdfast', 'jain'), 0.99, ''),
   ],
-  notes: [CROWD_NOTE],
+  notes: [CLOSED_LOOP_NOTE],
   chart: 'use',
 });
 
@@ -160,7 +160,7 @@ export const semaphore: Part = {
     progress('fail fast');
     const fast = await failFastTable(server, quick ? 1 : 3, quick ? 100 : 1_000);
     const processes = quick ? 2 : 4;
-    const crowd = {
+    const workload = {
       kind: 'semaphore',
       processes,
       workers: CONTENDERS / processes,
@@ -171,7 +171,7 @@ export const semaphore: Part = {
       limit: LIMIT,
     } as const;
     const chosen = waiting.filter(hasSemaphore).filter(({ id }) => !quick || !id.endsWith('-best'));
-    const rows = await crowdRows(chosen, [server], crowd, quick ? 1 : 3, progress);
+    const rows = await closedLoopRows(chosen, [server], workload, quick ? 1 : 3, progress);
     return [free, fast, waitingTable(rows)];
   },
 };

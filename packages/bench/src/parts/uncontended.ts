@@ -2,21 +2,21 @@
 import { type RedisProcess, startServer } from '@holdfast/testkit';
 import { within } from '../bounded.ts';
 import { CLIENT_IDS, CLIENT_LABELS, type Client, type ClientId, connect } from '../clients.ts';
+import { type Contender, type Lock, TTL_MS } from '../libraries/contender.ts';
+import { withDefaults } from '../libraries/index.ts';
 import {
   aim,
-  aimAtLeast,
-  bestRival,
+  atLeast,
+  bestOther,
   figureOf,
   type Part,
   type Row,
+  ratioToBest,
   rowOf,
   type Table,
-  toBestRival,
 } from '../part.ts';
-import { type Contender, type Lock, TTL_MS } from '../rivals/contender.ts';
-import { alone } from '../rivals/index.ts';
 import { inRounds, type Runner } from '../rounds.ts';
-import { commandUs, resetStats } from '../server-use.ts';
+import { commandUs, resetStats } from '../server-usage.ts';
 import { median } from '../stats.ts';
 
 const IN_FLIGHT = 64;
@@ -40,7 +40,7 @@ interface Size {
 async function measure(server: RedisProcess, id: ClientId, size: Size): Promise<Table> {
   const closing: { lock: Lock; client: Client }[] = [];
   const runners = await inRounds(
-    alone.filter(({ on, lock }) => lock !== undefined && on.includes(id)),
+    withDefaults.filter(({ on, lock }) => lock !== undefined && on.includes(id)),
     size.rounds,
     async (contender) => {
       const client = await connect(id, server.port);
@@ -85,21 +85,21 @@ async function lanes(lock: Lock, { id }: Contender, laps: number, isNew = false)
 }
 
 function rowsOf(runners: readonly Runner<Round>[]): Row[] {
-  const floor = runners.find(({ contender }) => contender.id === 'floor')?.seen ?? [];
-  const toFloor = (seen: readonly Round[], key: 'pairUs' | 'serverUs') =>
-    median(seen.map((one, i) => one[key] / (floor[i]?.[key] ?? Number.NaN)));
-  return runners.map(({ contender, seen, failed }) =>
+  const baseline = runners.find(({ contender }) => contender.id === 'floor')?.measured ?? [];
+  const toFloor = (measured: readonly Round[], key: 'pairUs' | 'serverUs') =>
+    median(measured.map((one, i) => one[key] / (baseline[i]?.[key] ?? Number.NaN)));
+  return runners.map(({ contender, measured, failed }) =>
     rowOf(
       contender,
       failed === undefined
         ? {
-            pairUs: median(seen.map(({ pairUs }) => pairUs)),
-            pairToFloor: toFloor(seen, 'pairUs'),
-            perSecond: median(seen.map(({ perSecond }) => perSecond)),
-            newPerSecond: median(seen.map(({ newPerSecond }) => newPerSecond)),
-            newToKnown: median(seen.map(({ perSecond, newPerSecond }) => perSecond / newPerSecond)),
-            serverUs: median(seen.map(({ serverUs }) => serverUs)),
-            serverToFloor: toFloor(seen, 'serverUs'),
+            pairUs: median(measured.map(({ pairUs }) => pairUs)),
+            pairToFloor: toFloor(measured, 'pairUs'),
+            perSecond: median(measured.map(({ perSecond }) => perSecond)),
+            newPerSecond: median(measured.map(({ newPerSecond }) => newPerSecond)),
+            newToKnown: median(measured.map(({ perSecond, newPerSecond }) => perSecond / newPerSecond)),
+            serverUs: median(measured.map(({ serverUs }) => serverUs)),
+            serverToFloor: toFloor(measured, 'serverUs'),
           }
         : {},
       failed && `did not run: ${failed}`,
@@ -109,7 +109,7 @@ function rowsOf(runners: readonly Runner<Round>[]): Row[] {
 
 function tableOf(id: ClientId, rows: Row[]): Table {
   const client = CLIENT_LABELS[id];
-  const faster = bestRival(rows, 'perSecond', 'more');
+  const faster = bestOther(rows, 'perSecond', 'more');
   return {
     id: `uncontended-${id}`,
     title: `${client}: a free lock`,
@@ -123,11 +123,11 @@ function tableOf(id: ClientId, rows: Row[]): Table {
     ],
     rows,
     aims: [
-      aim(`${client}: latency / floor`, figureOf(rows, 'holdfast', 'pairToFloor'), 1.15),
-      aim(`${client}: latency / best rival`, toBestRival(rows, 'pairUs', 'less'), 1),
-      aimAtLeast(
+      aim(`${client}: latency / baseline`, figureOf(rows, 'holdfast', 'pairToFloor'), 1.15),
+      aim(`${client}: latency / best rival`, ratioToBest(rows, 'pairUs', 'less'), 1),
+      atLeast(
         `${client}: pairs/s with ${IN_FLIGHT} in flight / best rival${faster ? ` (${faster.row.label})` : ''}`,
-        toBestRival(rows, 'perSecond', 'more'),
+        ratioToBest(rows, 'perSecond', 'more'),
         1.5,
       ),
       aim(
@@ -135,7 +135,7 @@ function tableOf(id: ClientId, rows: Row[]): Table {
         figureOf(rows, 'holdfast', 'newToKnown'),
         1.1,
       ),
-      aim(`${client}: server time / floor`, figureOf(rows, 'holdfast', 'serverToFloor'), 1.5),
+      aim(`${client}: server time / baseline`, figureOf(rows, 'holdfast', 'serverToFloor'), 1.5),
     ],
     notes: [],
     chart: 'pairUs',

@@ -5,9 +5,9 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { build, type Rollup } from 'vite';
+import { type Contender, messageOf } from '../libraries/contender.ts';
+import { withDefaults } from '../libraries/index.ts';
 import { aim, figureOf, type Part, type Row, rowOf, type Settings, type Table } from '../part.ts';
-import { type Contender, messageOf } from '../rivals/contender.ts';
-import { alone } from '../rivals/index.ts';
 import { median } from '../stats.ts';
 
 const run = promisify(execFile);
@@ -24,18 +24,18 @@ async function startMs(script: string): Promise<number> {
 
 /** Over an empty program, in interleaved rounds. `undefined` for a package that does not come up. */
 async function importMs(packages: readonly string[], rounds: number): Promise<(number | string)[]> {
-  const seen = packages.map((): number[] => []);
+  const measured = packages.map((): number[] => []);
   const failed: (string | undefined)[] = [];
   for (let round = 0; round < rounds; round++) {
     const empty = await startMs('');
     for (const [i, name] of packages.entries()) {
       if (failed[i] !== undefined) continue;
       const ms = await startMs(`await import('${name}'); process.exit()`).catch(messageOf);
-      if (typeof ms === 'number') seen[i]?.push(ms - empty);
+      if (typeof ms === 'number') measured[i]?.push(ms - empty);
       else failed[i] = ms.slice(0, 100);
     }
   }
-  return packages.map((_, i) => failed[i] ?? median(seen[i] ?? []));
+  return packages.map((_, i) => failed[i] ?? median(measured[i] ?? []));
 }
 
 /** Minified and compressed, in kB, without the client that the application has anyway. */
@@ -61,7 +61,7 @@ async function packedKb(name: string, folder: string): Promise<number> {
 }
 
 async function rowsOf(rounds: number): Promise<Row[]> {
-  const packaged = alone.flatMap((contender) =>
+  const packaged = withDefaults.flatMap((contender) =>
     contender.package ? [{ contender, name: contender.package }] : [],
   );
   const times = await importMs(

@@ -24,7 +24,7 @@ const FIGURE = 90;
 const TITLE = 30;
 const PITCH = 24;
 const BAR = 14;
-/** A bar that can be seen, however small its value. */
+/** A bar that can be measured, however small its value. */
 const LEAST = 2;
 
 /** `undefined` when the table has nothing to draw. */

@@ -1,5 +1,5 @@
 /** Figures as text. */
-import { type Aim, bestRival, type Column, isMet, type Row, type Table, threeDigits } from '../part.ts';
+import { bestOther, type Column, isMet, type Row, type Table, type Target, threeDigits } from '../part.ts';
 
 export function figureText(row: Row, { id, digits }: Column): string {
   const value = row.figures[id];
@@ -7,20 +7,20 @@ export function figureText(row: Row, { id, digits }: Column): string {
   return value.toLocaleString('en-US', { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }
 
-/** Three digits say what can be seen. */
+/** Three digits say what can be measured. */
 export function numberText(value: number | null): string {
   if (value === null) return '–';
   return threeDigits(value).toLocaleString('en-US', { maximumFractionDigits: 3 });
 }
 
-export function saysOf(aim: Aim): string {
+export function verdictOf(aim: Target): string {
   const met = isMet(aim);
   if (met === undefined) return 'nobody to compare with';
   return met ? 'reached' : 'NOT REACHED';
 }
 
 /** What it is about, what was reached, what was aimed at. */
-export function aimCells({ what, reached, aim, atLeast, unit }: Aim): [string, string, string] {
+export function targetCells({ what, reached, aim, atLeast, unit }: Target): [string, string, string] {
   const withUnit = (text: string) => `${text} ${unit}`.trimEnd();
   return [what, withUnit(numberText(reached)), withUnit(`${atLeast ? '≥' : '≤'} ${numberText(aim)}`)];
 }
@@ -42,7 +42,7 @@ export function cellsBehind(table: Table): Ahead[] {
   if (ours === undefined) return [];
   return table.columns.flatMap((column) => {
     const own = ours.figures[column.id];
-    const best = column.better && bestRival(table.rows, column.id, column.better);
+    const best = column.better && bestOther(table.rows, column.id, column.better);
     if (own == null || !best || !isAhead(best.value, own, column.better)) return [];
     return [
       {

@@ -1,14 +1,14 @@
 /** A part on the page: its tables with their charts, words and aims. */
-import { type Aim, isMet, type Table } from '../part.ts';
-import type { Ran } from '../run.ts';
+import { isMet, type Table, type Target } from '../part.ts';
+import type { PartResult } from '../run.ts';
 import { chartOf } from './chart.ts';
-import { aimCells, figureText, saysOf } from './figures.ts';
+import { figureText, targetCells, verdictOf } from './figures.ts';
 
 /** Where the charts are, from the page. */
 export const CHARTS = 'benchmarks';
 export const chartFile = (table: Table, theme: string): string => `${table.id}-${theme}.svg`;
 
-export function partLines({ id, what, tables, failed, unhandled }: Ran): string[] {
+export function partLines({ id, what, tables, failed, unhandled }: PartResult): string[] {
   const notes = [...new Set(tables.flatMap((table) => table.notes))];
   return [
     `## ${id}: ${what}`,
@@ -37,15 +37,15 @@ function tableLines(table: Table): string[] {
     }),
     '',
     ...(words.length > 0 ? [...words, ''] : []),
-    ...aimLines(aims),
+    ...targetLines(aims),
   ];
 }
 
-function aimLines(aims: readonly Aim[]): string[] {
+function targetLines(aims: readonly Target[]): string[] {
   if (aims.length === 0) return [];
   const lines = aims.map((aim) => {
-    const says = isMet(aim) === false ? `**${saysOf(aim).toLowerCase()}**` : saysOf(aim);
-    return `| ${[...aimCells(aim), says].join(' | ')} |`;
+    const says = isMet(aim) === false ? `**${verdictOf(aim).toLowerCase()}**` : verdictOf(aim);
+    return `| ${[...targetCells(aim), says].join(' | ')} |`;
   });
   return ['| aim | reached | aimed at | |', '|---|--:|--:|---|', ...lines, ''];
 }

@@ -1,7 +1,7 @@
 /** `docs/benchmarks.md`, from results. */
-import { type Aim, isMet, type Table } from '../part.ts';
-import type { Ran, Result } from '../run.ts';
-import { aimCells, cellsBehind } from './figures.ts';
+import { isMet, type Table, type Target } from '../part.ts';
+import type { PartResult, Result } from '../run.ts';
+import { cellsBehind, targetCells } from './figures.ts';
 import { partLines } from './page-part.ts';
 
 /** Above it somebody else was at work too. */
@@ -33,7 +33,7 @@ const INTRO = [
   'npm run bench -- --only hot-lock --save   # the same for one part; the others stay as they were',
   '```',
   '',
-  'Holdfast beside the bare commands that Redis documents for a lock (`SET NX PX`, and a compare-and-delete script: the floor) and beside other libraries, each at its defaults and, where somebody waits, at its best documented settings. Everything in interleaved rounds, medians.',
+  'Holdfast beside the bare commands that Redis documents for a lock (`SET NX PX`, and a compare-and-delete script: the baseline) and beside other libraries, each at its defaults and, where somebody waits, at its best documented settings. Everything in interleaved rounds, medians.',
   'Absolute times on another machine mean little; compare rows, not pages. Nothing in the tests asserts a time. [What costs how much](../CONTRIBUTING.md#making-it-faster) is for those who want to make it faster.',
   '',
 ];
@@ -67,17 +67,17 @@ function measuredOf({ date, quick, load, machine }: Result): string {
 /** What a user decides by the figures of each part. */
 const DECIDES: readonly (readonly [what: string, parts: readonly string[]])[] = [
   ['A free lock', ['uncontended', 'weight']],
-  ['A crowd at one lock or semaphore', ['hot-lock', 'hand-off', 'semaphore']],
+  ['A workload at one lock or semaphore', ['hot-lock', 'hand-off', 'semaphore']],
   ['Many names', ['market', 'growth']],
   ['Several servers, and crashes', ['quorum', 'recovery']],
   ['Moving from another library', ['drop-ins']],
 ];
 
-function missedLines(parts: readonly Ran[]): string[] {
+function missedLines(parts: readonly PartResult[]): string[] {
   const aimsOf = (ids: readonly string[]) =>
     parts.filter(({ id }) => ids.includes(id)).flatMap(({ tables }) => tables.flatMap(({ aims }) => aims));
   const all = parts.flatMap(({ tables }) => tables.flatMap(({ aims }) => aims));
-  const missed = (aims: readonly Aim[]) => aims.filter((aim) => isMet(aim) === false);
+  const missed = (aims: readonly Target[]) => aims.filter((aim) => isMet(aim) === false);
   if (missed(all).length === 0) return ['## Aims', '', `All ${all.length} aims were reached.`, ''];
   const ids = parts.map(({ id }) => id);
   const others = ids.filter((id) => !DECIDES.some(([, known]) => known.includes(id)));
@@ -93,7 +93,7 @@ function missedLines(parts: readonly Ran[]): string[] {
     ...groups.flatMap(({ what, aims }) =>
       aims.length === 0
         ? []
-        : [`| **${what}** | | |`, ...aims.map((aim) => `| ${aimCells(aim).join(' | ')} |`)],
+        : [`| **${what}** | | |`, ...aims.map((aim) => `| ${targetCells(aim).join(' | ')} |`)],
     ),
     '',
   ];

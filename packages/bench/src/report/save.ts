@@ -19,11 +19,11 @@ export function save(result: Result, order: readonly string[]): void {
     writeFileSync(fileOf(part.id), `${JSON.stringify({ ...result, parts: [part] }, null, 1)}\n`);
   rmSync(join(DOCS, CHARTS), { recursive: true, force: true });
   mkdirSync(join(DOCS, CHARTS), { recursive: true });
-  for (const [file, text] of docsOf(keptResults(order))) writeFileSync(join(DOCS, file), text);
+  for (const [file, text] of docsOf(savedResults(order))) writeFileSync(join(DOCS, file), text);
 }
 
 /** What was kept, each a result of one part. @param order the ids of the parts, as they come on the page */
-export function keptResults(order: readonly string[]): Result[] {
+export function savedResults(order: readonly string[]): Result[] {
   const kept = order.map(fileOf).filter((file) => existsSync(file));
   return kept.map((file) => JSON.parse(readFileSync(file, 'utf8')) as Result);
 }

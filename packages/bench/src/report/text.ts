@@ -1,9 +1,9 @@
 /** The results for a terminal. */
 import { styleText } from 'node:util';
 import Table from 'cli-table3';
-import { type Aim, isMet, type Table as Measured } from '../part.ts';
-import type { Ran, Result } from '../run.ts';
-import { aimCells, figureText, saysOf } from './figures.ts';
+import { isMet, type Table as Measured, type Target } from '../part.ts';
+import type { PartResult, Result } from '../run.ts';
+import { figureText, targetCells, verdictOf } from './figures.ts';
 
 export function textOf(result: Result): string {
   const { server, node, cores } = result.machine;
@@ -11,7 +11,7 @@ export function textOf(result: Result): string {
   return [`${server}, Node ${node}, ${cores} cores${noise}`, ...result.parts.map(partText)].join('\n\n');
 }
 
-function partText({ id, tables, failed, unhandled }: Ran): string {
+function partText({ id, tables, failed, unhandled }: PartResult): string {
   const broken = failed === undefined ? [] : [`${id} BROKE DOWN: ${failed}`];
   const lost =
     unhandled.length === 0 ? [] : [`${id}: ${unhandled.length} unhandled rejections: ${unhandled[0]}`];
@@ -26,14 +26,14 @@ function tableText({ title, columns, rows, aims }: Measured): string {
   });
   for (const row of rows) table.push([row.label, ...columns.map((column) => figureText(row, column))]);
   const words = rows.flatMap(({ label, word }) => (word ? [`  ${label}: ${word}`] : []));
-  return [title, table.toString(), ...words, ...aims.map(aimText)].join('\n');
+  return [title, table.toString(), ...words, ...aims.map(targetText)].join('\n');
 }
 
-function aimText(aim: Aim): string {
-  const says = saysOf(aim);
+function targetText(aim: Target): string {
+  const says = verdictOf(aim);
   const met = isMet(aim);
   const coloured =
     met === undefined ? says : styleText(met ? 'green' : 'red', says, { stream: process.stdout });
-  const [what, reached, bound] = aimCells(aim);
+  const [what, reached, bound] = targetCells(aim);
   return `  ${what}: ${reached}, aim ${bound}: ${coloured}`;
 }

@@ -1,9 +1,9 @@
 import { type RedisProcess, startServer } from '@holdfast/testkit';
 import { type Client, connect } from '../../clients.ts';
+import type { Contender, Semaphore } from '../../libraries/contender.ts';
+import { withDefaults } from '../../libraries/index.ts';
 import { type Row, rowOf, type Settings, type Table } from '../../part.ts';
-import type { Contender, Semaphore } from '../../rivals/contender.ts';
-import { alone } from '../../rivals/index.ts';
-import { commandUs, resetStats } from '../../server-use.ts';
+import { commandUs, resetStats } from '../../server-usage.ts';
 import { median } from '../../stats.ts';
 import { flat, sizeColumn } from './sizes.ts';
 
@@ -50,7 +50,7 @@ export async function leasesTable({ quick, progress }: Settings): Promise<Table>
   const sizes = quick ? [10, 1_000] : [10, 100, 1_000, 10_000, 100_000];
   await using server = await startServer();
   const all: Holding[] = [];
-  for (const contender of alone.filter(({ semaphore, role }) => semaphore && role !== 'floor')) {
+  for (const contender of withDefaults.filter(({ semaphore, role }) => semaphore && role !== 'floor')) {
     const holding = await open(server, contender);
     for (const size of sizes) {
       progress(`${contender.label}, ${size} leases`);

@@ -1,10 +1,10 @@
 /** Holds many locks and does nothing else: what it sends are renewals. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { noteUnhandled } from '../../bounded.ts';
+import { recordUnhandled } from '../../bounded.ts';
 import { connect } from '../../clients.ts';
 import { countSent } from '../../count-sent.ts';
-import { contenderOf } from '../../rivals/index.ts';
+import { contenderOf } from '../../libraries/index.ts';
 
 export interface Assignment {
   readonly port: number;
@@ -28,7 +28,7 @@ const { port, contender, leases, ttlMs, runMs } = JSON.parse(process.env.ASSIGNM
 const BATCH = 500;
 
 process.once('disconnect', () => process.exit());
-noteUnhandled();
+recordUnhandled();
 const sent = countSent();
 const client = await connect('ioredis5', port);
 const lock = await contenderOf(contender).lock?.(client, { ttlMs });

@@ -1,8 +1,8 @@
 import { startServer, startWorker } from '@holdfast/testkit';
-import { next } from '../../crowd/crowd.ts';
-import { aim, aimAtLeast, figureOf, type Row, rowOf, type Settings, type Table } from '../../part.ts';
-import { type Contender, messageOf } from '../../rivals/contender.ts';
-import { contenderOf } from '../../rivals/index.ts';
+import { next } from '../../closed-loop/closed-loop.ts';
+import { type Contender, messageOf } from '../../libraries/contender.ts';
+import { contenderOf } from '../../libraries/index.ts';
+import { aim, atLeast, figureOf, type Row, rowOf, type Settings, type Table } from '../../part.ts';
 import type { Assignment, Renewed } from './renewals-worker.ts';
 
 const SCRIPT = new URL('../../../dist/parts/growth/renewals-worker.js', import.meta.url);
@@ -47,7 +47,7 @@ export async function renewalsTable({ quick, progress }: Settings): Promise<Tabl
     rows,
     aims: [
       ...compared.map((size) =>
-        aimAtLeast(`${size.toLocaleString('en-US')} leases: renewals per round trip`, of(size), 100, ''),
+        atLeast(`${size.toLocaleString('en-US')} leases: renewals per round trip`, of(size), 100, ''),
       ),
       aim(
         `client CPU per renewal, leases of a process: ${most.toLocaleString('en-US')} / ${least}`,

@@ -1,17 +1,17 @@
 /** One lister or buyer, in a process of its own. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { noteUnhandled } from '../../bounded.ts';
+import { recordUnhandled } from '../../bounded.ts';
 import { connect } from '../../clients.ts';
-import { nowMs } from '../../crowd/turn.ts';
-import type { Lock } from '../../rivals/contender.ts';
-import { contenderOf } from '../../rivals/index.ts';
+import { nowMs } from '../../closed-loop/turn.ts';
+import type { Lock } from '../../libraries/contender.ts';
+import { contenderOf } from '../../libraries/index.ts';
 import { buy, itemOf, list, lockOf, pick } from './deals.ts';
 import type { Assignment, Traded } from './market.ts';
 
 const { port, contender, role, id } = JSON.parse(process.env.ASSIGNMENT ?? '{}') as Assignment;
 process.once('disconnect', () => process.exit());
-noteUnhandled();
+recordUnhandled();
 const redis = new Redis({ port });
 await redis.ping();
 const one = contenderOf(contender);

@@ -1,13 +1,13 @@
 /** The textbook's marketplace, five listers and five buyers in processes of their own, with a lock on the single item. */
 import { startServer, startWorker, type Worker } from '@holdfast/testkit';
 import { Redis } from 'ioredis';
-import { next, type Tried } from '../../crowd/crowd.ts';
-import { nowMs } from '../../crowd/turn.ts';
-import { aimAtLeast, bestRival, type Part, type Row, rowOf, type Table, toBestRival } from '../../part.ts';
-import { type Contender, messageOf } from '../../rivals/contender.ts';
-import { atTheirBest } from '../../rivals/index.ts';
+import { next, type Outcome } from '../../closed-loop/closed-loop.ts';
+import { nowMs } from '../../closed-loop/turn.ts';
+import { type Contender, messageOf } from '../../libraries/contender.ts';
+import { bestConfigured } from '../../libraries/index.ts';
+import { atLeast, bestOther, type Part, type Row, ratioToBest, rowOf, type Table } from '../../part.ts';
 import { median, quantile, sum } from '../../stats.ts';
-import { WARM_UP_MS } from '../crowd-table.ts';
+import { WARM_UP_MS } from '../closed-loop-table.ts';
 import { open, totalFunds } from './deals.ts';
 
 type Role = 'lister' | 'buyer';
@@ -87,20 +87,20 @@ async function tradeWith(workers: readonly Worker[], { warmUpMs, runMs }: Window
 
 /** At their best settings, where they have such. */
 const chosen = (quick: boolean): Contender[] =>
-  atTheirBest.filter(({ id }) => !quick || ['holdfast', 'polling'].includes(id));
+  bestConfigured.filter(({ id }) => !quick || ['holdfast', 'polling'].includes(id));
 
-function rowFor(contender: Contender, runs: readonly Tried<Trade>[]): Row {
+function rowFor(contender: Contender, runs: readonly Outcome<Trade>[]): Row {
   const broken = runs.find((run) => 'failed' in run);
   if (broken !== undefined) return rowOf(contender, {}, `did not run: ${broken.failed}`);
-  const seen = runs.flatMap((run) => ('seen' in run ? [run.seen] : []));
-  const over = (key: keyof Trade) => median(seen.map((one) => one[key]));
-  const failures = sum(seen.map((one) => one.failures));
+  const measured = runs.flatMap((run) => ('measured' in run ? [run.measured] : []));
+  const over = (key: keyof Trade) => median(measured.map((one) => one[key]));
+  const failures = sum(measured.map((one) => one.failures));
   const figures = { perSecond: over('perSecond'), meanMs: over('meanMs'), p99Ms: over('p99Ms') };
   return rowOf(contender, figures, failures > 0 ? `${failures} operations failed` : undefined);
 }
 
 function tableOf(each: number, rows: Row[]): Table {
-  const ahead = bestRival(rows, 'perSecond', 'more');
+  const ahead = bestOther(rows, 'perSecond', 'more');
   return {
     id: 'market',
     title: `The marketplace, a lock on each item, ${each} listers and ${each} buyers`,
@@ -111,9 +111,9 @@ function tableOf(each: number, rows: Row[]): Table {
     ],
     rows,
     aims: [
-      aimAtLeast(
+      atLeast(
         `marketplace: deals/s / best rival${ahead ? ` (${ahead.row.label})` : ''}`,
-        toBestRival(rows, 'perSecond', 'more'),
+        ratioToBest(rows, 'perSecond', 'more'),
         1,
       ),
     ],
@@ -131,21 +131,21 @@ export const market: Part = {
     await using server = await startServer();
     const redis = new Redis({ port: server.port });
     const each = quick ? 2 : 5;
-    const runs = new Map<Contender, Tried<Trade>[]>(chosen(quick).map((one) => [one, []]));
+    const runs = new Map<Contender, Outcome<Trade>[]>(chosen(quick).map((one) => [one, []]));
     for (let round = 0; round < (quick ? 1 : 2); round++)
-      for (const [contender, seen] of runs) {
+      for (const [contender, measured] of runs) {
         progress(contender.label);
-        const tried = await trade(redis, contender, each, quick ? QUICK : WHOLE).then(
-          (one) => ({ seen: one }),
+        const outcome = await trade(redis, contender, each, quick ? QUICK : WHOLE).then(
+          (one) => ({ measured: one }),
           (error: unknown) => ({ failed: messageOf(error) }),
         );
-        seen.push(tried);
+        measured.push(outcome);
       }
     redis.disconnect();
     return [
       tableOf(
         each,
-        [...runs].map(([contender, seen]) => rowFor(contender, seen)),
+        [...runs].map(([contender, measured]) => rowFor(contender, measured)),
       ),
     ];
   },

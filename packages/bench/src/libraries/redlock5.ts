@@ -3,14 +3,14 @@ import type { Redis } from 'ioredis';
 import type { Settings } from 'redlock';
 import { ioredisOf } from '../clients.ts';
 import { type Contender, type Lock, TTL_MS } from './contender.ts';
-import { opened, singleTries } from './redlock-opened.ts';
+import { adaptRedlock, singleAttempts } from './redlock-adapter.ts';
 
 /** For about as long as Holdfast waits by default. Shorter delays did not do better, and longer ones did worse. */
 export const SHORT_RETRIES: Partial<Settings> = { retryCount: 1_000, retryDelay: 10, retryJitter: 10 };
 
 async function open(clients: readonly Redis[], ttlMs: number, settings?: Partial<Settings>): Promise<Lock> {
   const { default: Redlock } = await import('redlock');
-  return opened(new Redlock(clients, settings), ttlMs);
+  return adaptRedlock(new Redlock(clients, settings), ttlMs);
 }
 
 const common = {
@@ -32,7 +32,7 @@ export const redlock5Best: Contender = {
   ...common,
   id: 'redlock5-best',
   label: 'redlock 5, retries 10 ms',
-  onlyWaiting: true,
+  tuned: true,
   lock: (client, { ttlMs }) => open([ioredisOf(client)], ttlMs, SHORT_RETRIES),
-  quorum: async (nodes) => singleTries(await open(nodes, TTL_MS, { retryCount: 0 })),
+  quorum: async (nodes) => singleAttempts(await open(nodes, TTL_MS, { retryCount: 0 })),
 };

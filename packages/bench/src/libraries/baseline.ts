@@ -1,4 +1,4 @@
-/** The floor: the two commands that Redis documents for a lock, on the same client, with nothing around them. */
+/** The baseline: the two commands that Redis documents for a lock, on the same client, with nothing around them. */
 import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
@@ -15,7 +15,7 @@ const POLL_MS = 1;
 const TOKEN_BYTES = 16;
 let pool = Buffer.alloc(0);
 
-/** From a pool: 16 random bytes at a time cost as much as all the rest that the floor does in this process. */
+/** From a pool: 16 random bytes at a time cost as much as all the rest that the baseline does in this process. */
 function newToken(): string {
   if (pool.length === 0) pool = randomBytes(256 * TOKEN_BYTES);
   const token = pool.toString('base64url', 0, TOKEN_BYTES);
@@ -54,7 +54,7 @@ async function lock(client: Client, ttlMs: number, polling: boolean): Promise<Lo
     async acquire(name) {
       const token = newToken();
       while ((await bare.set(name, token, ttlMs)) !== 'OK') {
-        if (!polling) throw new Error('the floor was refused');
+        if (!polling) throw new Error('the baseline was refused');
         await sleep(POLL_MS);
       }
       return () => bare.run(RELEASE_SHA, name, [token]);
@@ -70,7 +70,7 @@ async function quorum(nodes: readonly Redis[], ttlMs: number): Promise<Lock> {
     async acquire(name) {
       const token = newToken();
       const answers = await Promise.all(bares.map((bare) => bare.set(name, token, ttlMs)));
-      if (answers.some((answer) => answer !== 'OK')) throw new Error('the floor was refused');
+      if (answers.some((answer) => answer !== 'OK')) throw new Error('the baseline was refused');
       return () => Promise.all(bares.map((bare) => bare.run(RELEASE_SHA, name, [token])));
     },
   };
@@ -88,7 +88,7 @@ async function semaphore(client: Client, ttlMs: number): Promise<Semaphore> {
 }
 
 /** `semaphore`: two scripts with one ZADD and one ZREM, and no limit. */
-export const floor: Contender = {
+export const baseline: Contender = {
   id: 'floor',
   label: 'bare commands',
   role: 'floor',
@@ -104,7 +104,7 @@ export const polling: Contender = {
   id: 'polling',
   label: 'bare commands, asked again every 1 ms',
   role: 'floor',
-  onlyWaiting: true,
+  tuned: true,
   on: ['ioredis5', 'ioredis6', 'node-redis'],
   commands: { set: 1, evalsha: 1 },
   lock: (client, { ttlMs }) => lock(client, ttlMs, true),

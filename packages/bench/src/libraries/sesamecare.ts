@@ -1,42 +1,35 @@
-/// <reference path="./untyped.d.ts" />
 import type { Redis } from 'ioredis';
 import type { Settings } from 'redlock';
 import { ioredisOf } from '../clients.ts';
 import { type Contender, type Lock, TTL_MS } from './contender.ts';
+import { adaptRedlock, singleAttempts } from './redlock-adapter.ts';
 import { SHORT_RETRIES } from './redlock5.ts';
 
 async function open(clients: readonly Redis[], ttlMs: number, settings?: Partial<Settings>): Promise<Lock> {
-  const { default: Redlock } = await import('redlock4');
-  const redlock = new Redlock([...clients], settings);
-  redlock.on('clientError', () => {});
-  return {
-    async acquire(name) {
-      const lock = await redlock.lock(name, ttlMs);
-      return () => lock.unlock();
-    },
-  };
+  const { Redlock } = await import('@sesamecare-oss/redlock');
+  return adaptRedlock(new Redlock([...clients], settings), ttlMs);
 }
 
 const common = {
   role: 'rival',
-  package: 'redlock4',
+  package: '@sesamecare-oss/redlock',
   on: ['ioredis5', 'ioredis6'],
   commands: { evalsha: 1 },
 } as const;
 
-export const redlock4: Contender = {
+export const sesamecare: Contender = {
   ...common,
-  id: 'redlock4',
-  label: 'redlock 4',
+  id: 'sesamecare',
+  label: '@sesamecare-oss/redlock',
   lock: (client, { ttlMs }) => open([ioredisOf(client)], ttlMs),
   quorum: (nodes) => open(nodes, TTL_MS),
 };
 
-export const redlock4Best: Contender = {
+export const sesamecareBest: Contender = {
   ...common,
-  id: 'redlock4-best',
-  label: 'redlock 4, retries 10 ms',
-  onlyWaiting: true,
+  id: 'sesamecare-best',
+  label: '@sesamecare-oss/redlock, retries 10 ms',
+  tuned: true,
   lock: (client, { ttlMs }) => open([ioredisOf(client)], ttlMs, SHORT_RETRIES),
-  quorum: (nodes) => open(nodes, TTL_MS, SHORT_RETRIES),
+  quorum: async (nodes) => singleAttempts(await open(nodes, TTL_MS, { retryCount: 0 })),
 };

@@ -7,9 +7,9 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { Redlock as Fork } from '@sesamecare-oss/redlock';
 import { Holdfast } from 'holdfast';
-import { Mutex as ChangedMutex, Semaphore as ChangedSemaphore } from 'holdfast/redis-semaphore';
-import { Redlock as Changed } from 'holdfast/redlock';
-import Changed4 from 'holdfast/redlock4';
+import { Mutex as DropInMutex, Semaphore as DropInSemaphore } from 'holdfast/redis-semaphore';
+import { Redlock as DropIn } from 'holdfast/redlock';
+import DropIn4 from 'holdfast/redlock4';
 import { Redis } from 'ioredis';
 import { Mutex, Semaphore } from 'redis-semaphore';
 import Redlock5 from 'redlock';
@@ -30,7 +30,7 @@ interface RedlockLike {
   acquire(names: string[], ttlMs: number, settings?: object): Promise<{ release(): Promise<unknown> }>;
 }
 
-const PATIENT = { retryCount: -1, retryDelay: 5, retryJitter: 5 };
+const FAST_RETRIES = { retryCount: -1, retryDelay: 5, retryJitter: 5 };
 
 function redlockLike(redlock: RedlockLike): Locks {
   const acquire = async (name: string, settings: object) => {
@@ -51,8 +51,8 @@ interface Redlock4Like {
   lock(name: string, ttlMs: number): Promise<{ unlock(): Promise<unknown> }>;
 }
 
-function redlock4Like(make: (settings: typeof PATIENT) => Redlock4Like): Locks {
-  const [once, patient] = [make({ ...PATIENT, retryCount: 0 }), make(PATIENT)];
+function redlock4Like(make: (settings: typeof FAST_RETRIES) => Redlock4Like): Locks {
+  const [once, patient] = [make({ ...FAST_RETRIES, retryCount: 0 }), make(FAST_RETRIES)];
   return {
     async tryAcquire(name) {
       const lock = await once.lock(name, 10_000).catch(() => undefined);
@@ -125,7 +125,7 @@ afterAll(async () => {
   await server?.shutdown();
 });
 
-const changedRedlock = () => redlockLike(new Changed([connect()], { ...PATIENT, queue: false }));
+const dropInRedlock = () => redlockLike(new DropIn([connect()], { ...FAST_RETRIES, queue: false }));
 
 function handMade(): Locks {
   const client = connect();
@@ -148,16 +148,16 @@ function ownApi(): Locks {
 const PAIRS: Record<string, { before: () => Locks; after: () => Locks }> = {
   "a hand-made lock, or redis-py's": { before: handMade, after: ownApi },
   'redlock 5': {
-    before: () => redlockLike(new Redlock5([connect()], PATIENT) as unknown as RedlockLike),
-    after: changedRedlock,
+    before: () => redlockLike(new Redlock5([connect()], FAST_RETRIES) as unknown as RedlockLike),
+    after: dropInRedlock,
   },
   '@sesamecare-oss/redlock': {
-    before: () => redlockLike(new Fork([connect()], PATIENT)),
-    after: changedRedlock,
+    before: () => redlockLike(new Fork([connect()], FAST_RETRIES)),
+    after: dropInRedlock,
   },
   'redlock 4': {
     before: () => redlock4Like((settings) => new Redlock4([connect()], settings)),
-    after: () => redlock4Like((settings) => new Changed4([connect()], { ...settings, queue: false })),
+    after: () => redlock4Like((settings) => new DropIn4([connect()], { ...settings, queue: false })),
   },
   "redis-semaphore's Mutex": {
     before: () => {
@@ -166,7 +166,7 @@ const PAIRS: Record<string, { before: () => Locks; after: () => Locks }> = {
     },
     after: () => {
       const client = connect();
-      return mutexLike((name, options) => new ChangedMutex(client, name, { ...options, queue: false }));
+      return mutexLike((name, options) => new DropInMutex(client, name, { ...options, queue: false }));
     },
   },
 };
@@ -174,10 +174,10 @@ const PAIRS: Record<string, { before: () => Locks; after: () => Locks }> = {
 describe.each(Object.entries(PAIRS))('beside %s', (title, { before, after }) => {
   test('each is refused while the other holds', async () => {
     const name = `held beside ${title}`;
-    const [old, changed] = [before(), after()];
+    const [old, dropIn] = [before(), after()];
     for (const [holder, other] of [
-      [old, changed],
-      [changed, old],
+      [old, dropIn],
+      [dropIn, old],
     ] as const) {
       const release = await holder.tryAcquire(name);
       expect(await other.tryAcquire(name)).toBeUndefined();
@@ -202,13 +202,13 @@ describe.each(Object.entries(PAIRS))('beside %s', (title, { before, after }) => 
       }
     };
     // Whoever has had ten turns goes on until the one process of the library of before has had its own.
-    const crowd = Array.from({ length: 4 }, async () => {
+    const workload = Array.from({ length: 4 }, async () => {
       const locks = after();
       while (!over) await turnsOf(locks);
     });
     expect(await turnsOf(before())).toBe(10);
     over = true;
-    await Promise.all(crowd);
+    await Promise.all(workload);
   });
 });
 
@@ -224,7 +224,7 @@ test("semaphores beside redis-semaphore's have a limit of their own, and neither
   };
   const visits = Array.from({ length: 10 }, () => [
     visit('before', 2, new Semaphore(client, 'api', 2)),
-    visit('after', 3, new ChangedSemaphore(client, 'api', 3)),
+    visit('after', 3, new DropInSemaphore(client, 'api', 3)),
   ]);
   await Promise.all(visits.flat());
 });

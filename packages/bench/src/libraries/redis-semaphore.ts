@@ -71,5 +71,5 @@ export const redisSemaphoreBest: Contender = {
   ...withOptions(BEST),
   id: 'redis-semaphore-best',
   label: 'redis-semaphore, retries 2 ms',
-  onlyWaiting: true,
+  tuned: true,
 };

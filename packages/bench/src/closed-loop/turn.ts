@@ -1,12 +1,12 @@
 /** What one worker did for one hold. Times are ms of the clock that all processes of this machine share. */
 export interface Turn {
-  readonly askedAt: number;
+  readonly requestedAt: number;
   /** When it was given up on; the worker asks again at once and goes on waiting. */
   readonly failedAt: number[];
   /** Not there: still waiting at the end. */
-  gotAt?: number;
+  acquiredAt?: number;
   /** Just before the release, or at the end when it still held then. */
-  leftAt?: number;
+  releasedAt?: number;
   /** The release was answered with an error. */
   releaseFailed?: true;
 }

@@ -9,7 +9,7 @@ interface Retries {
 }
 
 /** For about as long as Holdfast waits by default. Over three servers 10 ms did best of 2, 5, 10, 20 and 50. */
-const PATIENT: Retries = { retryDelay: 10, retryAttempts: 1_000 };
+const FAST_RETRIES: Retries = { retryDelay: 10, retryAttempts: 1_000 };
 
 /** A lock object is made for one name, and may be used again. */
 function locks(lockOf: (key: string) => ReturnType<typeof createLock>): Lock {
@@ -54,8 +54,8 @@ export const redlockUniversal: Contender = {
 };
 
 export const redlockUniversalBest: Contender = {
-  ...withRetries(PATIENT),
+  ...withRetries(FAST_RETRIES),
   id: 'redlock-universal-best',
   label: 'redlock-universal, retries 10 ms',
-  onlyWaiting: true,
+  tuned: true,
 };

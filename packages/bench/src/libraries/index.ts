@@ -1,7 +1,8 @@
 /** Everybody who is measured. */
+
+import { baseline, polling } from './baseline.ts';
 import type { Contender } from './contender.ts';
 import { dropIns } from './drop-ins.ts';
-import { floor, polling } from './floor.ts';
 import { holdfast, holdfastTurns } from './holdfast.ts';
 import { nodeRedisson } from './node-redisson.ts';
 import { redisSemaphore, redisSemaphoreBest } from './redis-semaphore.ts';
@@ -12,7 +13,7 @@ import { sesamecare, sesamecareBest } from './sesamecare.ts';
 import { simpleRedisMutex, simpleRedisMutexBest } from './simple-redis-mutex.ts';
 
 export const contenders: readonly Contender[] = [
-  floor,
+  baseline,
   polling,
   holdfast,
   holdfastTurns,
@@ -37,9 +38,9 @@ export const contenderOf = (id: string): Contender => {
   return found;
 };
 
-/** Where somebody waits: the floor would throw. */
+/** Where somebody waits: the baseline would throw. */
 export const waiting = contenders.filter(({ id }) => id !== 'floor');
 /** The same, each once: with its best settings where it has such. */
-export const atTheirBest = waiting.filter(({ id }) => !waiting.some((one) => one.id === `${id}-best`));
+export const bestConfigured = waiting.filter(({ id }) => !waiting.some((one) => one.id === `${id}-best`));
 /** Where nobody waits. */
-export const alone = contenders.filter(({ onlyWaiting }) => !onlyWaiting);
+export const withDefaults = contenders.filter(({ tuned }) => !tuned);

@@ -32,6 +32,6 @@ export const simpleRedisMutexBest: Contender = {
   ...common,
   id: 'simple-redis-mutex-best',
   label: 'simple-redis-mutex, polls 100 ms',
-  onlyWaiting: true,
+  tuned: true,
   lock: (client, { ttlMs }) => open(client, { ...BEST, timeout: ttlMs }),
 };

@@ -64,5 +64,5 @@ export const holdfastTurns: Contender = {
   ...withOptions({ localTurns: true }),
   id: 'holdfast-turns',
   label: 'Holdfast, localTurns',
-  onlyWaiting: true,
+  tuned: true,
 };

@@ -6,12 +6,12 @@ export interface Contender {
   readonly id: string;
   /** As it stands in the tables; says what is not left at its default. */
   readonly label: string;
-  /** The floor is no rival: it is what the others are measured by. */
+  /** The baseline is no rival: it is what the others are measured by. */
   readonly role: 'holdfast' | 'floor' | 'rival';
   /** The npm package, by the name that it is installed under. */
   readonly package?: string;
   /** Its settings are about waiting only: nothing to measure where nobody waits. */
-  readonly onlyWaiting?: true;
+  readonly tuned?: true;
   /** Locks on one server with these clients, the first of which is used where one is enough. */
   readonly on: readonly ClientId[];
   /** Commands of one acquire + release that the client sends, and how many of each the server counts are those: what scripts do inside is counted too, and is in the time of the script already. */
@@ -35,7 +35,7 @@ export interface SemaphoreOptions extends LockOptions {
 export type Release = () => Promise<unknown>;
 
 export interface Lock {
-  /** Waits as the library waits, and rejects when it gives up. The floor does not wait: it throws when it is refused. */
+  /** Waits as the library waits, and rejects when it gives up. The baseline does not wait: it throws when it is refused. */
   acquire(name: string): Promise<Release>;
   close?(): Promise<unknown>;
 }

@@ -1,13 +1,13 @@
 /** Many workers in several processes for one lock, or for the permits of one semaphore. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type RedisProcess, startWorker, type Worker } from '@holdfast/testkit';
-import { type Contender, messageOf } from '../rivals/contender.ts';
-import { serverUse, spent } from '../server-use.ts';
+import { type Contender, messageOf } from '../libraries/contender.ts';
+import { serverUsage, usageBetween } from '../server-usage.ts';
 import { sum } from '../stats.ts';
 import { type Contended, summarize } from './summary.ts';
 import { nowMs, type Turn } from './turn.ts';
 
-export interface Crowd {
+export interface ClosedLoop {
   readonly kind: 'lock' | 'semaphore' | 'quorum';
   readonly processes: number;
   /** In each process. */
@@ -22,7 +22,7 @@ export interface Crowd {
 }
 
 /** Handed to a worker when it starts. */
-export interface Assignment extends Crowd {
+export interface Assignment extends ClosedLoop {
   readonly contender: string;
   readonly ports: readonly number[];
   readonly name: string;
@@ -37,7 +37,7 @@ export interface Finished {
   readonly lastFailure?: string;
 }
 
-export interface Crowded extends Contended {
+export interface ClosedLoopResult extends Contended {
   /** Per acquisition, sent to all servers together. */
   readonly commands: number;
   /** Per acquisition, in and out, of all servers together. */
@@ -49,28 +49,28 @@ export interface Crowded extends Contended {
 }
 
 /** What it came to, or why it came to nothing. */
-export type Tried<T> = { readonly seen: T } | { readonly failed: string };
+export type Outcome<T> = { readonly measured: T } | { readonly failed: string };
 
 /** Found from `src` (the tests) and from `dist` alike: processes run what was built. */
-const SCRIPT = new URL('../../dist/crowd/crowd-worker.js', import.meta.url);
+const SCRIPT = new URL('../../dist/closed-loop/closed-loop-worker.js', import.meta.url);
 const START_WITHIN_MS = 60_000;
 /** For the turns of a whole window to arrive. */
 const END_WITHIN_MS = 15_000;
 let runs = 0;
 
-export async function tryCrowd(
+export async function runClosedLoop(
   { id }: Contender,
   servers: readonly RedisProcess[],
-  crowd: Crowd,
-): Promise<Tried<Crowded>> {
+  workload: ClosedLoop,
+): Promise<Outcome<ClosedLoopResult>> {
   const ports = servers.map(({ port }) => port);
-  const name = `bench:crowd:${id}:${++runs}`;
-  const ASSIGNMENT = JSON.stringify({ ...crowd, contender: id, ports, name } satisfies Assignment);
-  const processes = Array.from({ length: crowd.processes }, () =>
+  const name = `bench:loop:${id}:${++runs}`;
+  const ASSIGNMENT = JSON.stringify({ ...workload, contender: id, ports, name } satisfies Assignment);
+  const processes = Array.from({ length: workload.processes }, () =>
     startWorker(SCRIPT, { env: { ASSIGNMENT } }),
   );
   try {
-    return { seen: await run(processes, servers, crowd) };
+    return { measured: await run(processes, servers, workload) };
   } catch (error) {
     return { failed: messageOf(error) };
   } finally {
@@ -81,37 +81,37 @@ export async function tryCrowd(
 async function run(
   processes: readonly Worker[],
   servers: readonly RedisProcess[],
-  { warmUpMs, runMs, limit }: Crowd,
-): Promise<Crowded> {
+  { warmUpMs, runMs, limit }: ClosedLoop,
+): Promise<ClosedLoopResult> {
   await Promise.all(processes.map((one) => next(one, 'ready', START_WITHIN_MS)));
   const from = nowMs() + warmUpMs;
   const window = { from, until: from + runMs };
   for (const one of processes) one.send(window);
   await sleep(from - nowMs());
-  const before = await serverUse(servers);
+  const before = await serverUsage(servers);
   const finishing = Promise.all(
     processes.map((one) => next(one, 'done', warmUpMs + runMs + END_WITHIN_MS) as Promise<Finished>),
   );
   const [done, used] = await Promise.all([
     finishing,
-    sleep(window.until - nowMs()).then(async () => spent(before, await serverUse(servers))),
+    sleep(window.until - nowMs()).then(async () => usageBetween(before, await serverUsage(servers))),
   ]);
-  const seen = summarize(
+  const measured = summarize(
     done.flatMap(({ turns }) => turns),
     window,
     limit,
   );
-  const word = wordOf(done, seen);
+  const word = remarkOf(done, measured);
   return {
-    ...seen,
-    commands: sum(done.map(({ commands }) => commands)) / seen.acquisitions,
-    bytes: used.bytes / seen.acquisitions,
-    serverUs: used.cpuUs / seen.acquisitions,
+    ...measured,
+    commands: sum(done.map(({ commands }) => commands)) / measured.acquisitions,
+    bytes: used.bytes / measured.acquisitions,
+    serverUs: used.cpuUs / measured.acquisitions,
     ...(word && { word }),
   };
 }
 
-function wordOf(done: readonly Finished[], { failures, failedReleases, violations }: Contended): string {
+function remarkOf(done: readonly Finished[], { failures, failedReleases, violations }: Contended): string {
   const lost = sum(done.map(({ unhandled }) => unhandled.length));
   const last = done.find(({ lastFailure }) => lastFailure)?.lastFailure;
   const counts = [

@@ -1,14 +1,14 @@
 /** What the server says of itself: its own time, its processor's time, bytes. */
 import type { RedisProcess } from '@holdfast/testkit';
 
-export interface ServerUse {
+export interface ServerUsage {
   readonly cpuUs: number;
   /** In and out. */
   readonly bytes: number;
 }
 
 /** Of several servers together, since they were started. */
-export async function serverUse(servers: readonly RedisProcess[]): Promise<ServerUse> {
+export async function serverUsage(servers: readonly RedisProcess[]): Promise<ServerUsage> {
   const infos = await Promise.all(servers.map(async (server) => String(await server.command('INFO'))));
   const sum = (...names: string[]) =>
     infos.reduce((all, info) => all + names.reduce((of, name) => of + field(info, name), 0), 0);
@@ -18,7 +18,7 @@ export async function serverUse(servers: readonly RedisProcess[]): Promise<Serve
   };
 }
 
-export const spent = (from: ServerUse, to: ServerUse): ServerUse => ({
+export const usageBetween = (from: ServerUsage, to: ServerUsage): ServerUsage => ({
   cpuUs: to.cpuUs - from.cpuUs,
   bytes: to.bytes - from.bytes,
 });

@@ -6,7 +6,7 @@ interface Redlock {
   acquire(resources: string[], durationMs: number): Promise<{ release(): Promise<unknown> }>;
 }
 
-export function opened(redlock: Redlock, ttlMs: number): Lock {
+export function adaptRedlock(redlock: Redlock, ttlMs: number): Lock {
   return {
     async acquire(name) {
       const lock = await redlock.acquire([name], ttlMs);
@@ -22,7 +22,7 @@ const MAX_PAUSE_MS = 20;
  * against it. With many waiters each node soon belongs to another one and nobody gets on until somebody gives up, whatever the
  * delay. What helps is to make every try a call of its own, since a call that fails gives its votes back.
  */
-export function singleTries({ acquire }: Lock): Lock {
+export function singleAttempts({ acquire }: Lock): Lock {
   return {
     async acquire(name) {
       for (;;) {

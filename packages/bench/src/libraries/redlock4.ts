@@ -1,35 +1,42 @@
+/// <reference path="./untyped.d.ts" />
 import type { Redis } from 'ioredis';
 import type { Settings } from 'redlock';
 import { ioredisOf } from '../clients.ts';
 import { type Contender, type Lock, TTL_MS } from './contender.ts';
-import { opened, singleTries } from './redlock-opened.ts';
 import { SHORT_RETRIES } from './redlock5.ts';
 
 async function open(clients: readonly Redis[], ttlMs: number, settings?: Partial<Settings>): Promise<Lock> {
-  const { Redlock } = await import('@sesamecare-oss/redlock');
-  return opened(new Redlock([...clients], settings), ttlMs);
+  const { default: Redlock } = await import('redlock4');
+  const redlock = new Redlock([...clients], settings);
+  redlock.on('clientError', () => {});
+  return {
+    async acquire(name) {
+      const lock = await redlock.lock(name, ttlMs);
+      return () => lock.unlock();
+    },
+  };
 }
 
 const common = {
   role: 'rival',
-  package: '@sesamecare-oss/redlock',
+  package: 'redlock4',
   on: ['ioredis5', 'ioredis6'],
   commands: { evalsha: 1 },
 } as const;
 
-export const sesamecare: Contender = {
+export const redlock4: Contender = {
   ...common,
-  id: 'sesamecare',
-  label: '@sesamecare-oss/redlock',
+  id: 'redlock4',
+  label: 'redlock 4',
   lock: (client, { ttlMs }) => open([ioredisOf(client)], ttlMs),
   quorum: (nodes) => open(nodes, TTL_MS),
 };
 
-export const sesamecareBest: Contender = {
+export const redlock4Best: Contender = {
   ...common,
-  id: 'sesamecare-best',
-  label: '@sesamecare-oss/redlock, retries 10 ms',
-  onlyWaiting: true,
+  id: 'redlock4-best',
+  label: 'redlock 4, retries 10 ms',
+  tuned: true,
   lock: (client, { ttlMs }) => open([ioredisOf(client)], ttlMs, SHORT_RETRIES),
-  quorum: async (nodes) => singleTries(await open(nodes, TTL_MS, { retryCount: 0 })),
+  quorum: (nodes) => open(nodes, TTL_MS, SHORT_RETRIES),
 };

@@ -50,11 +50,14 @@ const isWithin = (at: number | undefined, { from, until }: Window): boolean =>
   at !== undefined && at >= from && at < until;
 
 const grantsWithin = (turns: readonly Turn[], window: Window): number =>
-  turns.filter(({ gotAt }) => isWithin(gotAt, window)).length;
+  turns.filter(({ acquiredAt }) => isWithin(acquiredAt, window)).length;
 
 /** None for a grant of the warm-up. */
-function waitWithin({ askedAt, gotAt = Number.POSITIVE_INFINITY }: Turn, { from, until }: Window): number[] {
-  return gotAt < from || askedAt >= until ? [] : [Math.min(gotAt, until) - askedAt];
+function waitWithin(
+  { requestedAt, acquiredAt = Number.POSITIVE_INFINITY }: Turn,
+  { from, until }: Window,
+): number[] {
+  return acquiredAt < from || requestedAt >= until ? [] : [Math.min(acquiredAt, until) - requestedAt];
 }
 
 function heldWithin(turns: readonly Turn[], { from, until }: Window): number {
@@ -65,8 +68,8 @@ function heldWithin(turns: readonly Turn[], { from, until }: Window): number {
 type Hold = readonly [start: number, end: number];
 
 function holdsOf(turns: readonly Turn[]): Hold[] {
-  return turns.flatMap(({ gotAt, leftAt = Number.POSITIVE_INFINITY }) =>
-    gotAt === undefined ? [] : [[gotAt, leftAt] as const],
+  return turns.flatMap(({ acquiredAt, releasedAt = Number.POSITIVE_INFINITY }) =>
+    acquiredAt === undefined ? [] : [[acquiredAt, releasedAt] as const],
   );
 }
 

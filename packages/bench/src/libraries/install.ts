@@ -11,17 +11,17 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const NAME = 'redlock-universal';
 const VERSION = '0.8.5';
-const PLACE = fileURLToPath(new URL(`../../node_modules/${NAME}`, import.meta.url));
+const DIRECTORY = fileURLToPath(new URL(`../../node_modules/${NAME}`, import.meta.url));
 
 /** Rejects when there is no registry: the other libraries can still be measured. */
-export async function installRival(): Promise<void> {
-  if (existsSync(PLACE)) return;
-  mkdirSync(dirname(PLACE), { recursive: true });
-  const folder = mkdtempSync(`${PLACE}-`);
+export async function installRedlockUniversal(): Promise<void> {
+  if (existsSync(DIRECTORY)) return;
+  mkdirSync(dirname(DIRECTORY), { recursive: true });
+  const folder = mkdtempSync(`${DIRECTORY}-`);
   try {
     const { stdout } = await run('npm', ['pack', '--silent', `${NAME}@${VERSION}`], { cwd: folder });
     await run('tar', ['-xzf', stdout.trim()], { cwd: folder });
-    renameSync(join(folder, 'package'), PLACE);
+    renameSync(join(folder, 'package'), DIRECTORY);
   } finally {
     rmSync(folder, { recursive: true });
   }

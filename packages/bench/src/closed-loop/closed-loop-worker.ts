@@ -1,18 +1,18 @@
-/** A process of a crowd: several workers that take one lock or permit, hold it, give it back, until the time is over. */
+/** A process of a workload: several workers that take one lock or permit, hold it, give it back, until the time is over. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { noteUnhandled, unhandled } from '../bounded.ts';
+import { recordUnhandled, unhandled } from '../bounded.ts';
 import { connect } from '../clients.ts';
 import { countSent } from '../count-sent.ts';
-import { type Lock, messageOf, type Release } from '../rivals/contender.ts';
-import { contenderOf } from '../rivals/index.ts';
-import type { Assignment, Finished } from './crowd.ts';
+import { type Lock, messageOf, type Release } from '../libraries/contender.ts';
+import { contenderOf } from '../libraries/index.ts';
+import type { Assignment, Finished } from './closed-loop.ts';
 import { nowMs, type Turn } from './turn.ts';
 
 const { ports, contender, name, workers, holdMs, ttlMs, kind, limit } = JSON.parse(
   process.env.ASSIGNMENT ?? '{}',
 ) as Assignment;
 const sent = countSent();
-noteUnhandled();
+recordUnhandled();
 let lastFailure: string | undefined;
 
 /** So long before the window all is as in it. */
@@ -40,12 +40,12 @@ async function known<T>(opened: Promise<T> | undefined): Promise<T> {
 
 async function worker({ acquire }: Lock, turns: Turn[]): Promise<never> {
   for (;;) {
-    const turn: Turn = { askedAt: nowMs(), failedAt: [] };
+    const turn: Turn = { requestedAt: nowMs(), failedAt: [] };
     turns.push(turn);
     const release = await persist(acquire, turn);
-    turn.gotAt = nowMs();
-    if (holdMs > 0 && turn.gotAt >= holdsFrom) await sleep(holdMs);
-    turn.leftAt = nowMs();
+    turn.acquiredAt = nowMs();
+    if (holdMs > 0 && turn.acquiredAt >= holdsFrom) await sleep(holdMs);
+    turn.releasedAt = nowMs();
     await release().catch((error: unknown) => {
       turn.releaseFailed = true;
       lastFailure = messageOf(error);
@@ -76,7 +76,7 @@ async function run({ from, until }: { from: number; until: number }): Promise<vo
   const commands = sent.commands - before.commands;
   const finished: Finished = {
     type: 'done',
-    turns: seenAt(nowMs(), turns),
+    turns: snapshotAt(nowMs(), turns),
     commands,
     unhandled,
     ...(lastFailure && { lastFailure }),
@@ -85,8 +85,10 @@ async function run({ from, until }: { from: number; until: number }): Promise<vo
 }
 
 /** A hold that lasts is known to have lasted until now, and no longer: the other processes are asked a little later. */
-const seenAt = (now: number, turns: Turn[][]): Turn[][] =>
-  turns.map((own) => own.map((turn) => (turn.gotAt === undefined ? turn : { leftAt: now, ...turn })));
+const snapshotAt = (now: number, turns: Turn[][]): Turn[][] =>
+  turns.map((own) =>
+    own.map((turn) => (turn.acquiredAt === undefined ? turn : { releasedAt: now, ...turn })),
+  );
 
 process.once('disconnect', () => process.exit());
 const lock = await open();

@@ -1,7 +1,7 @@
 /** The entries of Holdfast that take the place of other libraries, with the defaults that a program of the original has. */
 import { ioredisOf } from '../clients.ts';
 import type { Contender } from './contender.ts';
-import { opened } from './redlock-opened.ts';
+import { adaptRedlock } from './redlock-adapter.ts';
 
 const common = {
   role: 'holdfast',
@@ -28,17 +28,17 @@ export const unrenewed: Contender = {
   },
 };
 
-export const changedRedlock: Contender = {
+export const dropInRedlock: Contender = {
   ...common,
   id: 'changed-redlock5',
   label: 'holdfast/redlock',
   async lock(client, { ttlMs }) {
     const { Redlock } = await import('holdfast/redlock');
-    return opened(new Redlock([ioredisOf(client)]), ttlMs);
+    return adaptRedlock(new Redlock([ioredisOf(client)]), ttlMs);
   },
 };
 
-export const changedRedlock4: Contender = {
+export const dropInRedlock4: Contender = {
   ...common,
   id: 'changed-redlock4',
   label: 'holdfast/redlock4',
@@ -54,7 +54,7 @@ export const changedRedlock4: Contender = {
   },
 };
 
-export const changedRedisSemaphore: Contender = {
+export const dropInRedisSemaphore: Contender = {
   ...common,
   id: 'changed-redis-semaphore',
   label: 'holdfast/redis-semaphore',
@@ -70,9 +70,4 @@ export const changedRedisSemaphore: Contender = {
   },
 };
 
-export const dropIns: readonly Contender[] = [
-  unrenewed,
-  changedRedlock,
-  changedRedlock4,
-  changedRedisSemaphore,
-];
+export const dropIns: readonly Contender[] = [unrenewed, dropInRedlock, dropInRedlock4, dropInRedisSemaphore];
