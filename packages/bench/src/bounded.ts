@@ -1,10 +1,10 @@
-/** Nobody who hangs or throws may sink the run. */
+/** Keeps a library that hangs or throws from aborting the run. */
 
-/** Rejects when there is no answer within `withinMs`. What was asked for may still go on. */
+/** Rejects after `withinMs`. The work is not cancelled. */
 export async function within<T>(withinMs: number, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`no answer within ${withinMs / 1_000} s`)), withinMs);
+    timer = setTimeout(() => reject(new Error(`timed out after ${withinMs / 1_000} s`)), withinMs);
   });
   try {
     return await Promise.race([work, late]);
@@ -13,7 +13,7 @@ export async function within<T>(withinMs: number, work: Promise<T>): Promise<T> 
   }
 }
 
-/** What was rejected or thrown in this process with nobody to catch it: an ordinary program would have ended there. */
+/** Unhandled rejections and uncaught exceptions, which would have crashed an ordinary program. */
 export const unhandled: string[] = [];
 
 export function recordUnhandled(): void {

@@ -1,4 +1,4 @@
-/** Connections of the three clients that the library is measured on. Each is loaded when it is asked for: a process that uses one is not slowed down by the others. */
+/** Connections of the three measured clients. Each client is loaded on demand, so that a worker pays only for its own. */
 import type { Redis } from 'ioredis';
 
 export type ClientId = 'ioredis5' | 'ioredis6' | 'node-redis';
@@ -21,7 +21,7 @@ export type Client =
   | { readonly kind: 'ioredis'; readonly port: number; readonly redis: Redis; close(): void }
   | { readonly kind: 'node-redis'; readonly port: number; readonly redis: NodeRedis; close(): void };
 
-/** Resolves when it is connected. Errors of the connection show where it is used. */
+/** Resolves once connected. Later connection errors surface in the commands. */
 export async function connect(id: ClientId, port: number): Promise<Client> {
   if (id === 'node-redis') {
     const redis = await nodeRedis(port);
@@ -29,19 +29,19 @@ export async function connect(id: ClientId, port: number): Promise<Client> {
     await redis.connect();
     return { kind: 'node-redis', port, redis, close: () => redis.destroy() };
   }
-  const redis = new (await ioredis(id))({ port });
+  const redis = new (await ioredis(id))({ host: '127.0.0.1', port });
   redis.on('error', () => {});
   await redis.ping();
   return { kind: 'ioredis', port, redis, close: () => redis.disconnect() };
 }
 
-/** What is used of ioredis 6 has the same types. */
+/** The methods that we use have the same types in ioredis 6. */
 async function ioredis(id: ClientId): Promise<typeof Redis> {
   if (id === 'ioredis6') return (await import('ioredis6')).Redis as unknown as typeof Redis;
   return (await import('ioredis')).Redis;
 }
 
-/** For libraries that know ioredis only. */
+/** For libraries that support only ioredis. */
 export function ioredisOf(client: Client): Redis {
   if (client.kind !== 'ioredis') throw new Error('needs ioredis');
   return client.redis;

@@ -1,11 +1,11 @@
-/** Counts what this process sends to servers, at its sockets: whichever client and connection it is, and without what scripts do inside. */
+/** Counts the commands that this process writes to its sockets, with any client. Commands inside scripts do not count. */
 import { Socket } from 'node:net';
 
 export interface Sent {
   commands: number;
   /** Writes to a socket. */
   writes: number;
-  /** Turns of the event loop in which something was written: a round trip at most each, for each server. */
+  /** Event loop iterations with a write. Each is at most one round trip per server. */
   turns: number;
 }
 
@@ -15,7 +15,7 @@ type Writer = {
   _writev(chunks: Chunk[], done: () => void): void;
 };
 
-/** A command begins with the number of its words, and its first word with a length. */
+/** In RESP, a command is an array of bulk strings. */
 const COMMAND = /\*\d+\r\n\$/g;
 
 export function countSent(): Sent {

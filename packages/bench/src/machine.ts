@@ -1,10 +1,12 @@
-/** What the figures were measured on and with. No names of hosts, no paths. */
+/** The hardware and versions of a run, without host names or paths. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { findServer } from '@holdfast/testkit';
 import { contenders } from './libraries/index.ts';
+import { sum } from './stats.ts';
 
 export interface Machine {
   readonly cores: number;
@@ -33,8 +35,20 @@ export async function machine(): Promise<Machine> {
   };
 }
 
-/** How many programs wanted a processor in the last minute. */
+/** The one-minute load average. */
 export const loadNow = (): number => Number((loadavg()[0] ?? 0).toFixed(2));
+
+/** The share of all cores that is in use right now. The load average would still include a previous run. */
+export async function busyShare(): Promise<number> {
+  const read = () => ({
+    idle: sum(cpus().map(({ times }) => times.idle)),
+    total: sum(cpus().flatMap(({ times }) => Object.values(times))),
+  });
+  const before = read();
+  await sleep(500);
+  const after = read();
+  return Number((1 - (after.idle - before.idle) / (after.total - before.total)).toFixed(2));
+}
 
 function osName(): string {
   try {
@@ -44,7 +58,7 @@ function osName(): string {
   }
 }
 
-/** Not every package lets its package.json be asked for: it is looked for above the entry. */
+/** Not every package exports its package.json, so this searches upwards from the entry point. */
 function versionOf(name: string): string {
   let entry: string;
   try {
@@ -59,7 +73,7 @@ function versionOf(name: string): string {
   return 'unknown';
 }
 
-/** Folders below the package's may have a package.json with nothing but a type. */
+/** A subdirectory may have a package.json with only a `type`. */
 function versionIn(file: string): string | undefined {
   try {
     return (JSON.parse(readFileSync(file, 'utf8')) as { version?: string }).version?.replace(/^v/, '');

@@ -1,15 +1,16 @@
-/** `npm run bench`: Holdfast beside the bare commands and every rival. It prints what was reached beside what was aimed at, and never fails on a time. */
+/** `npm run bench`: compares Holdfast with other libraries and the bare commands. A missed target is not a failure. */
 import { Command, Option } from 'commander';
 import { recordUnhandled } from './bounded.ts';
 import { messageOf } from './libraries/contender.ts';
 import { installRedlockUniversal } from './libraries/install.ts';
-import { PART_IDS, parts } from './parts/index.ts';
+import { defaultParts, PART_IDS, parts } from './parts/index.ts';
 import { save } from './report/save.ts';
 import { textOf } from './report/text.ts';
 import { runParts } from './run.ts';
 
 interface Options {
   readonly quick?: true;
+  readonly all?: true;
   readonly json?: true;
   readonly save?: true;
   readonly list?: true;
@@ -17,33 +18,34 @@ interface Options {
 }
 
 const CODES = `
-Exit code: 0 measured, 1 a part broke down, 2 wrong usage. No figure changes it.
-It starts servers of its own on free ports of 127.0.0.1.`;
+Exit code: 0 success, 1 a part failed, 2 usage error. Missed targets do not change it.
+The benchmark starts its own servers on free ports of 127.0.0.1.`;
 
 const collect = (value: string, all: readonly string[]): string[] => [...all, value];
 
 const program = new Command('bench')
-  .description('Measures Holdfast beside the bare commands and other libraries, in one run: twenty minutes.')
+  .description('Compare Holdfast with other libraries and the bare commands. Takes about seven minutes.')
   .addOption(
-    new Option('--only <part>', 'one part; may be given several times (--list has them)')
+    new Option('--only <part>', 'run only this part (repeatable; see --list)')
       .argParser(collect)
-      .default([] as string[], 'all'),
+      .default([] as string[], 'the parts in docs/benchmarks.md'),
   )
-  .option('--quick', 'a smoke run of less than a minute; its figures are noise')
-  .option('--json', 'print one JSON document, and nothing else')
-  .option('--save', 'keep the results of these parts in packages/bench/results, and write docs/benchmarks.md')
-  .option('--list', 'say which parts there are')
+  .option('--all', 'also run the other parts (about half an hour)')
+  .option('--quick', 'run a smoke test; its figures are not meaningful')
+  .option('--json', 'print the results as JSON')
+  .option('--save', 'save the results in packages/bench/results and update docs/benchmarks.md')
+  .option('--list', 'list the parts')
   .addHelpText('after', CODES)
-  .showHelpAfterError('(--help says more)')
+  .showHelpAfterError('(see --help)')
   .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
 
 const options = program.parse().opts<Options>();
 const unknown = options.only.find((id) => !PART_IDS.includes(id));
 if (unknown !== undefined) program.error(`--only: expected one of ${PART_IDS.join(', ')}, got ${unknown}`);
-if (options.save && options.quick) program.error('--save: a quick run is noise, and not kept');
+if (options.save && options.quick) program.error('--save cannot be used with --quick');
 
 if (options.list) {
-  for (const { id, what } of parts) console.log(`${id.padEnd(12)} ${what}`);
+  for (const { id, what } of parts) console.log(`${id.padEnd(14)} ${what}`);
   process.exit();
 }
 
@@ -55,7 +57,8 @@ function sinceStart(): string {
 }
 
 recordUnhandled();
-const chosen = parts.filter(({ id }) => options.only.length === 0 || options.only.includes(id));
+const named = parts.filter(({ id }) => options.all || options.only.includes(id));
+const chosen = named.length > 0 ? named : defaultParts;
 const progress = (text: string) => void process.stderr.write(`${sinceStart()} ${text} …\n`);
 await installRedlockUniversal().catch((error: unknown) =>
   progress(`redlock-universal could not be installed: ${messageOf(error)}`),
@@ -67,5 +70,5 @@ console.log(options.json ? JSON.stringify(result, null, 2) : textOf(result));
 if (options.save)
   process.stderr.write('written: packages/bench/results, docs/benchmarks.md, docs/benchmarks/\n');
 const code = result.parts.some(({ failed }) => failed !== undefined) ? 1 : 0;
-// What a rival left open shall not keep the run from ending; a pipe that is read slowly gets all of the output.
+// Exit even if a library has left a connection open, but flush stdout first.
 process.stdout.write('', () => process.exit(code));

@@ -1,6 +1,6 @@
-/** What a part of the benchmark is, and what it comes to: tables of figures, each with its aims. All of it is plain data, kept as JSON. */
+/** The parts of the benchmark and their results. Results are plain data, and their field names are the `--json` format. */
 
-/** As `--only` names it. Each starts its own servers. */
+/** The unit that `--only` selects. Each part starts its own servers. */
 export interface Part {
   readonly id: string;
   readonly what: string;
@@ -8,42 +8,42 @@ export interface Part {
 }
 
 export interface Settings {
-  /** A smoke run: its figures are noise. */
+  /** A smoke test, whose figures are not meaningful. */
   readonly quick: boolean;
-  /** Says on stderr what comes now. */
+  /** Reports the next step on stderr. */
   readonly progress: (text: string) => void;
 }
 
 export interface Table {
   readonly id: string;
   readonly title: string;
-  /** Without it the first column says what each row is, and no row is a library. */
+  /** The columns after the row's label. */
   readonly columns: readonly Column[];
   readonly rows: readonly Row[];
   readonly aims: readonly Target[];
-  /** What a reader needs in order to understand the figures. */
+  /** Explanations of the figures. */
   readonly notes: readonly string[];
-  /** The column that is drawn. */
-  readonly chart?: string;
 }
 
 export interface Column {
   readonly id: string;
   readonly label: string;
-  /** Digits behind the point. */
+  /** Decimal places. */
   readonly digits: number;
-  /** Whether a rival can be ahead in it. */
+  /** Absent if neither direction is better. */
   readonly better?: 'less' | 'more';
 }
 
 export interface Row {
-  /** The contender's, or the row's own where it is no contender. */
+  /** Usually the contender's id. */
   readonly id: string;
   readonly label: string;
   readonly role: 'holdfast' | 'floor' | 'rival';
-  /** By column. Not there, or not finite: there is none. */
+  /** Its retry or queue settings differ from the defaults. */
+  readonly tuned?: true;
+  /** By column id. `null` or absent if not measured. */
   readonly figures: Readonly<Record<string, number | null>>;
-  /** What it did instead, or besides. */
+  /** A remark, such as an error. */
   readonly word?: string;
 }
 
@@ -53,25 +53,25 @@ export interface Target {
   readonly reached: number | null;
   readonly aim: number;
   readonly atLeast?: true;
-  /** '×', 'ms'; '' for a count. */
+  /** '×' for a ratio. */
   readonly unit: string;
 }
 
-/** By the three digits that are shown. `undefined`: nothing was reached that could be compared. */
+/** Compares the three digits that are shown. `undefined` if it was not measured. */
 export function isMet({ reached, aim, atLeast }: Target): boolean | undefined {
   if (reached === null || !Number.isFinite(reached)) return undefined;
   const shown = threeDigits(reached);
   return atLeast ? shown >= threeDigits(aim) : shown <= threeDigits(aim);
 }
 
-/** And as many as are before the point. */
+/** Rounds to three significant digits, but never beyond the integer. */
 export const threeDigits = (value: number): number =>
   Math.abs(value) >= 100 ? Math.round(value) : Number(value.toPrecision(3));
 
 export const figureOf = (rows: readonly Row[], id: string, column: string): number =>
   rows.find((row) => row.id === id)?.figures[column] ?? Number.NaN;
 
-/** The best figure of a rival, and whose it is. */
+/** The best figure among the other libraries, and its row. */
 export function bestOther(
   rows: readonly Row[],
   column: string,
@@ -85,34 +85,29 @@ export function bestOther(
   return found.sort((a, b) => sign * (a.value - b.value))[0];
 }
 
-/** Holdfast's figure as a multiple of the best rival's. */
-export function ratioToBest(
-  rows: readonly Row[],
-  column: string,
-  better: 'less' | 'more',
-  ours = 'holdfast',
-): number {
-  return figureOf(rows, ours, column) / (bestOther(rows, column, better)?.value ?? Number.NaN);
+/** Holdfast's figure divided by the best other library's. */
+export function ratioToBest(rows: readonly Row[], column: string, better: 'less' | 'more'): number {
+  return figureOf(rows, 'holdfast', column) / (bestOther(rows, column, better)?.value ?? Number.NaN);
 }
 
-/** What JSON would make of a number that is none. */
+/** JSON has no NaN or Infinity. */
 const orNull = (value: number): number | null => (Number.isFinite(value) ? value : null);
 
-export function aim(what: string, reached: number, limit: number, unit = '×'): Target {
+export function atMost(what: string, reached: number, limit: number, unit = '×'): Target {
   return { what, reached: orNull(reached), aim: limit, unit };
 }
 
-export function atLeast(what: string, reached: number, limit: number, unit = '×'): Target {
-  return { ...aim(what, reached, limit, unit), atLeast: true };
+export function atLeast(what: string, reached: number, limit: number): Target {
+  return { ...atMost(what, reached, limit), atLeast: true };
 }
 
-type Measured = { readonly id: string; readonly label: string; readonly role: Row['role'] };
+type Measured = Pick<Row, 'id' | 'label' | 'role' | 'tuned'>;
 
 export function rowOf(
-  { id, label, role }: Measured,
+  { id, label, role, tuned }: Measured,
   figures: Readonly<Record<string, number>>,
   word?: string,
 ): Row {
   const kept = Object.fromEntries(Object.entries(figures).map(([column, value]) => [column, orNull(value)]));
-  return { id, label, role, figures: kept, ...(word && { word }) };
+  return { id, label, role, ...(tuned && { tuned }), figures: kept, ...(word && { word }) };
 }

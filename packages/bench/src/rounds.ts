@@ -1,32 +1,41 @@
-/** Rounds of all contenders in turns, so that a slow minute of the machine hits everybody. Whoever hangs or throws is left out from then on. */
+/** Interleaves the rounds of all contenders, so that a slow phase of the machine affects them alike. One that hangs or throws is dropped. */
 import { within } from './bounded.ts';
 import { type Contender, messageOf } from './libraries/contender.ts';
+import { type Row, rowOf } from './part.ts';
+import { median } from './stats.ts';
 
-/** One round of one contender; longer, and it hangs. */
-const ROUND_WITHIN_MS = 20_000;
+const ROUND_TIMEOUT_MS = 120_000;
 
 export interface Runner<T> {
   readonly contender: Contender;
   readonly measured: T[];
-  /** Why it was left out. */
+  /** Why it was dropped. */
   failed?: string;
 }
 
+/** Hands over a resource, to be disposed of after the last round. */
+type Own = <R extends AsyncDisposable>(resource: R) => R;
+
 /**
- * @param open makes what runs one round
- * @param warmUpRounds rounds at first that are not kept: a connection is new, and code that has not run often is slow
+ * @param open returns the function that runs one round
+ * @param warmUpRounds extra rounds at the start, whose results are discarded
  */
 export async function inRounds<T>(
   contenders: readonly Contender[],
   rounds: number,
-  open: (contender: Contender) => Promise<() => Promise<T>>,
+  open: (contender: Contender, own: Own) => Promise<() => Promise<T>>,
   warmUpRounds = 1,
 ): Promise<Runner<T>[]> {
   const runners = contenders.map((contender) => ({ contender, measured: [] as T[] }) as Runner<T>);
   const steps = new Map<Runner<T>, () => Promise<T>>();
+  const resources: AsyncDisposable[] = [];
+  const own: Own = (resource) => {
+    resources.push(resource);
+    return resource;
+  };
   for (const runner of runners)
     await unlessFailed(runner, async () => {
-      const step = await open(runner.contender);
+      const step = await open(runner.contender, own);
       for (let i = 0; i < warmUpRounds; i++) await step();
       steps.set(runner, step);
     });
@@ -36,14 +45,29 @@ export async function inRounds<T>(
         const one = await steps.get(runner)?.();
         if (one !== undefined) runner.measured.push(one);
       });
+  await Promise.all(resources.map((resource) => resource[Symbol.asyncDispose]()));
   return runners;
 }
 
 async function unlessFailed<T>(runner: Runner<T>, step: () => Promise<void>): Promise<void> {
   if (runner.failed !== undefined) return;
   try {
-    await within(ROUND_WITHIN_MS, step());
+    await within(ROUND_TIMEOUT_MS, step());
   } catch (error) {
     runner.failed = messageOf(error);
   }
+}
+
+/** The median of each figure over the rounds. */
+export function medianRow<T>(
+  { contender, measured, failed }: Runner<T>,
+  figuresOf: (round: T, index: number) => Record<string, number>,
+): Row {
+  if (failed !== undefined) return rowOf(contender, {}, `did not run: ${failed}`);
+  const rounds = measured.map(figuresOf);
+  const medians = Object.keys(rounds[0] ?? {}).map((id) => [
+    id,
+    median(rounds.flatMap((round) => round[id] ?? [])),
+  ]);
+  return rowOf(contender, Object.fromEntries(medians));
 }

@@ -1,16 +1,18 @@
-/** Runs parts one after the other. One that breaks down does not keep the others from running. */
+/** Runs parts in sequence. A failed part does not stop the others. */
 import { unhandled } from './bounded.ts';
 import { messageOf } from './libraries/contender.ts';
-import { loadNow, type Machine, machine } from './machine.ts';
+import { busyShare, loadNow, type Machine, machine } from './machine.ts';
 import type { Part, Settings, Table } from './part.ts';
 
 export interface Result {
-  /** Of the day, as 2026-12-02. */
+  /** For example 2026-12-02. */
   readonly date: string;
   readonly quick: boolean;
   readonly machine: Machine;
-  /** The machine's load average when it began: other programs' work. */
+  /** The load average at the start. */
   readonly load: number;
+  /** The share of the CPU time that other programs used at the start. */
+  readonly busy: number;
   readonly parts: readonly PartResult[];
 }
 
@@ -21,11 +23,11 @@ export interface PartResult {
   readonly tables: readonly Table[];
   /** Why there are no tables. */
   readonly failed?: string;
-  /** What was rejected or thrown with nobody to catch it: an ordinary program would have ended there. */
+  /** Unhandled rejections and uncaught exceptions. */
   readonly unhandled: readonly string[];
 }
 
-/** @param ended is told of each part when it is over: what ends in the middle has not measured for nothing */
+/** @param ended is called after each part, so that an interrupted run keeps its results so far */
 export async function runParts(
   parts: readonly Part[],
   settings: Settings,
@@ -33,7 +35,7 @@ export async function runParts(
 ): Promise<Result> {
   const { quick, progress } = settings;
   const date = new Date().toISOString().slice(0, 10);
-  const run = { date, quick, machine: await machine(), load: loadNow() };
+  const run = { date, quick, machine: await machine(), load: loadNow(), busy: await busyShare() };
   const ran: PartResult[] = [];
   for (const part of parts) {
     progress(part.what);

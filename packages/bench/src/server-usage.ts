@@ -1,4 +1,4 @@
-/** What the server says of itself: its own time, its processor's time, bytes. */
+/** Command time, CPU time and traffic, from the server's INFO. */
 import type { RedisProcess } from '@holdfast/testkit';
 
 export interface ServerUsage {
@@ -7,7 +7,7 @@ export interface ServerUsage {
   readonly bytes: number;
 }
 
-/** Of several servers together, since they were started. */
+/** Totals of all these servers since they started. */
 export async function serverUsage(servers: readonly RedisProcess[]): Promise<ServerUsage> {
   const infos = await Promise.all(servers.map(async (server) => String(await server.command('INFO'))));
   const sum = (...names: string[]) =>
@@ -32,7 +32,7 @@ export const resetStats = (server: RedisProcess) => server.command('CONFIG', 'RE
 /** The time of these commands since `resetStats`, in µs. @param shares how much of each command's time to count */
 export async function commandUs(
   server: RedisProcess,
-  shares: Readonly<Record<string, number>>,
+  shares: Readonly<Record<string, number>> = { evalsha: 1 },
 ): Promise<number> {
   const info = String(await server.command('INFO', 'commandstats'));
   const usOf = (name: string) =>

@@ -14,3 +14,5 @@ export function jain(shares: readonly number[]): number {
 }
 
 export const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
+
+export const mean = (values: readonly number[]): number => sum(values) / values.length;

@@ -16,7 +16,7 @@ const turn = (
   ...(releasedAt !== undefined && { releasedAt }),
 });
 
-test('a hold that begins while another one lasts is an overlap, whatever the order it is reported in', () => {
+test('counts overlapping holds in any order', () => {
   expect(
     countOverlaps([
       [5, 7],
@@ -38,28 +38,28 @@ test('a hold that begins while another one lasts is an overlap, whatever the ord
   ).toBe(2);
 });
 
-test('a hold that still lasts at the end overlaps with every later one, and counts as use up to the end', () => {
+test('an unfinished hold overlaps all later ones, and counts up to the end', () => {
   const measured = summarize([[turn(1_000, 1_500)], [turn(1_000, 1_900, 1_950)]], WINDOW);
   expect(measured).toMatchObject({ violations: 1, acquisitions: 2 });
   expect(summarize([[turn(1_000, 1_500)]], WINDOW).use).toBe(0.5);
 });
 
-test('of a hold that began in the warm-up only what lies in the window is use, and its wait does not count', () => {
+test('excludes the warm-up from utilisation and waits', () => {
   const measured = summarize([[turn(0, 900, 1_100)]], WINDOW);
   expect(measured.use).toBeCloseTo(0.1);
   expect(measured).toMatchObject({ acquisitions: 0, waitMaxMs: Number.NaN });
 });
 
-test('a wait lasts from the first ask over every failure to the grant, and one cut off by the end as long as it had lasted', () => {
+test('a wait includes retries, and an unfinished one counts up to the end', () => {
   const measured = summarize([[turn(1_000, 1_400, 1_500, [1_100, 1_200]), turn(1_500)]], WINDOW);
   expect(measured).toMatchObject({ waitP50Ms: 500, waitMaxMs: 500, waitMeanMs: 450, failures: 2 });
 });
 
-test('fairness counts the workers that got nothing', () => {
+test('fairness includes starved workers', () => {
   expect(summarize([[turn(1_000, 1_100, 1_200)], [turn(1_000)]], WINDOW).jain).toBe(0.5);
 });
 
-test('as many as the limit may hold at once, and one more is an overlap', () => {
+test('counts only holds above the limit as overlaps', () => {
   const three = [
     [0, 10],
     [1, 10],
@@ -70,6 +70,6 @@ test('as many as the limit may hold at once, and one more is an overlap', () => 
   expect(countOverlaps([...three.slice(0, 2), [10, 12]], 2)).toBe(0);
 });
 
-test('the use of a semaphore is that of each permit', () => {
+test('the utilisation of a semaphore is per permit', () => {
   expect(summarize([[turn(1_000, 1_000, 2_000)]], WINDOW, 2).use).toBe(0.5);
 });

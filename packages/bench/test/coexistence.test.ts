@@ -1,5 +1,5 @@
 /**
- * While programs are moved to Holdfast, processes with the library of before use the same locks: they exclude each other, and both get their turns.
+ * During a migration, Holdfast and the previous library share locks: they exclude each other, and neither starves.
  *
  * @module-tag extended
  */
@@ -22,7 +22,7 @@ type Try = (name: string) => Promise<(() => Promise<unknown>) | undefined>;
 
 interface Locks {
   tryAcquire: Try;
-  /** As a program of that library does it, with its own patience. */
+  /** Waits with the library's own retry settings. */
   use(name: string, work: () => Promise<void>): Promise<void>;
 }
 
@@ -87,8 +87,8 @@ function mutexLike(make: (name: string, options: { acquireAttemptsLimit?: number
   };
 }
 
-/** As many programs do it by hand, and redis-py's Lock: they ask again and again. */
-function asking(tryAcquire: Try): Locks {
+/** Polls, like many hand-written locks and redis-py's Lock. */
+function polling(tryAcquire: Try): Locks {
   return {
     tryAcquire,
     async use(name, work) {
@@ -129,17 +129,17 @@ const dropInRedlock = () => redlockLike(new DropIn([connect()], { ...FAST_RETRIE
 
 function handMade(): Locks {
   const client = connect();
-  return asking(async (name) => {
+  return polling(async (name) => {
     const value = randomUUID();
     const taken = await client.set(name, value, 'PX', 10_000, 'NX');
     return taken === null ? undefined : () => client.eval(DELETE_IF_EQUAL, 1, name, value);
   });
 }
 
-/** As docs/migrating.md says for the time in which both run. */
+/** As docs/migrating.md recommends while both run. */
 function ownApi(): Locks {
   const holdfast = new Holdfast(connect());
-  return asking(async (name) => {
+  return polling(async (name) => {
     const lease = await holdfast.lock(name).tryAcquire();
     return lease && (() => lease.release());
   });
@@ -171,8 +171,8 @@ const PAIRS: Record<string, { before: () => Locks; after: () => Locks }> = {
   },
 };
 
-describe.each(Object.entries(PAIRS))('beside %s', (title, { before, after }) => {
-  test('each is refused while the other holds', async () => {
+describe.each(Object.entries(PAIRS))('sharing a lock with %s', (title, { before, after }) => {
+  test('each is refused while the other holds the lock', async () => {
     const name = `held beside ${title}`;
     const [old, dropIn] = [before(), after()];
     for (const [holder, other] of [
@@ -187,7 +187,7 @@ describe.each(Object.entries(PAIRS))('beside %s', (title, { before, after }) => 
     expect(await server.command('EXISTS', name)).toBe(0);
   });
 
-  test('both get their turns, one at a time', async () => {
+  test('neither starves, and their holds never overlap', async () => {
     const name = `busy beside ${title}`;
     let inside = 0;
     let over = false;
@@ -201,7 +201,7 @@ describe.each(Object.entries(PAIRS))('beside %s', (title, { before, after }) => 
         if (turns === 10 || over) return turns;
       }
     };
-    // Whoever has had ten turns goes on until the one process of the library of before has had its own.
+    // Holdfast's callers keep contending until the previous library has had ten turns.
     const workload = Array.from({ length: 4 }, async () => {
       const locks = after();
       while (!over) await turnsOf(locks);
@@ -212,7 +212,7 @@ describe.each(Object.entries(PAIRS))('beside %s', (title, { before, after }) => 
   });
 });
 
-test("semaphores beside redis-semaphore's have a limit of their own, and neither harms the other", async () => {
+test('a drop-in semaphore and the original enforce separate limits', async () => {
   const client = connect();
   const inside = { before: 0, after: 0 };
   const visit = async (side: keyof typeof inside, limit: number, semaphore: MutexLike) => {

@@ -1,4 +1,4 @@
-/** Against a real server, whose own count knows nothing of ours. */
+/** Counts commands on connections to a real server. */
 import { startServer } from '@holdfast/testkit';
 import { expect, test } from 'vitest';
 import { type Client, type ClientId, connect } from '../src/clients.ts';
@@ -12,7 +12,7 @@ async function countsCommands(id: ClientId): Promise<void> {
   const sent = countSent();
   await ping(client);
   expect(sent).toEqual({ commands: 1, writes: 1, turns: 1 });
-  // What a script does inside is not sent.
+  // Commands inside a script are not counted.
   await client.redis.get('*1\r\n');
   await (client.kind === 'ioredis'
     ? client.redis.eval("redis.call('set', KEYS[1], 1) return redis.call('get', KEYS[1])", 1, 'a')
@@ -25,6 +25,6 @@ async function countsCommands(id: ClientId): Promise<void> {
   client.close();
 }
 
-const TITLE = '%s: commands as they are sent, and the writes they took';
+const TITLE = '%s: counts commands and socket writes';
 test.each<ClientId>(['ioredis5', 'node-redis'])(TITLE, countsCommands);
 test.each<ClientId>(['ioredis6'])(TITLE, { tags: ['extended'] }, countsCommands);

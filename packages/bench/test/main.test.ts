@@ -1,5 +1,5 @@
 /**
- * The program as it was built, end to end: that it runs, not how fast.
+ * End-to-end tests of the built program. They assert no speed.
  *
  * @module-tag extended
  */
@@ -7,31 +7,20 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { PART_IDS } from '../src/parts/index.ts';
 import type { Result } from '../src/run.ts';
 
 const run = promisify(execFile);
 const MAIN = fileURLToPath(new URL('../dist/main.js', import.meta.url));
-const PARTS = [
-  'uncontended',
-  'hot-lock',
-  'hand-off',
-  'growth',
-  'recovery',
-  'semaphore',
-  'quorum',
-  'market',
-  'drop-ins',
-  'weight',
-];
 
 const bench = (...args: string[]) => run(process.execPath, [MAIN, ...args], { maxBuffer: 1e8 });
 
-test('a quick run measures Holdfast in every part, and every library somewhere', {
+test('a quick run covers every part, library and target', {
   timeout: 600_000,
 }, async () => {
-  const { stdout, stderr } = await bench('--quick', '--json');
+  const { stdout, stderr } = await bench('--all', '--quick', '--json');
   const result = JSON.parse(stdout) as Result;
-  expect(result.parts.map(({ id, failed }) => [id, failed])).toEqual(PARTS.map((id) => [id, undefined]));
+  expect(result.parts.map(({ id, failed }) => [id, failed])).toEqual(PART_IDS.map((id) => [id, undefined]));
   const tables = result.parts.flatMap((part) => part.tables);
   for (const { id, rows } of tables) {
     const ours = rows.filter(({ role }) => role === 'holdfast');
@@ -57,17 +46,18 @@ test('a quick run measures Holdfast in every part, and every library somewhere',
     'simple-redis-mutex',
   ])
     expect(measured).toContain(id);
-  expect(stderr).toContain('uncontended: ioredis 5 …');
+  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(9);
+  expect(stderr).toContain('uncontended: lock …');
 });
 
-test('--list names every part, --only runs those it names, and a wrong one is said so', async () => {
+test('--list prints the parts, and --only selects one or rejects an unknown name', async () => {
   const { stdout } = await bench('--list');
   expect(
     stdout
       .trim()
       .split('\n')
       .map((line) => line.split(' ')[0]),
-  ).toEqual(PARTS);
+  ).toEqual(PART_IDS);
   const one = JSON.parse((await bench('--quick', '--json', '--only', 'hand-off')).stdout) as Result;
   expect(one.parts.map(({ id }) => id)).toEqual(['hand-off']);
   await expect(bench('--only', 'lunch')).rejects.toMatchObject({
@@ -76,6 +66,6 @@ test('--list names every part, --only runs those it names, and a wrong one is sa
   });
 });
 
-test('a quick run is not kept', async () => {
+test('rejects --save with --quick', async () => {
   await expect(bench('--save', '--quick')).rejects.toMatchObject({ code: 2 });
 });

@@ -1,11 +1,12 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { aim, atLeast, bestOther, isMet, type Row, ratioToBest, rowOf, type Table } from '../src/part.ts';
-import { PART_IDS } from '../src/parts/index.ts';
-import { chartOf } from '../src/report/chart.ts';
-import { cellsBehind, numberText } from '../src/report/figures.ts';
-import { pageOf } from '../src/report/page.ts';
-import { docsOf, savedResults } from '../src/report/save.ts';
+import { atLeast, atMost, bestOther, isMet, type Row, ratioToBest, rowOf, type Table } from '../src/part.ts';
+import { defaultParts, PART_IDS } from '../src/parts/index.ts';
+import { waitChart } from '../src/report/chart.ts';
+import { numberText } from '../src/report/figures.ts';
+import { fullReport } from '../src/report/markdown.ts';
+import { fillPage } from '../src/report/page.ts';
+import { generatedFiles, savedResults } from '../src/report/save.ts';
 import { textOf } from '../src/report/text.ts';
 import type { Result } from '../src/run.ts';
 
@@ -25,17 +26,17 @@ const table: Table = {
   ],
   rows,
   aims: [
-    aim('latency / best rival', ratioToBest(rows, 'us', 'less'), 1),
-    atLeast('use', 80.04, 50, '%'),
-    aim('nobody there', Number.NaN, 1),
+    atMost('latency / best library', ratioToBest(rows, 'us', 'less'), 1),
+    atLeast('use', 80.04, 50),
+    atMost('nobody there', Number.NaN, 1),
   ],
   notes: ['A note.'],
-  chart: 'us',
 };
 const result: Result = {
   date: '2026-12-02',
   quick: false,
   load: 0.1,
+  busy: 0,
   machine: {
     cores: 2,
     cpu: 'a processor',
@@ -51,87 +52,69 @@ const result: Result = {
   ],
 };
 
-test('the best rival is no baseline, is not Holdfast, and has a figure', () => {
+test('the best other library excludes baselines, Holdfast and missing figures', () => {
   expect(bestOther(rows, 'us', 'less')).toMatchObject({ value: 110, row: { id: 'quick' } });
   expect(bestOther(rows, 'use', 'more')?.value).toBe(20);
   expect(bestOther(rows, 'lunch', 'more')).toBeUndefined();
 });
 
-test('an aim is met, missed, or has nothing to go by', () => {
+test('a target is met, missed or not measured', () => {
   expect(table.aims.map(isMet)).toEqual([false, true, undefined]);
 });
 
-test('the page names the aim that was missed, the rival that is ahead, and what a rival did instead', () => {
-  const page = pageOf([result]);
-  expect(page).toContain(
-    '1 of 3:\n\n| what | reached | aim |\n|---|--:|--:|\n| **The rest** | | |\n| latency / best rival | 1.09 × | ≤ 1 × |',
-  );
-  expect(page).toContain('| A <table> | µs | 120 | 110 | the quick |');
-  expect(page).toContain('- the quick: gave up 3 times');
-  expect(page).toContain('| **the holdfast** | 120 | 80.0 |');
-  expect(page).toContain('| the broken | – | – |');
-  expect(page).toContain('**Broke down:** the server is gone');
-  expect(page).toContain('redlock 5.0.0');
-  expect(page).toContain('srcset="benchmarks/fixture-dark.svg"');
+test('the full report has every row, remark and note', () => {
+  const report = fullReport([result]);
+  for (const line of [
+    '|**the holdfast**|120|80.0|',
+    '|the broken|–|–|',
+    '- the quick: gave up 3 times',
+    'A note.',
+  ])
+    expect(report).toContain(line);
 });
 
-test('parts of other days or machines are told apart, and a machine that was at work for others is said so', () => {
-  const [one, two] = result.parts.map((part) => ({ ...result, parts: [part] }));
-  if (one === undefined || two === undefined) throw new Error('the fixture has two parts');
-  expect(pageOf([one, two])).toContain('Measured 2026-12-02: 2 cores (a processor)');
-  const page = pageOf([one, { ...two, date: '2026-12-03', load: 4.2 }]);
-  expect(page).toContain('Measured (one) 2026-12-02: 2 cores');
-  expect(page).toContain('Measured (two) 2026-12-03: 2 cores');
-  expect(page.match(/at work for others too \(load 4.2 before it began\): provisional/g)).toHaveLength(1);
+test('replaces only the generated blocks, and flags results from a busy machine', () => {
+  const page = 'before\n<!-- generated: machine -->stale<!-- end -->\nafter';
+  const filled = fillPage(page, [result]);
+  expect(filled).toMatch(/^before\n.*Measured 2026-12-02 on 2 cores.*\nafter$/s);
+  expect(filled).not.toMatch(/stale|Provisional/);
+  expect(fillPage(filled, [{ ...result, busy: 0.9 }])).toContain('Provisional');
+  expect(() => fillPage(page.replace('machine', 'typo'), [])).toThrow('unknown block typo');
 });
 
-test('where a rival is ahead by less than two per cent nobody is', () => {
-  const close = {
-    ...table,
-    rows: [rowOf(who('holdfast', 'holdfast'), { us: 101 }), rowOf(who('a', 'rival'), { us: 100 })],
-  };
-  expect(cellsBehind(close)).toEqual([]);
-  expect(cellsBehind(table)).toMatchObject([{ column: 'µs', who: 'the quick' }]);
-});
-
-test('what is reached to the digits that are shown is reached', () => {
+test('compares a target by the digits that are shown', () => {
   expect(isMet(atLeast('use', 0.9996, 1))).toBe(true);
   expect(isMet(atLeast('use', 0.9994, 1))).toBe(false);
-  expect(isMet(aim('latency', 1.004, 1))).toBe(true);
-  expect(isMet(aim('latency', 1.006, 1))).toBe(false);
+  expect(isMet(atMost('latency', 1.004, 1))).toBe(true);
+  expect(isMet(atMost('latency', 1.006, 1))).toBe(false);
 });
 
-test('a chart has a bar for each figure, in both themes, and no markup from data', () => {
-  for (const theme of ['light', 'dark'] as const) {
-    const svg = chartOf(table, theme) ?? '';
-    expect(svg.match(/<rect x=/g)).toHaveLength(3);
-    expect(svg).toContain('A &lt;table&gt;');
-  }
-  expect(chartOf(table, 'light')).not.toBe(chartOf(table, 'dark'));
-  expect(chartOf({ ...table, chart: 'lunch' }, 'light')).toBeUndefined();
+test('the chart has a log scale, and omits missing figures', () => {
+  const points = [1, 10, 100].map((ms) => ({
+    load: ms,
+    rows: [rowOf(who('holdfast', 'holdfast'), { mean: ms, p99: ms })],
+  }));
+  expect(waitChart(points, 'light')).toContain('points="75,280 175,160 275,40"');
+  expect(waitChart(points, 'dark')).not.toContain('NaN');
 });
 
-test('the text has every row and aim', () => {
+test('the terminal output shows remarks, targets and failures', () => {
   const text = textOf(result);
-  for (const part of ['the quick: gave up 3 times', '1.09 ×, aim ≤ 1 ×', 'NOT REACHED', 'two BROKE DOWN'])
+  for (const part of ['the quick: gave up 3 times', '1.09 ×, target ≤ 1 ×', 'MISSED', 'two FAILED'])
     expect(text).toContain(part);
 });
 
-test('figures have three digits, and as many as are before the point', () => {
+test('rounds figures to three significant digits', () => {
   expect([0.0123456, 1.2345, 99.96, 12_345.6].map(numberText)).toEqual(['0.012', '1.23', '100', '12,346']);
   expect(numberText(null)).toBe('–');
 });
 
-test('the committed page and charts are what the committed results give', () => {
-  const kept = savedResults(PART_IDS);
-  expect(kept.map(({ parts }) => parts.map(({ id }) => id))).toEqual(PART_IDS.map((id) => [id]));
-  const docs = new URL('../../../docs/', import.meta.url);
-  const files = docsOf(kept);
-  for (const [file, text] of files) expect(readFileSync(new URL(file, docs), 'utf8')).toBe(text);
-  const charts = readdirSync(new URL('benchmarks/', docs)).map((file) => `benchmarks/${file}`);
-  expect(charts.filter((file) => !files.has(file))).toEqual([]);
+test('the committed page, charts and report match the committed results', () => {
+  expect(savedResults(defaultParts.map(({ id }) => id))).toHaveLength(defaultParts.length);
+  for (const [file, text] of generatedFiles(savedResults(PART_IDS)))
+    expect(readFileSync(file, 'utf8')).toBe(text);
 });
 
-test('results name no host and no path', () => {
+test('results contain no host name or path', () => {
   expect(JSON.stringify(savedResults(PART_IDS))).not.toMatch(/\/(home|root|tmp|work|usr)\/|hostname/);
 });

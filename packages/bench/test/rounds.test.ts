@@ -6,7 +6,7 @@ import { inRounds } from '../src/rounds.ts';
 
 const named = (id: string): Contender => ({ ...contenderOf('floor'), id });
 
-test('contenders take turns, the first round of each is not kept, and whoever throws is left out with its reason', async () => {
+test('interleaves rounds, discards the warm-up, and drops a contender that throws', async () => {
   const order: string[] = [];
   const runners = await inRounds([named('a'), named('b'), named('c')], 2, async ({ id }) => {
     if (id === 'b') throw new Error('no luck');
@@ -20,7 +20,7 @@ test('contenders take turns, the first round of each is not kept, and whoever th
   ]);
 });
 
-test('who breaks down in a later round is not asked again', async () => {
+test('skips a contender after a failed round', async () => {
   let rounds = 0;
   const [runner] = await inRounds([named('a')], 5, async () => async () => {
     if (++rounds === 3) throw new Error('enough');
@@ -30,12 +30,12 @@ test('who breaks down in a later round is not asked again', async () => {
   expect(runner?.failed).toBe('enough');
 });
 
-test('whoever hangs is given up on', async () => {
-  await expect(within(20, new Promise(() => {}))).rejects.toThrow('no answer within 0.02 s');
+test('times out work that hangs', async () => {
+  await expect(within(20, new Promise(() => {}))).rejects.toThrow('timed out after 0.02 s');
   await expect(within(1_000, Promise.resolve(1))).resolves.toBe(1);
 });
 
-test('every contender has an id of its own, and whoever has a best setting is also measured at its defaults', () => {
+test('ids are unique, and every tuned library also runs at its defaults', () => {
   const ids = contenders.map(({ id }) => id);
   expect(new Set(ids).size).toBe(ids.length);
   for (const { id } of contenders.filter(({ tuned, role }) => tuned && role === 'rival'))

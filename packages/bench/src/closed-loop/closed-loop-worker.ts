@@ -1,12 +1,13 @@
-/** A process of a workload: several workers that take one lock or permit, hold it, give it back, until the time is over. */
+/** One process of a closed loop: several workers acquire, hold and release one lock or permit until the time is up. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { recordUnhandled, unhandled } from '../bounded.ts';
 import { connect } from '../clients.ts';
+import { nowMs } from '../clock.ts';
 import { countSent } from '../count-sent.ts';
 import { type Lock, messageOf, type Release } from '../libraries/contender.ts';
 import { contenderOf } from '../libraries/index.ts';
 import type { Assignment, Finished } from './closed-loop.ts';
-import { nowMs, type Turn } from './turn.ts';
+import type { Turn } from './turn.ts';
 
 const { ports, contender, name, workers, holdMs, ttlMs, kind, limit } = JSON.parse(
   process.env.ASSIGNMENT ?? '{}',
@@ -15,9 +16,9 @@ const sent = countSent();
 recordUnhandled();
 let lastFailure: string | undefined;
 
-/** So long before the window all is as in it. */
+/** The end of the warm-up, which runs exactly like the measurement. */
 const SETTLED_MS = 1_000;
-/** Until then nobody holds it: the engine compiles what runs often, and with a hold of 20 ms that would take minutes. */
+/** Until then the hold time is 0. V8 only compiles hot code, which would take minutes with holds of 20 ms. */
 let holdsFrom = Number.POSITIVE_INFINITY;
 
 async function open(): Promise<Lock> {
@@ -26,14 +27,14 @@ async function open(): Promise<Lock> {
     const { Redis } = await import('ioredis');
     const nodes = ports.map((port) => new Redis({ port }));
     await Promise.all(nodes.map((node) => node.ping()));
-    return await known(one.quorum?.(nodes));
+    return await required(one.quorum?.(nodes));
   }
   const client = await connect(one.on[0] ?? 'ioredis5', ports[0] ?? 0);
-  if (kind === 'semaphore') return await known(one.semaphore?.(client, { ttlMs, limit, renew: true }));
-  return await known(one.lock?.(client, { ttlMs }));
+  if (kind === 'semaphore') return await required(one.semaphore?.(client, { ttlMs, limit, renew: true }));
+  return await required(one.lock?.(client, { ttlMs }));
 }
 
-async function known<T>(opened: Promise<T> | undefined): Promise<T> {
+async function required<T>(opened: Promise<T> | undefined): Promise<T> {
   if (opened === undefined) throw new Error(`${contender} has no ${kind}`);
   return await opened;
 }
@@ -42,7 +43,7 @@ async function worker({ acquire }: Lock, turns: Turn[]): Promise<never> {
   for (;;) {
     const turn: Turn = { requestedAt: nowMs(), failedAt: [] };
     turns.push(turn);
-    const release = await persist(acquire, turn);
+    const release = await acquireWithRetry(acquire, turn);
     turn.acquiredAt = nowMs();
     if (holdMs > 0 && turn.acquiredAt >= holdsFrom) await sleep(holdMs);
     turn.releasedAt = nowMs();
@@ -53,7 +54,7 @@ async function worker({ acquire }: Lock, turns: Turn[]): Promise<never> {
   }
 }
 
-async function persist(acquire: Lock['acquire'], turn: Turn): Promise<Release> {
+async function acquireWithRetry(acquire: Lock['acquire'], turn: Turn): Promise<Release> {
   for (;;) {
     try {
       return await acquire(name);
@@ -65,7 +66,7 @@ async function persist(acquire: Lock['acquire'], turn: Turn): Promise<Release> {
   }
 }
 
-/** Nobody is waited for at the end: a contender that hangs shall not hang the benchmark. The parent ends this process. */
+/** Does not wait for pending acquires at the end, since a library may hang. The parent kills this process. */
 async function run({ from, until }: { from: number; until: number }): Promise<void> {
   const turns = Array.from({ length: workers }, (): Turn[] => []);
   holdsFrom = from - SETTLED_MS;
@@ -84,7 +85,7 @@ async function run({ from, until }: { from: number; until: number }): Promise<vo
   process.send?.(finished);
 }
 
-/** A hold that lasts is known to have lasted until now, and no longer: the other processes are asked a little later. */
+/** Cuts off current holds at `now`, because other processes take their snapshots slightly later. */
 const snapshotAt = (now: number, turns: Turn[][]): Turn[][] =>
   turns.map((own) =>
     own.map((turn) => (turn.acquiredAt === undefined ? turn : { releasedAt: now, ...turn })),

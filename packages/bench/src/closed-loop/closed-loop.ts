@@ -1,11 +1,12 @@
-/** Many workers in several processes for one lock, or for the permits of one semaphore. */
+/** A closed-loop workload: workers in several processes contend for one lock or semaphore. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type RedisProcess, startWorker, type Worker } from '@holdfast/testkit';
+import { nowMs } from '../clock.ts';
 import { type Contender, messageOf } from '../libraries/contender.ts';
 import { serverUsage, usageBetween } from '../server-usage.ts';
 import { sum } from '../stats.ts';
 import { type Contended, summarize } from './summary.ts';
-import { nowMs, type Turn } from './turn.ts';
+import type { Turn } from './turn.ts';
 
 export interface ClosedLoop {
   readonly kind: 'lock' | 'semaphore' | 'quorum';
@@ -13,11 +14,11 @@ export interface ClosedLoop {
   /** In each process. */
   readonly workers: number;
   readonly holdMs: number;
-  /** Connections, scripts and the first queue come about outside the count, and the engine compiles what runs all the time: without a hold, but for the last second. */
+  /** Unmeasured time in which connections open, scripts load and V8 compiles. */
   readonly warmUpMs: number;
   readonly runMs: number;
   readonly ttlMs: number;
-  /** Of a semaphore; for a lock 1. */
+  /** The semaphore's limit; 1 for a lock. */
   readonly limit: number;
 }
 
@@ -44,17 +45,17 @@ export interface ClosedLoopResult extends Contended {
   readonly bytes: number;
   /** Processor time per acquisition, of all servers together. */
   readonly serverUs: number;
-  /** What it did besides. */
+  /** A remark about errors. */
   readonly word?: string;
 }
 
-/** What it came to, or why it came to nothing. */
+/** The result, or the error. */
 export type Outcome<T> = { readonly measured: T } | { readonly failed: string };
 
-/** Found from `src` (the tests) and from `dist` alike: processes run what was built. */
+/** Resolves from both `src` and `dist`: workers always run the built code. */
 const SCRIPT = new URL('../../dist/closed-loop/closed-loop-worker.js', import.meta.url);
 const START_WITHIN_MS = 60_000;
-/** For the turns of a whole window to arrive. */
+/** How long the workers may take to report. */
 const END_WITHIN_MS = 15_000;
 let runs = 0;
 

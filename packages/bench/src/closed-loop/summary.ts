@@ -1,4 +1,4 @@
-/** What the turns of all workers come to, within the measured window. */
+/** Statistics of all workers' turns within the measured window. */
 import { jain, median, quantile } from '../stats.ts';
 import type { Turn } from './turn.ts';
 
@@ -10,9 +10,9 @@ export interface Window {
 export interface Contended {
   readonly acquisitions: number;
   readonly perSecond: number;
-  /** Time held / time run, of each permit. */
+  /** Utilisation: time held / elapsed time, per permit. */
   readonly use: number;
-  /** Waits in ms, from the first ask to the grant, over failures. Those cut off by the end count with what they had lasted. */
+  /** From the first request to the grant, including retries. Unfinished waits count up to the end of the window. */
   readonly waitMeanMs: number;
   readonly waitP50Ms: number;
   readonly waitP99Ms: number;
@@ -21,11 +21,11 @@ export interface Contended {
   /** How often `acquire` gave up. */
   readonly failures: number;
   readonly failedReleases: number;
-  /** Holds that began while as many as may lasted. */
+  /** Holds that exceeded the limit. */
   readonly violations: number;
 }
 
-/** @param workers the turns of each worker, of the warm-up too  @param limit how many may hold at once */
+/** @param workers each worker's turns, including the warm-up  @param limit the maximum number of holders */
 export function summarize(workers: readonly (readonly Turn[])[], window: Window, limit = 1): Contended {
   const turns = workers.flat();
   const waits = turns.flatMap((turn) => waitWithin(turn, window));
@@ -52,7 +52,7 @@ const isWithin = (at: number | undefined, { from, until }: Window): boolean =>
 const grantsWithin = (turns: readonly Turn[], window: Window): number =>
   turns.filter(({ acquiredAt }) => isWithin(acquiredAt, window)).length;
 
-/** None for a grant of the warm-up. */
+/** Empty for a grant during the warm-up. */
 function waitWithin(
   { requestedAt, acquiredAt = Number.POSITIVE_INFINITY }: Turn,
   { from, until }: Window,
@@ -73,7 +73,7 @@ function holdsOf(turns: readonly Turn[]): Hold[] {
   );
 }
 
-/** Each hold is taken from after its grant to before its release, so that an overlap is never the clock's doing. */
+/** A hold is recorded from after its grant to before its release, so every overlap is real. */
 export function countOverlaps(holds: readonly Hold[], limit = 1): number {
   let overlaps = 0;
   let lasting: number[] = [];

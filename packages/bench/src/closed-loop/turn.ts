@@ -1,15 +1,12 @@
-/** What one worker did for one hold. Times are ms of the clock that all processes of this machine share. */
+/** One acquire, hold and release. Times are from `nowMs`. */
 export interface Turn {
   readonly requestedAt: number;
-  /** When it was given up on; the worker asks again at once and goes on waiting. */
+  /** When the library gave up. The worker retries at once. */
   readonly failedAt: number[];
-  /** Not there: still waiting at the end. */
+  /** Absent if it was still waiting at the end. */
   acquiredAt?: number;
-  /** Just before the release, or at the end when it still held then. */
+  /** Just before the release, or the end of the run. */
   releasedAt?: number;
-  /** The release was answered with an error. */
+  /** The release rejected. */
   releaseFailed?: true;
 }
-
-/** CLOCK_MONOTONIC: one clock for all processes of the machine. */
-export const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;

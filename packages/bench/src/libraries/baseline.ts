@@ -15,7 +15,7 @@ const POLL_MS = 1;
 const TOKEN_BYTES = 16;
 let pool = Buffer.alloc(0);
 
-/** From a pool: 16 random bytes at a time cost as much as all the rest that the baseline does in this process. */
+/** Pooled, because `randomBytes(16)` costs as much as the rest of the baseline's own code. */
 function newToken(): string {
   if (pool.length === 0) pool = randomBytes(256 * TOKEN_BYTES);
   const token = pool.toString('base64url', 0, TOKEN_BYTES);
@@ -54,7 +54,7 @@ async function lock(client: Client, ttlMs: number, polling: boolean): Promise<Lo
     async acquire(name) {
       const token = newToken();
       while ((await bare.set(name, token, ttlMs)) !== 'OK') {
-        if (!polling) throw new Error('the baseline was refused');
+        if (!polling) throw new Error('the lock is taken');
         await sleep(POLL_MS);
       }
       return () => bare.run(RELEASE_SHA, name, [token]);
@@ -69,8 +69,8 @@ async function quorum(nodes: readonly Redis[], ttlMs: number): Promise<Lock> {
   return {
     async acquire(name) {
       const token = newToken();
-      const answers = await Promise.all(bares.map((bare) => bare.set(name, token, ttlMs)));
-      if (answers.some((answer) => answer !== 'OK')) throw new Error('the baseline was refused');
+      const replies = await Promise.all(bares.map((bare) => bare.set(name, token, ttlMs)));
+      if (replies.some((reply) => reply !== 'OK')) throw new Error('the lock is taken');
       return () => Promise.all(bares.map((bare) => bare.run(RELEASE_SHA, name, [token])));
     },
   };
@@ -99,10 +99,10 @@ export const baseline: Contender = {
   semaphore: (client, { ttlMs }) => semaphore(client, ttlMs),
 };
 
-/** As locks are made by hand; there is no order among those that wait. */
+/** A typical hand-written lock: waiters poll, in no order. */
 export const polling: Contender = {
   id: 'polling',
-  label: 'bare commands, asked again every 1 ms',
+  label: 'bare commands, polling every 1 ms',
   role: 'floor',
   tuned: true,
   on: ['ioredis5', 'ioredis6', 'node-redis'],

@@ -1,21 +1,23 @@
-/** A library with one set of settings, or the bare commands: what the parts measure beside each other. */
+/** The common interface of everything that is compared: a library with one configuration, or the bare commands. */
 import type { Redis } from 'ioredis';
 import type { Client, ClientId } from '../clients.ts';
 
 export interface Contender {
   readonly id: string;
-  /** As it stands in the tables; says what is not left at its default. */
+  /** Shown in tables. Names any setting that is not the default. */
   readonly label: string;
-  /** The baseline is no rival: it is what the others are measured by. */
+  /** `floor` is a baseline, and `rival` another library. These values appear in the JSON output. */
   readonly role: 'holdfast' | 'floor' | 'rival';
-  /** The npm package, by the name that it is installed under. */
+  /** The npm package, or its alias. */
   readonly package?: string;
-  /** Its settings are about waiting only: nothing to measure where nobody waits. */
+  /** Differs from the defaults only in how it waits, so uncontended workloads skip it. */
   readonly tuned?: true;
-  /** Locks on one server with these clients, the first of which is used where one is enough. */
+  /** The supported clients. The first is the default. */
   readonly on: readonly ClientId[];
-  /** Commands of one acquire + release that the client sends, and how many of each the server counts are those: what scripts do inside is counted too, and is in the time of the script already. */
+  /** The commands of an acquire and release, with the share of their calls that the client sends. Calls inside a script are already in the script's time. */
   readonly commands: Readonly<Record<string, number>>;
+  /** The same for its semaphore, unless that uses only scripts. */
+  readonly semaphoreCommands?: Readonly<Record<string, number>>;
   lock?(client: Client, options: LockOptions): Promise<Lock>;
   /** Locks on several independent servers, the nodes. */
   quorum?(nodes: readonly Redis[]): Promise<Lock>;
@@ -34,9 +36,13 @@ export interface SemaphoreOptions extends LockOptions {
 
 export type Release = () => Promise<unknown>;
 
+export type Use = <T>(name: string, work: () => Promise<T>) => Promise<T>;
+
 export interface Lock {
-  /** Waits as the library waits, and rejects when it gives up. The baseline does not wait: it throws when it is refused. */
+  /** Rejects when the library gives up. The baseline does not wait. */
   acquire(name: string): Promise<Release>;
+  /** Holdfast's `use()` with default options. Other libraries are measured through `acquire`, their cheapest API. */
+  readonly use?: Use;
   close?(): Promise<unknown>;
 }
 
@@ -45,7 +51,7 @@ export interface Semaphore extends Lock {
   tryAcquire(name: string): Promise<Release | undefined>;
 }
 
-/** Holdfast's default and redis-semaphore's; those that have no default are given it, those with another one too. */
+/** The default of Holdfast and redis-semaphore, used for all libraries. */
 export const TTL_MS = 10_000;
 
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

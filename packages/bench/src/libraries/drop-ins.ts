@@ -1,4 +1,4 @@
-/** The entries of Holdfast that take the place of other libraries, with the defaults that a program of the original has. */
+/** Holdfast's drop-in replacements, with the defaults of the originals. */
 import { ioredisOf } from '../clients.ts';
 import type { Contender } from './contender.ts';
 import { adaptRedlock } from './redlock-adapter.ts';
@@ -10,7 +10,7 @@ const common = {
   commands: { set: 1, zadd: 1, evalsha: 1 },
 } as const;
 
-/** As a redlock does it: it renews only around a function. */
+/** For comparison with redlock, which renews only in `using`. */
 export const unrenewed: Contender = {
   ...common,
   id: 'unrenewed',

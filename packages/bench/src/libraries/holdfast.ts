@@ -1,7 +1,7 @@
 import type { HoldfastOptions } from 'holdfast';
 import { type Contender, TTL_MS } from './contender.ts';
 
-/** The longest that a part waits; its default of ten seconds is less than 10,000 waiters with a hold take. */
+/** The default of ten seconds is too short for a queue of 10,000 waiters. */
 const WAIT_MS = 600_000;
 
 const withOptions = (options: HoldfastOptions): Pick<Contender, 'lock' | 'semaphore'> => ({
@@ -9,6 +9,7 @@ const withOptions = (options: HoldfastOptions): Pick<Contender, 'lock' | 'semaph
     const { Holdfast } = await import('holdfast');
     const instance = new Holdfast(redis, options);
     return {
+      use: (name, work) => instance.lock(name).use(work),
       async acquire(name) {
         const lease = await instance.lock(name, { ttlMs, waitMs: WAIT_MS }).acquire();
         return () => lease.release();
@@ -25,6 +26,7 @@ const withOptions = (options: HoldfastOptions): Pick<Contender, 'lock' | 'semaph
         const lease = await of(name).acquire();
         return () => lease.release();
       },
+      use: (name, work) => instance.semaphore(name, { limit }).use(work),
       async tryAcquire(name) {
         const lease = await of(name).tryAcquire();
         return lease && (() => lease.release());

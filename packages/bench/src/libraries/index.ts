@@ -1,4 +1,4 @@
-/** Everybody who is measured. */
+/** All measured libraries and configurations. */
 
 import { baseline, polling } from './baseline.ts';
 import type { Contender } from './contender.ts';
@@ -34,13 +34,13 @@ export const contenders: readonly Contender[] = [
 
 export const contenderOf = (id: string): Contender => {
   const found = [...contenders, ...dropIns].find((one) => one.id === id);
-  if (found === undefined) throw new Error(`there is no contender ${id}`);
+  if (found === undefined) throw new Error(`unknown contender ${id}`);
   return found;
 };
 
-/** Where somebody waits: the baseline would throw. */
+/** For contended workloads, where the baseline would throw. */
 export const waiting = contenders.filter(({ id }) => id !== 'floor');
-/** The same, each once: with its best settings where it has such. */
+/** The same, but only the best configuration of each other library. */
 export const bestConfigured = waiting.filter(({ id }) => !waiting.some((one) => one.id === `${id}-best`));
-/** Where nobody waits. */
+/** For uncontended workloads. */
 export const withDefaults = contenders.filter(({ tuned }) => !tuned);

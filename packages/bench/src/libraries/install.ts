@@ -1,5 +1,5 @@
 /**
- * Gets the one rival that asks for Node 22, where the benchmark runs: among the dependencies it would make every `npm ci` on Node 20 warn.
+ * Installs redlock-universal on demand. It declares Node 22, so as a dependency it would make every `npm ci` on Node 20 warn.
  * (It runs on Node 20 as well.) `npm ci` removes it again.
  */
 import { execFile } from 'node:child_process';
@@ -13,7 +13,7 @@ const NAME = 'redlock-universal';
 const VERSION = '0.8.5';
 const DIRECTORY = fileURLToPath(new URL(`../../node_modules/${NAME}`, import.meta.url));
 
-/** Rejects when there is no registry: the other libraries can still be measured. */
+/** Rejects if the registry is unreachable. The other libraries can still be measured. */
 export async function installRedlockUniversal(): Promise<void> {
   if (existsSync(DIRECTORY)) return;
   mkdirSync(dirname(DIRECTORY), { recursive: true });

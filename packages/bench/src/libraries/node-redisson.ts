@@ -1,6 +1,6 @@
 import type { Contender } from './contender.ts';
 
-/** It opens its own two connections, and has no setting for waiting: who waits hears of the release by pub/sub. One object is one hold. */
+/** Opens two connections of its own. It has no retry settings, since pub/sub wakes its waiters. */
 export const nodeRedisson: Contender = {
   id: 'node-redisson',
   label: 'node-redisson',

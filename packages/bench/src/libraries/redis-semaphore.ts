@@ -20,7 +20,7 @@ const locks = (holdOf: (name: string) => Hold): Lock => ({
   },
 });
 
-/** By default a lost lock ends the process. */
+/** By default, a lost lock crashes the process. */
 const optionsOf = (ttlMs: number, options: LockOptions): LockOptions => ({
   lockTimeout: ttlMs,
   onLockLost: () => {},
@@ -56,6 +56,7 @@ const withOptions = (options: LockOptions) =>
     package: 'redis-semaphore',
     on: ['ioredis5', 'ioredis6'],
     commands: { set: 1, evalsha: 1 },
+    semaphoreCommands: { evalsha: 1, zrem: 1 },
     lock: (client, { ttlMs }) => lock(client, ttlMs, options),
     quorum: (nodes) => quorum(nodes, options),
     semaphore: (client, given) => semaphore(client, given, options),

@@ -18,9 +18,9 @@ export function adaptRedlock(redlock: Redlock, ttlMs: number): Lock {
 const MAX_PAUSE_MS = 20;
 
 /**
- * Over several servers. A try that won no majority keeps the votes it got while redlock waits to try again, and its own votes then count
- * against it. With many waiters each node soon belongs to another one and nobody gets on until somebody gives up, whatever the
- * delay. What helps is to make every try a call of its own, since a call that fails gives its votes back.
+ * For a quorum. Between retries, redlock keeps the votes of a failed attempt, and they then count against it. With many waiters,
+ * each node soon belongs to a different one, and all are stuck until one gives up. A failed call does release its votes, so this
+ * makes a separate call for each attempt.
  */
 export function singleAttempts({ acquire }: Lock): Lock {
   return {

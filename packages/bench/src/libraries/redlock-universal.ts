@@ -8,16 +8,16 @@ interface Retries {
   readonly retryDelay: number;
 }
 
-/** For about as long as Holdfast waits by default. Over three servers 10 ms did best of 2, 5, 10, 20 and 50. */
+/** Retries for about Holdfast's default `waitMs`. On three servers, 10 ms was the best of 2, 5, 10, 20 and 50. */
 const FAST_RETRIES: Retries = { retryDelay: 10, retryAttempts: 1_000 };
 
-/** A lock object is made for one name, and may be used again. */
+/** A lock object belongs to one name. It is reused while the name stays the same. */
 function locks(lockOf: (key: string) => ReturnType<typeof createLock>): Lock {
-  const made = new Map<string, ReturnType<typeof createLock>>();
+  let last: { name: string; lock: ReturnType<typeof createLock> } | undefined;
   return {
     async acquire(name) {
-      const lock = made.get(name) ?? lockOf(name);
-      made.set(name, lock);
+      if (last?.name !== name) last = { name, lock: lockOf(name) };
+      const { lock } = last;
       const handle = await lock.acquire();
       return () => lock.release(handle);
     },

@@ -2,14 +2,14 @@ import type { LockOptions, lock as Take } from 'simple-redis-mutex';
 import type { Client } from '../clients.ts';
 import type { Contender, Lock } from './contender.ts';
 
-/** Behind its message; its default is ten seconds. */
+/** Polling backs up its pub/sub messages. The default is ten seconds. */
 const BEST: LockOptions = { pollingInterval: 100 };
 
 async function open(client: Client, options: LockOptions): Promise<Lock> {
   if (client.kind !== 'node-redis') throw new Error('needs node-redis');
   const { lock } = await import('simple-redis-mutex');
   const redis = client.redis as unknown as Parameters<typeof Take>[0];
-  // Alone, the first time: several at once open a connection for messages each, of which it closes one. The others try to come back for ever.
+  // Concurrent first calls would each open a subscriber. It closes only one, and the others reconnect forever.
   await (await lock(redis, 'bench:first', options))();
   return { acquire: (name) => lock(redis, name, options) };
 }

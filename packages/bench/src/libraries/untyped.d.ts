@@ -1,4 +1,4 @@
-/** What is used of packages without types, whose `exports` do not lead to them, or which are installed only when the benchmark runs. */
+/** Minimal types for packages that have none, do not export them, or are installed on demand. */
 declare module 'redlock' {
   import type { Redis } from 'ioredis';
 

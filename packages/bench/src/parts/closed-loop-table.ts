@@ -1,4 +1,4 @@
-/** The figures of a workload, as rows: several runs of each contender, in turns. */
+/** Table rows from interleaved closed-loop runs of each contender. */
 import type { RedisProcess } from '@holdfast/testkit';
 import {
   type ClosedLoop,
@@ -10,7 +10,7 @@ import type { Contender } from '../libraries/contender.ts';
 import { type Column, type Row, rowOf } from '../part.ts';
 import { median } from '../stats.ts';
 
-/** A service runs for days. After so long a workload does as much in a second as later, whoever's library it uses. */
+/** After this long, the throughput of every library is steady. */
 export const WARM_UP_MS = 4_000;
 
 export const CLOSED_LOOP_COLUMNS: readonly Column[] = [
@@ -18,15 +18,15 @@ export const CLOSED_LOOP_COLUMNS: readonly Column[] = [
   { id: 'perSecond', label: 'grants/s', digits: 0, better: 'more' },
   { id: 'p50', label: 'p50 wait, ms', digits: 1 },
   { id: 'p99', label: 'p99, ms', digits: 0, better: 'less' },
-  { id: 'max', label: 'longest, ms', digits: 0, better: 'less' },
-  { id: 'jain', label: 'Jain', digits: 3, better: 'more' },
+  { id: 'max', label: 'longest wait, ms', digits: 0, better: 'less' },
+  { id: 'jain', label: 'fairness (Jain)', digits: 3, better: 'more' },
   { id: 'commands', label: 'commands', digits: 1, better: 'less' },
   { id: 'bytes', label: 'bytes', digits: 0, better: 'less' },
   { id: 'serverUs', label: 'server CPU, µs', digits: 0, better: 'less' },
 ];
 
 export const CLOSED_LOOP_NOTE =
-  'In use: time held / time run (holding by a timer). Waits: from the first ask to the grant, over all failures; those cut off by the end count as long as they had lasted. Jain: 1 when every worker got the lock as often as the others. Commands, bytes (both ways) and the processor time of the server: per acquisition.';
+  'Waits include retries, and unfinished ones count up to the end of the run. Jain’s index is 1 if all workers got the lock equally often. Commands, bytes (both directions) and server CPU are per acquisition.';
 
 export async function closedLoopRows(
   contenders: readonly Contender[],
@@ -38,7 +38,7 @@ export async function closedLoopRows(
   const outcome = new Map<Contender, Outcome<ClosedLoopResult>[]>(contenders.map((one) => [one, []]));
   for (let i = 0; i < rounds; i++)
     for (const [one, measured] of outcome) {
-      // Whoever broke down does not get better.
+      // Skip a contender that has failed.
       if (measured.some((run) => 'failed' in run)) continue;
       progress(`${one.label}, held ${workload.holdMs} ms`);
       measured.push(await runClosedLoop(one, servers, workload));

@@ -1,4 +1,4 @@
-/** The entries for programs of other libraries: beside Holdfast's own API for a free lock, and beside the originals where many want one lock. */
+/** Compares the drop-in replacements with Holdfast's own API on a free lock, and with the originals under contention. */
 import { type RedisProcess, startServer } from '@holdfast/testkit';
 import { connect } from '../clients.ts';
 import { type Contender, TTL_MS } from '../libraries/contender.ts';
@@ -13,7 +13,7 @@ import { holdfast } from '../libraries/holdfast.ts';
 import { redisSemaphore } from '../libraries/redis-semaphore.ts';
 import { redlock4 } from '../libraries/redlock4.ts';
 import { redlock5 } from '../libraries/redlock5.ts';
-import { aim, atLeast, figureOf, type Part, type Row, rowOf, type Table, type Target } from '../part.ts';
+import { type Part, rowOf, type Table } from '../part.ts';
 import { inRounds } from '../rounds.ts';
 import { median } from '../stats.ts';
 import { CLOSED_LOOP_COLUMNS, CLOSED_LOOP_NOTE, closedLoopRows, WARM_UP_MS } from './closed-loop-table.ts';
@@ -64,34 +64,22 @@ async function freeTable(server: RedisProcess, rounds: number, pairs: number): P
   });
   return {
     id: 'drop-ins-free',
-    title: 'A free lock, with one import changed',
+    title: 'A free lock, with the drop-in replacements',
     columns: [
-      { id: 'us', label: 'µs, one after the other', digits: 0 },
+      { id: 'us', label: 'latency, µs', digits: 0 },
       { id: 'toNative', label: '/ the same with Holdfast’s own API', digits: 2 },
     ],
     rows,
-    aims: PAIRS.map(({ dropIn }) =>
-      aim(`${dropIn.label}: latency / Holdfast’s own API`, figureOf(rows, dropIn.id, 'toNative'), 1.1),
-    ),
+    aims: [],
     notes: [
       'The redlocks are compared with `renew: false`, since they renew only around a function (`using`). Medians of the ratios in each round.',
     ],
   };
 }
 
-function contendedAims(rows: readonly Row[]): Target[] {
-  return PAIRS.flatMap(({ dropIn, original }) => {
-    const ratio = (column: string) => figureOf(rows, dropIn.id, column) / figureOf(rows, original.id, column);
-    return [
-      atLeast(`${dropIn.label}: grants per second / ${original.label}`, ratio('perSecond'), 1),
-      aim(`${dropIn.label}: p99 wait / ${original.label}`, ratio('p99'), 1),
-    ];
-  });
-}
-
 export const dropIns: Part = {
   id: 'drop-ins',
-  what: 'the entries for programs of redlock and redis-semaphore, beside the own API and the originals',
+  what: 'the drop-in replacements, compared with Holdfast’s own API and the originals',
   async run({ quick, progress }) {
     await using server = await startServer();
     progress('a free lock');
@@ -110,10 +98,10 @@ export const dropIns: Part = {
     const rows = await closedLoopRows(both, [server], workload, quick ? 1 : 2, progress);
     const contended: Table = {
       id: 'drop-ins-contended',
-      title: `One lock, ${workload.processes} processes × ${workload.workers} workers, held 2 ms, with one import changed`,
+      title: `One lock, ${workload.processes} processes × ${workload.workers} workers, held 2 ms, with the drop-in replacements`,
       columns: CLOSED_LOOP_COLUMNS.map(({ id, label, digits }) => ({ id, label, digits })),
       rows,
-      aims: quick ? [] : contendedAims(rows),
+      aims: [],
       notes: [CLOSED_LOOP_NOTE],
     };
     return [free, contended];

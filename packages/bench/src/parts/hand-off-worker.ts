@@ -1,4 +1,4 @@
-/** The other process of the hand-off benchmark: it hears bare messages, and waits for the lock. */
+/** The receiving process of the hand-off benchmark. It subscribes to plain messages, and waits for the lock. */
 import { Holdfast, type Lease } from 'holdfast';
 import { Redis } from 'ioredis';
 
@@ -9,23 +9,23 @@ const holdfast = new Holdfast(redis);
 const lock = holdfast.lock(NAME, { waitMs: 60_000 });
 let lease: Lease | undefined;
 
-function tell(type: string): void {
+function report(type: string): void {
   process.send?.({ type, at: String(process.hrtime.bigint()) });
 }
 
 const actions: Record<string, () => Promise<void>> = {
   wait: async () => {
     lease = await lock.acquire();
-    tell('got');
+    report('acquired');
   },
   release: async () => {
     await lease?.release();
-    tell('released');
+    report('released');
   },
 };
 
-listener.on('message', () => tell('heard'));
+listener.on('message', () => report('received'));
 await listener.subscribe('bench:message');
 process.on('message', (message: string) => void actions[message]?.());
 process.on('disconnect', () => process.exit());
-tell('ready');
+report('ready');

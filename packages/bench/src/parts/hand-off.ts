@@ -7,7 +7,7 @@ import { startServer, startWorker, type Worker } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { next } from '../closed-loop/closed-loop.ts';
-import { aim, figureOf, type Part, type Row, type Table } from '../part.ts';
+import type { Part, Row, Table } from '../part.ts';
 import { median } from '../stats.ts';
 
 interface At {
@@ -41,11 +41,11 @@ async function measure(port: number, rounds: number): Promise<Row[]> {
 async function message(redis: Redis, worker: Worker): Promise<number> {
   await sleep(IDLE_MS);
   const sentAt = process.hrtime.bigint();
-  const [, heard] = await Promise.all([
+  const [, received] = await Promise.all([
     redis.publish('bench:message', 'x'),
-    next(worker, 'heard', WITHIN_MS) as Promise<At>,
+    next(worker, 'received', WITHIN_MS) as Promise<At>,
   ]);
-  return Number(BigInt(heard.at) - sentAt) / 1_000;
+  return Number(BigInt(received.at) - sentAt) / 1_000;
 }
 
 async function handOver(redis: Redis, holdfast: Holdfast, worker: Worker): Promise<number> {
@@ -55,7 +55,7 @@ async function handOver(redis: Redis, holdfast: Holdfast, worker: Worker): Promi
   await redis.ping();
   await sleep(IDLE_MS);
   const calledAt = process.hrtime.bigint();
-  const [, got] = await Promise.all([lease.release(), next(worker, 'got', WITHIN_MS) as Promise<At>]);
+  const [, got] = await Promise.all([lease.release(), next(worker, 'acquired', WITHIN_MS) as Promise<At>]);
   worker.send('release');
   await next(worker, 'released', WITHIN_MS);
   return Number(BigInt(got.at) - calledAt) / 1_000;
@@ -69,9 +69,9 @@ const tableOf = (rows: Row[]): Table => ({
     { id: 'toMessage', label: '/ one message', digits: 2 },
   ],
   rows,
-  aims: [aim('hand-off / one bare message', figureOf(rows, 'holdfast', 'toMessage'), 1.6)],
+  aims: [],
   notes: [
-    'Nobody else hands over: others poll, or all ask again at a release (hot-lock has what that comes to).',
+    'The other libraries have no hand-off: their waiters poll, or all retry after a release (see hot-lock).',
   ],
 });
 

@@ -1,27 +1,37 @@
 import type { Part } from '../part.ts';
+import { accounts, arrivals, zipf } from './arrivals.ts';
 import { dropIns } from './drop-ins.ts';
 import { growth } from './growth.ts';
 import { handOff } from './hand-off.ts';
-import { hotLock } from './hot-lock.ts';
+import { hotLock, tightLoop } from './hot-lock.ts';
 import { market } from './market/market.ts';
 import { quorum } from './quorum.ts';
 import { recovery } from './recovery.ts';
 import { semaphore } from './semaphore.ts';
-import { uncontended } from './uncontended.ts';
+import { otherClients, uncontended } from './uncontended.ts';
 import { weight } from './weight.ts';
 
-export const parts: readonly Part[] = [
+/** These measure all targets, and everything in docs/benchmarks.md. */
+export const defaultParts: readonly Part[] = [
   uncontended,
+  arrivals,
+  zipf,
+  accounts,
+  market,
+  tightLoop,
+  weight,
+];
+
+export const parts: readonly Part[] = [
+  ...defaultParts,
+  otherClients,
   hotLock,
   handOff,
   growth,
   recovery,
   semaphore,
   quorum,
-  market,
   dropIns,
-  weight,
 ];
 
-/** In the order in which they run and stand on the page. */
 export const PART_IDS: readonly string[] = parts.map(({ id }) => id);

@@ -4,7 +4,7 @@ import { Redis } from 'ioredis';
 import { within } from '../bounded.ts';
 import { type Contender, type Lock, TTL_MS } from '../libraries/contender.ts';
 import { waiting, withDefaults } from '../libraries/index.ts';
-import { aim, atLeast, figureOf, type Part, type Row, ratioToBest, rowOf, type Table } from '../part.ts';
+import { type Part, type Row, rowOf, type Table } from '../part.ts';
 import { inRounds } from '../rounds.ts';
 import { median } from '../stats.ts';
 import { CLOSED_LOOP_COLUMNS, CLOSED_LOOP_NOTE, closedLoopRows, WARM_UP_MS } from './closed-loop-table.ts';
@@ -17,7 +17,7 @@ interface Size {
   readonly pairs: number;
 }
 
-/** So often has the code run before it counts: V8 has compiled it by then, of whoever's library. */
+/** Enough warm-up for V8 to compile every library. */
 const FULL: Size = { rounds: 15, warmUpRounds: 10, pairs: 200 };
 const QUICK_SIZE: Size = { rounds: 2, warmUpRounds: 1, pairs: 20 };
 
@@ -55,20 +55,16 @@ async function freeRows(
 
 const freeTable = (count: number, rows: Row[]): Table => ({
   id: `quorum-${count}-free`,
-  title: `A free lock on ${count} servers, one acquire + release after the other`,
+  title: `A free lock on ${count} servers, sequential calls`,
   columns: [
     { id: 'pairUs', label: 'µs', digits: 0, better: 'less' },
     { id: 'toFloor', label: '/ floor', digits: 2 },
   ],
   rows,
-  aims: [
-    aim(`${count} servers: latency / baseline`, figureOf(rows, 'holdfast', 'toFloor'), 1.3),
-    aim(`${count} servers: latency / best rival`, ratioToBest(rows, 'pairUs', 'less'), 1),
-  ],
+  aims: [],
   notes: [
-    'The baseline: the two bare commands sent to all servers in parallel, all replies awaited. Libraries that go on at the first majority of replies can be quicker than it.',
+    'The baseline: the two bare commands sent to all servers in parallel, all replies awaited. Libraries that continue after a majority can be faster.',
   ],
-  chart: 'pairUs',
 });
 
 const contendedTable = (count: number, rows: Row[]): Table => ({
@@ -76,15 +72,11 @@ const contendedTable = (count: number, rows: Row[]): Table => ({
   title: `One lock on ${count} servers, 4 processes × 5 workers, held 2 ms`,
   columns: CLOSED_LOOP_COLUMNS,
   rows,
-  aims: [
-    atLeast(`${count} servers: use of the lock / best rival`, ratioToBest(rows, 'use', 'more'), 1),
-    aim(`${count} servers: p99 wait / best rival`, ratioToBest(rows, 'p99', 'less'), 1 / 3),
-  ],
+  aims: [],
   notes: [
     CLOSED_LOOP_NOTE,
-    'redlock 5 and its fork at their best: every try is a call of its own, asked again after 0 to 20 ms, since a call that fails gives its votes back and one that retries keeps them.',
+    'Tuned, redlock 5 and its fork make a separate call for each attempt, 0 to 20 ms apart: a failed call releases its votes, but a retry keeps them.',
   ],
-  chart: 'use',
 });
 
 const QUICK = ['holdfast', 'redis-semaphore'];

@@ -1,7 +1,7 @@
-/** A process of the recovery part: it takes one lock when it is told to, holds it, gives it back. */
+/** A process that acquires and releases one lock on command. */
 import { recordUnhandled } from '../bounded.ts';
 import { connect } from '../clients.ts';
-import { nowMs } from '../closed-loop/turn.ts';
+import { nowMs } from '../clock.ts';
 import { messageOf, type Release } from '../libraries/contender.ts';
 import { contenderOf } from '../libraries/index.ts';
 import type { Assignment } from './recovery.ts';
@@ -14,9 +14,9 @@ const client = await connect(one.on[0] ?? 'ioredis5', port);
 const lock = await one.lock?.(client, { ttlMs });
 let release: Release | undefined;
 
-/** Whoever gives up asks again at once: what is measured is when the lock is there for somebody. */
+/** Retries if the library gives up, since we measure when the lock becomes available. */
 async function acquire(): Promise<void> {
-  process.send?.({ type: 'asking' });
+  process.send?.({ type: 'acquiring' });
   while (release === undefined) {
     try {
       release = await lock?.acquire(name);
@@ -25,7 +25,7 @@ async function acquire(): Promise<void> {
       await new Promise((resolve) => setTimeout(resolve, 1));
     }
   }
-  process.send?.({ type: 'got', at: nowMs() });
+  process.send?.({ type: 'acquired', at: nowMs() });
 }
 
 const actions: Record<string, () => Promise<unknown>> = {

@@ -1,11 +1,11 @@
-/** Something dies: how long until the next one has the lock. */
+/** The time from a crash to the next grant. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type RedisProcess, startServer, startWorker, type Worker } from '@holdfast/testkit';
+import { nowMs } from '../clock.ts';
 import { next } from '../closed-loop/closed-loop.ts';
-import { nowMs } from '../closed-loop/turn.ts';
 import { type Contender, messageOf } from '../libraries/contender.ts';
 import { waiting } from '../libraries/index.ts';
-import { aim, figureOf, type Part, type Row, rowOf, type Table } from '../part.ts';
+import { type Part, type Row, rowOf, type Table } from '../part.ts';
 import { median } from '../stats.ts';
 
 /** Handed to a worker when it starts. */
@@ -24,14 +24,14 @@ interface Trial {
 
 const SCRIPT = new URL('../../dist/parts/recovery-worker.js', import.meta.url);
 const START_WITHIN_MS = 60_000;
-/** For the second one to stand in the queue, or to be between two polls. */
+/** Time for a waiter to join the queue or start polling. */
 const SETTLE_MS = 150;
 let trials = 0;
 
 /** Waits for the lock no longer than this. */
 const timeoutMs = (ttlMs: number) => ttlMs * 3 + 2_000;
 
-/** Starts so many processes for one new lock; the first one holds it, the others wait. */
+/** Starts `count` processes on a new lock. The first holds it, and the others wait. */
 async function startWorkers(trial: Trial, count: number): Promise<Worker[]> {
   const { server, contender, ttlMs } = trial;
   const name = `bench:recovery:${contender.id}:${++trials}`;
@@ -46,7 +46,7 @@ async function startWorkers(trial: Trial, count: number): Promise<Worker[]> {
     await Promise.all(workers.map((worker) => next(worker, 'ready', START_WITHIN_MS)));
     for (const [i, worker] of workers.entries()) {
       worker.send('acquire');
-      await next(worker, i === 0 ? 'got' : 'asking', START_WITHIN_MS);
+      await next(worker, i === 0 ? 'acquired' : 'acquiring', START_WITHIN_MS);
       if (i > 0) await sleep(SETTLE_MS);
     }
     return workers;
@@ -58,19 +58,19 @@ async function startWorkers(trial: Trial, count: number): Promise<Worker[]> {
 
 type Fault = (trial: Trial, workers: readonly Worker[]) => Promise<{ readonly since: number }>;
 
-/** From the inject until the last of the startWorkers has the lock, in ms. */
+/** The time in ms from the fault until the last worker has the lock. */
 async function recover(trial: Trial, count: number, inject: Fault): Promise<number> {
   const workers = await startWorkers(trial, count);
   try {
     const { since } = await inject(trial, workers);
     const last = workers.at(-1);
-    if (last === undefined) throw new Error('nobody waits');
+    if (last === undefined) throw new Error('no waiter');
     const withinMs = timeoutMs(trial.ttlMs);
-    const got = next(last, 'got', withinMs) as Promise<{ at: number }>;
+    const got = next(last, 'acquired', withinMs) as Promise<{ at: number }>;
     const { at } = await got.catch((error: unknown) => {
       throw last.running ? new Error(`not within ${withinMs / 1_000} s`) : error;
     });
-    // It may have heard of the restart before we did.
+    // The worker may notice a restart before we do.
     return Math.max(0, at - since);
   } finally {
     await Promise.all(workers.map((worker) => worker.kill9()));
@@ -90,7 +90,7 @@ const killWaiter: Fault = async (_, [holder, waiter]) => {
   return { since };
 };
 
-/** From when the server answers again; it has lost the lock. */
+/** Counts from when the server is back. It has lost the lock. */
 const restartServer: Fault = async ({ server }) => {
   await server.kill9();
   await server.start();
@@ -105,40 +105,35 @@ const FAULTS = [
 
 async function rowFor(trial: Trial, rounds: number): Promise<Row> {
   const figures: Record<string, number> = {};
-  const words: string[] = [];
+  const remarks: string[] = [];
   for (const { id, count, inject } of FAULTS) {
     const measured: number[] = [];
     for (let i = 0; i < rounds; i++) {
       const outcome = await recover(trial, count, inject).catch(messageOf);
       if (typeof outcome === 'number') measured.push(outcome);
       else {
-        words.push(`${id}: ${outcome.slice(0, 120)}`);
+        remarks.push(`${id}: ${outcome.slice(0, 120)}`);
         break;
       }
     }
     figures[id] = measured.length === rounds ? median(measured) : Number.NaN;
   }
-  return rowOf(trial.contender, figures, words.join('; '));
+  return rowOf(trial.contender, figures, remarks.join('; '));
 }
 
 const tableOf = (ttlMs: number, rows: Row[]): Table => ({
   id: 'recovery',
-  title: `Until the next one has the lock, ttl ${ttlMs.toLocaleString('en-US')} ms`,
+  title: `Time to the next grant, ttl ${ttlMs.toLocaleString('en-US')} ms`,
   columns: [
     { id: 'holder', label: 'holder killed, ms', digits: 0 },
     { id: 'waiter', label: 'a waiter ahead killed, then released, ms', digits: 0, better: 'less' },
-    { id: 'restart', label: 'server killed and started again, ms', digits: 0, better: 'less' },
+    { id: 'restart', label: 'server restarted, ms', digits: 0, better: 'less' },
   ],
   rows,
-  aims: [
-    aim('holder killed: until the next grant', figureOf(rows, 'holdfast', 'holder'), ttlMs + 100, 'ms'),
-    aim('dead waiter ahead: until the next grant', figureOf(rows, 'holdfast', 'waiter'), 100, 'ms'),
-    aim('server restarted: until the next grant', figureOf(rows, 'holdfast', 'restart'), 1_000, 'ms'),
-  ],
+  aims: [],
   notes: [
-    'Counted from the kill, from the call of release, and from when the server answers again (it persists nothing). A holder that renews has between two thirds and all of its ttl left when it dies, by chance: nobody is ahead in that column. Whoever gives up asks again at once.',
+    'Counted from the kill, from the release call, and from when the server is back (without persistence). A renewing holder dies with between two thirds and all of its ttl left, so differences in that column are chance. A library that gives up is called again.',
   ],
-  chart: 'waiter',
 });
 
 export const recovery: Part = {

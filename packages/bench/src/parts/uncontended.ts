@@ -1,157 +1,148 @@
-/** Free locks: one acquire + release after the other, and many at the same time, with each client. */
-import { type RedisProcess, startServer } from '@holdfast/testkit';
-import { within } from '../bounded.ts';
-import { CLIENT_IDS, CLIENT_LABELS, type Client, type ClientId, connect } from '../clients.ts';
-import { type Contender, type Lock, TTL_MS } from '../libraries/contender.ts';
+/** The cost of a free lock with each client, and of a free semaphore. */
+import { startServer } from '@holdfast/testkit';
+import { CLIENT_IDS, CLIENT_LABELS, type ClientId } from '../clients.ts';
 import { withDefaults } from '../libraries/index.ts';
+import { startLink } from '../link/link.ts';
 import {
-  aim,
   atLeast,
-  bestOther,
+  atMost,
+  type Column,
   figureOf,
   type Part,
   type Row,
   ratioToBest,
-  rowOf,
   type Table,
+  type Target,
 } from '../part.ts';
-import { inRounds, type Runner } from '../rounds.ts';
+import { Pool } from '../pool.ts';
+import { inRounds, medianRow } from '../rounds.ts';
 import { commandUs, resetStats } from '../server-usage.ts';
-import { median } from '../stats.ts';
+import type { Assignment, Job } from './uncontended-worker.ts';
 
 const IN_FLIGHT = 64;
 
-interface Round {
-  readonly pairUs: number;
-  readonly serverUs: number;
-  readonly perSecond: number;
-  /** The same with names that nobody had before, as locks on items mostly are. */
-  readonly newPerSecond: number;
-}
-
 interface Size {
   readonly rounds: number;
-  /** One after the other, in each round. */
-  readonly pairs: number;
-  /** In each lane of the many at the same time. */
-  readonly laps: number;
+  /** Per round and scenario. */
+  readonly calls: number;
+  readonly warmUpCalls: number;
 }
 
-async function measure(server: RedisProcess, id: ClientId, size: Size): Promise<Table> {
-  const closing: { lock: Lock; client: Client }[] = [];
+const FULL: Size = { rounds: 11, calls: 400, warmUpCalls: 2_000 };
+const QUICK: Size = { rounds: 1, calls: 20, warmUpCalls: 2 };
+
+const COLUMNS: readonly Column[] = [
+  { id: 'pairUs', label: 'loopback, µs', digits: 0, better: 'less' },
+  { id: 'pairToFloor', label: '/ bare', digits: 2 },
+  { id: 'newUs', label: 'new name, µs', digits: 0, better: 'less' },
+  { id: 'lanUs', label: 'new name, 2 ms round trip, µs', digits: 0, better: 'less' },
+  { id: 'lanToFloor', label: '/ bare', digits: 2 },
+  { id: 'perSecond', label: `${IN_FLIGHT} in flight, calls/s`, digits: 0, better: 'more' },
+  { id: 'newPerSecond', label: `${IN_FLIGHT} new names in flight, calls/s`, digits: 0, better: 'more' },
+  { id: 'serverUs', label: 'server time, µs', digits: 1, better: 'less' },
+  { id: 'serverToFloor', label: '/ bare', digits: 2 },
+];
+
+async function measure(client: ClientId, limit: number, size: Size): Promise<Row[]> {
+  await using server = await startServer();
+  await using link = await startLink(server.port);
+  const contenders = withDefaults.filter(
+    ({ on, semaphore }) => on.includes(client) && (limit === 1 || semaphore),
+  );
   const runners = await inRounds(
-    withDefaults.filter(({ on, lock }) => lock !== undefined && on.includes(id)),
+    contenders,
     size.rounds,
-    async (contender) => {
-      const client = await connect(id, server.port);
-      const lock = await contender.lock?.(client, { ttlMs: TTL_MS });
-      if (lock === undefined) throw new Error('has no lock on one server');
-      closing.push({ lock, client });
-      await lanes(lock, contender, 1);
-      return () => round(server, lock, contender, size);
+    async ({ id, commands, semaphoreCommands }, own) => {
+      const worker = own(
+        new Pool<Assignment, Job, number>('parts/uncontended-worker.js', [
+          { contender: id, client, limit, ports: link.ports },
+        ]),
+      );
+      const time = async (job: Job) => (await worker.run(job))[0];
+      const round = async (calls: number) => {
+        const concurrent = { lanes: IN_FLIGHT, calls: Math.ceil(calls / 25) };
+        const lanUs = await time({ calls: size.calls / 20, newNames: true, network: 'lan' });
+        const newUs = await time({ calls, newNames: true });
+        await resetStats(server);
+        const pairUs = await time({ calls });
+        const serverUs = (await commandUs(server, limit === 1 ? commands : semaphoreCommands)) / calls;
+        const perSecond = 1e6 / (await time(concurrent));
+        const newPerSecond = 1e6 / (await time({ ...concurrent, newNames: true }));
+        return { pairUs, newUs, lanUs, serverUs, perSecond, newPerSecond };
+      };
+      await round(size.warmUpCalls);
+      return () => round(size.calls);
     },
   );
-  for (const { lock, client } of closing) {
-    await within(5_000, Promise.resolve(lock.close?.())).catch(() => {});
-    client.close();
-  }
-  return tableOf(id, rowsOf(runners));
-}
-
-async function round(server: RedisProcess, lock: Lock, contender: Contender, size: Size): Promise<Round> {
-  const name = `bench:alone:${contender.id}`;
-  await resetStats(server);
-  const startedAt = performance.now();
-  for (let i = 0; i < size.pairs; i++) await (await lock.acquire(name))();
-  const pairUs = ((performance.now() - startedAt) * 1_000) / size.pairs;
-  const serverUs = (await commandUs(server, contender.commands)) / size.pairs;
-  const perSecond = async (isNew: boolean) => {
-    const from = performance.now();
-    await lanes(lock, contender, size.laps, isNew);
-    return (IN_FLIGHT * size.laps * 1_000) / (performance.now() - from);
-  };
-  return { pairUs, serverUs, perSecond: await perSecond(false), newPerSecond: await perSecond(true) };
-}
-
-let newNames = 0;
-
-/** Each lane has a name of its own, or a new one for each lap: nobody waits. */
-async function lanes(lock: Lock, { id }: Contender, laps: number, isNew = false): Promise<void> {
-  const lane = async (name: string) => {
-    for (let i = 0; i < laps; i++)
-      await (await lock.acquire(isNew ? `bench:new:${id}:${newNames++}` : name))();
-  };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, (_, i) => lane(`bench:lane:${id}:${i}`)));
-}
-
-function rowsOf(runners: readonly Runner<Round>[]): Row[] {
-  const baseline = runners.find(({ contender }) => contender.id === 'floor')?.measured ?? [];
-  const toFloor = (measured: readonly Round[], key: 'pairUs' | 'serverUs') =>
-    median(measured.map((one, i) => one[key] / (baseline[i]?.[key] ?? Number.NaN)));
-  return runners.map(({ contender, measured, failed }) =>
-    rowOf(
-      contender,
-      failed === undefined
-        ? {
-            pairUs: median(measured.map(({ pairUs }) => pairUs)),
-            pairToFloor: toFloor(measured, 'pairUs'),
-            perSecond: median(measured.map(({ perSecond }) => perSecond)),
-            newPerSecond: median(measured.map(({ newPerSecond }) => newPerSecond)),
-            newToKnown: median(measured.map(({ perSecond, newPerSecond }) => perSecond / newPerSecond)),
-            serverUs: median(measured.map(({ serverUs }) => serverUs)),
-            serverToFloor: toFloor(measured, 'serverUs'),
-          }
-        : {},
-      failed && `did not run: ${failed}`,
-    ),
+  const bare = runners.find(({ contender }) => contender.id === 'floor')?.measured ?? [];
+  return runners.map((runner) =>
+    medianRow(runner, (round, i) => {
+      const toBare = (key: keyof typeof round) => round[key] / (bare[i]?.[key] ?? Number.NaN);
+      return {
+        ...round,
+        pairToFloor: toBare('pairUs'),
+        lanToFloor: toBare('lanUs'),
+        serverToFloor: toBare('serverUs'),
+      };
+    }),
   );
 }
 
-function tableOf(id: ClientId, rows: Row[]): Table {
-  const client = CLIENT_LABELS[id];
-  const faster = bestOther(rows, 'perSecond', 'more');
-  return {
-    id: `uncontended-${id}`,
-    title: `${client}: a free lock`,
-    columns: [
-      { id: 'pairUs', label: 'µs, one after the other', digits: 0, better: 'less' },
-      { id: 'pairToFloor', label: '/ floor', digits: 2 },
-      { id: 'perSecond', label: `pairs/s, ${IN_FLIGHT} in flight`, digits: 0, better: 'more' },
-      { id: 'newPerSecond', label: 'the same, new names', digits: 0, better: 'more' },
-      { id: 'serverUs', label: 'server µs', digits: 1, better: 'less' },
-      { id: 'serverToFloor', label: '/ floor', digits: 2 },
-    ],
-    rows,
-    aims: [
-      aim(`${client}: latency / baseline`, figureOf(rows, 'holdfast', 'pairToFloor'), 1.15),
-      aim(`${client}: latency / best rival`, ratioToBest(rows, 'pairUs', 'less'), 1),
-      atLeast(
-        `${client}: pairs/s with ${IN_FLIGHT} in flight / best rival${faster ? ` (${faster.row.label})` : ''}`,
-        ratioToBest(rows, 'perSecond', 'more'),
-        1.5,
-      ),
-      aim(
-        `${client}: a new name / a known one, ${IN_FLIGHT} in flight`,
-        figureOf(rows, 'holdfast', 'newToKnown'),
-        1.1,
-      ),
-      aim(`${client}: server time / baseline`, figureOf(rows, 'holdfast', 'serverToFloor'), 1.5),
-    ],
-    notes: [],
-    chart: 'pairUs',
-  };
-}
+const lockTable = (client: ClientId, rows: Row[], aims: Target[] = []): Table => ({
+  id: `uncontended-${client}`,
+  title: `A free lock with ${CLIENT_LABELS[client]}`,
+  columns: COLUMNS,
+  rows,
+  aims,
+  notes: ['Per acquire and release. Server time is from INFO commandstats, for a reused name.'],
+});
+
+const lockTargets = (rows: readonly Row[]): Target[] => [
+  atMost(
+    'free lock, new name, 2 ms round trip: latency / bare commands',
+    figureOf(rows, 'holdfast', 'lanToFloor'),
+    1.03,
+  ),
+  atMost('free lock, loopback: latency / bare commands', figureOf(rows, 'holdfast', 'pairToFloor'), 1.15),
+  atLeast(
+    `${IN_FLIGHT} in flight, new names: throughput / best library`,
+    ratioToBest(rows, 'newPerSecond', 'more'),
+    2,
+  ),
+];
+
+const semaphoreTable = (rows: Row[]): Table => ({
+  id: 'uncontended-semaphore',
+  title: 'A free semaphore with ioredis 5',
+  columns: COLUMNS,
+  rows,
+  aims: [atMost('free semaphore: server time / redis-semaphore', ratioToBest(rows, 'serverUs', 'less'), 2)],
+  notes: ['The bare commands are two scripts, with one ZADD and one ZREM, and enforce no limit.'],
+});
 
 export const uncontended: Part = {
   id: 'uncontended',
-  what: `a free lock: one after the other, ${IN_FLIGHT} at the same time, the server's time; three clients`,
+  what: 'a free lock and a free semaphore: latency, throughput and server time',
   async run({ quick, progress }) {
-    const size = quick ? { rounds: 2, pairs: 40, laps: 3 } : { rounds: 15, pairs: 500, laps: 20 };
+    const size = quick ? QUICK : FULL;
+    progress('lock');
+    const rows = await measure('ioredis5', 1, size);
+    progress('semaphore');
+    return [
+      lockTable('ioredis5', rows, lockTargets(rows)),
+      semaphoreTable(await measure('ioredis5', 5, size)),
+    ];
+  },
+};
+
+export const otherClients: Part = {
+  id: 'clients',
+  what: 'a free lock with ioredis 6 and node-redis',
+  async run({ quick, progress }) {
     const tables: Table[] = [];
-    for (const id of CLIENT_IDS) {
-      progress(CLIENT_LABELS[id]);
-      await using server = await startServer();
-      tables.push(await measure(server, id, size));
+    for (const client of CLIENT_IDS.filter((id) => id !== 'ioredis5')) {
+      progress(CLIENT_LABELS[client]);
+      tables.push(lockTable(client, await measure(client, 1, quick ? QUICK : FULL)));
     }
     return tables;
   },

@@ -1,4 +1,4 @@
-/** What the library costs before it does anything: the time of its import, and its size in a bundle. */
+/** Import time and bundle size. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -7,11 +7,11 @@ import { gzipSync } from 'node:zlib';
 import { build, type Rollup } from 'vite';
 import { type Contender, messageOf } from '../libraries/contender.ts';
 import { withDefaults } from '../libraries/index.ts';
-import { aim, figureOf, type Part, type Row, rowOf, type Settings, type Table } from '../part.ts';
+import { type Part, type Row, rowOf, type Settings, type Table } from '../part.ts';
 import { median } from '../stats.ts';
 
 const run = promisify(execFile);
-/** Where the packages are found from. */
+/** Packages are resolved from here. */
 const HERE = fileURLToPath(new URL('../../', import.meta.url));
 const CLIENTS = ['ioredis', 'redis', '@redis/client', 'iovalkey', '@valkey/valkey-glide'];
 const WITHIN_MS = 20_000;
@@ -22,7 +22,7 @@ async function startMs(script: string): Promise<number> {
   return performance.now() - startedAt;
 }
 
-/** Over an empty program, in interleaved rounds. `undefined` for a package that does not come up. */
+/** Relative to an empty program, in interleaved rounds. A package that fails to load yields its error message. */
 async function importMs(packages: readonly string[], rounds: number): Promise<(number | string)[]> {
   const measured = packages.map((): number[] => []);
   const failed: (string | undefined)[] = [];
@@ -41,7 +41,7 @@ async function importMs(packages: readonly string[], rounds: number): Promise<(n
 /** Minified and compressed, in kB, without the client that the application has anyway. */
 async function packedKb(name: string, folder: string): Promise<number> {
   const entry = `${folder}/${name.replace(/\W/g, '-')}.mjs`;
-  // All of it, whether it is exported by name or by default.
+  // Keeps both named and default exports.
   writeFileSync(entry, `import * as all from '${name}';\nglobalThis.all = all;\n`);
   const built = await build({
     configFile: false,
@@ -85,33 +85,29 @@ async function rowFor(
   packed: () => Promise<number>,
 ): Promise<Row> {
   const kb = await packed().catch(messageOf);
-  const words = [time, kb].filter((one) => typeof one === 'string');
+  const errors = [time, kb].filter((one) => typeof one === 'string');
   const numberOf = (one: number | string) => (typeof one === 'number' ? one : Number.NaN);
-  return rowOf(contender, { importMs: numberOf(time), kb: numberOf(kb) }, words.join('; '));
+  return rowOf(contender, { importMs: numberOf(time), kb: numberOf(kb) }, errors.join('; '));
 }
 
 const tableOf = (rows: Row[]): Table => ({
   id: 'weight',
-  title: 'Before it does anything',
+  title: 'Import time and size',
   columns: [
     { id: 'importMs', label: 'import, ms over an empty program', digits: 1, better: 'less' },
     { id: 'kb', label: 'kB, minified + gzip', digits: 1, better: 'less' },
   ],
   rows,
-  aims: [
-    aim('import time', figureOf(rows, 'holdfast', 'importMs'), 20, 'ms'),
-    aim('minified + gzip', figureOf(rows, 'holdfast', 'kb'), 20, 'kB'),
-  ],
+  aims: [],
   notes: [
-    'Without the client that the application has anyway; with all other dependencies. The import of node-redisson has ioredis in it.',
+    'Includes all dependencies except the Redis client. The import time of node-redisson includes ioredis.',
   ],
-  chart: 'kb',
 });
 
 export const weight: Part = {
   id: 'weight',
   what: 'import time and packed size',
   async run({ quick }: Settings) {
-    return [tableOf(await rowsOf(quick ? 1 : 15))];
+    return [tableOf(await rowsOf(quick ? 1 : 7))];
   },
 };

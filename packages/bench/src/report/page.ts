@@ -1,117 +1,118 @@
-/** `docs/benchmarks.md`, from results. */
-import { isMet, type Table, type Target } from '../part.ts';
-import type { PartResult, Result } from '../run.ts';
-import { cellsBehind, targetCells } from './figures.ts';
-import { partLines } from './page-part.ts';
+/** Fills the blocks of docs/benchmarks.md between `<!-- generated: NAME -->` and `<!-- end -->`. The prose is left alone. */
+import { bestOther, type Row, type Table } from '../part.ts';
+import type { Result } from '../run.ts';
+import { figureText } from './figures.ts';
+import { figureTable, labelOf, markdownTable } from './markdown.ts';
 
-/** Above it somebody else was at work too. */
-const QUIET_LOAD = 1;
-
-export function pageOf(results: readonly Result[]): string {
-  const parts = results.flatMap((result) => result.parts);
-  const tables = parts.flatMap((part) => part.tables);
-  const lines = [
-    ...INTRO,
-    ...measuredLines(results),
-    ...missedLines(parts),
-    ...behindLines(tables),
-    ...parts.flatMap(partLines),
-  ];
-  return `${lines.join('\n')}\n`;
+export function tableIn(results: readonly Result[], id: string): Table | undefined {
+  return results
+    .flatMap(({ parts }) => parts.flatMap(({ tables }) => tables))
+    .find((table) => table.id === id);
 }
 
-const INTRO = [
-  '# Benchmarks',
-  '',
-  '<!-- Written by npm run bench -- --save from packages/bench/results; do not edit. -->',
-  '',
-  '```sh',
-  'npm run bench                             # everything, twenty minutes',
-  'npm run bench -- --quick                  # a smoke run of less than a minute; its figures are noise',
-  'npm run bench -- --only hot-lock          # one part; --list has them, --json is for scripts',
-  'npm run bench -- --save                   # everything, kept in packages/bench/results, and this page written anew',
-  'npm run bench -- --only hot-lock --save   # the same for one part; the others stay as they were',
-  '```',
-  '',
-  'Holdfast beside the bare commands that Redis documents for a lock (`SET NX PX`, and a compare-and-delete script: the baseline) and beside other libraries, each at its defaults and, where somebody waits, at its best documented settings. Everything in interleaved rounds, medians.',
-  'Absolute times on another machine mean little; compare rows, not pages. Nothing in the tests asserts a time. [What costs how much](../CONTRIBUTING.md#making-it-faster) is for those who want to make it faster.',
-  '',
-];
+const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = {
+  'hot-lock': (results) => excerpt(tableIn(results, 'arrivals-70-lan'), ['mean', 'p50', 'p99']),
+  workloads,
+  market,
+  'free-lock': (results) =>
+    excerpt(tableIn(results, 'uncontended-ioredis5'), ['pairUs', 'lanUs', 'newPerSecond', 'serverUs']),
+  'tight-loop': (results) => excerpt(tableIn(results, 'tight-loop'), ['perSecond', 'max', 'jain']),
+  costs,
+  machine,
+};
 
-/** A line for each day, machine and set of versions. */
-function measuredLines(results: readonly Result[]): string[] {
-  const byRun = new Map<string, Result[]>();
-  for (const result of results) {
-    const said = measuredOf(result);
-    byRun.set(said, [...(byRun.get(said) ?? []), result]);
-  }
-  return [...byRun].flatMap(([said, own]) => {
-    const ids = own.flatMap(({ parts }) => parts.map(({ id }) => id));
-    return [`Measured ${byRun.size === 1 ? '' : `(${ids.join(', ')}) `}${said}`, ''];
+export function fillPage(page: string, results: readonly Result[]): string {
+  return page.replace(
+    /(<!-- generated: (\S+) -->).*?(<!-- end -->)/gs,
+    (_, start: string, name: string, end: string) => {
+      const block = BLOCKS[name];
+      if (block === undefined) throw new Error(`docs/benchmarks.md: unknown block ${name}`);
+      return [start, block(results), end].join('\n\n');
+    },
+  );
+}
+
+function cell(table: Table | undefined, rowId: string | undefined, columnId: string): string {
+  const row = table?.rows.find(({ id }) => id === rowId);
+  const column = table?.columns.find(({ id }) => id === columnId);
+  return row && column ? figureText(row, column) : '–';
+}
+
+/** Some columns of a table. Of the tuned configurations of other libraries, only those that are the best in a column remain. */
+function excerpt(table: Table | undefined, ids: readonly string[]): string {
+  if (table === undefined) return 'Not measured.';
+  const columns = table.columns.filter(({ id }) => ids.includes(id));
+  const tuned = table.rows.filter((row) => row.tuned && row.role === 'rival');
+  const best = columns.map(({ id, better = 'less' }) => bestOther(tuned, id, better)?.row);
+  return figureTable(
+    table.rows.filter((row) => !tuned.includes(row) || best.includes(row)),
+    columns,
+  );
+}
+
+function workloads(results: readonly Result[]): string {
+  const ids = ['arrivals-70-loopback', 'zipf-loopback', 'zipf-lan', 'accounts-loopback', 'accounts-lan'];
+  const rows = ids
+    .flatMap((id) => tableIn(results, id) ?? [])
+    .map((table) => {
+      const waits = (rowId: (column: string) => string | undefined) =>
+        ['mean', 'p99'].map((column) => cell(table, rowId(column), column)).join(' / ');
+      const best = (rows: readonly Row[]) => waits((column) => bestOther(rows, column, 'less')?.row.id);
+      return [
+        table.title,
+        waits(() => 'ideal'),
+        waits(() => 'holdfast'),
+        best(table.rows.filter(({ tuned }) => !tuned)),
+        best(table.rows),
+      ];
+    });
+  return markdownTable(
+    ['mean / p99 wait, ms', 'ideal queue', 'Holdfast', 'best other, defaults', 'best other, any settings'],
+    rows,
+  );
+}
+
+function market(results: readonly Result[]): string {
+  const [lan, loopback] = [tableIn(results, 'market-lan'), tableIn(results, 'market')];
+  return markdownTable(
+    ['library', 'deals/s, 2 ms round trip', 'deals/s, loopback', 'client CPU, µs', 'server CPU, µs'],
+    (loopback?.rows ?? []).map((row) => [
+      labelOf(row),
+      cell(lan, row.id, 'perSecond'),
+      ...['perSecond', 'clientUs', 'serverUs'].map((column) => cell(loopback, row.id, column)),
+    ]),
+  );
+}
+
+const COSTS = [
+  ['free semaphore on loopback, µs', 'uncontended-semaphore', 'pairUs'],
+  ['its server time, µs', 'uncontended-semaphore', 'serverUs'],
+  ['import time, ms', 'weight', 'importMs'],
+  ['minified and gzipped size, kB', 'weight', 'kb'],
+] as const;
+
+function costs(results: readonly Result[]): string {
+  const rows = COSTS.map(([label, id, column]) => {
+    const table = tableIn(results, id);
+    const best = bestOther(table?.rows ?? [], column, 'less')?.row;
+    return [label, cell(table, 'holdfast', column), cell(table, best?.id, column), best?.label ?? '–'];
   });
+  return markdownTable(['cost', 'Holdfast', 'best other', 'library'], rows);
 }
 
-function measuredOf({ date, quick, load, machine }: Result): string {
-  const { server, node, cores, cpu, memoryGb, os, versions } = machine;
-  const used = Object.entries(versions)
-    .filter(([name]) => name !== 'holdfast')
-    .map(([name, version]) => `${name.replace(/\d$/, '')} ${version}`);
-  const noise = [
-    quick && ' **A quick run: noise.**',
-    load > QUIET_LOAD &&
-      ` **The machine was at work for others too (load ${load} before it began): provisional.**`,
-  ];
-  return `${date}: ${cores} cores (${cpu}) for servers and programs together, ${memoryGb} GB, ${os}, ${server}, Node ${node}, loopback; ${used.join(', ')}.${noise.filter(Boolean).join('')}`;
-}
+/** Above this share of the CPU time, other programs distort the results. */
+const MAX_BUSY = 0.25;
 
-/** What a user decides by the figures of each part. */
-const DECIDES: readonly (readonly [what: string, parts: readonly string[]])[] = [
-  ['A free lock', ['uncontended', 'weight']],
-  ['A workload at one lock or semaphore', ['hot-lock', 'hand-off', 'semaphore']],
-  ['Many names', ['market', 'growth']],
-  ['Several servers, and crashes', ['quorum', 'recovery']],
-  ['Moving from another library', ['drop-ins']],
-];
-
-function missedLines(parts: readonly PartResult[]): string[] {
-  const aimsOf = (ids: readonly string[]) =>
-    parts.filter(({ id }) => ids.includes(id)).flatMap(({ tables }) => tables.flatMap(({ aims }) => aims));
-  const all = parts.flatMap(({ tables }) => tables.flatMap(({ aims }) => aims));
-  const missed = (aims: readonly Target[]) => aims.filter((aim) => isMet(aim) === false);
-  if (missed(all).length === 0) return ['## Aims', '', `All ${all.length} aims were reached.`, ''];
-  const ids = parts.map(({ id }) => id);
-  const others = ids.filter((id) => !DECIDES.some(([, known]) => known.includes(id)));
-  const decisions = [...DECIDES, ['The rest', others] as const];
-  const groups = decisions.map(([what, of]) => ({ what, aims: missed(aimsOf(of)) }));
-  return [
-    '## Aims that were missed',
-    '',
-    `${missed(all).length} of ${all.length}:`,
-    '',
-    '| what | reached | aim |',
-    '|---|--:|--:|',
-    ...groups.flatMap(({ what, aims }) =>
-      aims.length === 0
-        ? []
-        : [`| **${what}** | | |`, ...aims.map((aim) => `| ${targetCells(aim).join(' | ')} |`)],
-    ),
-    '',
-  ];
-}
-
-function behindLines(tables: readonly Table[]): string[] {
-  const behind = tables.flatMap(cellsBehind);
-  if (behind.length === 0) return ['## Where a rival is ahead', '', 'Nowhere in this run.', ''];
-  return [
-    '## Where a rival is ahead',
-    '',
-    'By more than 2 %; the best rival of each column:',
-    '',
-    '| where | figure | Holdfast | the rival | who |',
-    '|---|---|--:|--:|---|',
-    ...behind.map(
-      ({ table, column, ours, theirs, who }) => `| ${table} | ${column} | ${ours} | ${theirs} | ${who} |`,
-    ),
-    '',
-  ];
+function machine(results: readonly Result[]): string {
+  const lines = results.map(({ date, machine: { cores, cpu, os, server, node, versions } }) => {
+    const packages = Object.entries(versions)
+      .filter(([name]) => !['holdfast', 'ioredis6'].includes(name))
+      .map(([name, version]) => `${name.replace(/\d$/, '')} ${version}`);
+    return `Measured ${date} on ${cores} cores (${cpu}), shared by the server and all clients: ${[os, server, `Node ${node}`, ...packages].join(', ')}.`;
+  });
+  const noisy = results
+    .filter(({ busy, quick }) => quick || busy > MAX_BUSY)
+    .flatMap(({ parts }) => parts.map(({ id }) => id));
+  if (noisy.length > 0) lines.push(`**Provisional, measured on a busy machine: ${noisy.join(', ')}.**`);
+  return [...new Set(lines)].join('\n\n');
 }

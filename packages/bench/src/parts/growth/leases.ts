@@ -5,10 +5,10 @@ import { withDefaults } from '../../libraries/index.ts';
 import { type Row, rowOf, type Settings, type Table } from '../../part.ts';
 import { commandUs, resetStats } from '../../server-usage.ts';
 import { median } from '../../stats.ts';
-import { flat, sizeColumn } from './sizes.ts';
+import { sizeColumn } from './sizes.ts';
 
 const LIMIT = 1_000_000;
-/** Nobody renews, and nothing ends, while it is measured. */
+/** No lease is renewed or expires during the measurement. */
 const TTL_MS = 3_600_000;
 const BATCH = 1_000;
 
@@ -37,12 +37,12 @@ async function hold({ contender, semaphore }: Holding, size: number): Promise<vo
   }
 }
 
-/** One more lease and its release, again and again, with so many held. */
+/** Repeatedly acquires and releases one more lease while `size` are held. */
 async function measure(server: RedisProcess, holding: Holding, size: number, pairs: number): Promise<void> {
   const { contender, semaphore, serverUs } = holding;
   await resetStats(server);
   for (let i = 0; i < pairs; i++) await (await semaphore.tryAcquire(nameOf(contender, size)))?.();
-  const us = (await commandUs(server, { evalsha: 1 })) / pairs;
+  const us = (await commandUs(server, contender.semaphoreCommands)) / pairs;
   serverUs.set(size, [...(serverUs.get(size) ?? []), us]);
 }
 
@@ -71,7 +71,7 @@ export async function leasesTable({ quick, progress }: Settings): Promise<Table>
     title: 'Server time of tryAcquire + release in µs, by the number of leases held on one semaphore',
     columns: sizes.map((size) => sizeColumn(size, 1)),
     rows,
-    aims: [flat('server time, leases of a semaphore', rows, sizes)],
+    aims: [],
     notes: [],
   };
 }

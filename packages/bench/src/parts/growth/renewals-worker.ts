@@ -1,4 +1,4 @@
-/** Holds many locks and does nothing else: what it sends are renewals. */
+/** Holds many locks and is otherwise idle, so it sends only renewals. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { recordUnhandled } from '../../bounded.ts';
@@ -16,7 +16,7 @@ export interface Assignment {
 
 export interface Renewed {
   readonly type: 'done';
-  /** As the server counts them: each is one PEXPIRE, in whichever script, and one script may have many. */
+  /** The server's count of PEXPIRE calls. One script may make many. */
   readonly renewals: number;
   readonly writes: number;
   readonly turns: number;

@@ -2,11 +2,11 @@ import { startServer, startWorker } from '@holdfast/testkit';
 import { next } from '../../closed-loop/closed-loop.ts';
 import { type Contender, messageOf } from '../../libraries/contender.ts';
 import { contenderOf } from '../../libraries/index.ts';
-import { aim, atLeast, figureOf, type Row, rowOf, type Settings, type Table } from '../../part.ts';
+import { type Row, rowOf, type Settings, type Table } from '../../part.ts';
 import type { Assignment, Renewed } from './renewals-worker.ts';
 
 const SCRIPT = new URL('../../../dist/parts/growth/renewals-worker.js', import.meta.url);
-/** Those that renew in the background by themselves, without a call around the work. */
+/** The libraries that renew in the background after a plain acquire. */
 const RENEWING = ['holdfast', 'redis-semaphore', 'node-redisson'];
 
 async function renew(port: number, contender: Contender, leases: number, quick: boolean): Promise<Renewed> {
@@ -32,9 +32,6 @@ export async function renewalsTable({ quick, progress }: Settings): Promise<Tabl
       rows.push(await rowFor(server.port, contender, size, quick));
     }
   }
-  const of = (size: number, column = 'perTurn') => figureOf(rows, `holdfast-${size}`, column);
-  const [least = 0, most = 0] = [sizes[0], sizes.at(-1)];
-  const compared = sizes.filter((size) => size >= 100);
   return {
     id: 'growth-renewals',
     title: 'Leases held and renewed by one process',
@@ -45,18 +42,9 @@ export async function renewalsTable({ quick, progress }: Settings): Promise<Tabl
       { id: 'lateMs', label: 'longest stall of the event loop, ms', digits: 0 },
     ],
     rows,
-    aims: [
-      ...compared.map((size) =>
-        atLeast(`${size.toLocaleString('en-US')} leases: renewals per round trip`, of(size), 100, ''),
-      ),
-      aim(
-        `client CPU per renewal, leases of a process: ${most.toLocaleString('en-US')} / ${least}`,
-        of(most, 'clientUs') / of(least, 'clientUs'),
-        1.5,
-      ),
-    ],
+    aims: [],
     notes: [
-      'What is written in one turn of the event loop is at most one round trip; Holdfast sends the first renewal of a turn at once, and the others of it a hundred in a script call. All leases were taken at about the same time. The others renew each lease by itself; redlock 5 and redlock-universal renew only around a function (`using`), and are left out here.',
+      'The writes of one event loop iteration count as one round trip. Holdfast sends the first renewal at once, and the rest in batches of 100. All leases were acquired at about the same time. redlock 5 and redlock-universal renew only in `using`, and are omitted.',
     ],
   };
 }

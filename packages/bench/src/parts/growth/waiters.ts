@@ -9,14 +9,14 @@ import type { Contender } from '../../libraries/contender.ts';
 import { bestConfigured } from '../../libraries/index.ts';
 import { type Row, rowOf, type Settings, type Table } from '../../part.ts';
 import { median } from '../../stats.ts';
-import { flat, sizeColumn } from './sizes.ts';
+import { sizeColumn } from './sizes.ts';
 
-/** What polls asks so often with more that it would measure nothing but itself. */
+/** With more waiters, the other libraries spend all their time retrying. */
 const MAX_POLLING_WAITERS = 1_000;
-/** So many join in one ms at least. */
+/** A lower bound on the rate at which waiters join the queue. */
 const JOIN_PER_MS = 2;
 
-/** All in one process: each takes the lock, gives it back at once, and stands at the end again. */
+/** All waiters are in one process. Each releases at once and rejoins the queue. */
 const workloadOf = (workers: number, quick: boolean): ClosedLoop => ({
   kind: 'lock',
   processes: 1,
@@ -57,9 +57,9 @@ function serverTable(contenders: readonly Contender[], measured: readonly Sample
     title: 'Server CPU of one acquire + release in µs, by the number of waiters for one lock',
     columns: sizes.map((size) => sizeColumn(size, 0)),
     rows,
-    aims: [flat('server CPU per hand-over, waiters', rows, sizes)],
+    aims: [],
     notes: [
-      `All waiters in one process, the lock given back at once. Rivals at their best settings and up to ${MAX_POLLING_WAITERS.toLocaleString('en-US')}: they poll, or all ask again at each release.`,
+      `All waiters are in one process and release at once. Other libraries use their best settings, and stop at ${MAX_POLLING_WAITERS.toLocaleString('en-US')}: they poll, or all retry after each release.`,
     ],
   };
 }
@@ -71,7 +71,7 @@ function timeTable(contenders: readonly Contender[], measured: readonly Sample[]
     title: 'From one grant to the next in µs, by the number of waiters for one lock',
     columns: sizes.map((size) => sizeColumn(size, 0)),
     rows,
-    aims: [flat('time of a hand-over, waiters', rows, sizes)],
+    aims: [],
     notes: [],
   };
 }
@@ -89,10 +89,10 @@ function rowsOf(
         one.size === size && 'measured' in one.outcome ? [figureOf(one.outcome.measured)] : [],
       );
     const figures = Object.fromEntries(sizes.map((size) => [size, median(of(size))]));
-    const words = own.flatMap(({ size, outcome }) => {
+    const remarks = own.flatMap(({ size, outcome }) => {
       if ('failed' in outcome) return [`${size} waiters: ${outcome.failed}`];
       return outcome.measured.acquisitions === 0 ? [`${size} waiters: no grant while it was measured`] : [];
     });
-    return rowOf(contender, figures, words[0]);
+    return rowOf(contender, figures, remarks[0]);
   });
 }

@@ -4,29 +4,30 @@ import type { Redis } from 'ioredis';
 const MARKET = 'market';
 const FUNDS = 'funds';
 const inventory = (who: string) => `inventory:${who}`;
-/** No buyer begins by waiting. */
+/** The initial stock, so that buyers do not start by waiting. */
 const OPENING = 1_000;
 const RICH = 1_000_000_000;
 
 export const lockOf = (item: string): string => `lock:item:${item}`;
 export const itemOf = (member: string): string => member.split('.')[0] ?? '';
 
-/** Empties the server, puts so many items on the market, and gives the buyers their money. */
+/** Tops up the market's stock and the buyers' funds. */
 export async function open(
   redis: Redis,
   sellers: readonly string[],
   buyers: readonly string[],
 ): Promise<void> {
-  await redis.flushall();
+  const batch = await redis.incr('openings');
+  const missing = OPENING - (await redis.zcard(MARKET));
   const setup = redis.pipeline();
   for (const buyer of buyers) setup.hset(FUNDS, buyer, RICH);
   for (const seller of sellers)
-    for (let n = 0; n < OPENING / sellers.length; n++)
-      setup.zadd(MARKET, 1 + (n % 100), `${seller}-open${n}.${seller}`);
+    for (let n = 0; n < missing / sellers.length; n++)
+      setup.zadd(MARKET, 1 + (n % 100), `${seller}-open${batch}-${n}.${seller}`);
   await setup.exec();
 }
 
-/** What nobody may change. */
+/** The invariant: deals only move money. */
 export async function totalFunds(redis: Redis): Promise<number> {
   return (await redis.hvals(FUNDS)).reduce((sum, value) => sum + Number(value), 0);
 }
@@ -42,7 +43,7 @@ export async function pick(redis: Redis): Promise<string | undefined> {
   return typeof member === 'string' ? member : undefined;
 }
 
-/** Resolves with false when somebody else has it. */
+/** Resolves with false if the item is already sold. */
 export async function buy(redis: Redis, buyer: string, member: string): Promise<boolean> {
   const price = await redis.zscore(MARKET, member);
   if (price === null) return false;

@@ -1,63 +1,42 @@
-/** One lister or buyer, in a process of its own. */
+/** One seller or buyer, in its own process. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Redis } from 'ioredis';
-import { recordUnhandled } from '../../bounded.ts';
-import { connect } from '../../clients.ts';
-import { nowMs } from '../../closed-loop/turn.ts';
-import type { Lock } from '../../libraries/contender.ts';
-import { contenderOf } from '../../libraries/index.ts';
+import { connect, ioredisOf } from '../../clients.ts';
+import { cpuUs, nowMs } from '../../clock.ts';
+import { openUse } from '../../libraries/open.ts';
+import { assignment, serve } from '../../serve.ts';
 import { buy, itemOf, list, lockOf, pick } from './deals.ts';
-import type { Assignment, Traded } from './market.ts';
+import type { Assignment, Job, Report } from './market.ts';
 
-const { port, contender, role, id } = JSON.parse(process.env.ASSIGNMENT ?? '{}') as Assignment;
-process.once('disconnect', () => process.exit());
-recordUnhandled();
-const redis = new Redis({ port });
-await redis.ping();
-const one = contenderOf(contender);
-const client = await connect(one.on[0] ?? 'ioredis5', port);
-const lock = await one.lock?.(client, { ttlMs: 10_000 });
+const { ports, contender, role, id } = assignment<Assignment>();
+const open = async (port: number) => ({
+  redis: ioredisOf(await connect('ioredis5', port)),
+  use: await openUse(port, { contender }),
+});
+const connections = { loopback: await open(ports.loopback), lan: await open(ports.lan) };
 let listed = 0;
-let failures = 0;
 
-async function under<T>({ acquire }: Lock, item: string, work: () => Promise<T>): Promise<T> {
-  const release = await acquire(lockOf(item));
-  try {
-    return await work();
-  } finally {
-    await release();
-  }
-}
-
-/** One operation. Resolves with whether it was a deal. */
-async function operate(lock: Lock): Promise<boolean> {
-  if (role === 'lister') {
+/** Resolves with whether it made a deal. */
+async function attempt({ redis, use }: typeof connections.lan): Promise<boolean> {
+  if (role === 'seller') {
     const item = `${id}-${++listed}`;
-    await under(lock, item, () => list(redis, id, item, 1 + (listed % 100)));
+    await use(lockOf(item), () => list(redis, id, item, 1 + (listed % 100)));
     return true;
   }
   const member = await pick(redis);
-  if (member !== undefined) return await under(lock, itemOf(member), () => buy(redis, id, member));
+  if (member !== undefined) return await use(lockOf(itemOf(member)), () => buy(redis, id, member));
   await sleep(1);
   return false;
 }
 
-async function run({ from, until }: { from: number; until: number }): Promise<void> {
+serve(async ({ network, runMs }: Job): Promise<Report> => {
   const tookMs: number[] = [];
+  const cpuBefore = cpuUs();
   let startedAt = nowMs();
-  while (lock !== undefined && nowMs() < until) {
-    const done = await operate(lock).catch(() => {
-      failures++;
-      return false;
-    });
-    if (!done) continue;
+  for (const until = startedAt + runMs; nowMs() < until; ) {
+    if (!(await attempt(connections[network]))) continue;
     const now = nowMs();
-    if (startedAt >= from && now < until) tookMs.push(now - startedAt);
+    tookMs.push(now - startedAt);
     startedAt = now;
   }
-  const traded: Traded = { type: 'done', tookMs, failures };
-  process.send?.(traded);
-}
-
-process.once('message', (window: { from: number; until: number }) => void run(window));
-process.send?.({ type: 'ready' });
+  return { tookMs, cpuUs: cpuUs() - cpuBefore };
+});

@@ -1,0 +1,30 @@
+/** Opens a contender for workloads that run a function under a lock. */
+import { type ClientId, connect } from '../clients.ts';
+import { TTL_MS, type Use } from './contender.ts';
+import { contenderOf } from './index.ts';
+
+export interface OpenOptions {
+  readonly contender: string;
+  readonly client?: ClientId;
+  /** Above 1, a semaphore is opened. */
+  readonly limit?: number;
+}
+
+/** The connection stays open until the process exits. */
+export async function openUse(port: number, { contender, client, limit = 1 }: OpenOptions): Promise<Use> {
+  const library = contenderOf(contender);
+  const connection = await connect(client ?? library.on[0] ?? 'ioredis5', port);
+  const lock = await (limit > 1
+    ? library.semaphore?.(connection, { ttlMs: TTL_MS, limit, renew: true })
+    : library.lock?.(connection, { ttlMs: TTL_MS }));
+  if (lock === undefined) throw new Error(`${contender} does not support this workload`);
+  if (lock.use !== undefined) return lock.use;
+  return async (name, work) => {
+    const release = await lock.acquire(name);
+    try {
+      return await work();
+    } finally {
+      await release();
+    }
+  };
+}

@@ -1,0 +1,35 @@
+/** Worker processes that stay alive between measurements, so that their code stays compiled. */
+import { startWorker, type Worker } from '@holdfast/testkit';
+
+const TIMEOUT_MS = 120_000;
+
+/** Each worker's script calls `serve`. */
+export class Pool<Assignment, Job extends object, Reply> implements AsyncDisposable {
+  private readonly workers: readonly Worker[];
+  /** Resolves when all workers accept jobs. */
+  readonly ready: Promise<unknown>;
+
+  /** @param script relative to `dist`, since workers run the built code even in tests */
+  constructor(script: string, assignments: readonly Assignment[]) {
+    const url = new URL(`../dist/${script}`, import.meta.url);
+    this.workers = assignments.map((one) => startWorker(url, { env: { ASSIGNMENT: JSON.stringify(one) } }));
+    this.ready = Promise.all(this.workers.map((worker) => worker.waitFor(() => true, TIMEOUT_MS)));
+    this.ready.catch(() => {});
+  }
+
+  /** Runs the job in every worker. One job at a time. */
+  async run(job: Job): Promise<[Reply, ...Reply[]]> {
+    await this.ready;
+    const replies = this.workers.map(async (worker) => {
+      worker.send(job);
+      const message = await worker.waitFor<{ reply: Reply } | { error: string }>(() => true, TIMEOUT_MS);
+      if ('error' in message) throw new Error(message.error);
+      return message.reply;
+    });
+    return (await Promise.all(replies)) as [Reply, ...Reply[]];
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.workers.map((worker) => worker.kill9()));
+  }
+}
