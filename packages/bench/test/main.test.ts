@@ -46,7 +46,7 @@ test('a quick run covers every part, library and target', {
     'simple-redis-mutex',
   ])
     expect(measured).toContain(id);
-  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(9);
+  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(10);
   expect(stderr).toContain('uncontended: lock …');
 });
 

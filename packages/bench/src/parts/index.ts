@@ -8,6 +8,7 @@ import { market } from './market/market.ts';
 import { quorum } from './quorum.ts';
 import { recovery } from './recovery.ts';
 import { semaphore } from './semaphore.ts';
+import { singleFlight } from './single-flight.ts';
 import { otherClients, uncontended } from './uncontended.ts';
 import { weight } from './weight.ts';
 
@@ -18,6 +19,7 @@ export const defaultParts: readonly Part[] = [
   zipf,
   accounts,
   market,
+  singleFlight,
   tightLoop,
   weight,
 ];

@@ -17,6 +17,7 @@ const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> =
   'free-lock': (results) =>
     excerpt(tableIn(results, 'uncontended-ioredis5'), ['pairUs', 'lanUs', 'newPerSecond', 'serverUs']),
   'tight-loop': (results) => excerpt(tableIn(results, 'tight-loop'), ['perSecond', 'max', 'jain']),
+  'single-flight': (results) => excerpt(tableIn(results, 'single-flight'), ['runs', 'lastMs', 'commands']),
   costs,
   machine,
 };
