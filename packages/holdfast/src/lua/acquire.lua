@@ -7,7 +7,7 @@
 -- ARGV[1] holderId      the lock's value is holderId:token
 -- ARGV[2] ttlMs
 -- ARGV[3] member        the waiter's queue entry; '' = does not wait
--- ARGV[4] ticket        its place; '' = behind all others; 'new' = the same, and probably nobody has used this name for a while
+-- ARGV[4] ticket        its place; '' = behind all others; 'new' = the same, and the lock is probably free
 -- ARGV[5] queueTtlMs
 -- ARGV[6] stamp         optional; the fast path may have set the lock with this token, which does not count
 -- Returns {'granted' or 'yours', token, leaseMs} or {'busy', remainingMs, foreign}
@@ -17,8 +17,11 @@ local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 local ticket = ARGV[4]
 if ticket == 'new' then
-  if redis.call('exists', KEYS[1], KEYS[2], KEYS[3]) == 0 then
-    redis.call('zadd', KEYS[2], 'gt', now, 'alone')
+  -- Without a holder or a queue, the time is the token, provided that it creates or raises the fence.
+  local found = redis.call('exists', KEYS[1], KEYS[2], KEYS[3])
+  local raised = found == 0 and redis.call('zadd', KEYS[2], 'gt', now, 'alone')
+    or found == 1 and redis.call('exists', KEYS[2]) == 1 and redis.call('zadd', KEYS[2], 'xx', 'gt', 'ch', now, 'alone')
+  if raised == 1 then
     redis.call('pexpire', KEYS[2], '1200000')
     redis.call('set', KEYS[1], ARGV[1] .. ':' .. now, 'px', ARGV[2])
     return { 'granted', now, ARGV[2] }

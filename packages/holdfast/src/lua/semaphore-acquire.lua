@@ -13,13 +13,14 @@
 -- ARGV[9] version    optional; of the caller's limit
 -- Returns {'granted' or 'yours', limit, token, leaseMs, slots}, {'busy', limit, remainingMs}, {'no limit'}, {'too many', limit},
 -- {'more'} (call again) or {'queued', limit, remainingMs, ticket, rank, isNew, nowUs}; what may be large is a string
-local holder, permits = ARGV[1], tonumber(ARGV[2])
+-- `+ 0` parses a string once, and `tonumber` twice.
+local holder, permits = ARGV[1], ARGV[2] + 0
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
-local nowUs = tonumber(now)
+local nowUs = now + 0
 --! limit-version
-local meta = redis.call('zmscore', KEYS[1], '#limit', '#held', '#token', holder .. ' ' .. permits)
-local limit, held, lastToken, endsUs = tonumber(meta[1]), tonumber(meta[2]) or 0, -(tonumber(meta[3]) or 0), tonumber(meta[4])
+local meta = redis.call('zmscore', KEYS[1], '#limit', '#held', '#token', holder .. ' ' .. ARGV[2])
+local limit, held, lastToken, endsUs = meta[1] and meta[1] + 0, (meta[2] or 0) + 0, -(meta[3] or 0), meta[4] and meta[4] + 0
 local fresh = not limit
 if fresh then
   if redis.call('exists', KEYS[1]) == 1 then return redis.error_reply('WRONGTYPE a sorted set that is no semaphore') end
@@ -30,8 +31,8 @@ end
 -- The common case. Leases that have ended and are in nobody's way are dropped by the first grant of each second, up to 500.
 local queued = redis.call('exists', KEYS[2]) == 1
 local simple = not queued and not endsUs and ARGV[5] == '0' and held + permits <= limit
-if simple and math.floor(nowUs / 1000000) == math.floor(lastToken / 1000000) then
-  return { 'granted', limit, take(holder, permits, ARGV[3]), ARGV[3], '' }
+if simple and nowUs - nowUs % 1000000 == lastToken - lastToken % 1000000 then
+  return { 'granted', limit, take(holder, ARGV[2], ARGV[3]), ARGV[3], '' }
 end
 
 --! leave

@@ -13,17 +13,16 @@
 -- Returns {'released' or 'expired'} when nobody waits; else also how the queue was served, how many got permits, and what waiters
 -- on the caller's own channel would have received
 local time = redis.call('time')
-local now = time[1] .. string.sub('00000' .. time[2], -6)
-local nowUs = tonumber(now)
+local nowUs = time[1] * 1000000 + time[2]
 if ARGV[5] ~= '' then
   --! alive
   redis.call('zrem', KEYS[2], ARGV[5])
   markAlive(KEYS[3], ARGV[5])
 end
 local meta = redis.call('zmscore', KEYS[1], '#held', ARGV[1] .. ' ' .. ARGV[2], '=' .. ARGV[1])
-local held = tonumber(meta[1])
-local mine = meta[2] and (ARGV[3] == '' or tonumber(meta[3]) == -ARGV[3])
-local status = mine and tonumber(meta[2]) > nowUs and 'released' or 'expired'
+local held = meta[1] and meta[1] + 0
+local mine = meta[2] and (ARGV[3] == '' or meta[3] == '-' .. ARGV[3] or tonumber(meta[3]) == -ARGV[3])
+local status = mine and meta[2] + 0 > nowUs and 'released' or 'expired'
 if ARGV[6] ~= '0' and status == 'released' then
   local cooling = ARGV[1] .. ' 0' .. ARGV[2]
   redis.call('zrem', KEYS[1], ARGV[1] .. ' ' .. ARGV[2])
@@ -41,6 +40,7 @@ if redis.call('exists', KEYS[2]) == 0 then return { status } end
 meta = redis.call('zmscore', KEYS[1], '#limit', '#token')
 local limit, lastToken, fresh = tonumber(meta[1]), -(tonumber(meta[2]) or 0), false
 if not limit then return { status } end
+local now = time[1] .. string.sub('00000' .. time[2], -6)
 --! take
 --! ask-anew
 --! ask-cooling

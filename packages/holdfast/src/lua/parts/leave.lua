@@ -20,6 +20,6 @@ end
 local function leave(holder, permits, slotted)
   redis.call('zrem', KEYS[1], holder .. ' ' .. permits, '=' .. holder)
   held = held - permits
-  redis.call('zadd', KEYS[1], held, '#held')
+  redis.call('zadd', KEYS[1], string.format('%d', held), '#held')
   if slotted then freeSlots(holder) end
 end

@@ -19,14 +19,17 @@ local function take(holder, permits, leaseMs, slotted)
   local token = nowUs > lastToken and now or string.format('%.0f', lastToken + 1)
   held = held + permits
   local minus = '-' .. token
-  redis.call('zadd', KEYS[1], nowUs + leaseMs * 1000, holder .. ' ' .. permits, minus, '=' .. holder, minus, '#token', held, '#held')
+  -- Redis would format numbers as floats, which is slow. Each %d fits into 32 bits.
+  local endsUs = nowUs + leaseMs * 1000
+  local ends = string.format('%d%09d', (endsUs - endsUs % 1e9) / 1e9, endsUs % 1e9)
+  redis.call('zadd', KEYS[1], ends, holder .. ' ' .. permits, minus, '=' .. holder, minus, '#token', string.format('%d', held), '#held')
   if fresh then
     redis.call('zadd', KEYS[1], limit, '#limit')
     redis.call('pexpire', KEYS[1], '93600000')
     fresh = false
-  elseif math.floor(nowUs / 3600000000) ~= math.floor(lastToken / 3600000000) then
+  elseif nowUs - nowUs % 3600000000 ~= lastToken - lastToken % 3600000000 then
     redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
   end
-  lastToken = tonumber(token)
+  lastToken = nowUs > lastToken and nowUs or lastToken + 1
   return token, slotted == '1' and takeSlots(holder, permits) or ''
 end

@@ -128,7 +128,7 @@ export class FastPath {
   }
 
   /** Whether the fence of that lock exists, because this process has held the lock recently. */
-  isKnown({ lock }: LockKeys, now = this.clock.now()): boolean {
+  private isKnown({ lock }: LockKeys, now: number): boolean {
     const knownAt = this.known.get(lock) ?? this.knownBefore.get(lock) ?? Number.NEGATIVE_INFINITY;
     return now - knownAt <= KNOWN_MS;
   }

@@ -76,7 +76,7 @@ export class RedisLock implements StoredLock {
       (await this.acquireByScript({ ...request, entry: undefined }, limits, late, lastStamp));
     if (reply.status !== 'busy' || request.entry === undefined) return reply;
     limits.refused?.();
-    return await this.acquireByScript(request, limits, late);
+    return await this.acquireByScript({ ...request, contended: true }, limits, late);
   }
 
   private async acquireByScript(
@@ -91,7 +91,7 @@ export class RedisLock implements StoredLock {
       request.holderId,
       String(request.ttlMs),
       member,
-      request.ticket ?? (request.contended || this.fastPath.isKnown(this.keys) ? '' : 'new'),
+      request.ticket ?? (request.contended ? '' : 'new'),
       String(QUEUE_TTL_MS),
     ];
     if (stamp !== undefined) args.push(String(stamp));

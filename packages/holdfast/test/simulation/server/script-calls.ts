@@ -83,6 +83,13 @@ export const lockCalls: readonly Make[] = [
   call(scripts.acquire, lockKeys, (me, { waits }) => [
     ...[me.holder, TTL_MS, me.member(waits), waits ? me.ticket : '', QUEUE_TTL_MS],
   ]),
+  call(scripts.acquire, lockKeys, (me, { waits }) => [
+    me.holder,
+    TTL_MS,
+    me.member(waits),
+    'new',
+    QUEUE_TTL_MS,
+  ]),
   call(scripts.take, lockKeys.slice(0, 2), (me) => [`${me.holder}:${me.stamp}`, TTL_MS, me.stamp]),
   call(scripts.release, lockKeys, (me, { knows }) => [value(me, knows)]),
   call(scripts.release, lockKeys, (me, choice) => [
