@@ -24,21 +24,16 @@ export async function runUnder<L extends Usable, T>(
   const { running } = sessionOf(lease);
   running.begin();
   try {
-    const result = await released(lease, fn);
+    let result: T;
+    try {
+      result = await runAsHolder(lease, () => fn(lease));
+    } finally {
+      await lease[Symbol.asyncDispose]();
+    }
     // After the release, `lost` is certain: it checks the validity, and the server's reply shows whether the lease was still there.
-    await lease[Symbol.asyncDispose]();
     if (lease.lost !== undefined) throw lease.lost;
     return result;
   } finally {
     running.end();
-  }
-}
-
-async function released<L extends Usable, T>(lease: L, fn: (lease: L) => T | PromiseLike<T>): Promise<T> {
-  try {
-    return await runAsHolder(lease, () => fn(lease));
-  } catch (error) {
-    await lease[Symbol.asyncDispose]();
-    throw error;
   }
 }
