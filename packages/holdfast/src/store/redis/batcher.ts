@@ -30,17 +30,18 @@ const MAX_OTHERS = 16;
 /** Writes the number of a script, of keys or of arguments as one character of the plan. */
 const digit = (n: number) => String.fromCharCode(48 + n);
 
-/** ARGV[1]: for each call which script, how many keys, how many arguments; then all arguments. Returns for each {1, reply} or {0, error}. */
+/** ARGV[1]: for each call which script, how many keys, how many arguments; then all arguments. Returns two items for each: 1 and the reply, or 0 and the error. */
 const batchScript = (scripts: readonly Script[]) => `local scripts = {}
 ${scripts.map(({ body }, i) => `scripts[${i}] = function(KEYS, ARGV)\n${body}\nend`).join('\n')}
-local plan, replies, key, at = ARGV[1], {}, 0, 1
+local plan, replies, n, key, at = ARGV[1], {}, 0, 0, 1
 for i = 1, #plan, 3 do
 local script, keys, args = string.byte(plan, i, i + 2)
 keys, args = key + keys - 48, at + args - 48
 local done, reply = pcall(scripts[script - 48], { unpack(KEYS, key + 1, keys) }, { unpack(ARGV, at + 1, args) })
 local why = type(reply) == 'table' and reply.err
-replies[#replies + 1] = (done and not why) and { 1, reply } or { 0, why or reply }
-key, at = keys, args
+replies[n + 1] = (done and not why) and 1 or 0
+replies[n + 2] = why or reply or false
+n, key, at = n + 2, keys, args
 end
 return replies`;
 
@@ -200,14 +201,16 @@ export class Batcher {
     args[0] = plan;
     const command = this.known ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
     this.send(command, new Deferred(undefined), true)
-      .then((replies) => this.settleBatch(replies as readonly [done: unknown, reply: unknown][], calls))
+      .then((replies) => this.settleBatch(replies as readonly unknown[], calls))
       .catch((error) => this.failed(error, calls));
   }
 
-  private settleBatch(replies: readonly [done: unknown, reply: unknown][], calls: readonly Waiting[]): void {
+  private settleBatch(replies: readonly unknown[], calls: readonly Waiting[]): void {
     this.known = true;
-    for (const [i, call] of calls.entries()) {
-      const [done, reply] = replies[i] ?? [];
+    let at = 0;
+    for (const call of calls) {
+      const done = replies[at++];
+      const reply = replies[at++];
       if (Number(done) === 1) call.reply.resolve(reply ?? null);
       else call.reply.reject(refusal(String(reply)));
     }

@@ -62,18 +62,26 @@ export class RedisLock implements StoredLock {
   }
 
   /** Tries the two plain commands if they are likely to succeed. Otherwise the script decides. */
-  async acquire(
+  acquire(
     request: AcquireRequest,
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
     const taking = request.contended ? undefined : this.fastPath.take(this.keys, request, limits, late);
-    if (taking === undefined) return await this.acquireByScript(request, limits, late);
-    // If only the first command succeeded, the lock is set with a token that does not count. The script corrects that.
+    if (taking === undefined) return this.acquireByScript(request, limits, late);
     const { lastStamp } = this.fastPath;
-    const reply =
-      (await taking) ??
-      (await this.acquireByScript({ ...request, entry: undefined }, limits, late, lastStamp));
+    return taking.then((reply) => reply?.status === 'granted' ? reply : this.afterFastPath(reply, lastStamp, request, limits, late));
+  }
+
+  private async afterFastPath(
+    busy: AcquireReply | undefined,
+    stamp: number,
+    request: AcquireRequest,
+    limits: CallLimits,
+    late: (grant: GrantedReply) => void,
+  ): Promise<AcquireReply> {
+    // If only the first command succeeded, the lock is set with a token that does not count. The script corrects that.
+    const reply = busy ?? (await this.acquireByScript({ ...request, entry: undefined }, limits, late, stamp));
     if (reply.status !== 'busy' || request.entry === undefined) return reply;
     limits.refused?.();
     return await this.acquireByScript({ ...request, contended: true }, limits, late);
@@ -135,14 +143,12 @@ export class RedisLock implements StoredLock {
     return stamp === undefined ? localDelivery.watchRelease(limits, handOver) : handOver(limits);
   }
 
-  private async handOver(args: readonly string[], call: Call): Promise<ReleaseReply> {
-    // Each call that replies 'more' has dropped 500 dead waiters, so this loop ends.
-    for (;;) {
-      const reply = this.deliver(
-        String(await this.runner.script(scripts.release, this.scriptKeys, args, call)),
-      );
-      if (reply !== 'more') return reply;
-    }
+  private handOver(args: readonly string[], call: Call): Promise<ReleaseReply> {
+    return this.runner.script(scripts.release, this.scriptKeys, args, call).then((raw) => {
+      const reply = this.deliver(String(raw));
+      // Each call that replies 'more' has dropped 500 dead waiters, so this ends.
+      return reply === 'more' ? this.handOver(args, call) : reply;
+    });
   }
 
   /** A reply of several words is a grant to a waiter of this process. */
@@ -196,8 +202,8 @@ export class RedisLock implements StoredLock {
   }
 
   /** The waiter's entry in this server's queue, as text. */
-  member(entry: QueueEntry): string {
-    return entryText({ ...entry, channel: this.channel }, this.kindInQueue);
+  member({ holderId, leaseMs, unsubscribed = false }: QueueEntry): string {
+    return entryText({ holderId, leaseMs, channel: this.channel, unsubscribed }, this.kindInQueue);
   }
 
   async inspect(limits: CallLimits): Promise<LockState> {
@@ -249,9 +255,10 @@ function adoptReply(raw: unknown): AcquireReply {
 }
 
 export function acquireReply(reply: unknown): AcquireReply {
-  const [status = '', ...rest] = texts(reply);
-  if (status === 'granted' || status === 'yours') return grantedReply(status, rest);
-  const [remainingMs, foreign, ...position] = rest;
+  const fields = texts(reply);
+  const status = fields.shift();
+  if (status === 'granted' || status === 'yours') return grantedReply(status, fields);
+  const [remainingMs, foreign, ...position] = fields;
   const blocker = {
     remainingMs: Number(remainingMs),
     foreign: foreign !== '0',

@@ -198,8 +198,12 @@ export class RedisStore implements Store {
     );
   }
 
-  protected readonly channelOf = (mainKey: string): string =>
-    grantChannel(this.clientId, mainKey, this.rules, this.client.cluster);
+  private onlyChannel: string | undefined;
+  protected readonly channelOf = (mainKey: string): string => {
+    if (this.client.cluster) return grantChannel(this.clientId, mainKey, this.rules, true);
+    this.onlyChannel ??= grantChannel(this.clientId, mainKey, this.rules, false);
+    return this.onlyChannel;
+  };
 }
 
 function notInThisEntry(): Error {
