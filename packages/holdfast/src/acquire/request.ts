@@ -51,7 +51,7 @@ export class Request implements Claim, PendingAcquire {
   readonly deadlineAt: number;
   readonly ttlMs: number;
   readonly queues: boolean;
-  readonly obstacles = new Obstacles();
+  private encountered: Obstacles | undefined;
   /** Whether it ends with a `waited` event. */
   private hasWaited = false;
   private cancelled: { readonly error: unknown } | undefined;
@@ -82,6 +82,11 @@ export class Request implements Claim, PendingAcquire {
 
   get minHoldMs(): number {
     return this.settings.minHoldMs;
+  }
+
+  get obstacles(): Obstacles {
+    this.encountered ??= new Obstacles();
+    return this.encountered;
   }
 
   get waitedMs(): number {

@@ -176,8 +176,8 @@ export class Hold implements Endable, ObservedHold {
   }
 
   /** For `await using` and `close()`: a failed release does not reject, but emits a `warning` event. */
-  async quietly(release: Promise<ReleaseOutcome>): Promise<void> {
-    await release.catch((error: Error) => {
+  quietly(release: Promise<ReleaseOutcome>): Promise<void> {
+    return release.then(ignore, (error: Error) => {
       const next = this.isStuck ? 'retrying until the lease expires' : 'so the lease is left to expire';
       this.session.events.warn(
         'HOLDFAST_RELEASE_FAILED',
@@ -336,6 +336,8 @@ export class Hold implements Endable, ObservedHold {
     return this.session.clock.now() - this.startedAt;
   }
 }
+
+function ignore(): void {}
 
 const NO_PUBLISH =
   'the Redis user lacks permission to PUBLISH, so released locks are not handed off and waiters must poll; grant +publish and the channel pattern';
