@@ -22,7 +22,8 @@ export class Templates {
   constructor(private readonly own?: ((name: string) => string) | undefined) {}
 
   of(name: string): string {
-    if (name !== this.last.name) this.last = { name, template: this.find(name) };
+    const isCached = name === this.last.name || (!this.own && differOnlyInDigits(name, this.last.name));
+    if (!isCached) this.last = { name, template: this.find(name) };
     return this.last.template;
   }
 
@@ -63,6 +64,19 @@ export class Templates {
       return undefined;
     }
   }
+}
+
+const isDigit = (code: number): boolean => code >= 48 && code <= 57;
+
+/** Such names have the same template, since every digit is masked and no pattern tells digits apart. */
+function differOnlyInDigits(a: string, b: string): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) {
+    const x = a.charCodeAt(i);
+    const y = b.charCodeAt(i);
+    if (x !== y && !(isDigit(x) && isDigit(y))) return false;
+  }
+  return true;
 }
 
 const byInstance = new WeakMap<object, Templates>();

@@ -70,7 +70,9 @@ export class RedisLock implements StoredLock {
     const taking = request.contended ? undefined : this.fastPath.take(this.keys, request, limits, late);
     if (taking === undefined) return this.acquireByScript(request, limits, late);
     const { lastStamp } = this.fastPath;
-    return taking.then((reply) => reply?.status === 'granted' ? reply : this.afterFastPath(reply, lastStamp, request, limits, late));
+    return taking.then((reply) =>
+      reply?.status === 'granted' ? reply : this.afterFastPath(reply, lastStamp, request, limits, late),
+    );
   }
 
   private async afterFastPath(
