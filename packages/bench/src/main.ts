@@ -65,6 +65,10 @@ await installRedlockUniversal().catch((error: unknown) =>
 );
 const result = await runParts(chosen, { quick: options.quick === true, progress }, (part) => {
   if (options.save) save(part, PART_IDS);
+}).catch((error: unknown) => {
+  // `recordUnhandled` would swallow it.
+  console.error(`bench: ${messageOf(error)}`);
+  process.exit(1);
 });
 console.log(options.json ? JSON.stringify(result, null, 2) : textOf(result));
 if (options.save)

@@ -1,5 +1,5 @@
 /** Saves the results, one file per part, and regenerates the docs from them. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { LOADS } from '../parts/arrivals.ts';
 import type { Result } from '../run.ts';
 import { waitChart } from './chart.ts';
@@ -13,6 +13,7 @@ const fileOf = (part: string) => new URL(`${part}.json`, RESULTS);
 
 /** Parts that have failed or were not run keep their previous results. */
 export function save(result: Result, order: readonly string[]): void {
+  for (const directory of [RESULTS, new URL('benchmarks/', PAGE)]) mkdirSync(directory, { recursive: true });
   for (const part of result.parts.filter(({ failed }) => failed === undefined))
     writeFileSync(fileOf(part.id), `${JSON.stringify({ ...result, parts: [part] }, null, 1)}\n`);
   for (const [file, text] of generatedFiles(savedResults(order))) writeFileSync(file, text);
