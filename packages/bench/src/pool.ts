@@ -1,5 +1,6 @@
 /** Worker processes that stay alive between measurements, so that their code stays compiled. */
 import { startWorker, type Worker } from '@holdfast/testkit';
+import { unhandled } from './bounded.ts';
 
 const TIMEOUT_MS = 120_000;
 
@@ -22,8 +23,12 @@ export class Pool<Assignment, Job extends object, Reply> implements AsyncDisposa
     await this.ready;
     const replies = this.workers.map(async (worker) => {
       worker.send(job);
-      const message = await worker.waitFor<{ reply: Reply } | { error: string }>(() => true, TIMEOUT_MS);
+      const message = await worker.waitFor<{ reply: Reply; unhandled: string[] } | { error: string }>(
+        () => true,
+        TIMEOUT_MS,
+      );
       if ('error' in message) throw new Error(message.error);
+      unhandled.push(...message.unhandled);
       return message.reply;
     });
     return (await Promise.all(replies)) as [Reply, ...Reply[]];

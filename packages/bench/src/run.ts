@@ -40,6 +40,7 @@ export async function runParts(
   for (const part of parts) {
     progress(part.what);
     const own = await runPart(part, { quick, progress: (text) => progress(`  ${part.id}: ${text}`) });
+    if (own.failed !== undefined) progress(`  ${part.id} FAILED: ${own.failed}`);
     ran.push(own);
     ended({ ...run, parts: [own] });
   }

@@ -17,7 +17,14 @@ test('reports each part as it ends, and continues after a failure', async () => 
   const result = await runParts([broken, healthy], settings, ({ parts }) =>
     log.push(parts.map(({ id }) => id).join()),
   );
-  expect(log).toEqual(['the broken', 'broken', 'the healthy', '  healthy: halfway', 'healthy']);
+  expect(log).toEqual([
+    'the broken',
+    '  broken FAILED: no luck',
+    'broken',
+    'the healthy',
+    '  healthy: halfway',
+    'healthy',
+  ]);
   expect(result.parts).toMatchObject([
     { id: 'broken', tables: [], failed: 'no luck' },
     { id: 'healthy', tables: [] },

@@ -1,5 +1,6 @@
 /** One process of a service. It starts each request at its planned time, whether or not the earlier ones have finished. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { recordUnhandled } from '../bounded.ts';
 import { connect, ioredisOf } from '../clients.ts';
 import { nowMs, sleepUntil } from '../clock.ts';
 import { messageOf, type Use } from '../libraries/contender.ts';
@@ -12,6 +13,8 @@ const { port, index, contenders, limit, warmUps } = assignment<Assignment>();
 const DRAIN_MS = 1_500;
 const PING_EVERY_MS = 50;
 const probe = ioredisOf(await connect('ioredis5', port));
+// The libraries share this process, so one must not crash it.
+recordUnhandled();
 
 /** With contention, so that scripts are loaded and subscribers connected. */
 async function warmUp(contender: string): Promise<Use> {

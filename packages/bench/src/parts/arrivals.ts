@@ -68,10 +68,10 @@ export const arrivals: Part = {
 const ZIPF: Workload = {
   id: 'zipf',
   title: '10,000 names (Zipf)',
-  perSecond: 200,
+  perSecond: 100,
   names: 10_000,
   skew: 1,
-  holdMs: 25,
+  holdMs: 50,
   runMs: 3_000,
   atOnce: 5,
 };
