@@ -24,7 +24,7 @@ await runToEnd(async (cleanup) => {
       ?.scenarios.find(({ name }) => name === shown.scenario);
     if (scenario === undefined) throw new Error(`the lab's step ${shown.step} has no “${shown.scenario}”`);
     const found = scenarioReport(await explore(scenario, connections, { seed: 1, maxOrders: 1_500 }));
-    if (found.shown === undefined) throw new Error(`“${shown.scenario}” shows no bad order`);
+    if (found.shown === undefined) throw new Error(`“${shown.scenario}” shows no failing interleaving`);
     const { about, orders, bad } = found;
     const svg = String(diagram(found, rowsOf(found, found.shown)));
     drawings[fault] = { about, why: found.shown.why, orders, bad, svg };

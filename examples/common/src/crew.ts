@@ -42,7 +42,7 @@ export class Member<Order extends object, R extends Told> {
     for await (const message of this.process.messages) this.hear(message as R);
     if (this.mayEnd) return;
     const { code, signal } = await this.process.exited;
-    this.reports.fail(new Error(`worker ${this.name} ended by itself (${signal ?? `exit code ${code}`})`));
+    this.reports.fail(new Error(`worker ${this.name} exited unexpectedly (${signal ?? `exit code ${code}`})`));
   }
 
   private hear(report: R | ({ is: 'failed'; why: string } & Told)): void {

@@ -65,7 +65,7 @@ async function givenPlace(url: string, prefix: string, cleanup: Cleanup): Promis
   const shown = withoutPassword(url);
   const redis = await connect(url).catch((error: Error) => {
     throw new UsageError(
-      `REDIS_URL: no server can be used at ${shown}: ${withoutSecrets(error.message, url)}.`,
+      `REDIS_URL: cannot connect to ${shown}: ${withoutSecrets(error.message, url)}.`,
     );
   });
   cleanup.add(() => redis.disconnect());
@@ -89,7 +89,7 @@ async function connect(url: string): Promise<Redis> {
     cause = error; // says more than the "Connection is closed." that `connect` may reject with
   });
   const late = sleep(CONNECT_MS, undefined, { ref: false }).then(() => {
-    throw new Error(`no answer within ${CONNECT_MS} ms`);
+    throw new Error(`no reply within ${CONNECT_MS} ms`);
   });
   try {
     await Promise.race([redis.connect().then(() => redis.ping()), late]);

@@ -37,12 +37,12 @@ async function show<R extends { tookMs: number }>(
   await cleanup.run();
   process.stdout.write(json ? jsonDocument(result) : ending(program, result));
   const why = program.broken(result);
-  if (why) process.stderr.write(`${bad('This should not be')}: ${why}.\n`);
+  if (why) process.stderr.write(`${bad('Check failed')}: ${why}.\n`);
   return why ? 1 : 0;
 }
 
 function ending<R extends { tookMs: number }>({ summary, next }: Program<R>, result: R): string {
-  const took = dim(`All of it measured in this run, in ${number(result.tookMs / 1000, 1)} s.`);
+  const took = dim(`All figures are from this run, which took ${number(result.tookMs / 1000, 1)} s.`);
   return `\n${summary(result)}\n${took}\n${next}\n`;
 }
 

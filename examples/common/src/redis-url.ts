@@ -13,7 +13,7 @@ export class UsageError extends Error {
 /** The address alone. Throws if it is none. */
 export function withoutPassword(text: string): string {
   if (!isAddress(text))
-    throw new UsageError('REDIS_URL: this is no address of the form redis://user:password@host:6379.');
+    throw new UsageError('REDIS_URL: expected a URL of the form redis://user:password@host:6379.');
   const { protocol, host, pathname } = new URL(text);
   return `${protocol}//${host}${pathname === '/' ? '' : pathname}`;
 }

@@ -17,7 +17,7 @@ interface Program {
 
 export class Company {
   release = 1;
-  /** Programs that did not end after SIGTERM. */
+  /** Processes that did not exit after SIGTERM. */
   stuck = 0;
   private programs: readonly Program[] = [];
   private hired = 0;
@@ -124,7 +124,7 @@ export class Company {
 
   private anybody(): Program {
     const one = this.programs[Math.floor(Math.random() * this.programs.length)];
-    if (one === undefined) throw new Error('nobody works here');
+    if (one === undefined) throw new Error('no worker is running');
     return one;
   }
 }

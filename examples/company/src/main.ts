@@ -7,19 +7,19 @@ import { summaryTable } from './table.ts';
 
 const HELP = `Usage: npm run company [-- --minutes N | --json | --help]
 
-Twelve programs of a small company work on one server: a web API, payment
-workers with a limited bank, a scheduled job on three machines, reports over
-several tables, documents with readers and writers, a leader. They live through
-deployments, crashes, stalls, a burst, a slow server, a FLUSHDB, a restart and
-a fail-over, and everything is counted that should not be.
+Simulates twelve processes that share one Redis server: a web API, payment
+workers with a concurrency limit at the bank, a cron job on three machines,
+multi-table reports, document readers and writers, and a leader election. Counts
+safety violations during deployments, crashes, stalls, a load spike, a slow
+server, a FLUSHDB, a restart and a failover.
 
-  --minutes N  how long, 1 to 60 (default 2; an hour of trouble takes 20)
-  --json       print one JSON document with what was measured, and nothing else
-  --help       print this
+  --minutes N  duration, 1 to 60 (default 2; an hour of trouble takes 20)
+  --json       print the measurements as JSON
+  --help       show this help
 `;
 
-const NEXT = `* The server had forgotten who held what. Until the old holder's next renewal two
-may work at once, which is why each write has a fencing token: see docs/safety.md.
+const NEXT = `* The server lost its lock state. Two holders may overlap until the old one
+  next renews, which is why each write has a fencing token: see docs/safety.md.
 The code to copy is in examples/company/src/roles.ts and worker.ts.`;
 
 function minutesOf(text: string): number {
@@ -30,9 +30,9 @@ function minutesOf(text: string): number {
 
 function show(result: Result, json: boolean): number {
   const why = broken(result);
-  const took = `All of it measured in this run, in ${number(result.tookMs / 60_000, 1)} minutes.`;
+  const took = `All figures are from this run, which took ${number(result.tookMs / 60_000, 1)} minutes.`;
   process.stdout.write(json ? jsonDocument(result) : `\n${summaryTable(result)}\n${took}\n${NEXT}\n`);
-  if (why) process.stderr.write(`${bad('This should not be')}: ${why}.\n`);
+  if (why) process.stderr.write(`${bad('Check failed')}: ${why}.\n`);
   return why ? 1 : 0;
 }
 

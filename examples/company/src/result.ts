@@ -10,7 +10,7 @@ export interface Phase extends Page {
 
 export interface Result {
   phases: Phase[];
-  /** Programs that did not end when they were told to. */
+  /** Processes that did not exit when they were told to. */
   stuck: number;
   /** Of the bank, at the end, and what the last release says. */
   limit: number | undefined;
@@ -23,9 +23,9 @@ export function broken({ phases, stuck, limit, expectedLimit }: Result): string 
   const overlap = phases.find(({ forgets, overlaps }) => !forgets && overlaps > 0);
   const unexplained = phases.find(({ unexplainedWaits }) => unexplainedWaits > 0);
   const idle = phases.find(({ works }) => works === 0);
-  if (overlap) return `during "${overlap.name}" ${overlap.overlaps} worked where others did`;
-  if (unexplained) return `during "${unexplained.name}" somebody waited for what nobody held`;
-  if (idle) return `during "${idle.name}" nobody worked`;
-  if (stuck > 0) return `${stuck} programs did not end`;
+  if (overlap) return `during "${overlap.name}" there were ${overlap.overlaps} overlaps`;
+  if (unexplained) return `during "${unexplained.name}" a process waited for a free lock`;
+  if (idle) return `during "${idle.name}" no work was done`;
+  if (stuck > 0) return `${stuck} processes did not exit`;
   return limit === expectedLimit ? undefined : `the bank's limit is ${limit}, and not ${expectedLimit}`;
 }

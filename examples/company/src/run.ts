@@ -22,7 +22,7 @@ export async function run(minutes: number, story: Story, cleanup: Cleanup): Prom
   const found = await tryFindServer();
   if ('why' in found) throw new UsageError(`This example needs a Redis or Valkey server: ${found.why}`);
   const startedAt = machineNow();
-  story.say('A master, a replica and three Sentinels start, then the twelve programs of a company.');
+  story.say('Starting a master, a replica, three Sentinels and twelve workers.');
   const group = await startSentinel({ downAfterMs: DEAD_MS, server: { binary: found.server } });
   cleanup.add(() => group.shutdown());
   const books = new Books();

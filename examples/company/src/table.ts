@@ -7,10 +7,10 @@ const HEAD = [
   '',
   'done',
   'overlaps',
-  'late writes\nrefused',
+  'stale writes\nrejected',
   'leases\nlost',
   'longest\nwait',
-  'waits without\na reason',
+  'unexplained\nwaits',
 ];
 
 export function summaryTable({ phases, stuck, limit }: Result): string {
@@ -19,8 +19,8 @@ export function summaryTable({ phases, stuck, limit }: Result): string {
   const orders = phases.reduce((sum, phase) => sum + phase.orders, 0);
   const twice = phases.reduce((sum, phase) => sum + phase.twice, 0);
   return `${table.toString()}
-${number(orders)} orders went from the API to a payment worker; ${number(twice)} of them were delivered twice, or too late, and left alone.
-Programs that did not end: ${stuck}. The bank's limit is that of the last release: ${limit}.`;
+${number(orders)} orders went from the API to a payment worker; ${number(twice)} of them were delivered twice, or too late, and skipped.
+Processes that did not exit: ${stuck}. The bank's limit after the last deployment: ${limit}.`;
 }
 
 function row({

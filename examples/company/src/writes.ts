@@ -15,7 +15,7 @@ export async function write(what: string, token: number): Promise<void> {
     unanswered.set(++count, resolve);
     tell<Happening>({ is: 'write', write: count, what, token });
   });
-  if (isRefused) throw new RefusedError(`${what}: somebody with a newer token has written`);
+  if (isRefused) throw new RefusedError(`${what}: stale fencing token`);
 }
 
 export function hear(write: number, isRefused: boolean): void {

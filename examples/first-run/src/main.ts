@@ -6,15 +6,15 @@ import { summaryTable } from './table.ts';
 
 const HELP = `Usage: npm start [-- --json | --help]
 
-Shows in about ten seconds what Holdfast does: workers sell a shared stock,
-first without a lock, then with one; a holder is killed, another is stopped.
+A ten-second demo of Holdfast: workers sell tickets from a shared stock,
+first without a lock, then with one; a holder is killed, another is paused.
 
-  --json   print one JSON document with what was measured, and nothing else
-  --help   print this
+  --json   print the measurements as JSON
+  --help   show this help
 
-It uses the server of REDIS_URL (its own keys only), else it starts a
-redis-server or valkey-server from PATH, else a private copy unpacked into
-.servers/, else it goes on in memory. NO_COLOR switches colours off.
+Uses the server at REDIS_URL, touching only its own keys. Otherwise it starts
+redis-server or valkey-server from PATH, or a private copy unpacked into
+.servers/, or runs in memory. Set NO_COLOR to disable colours.
 `;
 
 const NEXT = `Read next, in README.md: "What else there is", "What it guarantees",

@@ -30,7 +30,7 @@ export interface Killed {
 export interface Stopped {
   ttlMs: number;
   stoppedForMs: number;
-  /** From the stop until the next one had the lock. */
+  /** From the stop until next waiter acquired the lock. */
   nextAfterMs: number;
   refused: boolean;
   /** The late writer's. */
@@ -53,8 +53,8 @@ export interface Result {
 
 /** What a lock must not let happen, if it did happen in this run. */
 export function broken({ withLock, stopped }: Result): string | undefined {
-  if (withLock.oversold !== 0) return `with the lock ${withLock.oversold} tickets too many were sold`;
+  if (withLock.oversold !== 0) return `with the lock ${withLock.oversold} tickets were oversold`;
   if (withLock.overlaps > 0) return `the lock had two holders at once, ${withLock.overlaps} times`;
-  if (stopped && !stopped.refused) return 'the stopped worker was not refused';
+  if (stopped && !stopped.refused) return 'the paused worker\'s stale write was accepted';
   return undefined;
 }

@@ -24,7 +24,7 @@ import { withoutLock } from './scenes/without-lock.ts';
 import { MemoryShop, RedisShop } from './shop.ts';
 
 const HOW_TO_GET_ONE = [
-  '   To get one: apt install redis-server (or valkey-server), brew install redis,',
+  '   To install: apt install redis-server (or valkey-server), brew install redis,',
   '   or docker run -p 6379:6379 redis and REDIS_URL=redis://localhost:6379.',
 ];
 
@@ -58,13 +58,13 @@ async function onServer(
 }
 
 async function inMemory(board: Board, view: Story, why: string): Promise<Omit<Result, 'tookMs'>> {
-  const skipped = 'no server: nothing to kill or stop among tasks of one process';
-  introduce(view, `${NAMES.length} tasks of this process`, 'none', `   (${why})`, ...HOW_TO_GET_ONE);
-  view.say('   Going on with Holdfast.inMemory: the same rules within one process.');
+  const skipped = 'no server: in-process tasks cannot be killed or paused';
+  introduce(view, `${NAMES.length} in-process tasks`, 'none', `   (${why})`, ...HOW_TO_GET_ONE);
+  view.say('   Falling back to Holdfast.inMemory: the same semantics in one process.');
   const reports = new Reports<Report>((report) => board.see(report));
   const shop = new MemoryShop();
   const sales = await sell({ workers: startTasks(shop, reports), reports, board, view, shop });
-  view.say('', '   Killing and stopping a holder is skipped: that takes processes.');
+  view.say('', '   Skipping the crash and pause scenarios: they need separate processes.');
   return { server: null, workers: 'tasks', ...sales, killed: null, stopped: null, skipped };
 }
 

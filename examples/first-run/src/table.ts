@@ -13,35 +13,35 @@ export function summaryTable(result: Result): string {
     ['without a lock', withoutLock(result)],
     ['with a lock', withLock(result)],
     ['killed holder', killed(result)],
-    ['stopped holder', stopped(result)],
+    ['paused holder', stopped(result)],
   );
   return table.toString();
 }
 
 function withoutLock({ withoutLock: { stock, sold, oversold, toRefund, currency } }: Result): string {
-  if (oversold === 0) return `stock ${stock}, sold ${sold}: oversold 0, by luck this time`;
+  if (oversold === 0) return `stock ${stock}, sold ${sold}: oversold 0 (a lucky run)`;
   const lines = [`stock ${stock}, sold ${sold}: ${bad(`oversold ${oversold}`)}`];
-  return [...lines, `revenue lost: ${number(toRefund)} ${currency} to pay back`].join('\n');
+  return [...lines, `revenue lost: ${number(toRefund)} ${currency} in refunds`].join('\n');
 }
 
 function withLock({ withLock: { stock, sold, oversold, handOffs, medianMs, p99Ms } }: Result): string {
   const verdict = `oversold ${oversold}`;
   return [
     `stock ${stock}, sold ${sold}: ${oversold === 0 ? good(verdict) : bad(verdict)}`,
-    `${handOffs} hand-offs, from release until the next one runs:`,
+    `${handOffs} hand-offs, from release to the next acquire:`,
     `median ${ms(medianMs)}, p99 ${ms(p99Ms)}`,
   ].join('\n');
 }
 
 function killed({ killed: scene }: Result): string {
-  if (!scene) return 'skipped: it takes processes and a server';
+  if (!scene) return 'skipped: needs processes and a server';
   const { ttlMs, nextAfterMs } = scene;
-  return `ttl ${ms(ttlMs)}; the next one had the lock after ${good(ms(nextAfterMs))}`;
+  return `TTL ${ms(ttlMs)}; next waiter acquired the lock after ${good(ms(nextAfterMs))}`;
 }
 
 function stopped({ stopped: scene }: Result): string {
-  if (!scene) return 'skipped: it takes processes and a server';
+  if (!scene) return 'skipped: needs processes and a server';
   const { refused, token, highest } = scene;
-  if (!refused) return bad(`late write NOT refused (token ${token})`);
-  return `${good('late write refused')}, its token is older:\n${token} < ${highest}`;
+  if (!refused) return bad(`stale write NOT rejected (token ${token})`);
+  return `${good('stale write rejected')} by its fencing token:\n${token} < ${highest}`;
 }

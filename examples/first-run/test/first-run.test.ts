@@ -17,12 +17,12 @@ describe('the first run', () => {
     expect(stdout).toMatch(/with a lock .*stock 200, sold 200: oversold 0/);
     // One letter for each hold. A release finds no waiter if the other workers are descheduled, so not every hold is a hand-off.
     const turns = [...stdout.matchAll(/^ +\d+ {2}([A-D]+)$/gm)].map(([, letters]) => letters).join('');
-    const [, holds, handOffs] = /(\d+) holds, never two at once; (\d+) hand-offs/.exec(stdout) ?? [];
+    const [, holds, handOffs] = /(\d+) acquisitions, no overlaps; (\d+) hand-offs/.exec(stdout) ?? [];
     expect(turns).toHaveLength(Number(holds));
     expect(new Set(turns)).toEqual(new Set('ABCD'));
     expect(Number(handOffs)).toBeGreaterThan(Number(holds) / 2);
-    expect(stdout).toMatch(/had the lock [\d,]+ ms after the kill/);
-    const [, token, highest] = /late write refused.*\n.*?(\d{10,}) < (\d{10,})/.exec(stdout) ?? [];
+    expect(stdout).toMatch(/acquired the lock [\d,]+ ms after the kill/);
+    const [, token, highest] = /stale write rejected.*\n.*?(\d{10,}) < (\d{10,})/.exec(stdout) ?? [];
     expect(Number(token)).toBeLessThan(Number(highest));
     expect(stdout).not.toContain(ESCAPE);
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(80);
@@ -61,8 +61,8 @@ describe('the first run', () => {
   test('without any server it goes on in memory, and says what it leaves out', async () => {
     const { code, stdout } = await run([], { HOLDFAST_TEST_SERVERS: 'none' });
     expect(code).toBe(0);
-    expect(stdout).toContain('To get one: apt install redis-server');
-    expect(stdout).toContain('Killing and stopping a holder is skipped');
+    expect(stdout).toContain('To install: apt install redis-server');
+    expect(stdout).toContain('Skipping the crash and pause scenarios');
     expect(stdout).toMatch(/with a lock .*stock 200, sold 200: oversold 0/);
   });
 });

@@ -7,20 +7,20 @@ import { summaryTable } from './table.ts';
 
 const HELP = `Usage: npm run game-company [-- --json | --help]
 
-Shows in about ten seconds what a counting semaphore is for: 200 workers in four
+A ten-second demo of a counting semaphore: 200 workers in four
 processes call an API that allows five calls at once per account, first without
 a semaphore, then with one; a process is killed in the middle of its calls.
 
-  --json   print one JSON document with what was measured, and nothing else
+  --json   print the measurements as JSON
            (npm run --silent game-company -- --json: without npm's own lines)
-  --help   print this
+  --help   show this help
 
-It uses the server of REDIS_URL (its own keys only), else it starts a
-redis-server or valkey-server from PATH, else a private copy unpacked into
-.servers/. NO_COLOR switches colours off.
+Uses the server at REDIS_URL, touching only its own keys. Otherwise it starts
+redis-server or valkey-server from PATH, or a private copy unpacked into
+.servers/. Set NO_COLOR to disable colours.
 `;
 
-const NEXT = 'The code: examples/game-company/src/team.ts asks for a seat before each call.';
+const NEXT = 'The code: examples/game-company/src/team.ts acquires a permit for each call.';
 
 await runProgram({
   help: HELP,

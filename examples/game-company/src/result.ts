@@ -35,7 +35,7 @@ export interface DeadSeats {
   lastSeenMs: number;
   /** The answer that showed none of them any more came then. */
   backAfterMs: number;
-  /** Calls for this account meanwhile, through the seats that were left. */
+  /** Calls for this account meanwhile, through the permits that were left. */
   callsMeanwhile: number;
 }
 
@@ -45,7 +45,7 @@ export interface Killed extends Guarded {
   /** Calls whose connection broke with the process. Those that were answered while it was stopped are not among them. */
   brokenOff: number;
   dead: DeadSeats[];
-  /** Of all accounts, by the other processes, until the last seat was back. */
+  /** Of all accounts, by the other processes, until the last permit was back. */
   callsMeanwhile: number;
 }
 
@@ -85,15 +85,15 @@ function overLimit({ highest, refused, lost }: Guarded): string | undefined {
 }
 
 function wronglyBack({ dead }: Killed): string | undefined {
-  if (dead.length === 0) return 'the seats of the killed process were free before anybody could look';
+  if (dead.length === 0) return 'the permits of the killed process were free before the first inspection';
   const early = dead.find(({ backAfterMs, endsMs }) => backAfterMs < endsMs.earliest - CLOCKS_MS);
-  if (early) return `a dead process's seat of account ${early.account} was free before its time`;
+  if (early) return `a dead process's permit of account ${early.account} was free before its expiry`;
   const late = dead.find(({ lastSeenMs, endsMs }) => lastSeenMs > endsMs.latest + CLOCKS_MS);
-  return late && `a dead process's seat of account ${late.account} was still taken after its time`;
+  return late && `a dead process's permit of account ${late.account} was still taken after its expiry`;
 }
 
 function leftBehind({ accounts, held, acquirable }: Ending): string | undefined {
   if (held > 0) return `${held} permits were still held at the end`;
-  if (acquirable < accounts) return `only of ${acquirable} accounts all permits could be acquired at the end`;
+  if (acquirable < accounts) return `only ${acquirable} accounts had all permits available at the end`;
   return undefined;
 }

@@ -13,7 +13,7 @@ export const TASKS_EACH = 50;
 export const TASKS = PROCESSES.length * TASKS_EACH;
 
 /**
- * How long a seat is kept for a process that died with it. Far longer than a call: the marketplace goes on with a call
+ * How long a permit is kept for a process that died with it. Far longer than a call: the marketplace goes on with a call
  * that was broken off, and until it is done that call counts.
  */
 export const TTL_MS = 2_000;

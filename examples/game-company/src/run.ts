@@ -26,7 +26,7 @@ export async function run(screen: Screen, cleanup: Cleanup): Promise<Result> {
 
 function noServer(why: string): UsageError {
   return new UsageError(
-    `This needs a Redis or Valkey server, and none can be had (${why}): install redis-server or valkey-server, or set REDIS_URL.`,
+    `This example needs a Redis or Valkey server, but none was found (${why}): install redis-server or valkey-server, or set REDIS_URL.`,
   );
 }
 
@@ -47,8 +47,8 @@ function introduce(screen: Screen, { label, where, data }: Place, { port }: Mark
   const crew = `${PROCESSES.length} processes of ${TASKS_EACH}`;
   screen.heading(`A game company: ${TASKS} workers (${crew}) sell in ${ACCOUNTS} accounts`);
   screen.say(
-    `   of a marketplace. Its API belongs to somebody else and allows ${LIMIT} calls at once`,
-    '   per account. It counts for itself; a few accounts get most of the calls.',
+    `   of a marketplace. Its third-party API allows ${LIMIT} concurrent calls`,
+    '   per account. The API does the counting; a few accounts get most of the calls.',
     dim(`   Server: ${label}, ${where}`),
     dim(`           ${data}`),
     dim(`   Marketplace: http://127.0.0.1:${port}, a call takes 10 to 40 ms`),

@@ -21,9 +21,9 @@ export function summaryTable({ withoutSemaphore, withSemaphore, killed, ending }
 function judgedCell({ calls, refused, highest, acceptedPerSecond }: Judged): string {
   const paint = highest > LIMIT ? bad : good;
   return [
-    paint(`up to ${highest} calls at once on one account, allowed ${LIMIT}`),
+    paint(`up to ${highest} calls at once on one account, limit ${LIMIT}`),
     `${number(calls)} calls, ${refused > 0 ? bad(`${number(refused)} refused`) : 'none refused'}`,
-    `${number(acceptedPerSecond)} calls/s went through`,
+    `${number(acceptedPerSecond)} calls/s accepted`,
   ].join('\n');
 }
 
@@ -31,7 +31,7 @@ function guardedCell(guarded: Guarded): string {
   const { busy, busyMedianMs, busyP99Ms } = guarded;
   return [
     judgedCell(guarded),
-    `${number(busy)} times "busy", told after`,
+    `${number(busy)} "busy" replies, with a latency of`,
     `median ${ms(busyMedianMs)}, p99 ${ms(busyP99Ms)}`,
   ].join('\n');
 }
@@ -40,9 +40,9 @@ function killedCell({ ttlMs, dead, highest, callsMeanwhile, brokenOff }: Killed)
   const seats = dead.reduce((sum, each) => sum + each.seats, 0);
   const last = Math.max(0, ...dead.map(({ backAfterMs }) => backAfterMs));
   const paint = highest > LIMIT ? bad : good;
-  const broke = brokenOff > 0 ? ` (${brokenOff} broke off)` : '';
+  const broke = brokenOff > 0 ? ` (${brokenOff} aborted)` : '';
   return [
-    `ttl ${ms(ttlMs)}; its ${seats} seats were back after ${good(ms(last))}`,
+    `TTL ${ms(ttlMs)}; its ${seats} permits expired after ${good(ms(last))}`,
     `the others made ${number(callsMeanwhile)} calls meanwhile${broke}`,
     paint(`up to ${highest} calls at once on one account`),
   ].join('\n');
@@ -50,5 +50,5 @@ function killedCell({ ttlMs, dead, highest, callsMeanwhile, brokenOff }: Killed)
 
 function endingCell({ accounts, held, acquirable }: Ending): string {
   const paint = held === 0 && acquirable === accounts ? good : bad;
-  return paint(`held ${held}; all ${LIMIT} to be had: ${acquirable} of ${accounts} accounts`);
+  return paint(`held ${held}; all ${LIMIT} available: ${acquirable} of ${accounts} accounts`);
 }

@@ -55,7 +55,7 @@ export class Team {
     return true;
   }
 
-  /** The same call, if one of the account's seats is free. Says whether it was. */
+  /** The same call, if one of the account's permits is free. Says whether it was. */
   private async callWithSeat(account: number): Promise<boolean> {
     const askedAt = performance.now();
     await using lease = await this.seats(account).tryAcquire();
@@ -63,7 +63,7 @@ export class Team {
       this.tally.busyMs.push(performance.now() - askedAt);
       return false;
     }
-    // Should the seat be lost while the call runs, the call is broken off: somebody else may have the seat.
+    // Should the permit be lost while the call runs, the call is broken off: somebody else may have the permit.
     await this.marketplace.offer(account, lease.signal).catch((error: Error) => {
       if (!lease.lost) throw error;
     });

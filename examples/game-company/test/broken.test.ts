@@ -41,15 +41,15 @@ test.each([
   ['six calls at once', { withSemaphore: { highest: 6 } }, /6 calls of one account ran at once/],
   ['a refused call', { withSemaphore: { refused: 1 } }, /1 calls were refused/],
   ['six calls at once after the kill', { killed: { highest: 6 } }, /6 calls of one account ran at once/],
-  ['a dead seat that is free early', { killed: { dead: [{ ...DEAD, backAfterMs: 1_960 }] } }, /before its/],
-  ['no dead seat at all', { killed: { dead: [] } }, /before anybody could look/],
+  ['a dead permit that is free early', { killed: { dead: [{ ...DEAD, backAfterMs: 1_960 }] } }, /before its/],
+  ['no dead permit at all', { killed: { dead: [] } }, /before the first inspection/],
   [
-    'a dead seat that is taken for too long',
+    'a dead permit that is taken for too long',
     { killed: { dead: [{ ...DEAD, lastSeenMs: 2_000 }] } },
     /still taken/,
   ],
   ['a permit held at the end', { ending: { held: 1 } }, /1 permits were still held/],
-  ['a permit that cannot be had', { ending: { acquirable: 19 } }, /only of 19 accounts/],
+  ['a permit that cannot be had', { ending: { acquirable: 19 } }, /only 19 accounts/],
 ])('%s is noticed', (_, changed, sentence) => {
   expect(broken(result(changed))).toMatch(sentence);
 });

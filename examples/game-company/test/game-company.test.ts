@@ -16,9 +16,9 @@ describe('the game company', { tags: ['extended'] }, () => {
     expect(Number(/one with (\d+) calls at once/.exec(stdout)?.[1])).toBeGreaterThan(5);
     expect(stdout).toMatch(/[\d,]+ refused with 429 "account blocked"/);
     expect(stdout).toMatch(/: 0 refused, at most [1-5] at once/);
-    expect(stdout).toMatch(/"Busy, try later" [\d,]+ times, told after [\d,.]+ ms \(median\)/);
-    expect(stdout).toMatch(/inspect\(\) shows \d+ seats? of \d+ accounts? in its hands/);
-    expect(stdout).toMatch(/free again after [\d,]+ ms( to [\d,]+ ms)? \(ttl 2,000 ms\), not before/);
+    expect(stdout).toMatch(/"Busy, try later" [\d,]+ times, latency [\d,.]+ ms \(median\)/);
+    expect(stdout).toMatch(/inspect\(\) shows \d+ permits? held on \d+ accounts?/);
+    expect(stdout).toMatch(/free again after [\d,]+ ms( to [\d,]+ ms)? \(TTL 2,000 ms\), not before/);
     expect(stdout).toContain('got all 5 permits at once: 20 of 20');
     expect(stdout).not.toContain(ESCAPE);
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(80);
@@ -56,7 +56,7 @@ describe('what can go wrong at the start', () => {
   test('without any server it says so in one sentence', async () => {
     const { code, stdout, stderr } = await run([], { HOLDFAST_TEST_SERVERS: 'none' });
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
-    expect(stderr).toMatch(/^This needs a Redis or Valkey server, and none can be had [^\n]+\.\n$/);
+    expect(stderr).toMatch(/^This example needs a Redis or Valkey server, but none was found [^\n]+\.\n$/);
   });
 
   test('a REDIS_URL where nobody listens is one sentence, without the password', async () => {

@@ -6,20 +6,20 @@ import { summaryTable } from './table.ts';
 
 const HELP = `Usage: npm run soft-cap [-- --json | --help]
 
-Shows in about nine seconds how a semaphore bounds what workers do at once,
-and how an operator changes that bound while they work: 4, 10, 3, 6. What
-counts is what the database sees.
+A nine-second demo of a semaphore as an adjustable concurrency limit: an
+operator sets it to 4, 10, 3 and 6 while the workers run. Concurrency is
+measured at the database.
 
-  --json   print one JSON document with what was measured, and nothing else
-  --help   print this
+  --json   print the measurements as JSON
+  --help   show this help
 
-It uses the server of REDIS_URL (its own keys only), else it starts a
-redis-server or valkey-server from PATH, else a private copy unpacked into
-.servers/. NO_COLOR switches colours off.
+Uses the server at REDIS_URL, touching only its own keys. Otherwise it starts
+redis-server or valkey-server from PATH, or a private copy unpacked into
+.servers/. Set NO_COLOR to disable colours.
 `;
 
-const NEXT = `The code to copy is in examples/soft-cap/src/tasks.ts: use() around what is
-bounded. To change the bound for everybody: semaphore.setLimit().`;
+const NEXT = `The code to copy is in examples/soft-cap/src/tasks.ts: wrap the work in use().
+To change the limit for all processes: semaphore.setLimit().`;
 
 await runProgram({
   help: HELP,

@@ -35,7 +35,7 @@ export async function raise(stage: Stage, from: number, to: number): Promise<Mea
   await meetHolders(stage);
   const servedAfterMs = (await begun(phase, to - from)) - phase.beganAt;
   story.say(
-    `   ${to - from} more queries began within ${good(ms(servedAfterMs))} of the call of setLimit(${to}).`,
+    `   ${to - from} more queries began within ${good(ms(servedAfterMs))} of calling setLimit(${to}).`,
   );
   await sleep(PHASE_MS);
   return () => ({ ...figures(phase, from), answeredAfterMs, servedAfterMs });
@@ -52,7 +52,7 @@ export async function lower(stage: Stage, from: number, to: number): Promise<Mea
   const { endedBefore, holders } = phase;
   const { admittedAfterMs } = figures(phase, from);
   story.say(
-    `   The next one was admitted after ${good(ms(admittedAfterMs ?? 0))}, when ${endedBefore} of the ${holders} had ended.`,
+    `   The next waiter was admitted after ${good(ms(admittedAfterMs ?? 0))}, when ${endedBefore} of the ${holders} had ended.`,
   );
   await sleep(PHASE_MS);
   return () => ({ ...figures(phase, from), answeredAfterMs, servedAfterMs: null });

@@ -37,10 +37,10 @@ export async function prepare(place: Place, makeStory: MakeStory, cleanup: Clean
 function introduce(story: Story, { label, where, data }: Place): void {
   const workers = Object.keys(CONFIGURED).length;
   story.heading(
-    `Holdfast: ${workers} workers with ${TASKS} tasks each, and a database that bears only so much.`,
+    `Holdfast: ${workers} workers with ${TASKS} tasks each share a database of limited capacity.`,
   );
   story.say(dim(`   Server: ${label}, ${where}`), dim(`           ${data}`));
-  story.say('   Each query needs a permit. An operator changes how many there are, meanwhile.');
+  story.say('   Each query needs a permit. An operator changes the limit at run time.');
 }
 
 async function hire(

@@ -57,7 +57,7 @@ export function broken({ changes, interrupted, lost, warnings, end }: Result): s
     ...changes.flatMap(brokenChange),
     interrupted > 0 && `${interrupted} queries were interrupted`,
     lost > 0 && `${lost} leases were lost`,
-    ...untold.map(({ worker, times }) => `${worker} was told ${times} times that its limit does not count`),
+    ...untold.map(({ worker, times }) => `${worker} got ${times} limit mismatch warnings instead of one`),
     end.held + end.waiting > 0 && `at the end ${end.held} permits were held and ${end.waiting} waited`,
   ].find((text) => text !== false);
 }

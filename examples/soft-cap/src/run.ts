@@ -46,17 +46,17 @@ async function operate(stage: Stage): Promise<Change[]> {
   const measured: Measured[] = [];
   heading(
     '1  The limit is 4',
-    '   The operator has set it; the stored limit counts, whatever a worker believes.',
+    '   The limit stored by the operator overrides each worker\'s configuration.',
   );
   measured.push(await start(stage, 4, work));
   heading(
     '2  The operator raises it to 10',
-    '   Whoever waits is served at once, in order, by setLimit itself.',
+    '   setLimit grants the new permits to waiters immediately, in FIFO order.',
   );
   measured.push(await raise(stage, 4, 10));
   heading(
     '3  The operator lowers it to 3',
-    '   Nobody is interrupted. Nobody is admitted until enough have left.',
+    '   Holders keep their permits. Waiters are admitted once enough are released.',
   );
   measured.push(await lower(stage, 10, 3));
   heading('4  The operator raises it to 6');
@@ -66,12 +66,12 @@ async function operate(stage: Stage): Promise<Change[]> {
 
 async function stop({ members, reports, timeline, permits, story }: Stage) {
   timeline.stop();
-  story.heading('5  All stop');
+  story.heading('5  The workers stop');
   const stopped = members.map(({ name }) => reports.until('stopped', name));
   for (const member of members) member.send({ do: 'stop' });
   const sent = (await Promise.all(stopped)).map(({ queries }) => queries);
   const { limit, held, queueLength: waiting } = await permits.inspect();
-  story.say('   Queries under way end; waits are cancelled and leave the queue.');
+  story.say('   In-flight queries finish; waiters are cancelled and leave the queue.');
   story.say(`   Redis: limit ${limit}, ${held} held, ${waiting} waiting.`);
   return { queries: sent.reduce((sum, each) => sum + each, 0), end: { limit, held, waiting } };
 }

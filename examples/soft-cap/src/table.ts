@@ -12,7 +12,7 @@ export function summaryTable(result: Result): string {
     table.push([title(change), change.to < change.from ? lowered(change) : raised(change)]);
   table.push(
     ['interrupted', interrupted(result)],
-    ['other limits', warned(result)],
+    ['limit mismatch', warned(result)],
     ['at the end', end(result)],
   );
   return table.toString();
@@ -37,7 +37,7 @@ function lowered(change: Change): string {
   const { to, holders, endedBefore, admittedAfterMs, reachedAfterMs, max, maxAfterReached, tooMany } = change;
   const above = `${tooMany} admitted above it`;
   return [
-    `the first one admitted when ${endedBefore} of ${holders} had ended (${ms(admittedAfterMs ?? 0)});`,
+    `first waiter admitted when ${endedBefore} of ${holders} had ended (${ms(admittedAfterMs ?? 0)});`,
     `${tooMany === 0 ? good(above) : bad(above)}; ${max} at once before,`,
     `never more than ${maxAfterReached} once it was down to ${to} (${ms(reachedAfterMs ?? 0)})`,
   ].join('\n');
@@ -50,7 +50,7 @@ function interrupted({ interrupted, lost, queries }: Result): string {
 
 function warned({ warnings }: Result): string {
   const told = warnings.map(({ worker, limit, times }) => `${worker} (${limit}): ${times}`).join(', ');
-  return `warnings to each worker, started with (limit):\n${told}`;
+  return `warnings per worker (configured limit):\n${told}`;
 }
 
 function end({ end: { limit, held, waiting } }: Result): string {

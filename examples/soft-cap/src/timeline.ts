@@ -9,7 +9,7 @@ const LOOK_EVERY_MS = 100;
 /** A row for each half second; one for each look while more are held than the limit allows. */
 const ROW_EVERY_MS = 500;
 
-export const HEADER = dim('     time  limit  held  free  waiting   running, as the database counts');
+export const HEADER = dim('     time  limit  held  free  waiting   running in the database');
 
 export class Timeline {
   readonly rows: Moment[] = [];

@@ -30,8 +30,8 @@ export class Warnings {
   private limitDiffers(worker: string, message: string): void {
     this.told.push(worker);
     const who = `   ${worker} was started with limit ${CONFIGURED[worker]}`;
-    if (this.first) this.story.say(`${who}, and is told the same, once.`);
-    else this.story.say(`${who}. It is told once, by a warning event:`, ...wrapped(message));
+    if (this.first) this.story.say(`${who}, and gets the same warning once.`);
+    else this.story.say(`${who}. It gets one warning event:`, ...wrapped(message));
     this.first ||= message;
   }
 }

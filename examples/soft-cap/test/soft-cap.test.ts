@@ -68,8 +68,8 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     await server.command('SET', 'mine', 'untouched');
     const { code, stdout, stderr } = await start([], { REDIS_URL: server.url }).ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-    expect(stdout).toMatch(/6 more queries began within [\d.,]+ ms of the call of setLimit\(10\)/);
-    expect(stdout).toMatch(/the first one admitted when \d+ of \d+ had ended/);
+    expect(stdout).toMatch(/6 more queries began within [\d.,]+ ms of calling setLimit\(10\)/);
+    expect(stdout).toMatch(/first waiter admitted when \d+ of \d+ had ended/);
     expect(stdout).toContain('Redis: limit 6, 0 held, 0 waiting');
     expect(stdout).not.toContain('\x1b');
     expect(stdout).not.toMatch(/se(\/|%2F)cr/);

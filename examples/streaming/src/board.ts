@@ -7,7 +7,7 @@ export class Board {
   ttlMs = 1;
   /** In the order in which they had asked. */
   readonly asked: string[] = [];
-  /** In the order in which they got a seat. */
+  /** In the order in which they got a slot. */
   readonly seated: string[] = [];
 
   see(report: Report): void {
@@ -28,8 +28,8 @@ export class Board {
 
 function seatLine(seat: number, open: readonly Connection[], ttlMs: number): string {
   const here = open.find((connection) => connection.seat === seat);
-  if (!here) return `  seat ${seat}   ${dim('free')}`;
+  if (!here) return `  slot ${seat}   ${dim('free')}`;
   const ttls = (machineNow() - here.openedAt) / ttlMs;
-  const length = `${number(ttls, 1).padStart(5)} ttls ${String(here.sent).padStart(5)} prices `;
-  return `  seat ${seat}   ${good(here.subscriber)} ${length}${paint('cyan', '▪'.repeat(Math.round(ttls * 2)))}`;
+  const length = `${number(ttls, 1).padStart(5)} TTLs ${String(here.sent).padStart(5)} prices `;
+  return `  slot ${seat}   ${good(here.subscriber)} ${length}${paint('cyan', '▪'.repeat(Math.round(ttls * 2)))}`;
 }

@@ -5,7 +5,7 @@ import { machineNow } from '@holdfast/example-common';
 export interface Ticket {
   subscriber: string;
   seat: number;
-  /** The fencing token of that seat. */
+  /** The fencing token of that slot. */
   token: number;
 }
 
@@ -14,7 +14,7 @@ export interface Connection extends Ticket {
   closedAt: number | undefined;
   /** Events pushed to it. */
   sent: number;
-  /** Still there when somebody with a newer token for its seat came, so the server ended it. */
+  /** Still there when somebody with a newer token for its slot came, so the server ended it. */
   displaced: boolean;
 }
 

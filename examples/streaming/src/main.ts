@@ -6,20 +6,20 @@ import { summaryTable } from './table.ts';
 
 const HELP = `Usage: npm run streaming [-- --json | --help]
 
-Shows in about eight seconds how a semaphore guards something long: a server
-pushes prices to subscribers, each of which holds a seat for as long as it is
+An eight-second demo of a semaphore with long-lived leases: a server
+pushes prices to subscribers, each of which holds a slot for as long as it is
 connected. One leaves, one loses Redis, one is killed, one stays.
 
-  --json   print one JSON document with what was measured, and nothing else
-  --help   print this
+  --json   print the measurements as JSON
+  --help   show this help
 
-It uses the server of REDIS_URL (its own keys only), else it starts a
-redis-server or valkey-server from PATH, else a private copy unpacked into
-.servers/. NO_COLOR switches colours off. STREAMING_TTL_MS sets the ttl.
+Uses the server at REDIS_URL, touching only its own keys. Otherwise it starts
+redis-server or valkey-server from PATH, or a private copy unpacked into
+.servers/. Set NO_COLOR to disable colours. STREAMING_TTL_MS sets the TTL.
 `;
 
 const NEXT = `The code to copy is in examples/streaming/src/subscriber.ts: acquire, pass
-lease.signal to what is long, release at its end.`;
+lease.signal to the long-running work, and release afterwards.`;
 
 await runProgram({
   help: HELP,

@@ -18,12 +18,12 @@ interface Parts {
   cleanup: Cleanup;
 }
 
-/** Short, so that a dead subscriber is not waited for long. Who is not run for two thirds of it loses its seat: */
+/** Short, so that a dead subscriber is not waited for long. Who is not run for two thirds of it loses its slot: */
 export const TTL_MS = 1_000;
 /** so it is longer where it took long to start everybody, since this machine has other things to do. */
 const BUSY = { startMs: 2_500, ttlMs: 3_000 };
 
-/** @returns when every subscriber is ready, and none has asked for a seat */
+/** @returns when every subscriber is ready, and none has asked for a slot */
 export async function prepare({ place, board, server, story, cleanup }: Parts): Promise<Stage> {
   const { redis, prefix } = place;
   const proxy = await proxyBefore(place);
@@ -64,10 +64,10 @@ async function whenStarted(members: Stage['members'], reports: Reports<Report>):
   return machineNow() - beganAt < BUSY.startMs ? TTL_MS : BUSY.ttlMs;
 }
 
-/** The library is right to take its seat: it cannot tell a starved process from a dead one. */
+/** The library is right to take its slot: it cannot tell a starved process from a dead one. */
 function starved(name: string): Error {
   return new Error(
-    `${name} lost its seat: no renewal got through in time; is the server gone, or this machine too busy?`,
+    `${name} lost its slot: no renewal got through in time; is the server down, or this machine overloaded?`,
   );
 }
 

@@ -4,7 +4,7 @@ import type { LeaseLostReason } from 'holdfast';
 
 /** The one semaphore of this example: how many may be connected to the stream at once. */
 export const SEATS = { name: 'stream:prices', limit: 4 };
-/** Subscriber processes, in the order in which they ask for a seat. */
+/** Subscriber processes, in the order in which they ask for a slot. */
 export const NAMES = ['A', 'B', 'C', 'D', 'E', 'F', 'G'];
 
 export type Order =
@@ -20,12 +20,12 @@ export type Order =
       /** Of the stream of prices. */
       stream: string;
     }
-  /** Takes a seat, waiting for it if need be, and listens until it leaves or loses the seat. */
+  /** Takes a slot, waiting for it if need be, and listens until it leaves or loses the slot. */
   | { do: 'subscribe' }
-  /** Ends the connection, then gives the seat back. */
+  /** Ends the connection, then gives the slot back. */
   | { do: 'leave' };
 
-/** What one subscription has seen, from its seat to its end. */
+/** What one subscription has seen, from its slot to its end. */
 export interface Heard {
   token: number;
   renewals: number;
@@ -43,7 +43,7 @@ export type Happening =
   | { is: 'listening' }
   /** `lease.signal` aborted. `endsAt`: when the validity ends, by what the lease said at its last renewal. */
   | { is: 'told'; reason: LeaseLostReason | undefined; endsAt: number }
-  /** The connection is closed, the seat not yet given back. */
+  /** The connection is closed, the slot not yet given back. */
   | ({ is: 'closed' } & Heard)
   | { is: 'done' };
 

@@ -16,7 +16,7 @@ export interface Kept {
 export interface HandedOver {
   left: string;
   next: string;
-  /** From just before the release until the next one had the seat. */
+  /** From just before the release until next waiter got the slot. */
   nextAfterMs: number;
 }
 
@@ -49,7 +49,7 @@ export interface Result {
   seats: number;
   subscribers: number;
   ttlMs: number;
-  /** In the order in which they got a seat. */
+  /** In the order in which they got a slot. */
   seated: string[];
   /** In the order in which they had asked. */
   asked: string[];
@@ -72,12 +72,12 @@ function brokenSeats({ connections, seats, seated, asked, cutOff, end }: Result)
   const { maxOpen, displaced } = connections;
   const wrong = displaced.filter((name) => name !== cutOff.subscriber);
   return [
-    maxOpen > seats && `${maxOpen} were connected at once, with ${seats} seats`,
-    wrong.length > 0 && `${wrong.join(', ')} held a seat that was given to somebody else`,
-    String(seated) !== String(asked) && `they asked in the order ${asked} and were seated as ${seated}`,
-    end.held + end.waiting > 0 && `when all had left, ${end.held} seats were held and ${end.waiting} waited`,
-    !end.allAtOnce && 'when all had left, the seats could not be acquired at once',
-    end.oneMore && `there was one seat more than ${seats}`,
+    maxOpen > seats && `${maxOpen} were connected at once, with ${seats} slots`,
+    wrong.length > 0 && `${wrong.join(', ')} held a slot that was given to somebody else`,
+    String(seated) !== String(asked) && `they asked in the order ${asked} but were admitted as ${seated}`,
+    end.held + end.waiting > 0 && `when all had left, ${end.held} slots were held and ${end.waiting} waited`,
+    !end.allAtOnce && 'when all had left, the slots could not be acquired at once',
+    end.oneMore && `there was one slot more than ${seats}`,
   ].filter((text) => text !== false);
 }
 
@@ -86,11 +86,11 @@ function brokenLeases({ cutOff, kept, killed, ttlMs }: Result): string[] {
   // A busy machine may run a process late by some of this without anybody being to blame.
   const busyMs = ttlMs / 2;
   return [
-    toldAfterMs > leaseEndsAfterMs + busyMs && 'the one that was cut off was told after its lease had ended',
-    closedAfterMs > nextAfterMs + busyMs && 'the one that was cut off was still connected when the next came',
-    killed.nextAfterMs > ttlMs + busyMs && "the dead one's seat was not free after one ttl",
-    !kept.sameToken && `${kept.subscriber} has another lease than at first`,
+    toldAfterMs > leaseEndsAfterMs + busyMs && 'the partitioned subscriber was notified after its lease had ended',
+    closedAfterMs > nextAfterMs + busyMs && 'the partitioned subscriber overlapped with the next holder',
+    killed.nextAfterMs > ttlMs + busyMs && "the killed subscriber's slot was not free after one TTL",
+    !kept.sameToken && `${kept.subscriber} did not keep its original lease`,
     kept.missed > 0 && `${kept.subscriber} missed ${kept.missed} events`,
-    kept.ttls < 10 && `${kept.subscriber} kept its lease for ${kept.ttls.toFixed(1)} ttls only`,
+    kept.ttls < 10 && `${kept.subscriber} kept its lease for ${kept.ttls.toFixed(1)} TTLs only`,
   ].filter((text) => text !== false);
 }

@@ -52,14 +52,14 @@ export async function run(makeStory: MakeStory, cleanup: Cleanup): Promise<Resul
 }
 
 function introduce(story: Story, { label, where, data }: Place): void {
-  story.heading(`Holdfast: ${NAMES.length} subscribers, ${SEATS.limit} seats at a stream of prices.`);
+  story.heading(`Holdfast: ${NAMES.length} subscribers, ${SEATS.limit} slots on a price stream.`);
   story.say(dim(`   Server: ${label}, ${where}`), dim(`           ${data}`));
   story.say('   The stream is real (HTTP, Server-Sent Events); each subscriber is a process.');
 }
 
 async function play(stage: Stage) {
   const [first, second, third] = (await fill(stage)) as [Visit, Visit, Visit];
-  stage.story.heading('2  One leaves: the next one in the queue gets its seat');
+  stage.story.heading('2  A subscriber leaves: the next waiter gets its slot');
   const handedOver = await handOver(stage, 'D', first);
   await sleep(PAUSE_MS);
   const cut = await cutOff(stage, CUT_OFF, second);
@@ -70,7 +70,7 @@ async function play(stage: Stage) {
   return { handedOver, cutOff: cut, killed, kept, returned, end: await empty(stage) };
 }
 
-/** Redis can be reached again. Its seat is somebody else's by now, so it waits behind the others. */
+/** Redis can be reached again. Its slot is somebody else's by now, so it waits behind the others. */
 async function comeBack(stage: Stage): Promise<Visit> {
   stage.proxy.heal();
   stage.proxy.cut(); // what has lost bytes stays silent; a new connection does not

@@ -16,7 +16,7 @@ export interface Stage {
   /** Of every lease. */
   readonly ttlMs: number;
   readonly story: Story;
-  /** Who asks for a seat is noted here. */
+  /** Who asks for a slot is noted here. */
   readonly asked: string[];
 }
 
@@ -26,7 +26,7 @@ export function member({ members }: Stage, name: string): Member<Order, Report> 
   return found;
 }
 
-/** What comes of asking for a seat. */
+/** What comes of asking for a slot. */
 export interface Visit {
   readonly name: string;
   readonly seated: Promise<ReportOf<Report, 'seated'>>;
@@ -50,7 +50,7 @@ export async function queueUp(stage: Stage, name: string): Promise<Visit> {
   return visit;
 }
 
-/** Ends its connection and gives its seat back. */
+/** Ends its connection and gives its slot back. */
 export async function leave(stage: Stage, name: string): Promise<ReportOf<Report, 'closed'>> {
   const closed = stage.reports.until('closed', name);
   const done = stage.reports.until('done', name);

@@ -1,4 +1,4 @@
-/* One subscriber: takes a seat, keeps that one lease for as long as it listens, and stops listening when the lease is lost. */
+/* One subscriber: takes a slot, keeps that one lease for as long as it listens, and stops listening when the lease is lost. */
 import { machineNow, tell } from '@holdfast/example-common/worker';
 import type { Holdfast, Semaphore, SemaphoreLease, Slot } from 'holdfast';
 import { type Happening, type Heard, SEATS } from './protocol.ts';
@@ -87,7 +87,7 @@ export class Subscriber {
     return { ...heard, renewals: this.renewals };
   }
 
-  /** The server refuses an older token for the same seat: the last resort against a subscriber that was stopped. */
+  /** The server refuses an older token for the same slot: the last resort against a subscriber that was stopped. */
   private ticket(lease: SemaphoreLease): Record<string, string> {
     const { slot, fencingToken } = slotOf(lease);
     return { 'x-subscriber': this.name, 'x-seat': String(slot), 'x-seat-token': String(fencingToken) };

@@ -22,34 +22,34 @@ export function summaryTable(result: Result): string {
 function connections({ seats, subscribers, connections: { maxOpen, total } }: Result): string {
   const verdict = `never more than ${maxOpen} at once`;
   const paint = maxOpen <= seats ? good : bad;
-  return `${subscribers} subscribers, ${seats} seats, ${total} connections:\n${paint(verdict)}, as the stream's server counted`;
+  return `${subscribers} subscribers, ${seats} slots, ${total} connections:\n${paint(verdict)}, counted by the stream server`;
 }
 
 function handedOver({ handedOver: { nextAfterMs }, returned }: Result): string {
   const times = `${good(ms(nextAfterMs))} and ${good(ms(returned.nextAfterMs))}`;
-  return `the next one had the seat after ${times}`;
+  return `next waiter got the slot after ${times}`;
 }
 
 function cutOff({ cutOff: { leaseEndsAfterMs, toldAfterMs, closedAfterMs, nextAfterMs } }: Result): string {
   return [
-    `its lease ended after ${ms(leaseEndsAfterMs)}, told after ${good(ms(toldAfterMs))},`,
-    `gone after ${good(ms(closedAfterMs))}, the next one seated after ${ms(nextAfterMs)}`,
+    `lease expired after ${ms(leaseEndsAfterMs)}, notified after ${good(ms(toldAfterMs))},`,
+    `closed after ${good(ms(closedAfterMs))}, next waiter admitted after ${ms(nextAfterMs)}`,
   ].join('\n');
 }
 
 function killed({ killed: { nextAfterMs }, ttlMs }: Result): string {
-  return `ttl ${ms(ttlMs)}; the next one had the seat after ${good(ms(nextAfterMs))}`;
+  return `TTL ${ms(ttlMs)}; next waiter got the slot after ${good(ms(nextAfterMs))}`;
 }
 
 function kept({ kept: { ttls, renewals, sameToken, events, missed } }: Result): string {
   const verdict = sameToken ? good('one lease') : bad('more than one lease');
   return [
-    `${verdict} for ${number(ttls, 1)} ttls, ${renewals} renewals`,
+    `${verdict} for ${number(ttls, 1)} TTLs, ${renewals} renewals`,
     `${events} prices received, ${missed} missed`,
   ].join('\n');
 }
 
 function end({ end: { held, waiting, allAtOnce }, seats }: Result): string {
   const all = allAtOnce ? good(`all ${seats} at once`) : bad(`not all ${seats} at once`);
-  return `${held} held, ${waiting} waiting; then ${all} by one call`;
+  return `${held} held, ${waiting} waiting; then ${all} in one call`;
 }

@@ -13,7 +13,7 @@ async function request(socket: Socket, method: string, token: number): Promise<v
 test.each([
   { title: 'is still connected is displaced', hangsUp: false },
   { title: 'has just hung up is not displaced', hangsUp: true },
-])('a subscriber that $title by the next holder of its seat', async ({ hangsUp }) => {
+])('a subscriber that $title by the next holder of its slot', async ({ hangsUp }) => {
   const server = await PriceServer.start();
   const port = Number(new URL(server.url).port);
   const [first, next] = [connect(port, '127.0.0.1'), connect(port, '127.0.0.1')];

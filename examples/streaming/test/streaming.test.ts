@@ -11,7 +11,7 @@ beforeAll(() => findServer(), 200_000);
 
 /** Only the two full runs overlap, as they mostly wait. A program that is starting would starve the leases of one that is running. */
 describe('the streaming example', { timeout: 120_000 }, () => {
-  test.concurrent('--json prints one document: never more connections than seats, whatever happens to whom', {
+  test.concurrent('--json prints one document: never more connections than slots, whatever happens to whom', {
     tags: ['extended'],
   }, async () => {
     const { code, stdout, stderr } = await start(['--json']).ended;
@@ -76,7 +76,7 @@ describe('the streaming example', { timeout: 120_000 }, () => {
     expect(survivors(below)).toEqual([]);
   }
 
-  test.each(['1  The seats fill'])('Ctrl-C at "%s" ends with 130 and leaves no process behind', interruptAt);
+  test.each(['1  The slots fill'])('Ctrl-C at "%s" ends with 130 and leaves no process behind', interruptAt);
   test.each(['Nothing gets through', 'SIGKILL'])(
     'Ctrl-C at "%s" ends with 130 and leaves no process behind',
     { tags: ['extended'] },

@@ -39,7 +39,7 @@ const run = (args: readonly string[], env?: Record<string, string>) => start(arg
 describe('help', () => {
   test.each([
     ['the program', [], ['list', 'run', 'play', 'market', 'exports none']],
-    ['list', ['list'], ['what each is about']],
+    ['list', ['list'], ['steps and their scenarios']],
     ['run', ['run'], ['--seed', '--max-orders', '--json', '--html', 'REDIS_URL is never used', 'NO_COLOR']],
     ['market', ['market'], ['--seconds', '--json', '--html', 'default: 5']],
   ])('of %s', async (_, args, words) => {
@@ -50,18 +50,18 @@ describe('help', () => {
   });
 });
 
-describe('wrong usage ends with 2 and a sentence', () => {
+describe('usage errors exit with 2 and a message', () => {
   test.each([
     [
       'an unknown step',
       ['run', 'no-such-step'],
-      /There is no step “no-such-step”\. There are: 0 \(check-then-act\).*; or all\./,
+      /Unknown step “no-such-step”\. Available: 0 \(check-then-act\).*; or all\./,
     ],
-    ['no step', ['run'], /^Which step\? There are: 0 \(check-then-act\).*; or all\./],
+    ['no step', ['run'], /^Missing step\. Available: 0 \(check-then-act\).*; or all\./],
     ['an unknown command', ['walk'], /unknown command 'walk'/],
     ['an unknown option', ['list', '--walk'], /unknown option '--walk'/],
-    ['a seed that is no number', ['run', '0', '--seed', 'x'], /whole number/],
-    ['no orders at all', ['run', '0', '--max-orders', '0'], /whole number from 1/],
+    ['a seed that is not a number', ['run', '0', '--seed', 'x'], /whole number/],
+    ['--max-orders 0', ['run', '0', '--max-orders', '0'], /positive integer/],
     ['no seconds', ['market', '--seconds', '0'], /number of seconds/],
     ['too many seconds', ['market', '--seconds', '601'], /at most 600/],
     [
@@ -76,35 +76,35 @@ describe('wrong usage ends with 2 and a sentence', () => {
   });
 });
 
-test('list shows each step with what it is about and its scenarios', async () => {
+test('list shows each step with its description and scenarios', async () => {
   const { code, stdout } = await run(['list']);
   expect(code).toBe(0);
   for (const word of [
     'check-then-act',
     'Two buyers read the stock',
     'two buyers, one ticket',
-    'must find a bug',
+    'expected: bug',
   ])
     expect(stdout).toContain(word);
   expect(stdout).not.toContain('\x1b');
 });
 
-test('run shows the counts and the shortest bad order, actor by actor, without escapes off a terminal', async () => {
+test('run prints the counts and the shortest failure, without ANSI escapes in a pipe', async () => {
   const { code, stdout, stderr } = await run(['run', '0']);
   expect(code).toBe(0);
-  expect(stdout).toContain('6 orders, 4 bad: a bug, as expected');
-  expect(stdout).toContain('The shortest bad order: 2 tickets were sold, there was 1.');
-  expect(stdout).toMatch(/^ +A +B +server: keys that changed$/m);
+  expect(stdout).toContain('6 interleavings, 4 failing: bug found, as expected');
+  expect(stdout).toContain('Shortest failing interleaving: 2 tickets were sold, but only 1 was in stock.');
+  expect(stdout).toMatch(/^ +A +B +server: changed keys$/m);
   expect(stdout).toMatch(/^ +3 {8,}SET stock 0 +stock = 0$/m);
-  expect(stdout).toMatch(/here it goes wrong/);
+  expect(stdout).toMatch(/violation/);
   expect(stderr).toBe('1/1 step 0, two buyers, one ticket\n');
   expect(stdout + stderr).not.toContain('\x1b');
 });
 
-test('a narrow page is asked for by COLUMNS', async () => {
+test('COLUMNS sets the output width', async () => {
   const { stdout } = await run(['run', '0'], { COLUMNS: '60' });
   for (const line of stdout.split('\n')) expect(line.length).toBeLessThanOrEqual(60);
-  expect(stdout).toContain('wrong');
+  expect(stdout).toContain('violation');
 });
 
 test('run finds steps by their names, and never uses REDIS_URL', async () => {
@@ -112,7 +112,7 @@ test('run finds steps by their names, and never uses REDIS_URL', async () => {
     REDIS_URL: `redis://127.0.0.1:${await closedPort()}`,
   });
   expect(code).toBe(0);
-  expect(stdout).toContain('6 orders, 4 bad');
+  expect(stdout).toContain('6 interleavings, 4 failing');
 });
 
 test('run --json prints one document, and --html writes the page', async () => {
@@ -143,30 +143,30 @@ test('run --json prints one document, and --html writes the page', async () => {
     reply: '1',
   });
   expect(readFileSync(html, 'utf8')).toContain(
-    '<title>The shortest bad order of “two buyers, one ticket”</title>',
+    '<title>The shortest failing interleaving of “two buyers, one ticket”</title>',
   );
-  expect(stderr).toContain(`The page is in ${html}`);
+  expect(stderr).toContain(`Wrote ${html}`);
 });
 
-test('a bug that is not found ends with 1 and a sentence', async () => {
-  // The first order is a good one, and so is the one that this seed draws.
+test('exits with 1 if an expected bug is not found', async () => {
+  // The first interleaving is a good one, and so is the one that this seed draws.
   const { code, stdout, stderr } = await run(['run', '0', '--max-orders', '1', '--seed', '5']);
   expect(stdout).toContain('NOT as expected');
   expect(stderr).toContain(
-    'Not as expected: step 0, “two buyers, one ticket”: no bad order was found, and there must be one.',
+    'Not as expected: step 0, “two buyers, one ticket”: the expected bug was not found.',
   );
   expect(code).toBe(1);
 });
 
-test('without a server there is one sentence, and 1', async () => {
+test('exits with 1 and a message if no server is available', async () => {
   const { code, stdout, stderr } = await run(['run', '0'], { HOLDFAST_TEST_SERVERS: 'none' });
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
   expect(stderr).toMatch(
-    /^The lab needs a server of its own, and none can be had: .+\. Put a .* on the PATH\.\n$/,
+    /^The lab needs its own server, but none was found: .+\. Put a .* on the PATH\.\n$/,
   );
 });
 
-test('Ctrl-C ends it with 130, its server too, and says nothing more', async () => {
+test('Ctrl-C exits quietly with 130 and stops the server', async () => {
   const { child, ended } = start(['run', 'all']);
   await once(child.stderr as NodeJS.ReadableStream, 'data');
   child.kill('SIGSTOP'); // listing processes is slow

@@ -17,7 +17,7 @@ const addsTwice = async (actor: ExploredActor) =>
     ['INCR', 'x'],
   ]);
 
-test('a transaction is one turn, and nobody comes between its commands', async () => {
+test('a transaction runs atomically in one turn', async () => {
   const found = await run({
     actors: { A: addsTwice, B: addsTwice },
     verdict: ({ outcomes: { A } }) =>
@@ -41,7 +41,7 @@ test('a transaction is shown command by command, and its effect after EXEC', asy
   ]);
 });
 
-test('a command of a transaction that fails rejects it', async () => {
+test('a transaction rejects if one of its commands fails', async () => {
   const actor = (one: ExploredActor) => one.transaction(() => [['INCR', 'word']]);
   const found = await run({
     setup: [['SET', 'word', 'abc']],
@@ -51,7 +51,7 @@ test('a command of a transaction that fails rejects it', async () => {
   expect(found.shortest?.why).toMatch(/not an integer/);
 });
 
-test('a clock that is read in a turn never shows the same time twice, whoever reads it', async () => {
+test('readClock never returns the same time to two actors', async () => {
   const reads = (actor: ExploredActor) => actor.readClock();
   const found = await run({
     actors: { A: reads, B: reads },

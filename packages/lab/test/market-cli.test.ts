@@ -38,7 +38,7 @@ async function run(...args: string[]) {
   return { code, ...said };
 }
 
-test('market shows the table and what became of each expectation', async () => {
+test('market prints the table and the outcome of each expectation', async () => {
   const { code, stdout, stderr } = await run('market', '--seconds', '0.5');
   expect(code).toBe(0);
   expect(stdout).toMatch(

@@ -16,7 +16,7 @@ import { watching } from '../src/market/ways/watch.ts';
 
 const SLOW_MACHINE_MS = 300_000;
 
-describe('a short run of every way', () => {
+describe('a short run of every strategy', () => {
   const told: MarketProgress[] = [];
   let result: MarketResult;
   beforeAll(async () => {
@@ -27,7 +27,7 @@ describe('a short run of every way', () => {
     result = await runMarket({ seconds: 0.3, loads, onProgress: (progress) => told.push(progress) });
   }, SLOW_MACHINE_MS);
 
-  test('conserves money and items, or it would have been refused', () => {
+  test('conserves money and items', () => {
     expect(result.cells.map(({ way }) => way)).toEqual([...PROTECTED, ...PROTECTED]);
   });
 
@@ -41,7 +41,7 @@ describe('a short run of every way', () => {
     }
   });
 
-  test('is plain data, a table, and a sentence for each expectation', () => {
+  test('produces JSON, a table and a verdict per expectation', () => {
     expect(JSON.parse(JSON.stringify(result))).toEqual(result);
     expect(marketTable(result)).toMatch(/Holdfast, item .*\d/);
     expect(marketTable(result)).toContain('161,000');
@@ -60,13 +60,13 @@ describe('a short run of every way', () => {
     for (const figure of ['161,000', '498 ms', '> 220,000']) expect(narrow).toContain(figure);
   });
 
-  test('tells its progress', () => {
+  test('reports progress', () => {
     expect(told.map(({ done }) => done)).toEqual(Array.from({ length: 11 }, (_, i) => i));
     expect(told.at(-1)).toEqual({ done: 10, of: 10, now: undefined });
   });
 });
 
-test('a purchase by WATCH begins again when the market changes meanwhile', async () => {
+test('a WATCH purchase retries after a concurrent change', async () => {
   await using server = await startServer();
   const [redis, other] = [new Redis(server.url), new Redis(server.url)];
   await open(redis, { listers: 1, buyers: 1, opening: 1 });
@@ -85,14 +85,14 @@ test('a purchase by WATCH begins again when the market changes meanwhile', async
   other.disconnect();
 });
 
-test('a cell of no time is refused', async () => {
+test('rejects a duration of zero', async () => {
   await expect(runMarket({ seconds: 0 })).rejects.toThrow(
     'seconds: expected a number above 0 and up to 600, got 0',
   );
 });
 
 test(
-  'without protection something is sold twice, and the run says so',
+  'detects a double sale without locking',
   async () => {
     // Five buyers at a market that is almost empty: they meet all the time.
     const loads = [{ listers: 1, buyers: 5, opening: 5 }];
@@ -102,7 +102,7 @@ test(
   SLOW_MACHINE_MS,
 );
 
-describe('the check at the end', () => {
+describe('the final audit', () => {
   const load = { listers: 1, buyers: 1, opening: 2 };
   const cheap = listing('seller1', 0);
   const dear = listing('seller1', 1);
@@ -121,11 +121,11 @@ describe('the check at the end', () => {
   };
   const wrong = (now: Partial<MarketNow>) => violations({ ...right, ...now }, load, journals).join('; ');
 
-  test('finds nothing when everything is where it belongs', () => {
+  test('accepts a consistent market', () => {
     expect(violations(right, load, journals)).toEqual([]);
   });
 
-  test('finds an item that is gone, or in two places, or came from nowhere', () => {
+  test('detects missing, duplicated and unknown items', () => {
     expect(wrong({ inventories: new Map() })).toBe(
       'seller1-0 is in nowhere, should be in inventory of buyer1',
     );
@@ -134,10 +134,10 @@ describe('the check at the end', () => {
       'inventory of buyer1 and the market as seller1-0.seller1',
     );
     const more = new Map([['buyer1', [cheap.item, 'seller1-7']]]);
-    expect(wrong({ inventories: more })).toBe('seller1-7 in inventory of buyer1 was never made');
+    expect(wrong({ inventories: more })).toBe('seller1-7 in inventory of buyer1 was never created');
   });
 
-  test('finds money that is gone, that the wrong one has, or that nobody had', () => {
+  test('detects wrong and negative balances', () => {
     const unpaid = new Map([...right.funds, ['seller1', 0] as const]);
     expect(wrong({ funds: unpaid })).toMatch(
       /seller1 has 0 and should have 1; there was 1000000000 .* 999999999/,
@@ -146,7 +146,7 @@ describe('the check at the end', () => {
     expect(wrong({ funds: overdrawn })).toContain('buyer1 has -1');
   });
 
-  test('finds what was sold twice, at another price, or without having been listed', () => {
+  test('detects double sales, wrong prices and unlisted items', () => {
     const sold = (...bought: (typeof cheap)[]) => {
       const again = { id: 'buyer1', listed: [], bought, delivered: 0 };
       return violations(right, load, [journals[0] as (typeof journals)[0], again]).join('; ');

@@ -39,7 +39,7 @@ describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
 
   for (const width of [400, 1280])
     for (const scheme of ['light', 'dark'] as const)
-      test(`at ${width} px, ${scheme}: nothing is complained of, nothing sticks out`, async () => {
+      test(`at ${width} px, ${scheme}: no browser errors and no overflow`, async () => {
         const { tab, said } = await open(width, scheme);
         expect(said).toEqual([]);
         expect(await tab.evaluate<number>('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width);
@@ -49,7 +49,7 @@ describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
         await tab.close();
       });
 
-  test('light is light and dark is dark', async () => {
+  test('follows the preferred colour scheme', async () => {
     const brightness = async (scheme: 'light' | 'dark') => {
       const { tab } = await open(800, scheme);
       const colour = await tab.evaluate<string>('getComputedStyle(document.body).backgroundColor');
@@ -77,7 +77,7 @@ describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
     await tab.close();
   });
 
-  test('the number of a row and the word beside a box do not meet', async () => {
+  test('row numbers do not overlap the activation labels', async () => {
     const { tab } = await open(1280, 'light');
     const meetings = await tab.locator('svg.sequence').evaluateAll((drawings) =>
       drawings.map((drawing) => {
@@ -91,9 +91,9 @@ describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
     await tab.close();
   });
 
-  test('on a phone the ways stay in sight when the figures are scrolled', async () => {
+  test('row headers stay visible when the table scrolls on a phone', async () => {
     const { tab } = await open(400, 'light');
-    const box = tab.getByRole('region', { name: 'What was measured' });
+    const box = tab.getByRole('region', { name: 'Measurements' });
     const scrolled = await box.evaluate((one) => {
       one.scrollLeft = one.scrollWidth;
       const [head, ways] = [one.querySelector('.load span'), one.querySelector('th[scope="row"]')];
@@ -107,7 +107,7 @@ describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
     await tab.close();
   });
 
-  test('what the signs of a drawing mean stands before the first', async () => {
+  test('the legend precedes the first diagram', async () => {
     const { tab } = await open(400, 'light');
     const top = (what: string) =>
       tab
@@ -119,13 +119,13 @@ describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
     await tab.close();
   });
 
-  test('the contents lead to the steps, without any script', async () => {
+  test('the table of contents links to the steps, without any script', async () => {
     const { tab } = await open(800, 'light');
     await tab.getByRole('link', { name: /^Step 5/ }).click();
     expect(
       await tab.locator('#step-5').evaluate((one) => Math.abs(one.getBoundingClientRect().top)),
     ).toBeLessThan(900);
-    expect(await tab.getByRole('img', { name: /shortest bad order/i }).count()).toBe(1);
+    expect(await tab.getByRole('img', { name: /shortest failing interleaving/i }).count()).toBe(1);
     await tab.close();
   });
 });

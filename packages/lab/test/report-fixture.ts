@@ -25,7 +25,7 @@ const crowd: ScenarioReport = {
     why: `A and B work at once ${EVIL}`,
     lines: [
       { who: 'A', what: 'SET lock a1 NX PX 100', reply: 'OK', keys: { lock: 'a1 (expires)' }, inside: ['A'] },
-      { who: 'time', what: 'the time of lock runs out', reply: '', keys: {}, inside: ['A'] },
+      { who: 'time', what: 'lock expires', reply: '', keys: {}, inside: ['A'] },
       {
         who: 'B',
         what: `SET lock ${EVIL} NX PX 100`,

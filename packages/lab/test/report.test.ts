@@ -10,36 +10,36 @@ import { EVIL, MARKET, RUN } from './report-fixture.ts';
 
 const [step] = RUN.steps;
 const [crowd, right] = step?.scenarios ?? [];
-if (!crowd?.shown || !right) throw new Error('the fixture has two scenarios, one with an order');
+if (!crowd?.shown || !right) throw new Error('the fixture has two scenarios, one with an interleaving');
 const rows = rowsOf(crowd, crowd.shown);
 const html = page({ run: RUN, market: MARKET });
 
-test('every value on the page is escaped, wherever it stands', () => {
+test('every value on the page is escaped', () => {
   expect(html).not.toContain('<img');
   expect(html).not.toContain(EVIL);
   expect(html.match(/&#60;img src=x onerror=&#34;alert\(1\)&#34;&#62;/g)?.length).toBeGreaterThan(10);
 });
 
-test('the page loads nothing, runs nothing and names no other place', () => {
+test('the page has no scripts, external resources or external links', () => {
   expect(html).not.toMatch(/<script|<link|<iframe|\bsrc="|url\(|@import|https?:/);
   expect(html).toContain(`content="default-src &#39;none&#39;; style-src &#39;unsafe-inline&#39;;`);
 });
 
-test('the contents lead to each step and to the marketplace', () => {
+test('the table of contents links to each step and to the marketplace', () => {
   for (const id of ['step-5', 'market']) {
     expect(html).toContain(`href="#${id}"`);
     expect(html).toContain(`<section id="${id}">`);
   }
 });
 
-test('how to read the drawings is told once, where there are any', () => {
+test('the legend appears once, and only if there are diagrams', () => {
   expect(html.match(/<section id="key">/g)).toHaveLength(1);
   const scenarios = [right];
   const undrawn = page({ run: { ...RUN, steps: [{ id: '5', name: 'five', about: '', scenarios }] } });
   expect(undrawn).not.toContain('<section id="key">');
 });
 
-test('an expectation that does not hold is told with its reason', () => {
+test('an expectation that does not hold is shown with its reason', () => {
   expect(html).toMatch(/<li class="fails">Holdfast is ahead\.<p class="small">Why: as &#60;img/);
 });
 
@@ -50,54 +50,54 @@ test('a page of the marketplace alone has no steps', () => {
   expect(alone).not.toContain('href="#step-');
 });
 
-test('markup escapes what is no markup, in lists too', () => {
+test('markup escapes plain values, including those in arrays', () => {
   const inner = markup`<b title="${'"'}">${['<', markup`<i>`]}</b>`;
   expect(String(markup`${inner}${undefined}${0}`)).toBe('<b title="&#34;">&#60;<i></b>0');
 });
 
-test('counts say how many orders there are, or what share was seen', () => {
-  expect(countsOf(right)).toBe('924 orders, 0 bad');
-  expect(countsOf({ ...right, orders: 1, bad: 1 })).toBe('1 order, 1 bad');
-  expect(countsOf(crowd)).toBe('12,000 of about 3 million orders (0.4 %), 31 bad');
-  expect(countsOf({ ...crowd, share: 0.25 })).toBe('12,000 of about 48,000 orders (25 %), 31 bad');
+test('counts say how many interleavings there are, or what share was seen', () => {
+  expect(countsOf(right)).toBe('924 interleavings, 0 failing');
+  expect(countsOf({ ...right, orders: 1, bad: 1 })).toBe('1 interleaving, 1 failing');
+  expect(countsOf(crowd)).toBe('12,000 of about 3 million interleavings (0.4 %), 31 failing');
+  expect(countsOf({ ...crowd, share: 0.25 })).toBe('12,000 of about 48,000 interleavings (25 %), 31 failing');
   expect(countsOf({ ...crowd, share: 1e-9 })).toBe(
-    '12,000 of about 12 trillion orders (less than 0.001 %), 31 bad',
+    '12,000 of about 12 trillion interleavings (less than 0.001 %), 31 failing',
   );
-  expect(countsOf({ ...crowd, share: 1 })).toBe('12,000 orders, nearly all there are, 31 bad');
+  expect(countsOf({ ...crowd, share: 1 })).toBe('12,000 interleavings (nearly all), 31 failing');
 });
 
-test('a verdict says whether it was expected, and a sample never says that there is none', () => {
-  expect(verdictOf(crowd)).toBe('a bug, as expected');
-  expect(verdictOf(right)).toBe('no bad order, as expected');
-  expect(verdictOf({ ...right, complete: false })).toBe('no bad order seen, as expected');
-  expect(verdictOf({ ...right, skipped: 'this server has no DELEX' })).toBe('this server has no DELEX');
+test('a verdict states whether it was expected and whether it rests on a sample', () => {
+  expect(verdictOf(crowd)).toBe('bug found, as expected');
+  expect(verdictOf(right)).toBe('no failing interleaving, as expected');
+  expect(verdictOf({ ...right, complete: false })).toBe('no failing interleaving in the sample, as expected');
+  expect(verdictOf({ ...right, skipped: 'this server does not support DELEX' })).toBe('this server does not support DELEX');
   const missed = { ...crowd, bad: 0, asExpected: false };
-  expect(verdictOf(missed)).toBe('no bad order seen, which is NOT as expected: there must be a bug');
+  expect(verdictOf(missed)).toBe('no failing interleaving in the sample, NOT as expected: this scenario has a known bug');
   expect(unexpected([{ ...RUN.steps[0], id: '5', name: '', about: '', scenarios: [missed, right] }])).toEqual(
-    [`Not as expected: step 5, “two at once ${EVIL}”: no bad order was found, and there must be one.`],
+    [`Not as expected: step 5, “two at once ${EVIL}”: the expected bug was not found.`],
   );
 });
 
-test('a bug is not told in the colour of good news, even where it was expected', () => {
+test('a bug is never green, even if expected', () => {
   expect([crowd, right].map(toneOf)).toEqual(['found', 'good']);
   expect(toneOf({ ...crowd, bad: 0, asExpected: false })).toBe('bad');
-  expect(toneOf({ ...right, skipped: 'this server has no DELEX' })).toBe('dim');
+  expect(toneOf({ ...right, skipped: 'this server does not support DELEX' })).toBe('dim');
 });
 
-test('a script has a sequence even when nothing goes wrong, and no moment at which it does', async () => {
+test('a passing script has a trace but no violation', async () => {
   const lines = crowd.shown?.lines ?? [];
   const script = { name: 'a script', about: '', actors: ['A', 'B'], expects: 'no bug' } as const;
   const good = await scriptReport({ ...script, run: async () => ({ why: undefined, lines }) });
   expect(good).toMatchObject({ asExpected: true, scripted: true, bad: 0 });
   expect(rowsOf(good, good.shown ?? { why: '', lines: [] }).some(({ wrong }) => wrong)).toBe(false);
-  expect(countsOf(good) + verdictOf(good)).toBe('A script, played oncenothing goes wrong, as expected');
+  expect(countsOf(good) + verdictOf(good)).toBe('Scripted runno violation, as expected');
   const bad = await scriptReport({ ...script, run: async () => ({ why: 'two hold it', lines }) });
   expect(bad).toMatchObject({ asExpected: false, bad: 1 });
-  expect(totalOf([right, good, bad])).toBe('924 orders in 1 scenario and 2 scripts');
+  expect(totalOf([right, good, bad])).toBe('924 interleavings in 1 scenario and 2 scripts');
   expect(totalOf([good])).toBe('1 script');
 });
 
-test('a script may say itself with which line it goes wrong', async () => {
+test('a script can specify the failing line', async () => {
   const { why, lines } = crowd.shown ?? { why: '', lines: [] };
   expect(
     rowsOf(crowd, { why, lines, moment: 4 })
@@ -106,15 +106,15 @@ test('a script may say itself with which line it goes wrong', async () => {
   ).toBe(4);
 });
 
-test('what could not be run is as expected', () => {
+test('a skipped scenario counts as expected', () => {
   const scenario = { name: 'new', about: '', actors: {}, expects: 'bug' } as const;
   const nothing = { orders: 0, bad: 0, complete: false, share: 0, shortest: undefined, tookMs: 0 };
-  const skipped = scenarioReport({ scenario, ...nothing, skipped: 'this server has no DELEX' });
-  expect(skipped).toMatchObject({ asExpected: true, skipped: 'this server has no DELEX' });
+  const skipped = scenarioReport({ scenario, ...nothing, skipped: 'this server does not support DELEX' });
+  expect(skipped).toMatchObject({ asExpected: true, skipped: 'this server does not support DELEX' });
   expect(countsOf(skipped)).toBe('Not run');
 });
 
-test('rows tell what changed, who begins and ceases to work, and where it goes wrong', () => {
+test('rows record changed keys, critical sections and the violation', () => {
   expect(rows.map(({ kind }) => kind)).toEqual([
     'command',
     'time',
@@ -149,7 +149,7 @@ test('lines break at spaces where there are any, and never exceed the width', ()
   expect(wrap('', 5)).toEqual(['']);
 });
 
-test('charts have a bar for each way under each load, the longest for the greatest', () => {
+test('charts have one proportional bar per strategy and load', () => {
   const charts = marketCharts(MARKET.result);
   expect(charts.map(({ unit }) => unit)).toEqual(['op/s', 'ms', 'ms']);
   const [speed] = charts.map((chart) => String(barChart(chart)));
@@ -160,7 +160,7 @@ test('charts have a bar for each way under each load, the longest for the greate
   expect(widths[1]).toBeCloseTo(10 * (widths[0] ?? 0), -1);
 });
 
-test('a chart of nothing is a chart', () => {
+test('renders empty and all-zero charts', () => {
   const zero = {
     title: 'none',
     unit: 'ms',

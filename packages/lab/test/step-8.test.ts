@@ -13,7 +13,7 @@ vi.setConfig({ testTimeout: 300_000 });
 const lab = ownServer();
 beforeAll(() => warmUp(lab.own.own));
 
-test.each(holdfastStep.scenarios)('$name: no bad order', async (scenario) => {
+test.each(holdfastStep.scenarios)('$name: no failing interleaving', async (scenario) => {
   const found = await explore(scenario, lab.own, { maxOrders: 5_000, seed: 1 });
   expect(found).toMatchObject({ bad: 0, complete: scenario.maxOrders === undefined });
   expect(found.orders).toBeGreaterThan(5);

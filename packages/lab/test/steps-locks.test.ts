@@ -1,5 +1,5 @@
 /**
- * Steps 1, 2, 3, 9 and 10: every bug is found, and its shortest order is the one that a teacher would draw.
+ * Steps 1, 2, 3, 9 and 10: every bug is found, and its shortest interleaving is the textbook counterexample.
  *
  * @module-tag extended
  */
@@ -30,12 +30,12 @@ function scenarioOf(step: Step, name: string) {
   return scenario;
 }
 
-/** The shortest bad order of each bug. */
+/** The shortest failing interleaving of each bug. */
 const SHORTEST: Record<string, readonly string[]> = {
   '1 the holder crashes': ['A: SETNX lock a1 1', 'crash: A dies', 'B: SETNX lock b1 0', 'B: SETNX lock b1 0'],
   '1 release by a blind DEL': [
     'A: SETNX lock a1 1',
-    'operator: deletes lock by hand',
+    'operator: deletes lock manually',
     'B: SETNX lock b1 1',
     'A: DEL lock 1',
     'B: GET lock (nil)',
@@ -59,7 +59,7 @@ const SHORTEST: Record<string, readonly string[]> = {
     'A: SETNX lock a1 1',
     'A: EXPIRE lock 100 1',
     'A: GET stock 1',
-    'time: the time of lock runs out',
+    'time: lock expires',
     'B: SETNX lock b1 1',
     'B: EXPIRE lock 100 1',
     'B: GET stock 1',
@@ -71,7 +71,7 @@ const SHORTEST: Record<string, readonly string[]> = {
   '3 release by GET, compare, DEL': [
     'A: SET lock a1 NX PX 100000 OK',
     'A: GET lock a1',
-    'time: the time of lock runs out',
+    'time: lock expires',
     'B: SET lock b1 NX PX 100000 OK',
     'A: DEL lock 1',
     'B: GET lock (nil)',
@@ -80,7 +80,7 @@ const SHORTEST: Record<string, readonly string[]> = {
   '3 the lease runs out while its holder works': [
     'A: SET lock a1 NX PX 100000 OK',
     'A: GET stock 1',
-    'time: the time of lock runs out',
+    'time: lock expires',
     'B: SET lock b1 NX PX 100000 OK',
     'B: GET stock 1',
     'B: SET stock 0 OK',
@@ -106,7 +106,7 @@ const SHORTEST: Record<string, readonly string[]> = {
   ],
 };
 
-describe('every order', () => {
+describe('every interleaving', () => {
   const lab = ownServer();
 
   for (const step of [simple, withTimeout, oneCommand, twoLocks]) {
@@ -120,7 +120,7 @@ describe('every order', () => {
     });
   }
 
-  test('where the lease ran out, both are at work at the same time', async () => {
+  test('the holders overlap after the lease expires', async () => {
     const scenario = scenarioOf(oneCommand, 'the lease runs out while its holder works');
     const { shortest } = await explore(scenario, lab.own, bounds);
     expect(shortest?.lines.map(({ inside }) => inside)).toContainEqual(['A', 'B']);
@@ -178,23 +178,23 @@ describe('scripts', () => {
     expect(lines.map(({ who }) => who)).toEqual(expect.arrayContaining([...script.actors]));
   });
 
-  test('after the fail-over each of the two servers says that another one holds the lock', async () => {
+  test('the two servers disagree on the holder after a failover', async () => {
     const { lines } = await playByName('one master, its replica is promoted');
     expect(textOf(lines)).toEqual([
       'network: the link from the master to its replica is cut',
       'A: SET lock a1 NX PX 100000 → the master OK',
       'sentinel: cannot reach the master, and promotes its replica',
-      'B: SET lock b1 NX PX 100000 → the promoted OK',
+      'B: SET lock b1 NX PX 100000 → the new master OK',
       'A: GET lock → the master a1',
-      'B: GET lock → the promoted b1',
+      'B: GET lock → the new master b1',
     ]);
     expect(lines.at(-1)).toMatchObject({
-      keys: { 'lock on the master': 'a1', 'lock on the promoted': 'b1' },
+      keys: { 'lock on the master': 'a1', 'lock on the new master': 'b1' },
       inside: ['A', 'B'],
     });
   });
 
-  test('the late write is where a paused client without a fencing token goes wrong', async () => {
+  test('without fencing, the violation is the stale write', async () => {
     const { lines, moment = -1 } = await playByName('a paused client, no fencing token');
     expect(lines[moment]).toMatchObject({ who: 'A', reply: 'accepted', keys: { resource: 'from A' } });
   });
@@ -238,7 +238,7 @@ describe('scripts', () => {
   test('the resource refuses the paused client, who only then learns that its lease is over', async () => {
     const { lines } = await playByName('a paused client, a fencing token');
     const said = lines.map(({ who, what, reply }) => `${who}: ${what.split(' ')[0]} ${reply.split(' ')[0]}`);
-    expect(said.slice(-4)).toEqual(['B: releases ', 'pause: the ', 'A: writes refused', 'A: learns ']);
+    expect(said.slice(-4)).toEqual(['B: releases ', 'pause: A ', 'A: writes refused', 'A: learns ']);
     expect(lines.at(-1)?.what).toBe('learns that its lease was lost: expired');
     expect(lines.at(-1)?.keys.resource).toBe('from B');
   });

@@ -1,5 +1,5 @@
 /**
- * Steps 4 to 7: every order of every scenario, and what the shortest bad one tells.
+ * Steps 4 to 7: every interleaving of every scenario, and what the shortest bad one tells.
  *
  * @module-tag extended
  */
@@ -42,7 +42,7 @@ const stories: Readonly<Record<string, readonly string[]>> = {
   '5: one seat left, commands one by one': ['A INCR 2', 'B INCR 3', 'B ZRANK 1', 'A ZRANK 1'],
   '5: one seat left, each pipeline in MULTI/EXEC': ['A INCR 2', 'B INCR 3', 'B ZRANK 1', 'A ZRANK 1'],
   '6: the lease of the guard runs out inside': [
-    ...['A SET OK', 'A INCR 1', 'time the'],
+    ...['A SET OK', 'A INCR 1', 'time guard'],
     ...['B SET OK', 'B INCR 2', 'B ZRANK 0', 'B EVAL 1'],
     ...['A ZRANK 0', 'A EVAL 0'],
   ],
@@ -50,8 +50,8 @@ const stories: Readonly<Record<string, readonly string[]>> = {
     ...['A ZREMRANGEBYSCORE 0', 'A ZRANK 0'],
     ...['B ZREMRANGEBYSCORE 1', 'B ZRANK 0'],
   ],
-  '7: a refresh whose answer is ignored': ['B ZREMRANGEBYSCORE 1', 'B ZRANK 0', 'A works'],
-  '7: not undone, and asked again': ['B ZREMRANGEBYSCORE 1', 'B ZRANK 0', 'A works'],
+  '7: a refresh whose answer is ignored': ['B ZREMRANGEBYSCORE 1', 'B ZRANK 0', 'A continues'],
+  '7: not undone, and asked again': ['B ZREMRANGEBYSCORE 1', 'B ZRANK 0', 'A continues'],
   '7: not undone: a ghost takes the seat': [
     'B ZREMRANGEBYSCORE 1',
     'A knows',
@@ -71,7 +71,7 @@ function told({ shortest }: Found, story: readonly string[]): readonly string[] 
     .map(({ who, word, reply }) => `${who} ${word}${isCommand(word) ? ` ${reply}` : ''}`);
 }
 
-describe('a wrong semaphore is found out, by the order that a teacher would draw', () => {
+describe('broken semaphores fail with the textbook counterexample', () => {
   test.for(these('bug'))('$title', async ({ title, scenario }) => {
     const found = await everyOrder(scenario);
     expect(found.complete).toBe(true);
@@ -82,15 +82,15 @@ describe('a wrong semaphore is found out, by the order that a teacher would draw
   });
 });
 
-describe('a right semaphore has no bad order', () => {
+describe('a correct semaphore has no failing interleaving', () => {
   test.for(these('no bug'))('$title', async ({ scenario }) => {
     expect(await everyOrder(scenario)).toMatchObject({ complete: true, bad: 0 });
   });
 });
 
-describe('and not because nobody ever gets a seat', () => {
+describe('correct semaphores do not pass vacuously', () => {
   test.for(these('no bug'))('$title', async ({ scenario }) => {
-    // With one seat less, or without the one who has it, the same actors do too much.
+    // With one permit less, or without the one who has it, the same actors do too much.
     const { limit = 1, verdict, setup = [] } = scenario;
     const harder = { ...scenario, limit: limit - 1, setup: verdict?.name === 'stolen' ? [] : setup };
     const found = await explore(harder, lab.own, { maxOrders: 100, seed: 1 });
@@ -107,7 +107,7 @@ test('a tie is decided by the names: both entries have the same score', async ()
   expect(a?.[2]).toBe(b?.[2]);
 });
 
-test('with clocks that agree, only what is not added in the order of the times goes wrong', async () => {
+test('without clock skew, the failure needs entries that arrive out of sequence', async () => {
   const scenario = basicSemaphore.scenarios.find(({ name }) => name === 'read early, added late') as Scenario;
   const { shortest } = await everyOrder(scenario);
   const times =

@@ -4,12 +4,12 @@ import type { Context } from './files/context.ts';
 import type { Fault, Sure } from './judge/fault.ts';
 
 export interface Finding {
-  /** As it was given, from the current folder on. */
+  /** The path as given, relative to the working directory. */
   readonly file: string;
   readonly line: number;
   readonly fault: Fault;
   readonly sure: Sure;
-  /** What is not known of it stands in braces: `lock:{id}`. */
+  /** Unresolved parts are in braces: `lock:{id}`. */
   readonly key: string;
   readonly title: string;
   readonly why: string;
@@ -20,7 +20,7 @@ export interface Finding {
   readonly context?: Context;
 }
 
-/** With what only people need. */
+/** A finding with the extra fields for human-readable reports. */
 export interface Shown extends Finding {
   readonly code: readonly { readonly line: number; readonly text: string }[];
   readonly silenced?: string;

@@ -29,10 +29,10 @@ Examples:
   holdfast review --sarif > locks.sarif
   holdfast review --html locks.html
 
-A comment on the line or above it silences one finding, if it says why:
+To silence a finding, add a comment with a reason on or above its line:
   # holdfast-ignore no-owner: one process runs this, and never longer than the expiry
 
-Exit code: 0; with --exit-code 1 when there are findings; 64 wrong usage.`;
+Exit codes: 0 success, 1 findings (with --exit-code), 64 usage error.`;
 
 const USAGE = 64;
 const SOFTWARE = 70;
@@ -41,21 +41,21 @@ export async function main(words: readonly string[]): Promise<number> {
   let code = 0;
   const program = new Command('holdfast review')
     .description(
-      'finds the faults of hand-made Redis locks in source code: JavaScript, TypeScript, Python, Java,\nKotlin, Go, PHP, Ruby and C#',
+      'Find bugs in hand-written Redis locks in source code: JavaScript, TypeScript, Python, Java,\nKotlin, Go, PHP, Ruby and C#',
     )
-    .argument('[path...]', 'files and folders (default: the current folder, without what git ignores)')
-    .option('--json', 'an array of findings (with --inventory: of places), and nothing else')
-    .option('--sarif', 'for code scanning')
-    .option('--html <file>', 'write a page with a drawing of how each finding breaks')
+    .argument('[path...]', 'files and directories (default: the current directory, respecting .gitignore)')
+    .option('--json', 'print the findings, or the inventory, as a JSON array')
+    .option('--sarif', 'print SARIF 2.1.0 for code scanning')
+    .option('--html <file>', 'write an HTML report with a sequence diagram for each fault')
     .option('--inventory', 'list every place that may take a lock, with its timeout or why it is not a lock')
     .option(
       '--exclude <glob>',
       'skip matching files and folders; may be repeated',
       (glob: string, before: readonly string[] = []) => [...before, glob],
     )
-    .option('--include-tests', 'count findings in tests and examples like all others')
-    .option('--exit-code', 'end with 1 when there are findings')
-    .helpOption('-h, --help', 'print this')
+    .option('--include-tests', 'include findings in tests and examples')
+    .option('--exit-code', 'exit with 1 if there are findings')
+    .helpOption('-h, --help', 'show this help')
     .addHelpText('after', MORE)
     .exitOverride()
     .configureOutput({
@@ -78,8 +78,8 @@ export async function main(words: readonly string[]): Promise<number> {
 }
 
 async function run(paths: readonly string[], options: Options): Promise<number> {
-  if (options.json && options.sarif) throw new UsageError('--json and --sarif exclude each other');
-  if (options.inventory && options.sarif) throw new UsageError('--inventory and --sarif exclude each other');
+  if (options.json && options.sarif) throw new UsageError('--json and --sarif are mutually exclusive');
+  if (options.inventory && options.sarif) throw new UsageError('--inventory and --sarif are mutually exclusive');
   const done = await scan(paths, { ...options, progress: progress() });
   if (options.html !== undefined) await writeFile(options.html, page(done));
   if (options.json)
@@ -89,7 +89,7 @@ async function run(paths: readonly string[], options: Options): Promise<number> 
   else if (options.sarif) process.stdout.write(sarif(done));
   else if (options.inventory) process.stdout.write(terminalInventory(done));
   else if (options.html === undefined) process.stdout.write(terminal(done));
-  else process.stdout.write(`${summary(done).join('\n')}\nThe page is in ${printable(options.html)}\n`);
+  else process.stdout.write(`${summary(done).join('\n')}\nWrote ${printable(options.html)}\n`);
   if (options.json || options.sarif) noteMissing(done);
   return options.exitCode && done.findings.length > 0 ? 1 : 0;
 }
@@ -98,15 +98,15 @@ function plain({ file, line, fault, sure, key, title, why, fix, shown, context }
   return { file, line, fault, sure, key, title, why, fix, shown, ...(context && { context }) };
 }
 
-/** What a script would not see in the findings. */
+/** Prints to stderr the caveats that machine-readable output omits. */
 function noteMissing(done: Scan): void {
   const { skipped, broken } = done;
   for (const caveat of caveats(done)) process.stderr.write(`holdfast: ${caveat}; see --inventory\n`);
   for (const [why, files] of skipped) process.stderr.write(`holdfast: skipped ${files.length}, ${why}\n`);
-  for (const file of broken) process.stderr.write(`holdfast: ${file} was understood only in part\n`);
+  for (const file of broken) process.stderr.write(`holdfast: ${file} was only partially parsed\n`);
 }
 
-/** On a terminal, and not for what is over at once. */
+/** Shows progress on a TTY after the first second. */
 function progress(): Progress {
   const startedAt = performance.now();
   let saidAt = startedAt;

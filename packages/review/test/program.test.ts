@@ -38,7 +38,7 @@ def nightly(work):
         r.delete("nightly:lock")
 `;
 
-test('finds faults, counts what it has reviewed, and fails only when it is asked to', async () => {
+test('reports faults and totals, and fails only with --exit-code', async () => {
   writeFileSync(join(folder, 'nightly.py'), BLIND);
   const { code, stdout } = await review();
   expect(code).toBe(0);
@@ -52,13 +52,13 @@ test('finds faults, counts what it has reviewed, and fails only when it is asked
   ]);
 });
 
-test('a path that is not there is wrong usage', async () => {
+test('a missing path is a usage error', async () => {
   const { code, stderr } = await review('nowhere');
   expect(code).toBe(64);
-  expect(stderr).toBe('holdfast: nowhere is not there\n');
+  expect(stderr).toBe('holdfast: nowhere: no such file or directory\n');
 });
 
-test('files as editors and Windows save them have the same faults', async () => {
+test('findings do not depend on encoding or line endings', async () => {
   const place = join(folder, 'saved');
   mkdirSync(place);
   const text = `# \u00e9t\u00e9\n${BLIND}`;
@@ -99,7 +99,7 @@ test('a comment silences a finding if it gives a reason', async () => {
   ]);
 });
 
-test('the page shows each fault with a drawing, and code as text', async () => {
+test('the HTML report has a diagram per fault and escapes source code', async () => {
   writeFileSync(
     join(folder, 'page.py'),
     BLIND.replace('try:', 'try:  # <script>').replace('finally:', 'finally:  # <b>'),
@@ -157,7 +157,7 @@ test('the inventory gives each place a status and a timeout, also without a call
   expect(stdout).toContain('3 locks reviewed, 1 has no timeout, 1 has an unknown timeout.');
 });
 
-test('findings in tests and examples are reported apart, and count only on request', async () => {
+test('findings in tests and examples are reported separately, and count only on request', async () => {
   const path = project('apart', { 'examples/a.py': BLIND, 'test_b.py': BLIND });
   const { code, stdout } = await review(path, '--exit-code');
   expect(code).toBe(0);

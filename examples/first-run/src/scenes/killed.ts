@@ -17,7 +17,7 @@ export async function killed(
   holdfast: Holdfast,
 ): Promise<Killed> {
   stage.board.begin('killed');
-  stage.view.heading(`3  A holder is killed (ttl ${ms(TTL_MS)})`);
+  stage.view.heading(`3  A holder is killed (TTL ${ms(TTL_MS)})`);
   await holdFirst(stage, victim);
   const rest = allDo(stage, others, { do: 'hold', forMs: 150 });
   const queued = async () => (await holdfast.inspect('desk')).queueLength === others.length;
@@ -38,7 +38,7 @@ async function holdFirst({ reports }: Stage, victim: WorkerProcess): Promise<voi
 async function sayWhoHolds({ view }: Stage, holdfast: Holdfast): Promise<number | undefined> {
   const { holder, queueLength, remainingMs } = await holdfast.inspect('desk');
   const left = remainingMs === undefined ? 'no time' : ms(remainingMs);
-  view.say(`   Holder: ${holder?.label} (pid ${holder?.pid}), ${left} left. ${queueLength} wait.`);
+  view.say(`   Holder: ${holder?.label} (pid ${holder?.pid}), ${left} left. ${queueLength} waiting.`);
   return remainingMs;
 }
 
@@ -47,8 +47,8 @@ async function kill({ reports, board, view }: Stage, victim: WorkerProcess): Pro
   const killedAt = machineNow();
   await victim.kill();
   board.mark(victim.name, 'killed');
-  view.say(`   ${bad('SIGKILL')} to ${victim.name}. It can release nothing any more.`);
+  view.say(`   ${bad('SIGKILL')} to ${victim.name}. It cannot release the lock.`);
   const { from, at } = await next;
-  view.say(`   ${from} had the lock ${good(ms(at - killedAt))} after the kill.`);
+  view.say(`   ${from} acquired the lock ${good(ms(at - killedAt))} after the kill.`);
   return at - killedAt;
 }

@@ -10,10 +10,10 @@ const BUSY_MS = 1_200;
 
 export async function stopped(stage: Stage, victim: WorkerProcess, next: WorkerProcess): Promise<Stopped> {
   stage.board.begin('stopped');
-  stage.view.heading(`4  A holder is stopped, and wakes up too late (ttl ${ms(TTL_MS)})`);
+  stage.view.heading(`4  A holder is paused until its lease expires (TTL ${ms(TTL_MS)})`);
   const stoppedAt = await stop(stage, victim);
   const nextAfterMs = (await nextWrites(stage, next)) - stoppedAt;
-  stage.view.say(`   ${next.name} had the lock ${ms(nextAfterMs)} after the stop, and wrote.`);
+  stage.view.say(`   ${next.name} acquired the lock ${ms(nextAfterMs)} into the pause, and wrote.`);
   const late = await wakeUp(stage, victim, stoppedAt);
   const { token, highest, accepted } = late;
   return {
@@ -33,12 +33,12 @@ async function stop({ reports, view, board }: Stage, victim: WorkerProcess): Pro
   victim.stop();
   const stoppedAt = machineNow();
   board.mark(victim.name, 'stopped');
-  view.say(`   ${victim.name} has looked at its lease: ${ms(leftMs)} left, so it may write.`);
+  view.say(`   ${victim.name} checked its lease: ${ms(leftMs)} left, so it may write.`);
   view.say(`   ${bad('SIGSTOP')} to ${victim.name} (pid ${victim.pid}), right before that write.`);
   return stoppedAt;
 }
 
-/** @returns when it had the lock */
+/** @returns when it acquired the lock */
 async function nextWrites({ reports }: Stage, next: WorkerProcess): Promise<number> {
   const holds = reports.until('holds', next.name);
   const done = reports.until('done', next.name);
@@ -54,7 +54,7 @@ async function wakeUp({ reports, view, board }: Stage, victim: WorkerProcess, st
   victim.cont();
   const wokenAt = machineNow();
   board.mark(victim.name, 'HOLDS');
-  view.say(`   SIGCONT after ${ms(wokenAt - stoppedAt)}: ${victim.name} goes on with its write.`);
+  view.say(`   SIGCONT after ${ms(wokenAt - stoppedAt)}: ${victim.name} resumes its write.`);
   const late = await wrote;
   view.say(...outcome(late));
   await done;
@@ -62,7 +62,7 @@ async function wakeUp({ reports, view, board }: Stage, victim: WorkerProcess, st
 }
 
 function outcome({ accepted, token, highest, lost }: ReportOf<Report, 'wrote'>): string[] {
-  if (accepted) return [`   The till took it: ${bad('NOT refused')} (token ${token}).`];
-  const told = lost ? `   Its lease says so too: ${lost}.` : '';
-  return [`   The till ${good('refused it')}: token ${token} < ${highest}.`, told].filter(Boolean);
+  if (accepted) return [`   The store accepted it: ${bad('NOT rejected')} (token ${token}).`];
+  const told = lost ? `   Its lease also reports the loss: ${lost}.` : '';
+  return [`   The store ${good('rejected it')}: fencing token ${token} < ${highest}.`, told].filter(Boolean);
 }

@@ -11,7 +11,7 @@ export async function withLock(stage: Stage): Promise<LockedSale> {
   const { view, board, reports } = stage;
   board.begin('with a lock', STOCK);
   view.heading('2  With a lock');
-  view.say('   The same code, inside lock.use(...). Every holder in turn:');
+  view.say('   The same code, inside lock.use(...). The holders, in order:');
   const before = reports.all.length;
   const sale = await sellAll(stage, 'with-lock');
   const holds = holdsIn(reports.all.slice(before));
@@ -44,6 +44,6 @@ function outcome({ sold, stock, oversold, tookMs }: LockedSale): string {
 }
 
 function checked({ handOffs, medianMs, overlaps }: LockedSale, holds: number): string {
-  const once = overlaps === 0 ? 'never two at once' : bad(`two at once ${overlaps} times`);
-  return `   ${holds} holds, ${once}; ${handOffs} hand-offs, median ${ms(medianMs)}.`;
+  const once = overlaps === 0 ? 'no overlaps' : bad(`${overlaps} overlaps`);
+  return `   ${holds} acquisitions, ${once}; ${handOffs} hand-offs, median ${ms(medianMs)}.`;
 }

@@ -1,4 +1,4 @@
-/* Whose seats are taken, as `inspect` tells it. All times are from the moment when the process was stopped. */
+/* Whose permits are taken, as `inspect` tells it. All times are from the moment when the process was stopped. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ms } from '@holdfast/example-common';
 import type { SemaphoreHolder } from 'holdfast';
@@ -10,7 +10,7 @@ const LOOK_EVERY_MS = 30;
 /** Seats that have not come back by then will not, however slow the machine is. */
 const GIVE_UP_MS = TTL_MS + 15_000;
 
-/** The seats of one account that one process holds. */
+/** The permits of one account that one process holds. */
 export interface Taken {
   readonly account: number;
   readonly seats: number;
@@ -66,7 +66,7 @@ export async function untilBack(
     await sleep(LOOK_EVERY_MS);
     const accounts = waiting.map(({ account }) => account);
     const next = await look(stage, pid, accounts, stoppedAt);
-    if (next.answeredMs > GIVE_UP_MS) throw new Error(`seats still taken after ${ms(next.answeredMs)}`);
+    if (next.answeredMs > GIVE_UP_MS) throw new Error(`permits still taken after ${ms(next.answeredMs)}`);
     const isTaken = ({ account }: Taken) => next.taken.some((each) => each.account === account);
     for (const { account, seats, leftMs } of waiting.filter((each) => !isTaken(each))) {
       const endsMs = { earliest: first.askedMs + leftMs, latest: first.answeredMs + leftMs };

@@ -6,7 +6,7 @@ import { ALL_ACCOUNTS, type Stage, semaphoreOf } from './stage.ts';
 /** All have gone home: nothing may be held, and everything must be there to be had. */
 export async function ending(stage: Stage): Promise<Ending> {
   const { screen } = stage;
-  screen.heading('4  Everybody has gone home');
+  screen.heading('4  All workers have stopped');
   const held = await Promise.all(ALL_ACCOUNTS.map((account) => heldOf(stage, account)));
   const all = await Promise.all(ALL_ACCOUNTS.map((account) => canAcquireAll(stage, account)));
   const result = {
@@ -31,7 +31,7 @@ function outcome({ accounts, held, acquirable }: Ending): string[] {
   const nothing = held === 0 ? good('nothing is held') : bad(`${held} permits are still held`);
   const paint = acquirable === accounts ? good : bad;
   return [
-    `   Of ${accounts} semaphores ${nothing}.`,
+    `   Across ${accounts} semaphores, ${nothing}.`,
     `   tryAcquire(${LIMIT}) got all ${LIMIT} permits at once: ${paint(`${acquirable} of ${accounts}`)}.`,
   ];
 }

@@ -17,7 +17,7 @@ const MOST_LOOKS = 200;
 
 export async function killed(stage: Stage, victim: WorkerProcess): Promise<Killed> {
   const { screen, processes } = stage;
-  screen.heading(`3  A worker process is killed in the middle of its calls (ttl ${ms(TTL_MS)})`);
+  screen.heading(`3  A worker process is killed in the middle of its calls (TTL ${ms(TTL_MS)})`);
   const rush = new Rush(stage, true);
   await sleep(WORK_FIRST_MS);
   const frozenAt = await freezeHolding(stage, victim);
@@ -35,8 +35,8 @@ export async function killed(stage: Stage, victim: WorkerProcess): Promise<Kille
 }
 
 /**
- * Stops the process, then looks whether it holds a seat: what it holds now, it holds when it is killed. (A call lasts 10
- * to 40 ms: a process that ran on might give its seats back between the look and the kill.)
+ * Stops the process, then looks whether it holds a permit: what it holds now, it holds when it is killed. (A call lasts 10
+ * to 40 ms: a process that ran on might give its permits back between the look and the kill.)
  * @returns when it was stopped; from then on it can neither renew nor release
  */
 async function freezeHolding(stage: Stage, victim: WorkerProcess): Promise<number> {
@@ -48,24 +48,24 @@ async function freezeHolding(stage: Stage, victim: WorkerProcess): Promise<numbe
     victim.thaw();
     await sleep(LOOK_EVERY_MS);
   }
-  throw new Error(`worker process ${victim.name} was never seen with a seat`);
+  throw new Error(`worker process ${victim.name} was never seen with a permit`);
 }
 
 function loss({ name, pid }: WorkerProcess, taken: readonly Taken[]): string[] {
   const seats = taken.reduce((sum, each) => sum + each.seats, 0);
   return [
-    `   ${bad('SIGKILL')} to process ${name} (pid ${pid}). It can give nothing back any more:`,
-    `   inspect() shows ${seats} seats of ${taken.length} accounts in its hands.`,
+    `   ${bad('SIGKILL')} to process ${name} (pid ${pid}). It cannot release its permits:`,
+    `   inspect() shows ${seats} permits held on ${taken.length} accounts.`,
   ];
 }
 
 function back(dead: readonly DeadSeats[], callsMeanwhile: number): string[] {
-  if (dead.length === 0) return [`   ${bad('They were free before anybody could look.')}`];
+  if (dead.length === 0) return [`   ${bad('They were free before the first inspection.')}`];
   const times = dead.map(({ backAfterMs }) => backAfterMs);
   const [first, last] = [ms(Math.min(...times)), ms(Math.max(...times))];
   return [
-    `   They were free again after ${good(first === last ? last : `${first} to ${last}`)} (ttl ${ms(TTL_MS)}), not before.`,
-    `   Meanwhile the others made ${number(callsMeanwhile)} calls, with the seats that were left:`,
+    `   They were free again after ${good(first === last ? last : `${first} to ${last}`)} (TTL ${ms(TTL_MS)}), not before.`,
+    `   Meanwhile the others made ${number(callsMeanwhile)} calls with the remaining permits:`,
     `   ${worstHit(dead)}`,
   ];
 }

@@ -12,9 +12,9 @@ export async function withSemaphore(stage: Stage): Promise<Guarded> {
   const { screen, processes } = stage;
   screen.heading('2  With a semaphore');
   screen.say(
-    `   A semaphore is a lock with several seats: ${LIMIT} for each account, shared by all`,
-    '   processes. A worker takes a seat, calls, and gives it back. If all are taken,',
-    '   tryAcquire() says so at once, and the worker tries another account.',
+    `   Each account has a semaphore with ${LIMIT} permits, shared by all processes.`,
+    '   A worker acquires a permit, calls the API and releases it. If none is free,',
+    '   tryAcquire() returns immediately, and the worker tries another account.',
   );
   const rush = new Rush(stage, true);
   await sleep(WORK_MS);
@@ -29,6 +29,6 @@ function outcome({ calls, refused, highest, busy, busyMedianMs, busyP99Ms, tookM
   const verdict = paint(`${number(refused)} refused, at most ${highest} at once`);
   return [
     `   ${number(calls)} calls in ${number(tookMs / 1000, 1)} s: ${verdict}.`,
-    `   "Busy, try later" ${number(busy)} times, told after ${ms(busyMedianMs)} (median), ${ms(busyP99Ms)} (p99).`,
+    `   "Busy, try later" ${number(busy)} times, latency ${ms(busyMedianMs)} (median), ${ms(busyP99Ms)} (p99).`,
   ];
 }

@@ -11,7 +11,7 @@ export async function withoutSemaphore(stage: Stage): Promise<Judged> {
   const { screen, processes } = stage;
   screen.heading('1  Without a semaphore');
   screen.say(
-    '   Each worker calls when it likes; nobody knows how many others call right now.',
+    '   The workers call the API without any coordination.',
     `   Over ${LIMIT} at once, the marketplace refuses, and blocks the account for ${BLOCKED_MS} ms.`,
   );
   const rush = new Rush(stage, false);
@@ -23,7 +23,7 @@ export async function withoutSemaphore(stage: Stage): Promise<Judged> {
 
 function outcome({ calls, refused, highest, accountsOverLimit, tookMs }: Judged): string[] {
   const made = `   ${number(calls)} calls in ${number(tookMs / 1000, 1)} s`;
-  if (highest <= LIMIT) return [`${made}, never over ${LIMIT} at once, by luck this time.`];
+  if (highest <= LIMIT) return [`${made}, never over ${LIMIT} at once (a lucky run).`];
   return [
     `${made}: ${bad(`${number(refused)} refused`)} with 429 "account blocked".`,
     `   ${accountsOverLimit} accounts were over the limit, one with ${bad(String(highest))} calls at once.`,

@@ -6,13 +6,13 @@ import type { Stage, Visit } from '../stage.ts';
 /** Redis becomes silent for one subscriber, and for nobody else. Its connection to the stream stays as good as it was. */
 export async function cutOff(stage: Stage, name: string, next: Visit): Promise<CutOff> {
   const { story, reports, server, proxy } = stage;
-  story.heading('3  One loses Redis, but not its stream');
+  story.heading('3  A subscriber is partitioned from Redis, but not from the stream');
   const connection = server.judge.of(name);
   const told = reports.until('told', name);
   proxy.silence('both', 'drop');
   const cutAt = machineNow();
   const sentBefore = connection.sent;
-  story.say(`   Nothing gets through any more between ${name} and ${bad('Redis')}. Prices still reach it.`);
+  story.say(`   Nothing gets through between ${name} and ${bad('Redis')}. Prices still reach it.`);
   const { at, endsAt, reason } = await told;
   const closedAt = await eventually(() => connection.closedAt, {
     withinMs: 20_000,
@@ -41,11 +41,11 @@ function lines(result: CutOff): string[] {
   const { toldAfterMs, closedAfterMs, nextAfterMs, nextConnectedAfterMs } = result;
   const at = (text: string, when: number) => `     ${text.padEnd(50, '.')} ${good(ms(when))}`;
   return [
-    `   No renewal gets through, so ${subscriber} is told by its own clock. After the cut:`,
+    `   Renewals fail, so ${subscriber} detects the loss with its local timer. After the cut:`,
     at(`lease.signal aborts in ${subscriber} `, toldAfterMs),
-    at('its lease ends, as its last renewal promised ', leaseEndsAfterMs),
+    at('its last renewal expires ', leaseEndsAfterMs),
     at(`the server sees ${subscriber} ${displaced ? 'replaced' : 'hang up'} `, closedAfterMs),
-    at(`${next} has the seat `, nextAfterMs),
+    at(`${next} has the slot `, nextAfterMs),
     at(`${next} is connected `, nextConnectedAfterMs),
     `   Meanwhile ${pushedMeanwhile} more prices were pushed to ${subscriber}.`,
   ];

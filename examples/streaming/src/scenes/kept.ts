@@ -10,7 +10,7 @@ const TTLS = 10;
 /** The one that came first has been connected all the time. It leaves only now. */
 export async function keep(stage: Stage, name: string, next: Visit) {
   const { story, server, reports, ttlMs } = stage;
-  story.heading('5  One stays for many ttls, with one lease');
+  story.heading('5  A subscriber keeps one lease for many TTLs');
   const { openedAt, token } = server.judge.of(name);
   await sleep(openedAt + (TTLS + 0.2) * ttlMs - machineNow());
   const lease = await leaseOf(stage, name);
@@ -24,7 +24,7 @@ export async function keep(stage: Stage, name: string, next: Visit) {
     return kept;
   });
   const returned: HandedOver = await handOver(stage, name, next);
-  story.say(`   ${next.name} can reach Redis again, had asked anew, and has a new lease.`);
+  story.say(`   ${next.name} reconnected to Redis, queued again and has a new lease.`);
   return { kept: await saying, returned };
 }
 
@@ -38,8 +38,8 @@ async function leaseOf({ seats }: Stage, name: string) {
 
 function lines({ subscriber, ttls, heldForMs, renewals, sameToken, token, events, missed }: Kept): string[] {
   return [
-    `   ${subscriber} has held its seat for ${ms(heldForMs)}: ${good(`${number(ttls, 1)} ttls`)}, ${renewals} renewals,`,
-    `   ${sameToken ? 'and still the fencing token of the start' : 'but not the token of the start'}, ${token}.`,
-    `   ${events} prices came, ${missed === 0 ? 'not one is missing' : `${missed} are missing`}.`,
+    `   ${subscriber} has held its slot for ${ms(heldForMs)}: ${good(`${number(ttls, 1)} TTLs`)}, ${renewals} renewals,`,
+    `   ${sameToken ? 'with its original fencing token' : 'but without its original token'}, ${token}.`,
+    `   ${events} prices received, ${missed === 0 ? 'none missing' : `${missed} are missing`}.`,
   ];
 }

@@ -8,7 +8,7 @@ export function checkHtmlFile(file: string | undefined): void {
   if (file === undefined) return;
   try {
     const there = statSync(file, { throwIfNoEntry: false });
-    if (there?.isDirectory()) throw new Error('it is a folder');
+    if (there?.isDirectory()) throw new Error('it is a directory');
     accessSync(there ? file : dirname(resolve(file)), constants.W_OK);
   } catch (error) {
     throw new UsageError(`--html: ${file} cannot be written: ${(error as Error).message}.`, 2);
@@ -18,5 +18,5 @@ export function checkHtmlFile(file: string | undefined): void {
 export function writeHtmlFile(file: string | undefined, page: () => string): void {
   if (file === undefined) return;
   writeFileSync(file, page());
-  process.stderr.write(`The page is in ${file}\n`);
+  process.stderr.write(`Wrote ${file}\n`);
 }

@@ -13,7 +13,7 @@ export function listTable(steps: readonly LabStep[]): string {
   const room = screenWidth() - FRAME - NAME;
   const about = Math.round(room * 0.5);
   const table = new Table({
-    head: ['step', 'what it is', 'scenarios'],
+    head: ['step', 'description', 'scenarios'],
     style: { head: [], border: [] },
   });
   for (const step of steps) table.push(cells(step, about, room - about));
@@ -27,7 +27,7 @@ function cells(
 ): string[] {
   const lines = [...scenarios, ...scripts].flatMap((scenario) => {
     const [first = '', ...more] = wrap(scenario.name, scenarioWidth - 2);
-    const outcome = scenario.expects === 'bug' ? 'must find a bug' : 'no order may be bad';
+    const outcome = scenario.expects === 'bug' ? 'expected: bug' : 'expected: no bug';
     return [`· ${first}`, ...more.map((line) => `  ${line}`), dim(`  ${outcome}`)];
   });
   const title = wrap(`${id} ${name}`, NAME).join('\n');

@@ -20,18 +20,18 @@ export interface MarketOptions extends Output {
 }
 
 export function whole(text: string): number {
-  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('This must be a whole number.');
+  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
   return Number(text);
 }
 
 export function wholeFromOne(text: string): number {
   const value = whole(text);
-  if (value < 1) throw new InvalidArgumentError('This must be a whole number from 1.');
+  if (value < 1) throw new InvalidArgumentError('Expected a positive integer.');
   return value;
 }
 
 export function seconds(text: string): number {
   const value = Number(text);
   if (text.trim() !== '' && value > 0 && value <= MAX_SECONDS) return value;
-  throw new InvalidArgumentError(`This must be a number of seconds, more than 0 and at most ${MAX_SECONDS}.`);
+  throw new InvalidArgumentError(`Expected a number of seconds, greater than 0 and at most ${MAX_SECONDS}.`);
 }

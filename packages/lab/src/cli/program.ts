@@ -16,19 +16,19 @@ export interface Lab {
 const CELL_S = 5;
 
 const OWN_SERVER = `
-It starts a redis-server or valkey-server of its own: from PATH, else a private
-copy unpacked into .servers/. REDIS_URL is never used, since the server is
-emptied again and again. NO_COLOR switches colours off.`;
+Starts a temporary redis-server or valkey-server, from PATH or else unpacked
+into .servers/. REDIS_URL is never used, because the lab flushes the database.
+Set NO_COLOR to disable colours.`;
 
 const CODES = `
-Exit code: 0 as expected, 1 not as expected or no server, 2 wrong usage.`;
+Exit codes: 0 as expected, 1 unexpected result or no server, 2 usage error.`;
 
-const ABOUT = `Locks on Redis, step by step, and how they break: every order of their commands
-is tried on a real server. For learning and for judging locks made by hand;
-holdfast exports none of what breaks here.`;
+const ABOUT = `Shows step by step how hand-written Redis locks fail, by running every
+interleaving of their commands on a real server. The broken locks are for
+teaching only; holdfast exports none of them.`;
 
 const EXAMPLES = `
-To begin with:
+Examples:
   holdfast-lab run 0
   holdfast-lab run all --html lab.html`;
 
@@ -51,42 +51,42 @@ function programOf(lab: Lab, cleanup: Cleanup, ended: (code: number) => void): C
   const program = new Command('holdfast-lab').description(ABOUT).exitOverride();
   // Set these before the commands are added, since each command copies the settings of the program when it is made.
   program
-    .showHelpAfterError('(--help says more)')
-    .helpOption('-h, --help', 'print this')
+    .showHelpAfterError('(run with --help for usage)')
+    .helpOption('-h, --help', 'show this help')
     .helpCommand(false)
     .addHelpText('after', EXAMPLES);
   program
     .command('list')
-    .description('the steps: what each is about, and its scenarios')
+    .description('list the steps and their scenarios')
     .action(() => void process.stdout.write(listTable(lab.steps)));
   withOutput(program.command('run'))
-    .description('explores steps, and shows the shortest bad order of each scenario')
+    .description('run steps and show each scenario\'s shortest failing interleaving')
     // Not <step...>: if no step is given, a list of the steps helps more than commander's message about a missing argument.
-    .argument('[step...]', 'ids or names of steps, or all')
+    .argument('[step...]', 'step ids or names, or "all"')
     .usage('[options] <step...>')
-    .option('--seed <n>', 'for the orders that are drawn where there are too many', whole, 1)
+    .option('--seed <n>', 'random seed for sampling', whole, 1)
     .option(
       '--max-orders <n>',
-      `sample scenarios that have more orders (default: ${ORDERS_OF_SOME}; ${ORDERS_OF_ALL} for all steps)`,
+      `sample scenarios that have more interleavings (default: ${ORDERS_OF_SOME}; ${ORDERS_OF_ALL} for all steps)`,
       wholeFromOne,
     )
-    .option('--market', 'measure the marketplace too: all of it on one page')
-    .option('--seconds <n>', 'of the marketplace, for each way under each load', seconds, CELL_S)
+    .option('--market', 'also run the marketplace benchmark')
+    .option('--seconds <n>', 'marketplace duration per strategy and load', seconds, CELL_S)
     .addHelpText('after', OWN_SERVER + CODES)
     .action(async (names: string[], options: RunOptions) =>
       ended(await runCommand(lab, names, options, cleanup)),
     );
   program
     .command('play')
-    .description('writes a page on which you choose the order of the commands, and see the keys change')
-    .argument('[step...]', 'ids or names of steps, or all; scenarios that have few orders are on the page')
+    .description('write an interactive page for stepping through the scenarios')
+    .argument('[step...]', 'step ids or names, or "all"; only small scenarios are included')
     .usage('[options] <step...>')
-    .requiredOption('--html <file>', 'the page, which needs nothing else')
+    .requiredOption('--html <file>', 'output file (self-contained HTML)')
     .addHelpText('after', OWN_SERVER + CODES)
     .action((names: string[], { html }: { html: string }) => playCommand(lab.steps, names, html, cleanup));
   withOutput(program.command('market'))
-    .description('measures the marketplace: ways to keep deals apart, under three loads')
-    .option('--seconds <n>', 'for each way under each load', seconds, CELL_S)
+    .description('benchmark locking strategies on a marketplace under three loads')
+    .option('--seconds <n>', 'duration per strategy and load', seconds, CELL_S)
     .addHelpText('after', OWN_SERVER + CODES)
     .action(async (options: MarketOptions) => ended(await marketCommand(lab, options, cleanup)));
   return program;
@@ -94,6 +94,6 @@ function programOf(lab: Lab, cleanup: Cleanup, ended: (code: number) => void): C
 
 function withOutput(command: Command): Command {
   return command
-    .option('--json', 'print one JSON document, and nothing else')
-    .option('--html <file>', 'write a page that needs nothing else, with diagrams and charts');
+    .option('--json', 'print the result as JSON')
+    .option('--html <file>', 'write a self-contained HTML report with diagrams and charts');
 }

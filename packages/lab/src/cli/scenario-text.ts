@@ -40,7 +40,7 @@ function sequence({ actors }: ScenarioReport, rows: readonly Row[]): string {
   const heads = actors.map(({ name, clockAheadMs }) => name + clockText(clockAheadMs));
   const head = (text: string) => wrap(text, cell).map((line) => paint('underline', line));
   const table = new Table({
-    head: ['', ...[...heads, 'server: keys that changed'].map((text) => head(text).join('\n'))],
+    head: ['', ...[...heads, 'server: changed keys'].map((text) => head(text).join('\n'))],
     style: { head: [], border: [], 'padding-left': 0, 'padding-right': 2 },
     chars: NO_LINES,
   });
@@ -66,17 +66,17 @@ function ownLines({ kind, what, reply, enters, leaves, wrong }: Row, width: numb
   return [
     ...said,
     ...answered,
-    ...enters.flatMap((name) => wrap(`▶ ${name} works`, width).map((line) => paint('green', line))),
+    ...enters.flatMap((name) => wrap(`▶ ${name} starts work`, width).map((line) => paint('green', line))),
     ...(kind === 'crash'
       ? []
-      : leaves.flatMap((name) => wrap(`■ ${name} has done its work`, width).map(dim))),
-    ...(wrong ? wrap('✗ here it goes wrong', width).map(bad) : []),
+      : leaves.flatMap((name) => wrap(`■ ${name} stops work`, width).map(dim))),
+    ...(wrong ? wrap('✗ violation', width).map(bad) : []),
   ];
 }
 
 function keyLines({ changes }: Row, width: number): string[] {
   return changes.flatMap(({ key, value }) =>
-    value === undefined ? wrap(`${key} is gone`, width).map(dim) : wrap(`${key} = ${value}`, width),
+    value === undefined ? wrap(`${key} deleted`, width).map(dim) : wrap(`${key} = ${value}`, width),
   );
 }
 

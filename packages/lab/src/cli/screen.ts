@@ -3,7 +3,7 @@
 /** Two actors need at least this width beside each other. */
 const LEAST = 56;
 const MOST = 132;
-/** The width if the output is no terminal. The table of the marketplace fits in it. */
+/** The width if the output is not a terminal. The table of the marketplace fits in it. */
 const PAGE = 113;
 
 /** The width of the text on stdout: that of the terminal, or the value of COLUMNS. */

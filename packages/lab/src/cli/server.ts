@@ -1,4 +1,4 @@
-/** Starts the lab's own server. The lab never uses an existing server, since it deletes all data before every order. */
+/** Starts the lab's own server. The lab never uses an existing server, since it deletes all data before every interleaving. */
 import { type Cleanup, UsageError } from '@holdfast/example-common';
 import { type ServerBinary, startServer, tryFindServer } from '@holdfast/testkit';
 import { connections, type OwnConnections } from '../explore/connections.ts';
@@ -28,6 +28,6 @@ export async function findOwnServer(): Promise<ServerBinary> {
   const found = await tryFindServer();
   if ('server' in found) return found.server;
   throw new UsageError(
-    `The lab needs a server of its own, and none can be had: ${found.why}. Put a redis-server or valkey-server on the PATH.`,
+    `The lab needs its own server, but none was found: ${found.why}. Put a redis-server or valkey-server on the PATH.`,
   );
 }

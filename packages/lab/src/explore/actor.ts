@@ -1,4 +1,4 @@
-/** One actor while an order is running. */
+/** One actor while an interleaving is running. */
 import type { Command, ExploredActor, Outcome } from './scenario.ts';
 import type { Connections } from './stage.ts';
 import { Subscriptions } from './subscriptions.ts';
@@ -12,7 +12,7 @@ export class ActorOnStage implements ExploredActor {
   outcome: Outcome | undefined;
   /** How many permits it believes to hold; 0 = it is not working. */
   weight = 0;
-  /** How many commands outside of the order have not been answered yet. */
+  /** How many commands outside of the interleaving have not been answered yet. */
   asides = 0;
   private notes: string[] = [];
   private ids = 0;

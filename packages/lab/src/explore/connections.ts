@@ -1,4 +1,4 @@
-/** The connections to the lab's own server, whose data are deleted before every order. */
+/** The connections to the lab's own server, whose data are deleted before every interleaving. */
 import { Redis } from 'ioredis';
 import type { Connections } from './stage.ts';
 

@@ -1,4 +1,4 @@
-/** Runs all orders of a small scenario on a real server, and returns them as a tree, for the page on which the reader chooses who is next. */
+/** Runs all interleavings of a small scenario on a real server, and returns them as a tree, for the page on which the reader chooses who is next. */
 import { type Choice, everyOrder } from './explore.ts';
 import type { Line, Scenario } from './scenario.ts';
 import { type Connections, Stage } from './stage.ts';
@@ -15,7 +15,7 @@ export interface Turn {
 
 const newTurn = (): Turn => ({ lines: [], next: [], why: undefined });
 
-/** Resolves with `undefined` if there are more than `maxOrders` orders. */
+/** Resolves with `undefined` if there are more than `maxOrders` interleavings. */
 export async function everyTurn(
   scenario: Scenario,
   connections: Connections,

@@ -1,21 +1,21 @@
 /**
- * Runs every order of a scenario, one after the other, by a depth-first search over the choices. Each order runs from the start, as in
- * stateless model checkers (VeriSoft, Godefroid 1997). If there are more orders than the bound, it runs a random sample from a seed, and
- * estimates the number of orders from it (Knuth, "Estimating the efficiency of backtrack programs", 1975).
+ * Runs every interleaving of a scenario, one after the other, by a depth-first search over the choices. Each interleaving runs from the start, as in
+ * stateless model checkers (VeriSoft, Godefroid 1997). If there are more interleavings than the bound, it runs a random sample from a seed, and
+ * estimates the number of interleavings from it (Knuth, "Estimating the efficiency of backtrack programs", 1975).
  */
 import { seededRandom } from '@holdfast/testkit';
 import type { Found, Scenario } from './scenario.ts';
 import { type Connections, type Run, Stage } from './stage.ts';
 
 export interface Bounds {
-  /** If there are more orders than this, a sample is run. */
+  /** If there are more interleavings than this, a sample is run. */
   readonly maxOrders: number;
   readonly seed: number;
-  /** Called from time to time with the number of runs so far, including repeated orders. */
+  /** Called from time to time with the number of runs so far, including repeated interleavings. */
   readonly progress?: (runs: number) => void;
 }
 
-/** One choice of an order: the index of the chosen option, and how many there were. */
+/** One choice of an interleaving: the index of the chosen option, and how many there were. */
 export interface Choice {
   taken: number;
   readonly of: number;
@@ -63,12 +63,12 @@ async function lacking({ needs }: Scenario, { own }: Connections): Promise<strin
   const reply = await own.call(command, args).catch((error: Error) => error);
   if (!(reply instanceof Error)) return undefined;
   if (!/unknown command/i.test(reply.message)) throw reply;
-  return `this server has no ${command}`;
+  return `this server does not support ${command}`;
 }
 
 type RunOrder = (pick: (depth: number, count: number) => number) => Promise<Choice[]>;
 
-/** Resolves with false if there are more orders than the bound. */
+/** Resolves with false if there are more interleavings than the bound. */
 export async function everyOrder(runOrder: RunOrder, maxOrders: number): Promise<boolean> {
   let prefix: number[] | undefined = [];
   for (let orders = 0; prefix !== undefined; orders++) {
@@ -79,14 +79,14 @@ export async function everyOrder(runOrder: RunOrder, maxOrders: number): Promise
   return true;
 }
 
-/** The choices that lead to the next order; `undefined` after the last one. */
+/** The choices that lead to the next interleaving; `undefined` after the last one. */
 function next(choices: readonly Choice[]): number[] | undefined {
   const at = choices.findLastIndex(({ taken, of }) => taken + 1 < of);
   if (at < 0) return undefined;
   return choices.slice(0, at + 1).map(({ taken }, i) => (i === at ? taken + 1 : taken));
 }
 
-/** Runs `maxOrders` random orders. Returns an estimate of which part of all orders was run. */
+/** Runs `maxOrders` random interleavings. Returns an estimate of which part of all interleavings was run. */
 async function sample(runOrder: RunOrder, { maxOrders, seed }: Bounds, tally: Tally): Promise<number> {
   const draw = seededRandom(seed);
   let sum = 0;
@@ -97,15 +97,15 @@ async function sample(runOrder: RunOrder, { maxOrders, seed }: Bounds, tally: Ta
   return Math.min(1, tally.orders / (sum / maxOrders));
 }
 
-/** Runs an order once more, and records the keys after each step. */
+/** Runs an interleaving once more, and records the keys after each step. */
 async function shown(scenario: Scenario, connections: Connections, choices: readonly Choice[]) {
   let depth = 0;
   const run = await new Stage(scenario, connections, true).run(() => choices[depth++]?.taken ?? 0);
-  if (run.why === undefined) throw new Error(`${scenario.name}: a bad order was good when it was run again`);
+  if (run.why === undefined) throw new Error(`${scenario.name}: a failing interleaving passed on replay`);
   return { why: run.why, lines: run.lines };
 }
 
-/** Counts the orders. An order that was drawn several times counts once. */
+/** Counts the interleavings. An interleaving that was drawn several times counts once. */
 class Tally {
   runs = 0;
   bad = 0;

@@ -14,10 +14,10 @@ export async function happenToKey(one: ToKey, redis: Redis): Promise<{ who: stri
 async function expiry(key: string, isIt: boolean, redis: Redis) {
   const runsOut = isIt && (await redis.pttl(key)) > 0;
   if (runsOut) await redis.del(key);
-  return { who: 'time', what: runsOut ? `the time of ${key} runs out` : `${key} has no time to run out` };
+  return { who: 'time', what: runsOut ? `${key} expires` : `${key} does not expire` };
 }
 
 async function removal(key: string, isIt: boolean, redis: Redis) {
   const removed = isIt && (await redis.del(key)) > 0;
-  return { who: 'operator', what: removed ? `deletes ${key} by hand` : `finds no ${key} to delete` };
+  return { who: 'operator', what: removed ? `deletes ${key} manually` : `finds no ${key} to delete` };
 }

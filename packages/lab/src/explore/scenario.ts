@@ -8,9 +8,9 @@ export interface Actor {
   readonly name: string;
   /** Sends one command on the actor's own connection. An error reply rejects. */
   send(...args: Command): Promise<unknown>;
-  /** The actor's own clock, in ms. Each step of the order takes 1 ms. */
+  /** The actor's own clock, in ms. Each step of the interleaving takes 1 ms. */
   now(): number;
-  /** A unique name, which is the same in every run of the same order. */
+  /** A unique name, which is the same in every run of the same interleaving. */
   id(): string;
   /** Called when the actor believes that it may work now, with `weight` permits. */
   enter(weight?: number): void;
@@ -23,9 +23,9 @@ export interface Actor {
 export interface ExploredActor extends Actor {
   /** Like `send`, but the output shows `text` instead of the arguments. */
   sendAs(text: string, ...args: Command): Promise<unknown>;
-  /** Sends a command outside of the order: at once, and without showing it. */
+  /** Sends a command outside of the interleaving: at once, and without showing it. */
   aside(...args: Command): Promise<unknown>;
-  /** Subscribes to a channel. That is a step of the order, and so is the arrival of each message. */
+  /** Subscribes to a channel. That is a step of the interleaving, and so is the arrival of each message. */
   listen(channel: string, received: (text: string) => void): Promise<void>;
   /**
    * Sends MULTI, the commands and EXEC in one turn, and returns the replies. `make` is called when the turn comes, so it reads the clock at
@@ -36,7 +36,7 @@ export interface ExploredActor extends Actor {
   readClock(): Promise<number>;
 }
 
-/** An event that happens once in every order, at any point of it. */
+/** An event that happens once in every interleaving, at any point of it. */
 export type Happening =
   /** The actor dies, and sends no further command. */
   | { readonly is: 'crash'; readonly actor: string }
@@ -52,12 +52,12 @@ export type Outcome =
   /** The actor waits for something that never comes. */
   | { readonly is: 'stuck' };
 
-/** The state at the end of an order. */
+/** The state at the end of an interleaving. */
 export interface End {
   readonly outcomes: Readonly<Record<string, Outcome>>;
-  /** Describes the first moment at which more actors worked than may; `undefined` if there was none. */
+  /** Describes the first moment at which the limit was exceeded; `undefined` if there was none. */
   readonly crowd: string | undefined;
-  /** Reads from the server, outside of the order. */
+  /** Reads from the server, outside of the interleaving. */
   read(...args: readonly (string | number)[]): Promise<unknown>;
 }
 
@@ -66,24 +66,24 @@ export interface Scenario {
   /** One sentence: who does what. */
   readonly about: string;
   readonly actors: Readonly<Record<string, (actor: ExploredActor) => Promise<unknown>>>;
-  /** Commands that set up the server's state before the order. */
+  /** Commands that set up the server's state before the interleaving. */
   readonly setup?: readonly (readonly (string | number)[])[];
   readonly happenings?: readonly Happening[];
   /** By how many ms an actor's clock is ahead of the true time. */
   readonly clockAheadMs?: Readonly<Record<string, number>>;
   /** How many permits may be in use at the same time. Default 1. */
   readonly limit?: number;
-  /** If there are more orders than this, a sample is run. Default: the explorer's bound. */
+  /** If there are more interleavings than this, a sample is run. Default: the explorer's bound. */
   readonly maxOrders?: number;
   /** After at most this many ms, a waiting actor asks again by itself. Without it, only a message ends a wait. */
   readonly looksAgainMs?: number;
   /** The keys whose values the output shows. */
   readonly shows?: readonly string[];
-  /** Says in one sentence what went wrong; `undefined` = nothing did. Default: whether more actors worked than may. */
+  /** Says in one sentence what went wrong; `undefined` = nothing did. Default: whether the limit was exceeded. */
   readonly verdict?: (end: End) => Promise<string | undefined> | string | undefined;
   /** A harmless call of a command that not every server has. If the server lacks it, the scenario is skipped. */
   readonly needs?: readonly string[];
-  /** Whether there is an order with a bug. */
+  /** Whether there is an interleaving with a bug. */
   readonly expects: 'bug' | 'no bug';
 }
 
@@ -94,17 +94,17 @@ export interface Step {
   /** What the step shows, and which bug of the step before it fixes. */
   readonly about: string;
   readonly scenarios: readonly Scenario[];
-  /** Runs for faults that no order of commands can show: of several servers, or of processes that stop. */
+  /** Runs for faults that no interleaving of commands can show: of several servers, or of processes that stop. */
   readonly scripts?: readonly Script[];
 }
 
-/** One line of an order in the output. */
+/** One line of an interleaving in the output. */
 export interface Line {
   /** The name of the actor, or the source of an event (`time`, `crash`, `operator`, `network`, …). */
   readonly who: string;
   /** The command, or what happened. */
   readonly what: string;
-  /** The server's reply; `''` if this is no command. */
+  /** The server's reply; `''` if this is not a command. */
   readonly reply: string;
   /** The values of the scenario's keys after this line. */
   readonly keys: Readonly<Record<string, string>>;
@@ -114,16 +114,16 @@ export interface Line {
 
 export interface Found {
   readonly scenario: Scenario;
-  /** How many different orders were run. */
+  /** How many different interleavings were run. */
   readonly orders: number;
   readonly bad: number;
-  /** Why no order was run: the server lacks a command. */
+  /** Why no interleaving was run: the server lacks a command. */
   readonly skipped?: string;
-  /** Whether all orders were run. */
+  /** Whether all interleavings were run. */
   readonly complete: boolean;
-  /** Which part of all orders was run; an estimate if they are not complete. */
+  /** Which part of all interleavings was run; an estimate if they are not complete. */
   readonly share: number;
-  /** The shortest order with a bug. */
+  /** The shortest interleaving with a bug. */
   readonly shortest: { readonly why: string; readonly lines: readonly Line[] } | undefined;
   readonly tookMs: number;
 }

@@ -1,6 +1,6 @@
 /**
- * A run that follows a script once, on its own servers and processes. It is for faults that cannot be shown as an order of commands on one
- * server, such as a fail-over. The commands are really sent, and the replies that are shown are those of the servers.
+ * A run that follows a script once, on its own servers and processes. It is for faults that cannot be shown as an interleaving of commands on one
+ * server, such as a failover. The commands are really sent, and the replies that are shown are those of the servers.
  */
 import type { Actor, Line } from './scenario.ts';
 import { textOf } from './values.ts';
@@ -19,7 +19,7 @@ export interface Played {
   readonly lines: readonly Line[];
   /** What went wrong, in one sentence; `undefined` = nothing did. */
   readonly why: string | undefined;
-  /** The index of the line at which it went wrong. Default: the first line at which more actors work than may. */
+  /** The index of the line at which it went wrong. Default: the first line at which the limit is exceeded. */
   readonly moment?: number;
 }
 
@@ -88,7 +88,7 @@ export class Recorder {
   }
 }
 
-/** The reply as text. Errors of the connection become `no answer`, since their messages contain ports, which differ from run to run. */
+/** The reply as text. Errors of the connection become `no reply`, since their messages contain ports, which differ from run to run. */
 function answerOf(reply: unknown): string {
-  return reply instanceof Error && reply.name !== 'ReplyError' ? 'no answer' : textOf(reply);
+  return reply instanceof Error && reply.name !== 'ReplyError' ? 'no reply' : textOf(reply);
 }

@@ -1,6 +1,6 @@
 /**
- * Runs one order of the commands of a scenario on a real server. An actor that wants to send a command waits until it is chosen. Nothing else
- * in a run is random, so the same choices give the same order.
+ * Runs one interleaving of the commands of a scenario on a real server. An actor that wants to send a command waits until it is chosen. Nothing else
+ * in a run is random, so the same choices give the same interleaving.
  */
 import type { Redis } from 'ioredis';
 import { ActorOnStage } from './actor.ts';
@@ -8,7 +8,7 @@ import { happenToKey } from './happening.ts';
 import type { End, Happening, Line, Outcome, Scenario } from './scenario.ts';
 import { keysNow } from './values.ts';
 
-/** A possible next step of the order. */
+/** A possible next step of the interleaving. */
 export interface Option {
   readonly label: string;
   take(): Promise<void>;
@@ -17,14 +17,14 @@ export interface Option {
 export interface Run {
   readonly why: string | undefined;
   readonly lines: readonly Line[];
-  /** How often the turn passed from one actor to another. Short orders with few switches are easy to read. */
+  /** How often the turn passed from one actor to another. Short interleavings with few switches are easy to read. */
   readonly switches: number;
 }
 
 export interface Connections {
   /** The connection of an actor. Each has its own, since WATCH and MULTI belong to a connection. */
   of(name: string): Redis;
-  /** The connection for commands outside of the order. */
+  /** The connection for commands outside of the interleaving. */
   readonly own: Redis;
   /** The connection of an actor's subscriptions. */
   subscriberOf(name: string): Redis;
@@ -56,7 +56,7 @@ export class Stage {
     );
   }
 
-  /** @param choose returns the index of the next step among `count` possible ones; `lines` is the order so far */
+  /** @param choose returns the index of the next step among `count` possible ones; `lines` is the interleaving so far */
   async run(choose: (count: number, lines: readonly Line[]) => number): Promise<Run> {
     const { own } = this.connections;
     // One connection runs the commands in their order, so they can be sent together.
@@ -152,7 +152,7 @@ export class Stage {
     const sum = inside.reduce((total, { weight }) => total + weight, 0);
     if (sum <= this.limit || this.crowd !== undefined) return;
     const names = inside.map(({ name }) => name).join(' and ');
-    this.crowd = `${names} work at once, since ${last} got in; ${this.limit === 1 ? 'one' : this.limit} may`;
+    this.crowd = `${names} are in the critical section together after ${last} entered; the limit is ${this.limit}`;
   }
 
   private async show(who: string, what: string, reply: string, notes: readonly string[]): Promise<void> {

@@ -23,7 +23,7 @@ export function sends(command: Command, text: string): Wish {
 
 /**
  * Sends a whole transaction in one turn. Queued commands have no effect before EXEC, so separate turns for them would only repeat
- * equivalent orders.
+ * equivalent interleavings.
  */
 export function transacts(make: () => readonly Command[]): Wish {
   return async (redis) => {

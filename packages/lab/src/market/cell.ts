@@ -1,4 +1,4 @@
-/** Measures one way of protection under one load: opens the market, lets the workers trade, and checks the result. */
+/** Measures one locking strategy under one load: opens the market, lets the workers trade, and checks the result. */
 import { startWorker, type Worker } from '@holdfast/testkit';
 import type { Redis } from 'ioredis';
 import { MarketBrokenError, violations } from './check.ts';

@@ -78,7 +78,7 @@ function* wrongFunds(now: MarketNow, load: Load, journals: readonly Journal[]): 
     if (funds !== due.get(id)) yield `${id} has ${funds} and should have ${due.get(id)}`;
   }
   const left = sum([...now.funds.values()]);
-  if (left !== all) yield `there was ${all} of money and now there is ${left}`;
+  if (left !== all) yield `there was ${all} in total funds, and now there is ${left}`;
 }
 
 /** Every item has to be in exactly one place, and in the right one. */
@@ -89,7 +89,7 @@ function* wrongPlaces(now: MarketNow, load: Load, journals: readonly Journal[]):
     if (found.join() !== should) yield `${item} is in ${found.join(' and ')}, should be in ${should}`;
     places.delete(item);
   }
-  for (const [item, found] of places) yield `${item} in ${found.join(' and ')} was never made`;
+  for (const [item, found] of places) yield `${item} in ${found.join(' and ')} was never created`;
 }
 
 function whereItems({ inventories, listings }: MarketNow): Map<string, string[]> {

@@ -33,7 +33,7 @@ export function expectations(result: MarketResult): Expectation[] {
 export function disturbance({ cells }: MarketResult): string | undefined {
   const worst = Math.max(0, ...cells.map(({ othersShare }) => othersShare));
   if (worst <= QUIET) return undefined;
-  return `Other programs used up to ${percent(worst)} of the processors while this was measured: neither the figures nor what is said about them below can be relied on. Run it again on a quiet machine.`;
+  return `Other programs used up to ${percent(worst)} of the CPU during this run, so the figures and conclusions are unreliable. Run it again on a quiet machine.`;
 }
 
 function noRetries(cells: readonly Cell[]): Expectation[] {
@@ -44,7 +44,7 @@ function noRetries(cells: readonly Cell[]): Expectation[] {
   const beside = watched.length > 0 ? `; with WATCH ${watched.join(', ')}` : '';
   const figures = `retries with any lock, under every load: ${number(retries)}${beside}`;
   return [
-    judged(retries === 0, figures, 'under a lock nothing may begin again: that is an error in the lab.'),
+    judged(retries === 0, figures, 'an operation under a lock should never retry; this is a bug in the lab.'),
   ];
 }
 
@@ -54,7 +54,7 @@ function retriesOf({ load, retries, bought }: Cell): string {
 
 function itemAhead(result: MarketResult, market: Cell | undefined, item: Cell | undefined): Expectation[] {
   if (!market || !item) return [];
-  const what = `the lock on the item is far ahead (${FAR} times) of the one on the market in operations per second`;
+  const what = `per-item locks give at least ${FAR} times the throughput of one market lock`;
   const cells = [market, item] as const;
   const by = (cell: Cell) => cell.operationsPerSecond;
   const shown = (value: number) => `${number(value)}/s`;
@@ -64,5 +64,5 @@ function itemAhead(result: MarketResult, market: Cell | undefined, item: Cell | 
 function whyNotFar({ cpus }: MarketResult, cell: Cell): string {
   const costUs = cell.serverUsPerOperation + cell.workersUsPerOperation;
   const most = (cpus * 1e6) / costUs;
-  return `with nobody waiting the processors are the limit. An operation costs ${number(costUs)} µs of them, ${number(cell.serverUsPerOperation)} in the server and the rest in the worker, so ${cpus} cores can do ${number(most)} per second at most; server and workers had ${percent(cell.ownShare)} of them, other programs ${percent(cell.othersShare)}.`;
+  return `without contention the run is CPU-bound. An operation costs ${number(costUs)} µs of CPU time, ${number(cell.serverUsPerOperation)} in the server and the rest in the worker, so ${cpus} cores can do ${number(most)} per second at most; server and workers had ${percent(cell.ownShare)} of them, other programs ${percent(cell.othersShare)}.`;
 }

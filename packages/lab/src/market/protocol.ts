@@ -19,7 +19,7 @@ export interface Go {
   readonly runMs: number;
 }
 
-/** Everything that a worker has done, including the warm-up, for the check at the end. */
+/** Everything that a worker has done, including the warm-up, for the final audit. */
 export interface Journal {
   readonly id: string;
   readonly listed: readonly Listing[];

@@ -35,14 +35,14 @@ export interface Cell {
   readonly fairness: number;
   /** How many commands the workers have sent to the server. */
   readonly commandsPerOperation: number;
-  /** The processor time of the server, and below that of all workers together, in µs. */
+  /** The CPU time of the server, and below that of all workers together, in µs. */
   readonly serverUsPerOperation: number;
   readonly workersUsPerOperation: number;
-  /** The parts of the machine's processor time that the server and the workers have used, and (`othersShare`) all other programs. */
+  /** The parts of the machine's CPU time that the server and the workers have used, and (`othersShare`) all other programs. */
   readonly ownShare: number;
   readonly othersShare: number;
   readonly in60s: In60s;
-  /** The numbers for the check at the end. They include the warm-up, and operations that ended after the run. */
+  /** The numbers for the final audit. They include the warm-up, and operations that ended after the run. */
   readonly checked: { readonly listed: number; readonly bought: number };
   readonly chapter: ChapterFigures | null;
 }

@@ -45,8 +45,8 @@ const WHOLE = 113;
 export function marketLegend({ server, node, cpus, seconds }: MarketResult): string[] {
   return [
     `${server}, Node ${node}, ${cpus} cores; ${number(seconds)} s per line.`,
-    'wait: of a purchase, from the pick of a listing until it is bought; op: listings and purchases together; 60 s: scaled to the time that the chapter measured for.',
-    'Retries: operations begun again. A lock that is asked for again, a listing that somebody else was quicker with, and a look at an empty market are none; the time of the first two is in the wait. After each run money and items were where they belong.',
+    'wait: time from picking a listing to completing a purchase; op: a listing or a purchase; 60 s: scaled to the run length in Redis in Action, chapter 6 ("the chapter").',
+    'Retries are restarted operations. Polling for a lock and losing a listing to another buyer count as wait time; polling an empty market counts as neither. All money and items were accounted for after each run.',
   ];
 }
 

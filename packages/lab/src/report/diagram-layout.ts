@@ -2,7 +2,7 @@
 import type { Row } from './sequence.ts';
 import { wrap } from './words.ts';
 
-/** The width of a character in the fixed-width font of the commands at 12 px, with a reserve for wider fonts. */
+/** The width of a character in the fixed-width font of the commands at 12 px, with a margin for wider fonts. */
 const CHARACTER = 7.4;
 export const LINE = 15;
 const HEAD = 48;
@@ -78,10 +78,10 @@ function place(row: Row, top: number, room: number, keysRoom: number): PlacedRow
 function keyTexts({ changes, wrong }: Row): KeyText[] {
   const keys = changes.map(({ key, value }): KeyText => {
     return value === undefined
-      ? { text: `${key} is gone`, kind: 'gone' }
+      ? { text: `${key} deleted`, kind: 'gone' }
       : { text: `${key} = ${value}`, kind: 'key' };
   });
-  return wrong ? [...keys, { text: '✗ here it goes wrong', kind: 'alarm' }] : keys;
+  return wrong ? [...keys, { text: '✗ violation', kind: 'alarm' }] : keys;
 }
 
 function within([least, most]: readonly [number, number], sizes: readonly number[]): number {

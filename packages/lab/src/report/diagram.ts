@@ -13,7 +13,7 @@ export function diagram({ name, actors, limit }: ScenarioReport, rows: readonly 
   const names = actors.map((actor) => actor.name);
   const layout = layoutOf(names, rows);
   const { width, height } = layout;
-  return markup`<svg class="sequence" role="img" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"><title>The shortest bad order of “${name}”</title>
+  return markup`<svg class="sequence" role="img" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"><title>The shortest failing interleaving of “${name}”</title>
 ${layout.rows.map((placed) => band(layout, placed))}
 ${actors.map((actor) => actorLine(layout, actor))}
 ${serverLine(layout)}
@@ -41,7 +41,7 @@ function actorLine(layout: Layout, { name, clockAheadMs }: ScenarioReport['actor
 }
 
 function serverLine({ serverX, keysX, lifelineTop, height }: Layout): Markup {
-  return markup`<text class="actor" x="${serverX}" y="18">server</text><text class="clock start" x="${keysX}" y="33">keys that changed</text>
+  return markup`<text class="actor" x="${serverX}" y="18">server</text><text class="clock start" x="${keysX}" y="33">changed keys</text>
 <line class="life server" x1="${serverX}" x2="${serverX}" y1="${lifelineTop}" y2="${height - 4}"/>`;
 }
 

@@ -8,8 +8,8 @@ const MIDDLE = HEIGHT / 2;
 
 export function drawingKey(): Markup {
   return markup`<section id="key">
-<h2>How to read the drawings</h2>
-<p>Time runs down the page, row by row. Each actor is a process with a dashed line of its own; the thick line is the server, and beside it stand the keys whose values have changed. All keys that there were before stand in the first row. A drawing that is too wide scrolls sideways.</p>
+<h2>How to read the diagrams</h2>
+<p>Time runs downwards. Each actor is a process with a dashed lifeline. The thick line is the server, with the changed keys beside it; the first row also lists the initial keys. Wide diagrams scroll horizontally.</p>
 <ul class="signs">
 ${SIGNS.map(([drawn, meaning]) => markup`<li><svg class="sign" aria-hidden="true" width="${WIDTH}" height="${HEIGHT}" viewBox="0 0 ${WIDTH} ${HEIGHT}">${drawn}</svg><span>${meaning}</span></li>\n`)}</ul>
 </section>
@@ -19,18 +19,18 @@ ${SIGNS.map(([drawn, meaning]) => markup`<li><svg class="sign" aria-hidden="true
 const SIGNS: readonly (readonly [drawn: Markup, meaning: string])[] = [
   [arrow('arrow', -1), 'a command that the actor sends to the server'],
   [arrow('arrow back', 1), 'its reply'],
-  [bar('work'), 'the actor works: it believes that it holds the lock, or has a seat'],
-  [bar('work crowd'), 'more work at once than may'],
+  [bar('work'), 'critical section: the actor believes it holds the lock or a permit'],
+  [bar('work crowd'), 'more holders than the limit allows'],
   [
     markup`<rect class="note" x="4" y="3" width="${WIDTH - 8}" height="${HEIGHT - 6}" rx="4"/>`,
-    'what the actor does or learns without the server',
+    'a local action that does not involve the server',
   ],
-  [cross(WIDTH / 2, MIDDLE), 'an actor dies, or a server'],
-  [eventMark('time', WIDTH / 2, MIDDLE), 'the time of a key is over, and the server removes it'],
-  [eventMark('event', WIDTH / 2, MIDDLE), 'somebody else acts: an operator, the network'],
+  [cross(WIDTH / 2, MIDDLE), 'an actor or a server crashes'],
+  [eventMark('time', WIDTH / 2, MIDDLE), 'a key expires'],
+  [eventMark('event', WIDTH / 2, MIDDLE), 'an external event, caused by an operator or the network'],
   [
     markup`<rect class="wrong" x="0" y="1" width="${WIDTH}" height="${HEIGHT - 2}" rx="4"/>`,
-    'here it goes wrong',
+    'violation',
   ],
 ];
 

@@ -5,7 +5,7 @@ import { type Markup, markup } from './markup.ts';
 
 /** The data of one cell that the page needs. */
 interface MarketCell {
-  /** The name of the way of protection, e.g. "Holdfast, item". */
+  /** The name of the locking strategy, e.g. "Holdfast, item". */
   readonly label: string;
   readonly load: { readonly listers: number; readonly buyers: number };
   readonly listed: number;
@@ -61,8 +61,8 @@ export function marketCharts({ cells }: Pick<MarketFigures, 'cells'>): Chart[] {
   });
   return [
     chart('Operations per second', 'op/s', ({ operationsPerSecond }) => operationsPerSecond),
-    chart('Mean wait of a purchase', 'ms', ({ buying }) => buying.meanMs),
-    chart('p99 wait of a purchase', 'ms', ({ buying }) => buying.p99Ms),
+    chart('Mean purchase latency', 'ms', ({ buying }) => buying.meanMs),
+    chart('p99 purchase latency', 'ms', ({ buying }) => buying.p99Ms),
   ];
 }
 
@@ -74,10 +74,10 @@ export function marketSection({ result, expectations }: MarketReport): Markup {
   );
   return markup`<section id="market">
 <h2>The marketplace</h2>
-<p>Listers put items on one market and buyers buy them, in processes of their own. Each way of keeping the deals apart was measured for ${number(seconds)} s under each load, on ${server}, Node ${node}, ${cpus} cores. Money and items are where they belong: that was checked after each run.</p>
+<p>Listers and buyers trade on one market, each in a separate process. Each locking strategy ran for ${number(seconds)} s under each load, on ${server}, Node ${node}, ${cpus} cores. All money and items were accounted for after each run.</p>
 <div class="charts">${marketCharts(result).map((chart) => markup`<figure>${barChart(chart)}</figure>\n`)}</div>
 ${table(result)}
-${held.length > 0 ? markup`<h3>What was expected</h3>\n<ul class="expectations">${held}</ul>` : undefined}
+${held.length > 0 ? markup`<h3>Expectations</h3>\n<ul class="expectations">${held}</ul>` : undefined}
 </section>`;
 }
 
@@ -93,10 +93,10 @@ function table({ cells }: MarketFigures): Markup {
     return [...(first ? [load] : []), own, ...(theirs ? [theirs] : [])];
   });
   const heads = COLUMNS.map((name) => markup`<th scope="col">${name}</th>`);
-  return markup`<div class="scroll" tabindex="0" role="region" aria-label="What was measured">
+  return markup`<div class="scroll" tabindex="0" role="region" aria-label="Measurements">
 <table class="figures"><thead><tr><td></td>${heads}</tr></thead>
 <tbody>${rows}</tbody></table></div>
-<p class="small">op: listings and purchases together; wait: of a purchase, from the pick of a listing until it is bought; 60 s: scaled to the time for which the chapter measured. Retries are operations begun again; a lock that is asked for again, or a listing that somebody else was quicker with, is none, but its time is in the wait.</p>`;
+<p class="small">op: a listing or a purchase; wait: time from picking a listing to completing a purchase; 60 s: scaled to the run length in Redis in Action, chapter 6. Retries are restarted operations. Polling for a lock and losing a listing to another buyer count as wait time, not as retries.</p>`;
 }
 
 function tableRow(kind: string, label: string, figures: readonly string[]): Markup {

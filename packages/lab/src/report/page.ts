@@ -34,7 +34,7 @@ export function page({ run, market }: Report): string {
 <body>
 <header>
 <h1>The lab: locks, and how they break</h1>
-<p class="warning">For learning, and for judging locks made by hand. What breaks here breaks on purpose; Holdfast exports none of it.</p>
+<p class="warning">These hand-written locks are broken on purpose, for teaching. Holdfast exports none of them.</p>
 ${run && aboutRun(run)}
 </header>
 ${contents(run?.steps ?? [], market !== undefined)}
@@ -51,8 +51,8 @@ ${market && marketSection(market)}
 function aboutRun({ server, node, at, seed, maxOrders, tookMs, steps }: RunReport): Markup {
   const wrong = unexpected(steps).map((sentence) => markup`<p class="bad">${sentence}</p>\n`);
   const scenarios = steps.flatMap((step) => step.scenarios);
-  return markup`<p>${totalOf(scenarios)}, each run on a real server. Of the bad ones the shortest is drawn below.</p>
-<p class="small">${server}, Node ${node}, ${at.slice(0, 16).replace('T', ' ')} UTC, ${number(tookMs / 1000, 1)} s; seed ${seed}; where there are more than ${number(maxOrders)} orders, a sample.</p>
+  return markup`<p>${totalOf(scenarios)}, each run on a real server. The diagrams show each scenario’s shortest failure.</p>
+<p class="small">${server}, Node ${node}, ${at.slice(0, 16).replace('T', ' ')} UTC, ${number(tookMs / 1000, 1)} s; seed ${seed}; sampled above ${number(maxOrders)} interleavings.</p>
 ${wrong}`;
 }
 
@@ -64,7 +64,7 @@ function contents(steps: readonly StepReport[], market: boolean): Markup {
   const entries = steps.map(({ id, name, scenarios }) => {
     const bugs = scenarios.filter(({ bad }) => bad > 0).length;
     const found =
-      bugs === 0 ? 'no bad order' : `bad orders in ${bugs} of ${plural(scenarios.length, 'scenario')}`;
+      bugs === 0 ? 'no failing interleaving' : `failing interleavings in ${bugs} of ${plural(scenarios.length, 'scenario')}`;
     return markup`<li><a href="#step-${id}">Step ${id}: ${name}</a> <span class="small">${found}</span></li>\n`;
   });
   const last = market

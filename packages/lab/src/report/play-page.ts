@@ -29,8 +29,8 @@ export function playPage(server: string, playable: readonly Playable[]): string 
   return `${markup`${pageHead('Holdfast: choose the order of the commands', STYLE + PLAY_STYLE)}
 <body>
 <h1>Choose the order of the commands</h1>
-<p>You decide who sends the next command, and see what the server answers and which keys it then has. Can you break the lock? To take a choice back, choose it again. Where only one can go on, it does.</p>
-<p class="small">Every order was run on ${server}; what you see are its answers.</p>
+<p>Pick who sends the next command, then see the reply and the resulting keys. Can you break the lock? Click a choice again to undo it. If only one actor can proceed, it does so automatically.</p>
+<p class="small">Every interleaving was run on ${server}; these are its actual replies.</p>
 ${playable.map(section)}
 </body>
 </html>
@@ -48,7 +48,7 @@ ${start.lines.map(lineOf)}${whatFollows(start)}
 
 function whatFollows({ next, why }: Turn): Markup {
   if (next.length === 0)
-    return markup`<p class="end ${why === undefined ? '' : 'why'}">${why === undefined ? 'The end: nothing went wrong in this order.' : `It went wrong: ${legible(why)}.`}</p>`;
+    return markup`<p class="end ${why === undefined ? '' : 'why'}">${why === undefined ? 'Finished without a violation.' : `Violation: ${legible(why)}.`}</p>`;
   return markup`<div class="next"><p>Who is next?</p>${next.map(choice)}</div>`;
 }
 
@@ -64,6 +64,6 @@ const said = ({ who, what }: Line): Markup => markup`<b>${who}</b> <code>${legib
 
 function after({ reply, keys, inside }: Line): Markup {
   const there = Object.entries(keys).map(([key, value]) => `${legible(key)} = ${legible(value)}`);
-  const works = inside.length > 0 ? ` · ${inside.join(' and ')} ${inside.length > 1 ? 'work' : 'works'}` : '';
+  const works = inside.length > 0 ? ` · ${inside.join(' and ')} ${inside.length > 1 ? 'are working' : 'is working'}` : '';
   return markup`<p class="after">${reply && `→ ${legible(reply)} · `}<code class="keys">${there.join(', ') || 'no keys'}</code>${works}</p>`;
 }

@@ -26,18 +26,18 @@ export interface ScenarioReport extends Pick<Scenario, 'name' | 'about' | 'expec
   readonly actors: readonly { readonly name: string; readonly clockAheadMs: number }[];
   /** How many actors may work at the same time. */
   readonly limit: number;
-  /** True if it followed a script once, so that there are no orders to count. */
+  /** True if it followed a script once, so that there are no interleavings to count. */
   readonly scripted: boolean;
   /** Why it was not run. */
   readonly skipped?: string;
   readonly orders: number;
   readonly bad: number;
-  /** Whether all orders were run. */
+  /** Whether all interleavings were run. */
   readonly complete: boolean;
-  /** Which part of all orders was run; an estimate if they are not complete. */
+  /** Which part of all interleavings was run; an estimate if they are not complete. */
   readonly share: number;
   readonly tookMs: number;
-  /** The shortest order with a bug, or the course of a script. */
+  /** The shortest interleaving with a bug, or the course of a script. */
   readonly shown?: ShownOrder;
 }
 
@@ -45,7 +45,7 @@ export interface ShownOrder {
   /** What went wrong, in one sentence; `undefined` = nothing did. */
   readonly why: string | undefined;
   readonly lines: readonly Line[];
-  /** The index of the line at which it went wrong. Default: the first line at which more actors work than may, or else the last line. */
+  /** The index of the line at which it went wrong. Default: the first line at which the limit is exceeded, or else the last line. */
   readonly moment?: number;
 }
 
@@ -109,8 +109,8 @@ export function unexpected(steps: readonly StepReport[]): string[] {
     scenarios
       .filter(({ asExpected }) => !asExpected)
       .map(({ name, expects }) => {
-        const missing = 'no bad order was found, and there must be one';
-        const what = expects === 'bug' ? missing : 'a bad order was found, and none may be bad';
+        const missing = 'the expected bug was not found';
+        const what = expects === 'bug' ? missing : 'an unexpected bug was found';
         return `Not as expected: step ${id}, “${name}”: ${what}.`;
       }),
   );

@@ -1,4 +1,4 @@
-/** Turns an order into rows for the output: the changed keys, who began or ended to work, and the moment of the bug. */
+/** Turns an interleaving into rows for the output: the changed keys, who began or ended to work, and the moment of the bug. */
 import type { Line } from '../explore/scenario.ts';
 import type { ScenarioReport, ShownOrder } from './report.ts';
 import { ABOUT_T, legible } from './words.ts';
@@ -57,7 +57,7 @@ export function legendOf(rows: readonly Row[]): string | undefined {
   return texts.some((text) => /\bT(?![\w])/.test(text)) ? ABOUT_T : undefined;
 }
 
-/** The first line at which more actors work than may. If there is none, the bug shows at the end, so it is the last line. */
+/** The first line at which the limit is exceeded. If there is none, the bug shows at the end, so it is the last line. */
 function momentOf(lines: readonly Line[], limit: number): number {
   const crowd = lines.findIndex(({ inside }) => inside.length > limit);
   return crowd >= 0 ? crowd : lines.length - 1;

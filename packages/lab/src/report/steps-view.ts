@@ -1,4 +1,4 @@
-/** The part of the page about a step: what it shows, the result of each scenario, and the shortest bad order as a drawing and as text. */
+/** The part of the page about a step: what it shows, the result of each scenario, and the shortest failing interleaving as a diagram and as text. */
 import { diagram } from './diagram.ts';
 import { type Markup, markup } from './markup.ts';
 import type { ScenarioReport, ShownOrder, StepReport } from './report.ts';
@@ -30,19 +30,19 @@ function shownPart(scenario: ScenarioReport, shown: ShownOrder): Markup {
   const legend = legendOf(rows);
   return markup`<p class="${shown.why === undefined ? '' : 'why'}">${shownHeading(scenario, shown)}</p>
 <div class="scroll drawing" tabindex="0" role="region" aria-label="Sequence diagram">${diagram(scenario, rows)}</div>
-${legend && markup`<p class="small">${legend}</p>\n`}<details><summary>The same in words</summary>
+${legend && markup`<p class="small">${legend}</p>\n`}<details><summary>Text version</summary>
 <ol class="asText">${rows.map(inWords)}</ol></details>`;
 }
 
 function inWords({ actor, what, reply, changes, enters, leaves, wrong }: Row): Markup {
   const keys = changes.map(({ key, value }) =>
-    value === undefined ? `${key} is gone` : `${key} = ${value}`,
+    value === undefined ? `${key} deleted` : `${key} = ${value}`,
   );
   const working = [
-    ...enters.map((name) => `${name} works`),
-    ...leaves.map((name) => `${name} works no more`),
+    ...enters.map((name) => `${name} starts work`),
+    ...leaves.map((name) => `${name} stops work`),
   ];
-  const more = [...keys, ...working, ...(wrong ? ['here it goes wrong'] : [])];
+  const more = [...keys, ...working, ...(wrong ? ['violation'] : [])];
   const line = `${actor ? `${actor}: ` : ''}${what}${reply && ` → ${reply}`}`;
   return markup`<li class="${wrong ? 'here' : ''}">${line}${more.length > 0 ? markup` <span class="small">(${more.join('; ')})</span>` : ''}</li>\n`;
 }

@@ -4,36 +4,36 @@ import { number } from '@holdfast/example-common';
 import { EPOCH_MS as T } from '../explore/actor.ts';
 import type { ScenarioReport, ShownOrder } from './report.ts';
 
-/** For example "924 orders, 31 bad", or "12,000 of about 3.2 million orders (0.4 %), 31 bad". */
+/** For example "924 interleavings, 31 failing", or "12,000 of about 3.2 million interleavings (0.4 %), 31 failing". */
 export function countsOf({ orders, bad, complete, share, scripted, skipped }: ScenarioReport): string {
   if (skipped !== undefined) return 'Not run';
-  if (scripted) return 'A script, played once';
-  return `${complete ? plural(orders, 'order') : estimate(orders, share)}, ${number(bad)} bad`;
+  if (scripted) return 'Scripted run';
+  return `${complete ? plural(orders, 'interleaving') : estimate(orders, share)}, ${number(bad)} failing`;
 }
 
-/** For example "4,042 orders in 44 scenarios and 3 scripts". */
+/** For example "4,042 interleavings in 44 scenarios and 3 scripts". */
 export function totalOf(scenarios: readonly ScenarioReport[]): string {
   const explored = scenarios.filter(({ scripted }) => !scripted);
   const orders = explored.reduce((sum, one) => sum + one.orders, 0);
   const scripts = scenarios.length - explored.length;
   return [
-    ...(explored.length > 0 ? [`${plural(orders, 'order')} in ${plural(explored.length, 'scenario')}`] : []),
+    ...(explored.length > 0 ? [`${plural(orders, 'interleaving')} in ${plural(explored.length, 'scenario')}`] : []),
     ...(scripts > 0 ? [plural(scripts, 'script')] : []),
   ].join(' and ');
 }
 
 function estimate(orders: number, share: number): string {
-  if (share > 0.95) return `${plural(orders, 'order')}, nearly all there are`;
-  return `${number(orders)} of about ${rough(orders / share)} orders (${percent(share)})`;
+  if (share > 0.95) return `${plural(orders, 'interleaving')} (nearly all)`;
+  return `${number(orders)} of about ${rough(orders / share)} interleavings (${percent(share)})`;
 }
 
 /** What was found, and whether that was expected. */
 export function verdictOf({ bad, expects, asExpected, complete, scripted, skipped }: ScenarioReport): string {
   if (skipped !== undefined) return skipped;
-  const none = scripted ? 'nothing goes wrong' : complete ? 'no bad order' : 'no bad order seen';
-  const found = bad === 0 ? none : scripted ? 'it goes wrong' : 'a bug';
+  const none = scripted ? 'no violation' : complete ? 'no failing interleaving' : 'no failing interleaving in the sample';
+  const found = bad === 0 ? none : scripted ? 'violation found' : 'bug found';
   if (asExpected) return `${found}, as expected`;
-  return `${found}, which is NOT as expected: ${expects === 'bug' ? 'there must be a bug' : 'there may be none'}`;
+  return `${found}, NOT as expected: ${expects === 'bug' ? 'this scenario has a known bug' : 'this scenario should be safe'}`;
 }
 
 /** The colour of a verdict. A bug is never green, even if it was expected. */
@@ -44,7 +44,7 @@ export function toneOf({ bad, asExpected, skipped }: ScenarioReport): 'good' | '
 }
 
 export function shownHeading({ scripted }: ScenarioReport, { why }: ShownOrder): string {
-  const what = scripted ? 'What happens' : 'The shortest bad order';
+  const what = scripted ? 'Trace' : 'Shortest failing interleaving';
   return why === undefined ? `${what}:` : `${what}: ${why}.`;
 }
 
@@ -71,9 +71,9 @@ function percent(share: number): string {
   return `${Number(value.toPrecision(value < 10 ? 1 : 2))} %`;
 }
 
-/** Times within this distance of T, at which the clocks of an order begin, are shown like T+5, since only the difference matters. */
+/** Times within this distance of T, at which the clocks of an interleaving begin, are shown like T+5, since only the difference matters. */
 const NEAR_MS = 1_000_000;
-export const ABOUT_T = `T is the time at which the order begins, ${T} ms.`;
+export const ABOUT_T = `T is the time at which the interleaving begins, ${T} ms.`;
 
 function fromT(digits: string): string {
   const ms = Number(digits) - T;

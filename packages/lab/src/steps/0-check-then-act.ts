@@ -12,14 +12,14 @@ export async function buy(actor: Actor): Promise<boolean> {
 
 export function soldTwice({ outcomes }: End): string | undefined {
   const sold = Object.values(outcomes).filter((one) => one.is === 'done' && one.value === true).length;
-  return sold > 1 ? `${sold} tickets were sold, there was 1` : undefined;
+  return sold > 1 ? `${sold} tickets were sold, but only 1 was in stock` : undefined;
 }
 
 export const checkThenAct: Step = {
   id: '0',
   name: 'check-then-act',
   about:
-    'Two buyers read the stock, decide, and write. Redis runs each command atomically, but what was read may be old when it is acted on.',
+    'Two buyers read the stock, check it and write it back. Each command is atomic, but the value may be stale by the time a buyer acts on it.',
   scenarios: [
     {
       name: 'two buyers, one ticket',

@@ -19,7 +19,7 @@ export const simple: Step = {
   id: '1',
   name: 'simple lock',
   about:
-    'SETNX with a random identifier: who creates the key has the lock, the others try again. To give it back, WATCH the key, compare the identifier, and delete the key in MULTI/EXEC.',
+    'SETNX with a random token: the client that creates the key holds the lock, and the others retry. To release, WATCH the key, compare the token and delete the key in MULTI/EXEC.',
   scenarios: [
     {
       name: 'one at a time',
@@ -32,7 +32,7 @@ export const simple: Step = {
     },
     {
       name: 'the holder crashes',
-      about: 'A dies at some point, B wants the lock.',
+      about: 'A crashes at an arbitrary point while B tries to acquire the lock.',
       setup: [['SET', 'stock', 1]],
       shows: ['lock'],
       actors: { A: buyUnder(simpleLock), B: waitFor(simpleLock) },
@@ -43,7 +43,7 @@ export const simple: Step = {
     {
       name: 'release by a blind DEL',
       about:
-        'An operator takes the lock of A for left over and deletes it; B gets it; then A gives back what it has no more.',
+        'An operator mistakes A\'s lock for a stale one and deletes it. B acquires it, then A releases a lock it no longer holds.',
       shows: ['lock'],
       actors: { A: takeAndFree(blindLock), B: takeAndLook(blindLock) },
       happenings: [LOCK_OF_A_IS_REMOVED],
@@ -52,7 +52,7 @@ export const simple: Step = {
     },
     {
       name: 'release by WATCH, compare, MULTI, DEL, EXEC',
-      about: 'The same operator; A deletes the key only while it is its own.',
+      about: 'As above, but A deletes the key only if it still owns it.',
       shows: ['lock'],
       actors: { A: takeAndFree(simpleLock), B: takeAndLook(simpleLock) },
       happenings: [LOCK_OF_A_IS_REMOVED],

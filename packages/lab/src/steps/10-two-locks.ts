@@ -1,6 +1,6 @@
 /**
  * Two locks at the same time. A holder of one lock that waits for another may wait for somebody who waits for the first one: a deadlock. To
- * detect it, one has to know who waits for what. Holdfast knows that, and hand-made locks do not.
+ * detect it, one has to know who waits for what. Holdfast knows that, and hand-written locks do not.
  */
 import type { Actor, End, Step } from '../explore/scenario.ts';
 import { oneCommandLock } from './locks/one-command-lock.ts';
@@ -30,14 +30,14 @@ function circle({ outcomes }: End): string | undefined {
       ? [`${name} waits for ${outcome.value}`]
       : [],
   );
-  return waits.length === Object.keys(outcomes).length ? `${waits.join('; ')}: for ever` : undefined;
+  return waits.length === Object.keys(outcomes).length ? `${waits.join('; ')}: deadlock` : undefined;
 }
 
 export const twoLocks: Step = {
   id: '10',
   name: 'two locks',
   about:
-    'Who needs two locks takes one after the other. In different orders two of them can stop each other: for as long as the leases last, and for ever if they are renewed. One order for everybody, such as sorted by name, makes that impossible; where there is none, a library that knows who waits for what can end the circle.',
+    'Two clients that acquire the same locks in opposite order can deadlock until their leases expire, or forever if they are renewed. A global lock order, such as by name, prevents this. Without one, a library that tracks the wait-for graph can break the cycle.',
   scenarios: [
     {
       name: 'x then y, y then x',
@@ -49,7 +49,7 @@ export const twoLocks: Step = {
     },
     {
       name: 'three in a circle',
-      about: 'A takes x and then y, B y and then z, C z and then x: no two of them are to blame.',
+      about: 'A takes x and then y, B y and then z, C z and then x: the cycle needs all three.',
       shows: ['x', 'y', 'z'],
       actors: { A: inOrder(['x', 'y'], 1), B: inOrder(['y', 'z'], 1), C: inOrder(['z', 'x'], 1) },
       verdict: circle,
@@ -68,26 +68,26 @@ export const twoLocks: Step = {
     {
       ...foundDeadlock,
       name: 'Holdfast finds the circle',
-      about: 'A holds x and waits for y, B holds y and waits for x; one of them is told, the other goes on.',
+      about: 'A holds x and waits for y, B holds y and waits for x; one gets a DeadlockError and the other proceeds.',
       expects: 'no bug',
     },
     {
       ...allTogether,
       name: 'Holdfast takes all or none',
-      about: 'A wants x and y, B wants y and x, both together: never in each other’s way.',
+      about: 'A requests x and y, B requests y and x. Each acquires both atomically, so they cannot deadlock.',
       expects: 'no bug',
     },
     {
       ...readersTogether,
       name: 'Holdfast lets readers in together',
-      about: 'A and B read at the same time; C writes when both have left, and nobody reads meanwhile.',
+      about: 'A and B read concurrently. C writes once both have released, and excludes readers while it does.',
       expects: 'no bug',
     },
     {
       ...twiceAndLate,
       name: 'Holdfast, one lock twice, and a write that comes too late',
       about:
-        'A enters its own lock again and then stands still. B follows after the lease and a pause; what A wants to write then is refused by the server.',
+        'A re-enters its lock and then stalls. B acquires it after the lease and the cooldown, and the server rejects A\'s stale write.',
       expects: 'no bug',
     },
   ],

@@ -1,5 +1,5 @@
 /**
- * Other common faults of hand-made locks: releases without holding the lock, errors that are taken for success, permits that nobody
+ * Other common faults of hand-written locks: releases without holding the lock, errors that are taken for success, permits that nobody
  * releases.
  */
 import type { Actor, End, ExploredActor, Step } from '../explore/scenario.ts';
@@ -41,14 +41,14 @@ async function breakIn(actor: Actor): Promise<void> {
 
 async function goOnWithoutAnswer(actor: ExploredActor): Promise<void> {
   await actor.readClock();
-  actor.note('Redis has not answered in time');
+  actor.note('its request to Redis times out');
   await work(actor);
 }
 
-/** Acquires a lock with the same value for every caller. An additional key, which no real lock would have, shows who holds it. */
+/** Acquires a lock with the same value forevery caller. An additional key, which no real lock would have, shows who holds it. */
 async function takeWithoutOwner(actor: ExploredActor): Promise<string> {
   const id = actor.id();
-  if ((await actor.send('SET', LOCK, 'locked', 'NX', 'PX', LEASE_MS)) !== 'OK') return 'in vain';
+  if ((await actor.send('SET', LOCK, 'locked', 'NX', 'PX', LEASE_MS)) !== 'OK') return 'not acquired';
   await actor.aside('SET', 'holder', id);
   const freed = await actor.send('EVAL', COMPARE_AND_DELETE, 1, LOCK, 'locked');
   return freed === 1 && (await actor.aside('GET', 'holder')) !== id ? "another's" : 'its own';
@@ -56,7 +56,7 @@ async function takeWithoutOwner(actor: ExploredActor): Promise<string> {
 
 async function renewBlindly(actor: ExploredActor): Promise<string> {
   const id = actor.id();
-  if ((await actor.send('SET', LOCK, id, 'NX', 'PX', LEASE_MS)) !== 'OK') return 'in vain';
+  if ((await actor.send('SET', LOCK, id, 'NX', 'PX', LEASE_MS)) !== 'OK') return 'not acquired';
   const renewed = await actor.send('PEXPIRE', LOCK, LEASE_MS);
   return renewed === 1 && (await actor.aside('GET', LOCK)) !== id ? "another's" : 'its own';
 }
@@ -68,23 +68,23 @@ async function workWithPermit(actor: Actor): Promise<string> {
     await actor.send('DECR', PERMITS);
     if (taken <= 1) return 'done';
   }
-  return 'in vain';
+  return 'not acquired';
 }
 
 async function permitIsLost({ outcomes: { A, B }, read }: End): Promise<string | undefined> {
-  if (A?.is !== 'crashed' || B?.is !== 'done' || B.value !== 'in vain') return undefined;
-  return (await read('GET', PERMITS)) === '1' ? 'A is dead, and its permit never comes back' : undefined;
+  if (A?.is !== 'crashed' || B?.is !== 'done' || B.value !== 'not acquired') return undefined;
+  return (await read('GET', PERMITS)) === '1' ? 'A crashed and leaked its permit' : undefined;
 }
 
 export const moreFaults: Step = {
   id: '11',
   name: 'more faults',
   about:
-    'What else people write around SET NX PX, as holdfast review finds it in their code: each of these undoes what the command gives.',
+    'Other common mistakes around SET NX PX that holdfast review finds. Each one defeats the guarantee of that command.',
   scenarios: [
     {
       name: 'a blind DEL after the lease has run out',
-      about: 'The lease of A runs out before A gives it back, and B gets the lock.',
+      about: 'A\'s lease expires before A releases it, and B acquires the lock.',
       shows: [LOCK],
       actors: {
         A: takeAndFree({ ...oneCommandLock, release: releaseBlindly }),
@@ -97,53 +97,53 @@ export const moreFaults: Step = {
     {
       name: 'all write the same value',
       about:
-        'The lease of A runs out, B gets the lock, and A deletes it: it compares, but what it finds is what it wrote.',
+        'A\'s lease expires and B acquires the lock. A\'s compare-and-delete succeeds, because both wrote the same value.',
       shows: [LOCK],
       actors: { A: takeWithoutOwner, B: takeWithoutOwner },
       happenings: [{ is: 'expiry', key: LOCK }],
       verdict: ({ outcomes }) =>
         Object.values(outcomes).some((one) => one.is === 'done' && one.value === "another's")
-          ? 'one has freed the lock of the other'
+          ? 'one client released the other\'s lock'
           : undefined,
       expects: 'bug',
     },
     {
       name: 'the release also runs without the lock',
       about:
-        'A works under the lock. B is refused, and its finally block deletes the lock all the same; C gets it.',
+        'A holds the lock. B fails to acquire it, but its finally block deletes it anyway, and C acquires it.',
       shows: [LOCK],
       actors: { A: workUnderLock, B: releaseInAnyCase, C: workUnderLock },
       expects: 'bug',
     },
     {
       name: 'who does not get the lock deletes it',
-      about: 'A works under the lock. B takes it for left over, deletes it, and takes it.',
+      about: 'A holds the lock. B assumes that it is stale, deletes it and acquires it.',
       shows: [LOCK],
       actors: { A: workUnderLock, B: breakIn },
       expects: 'bug',
     },
     {
       name: 'an error counts as the lock',
-      about: 'A works under the lock. B cannot reach Redis, and works, too.',
+      about: 'A holds the lock. B cannot reach Redis and proceeds anyway.',
       shows: [LOCK],
       actors: { A: workUnderLock, B: goOnWithoutAnswer },
       expects: 'bug',
     },
     {
       name: 'a renewal that does not look whose lock it is',
-      about: 'The lease of A runs out, B gets the lock, and A extends it.',
+      about: 'A\'s lease expires, B acquires the lock, and A extends it.',
       shows: [LOCK],
       actors: { A: renewBlindly, B: workUnderLock },
       happenings: [LEASE_OF_A_ENDS],
       verdict: ({ outcomes: { A } }) =>
         A?.is === 'done' && A.value === "another's"
-          ? 'A has extended the lock of B, and believes that it is its own'
+          ? 'A extended B\'s lock and believes it is still the holder'
           : undefined,
       expects: 'bug',
     },
     {
       name: 'a counter as semaphore: a holder crashes',
-      about: 'There is one permit. A dies with it, B wants it.',
+      about: 'A crashes while holding the only permit, and B tries to acquire it.',
       shows: [PERMITS],
       actors: { A: workWithPermit, B: workWithPermit },
       happenings: [{ is: 'crash', actor: 'A' }],

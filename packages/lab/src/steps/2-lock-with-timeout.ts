@@ -19,30 +19,30 @@ export const withTimeout: Step = {
   id: '2',
   name: 'lock with timeout',
   about:
-    'SETNX, then EXPIRE: the lock of a dead holder ends by itself. Whoever fails to get it sets the expiry if it is missing. But it also ends under a holder that lives and is slow.',
+    'SETNX, then EXPIRE, so a crashed holder\'s lock expires. A client that fails to acquire it adds the expiry if it is missing. But the lock can also expire under a slow holder.',
   scenarios: [
     {
       ...crashInTheGap(undefined),
       name: 'a crash between SETNX and EXPIRE',
-      about: 'A dies at some point, B wants the lock and does not look for an expiry.',
+      about: 'A crashes at an arbitrary point. B tries to acquire the lock and does not check its TTL.',
       expects: 'bug',
     },
     {
       ...crashInTheGap(chapterCheck),
       name: 'repaired if “not ttl”',
       about:
-        'A dies at some point; B, failing, asks for the TTL and sets the expiry if the reply is nothing or 0, as in the chapter. Today TTL answers -1 for "no expiry": the check never fires.',
+        'A crashes at an arbitrary point. When B fails to acquire the lock, it reads the TTL and sets the expiry if the reply is nil or 0, as in Redis in Action. TTL returns -1 for "no expiry", so the check never fires.',
       expects: 'bug',
     },
     {
       ...crashInTheGap(checkOfToday),
       name: 'repaired if “ttl < 0”',
-      about: 'A dies at some point; B, failing, asks for the TTL and sets the expiry if the reply is -1.',
+      about: 'A crashes at an arbitrary point. When B fails to acquire the lock, it reads the TTL and sets the expiry if the reply is -1.',
       expects: 'no bug',
     },
     {
       name: 'one at a time, in time',
-      about: 'A and B both want the last ticket, and no lease runs out.',
+      about: 'A and B both want the last ticket, and no lease expires.',
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
       actors: { A: buyUnder(lock, 1), B: buyUnder(lock, 1) },
@@ -51,7 +51,7 @@ export const withTimeout: Step = {
     },
     {
       name: 'the lease runs out while its holder works',
-      about: 'A and B both want the last ticket, and at some point the time of the lock is over.',
+      about: 'A and B both want the last ticket, and the lock expires at an arbitrary point.',
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
       actors: { A: buyUnder(keep(lock), 1), B: buyUnder(keep(lock), 1) },

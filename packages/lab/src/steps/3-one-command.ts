@@ -24,7 +24,7 @@ import {
   releaseWatched,
 } from './locks/releases.ts';
 
-const ABOUT = 'The lease of A runs out before A gives it back, and B gets the lock.';
+const ABOUT = 'A\'s lease expires before A releases it, and B acquires the lock.';
 
 /** A key that does not exist. Deleting it has no effect, but shows whether the server has the command. */
 const NONE = 'holdfast-lab:none';
@@ -42,11 +42,11 @@ export const oneCommand: Step = {
   id: '3',
   name: 'one command',
   about:
-    'SET NX PX makes the lock with its expiry. Compare-and-delete gives it back: by a script, by WATCH, or by one command where the server has it.',
+    'SET NX PX creates the lock and its expiry atomically. The release is a compare-and-delete, using a script, WATCH, or a single command on servers that have one.',
   scenarios: [
     {
       name: 'the holder crashes',
-      about: 'A dies at some point, B wants the lock: the key never is without an expiry.',
+      about: 'A crashes at an arbitrary point while B tries to acquire the lock. The key always has an expiry.',
       setup: [['SET', 'stock', 1]],
       shows: ['lock'],
       actors: { A: buyUnder(oneCommandLock), B: waitFor(oneCommandLock) },
@@ -56,7 +56,7 @@ export const oneCommand: Step = {
     },
     {
       name: 'one at a time, in time',
-      about: 'A and B both want the last ticket, and no lease runs out.',
+      about: 'A and B both want the last ticket, and no lease expires.',
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
       actors: { A: buyUnder(oneCommandLock), B: buyUnder(oneCommandLock) },
@@ -81,7 +81,7 @@ export const oneCommand: Step = {
     {
       name: 'the lease runs out while its holder works',
       about:
-        'A and B both want the last ticket, and at some point the time of the lock is over. No lock alone mends this: renewing makes it rare, a fencing token makes it harmless (step 9).',
+        'A and B both want the last ticket, and the lock expires at an arbitrary point. No lock can prevent this on its own: renewal makes it rare, a fencing token makes it harmless (step 9).',
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
       actors: { A: buyUnder(keep(oneCommandLock), 1), B: buyUnder(keep(oneCommandLock), 1) },

@@ -19,7 +19,7 @@ const oneSeat = (readTime: (actor: ExploredActor) => number | Promise<number>) =
 /** The scenarios with this base differ only in the clocks. */
 const threeForTwoSeats = { limit: 2, shows: ['seats'], actors: { A: atOnce, B: atOnce, C: atOnce } };
 
-/** All actors read the clock before the order begins. */
+/** All actors read the clock before the interleaving begins. */
 const sameMillisecond = oneSeat((actor) => actor.now());
 const anyMillisecond = oneSeat((actor) => actor.readClock());
 
@@ -28,27 +28,27 @@ const scenarios: readonly Scenario[] = [
     ...threeForTwoSeats,
     name: 'perfect clocks, read in the moment of the adding',
     about:
-      'Three want two seats. All clocks agree, no two reads fall into one millisecond, and nothing comes between the read and the commands: what the semaphore relies on, and no client can have.',
+      'Three clients compete for two permits. Their clocks agree, timestamps are unique, and there is no delay between reading the clock and the commands. The semaphore relies on this, but no real client can guarantee it.',
     expects: 'no bug',
   },
   {
     ...threeForTwoSeats,
     name: 'a clock 10 ms ahead',
-    about: 'The same, but the clock of A is 10 ms ahead: who comes after it ranks before it.',
+    about: 'As above, but A\'s clock is 10 ms ahead, so later clients rank before it.',
     clockAheadMs: { A: 10 },
     expects: 'bug',
   },
   {
     ...threeForTwoSeats,
     name: 'a clock 10 ms behind',
-    about: 'The same, but the clock of C is 10 ms behind: it ranks before those who came first.',
+    about: 'As above, but C\'s clock is 10 ms behind, so it ranks before earlier clients.',
     clockAheadMs: { C: -10 },
     expects: 'bug',
   },
   {
     name: 'the same millisecond',
     about:
-      'Perfect clocks. A and B want one seat and read the same time. Entries of one score are in the order of their names: a1 ranks before b1, though b1 was first.',
+      'With perfect clocks, A and B compete for one permit and read the same timestamp. Ties are sorted by name, so a1 ranks before b1 even if b1 was added first.',
     shows: ['seats'],
     actors: { A: sameMillisecond, B: sameMillisecond },
     expects: 'bug',
@@ -56,7 +56,7 @@ const scenarios: readonly Scenario[] = [
   {
     name: 'read early, added late',
     about:
-      'Perfect clocks, never the same time. A reads its clock and is slow to add; B, whose time is later, adds and ranks meanwhile. The chapter does not say this: perfect clocks do not save this semaphore.',
+      'A reads its clock and stalls. Meanwhile B adds a later timestamp and checks its rank. Even perfect clocks and unique timestamps do not make this semaphore safe, which Redis in Action does not mention.',
     shows: ['seats'],
     actors: { A: anyMillisecond, B: anyMillisecond },
     expects: 'bug',
@@ -67,6 +67,6 @@ export const basicSemaphore: Step = {
   id: '4',
   name: 'basic semaphore',
   about:
-    'A sorted set with one entry for each holder, scored by the clock of the client: prune what is too old, add oneself, and whoever ranks below the limit has a seat. It is exact only if entries are added in the order of their times. A clock that is off steals the last seat; so does a tie; and so does any pause between reading the clock and adding, however good the clocks.',
+    'A sorted set has one entry per holder, scored by the client\'s clock. A client prunes expired entries, adds its own, and holds a permit (a seat) if it ranks below the limit. This is correct only if entries arrive in timestamp order. Clock skew, a tie, or a pause after reading the clock can each exceed the limit.',
   scenarios,
 };

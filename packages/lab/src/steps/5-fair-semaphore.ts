@@ -7,7 +7,7 @@ import { KEYS, seated, sits, stays, visits } from './semaphores/seat.ts';
 const shows = Object.values(KEYS);
 const tries = (pipeline: Pipeline) => stays((actor) => acquireFair(actor, { pipeline, limit: 2 }));
 
-/** C holds one of the two seats all the time. */
+/** C holds one of the two permits all the time. */
 const oneSeatLeft = {
   limit: 2,
   shows,
@@ -18,14 +18,14 @@ const triesTheOnlySeat = visits((actor) => acquireFair(actor, { pipeline: inMult
 
 function stolen({ outcomes }: End): string | undefined {
   const thief = Object.entries(outcomes).find(([, one]) => one.is === 'done' && one.value === true);
-  return thief && `${thief[0]} got the seat that C has`;
+  return thief && `${thief[0]} acquired the permit that C holds`;
 }
 
 const scenarios: readonly Scenario[] = [
   {
     name: 'a taken seat, and clocks that disagree',
     about:
-      'C has the only seat, by a clock that was 10 ms ahead; A is 10 ms ahead and B 10 ms behind. Here the semaphore of step 4 lost the seat; a counter does not.',
+      'C acquired the only permit with a clock 10 ms ahead. A is 10 ms ahead and B 10 ms behind. This skew breaks step 4, but does not affect a counter.',
     shows,
     setup: seated('c1', { agoMs: -10 }),
     actors: { A: triesTheOnlySeat, B: triesTheOnlySeat, C: sits },
@@ -37,7 +37,7 @@ const scenarios: readonly Scenario[] = [
     ...oneSeatLeft,
     name: 'one seat left, commands one by one',
     about:
-      'C has one of two seats; A and B want the other. A is counted first, but B adds and ranks first: B is in, then A ranks before it.',
+      'C holds one of two permits; A and B compete for the other. A increments the counter first, but B adds its entry first and is admitted. Then A ranks before B and is admitted too.',
     actors: { A: tries(oneByOne), B: tries(oneByOne), C: sits },
     expects: 'bug',
   },
@@ -45,7 +45,7 @@ const scenarios: readonly Scenario[] = [
     ...oneSeatLeft,
     name: 'one seat left, each pipeline in MULTI/EXEC',
     about:
-      'The same with the pipelines of the chapter, which are atomic each. Two atomic steps are not one: B goes between them.',
+      'As above, with each pipeline in a transaction, as in Redis in Action. B can still run between A\'s two transactions.',
     actors: { A: tries(inMulti), B: tries(inMulti), C: sits },
     expects: 'bug',
   },
@@ -55,6 +55,6 @@ export const fairSemaphore: Step = {
   id: '5',
   name: 'fair semaphore',
   about:
-    'A counter on the server orders the holders, so clocks no longer do: they only tell which holders are too old, and may differ by a little. But whoever was counted first may be ranked last, and takes the seat from the one that ranked meanwhile.',
+    'A server-side counter ranks the holders. Clocks only decide expiry, so a little skew is harmless. But the client with the lower number may add its entry last, and take a permit that was already granted.',
   scenarios,
 };

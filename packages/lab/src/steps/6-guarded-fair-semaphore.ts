@@ -15,7 +15,7 @@ const carefulGuest = stays((actor) => acquireGuardedToTheEnd(actor, { limit: 1, 
 const scenarios: readonly Scenario[] = [
   {
     name: 'one seat, commands one by one',
-    about: 'A and B want one seat. Whoever has the guard counts and ranks before anybody else is counted.',
+    about: 'A and B compete for one permit. The guard\'s holder increments the counter and checks its rank before anyone else can.',
     shows,
     actors: { A: visitor, B: visitor },
     expects: 'no bug',
@@ -23,7 +23,7 @@ const scenarios: readonly Scenario[] = [
   {
     name: 'one seat left, and clocks that disagree',
     about:
-      'C has one of two seats; A and B want the other. The clock of A is 10 ms ahead, that of B 10 ms behind.',
+      'C holds one of two permits; A and B compete for the other. The clock of A is 10 ms ahead, that of B 10 ms behind.',
     shows,
     limit: 2,
     setup: seated('c1', { agoMs: 5 }),
@@ -34,7 +34,7 @@ const scenarios: readonly Scenario[] = [
   {
     name: 'a holder of the guard dies',
     about:
-      'A may die at any point. If inside the guard, nobody gets a seat until the lease of the guard ends; too many are never inside.',
+      'A may crash at any point. If it holds the guard, nobody gets a permit until the guard expires, but the limit is never exceeded.',
     shows,
     actors: { A: visitor, B: visitor },
     happenings: [{ is: 'crash', actor: 'A' }],
@@ -43,7 +43,7 @@ const scenarios: readonly Scenario[] = [
   {
     name: 'the lease of the guard runs out inside',
     about:
-      'A is slow between its two pipelines, slower than the lease of the guard. B gets the guard, is counted, ranks and is in; then A, counted before it, ranks before it: the bug of step 5 again.',
+      'A stalls between its two pipelines until the guard expires. B acquires the guard and a permit, then A ranks before it: the race of step 5 again.',
     shows,
     actors: { A: guest, B: guest },
     happenings: [{ is: 'expiry', key: GUARD }],
@@ -52,7 +52,7 @@ const scenarios: readonly Scenario[] = [
   {
     name: 'the lease runs out, and the release of the guard says so',
     about:
-      'The chapter does not have this: whoever learns, on releasing the guard, that it was lost, gives the seat back and does not work.',
+      'An addition to the book\'s algorithm: a client that finds on release that it lost the guard gives up its permit.',
     shows,
     actors: { A: carefulGuest, B: carefulGuest },
     happenings: [{ is: 'expiry', key: GUARD }],
@@ -61,7 +61,7 @@ const scenarios: readonly Scenario[] = [
   {
     name: 'a clock ahead by a whole timeout',
     about:
-      'The clock of B is ahead by as much as a seat may go without a refresh: for B, the seat that A just took is too old.',
+      'B\'s clock is ahead by the full timeout, so B prunes the permit that A has just acquired.',
     shows,
     actors: { A: guest, B: guest },
     clockAheadMs: { B: TIMEOUT_MS },
@@ -73,6 +73,6 @@ export const guardedFairSemaphore: Step = {
   id: '6',
   name: 'guarded fair semaphore',
   about:
-    'The fair semaphore, with its acquisition inside a short lock. Right as long as the lock is: whoever is slower than the lease of the guard is not guarded, and should not work unless the release of the guard says that it held. Clocks may differ by less than the timeout of a seat, not by more.',
+    'The fair semaphore, acquired under a short-lived guard lock. It is only as safe as that lock, so a client should proceed only if the release confirms that it still held the guard. Clock skew must stay below the permit timeout.',
   scenarios,
 };

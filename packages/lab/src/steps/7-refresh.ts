@@ -1,4 +1,4 @@
-/** Step 7: holders that work for longer than the timeout, and refresh their seats. */
+/** Step 7: holders that work for longer than the timeout, and refresh their permits. */
 import type { End, ExploredActor, Scenario, Step } from '../explore/scenario.ts';
 import { acquireFair, releaseFair } from './semaphores/fair.ts';
 import { inMulti, oneByOne, type Pipeline } from './semaphores/pipeline.ts';
@@ -6,7 +6,7 @@ import { cannotAdd, doesNotLook, doesNotUndo, type Refresh, undoes } from './sem
 import { KEYS, seated, TIMEOUT_MS, visits } from './semaphores/seat.ts';
 
 /**
- * An actor that has had its seat for the whole timeout. Before it goes on, it refreshes the seat, and tries that up to `times` times if the
+ * An actor that has had its permit for the whole timeout. Before it goes on, it refreshes the permit, and tries that up to `times` times if the
  * answer is no.
  */
 const asks =
@@ -14,13 +14,13 @@ const asks =
   async (actor: ExploredActor) => {
     const id = actor.id();
     for (let i = 0; i < times; i++) if (await refresh(actor, id)) return worksOn(actor, id);
-    actor.note('knows that its seat is lost');
+    actor.note('knows that it lost its permit');
     return false;
   };
 
 async function worksOn(actor: ExploredActor, id: string): Promise<boolean> {
   actor.enter();
-  actor.note('works on');
+  actor.note('continues working');
   await releaseFair(actor, id);
   actor.leave();
   return true;
@@ -32,13 +32,13 @@ const wants = (pipeline: Pipeline) =>
 const ranOut = { shows: Object.values(KEYS), setup: seated('a1', { agoMs: TIMEOUT_MS }) };
 
 /**
- * After all actors have left, a seat that is still taken belongs to nobody. Only entries in both sets count, since the next acquire removes
+ * After all actors have left, a permit that is still taken belongs to nobody. Only entries in both sets count, since the next acquire removes
  * the others.
  */
 async function tooManyOrGhost({ crowd, read }: End): Promise<string | undefined> {
   const ghosts = (await read('ZINTER', 2, KEYS.owner, KEYS.time)) as string[];
   if (crowd !== undefined || ghosts.length === 0) return crowd;
-  return `all have left, and ${ghosts.join(' and ')} still takes a seat, for a whole timeout`;
+  return `all clients have finished, but ${ghosts.join(' and ')} occupies a permit until it times out`;
 }
 
 const scenarios: readonly Scenario[] = [
@@ -46,7 +46,7 @@ const scenarios: readonly Scenario[] = [
     ...ranOut,
     name: 'a refresh whose answer is ignored',
     about:
-      'The time of A has run out, and B wants the seat. B prunes A and is in; the refresh of A adds an entry, which A takes for a yes.',
+      'A\'s permit has expired. B prunes it and is admitted. A\'s refresh re-adds the entry, and A assumes that it succeeded.',
     actors: { A: asks(doesNotLook, { times: 1 }), B: wants(inMulti) },
     expects: 'bug',
   },
@@ -54,7 +54,7 @@ const scenarios: readonly Scenario[] = [
     ...ranOut,
     name: 'not undone, and asked again',
     about:
-      'A learns that its seat is lost, but leaves the entry. When it asks again (from another timer, or because the first answer got lost) the entry is there, so it is told yes. A lost answer stays a danger where one undoes: nobody undoes what it did not hear of.',
+      'A detects the loss but leaves the re-added entry, so its next refresh (from another timer, or a retry) succeeds. A rollback does not help if the first reply is lost, because the client never learns that it needs one.',
     actors: { A: asks(doesNotUndo, { times: 2 }), B: wants(inMulti) },
     expects: 'bug',
   },
@@ -62,7 +62,7 @@ const scenarios: readonly Scenario[] = [
     ...ranOut,
     name: 'not undone: a ghost takes the seat',
     about:
-      'The refresh comes after the pruning and before ZINTERSTORE: the entry is back in time to stay in the set of owners. A knows that the seat is lost, B is refused, and for a whole timeout the seat belongs to nobody.',
+      'The refresh lands between the pruning and ZINTERSTORE, so the entry stays in the owner set. A knows it lost the permit and B is rejected, so the permit is orphaned for a full timeout.',
     actors: { A: asks(doesNotUndo, { times: 1 }), B: wants(oneByOne) },
     verdict: tooManyOrGhost,
     expects: 'bug',
@@ -71,7 +71,7 @@ const scenarios: readonly Scenario[] = [
     ...ranOut,
     name: 'not undone, pipelines in MULTI/EXEC: no ghost',
     about:
-      'The same with the pipelines of the chapter. The entry that A leaves is in the set by time alone, where it takes no seat: only waste, until it is asked about again.',
+      'As above, with transactions. A\'s leftover entry is only in the timestamp set, where it occupies no permit. It is harmless until A refreshes again.',
     actors: { A: asks(doesNotUndo, { times: 1 }), B: wants(inMulti) },
     verdict: tooManyOrGhost,
     expects: 'no bug',
@@ -80,7 +80,7 @@ const scenarios: readonly Scenario[] = [
     ...ranOut,
     name: 'undone',
     about:
-      'What was added is removed. A may ask as often as it likes: while another has its seat it is told no, and nothing is left behind.',
+      'A failed refresh is rolled back. Every retry fails while another client holds the permit, and nothing is left behind.',
     actors: { A: asks(undoes, { times: 2 }), B: wants(oneByOne) },
     verdict: tooManyOrGhost,
     expects: 'no bug',
@@ -89,7 +89,7 @@ const scenarios: readonly Scenario[] = [
     ...ranOut,
     name: 'ZADD XX: nothing to undo',
     about:
-      'Not of the chapter, whose servers had no XX: a refresh that cannot add an entry leaves nothing behind, even if its answer gets lost.',
+      'ZADD XX, which is newer than the book, never adds an entry. The refresh leaves nothing behind even if its reply is lost.',
     actors: { A: asks(cannotAdd, { times: 2 }), B: wants(oneByOne) },
     verdict: tooManyOrGhost,
     expects: 'no bug',
@@ -100,6 +100,6 @@ export const refreshedSemaphore: Step = {
   id: '7',
   name: 'refresh',
   about:
-    'A holder that works longer than the timeout writes its time anew. If that adds an entry, the entry was gone and the seat is lost; what was added must be removed. A refresh only tells: between the end of the time and the refresh two may work, as in step 2, and here A does nothing in that time.',
+    'A long-running holder refreshes its timestamp. If that adds an entry, the permit was lost and the entry must be removed. A refresh only detects the loss: until then two clients may overlap, as in step 2. Here A is idle during that window.',
   scenarios,
 };

@@ -1,9 +1,9 @@
-/** Step 8: Holdfast's lock and semaphore in the same explorer. There must be no bad order. */
+/** Step 8: Holdfast's lock and semaphore in the same explorer. There must be no failing interleaving. */
 import type { Lease } from 'holdfast';
 import type { End, ExploredActor, Scenario, Step } from '../explore/scenario.ts';
 import { holdfastOf } from './holdfast-actor.ts';
 
-/** Without renewals, since an order ends long before the first one. */
+/** Without renewals, since an interleaving ends long before the first one. */
 const OPTIONS = { ttlMs: 10_000, waitMs: 2_000, renew: false };
 
 async function waitAndWork(actor: ExploredActor): Promise<string> {
@@ -99,13 +99,13 @@ function crowdOrStuck({ crowd, outcomes }: End): string | undefined {
   const stuck = Object.entries(outcomes).find(
     ([, outcome]) => outcome.is === 'stuck' || outcome.is === 'failed',
   );
-  return crowd ?? (stuck && `${stuck[0]} waits for ever`);
+  return crowd ?? (stuck && `${stuck[0]} waits forever`);
 }
 
 async function tokensGoBack({ read }: End): Promise<string | undefined> {
   const tokens = ((await read('LRANGE', 'granted', 0, -1)) as string[]).map(Number);
   const back = tokens.some((token, i) => i > 0 && token <= (tokens[i - 1] ?? 0));
-  return back ? `the fencing tokens do not grow: ${tokens.join(', ')}` : undefined;
+  return back ? `the fencing tokens are not increasing: ${tokens.join(', ')}` : undefined;
 }
 
 const common = { expects: 'no bug', verdict: crowdOrStuck, looksAgainMs: 1_500 } satisfies Partial<Scenario>;
@@ -114,7 +114,7 @@ export const holdfastStep: Step = {
   id: '8',
   name: 'Holdfast',
   about:
-    'The library itself, its commands and messages put into every order. Each operation is one script, so there is nothing in between, and a release makes the next waiter the holder; only a free lock that was held before is taken by two plain commands.',
+    'Holdfast itself, under every interleaving of its commands and messages. Each operation is one atomic script, and a release hands the lock to the next waiter. Only the fast path, for a free lock that was held before, uses two plain commands.',
   scenarios: [
     {
       ...common,
@@ -134,7 +134,7 @@ export const holdfastStep: Step = {
     {
       ...common,
       name: 'the holder dies',
-      about: 'A may die at any moment; its lease runs out; B tries three times.',
+      about: 'A may crash at any point, leaving its lease to expire. B makes three attempts.',
       actors: { A: tryAgain, B: tryAgain },
       happenings: [{ is: 'crash', actor: 'A' }],
       shows: ['lock'],
@@ -143,7 +143,7 @@ export const holdfastStep: Step = {
     {
       ...common,
       name: 'the lease runs out, the resource looks at the token',
-      about: 'A and B try the lock and write with their fencing token, while the lease of one may run out.',
+      about: 'A and B try the lock and write with their fencing token, while either lease may expire.',
       actors: { A: tryAndWrite, B: tryAndWrite },
       happenings: [{ is: 'expiry', key: 'lock' }],
       shows: ['fence', 'granted'],
@@ -152,7 +152,7 @@ export const holdfastStep: Step = {
     {
       ...common,
       name: 'a free lock is taken by two plain commands',
-      about: 'A and B each take and give back the lock twice; what the other sends may come between the two.',
+      about: 'A and B each acquire and release the lock twice. The other client may run between the two commands.',
       actors: { A: lockTwice, B: lockTwice },
       shows: ['lock', 'granted'],
       verdict: async (end) => end.crowd ?? (await tokensGoBack(end)),
@@ -161,7 +161,7 @@ export const holdfastStep: Step = {
       ...common,
       name: 'the lease runs out between the two commands',
       about:
-        'The same, while the lease of one may run out at any moment: the token of the later grant is the greater one.',
+        'As above, but a lease may expire at any point. The later grant must have the higher fencing token.',
       actors: { A: lockTwice, B: tryAndWrite },
       happenings: [{ is: 'expiry', key: 'lock' }],
       shows: ['lock', 'granted'],

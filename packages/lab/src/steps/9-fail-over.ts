@@ -1,5 +1,5 @@
 /**
- * Step 9: faults that no order of commands on one server can show, because the server itself fails or a client stands still. It uses real
+ * Step 9: faults that no interleaving of commands on one server can show, because the server itself fails or a client stalls. It uses real
  * servers, a real connection and real processes. Locks at a majority of servers appear twice: made by hand, and as Holdfast's quorum.
  */
 import type { Step } from '../explore/scenario.ts';
@@ -12,87 +12,87 @@ export const failOver: Step = {
   id: '9',
   name: 'fail-over',
   about:
-    'A lock on one master with an asynchronous replica is lost with the master, and then two hold it. A majority of several servers helps, as long as none forgets. A client that stands still may always come too late: only the resource can refuse it, by a fencing token.',
+    'Replication is asynchronous, so a failover can lose a lock and admit a second holder. A quorum helps as long as no server loses its data. A paused client can always write late; only the resource can reject that write, using a fencing token.',
   scenarios: [],
   scripts: [
     {
       ...handMadeFailOver,
       name: 'one master, its replica is promoted',
       about:
-        'A acquires the lock of step 3 on a master whose replica does not hear of it, and B on the promoted replica.',
+        'A acquires the lock of step 3 on a master whose replica is disconnected, and B on the promoted replica.',
       expects: 'bug',
     },
     {
       ...holdfastFailOver,
       name: 'Holdfast on one master, its replica is promoted',
       about:
-        'The same with the library on one server: two leases too. The token of B is greater, so a resource that looks at tokens tells them apart.',
+        'Holdfast on a single server also grants two leases. B\'s fencing token is higher, so the resource can tell them apart.',
       expects: 'bug',
     },
     {
       ...pausedClient(false),
       name: 'a paused client, no fencing token',
-      about: 'A looks at its lease and is then stopped, B gets the lock and writes, A goes on and writes.',
+      about: 'A checks its lease and is paused. B acquires the lock and writes, then A resumes and writes.',
       expects: 'bug',
     },
     {
       ...pausedClient(true),
       name: 'a paused client, a fencing token',
-      about: 'The same; the resource refuses a token that is older than one it has seen.',
+      about: 'As above, but the resource rejects stale fencing tokens.',
       expects: 'no bug',
     },
     {
       ...majorityFailOver,
       name: 'a majority of three by hand, one fails over',
       about:
-        'A has the lock on three servers; one is replaced by its replica that is behind; B asks all three.',
+        'A has the lock on three servers; one is replaced by a stale replica; B tries all three.',
       expects: 'no bug',
     },
     {
       ...majorityForgets,
       name: 'a majority of three by hand, one forgets',
       about:
-        'A has the lock on two of three servers, the third was down; one of the two restarts without its data; B asks all three.',
+        'A has the lock on two of three servers, the third was down; one of the two restarts without its data; B tries all three.',
       expects: 'bug',
     },
     {
       ...quorumFailOver(3),
       name: 'Holdfast over three servers, one fails over',
       about:
-        'A has a lease of all three servers; one is replaced by its replica that is behind; B asks, and A renews.',
+        'A holds a lease on all three servers; one is replaced by a stale replica; B tries to acquire it, and A renews.',
       expects: 'no bug',
     },
     {
       ...quorumKilled(3),
       name: 'Holdfast over three servers, one is killed',
-      about: 'A has a lease of all three servers; one is killed; B asks the others, and A renews.',
+      about: 'A holds a lease on all three servers; one is killed; B tries the others, and A renews.',
       expects: 'no bug',
     },
     {
       ...quorumForgets(3),
       name: 'Holdfast over three servers, one forgets',
       about:
-        'A has a lease of two of three servers and cannot reach the third; one of the two restarts without its data; B asks all three. Two leases: the token of B is greater.',
+        'A holds a lease on two of three servers and cannot reach the third; one of the two restarts without its data; B tries all three. Both hold a lease, but B has the higher token.',
       expects: 'bug',
     },
     {
       ...quorumFailOver(5),
       name: 'Holdfast over five servers, one fails over',
       about:
-        'A has a lease of all five servers; one is replaced by its replica that is behind; B asks, and A renews.',
+        'A holds a lease on all five servers; one is replaced by a stale replica; B tries to acquire it, and A renews.',
       expects: 'no bug',
     },
     {
       ...quorumKilled(5),
       name: 'Holdfast over five servers, two are killed',
-      about: 'A has a lease of all five servers; two are killed; B asks the others, and A renews.',
+      about: 'A holds a lease on all five servers; two are killed; B tries the others, and A renews.',
       expects: 'no bug',
     },
     {
       ...quorumForgets(5),
       name: 'Holdfast over five servers, one forgets',
       about:
-        'A has a lease of three of five servers and cannot reach the others; one of the three restarts without its data; B asks all five. Two leases: the token of B is greater.',
+        'A holds a lease on three of five servers and cannot reach the others; one of the three restarts without its data; B tries all five. Both hold a lease, but B has the higher token.',
       expects: 'bug',
     },
   ],

@@ -1,4 +1,4 @@
-/** Loads Holdfast's scripts into the server, which keeps them. After that, each script call takes one command in every order. */
+/** Loads Holdfast's scripts into the server, which keeps them. After that, each script call takes one command in every interleaving. */
 import { Holdfast } from 'holdfast';
 import type { Redis } from 'ioredis';
 

@@ -1,4 +1,4 @@
-/** The files to read: of a folder those that git does not ignore. */
+/** Finds the source files to review, respecting .gitignore. */
 
 import { execFile } from 'node:child_process';
 import { lstat, readdir, realpath, stat } from 'node:fs/promises';
@@ -31,7 +31,7 @@ const LANGUAGES: Readonly<Record<string, Language>> = {
   '.lua': 'lua',
 };
 
-/** Other people's code, and what was made of it, where no git says so. */
+/** Dependencies and build output, skipped outside a git repository. */
 const OTHERS = new Set([
   'node_modules',
   'vendor',
@@ -56,7 +56,7 @@ export interface SourceFile {
   readonly context: Context | undefined;
 }
 
-/** Sorted, each once, also where paths overlap or links lead in a circle. */
+/** Sorted and deduplicated, even with overlapping paths or symlink cycles. */
 export async function findFiles(paths: readonly string[], exclude: readonly string[]): Promise<SourceFile[]> {
   const found = new Map<string, SourceFile>();
   const excluded = exclude.map(globToRegExp);
@@ -64,13 +64,13 @@ export async function findFiles(paths: readonly string[], exclude: readonly stri
     const about = await stat(path).catch((error: NodeJS.ErrnoException) => {
       throw new UsageError(
         error.code === 'ENOENT'
-          ? `${path} is not there`
+          ? `${path}: no such file or directory`
           : `${path} cannot be read: ${error.code ?? error.message}`,
       );
     });
     if (!about.isDirectory() && languageOf(path) === undefined)
       throw new UsageError(
-        `${path} is in no language that is reviewed (${Object.keys(LANGUAGES).join(' ')})`,
+        `${path}: unsupported file type (supported: ${Object.keys(LANGUAGES).join(' ')})`,
       );
     const files = about.isDirectory() ? ((await ofGit(path)) ?? (await ofFolder(path))) : [path];
     for (const file of files) {

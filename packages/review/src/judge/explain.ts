@@ -1,4 +1,4 @@
-/** Why each fault breaks, how it is mended, and where the lab shows it. */
+/** The explanation, fix and lab scenario for each fault. */
 import type { Client } from './clients.ts';
 import type { Fault } from './fault.ts';
 
@@ -11,84 +11,84 @@ export interface Explanation {
 }
 
 const release = (client: Client) =>
-  `delete it only if it is still yours, in one step: ${client.run('RELEASE')}`;
+  `compare the token and delete atomically: ${client.run('RELEASE')}`;
 const take = (client: Client) => `set value and expiry in one command: ${client.take}`;
 
 export const EXPLAINED: Readonly<Record<Fault, Explanation>> = {
   'no-expiry': {
     title: 'The lock has no expiry',
-    why: 'If its holder dies, the lock stays for ever, and nobody gets it again.',
+    why: 'If the holder crashes, the lock is never released and nobody can acquire it again.',
     fix: (client) =>
       client.name === 'redis-py' ? `${take(client)}; with r.lock(name) pass timeout=30` : take(client),
     shown: { step: '1', scenario: 'the holder crashes' },
   },
   'expiry-in-second-step': {
     title: 'The expiry is set by a second command',
-    why: 'If its holder dies between the two commands, the lock stays for ever.',
+    why: 'If the holder crashes between the two commands, the lock never expires.',
     fix: take,
     shown: { step: '2', scenario: 'a crash between SETNX and EXPIRE' },
   },
   'ttl-check-never-true': {
     title: 'The check for a missing expiry is never true',
-    why: 'TTL answers -1 for a key without expiry, and this code takes that for a lock that is running out, so its repair never runs.',
+    why: 'TTL returns -1 for a key without an expiry. This check treats that as a valid TTL, so the repair never runs.',
     fix: (client) => `${take(client)}; then there is nothing to repair`,
     shown: { step: '2', scenario: 'repaired if “not ttl”' },
   },
   'blind-delete': {
-    title: 'The lock is deleted whoever holds it',
+    title: 'The lock is deleted without an ownership check',
     why: "If the work lasts longer than the expiry, this deletes the next holder's lock.",
     fix: release,
     shown: { step: '11', scenario: 'a blind DEL after the lease has run out' },
   },
   'compare-then-delete': {
-    title: 'Comparing and deleting are two steps',
+    title: 'The compare-and-delete is not atomic',
     why: "The lock can expire and change hands between the GET and the DEL, which then deletes the next holder's lock.",
     fix: release,
     shown: { step: '3', scenario: 'release by GET, compare, DEL' },
   },
   'no-owner': {
     title: 'All holders write the same value',
-    why: "No release can tell its own lock from another's.",
+    why: "Without a unique token, a release cannot verify that it owns the lock.",
     fix: (client) => `write a new random token each time: ${client.take}`,
     shown: { step: '11', scenario: 'all write the same value' },
   },
   'releases-others-lock': {
-    title: 'The release also runs without the lock',
-    why: "A process that was refused deletes the holder's lock, and the next one comes in beside it.",
-    fix: () => 'release only what was acquired: leave before the try block when the lock is refused',
+    title: 'The lock is released even if it was not acquired',
+    why: "A process that failed to acquire the lock deletes it, which admits a second holder.",
+    fix: () => 'release only after a successful acquire: on failure, return before the try block',
     shown: { step: '11', scenario: 'the release also runs without the lock' },
   },
   'fails-open': {
-    title: 'An error counts as the lock',
-    why: 'While Redis cannot be reached, everybody has the lock.',
-    fix: () => 'let the error out, or try again until a deadline; go on only when Redis said yes',
+    title: 'The lock fails open on errors',
+    why: 'While Redis is unreachable, every process proceeds as if it held the lock.',
+    fix: () => 'propagate the error, or retry until a deadline; proceed only if Redis granted the lock',
     shown: { step: '11', scenario: 'an error counts as the lock' },
   },
   'client-clock': {
-    title: 'The time of this machine decides who holds it',
+    title: 'Expiry depends on the client\'s clock',
     why: 'A machine whose clock is fast takes a lock or permit that is still in use.',
     fix: (client) =>
-      `let the server's expiry decide: ${client.take}; in a script, take the time from redis.call('TIME')`,
+      `use a server-side TTL: ${client.take}; in a script, take the time from redis.call('TIME')`,
     shown: { step: '4', scenario: 'a clock 10 ms ahead' },
   },
   'breaks-others-lock': {
-    title: 'Who does not get the lock deletes it',
-    why: 'Its holder may still be at work; then two are.',
-    fix: (client) => `wait until it expires; the expiry frees it when its holder has died: ${client.take}`,
+    title: 'A contender force-deletes the lock',
+    why: 'The holder may still be running, so two processes enter the critical section.',
+    fix: (client) => `wait instead, and let the TTL free a crashed holder's lock: ${client.take}`,
     shown: { step: '11', scenario: 'who does not get the lock deletes it' },
   },
   'blind-renew': {
-    title: 'The lock is extended whoever holds it',
-    why: "After a loss this extends the next holder's lock, and the loser never learns of the loss.",
+    title: 'The lock is extended without an ownership check',
+    why: "Once the lock is lost, this extends the next holder's lock, and the loss goes unnoticed.",
     fix: (client) =>
-      `compare the token and extend in one step, and stop the work when it was not yours: ${client.run('EXTEND')}`,
+      `compare the token and extend atomically, and abort the work on a mismatch: ${client.run('EXTEND')}`,
     shown: { step: '11', scenario: 'a renewal that does not look whose lock it is' },
   },
   'semaphore-leak': {
-    title: 'The permit of a process that dies never comes back',
-    why: 'Nothing says when a single permit ends, so the semaphore gets smaller with each crash.',
+    title: 'A crashed process leaks its permit',
+    why: 'Permits do not expire individually, so every crash reduces the capacity.',
     fix: () =>
-      "keep permits in a sorted set scored by when each ends, by the server's time, and drop ended ones in the script that takes one",
+      "keep permits in a sorted set scored by expiry (server time), and prune expired ones in the acquire script",
     shown: { step: '11', scenario: 'a counter as semaphore: a holder crashes' },
   },
 };

@@ -1,4 +1,4 @@
-/** A page for a colleague: each finding beside the lab's drawing of the shortest order in which it breaks. */
+/** The HTML report: each finding with the lab's diagram of its shortest failing interleaving. */
 
 import { readFileSync } from 'node:fs';
 import type { Shown } from '../finding.ts';
@@ -80,7 +80,7 @@ function section(fault: Fault, { findings }: Scan, { drawings, server }: Drawing
 <p>${escaped(first?.why ?? '')}</p>
 ${all.map(article).join('\n')}
 <h3>How it breaks</h3>
-<p>${escaped(about)} Of ${orders} orders of these commands, run on ${escaped(server)}, ${bad} go wrong; this is the shortest.</p>
+<p>${escaped(about)} On ${escaped(server)}, ${bad} of ${orders} interleavings of these commands fail. This is the shortest.</p>
 <p class="why">${escaped(why)}</p>
 <div class="scroll drawing" tabindex="0" role="region" aria-label="Sequence diagram">${svg}</div>
 </section>`;
@@ -95,7 +95,7 @@ function article({ file, line, sure, fix, shown, code, context }: Shown): string
 <h3>${escaped(file)}:${line} <span class="small">${sure}${context ? `, ${context}` : ''}</span></h3>
 <pre>${rows.join('')}</pre>
 <p>Fix: ${escaped(fix)}</p>
-<p class="small">To see it happen: <code>${escaped(shown)}</code></p>
+<p class="small">To reproduce: <code>${escaped(shown)}</code></p>
 </article>`;
 }
 
@@ -105,7 +105,7 @@ function scripts(findings: readonly Shown[]): string {
     ['EXTEND', EXTEND],
   ].filter(([name = '']) => findings.some(({ fix }) => fix.includes(name)));
   if (used.length === 0) return '';
-  return `<section><h2>The scripts</h2><pre>${used.map(([name, text]) => `${name} = "${escaped(text ?? '')}"`).join('\n')}</pre></section>`;
+  return `<section><h2>Lua scripts</h2><pre>${used.map(([name, text]) => `${name} = "${escaped(text ?? '')}"`).join('\n')}</pre></section>`;
 }
 
 function escaped(text: string): string {

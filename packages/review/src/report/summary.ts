@@ -2,7 +2,7 @@
 import type { InventoryEntry } from '../finding.ts';
 import type { Scan } from '../scan.ts';
 
-/** Control characters, and those that turn the direction of the text: what stands in a file shall look as it is. */
+/** Control and bidirectional formatting characters, which could disguise source text. */
 const UNSEEN = /[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
 
 export function printable(text: string): string {
@@ -64,11 +64,11 @@ export function summary(scan: Scan): string[] {
         `${many(all.length, 'file')} skipped: ${why}${all.length <= 3 ? ` (${all.map(printable).join(', ')})` : ''}`,
     ),
     ...broken.map(
-      (file) => `${printable(file)}: the parser does not understand a part of it; that part was not reviewed`,
+      (file) => `${printable(file)}: only partially parsed; the rest was not reviewed`,
     ),
     ...unreasoned.map(
       (place) =>
-        `${printable(place)}: holdfast-ignore silences a finding only with a reason behind the fault`,
+        `${printable(place)}: holdfast-ignore silences a finding only with a reason after the fault name`,
     ),
   ];
   return [

@@ -1,4 +1,4 @@
-/** Findings for people at a terminal, with the lines of code. */
+/** The terminal report, with code excerpts. */
 
 import { styleText } from 'node:util';
 import type { Shown } from '../finding.ts';
@@ -16,7 +16,7 @@ export function terminal(scan: Scan): string {
     ...(findings.some(({ fix }) => fix.includes('RELEASE')) ? [`RELEASE = "${RELEASE}"`] : []),
     ...(findings.some(({ fix }) => fix.includes('EXTEND')) ? [`EXTEND = "${EXTEND}"`] : []),
   ];
-  const legend = scripts.length > 0 ? ['The scripts:', ...scripts.map((one) => `  ${one}`), ''] : [];
+  const legend = scripts.length > 0 ? ['Lua scripts:', ...scripts.map((one) => `  ${one}`), ''] : [];
   return [
     ...findings.flatMap(block),
     ...legend,

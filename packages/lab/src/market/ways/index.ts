@@ -1,4 +1,4 @@
-/** All ways of protection by name, in the order of the table. */
+/** All locking strategies by name, in the order of the table. */
 import { holdfastLock } from './holdfast-lock.ts';
 import { locked } from './locked.ts';
 import { pollingLock } from './polling-lock.ts';

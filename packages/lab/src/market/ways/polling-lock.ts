@@ -20,7 +20,7 @@ export function pollingLock(redis: Redis): Mutex {
 
   async function release(key: string, id: string): Promise<void> {
     const deleted = await (redis as WithScript).deleteIfMine(key, id);
-    if (deleted !== 1) throw new Error(`${key} ran out while it was held`);
+    if (deleted !== 1) throw new Error(`${key} expired while it was held`);
   }
 
   return {

@@ -1,4 +1,4 @@
-/** No protection at all. It shows that the check at the end can fail, and is never part of the table. */
+/** No protection at all. It shows that the final audit can fail, and is never part of the table. */
 import type { Mutex } from './locked.ts';
 
 export const noLock: Mutex = {

@@ -1,4 +1,4 @@
-/** The lab's hand-made lock at a majority of three servers, when one of them loses its data. This is not Holdfast's quorum. */
+/** The lab's hand-written lock at a majority of three servers, when one of them loses its data. This is not Holdfast's quorum. */
 import { startServer } from '@holdfast/testkit';
 import { type Place, type Played, Recorder, type Script } from '../../explore/script.ts';
 import { acquireOnMajority, type Quorum } from '../locks/redlock.ts';
@@ -15,7 +15,7 @@ async function take(quorum: Quorum, who: string): Promise<void> {
 }
 
 async function verdict({ recorder }: Quorum): Promise<Played> {
-  await recorder.say('A', 'still works');
+  await recorder.say('A', 'is still working');
   const inside = recorder.lines.at(-1)?.inside ?? [];
   const why = inside.length > 1 ? `${inside.join(' and ')} each have a majority` : undefined;
   return { lines: recorder.lines, why };

@@ -27,7 +27,7 @@ async function failOver(pair: Pair, recorder: Recorder, { take, look }: Way): Pr
 
 async function handMade(): Promise<Played> {
   await using pair = await cutPair();
-  const places = { master: place('the master', pair.master), replica: place('the promoted', pair.replica) };
+  const places = { master: place('the master', pair.master), replica: place('the new master', pair.replica) };
   const recorder = new Recorder(() => holders(Object.values(places), LOCK));
   const actors: Record<string, { actor: Actor; id: string | undefined }> = {};
   return await failOver(pair, recorder, {

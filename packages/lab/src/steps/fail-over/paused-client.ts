@@ -34,9 +34,9 @@ async function play(register: Register): Promise<Played> {
 
   const { fencingToken } = await told('holding');
   recorder.enter('A');
-  await recorder.say('A', `acquires ${LOCK} with Holdfast, in a process of its own`, tokenOf(fencingToken));
-  await recorder.say('A', 'its lease is good, so it is about to write');
-  await recorder.say('pause', 'the process of A is stopped (SIGSTOP), longer than its lease lasts');
+  await recorder.say('A', `acquires ${LOCK} with Holdfast, in a separate process`, tokenOf(fencingToken));
+  await recorder.say('A', 'its lease is valid, so it is about to write');
+  await recorder.say('pause', 'A is paused (SIGSTOP) for longer than its TTL');
   let wrote = false;
   const write = told('write').finally(() => {
     wrote = true;
@@ -45,7 +45,7 @@ async function play(register: Register): Promise<Played> {
   await takeOver(server.port, register, recorder);
   if (wrote) throw new Error('the process of A was not stopped');
   worker.cont();
-  await recorder.say('pause', 'the process of A goes on');
+  await recorder.say('pause', 'A resumes');
   const late = register.write('from A', (await write).fencingToken);
   const moment = recorder.lines.length;
   await recorder.say('A', `writes "from A" with token ${fencingToken}`, late);
@@ -60,7 +60,7 @@ async function takeOver(port: number, register: Register, recorder: Recorder): P
   const holdfast = new Holdfast(redis);
   try {
     await holdfast.lock(LOCK).use(async ({ fencingToken }) => {
-      await recorder.say('time', 'the lease of A runs out');
+      await recorder.say('time', 'A\'s lease expires');
       recorder.enter('B');
       await recorder.say('B', `acquires ${LOCK} with Holdfast`, tokenOf(fencingToken));
       const reply = register.write('from B', fencingToken);
@@ -82,5 +82,5 @@ const shown = ({ value, highestToken }: Register): Record<string, string> => ({
 });
 
 function overwritten({ value }: Register): string | undefined {
-  return value === 'from B' ? undefined : 'A has overwritten what B wrote, long after its lease was over';
+  return value === 'from B' ? undefined : 'A overwrote B\'s write after its own lease had expired';
 }

@@ -1,4 +1,4 @@
-/** The common interface of the hand-made locks. They are for learning: never use one outside of the lab. */
+/** The common interface of the hand-written locks. They are for learning: never use one outside of the lab. */
 import type { Actor } from '../../explore/scenario.ts';
 
 /**
@@ -15,5 +15,5 @@ export interface HandMadeLock {
   readonly release: Release;
 }
 
-/** The expiry of these locks. It is long, so that a lock expires only when the order contains that event. */
+/** The expiry of these locks. It is long, so that a lock expires only when the interleaving contains that event. */
 export const LEASE_S = 100;

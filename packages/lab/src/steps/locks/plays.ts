@@ -4,7 +4,7 @@ import { buy } from '../0-check-then-act.ts';
 import type { HandMadeLock } from './hand-made.ts';
 
 const LOCK = 'lock';
-/** The identifier of A's lock. Identifiers consist of the actor's name and a number, so they are the same in every order. */
+/** The identifier of A's lock. Identifiers consist of the actor's name and a number, so they are the same in every interleaving. */
 const LOCK_OF_A = 'a1';
 
 type Play = (actor: Actor) => Promise<unknown>;
@@ -14,7 +14,7 @@ export const buyUnder =
   (lock: HandMadeLock, tries = 2): Play =>
   async (actor) => {
     const id = await lock.acquire(actor, LOCK, tries);
-    if (id === undefined) return 'in vain';
+    if (id === undefined) return 'not acquired';
     actor.enter();
     const bought = await buy(actor);
     actor.leave();
@@ -22,13 +22,13 @@ export const buyUnder =
     return bought;
   };
 
-/** The same lock without a release, for orders that end before it. */
+/** The same lock without a release, for interleavings that end before it. */
 export const keep = (lock: HandMadeLock): HandMadeLock => ({ ...lock, release: async () => false });
 
 export const waitFor =
   (lock: HandMadeLock, tries = 2): Play =>
   async (actor) =>
-    (await lock.acquire(actor, LOCK, tries)) ?? 'in vain';
+    (await lock.acquire(actor, LOCK, tries)) ?? 'not acquired';
 
 export const takeAndFree =
   (lock: HandMadeLock): Play =>
@@ -42,11 +42,11 @@ export const takeAndLook =
   (lock: HandMadeLock): Play =>
   async (actor) => {
     const id = await lock.acquire(actor, LOCK, 2);
-    if (id === undefined) return 'in vain';
+    if (id === undefined) return 'not acquired';
     actor.enter();
     if ((await actor.send('GET', LOCK)) === id) return 'kept';
     actor.note('its lock is gone');
-    return 'robbed';
+    return 'lost';
   };
 
 /** The lock of A expires before its release. That of B does not, so if it is gone, A has deleted it. */
@@ -54,13 +54,13 @@ export const LEASE_OF_A_ENDS: Happening = { is: 'expiry', key: LOCK, of: LOCK_OF
 export const LOCK_OF_A_IS_REMOVED: Happening = { is: 'removal', key: LOCK, of: LOCK_OF_A };
 
 export function robbed({ outcomes: { B } }: End): string | undefined {
-  return B?.is === 'done' && B.value === 'robbed' ? 'A has freed the lock of B, who still works' : undefined;
+  return B?.is === 'done' && B.value === 'lost' ? 'A released B\'s lock while B was still working' : undefined;
 }
 
 /** Checks whether A has died with a lock that has no expiry, so that B and all others can never get it. */
 export async function keptForEver({ outcomes: { A, B }, read }: End): Promise<string | undefined> {
-  if (A?.is !== 'crashed' || B?.is !== 'done' || B.value !== 'in vain') return undefined;
+  if (A?.is !== 'crashed' || B?.is !== 'done' || B.value !== 'not acquired') return undefined;
   const [holder, ttl] = [await read('GET', LOCK), await read('TTL', LOCK)];
   if (holder !== LOCK_OF_A || ttl !== -1) return undefined;
-  return 'A is dead, its lock has no expiry, and nobody ever gets it';
+  return 'A crashed and its lock has no expiry, so nobody can ever acquire it';
 }

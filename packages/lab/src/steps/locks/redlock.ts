@@ -1,5 +1,5 @@
 /**
- * The lab's own hand-made lock on several independent servers, as Redis describes it under the name Redlock. It sends SET NX PX to each
+ * The lab's own hand-written lock on several independent servers, as Redis describes it under the name Redlock. It sends SET NX PX to each
  * server, one after the other. If more than half of them grant the lock, the caller holds it for the rest of the lease. It shows what a
  * majority can and cannot do. This is not Holdfast's quorum.
  */

@@ -34,7 +34,7 @@ export async function acquireFair(
   return undefined;
 }
 
-/** Always uses MULTI: separate commands would add no bug here, but many orders. */
+/** Always uses MULTI: separate commands would add no bug here, but many interleavings. */
 export async function releaseFair(actor: ExploredActor, id: string): Promise<boolean> {
   const [removed] = await inMulti(actor, () => [
     ['ZREM', KEYS.time, id],

@@ -1,12 +1,12 @@
 /**
- * Ways to refresh a seat of the fair semaphore, by ZADD with the current time. If ZADD has *added* the entry, the entry was gone, and so
- * the seat is lost. The new entry belongs to no seat then, and has to be removed again.
+ * Ways to refresh a permit of the fair semaphore, by ZADD with the current time. If ZADD has *added* the entry, the entry was gone, and so
+ * the permit is lost. The new entry belongs to no permit then, and has to be removed again.
  */
 import type { ExploredActor } from '../../explore/scenario.ts';
 import { releaseFair } from './fair.ts';
 import { KEYS } from './seat.ts';
 
-/** Resolves with true if the actor still has its seat. */
+/** Resolves with true if the actor still has its permit. */
 export type Refresh = (actor: ExploredActor, id: string) => Promise<boolean>;
 
 export const undoes: Refresh = async (actor, id) => {
@@ -29,7 +29,7 @@ export const doesNotUndo: Refresh = async (actor, id) => {
   return added === 0;
 };
 
-/** Wrong: it ignores the answer. */
+/** Wrong: it ignores the reply. */
 export const doesNotLook: Refresh = async (actor, id) => {
   await doesNotUndo(actor, id);
   return true;

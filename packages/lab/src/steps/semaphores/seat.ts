@@ -1,8 +1,8 @@
-/** What the actors do with a seat of any of the semaphores, and the initial state of these. */
+/** What the actors do with a permit of any of the semaphores, and the initial state of these. */
 import { EPOCH_MS } from '../../explore/actor.ts';
 import type { Command, ExploredActor } from '../../explore/scenario.ts';
 
-/** A seat that was not refreshed for this long counts as given up. */
+/** A permit that was not refreshed for this long counts as given up. */
 export const TIMEOUT_MS = 10_000;
 
 /** The sorted set of times, and the further keys of the fair semaphore. */
@@ -13,11 +13,11 @@ export function isBelow(rank: unknown, limit: number): boolean {
   return rank !== null && Number(rank) < limit;
 }
 
-/** Releases the seat. Has no effect for an actor without one. */
+/** Releases the permit. Has no effect for an actor without one. */
 type Release = (actor: ExploredActor, id: string) => Promise<unknown>;
 type Acquire = (actor: ExploredActor) => Promise<string | undefined>;
 
-/** Acquires a seat, works, and releases it. The actor counts as working until the seat is free. */
+/** Acquires a permit, works, and releases it. The actor counts as working until the permit is free. */
 export function visits(acquire: Acquire, release: Release) {
   return async (actor: ExploredActor): Promise<boolean> => {
     const id = await acquire(actor);
@@ -29,7 +29,7 @@ export function visits(acquire: Acquire, release: Release) {
   };
 }
 
-/** Acquires a seat, and keeps it until the end of the order. */
+/** Acquires a permit, and keeps it until the end of the interleaving. */
 export function stays(acquire: Acquire) {
   return async (actor: ExploredActor): Promise<boolean> => {
     if ((await acquire(actor)) === undefined) return false;
@@ -37,13 +37,13 @@ export function stays(acquire: Acquire) {
   };
 }
 
-/** Has a seat from the beginning, which the setup has made, and sends nothing. */
+/** Has a permit from the beginning, which the setup has made, and sends nothing. */
 export async function sits(actor: ExploredActor): Promise<never> {
   actor.enter();
   return new Promise(() => {});
 }
 
-/** The setup of a fair semaphore in which `id` has acquired its seat `agoMs` ago. */
+/** The setup of a fair semaphore in which `id` has acquired its permit `agoMs` ago. */
 export function seated(id: string, { agoMs }: { agoMs: number }): readonly Command[] {
   return [
     ['ZADD', KEYS.time, EPOCH_MS - agoMs, id],

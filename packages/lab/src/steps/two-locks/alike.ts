@@ -26,16 +26,16 @@ async function readers(): Promise<Played> {
   const second = await sideOf(b).read.acquire();
   await recorder.say('B', 'reads too', 'lease');
   const alone = await sideOf(c).write.tryAcquire();
-  await recorder.say('C', 'would write: tryAcquire', alone === undefined ? 'not now' : 'lease');
+  await recorder.say('C', 'tries to write: tryAcquire', alone === undefined ? 'busy' : 'lease');
   await Promise.all([first.release(), second.release()]);
   await recorder.say('A', 'and B release');
   const writer = await sideOf(c).write.acquire();
   await recorder.say('C', 'writes', 'lease');
   const late = await sideOf(a).read.tryAcquire();
-  await recorder.say('A', 'would read: tryAcquire', late === undefined ? 'not now' : 'lease');
+  await recorder.say('A', 'tries to read: tryAcquire', late === undefined ? 'busy' : 'lease');
   await writer.release();
   const wrong = alone !== undefined || late !== undefined;
-  return { lines: recorder.lines, why: wrong ? 'somebody wrote while another read' : undefined };
+  return { lines: recorder.lines, why: wrong ? 'a writer overlapped with a reader' : undefined };
 }
 
 export const twiceAndLate: Pick<Script, 'actors' | 'run'> = { actors: ['A', 'B'], run: late };
@@ -51,11 +51,11 @@ async function late(): Promise<Played> {
   await recorder.say('A', 'acquires x with Holdfast', 'lease');
   const inner = await a.holdfast.lock('x', options).acquire({ within: outer });
   const same = inner.fencingToken === outer.fencingToken;
-  await recorder.say('A', 'acquires x again, within it', same ? 'the same lease' : 'another lease');
+  await recorder.say('A', 're-enters x', same ? 'the same lease' : 'another lease');
   const next = await b.holdfast.lock('x', options).acquire({ waitMs: 10 * TTL_MS });
   // The server counts in whole milliseconds.
   const paused = performance.now() - from >= TTL_MS + COOLDOWN_MS - 2;
-  await recorder.say('B', 'gets x after the lease of A and the pause behind it (cooldownMs)', 'lease');
+  await recorder.say('B', 'acquires x after A\'s lease and the cooldown (cooldownMs)', 'lease');
   await next.guard([['SET', 'stock', 'by B']]);
   await recorder.say('B', 'writes: guard', 'OK');
   const refused = await inner.guard([['SET', 'stock', 'by A']]).then(
@@ -66,8 +66,8 @@ async function late(): Promise<Played> {
   await next.release();
   const left = await server.command('GET', 'stock');
   const why = [
-    ...(same ? [] : ['entering again gave another lease']),
-    ...(paused ? [] : ['the next one did not wait for the pause']),
+    ...(same ? [] : ['re-entering returned a different lease']),
+    ...(paused ? [] : ['the next holder did not wait for the cooldown']),
     ...(refused && left === 'by B' ? [] : ['a late write was applied']),
   ];
   return { lines: recorder.lines, why: why.join('; ') || undefined };

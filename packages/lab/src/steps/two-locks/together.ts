@@ -46,7 +46,7 @@ async function circle(): Promise<Played> {
     within(one, name, held, holds, recorder);
   const ends = await Promise.all([second(a, 'y', x, 'x'), second(b, 'x', y, 'y')]);
   const victims = ends.filter((end) => end === 'deadlock').length;
-  const why = victims === 1 ? undefined : `${victims} of the two were told of a deadlock`;
+  const why = victims === 1 ? undefined : `${victims} of the two got a DeadlockError`;
   return { lines: recorder.lines, why };
 }
 
@@ -63,7 +63,7 @@ async function within(
   holds: string,
   recorder: Recorder,
 ): Promise<'both' | 'deadlock'> {
-  await recorder.say(who, `acquires ${name}, within its lease of ${holds}`, 'waits');
+  await recorder.say(who, `acquires ${name} while holding ${holds}`, 'waits');
   try {
     const lease = await holdfast.lock(name).acquire({ within: held });
     await recorder.say(who, `has ${name}`, 'lease');
@@ -74,7 +74,7 @@ async function within(
     const circle = error.cycle.map(
       (link) => `${link.process.label} holds ${link.holds}, waits for ${link.waitsFor}`,
     );
-    await recorder.say(who, `is told of the circle, and gives up`, `DeadlockError: ${circle.join('; ')}`);
+    await recorder.say(who, `is chosen as the deadlock victim`, `DeadlockError: ${circle.join('; ')}`);
     return 'deadlock';
   } finally {
     await held.release();
