@@ -1,15 +1,15 @@
-/** What has to be undone at the end, whichever end it is: the latest first, each within a bound. */
+/** Cleanup steps, run in reverse order however the program exits, each with a timeout. */
 export class Cleanup {
   private readonly steps: (() => unknown)[] = [];
   private running: Promise<void> | undefined;
 
-  /** What comes up after the end has begun is undone at once. */
+  /** A step added after cleanup has started runs immediately. */
   add(step: () => unknown): void {
     if (this.running) void bounded(step);
     else this.steps.push(step);
   }
 
-  /** May be called again; all calls share one run. Never rejects. */
+  /** Idempotent; all calls share one run. Never rejects. */
   run(): Promise<void> {
     this.running ??= this.runAll();
     return this.running;

@@ -1,4 +1,4 @@
-/* A worker process as the program that started it sees it: takes orders, sends reports, can be killed. */
+/* The parent's handle on a worker process. */
 import { startWorker, type Worker } from '@holdfast/testkit';
 import type { Reports, Told } from './reports.ts';
 

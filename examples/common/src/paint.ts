@@ -1,4 +1,4 @@
-/* Colour where the output can show it: `styleText` looks at the terminal and at NO_COLOR. */
+/* Terminal colours. `styleText` checks for a TTY and NO_COLOR. */
 import { styleText } from 'node:util';
 
 type Format = Extract<Parameters<typeof styleText>[0], string>;

@@ -1,4 +1,4 @@
-/* Where the run takes place: REDIS_URL, else a server of its own, else no server at all. */
+/* Selects the server: REDIS_URL, otherwise a temporary one if a binary is available. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type RedisProcess, startServer, tryFindServer } from '@holdfast/testkit';
@@ -8,7 +8,7 @@ import { UsageError, withoutPassword, withoutSecrets } from './redis-url.ts';
 import { endSearch } from './search.ts';
 
 export interface Place {
-  /** For people: "Redis 7.0.15". */
+  /** Display name, e.g. "Redis 7.0.15". */
   label: string;
   where: string;
   /** What happens to the data. */
@@ -21,8 +21,8 @@ export interface Place {
 const CONNECT_MS = 4_000;
 
 /**
- * The place, or why there is none.
- * @param program its name, which begins the prefix of all its keys
+ * Returns a server, or the reason why none is available.
+ * @param program the example's name, used in its key prefix
  */
 export async function findPlace(program: string, cleanup: Cleanup): Promise<Place | { why: string }> {
   const prefix = `holdfast-${program}-${randomBytes(4).toString('hex')}`;
@@ -33,11 +33,11 @@ export async function findPlace(program: string, cleanup: Cleanup): Promise<Plac
   const found = await finding;
   if ('why' in found) return found;
   const starting = startServer({ binary: found.server });
-  cleanup.add(async () => (await starting).shutdown()); // also when the end comes before it has started
+  cleanup.add(async () => (await starting).shutdown()); // covers an exit during startup
   return ownPlace(await starting, prefix, cleanup);
 }
 
-/** For a program that is nothing without a server: says why there is none, in one sentence. */
+/** Like `findPlace`, but throws a UsageError if no server is available. */
 export async function needPlace(program: string, cleanup: Cleanup): Promise<Place> {
   const place = await findPlace(program, cleanup);
   if (!('why' in place)) return place;
@@ -81,7 +81,7 @@ function labelOf(info: string): string {
   return `Redis ${/^redis_version:(\S+)/m.exec(info)?.[1] ?? '(version unknown)'}`;
 }
 
-/** Connects once: what does not work now is told and not tried again. */
+/** Connects without retrying. */
 async function connect(url: string): Promise<Redis> {
   const redis = new Redis(url, { lazyConnect: true, connectTimeout: CONNECT_MS, retryStrategy: () => null });
   let cause: Error | undefined;
@@ -100,7 +100,7 @@ async function connect(url: string): Promise<Redis> {
   }
 }
 
-/** Only what lies under this run's own random prefix. */
+/** Deletes only the keys under this run's random prefix. */
 async function removeKeys(redis: Redis, prefix: string): Promise<void> {
   let cursor = '0';
   do {

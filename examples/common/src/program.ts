@@ -1,4 +1,4 @@
-/* The frame of a program for people: --json and --help, one end for every way it can end, and what is printed then. */
+/* Shared scaffolding for the examples: --json, --help, signal handling and the summary. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Cleanup } from './cleanup.ts';
@@ -8,15 +8,15 @@ import { UsageError } from './redis-url.ts';
 export interface Program<R extends { tookMs: number }> {
   help: string;
   run(json: boolean, cleanup: Cleanup): Promise<R>;
-  /** What people see of the result, at the end. */
+  /** The human-readable summary. */
   summary(result: R): string;
-  /** What must not have happened, if it did. */
+  /** Describes the first violated invariant, if any. */
   broken(result: R): string | undefined;
   /** What to read next. */
   next: string;
 }
 
-/** Signals this close to each other are one. */
+/** Signals within this interval count as one. */
 const TWICE_MS = 500;
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 };
 
@@ -46,7 +46,7 @@ function ending<R extends { tookMs: number }>({ summary, next }: Program<R>, res
   return `\n${summary(result)}\n${took}\n${next}\n`;
 }
 
-/** Runs `main`, undoes what has to be undone, and ends the process: done, failed, Ctrl-C, or a pipe that nobody reads any more. */
+/** Runs `main`, then cleans up and exits, whether on success, an error, a signal or a broken pipe. */
 export async function runToEnd(main: (cleanup: Cleanup) => Promise<number>): Promise<never> {
   const cleanup = new Cleanup();
   const ended = whenEnded();
@@ -56,7 +56,7 @@ export async function runToEnd(main: (cleanup: Cleanup) => Promise<number>): Pro
   process.exit(code);
 }
 
-/** @returns what to do, or the exit code when there is nothing to do */
+/** @returns the options, or an exit code after --help or a usage error */
 function readOptions(help: string): { json: boolean } | number {
   try {
     const options = { json: { type: 'boolean' }, help: { type: 'boolean', short: 'h' } } as const;
@@ -69,14 +69,14 @@ function readOptions(help: string): { json: boolean } | number {
   }
 }
 
-/** One JSON document. Times to the microsecond: the rest is no measurement. Fencing tokens are whole and too large to calculate with. */
+/** Rounds times to microseconds. Integers, such as fencing tokens, stay exact. */
 export function jsonDocument(result: object): string {
   const rounded = (_: string, value: unknown) =>
     typeof value === 'number' && !Number.isInteger(value) ? Number(value.toFixed(3)) : value;
   return `${JSON.stringify(result, rounded, 2)}\n`;
 }
 
-/** Ctrl-C goes to the server and the workers too, so a failure may only be its first sign. */
+/** Ctrl-C also reaches the server and the workers, so their failure may arrive before our own signal. */
 async function failed(error: Error, ended: Promise<number>, cleanup: Cleanup): Promise<number> {
   const code = await Promise.race([ended, sleep(50, undefined)]);
   if (code !== undefined) return code;
@@ -86,7 +86,7 @@ async function failed(error: Error, ended: Promise<number>, cleanup: Cleanup): P
   return known ? error.exitCode : 1;
 }
 
-/** The exit code, once somebody ends the run from outside. */
+/** Resolves with the exit code on a signal or a broken pipe. */
 function whenEnded(): Promise<number> {
   return new Promise((resolve) => {
     for (const [signal, code] of Object.entries(EXIT_CODES)) {
@@ -99,7 +99,7 @@ function whenEnded(): Promise<number> {
   });
 }
 
-/** A second Ctrl-C does not wait for anything. Under npm the first one arrives twice: from the terminal and from npm. */
+/** A second Ctrl-C exits immediately. Under npm the first one arrives twice: from the terminal and from npm. */
 function atNextSignal(signal: string, code: number): void {
   const firstAt = performance.now();
   process.on(signal, () => {

@@ -1,6 +1,6 @@
-/* REDIS_URL as it may be shown: the password never is. */
+/* Validates REDIS_URL and redacts its password. */
 
-/** Something the user can put right: shown as one sentence, without a stack. */
+/** An error that the user can fix, printed without a stack trace. */
 export class UsageError extends Error {
   constructor(
     message: string,
@@ -10,7 +10,7 @@ export class UsageError extends Error {
   }
 }
 
-/** The address alone. Throws if it is none. */
+/** The URL without credentials. Throws if it is invalid. */
 export function withoutPassword(text: string): string {
   if (!isAddress(text))
     throw new UsageError('REDIS_URL: expected a URL of the form redis://user:password@host:6379.');

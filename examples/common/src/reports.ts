@@ -1,4 +1,4 @@
-/** What every report says: what it is, who sent it, and when, as `machineNow()` in that process. */
+/** Common fields of a report: its type, its sender and the sender's `machineNow()`. */
 export interface Told {
   is: string;
   from: string;
@@ -14,10 +14,10 @@ interface Watcher<R> {
   reject(error: Error): void;
 }
 
-/** Longer than any wait in a scene, also on a very busy machine. */
+/** Longer than any wait in a scene, even on a very busy machine. */
 const PATIENCE_MS = 90_000;
 
-/** Everything the workers have reported, in the order of arrival, and those who wait for what is to come. */
+/** Collects worker reports in arrival order and lets callers await future ones. */
 export class Reports<R extends Told> {
   readonly all: R[] = [];
   private readonly watchers = new Set<Watcher<R>>();
@@ -34,7 +34,7 @@ export class Reports<R extends Told> {
     for (const watcher of this.watchers) if (watcher.wants(report)) watcher.resolve(report);
   }
 
-  /** The next report of this kind that is wanted, or is from that worker. Rejects when a worker fails, or after 90 s. */
+  /** The next report of this kind that matches the predicate or worker name. Rejects when a worker fails, or after 90 s. */
   until<K extends R['is']>(
     is: K,
     from: string | ((report: ReportOf<R, K>) => boolean),
@@ -42,11 +42,11 @@ export class Reports<R extends Told> {
     const wants = typeof from === 'string' ? (report: R) => report.from === from : from;
     const matches = (report: R) => report.is === is && wants(report as ReportOf<R, K>);
     const next = this.watch(matches, typeof from === 'string' ? `${from}: ${is}` : is);
-    next.catch(() => {}); // whoever awaits it hears of it; a scene that failed elsewhere does not come to that
+    next.catch(() => {}); // a scene that fails elsewhere never awaits it
     return next as Promise<ReportOf<R, K>>;
   }
 
-  /** Ends all waits, those to come as well. */
+  /** Rejects all pending and future waits. */
   fail(error: Error): void {
     this.failure ??= error;
     for (const watcher of this.watchers) watcher.reject(error);

@@ -1,14 +1,12 @@
-/*
- * Looking for a server can mean unpacking one, which runs apt-get for some seconds. When the run is ended meanwhile,
- * those processes have to end too; the kit then removes what they had begun.
- */
+/* Finding a server may run apt-get for several seconds. If the program exits meanwhile, those child processes must be killed;
+ * the test kit then removes their partial output. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Asking a program for its version is over by itself within this. */
+/** Grace period in which a version probe finishes on its own. */
 const ALONE_MS = 300;
 
-/** Resolves when the search is over. What it runs is killed, again and again since it may go on to its next step. */
+/** Kills child processes until the search settles, since each of its steps may spawn another. */
 export async function endSearch(finding: Promise<unknown>): Promise<void> {
   let settled = false;
   const settle = () => {

@@ -1,4 +1,4 @@
-/* For a terminal: the story scrolls by, and under it a block that is redrawn in place. */
+/* TTY output: a scrolling log above a status block that is redrawn in place. */
 import { writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { paint } from './paint.ts';
@@ -48,7 +48,7 @@ class LiveStory implements Story {
     this.open = false;
   }
 
-  /** One write for each frame: the lines that are new in the story, then the block again. */
+  /** One write for each frame: the new log lines, then the block again. */
   private draw(story: string[] = []): void {
     if (!this.open) return;
     const width = Math.min(process.stdout.columns ?? 80, 80) - 1;
@@ -64,7 +64,7 @@ class LiveStory implements Story {
   }
 }
 
-/** Also when the program ends in a way nobody thought of. */
+/** Synchronous, so that it also works on an unexpected exit. */
 function showCursor(): void {
   writeSync(1, SHOW_CURSOR);
 }

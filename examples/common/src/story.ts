@@ -1,4 +1,4 @@
-/* Where a program tells what happens: lines in a pipe, lines with a block under them on a terminal, or nowhere. */
+/* Progress output: plain lines in a pipe, a live status block on a TTY, or nothing with --json. */
 import { paint } from './paint.ts';
 import { liveStory } from './story-live.ts';
 
@@ -6,13 +6,13 @@ export interface Story {
   /** A heading, with an empty line before it. */
   heading(text: string): void;
   say(...lines: string[]): void;
-  /** Time to read; none where nobody watches. */
+  /** Pauses for the reader, on a TTY only. */
   breathe(): Promise<void>;
-  /** Nothing is shown any more, and the terminal is as it was. May be called again. */
+  /** Stops output and restores the terminal. Idempotent. */
   close(): void;
 }
 
-/** What can be seen at this moment, for a terminal of this width; drawn again and again. */
+/** Renders the status block for the given width. Called once per frame. */
 export type Block = (width: number) => string[];
 export type MakeStory = (block: Block) => Story;
 

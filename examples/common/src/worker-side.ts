@@ -1,12 +1,9 @@
-/*
- * The other side of `Member`: what a worker process does with orders, and how it reports. An entry of its own, so that a
- * worker does not load what only the program needs.
- */
+/* The worker's side of `Member`. A separate entry point, so that workers do not load the parent's dependencies. */
 import { machineNow } from './machine-clock.ts';
 
 export { machineNow } from './machine-clock.ts';
 
-/** Follows every order at once; one that fails ends the whole program, with the reason. */
+/** Handles commands concurrently. A failure is reported to the parent, which aborts the run. */
 export function followOrders<Order>(follow: (order: Order) => Promise<void>): void {
   process.on('message', (order: Order) => {
     follow(order).catch((error: Error) => tell({ is: 'failed', why: error.message }));

@@ -16,7 +16,7 @@ class Started {
   stdout = '';
   stderr = '';
 
-  /** Without what the tests themselves were told: where a server is, and whether to use colours. */
+  /** Does not inherit the test run's server and colour settings. */
   constructor(main: URL, args: string[], env: Record<string, string>) {
     const { REDIS_URL, FORCE_COLOR, HOLDFAST_TEST_SERVERS, ...own } = process.env;
     this.child = spawn(process.execPath, [fileURLToPath(main), ...args], { env: { ...own, ...env } });

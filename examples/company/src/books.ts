@@ -1,15 +1,15 @@
-/* What really happened, by the machine's clock: who worked on what at the same time, which late writes were refused, which waits nothing explains. */
+/* Audits the workers' reports for overlaps, rejected stale writes and unexplained waits. */
 import type { Report } from './protocol.ts';
 
-/** A dead holder costs its ttl, a fail-over some seconds. A wait for something that was idle for longer than this has no reason. */
+/** A crash costs one TTL and a failover a few seconds. Waiting longer than this for an idle resource is unexplained. */
 const EXPLAINED_IDLE_MS = 10_000;
 
 export interface Page {
   works: number;
   orders: number;
-  /** Work that began while others worked on the same, beyond what is allowed. */
+  /** Critical sections that exceeded the concurrency limit. */
   overlaps: number;
-  /** They came with an older fencing token than one before. */
+  /** Writes with a stale fencing token. */
   refusedWrites: number;
   /** Orders that were delivered twice, and done once. */
   twice: number;
@@ -43,12 +43,12 @@ export class Books {
   private readonly working = new Map<string, Working>();
   private readonly idleSince = new Map<string, number>();
 
-  /** Reports of different processes arrive in any order; what counts is when it was. */
+  /** Buffers the report: arrival order is arbitrary, so reports are applied by timestamp. */
   hear(report: Report): void {
     this.heard.push({ at: report.at, enter: () => this.enter(report) });
   }
 
-  /** That process does nothing any more, or nothing for now. */
+  /** Ends the critical sections of a process that exited or was paused. */
   still(name: string, at: number): void {
     const enter = () => {
       for (const [id, { from }] of this.working) if (from === name) this.ended(id, at);
@@ -56,7 +56,7 @@ export class Books {
     this.heard.push({ at, enter });
   }
 
-  /** Enters what was until then, in its order, and begins a new page. */
+  /** Applies the reports up to `until`, then returns and resets the counters. */
   turn(until = Number.POSITIVE_INFINITY): Page {
     const all = this.heard.sort((a, b) => a.at - b.at);
     this.heard = all.filter(({ at }) => at > until);

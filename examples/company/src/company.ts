@@ -1,4 +1,4 @@
-/* The company's processes: hired, replaced by a new release, killed and stopped; and its job queue. */
+/* Starts, redeploys, kills and pauses the company's processes, and acts as their job queue. */
 import { machineNow } from '@holdfast/example-common';
 import { startWorker, type Worker } from '@holdfast/testkit';
 import type { Books } from './books.ts';
@@ -6,7 +6,7 @@ import { Data } from './data.ts';
 import { DRAIN_MS, type Order, type Report, ROLES, type Role, STAFF } from './protocol.ts';
 
 const SCRIPT = new URL('./worker.js', import.meta.url);
-/** A program that is told to end finishes its work, and is gone by then. */
+/** Deadline for a graceful shutdown. */
 const END_MS = DRAIN_MS + 5_000;
 
 interface Program {
@@ -32,7 +32,7 @@ export class Company {
     await Promise.all(ROLES.flatMap((role) => Array.from({ length: STAFF[role] }, () => this.hire(role))));
   }
 
-  /** One after the other: the new one starts, the old one finishes and goes. */
+  /** A rolling deployment: each replacement starts before the old process drains. */
   async deploy(): Promise<void> {
     this.release++;
     for (const old of this.programs) {
@@ -49,7 +49,7 @@ export class Company {
     await this.hire(victim.role);
   }
 
-  /** Longer than its leases last. */
+  /** Pauses a random process. */
   async pause(ms: number): Promise<void> {
     const { name, process } = this.anybody();
     process.stop();
@@ -66,7 +66,7 @@ export class Company {
     await Promise.all(this.programs.map((program) => this.end(program)));
   }
 
-  /** Whatever state it is in. */
+  /** Kills all processes, including paused ones. */
   async kill(): Promise<void> {
     await Promise.all(this.programs.map(({ process }) => process.kill9()));
   }
@@ -98,7 +98,7 @@ export class Company {
     this.books.still(name, machineNow());
   }
 
-  /** To one of the payment workers; every fifth time to two of them. */
+  /** Delivers to a payment worker, and duplicates one delivery in five. */
   private deliver(lease: string): void {
     const workers = this.programs.filter(({ role }) => role === 'payments');
     const first = Math.floor(Math.random() * workers.length);

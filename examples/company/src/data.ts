@@ -1,9 +1,9 @@
-/* What the programs write to. It has a fencing token beside each thing, and refuses a write with an older one. */
+/* The fenced data store: tracks the highest token per resource and rejects stale writes. */
 
 export class Data {
   private readonly newest = new Map<string, number>();
 
-  /** False when it is refused. */
+  /** Returns false if the token is stale. */
   write(what: string, token: number): boolean {
     const newest = this.newest.get(what) ?? 0;
     if (token < newest) return false;

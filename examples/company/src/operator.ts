@@ -1,4 +1,4 @@
-/* What an operator sees at a moment: the same that `holdfast ls` and `holdfast show` tell. */
+/* A status snapshot, from the same data as `holdfast ls` and `holdfast show`. */
 import type { Holdfast } from 'holdfast';
 
 export type Operator = Holdfast;

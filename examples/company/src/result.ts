@@ -1,9 +1,9 @@
-/* What a run measured. `--json` prints exactly this. */
+/* The result of a run, as printed by `--json`. */
 import type { Page } from './books.ts';
 
 export interface Phase extends Page {
   name: string;
-  /** The server forgot who held what. */
+  /** Whether the server lost its lock state. */
   forgets: boolean;
   seen: string;
 }
@@ -12,13 +12,13 @@ export interface Result {
   phases: Phase[];
   /** Processes that did not exit when they were told to. */
   stuck: number;
-  /** Of the bank, at the end, and what the last release says. */
+  /** The bank's final limit, and the one configured by the last release. */
   limit: number | undefined;
   expectedLimit: number;
   tookMs: number;
 }
 
-/** What must not happen, if it did happen in this run. */
+/** Describes the first violated invariant, if any. */
 export function broken({ phases, stuck, limit, expectedLimit }: Result): string | undefined {
   const overlap = phases.find(({ forgets, overlaps }) => !forgets && overlaps > 0);
   const unexplained = phases.find(({ unexplainedWaits }) => unexplainedWaits > 0);

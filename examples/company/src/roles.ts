@@ -1,4 +1,4 @@
-/* What the programs of the company do, round after round. This is the code to copy. */
+/* One iteration of each role. This is the code to copy. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { tell } from '@holdfast/example-common/worker';
 import { AcquireTimeoutError, type Holdfast, NotAdoptedError } from 'holdfast';
@@ -46,7 +46,7 @@ export const ROUNDS: Readonly<Record<Exclude<Role, 'payments'>, (job: Job) => Pr
     else await document.write.use((lease) => work(lease, 2, WRITER));
   },
 
-  /** For as long as it may. */
+  /** Leads until shutdown or until the lease is lost. */
   leader: async ({ holdfast, isStopping }) => {
     await holdfast.lock('leader').use(
       async (lease) => {
@@ -63,7 +63,7 @@ export async function pay({ holdfast, release }: Job, text: string): Promise<voi
     await using order = await holdfast.adopt(text);
     const bank = holdfast.semaphore('bank', { limit: bankLimit(release), limitVersion: release });
     const most = Math.max(bankLimit(0), bankLimit(1));
-    // `within`: it belongs to work that may be finished, also while this process is shutting down.
+    // `within`: a nested acquire is still allowed while this process drains.
     await bank.use((permit) => work(permit, 2, { takes: 1, most }), { within: order });
     await work(order, 1);
   } catch (error) {

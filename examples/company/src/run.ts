@@ -1,4 +1,4 @@
-/* The whole run: a company, its troubles one after the other, and its end. */
+/* Starts the company, injects each fault in turn, and shuts down. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Cleanup, machineNow, type Story, UsageError } from '@holdfast/example-common';
 import { startSentinel, tryFindServer } from '@holdfast/testkit';
@@ -11,11 +11,11 @@ import { bankLimit } from './protocol.ts';
 import type { Phase, Result } from './result.ts';
 import { TROUBLES, type Trouble } from './troubles.ts';
 
-/** Between one trouble and the next of its kind. */
+/** Interval between repetitions of a fault. */
 const BREATH_MS = 4_000;
-/** A busy machine that stands still for less than this is no dead server: Sentinels fail over when they are told to. */
+/** High enough that a stall on a busy machine does not trigger an unplanned failover. */
 const DEAD_MS = 5_000;
-/** A report may be so late. */
+/** Allowance for delayed reports. */
 const LATE_MS = 1_000;
 
 export async function run(minutes: number, story: Story, cleanup: Cleanup): Promise<Result> {
@@ -61,7 +61,7 @@ function operatorAt(sentinels: readonly number[], cleanup: Cleanup): Operator {
   return holdfast;
 }
 
-/** The trouble, again and again, and what an operator sees right after the first time. */
+/** Repeats the fault for `ms`. Returns the operator's view after the first injection. */
 async function endure(
   trouble: Trouble,
   ms: number,

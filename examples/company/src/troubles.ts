@@ -1,4 +1,4 @@
-/* What happens to the company, in this order. Each trouble comes again for as long as its phase lasts. */
+/* The injected faults, in order. Each repeats until its phase ends. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RedisProcess, startSentinel } from '@holdfast/testkit';
 import type { Company } from './company.ts';
@@ -11,7 +11,7 @@ interface Scene {
 
 export interface Trouble {
   readonly name: string;
-  /** The server forgets who holds what, so two may work at once until the old holder's next renewal; its late writes are refused. */
+  /** The server loses its lock state, so holders may overlap until the next renewal. Fencing rejects the stale writes. */
   readonly forgets?: true;
   strike(scene: Scene): Promise<void>;
 }

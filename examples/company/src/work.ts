@@ -16,8 +16,8 @@ interface Share {
 const ALL: Share = { takes: 1, most: 1 };
 
 /**
- * @param isFenced what is written can refuse an older token: not where several write at once
- * @throws RefusedError, so that its caller releases the lease, and acquires anew
+ * @param isFenced whether writes are fenced; only possible with an exclusive lease
+ * @throws RefusedError, so that its caller releases the lease and reacquires it
  */
 export async function work(
   lease: Lease,

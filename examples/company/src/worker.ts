@@ -1,4 +1,4 @@
-/* One program of the company: its role is the front of its name. SIGTERM ends it in order. */
+/* A worker process. Its name starts with its role. SIGTERM shuts it down gracefully. */
 import { followOrders, tell, workerName } from '@holdfast/example-common/worker';
 import { ClosedError, Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
@@ -12,7 +12,7 @@ let isStopping = false;
 
 function start({ sentinels, release }: Order & { do: 'start' }): void {
   const places = sentinels.map((port) => ({ host: '127.0.0.1', port }));
-  // After a fail-over the next master is looked for at once.
+  // Find the new master quickly after a failover.
   const redis = new Redis({ sentinels: places, name: 'holdfast', sentinelRetryStrategy: () => 100 });
   redis.on('error', () => {});
   const holdfast = new Holdfast(redis, { label: workerName(), ttlMs: TTL_MS, waitMs: 20_000 });
@@ -37,7 +37,7 @@ async function rounds(round: () => Promise<void>): Promise<void> {
   }
 }
 
-/** What fails is told, and the next round tries again: a company does not end for that. */
+/** Reports errors instead of exiting; the next iteration retries. */
 async function attempt(round: () => Promise<void>): Promise<void> {
   await round().catch((error: Error & { code?: string }) => {
     if (!(error instanceof ClosedError)) tell<Happening>({ is: 'error', code: error.code ?? error.name });

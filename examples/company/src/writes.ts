@@ -1,8 +1,8 @@
-/* Writes to the data of the company, which refuses a fencing token that is older than one before. */
+/* Client for the fenced data store. */
 import { tell } from '@holdfast/example-common/worker';
 import type { Happening } from './protocol.ts';
 
-/** Held or not, the lease is of no use any more. */
+/** The token is stale, so the lease is useless even if it still appears to be held. */
 class RefusedError extends Error {
   readonly code = 'REFUSED';
 }

@@ -1,4 +1,4 @@
-/* The judge of the company: what counts as an overlap, a late write, a wait without a reason. The run itself takes minutes: `npm run company`. */
+/* Tests the audit of overlaps, stale writes and unexplained waits. The run itself takes minutes: `npm run company`. */
 import { expect, test } from 'vitest';
 import { Books } from '../src/books.ts';
 import { Data } from '../src/data.ts';
@@ -13,7 +13,7 @@ function booksAfter(...happenings: readonly (Happening & { at: number; from?: st
 const began = (id: string, at: number, more = {}) =>
   ({ is: 'began', what: 'till', id, takes: 1, most: 1, waitedMs: 0, at, ...more }) as const;
 
-test('two at once are an overlap, unless so many may, or one of them is still', () => {
+test('concurrent holders overlap unless the limit allows them or one was killed', () => {
   expect(booksAfter(began('a', 0), began('b', 1)).turn().overlaps).toBe(1);
   expect(booksAfter(began('a', 0), { is: 'ended', id: 'a', at: 1 }, began('b', 2)).turn().overlaps).toBe(0);
   expect(booksAfter(began('a', 0, { most: 2 }), began('b', 1, { most: 2 })).turn().overlaps).toBe(0);
@@ -23,7 +23,7 @@ test('two at once are an overlap, unless so many may, or one of them is still', 
   expect(books.turn().overlaps).toBe(0);
 });
 
-test('reports count in the order of what they tell, not of their arrival', () => {
+test('reports are applied by timestamp, not by arrival', () => {
   const ended = { is: 'ended', id: 'a', at: 1 } as const;
   expect(booksAfter(began('b', 2), began('a', 0), ended).turn().overlaps).toBe(0);
 });
@@ -34,7 +34,7 @@ test('a write with an older token is refused', () => {
   expect(data.write('other', 1)).toBe(true);
 });
 
-test('a wait for what was idle for long has no reason', () => {
+test('a long wait for an idle resource is unexplained', () => {
   const ended = { is: 'ended', id: 'a', at: 1_000 } as const;
   const next = (at: number) => began('b', at, { waitedMs: at });
   expect(booksAfter(began('a', 0), ended, next(9_000)).turn().unexplainedWaits).toBe(0);

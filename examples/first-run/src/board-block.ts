@@ -1,4 +1,4 @@
-/* The board as lines under the story. */
+/* Renders the status board. */
 import { number, paint, type Style } from '@holdfast/example-common';
 import type { Board, Doing, Line } from './board.ts';
 import { letters } from './letters.ts';

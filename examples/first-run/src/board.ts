@@ -1,4 +1,4 @@
-/* What can be seen at one moment: each worker's state, the stock, who has held the lock. */
+/* Live status: each worker's state, the stock and the history of holders. */
 import { NAMES } from './crew.ts';
 import type { Report } from './protocol.ts';
 

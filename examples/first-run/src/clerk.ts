@@ -1,10 +1,10 @@
-/* One worker's work, the same in a process of its own and as a task in memory. */
+/* The worker logic, shared by child processes and in-memory tasks. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Holdfast } from 'holdfast';
 import type { Happening, Order, Round } from './protocol.ts';
 import type { Shop } from './shop.ts';
 
-/** Short, so that a dead holder is not waited for long. A live one renews its lease in the background. */
+/** Short, so that a crashed holder's lock expires quickly. A live one renews its lease in the background. */
 export const TTL_MS = 1_500;
 const WAIT_MS = 15_000;
 const THINK_MS = { least: 2, most: 5 };
@@ -19,7 +19,7 @@ export interface Desk {
 
 export class Clerk {
   private readonly desk: Desk;
-  /** Whether the last acquire was served by a release, and not by a free lock. */
+  /** Whether the last acquire was a hand-off from the previous holder. */
   private handedOff = false;
 
   constructor(desk: Desk) {
@@ -41,7 +41,7 @@ export class Clerk {
     while (await sellNext.call(this, round));
   }
 
-  /** A sale as one might write it at first: read, think, write back. Says whether there was anything to sell. */
+  /** A naive read-modify-write. Returns false when sold out. */
   private async sellOne(round: Round): Promise<boolean> {
     const { shop, name, tell } = this.desk;
     const stock = await shop.readStock(round);
@@ -79,7 +79,7 @@ export class Clerk {
     });
   }
 
-  /** Sends its token along with the write. What it does not do is look at the lease again right before it. */
+  /** Writes with the fencing token, deliberately without rechecking the lease. */
   private async write(busyMs: number): Promise<void> {
     const { holdfast, shop, name, tell } = this.desk;
     const lock = holdfast.lock('till', { ttlMs: TTL_MS, waitMs: WAIT_MS });
@@ -94,7 +94,7 @@ export class Clerk {
   }
 }
 
-/** As a long computation, or a pause of the whole machine: no timer fires meanwhile, and no signal handler runs. */
+/** Simulates a long computation or a VM pause: no timer fires meanwhile, and no signal handler runs. */
 function blockThread(ms: number): void {
   if (ms > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }

@@ -1,4 +1,4 @@
-/* Who held the lock from when to when, from the workers' own reports. */
+/* Reconstructs the hold intervals from the workers' reports. */
 import type { Report } from './protocol.ts';
 
 export interface Hold {
@@ -22,7 +22,7 @@ export function holdsIn(reports: readonly Report[]): Hold[] {
   return holds.sort((a, b) => a.token - b.token);
 }
 
-/** For each hold that was handed over: how long after the release before it. */
+/** The release-to-acquire latency of each hand-off. */
 export function handOffTimes(holds: readonly Hold[]): number[] {
   return holds.flatMap((hold, i) => {
     const before = holds[i - 1];
@@ -34,7 +34,7 @@ export function countOverlaps(holds: readonly Hold[]): number {
   return holds.filter((hold, i) => hold.beganAt < (holds[i - 1]?.endedAt ?? 0)).length;
 }
 
-/** The value that this share of all values does not exceed. */
+/** Nearest-rank percentile; `share` is between 0 and 1. */
 export function percentile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? 0;

@@ -17,8 +17,7 @@ redis-server or valkey-server from PATH, or a private copy unpacked into
 .servers/, or runs in memory. Set NO_COLOR to disable colours.
 `;
 
-const NEXT = `Read next, in README.md: "What else there is", "What it guarantees",
-"When not to trust a lock".`;
+const NEXT = `Next: README.md covers the features, the guarantees and their limits.`;
 
 await runProgram({
   help: HELP,

@@ -1,4 +1,4 @@
-/* What the orchestrator tells its workers, and what they report. Sent over IPC, so plain data only. */
+/* IPC messages between the parent and its workers. Plain data only. */
 import type { LeaseLostReason, ReleaseOutcome } from 'holdfast';
 
 /** Each round of selling has a stock of its own. */
@@ -8,16 +8,16 @@ export interface Opening {
   do: 'open';
   name: string;
   url: string;
-  /** In front of every key, so that nothing else on the server is touched. */
+  /** Key prefix that isolates this run from other data on the server. */
   prefix: string;
 }
 
 export type Order =
   /** Sells until nothing is left. */
   | { do: 'sell'; round: Round }
-  /** Holds the lock for so long. */
+  /** Holds the lock for `forMs`. */
   | { do: 'hold'; forMs: number }
-  /** Writes under the lock, and is busy for so long between its last check and the write. */
+  /** Writes under the lock, and blocks for `busyMs` between its last check and the write. */
   | { do: 'write'; busyMs: number };
 
 export type Happening =

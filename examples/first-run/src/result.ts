@@ -1,10 +1,10 @@
-/* What a run measured. `--json` prints exactly this. */
+/* The result of a run, as printed by `--json`. */
 
 export interface Sale {
   stock: number;
   sold: number;
   oversold: number;
-  /** What the buyers of sold-out tickets get back. */
+  /** The refund owed for oversold tickets. */
   toRefund: number;
   currency: string;
   tookMs: number;
@@ -16,13 +16,13 @@ export interface LockedSale extends Sale {
   /** From just before a release until the next holder's code runs. */
   medianMs: number;
   p99Ms: number;
-  /** Holds that began before the one before them was over. */
+  /** Holds that began before the previous one ended. */
   overlaps: number;
 }
 
 export interface Killed {
   ttlMs: number;
-  /** Left of the dead holder's lease at the kill, as the server said right before it. */
+  /** The lease's remaining TTL just before the kill, according to the server. */
   leftMs: number | undefined;
   nextAfterMs: number;
 }
@@ -30,12 +30,12 @@ export interface Killed {
 export interface Stopped {
   ttlMs: number;
   stoppedForMs: number;
-  /** From the stop until next waiter acquired the lock. */
+  /** From SIGSTOP until the next waiter acquired the lock. */
   nextAfterMs: number;
   refused: boolean;
-  /** The late writer's. */
+  /** The stale writer's fencing token. */
   token: number;
-  /** What the till had seen by then. */
+  /** The highest token that the store had seen. */
   highest: number;
 }
 
@@ -51,7 +51,7 @@ export interface Result {
   tookMs: number;
 }
 
-/** What a lock must not let happen, if it did happen in this run. */
+/** Describes the first violated invariant, if any. */
 export function broken({ withLock, stopped }: Result): string | undefined {
   if (withLock.oversold !== 0) return `with the lock ${withLock.oversold} tickets were oversold`;
   if (withLock.overlaps > 0) return `the lock had two holders at once, ${withLock.overlaps} times`;

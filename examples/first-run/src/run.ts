@@ -1,4 +1,4 @@
-/* The whole run: a place, workers, four scenes. */
+/* The whole run: a server, workers, four scenes. */
 
 import {
   type Cleanup,

@@ -1,10 +1,10 @@
-/* What the workers share: a stock, the list of sales, and a till that refuses old fencing tokens. */
+/* What the workers share: a stock, the list of sales, and a store that rejects stale fencing tokens. */
 import type { Redis } from 'ioredis';
 import type { Round } from './protocol.ts';
 
 export interface Written {
   accepted: boolean;
-  /** The highest token the till has seen. */
+  /** The highest token the store has seen. */
   highest: number;
 }
 
@@ -18,10 +18,10 @@ export interface Shop {
   writeToTill(token: number, by: string): Promise<Written>;
 }
 
-/** Long after the run, in case it is killed before it can tidy up. */
+/** Keys expire in case the run is killed before it cleans up. */
 const KEY_TTL_S = 600;
 
-/** Compares and writes in one step. That is all a resource has to do to be safe from late writers. */
+/** An atomic compare-and-write, which is all that a resource needs for fencing. */
 const TILL = `
 local highest = tonumber(redis.call('hget', KEYS[1], 'token') or '0')
 if tonumber(ARGV[1]) < highest then return { 0, string.format('%.0f', highest) } end
@@ -29,7 +29,7 @@ redis.call('hset', KEYS[1], 'token', ARGV[1], 'by', ARGV[2])
 redis.call('expire', KEYS[1], ARGV[3])
 return { 1, ARGV[1] }`;
 
-/** Every command is atomic by itself. What lies between two of them is not: that is what the lock is for. */
+/** Each command is atomic, but a sequence of them is not, hence the lock. */
 export class RedisShop implements Shop {
   constructor(
     private readonly redis: Redis,
@@ -71,7 +71,7 @@ export class RedisShop implements Shop {
   }
 }
 
-/** The same within one process: each call is a turn of the event loop away, as a server would be. */
+/** In-memory version. Each call yields to the event loop, as a round trip would. */
 export class MemoryShop implements Shop {
   private readonly stocks = new Map<Round, number>();
   private readonly sold = new Map<Round, string[]>();

@@ -1,4 +1,4 @@
-/* A worker process: opens its own connection, then does what it is told and reports. */
+/* A worker process: opens its own connection, then handles commands from the parent. */
 import { followOrders, machineNow } from '@holdfast/example-common/worker';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';

@@ -6,11 +6,11 @@ const ESCAPE = '\x1b';
 const start = starter(new URL('../dist/main.js', import.meta.url));
 const run = (args: string[] = [], env: Record<string, string> = {}) => start(args, env).ended;
 
-/** A private copy is unpacked before the clock of any test runs. */
+/** Unpack a server first if necessary, so that it does not count against a test's timeout. */
 beforeAll(() => findServer(), 200_000);
 
 describe('the first run', () => {
-  test('shows what goes wrong without a lock, and what a lock does about it, in plain lines', async () => {
+  test('oversells without a lock and not with one, in plain text', async () => {
     const { code, stdout, stderr } = await run();
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(Number(/without a lock.*sold \d+: oversold (\d+)/.exec(stdout)?.[1])).toBeGreaterThan(0);
@@ -28,7 +28,7 @@ describe('the first run', () => {
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(80);
   });
 
-  test('--json prints one document with what was measured, and nothing else', {
+  test('--json prints the measurements, and nothing else', {
     tags: ['extended'],
   }, async () => {
     const { code, stdout, stderr } = await run(['--json']);
@@ -44,7 +44,7 @@ describe('the first run', () => {
     expect(result.killed.leftMs).toBeLessThanOrEqual(result.killed.ttlMs);
   });
 
-  test('a server of REDIS_URL is left as it was, and its password is not shown', {
+  test('the REDIS_URL server is left unchanged, and its password is not shown', {
     tags: ['extended'],
   }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
@@ -58,7 +58,7 @@ describe('the first run', () => {
     expect(await server.command('GET', 'mine')).toBe('untouched');
   });
 
-  test('without any server it goes on in memory, and says what it leaves out', async () => {
+  test('falls back to memory without a server and reports the skipped scenes', async () => {
     const { code, stdout } = await run([], { HOLDFAST_TEST_SERVERS: 'none' });
     expect(code).toBe(0);
     expect(stdout).toContain('To install: apt install redis-server');
@@ -67,10 +67,10 @@ describe('the first run', () => {
   });
 });
 
-describe('what can go wrong at the start', () => {
+describe('startup errors', () => {
   const SENTENCE = /^REDIS_URL: [^\n]+\.\n$/;
 
-  test('a REDIS_URL where nobody listens is one sentence, without the password', async () => {
+  test('an unreachable REDIS_URL gives a one-line error without the password', async () => {
     const port = await closedPort();
     const url = `redis://me:hush%21@127.0.0.1:${port}/2`;
     const { code, stdout, stderr } = await run([], { REDIS_URL: url });
@@ -80,7 +80,7 @@ describe('what can go wrong at the start', () => {
     expect(stderr).not.toMatch(/hush/);
   });
 
-  test('a REDIS_URL with the wrong password is one sentence, without the password', async () => {
+  test('a REDIS_URL with the wrong password gives a one-line error without the password', async () => {
     await using server = await startServer({ password: 'right' });
     const { code, stderr } = await run([], { REDIS_URL: server.url.replace('right', 'wrong-one') });
     expect(code).toBe(1);
@@ -89,7 +89,7 @@ describe('what can go wrong at the start', () => {
     expect(stderr).not.toContain('wrong-one');
   });
 
-  test('a REDIS_URL that is no address is one sentence, without the text', async () => {
+  test('a malformed REDIS_URL gives a one-line error without the text', async () => {
     const { code, stderr } = await run([], {
       REDIS_URL: `redis://me:hush hush@127.0.0.1 :${await closedPort()}`,
     });
@@ -98,7 +98,7 @@ describe('what can go wrong at the start', () => {
     expect(stderr).not.toContain('hush');
   });
 
-  test('--help explains it; an unknown option is refused with the same text', async () => {
+  test('--help prints the usage; an unknown option is refused with the same text', async () => {
     const [help, wrong] = await Promise.all([run(['--help']), run(['--fast'])]);
     expect(help).toMatchObject({ code: 0, stderr: '' });
     expect(help.stdout).toMatch(/^Usage: /);
@@ -121,16 +121,16 @@ describe('Ctrl-C', () => {
   }
 
   test.each(['Without a lock'])(
-    'at "%s" ends with 130 and leaves no worker and no server behind',
+    'at "%s" exits with 130 and leaves no worker and no server behind',
     interruptAt,
   );
   test.each(['A holder is killed', 'SIGSTOP'])(
-    'at "%s" ends with 130 and leaves no worker and no server behind',
+    'at "%s" exits with 130 and leaves no worker and no server behind',
     { tags: ['extended'] },
     interruptAt,
   );
 
-  test('leaves no keys behind on a server of REDIS_URL', { tags: ['extended'] }, async () => {
+  test('leaves no keys behind on the REDIS_URL server', { tags: ['extended'] }, async () => {
     await using server = await startServer();
     const program = start([], { REDIS_URL: server.url });
     await program.printed('SIGSTOP');
@@ -139,7 +139,7 @@ describe('Ctrl-C', () => {
     expect(await server.command('KEYS', '*')).toEqual([]);
   });
 
-  test('right at the start ends with 130 too', async () => {
+  test('right at the start exits with 130 too', async () => {
     const program = start();
     await eventually(() => program.descendants().length > 0, { what: 'a first child' });
     const below = program.interrupt();

@@ -1,4 +1,4 @@
-/* What the marketplace writes down about its accounts. It knows nothing of semaphores: it is the judge. */
+/* The marketplace's per-account call counts, an independent check on the semaphore. */
 import { ACCOUNTS, BLOCKED_MS, LIMIT } from './rules.ts';
 
 /** One account's calls. */
@@ -25,10 +25,10 @@ class Page {
   }
 }
 
-/** Of one scene. */
+/** The counters for one scene. */
 export class Books {
   readonly pages: readonly Page[] = Array.from({ length: ACCOUNTS }, () => new Page());
-  /** Connections that broke before the answer. */
+  /** Connections that broke before the response. */
   brokenOff = 0;
 
   /** Accounts are numbered from 1. */

@@ -2,7 +2,7 @@
 import { startWorker, type Worker } from '@holdfast/testkit';
 import type { Opening, Order, Report, Tally } from './protocol.ts';
 
-/** Longer than it takes to start, or to come to rest, on a machine that has a lot to do. */
+/** Timeout for starting or draining, generous enough for a busy machine. */
 const PATIENCE_MS = 30_000;
 
 type ReportOf<K extends Report['is']> = Extract<Report, { is: K }>;

@@ -1,4 +1,4 @@
-/* What a scene comes to: by the marketplace's books, and by what the processes report. */
+/* Computes a scene's result from the marketplace's counters and the workers' reports. */
 import type { Books } from './books.ts';
 import { percentile } from './percentile.ts';
 import type { Tally } from './protocol.ts';

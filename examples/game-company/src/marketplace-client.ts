@@ -6,7 +6,7 @@ export class MarketplaceClient {
 
   constructor(private readonly port: number) {}
 
-  /** One offer in the name of an account. Resolves whether it was taken: 429 means that it was not. */
+  /** One offer in the name of an account. Resolves with false on a 429. */
   offer(account: number, signal?: AbortSignal): Promise<boolean> {
     const { agent, port } = this;
     const path = `/accounts/${account}/offers`;

@@ -1,9 +1,9 @@
 /*
- * The marketplace: an HTTP API that belongs to somebody else. It allows five calls at once per account, and counts them
+ * The marketplace: a third-party HTTP API. It allows five calls at once per account, and counts them
  * itself. A sixth call is refused with 429 "account blocked", and so is every call of the next 100 ms.
  *
  * Every open call counts, a refused one as well: refusing takes as long as working. So the count shows how many really
- * called at once. A call whose connection breaks counts until its work is done: the API has begun and does not look back.
+ * called at once. A call whose connection breaks counts until its work is done: the API does not cancel it.
  * That is the harder rule for the semaphore, since a dead process's calls go on without it.
  */
 import { once } from 'node:events';
@@ -54,7 +54,7 @@ export class Marketplace {
     });
     const admitted = books.page(account).begin(performance.now());
     await sleep(between(CALL_MS));
-    // Before the answer goes out: whoever has it may rely on this call counting no more.
+    // Decrement before responding, so that the caller can safely reuse its permit.
     books.page(account).end();
     if (response.destroyed) return;
     response.writeHead(admitted ? 200 : 429).end(admitted ? 'offered' : 'account blocked');

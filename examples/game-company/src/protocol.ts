@@ -1,24 +1,24 @@
-/* What the orchestrator tells its worker processes, and what they report. Sent over IPC, so plain data only. */
+/* IPC messages between the parent and its workers. Plain data only. */
 
 export interface Opening {
   do: 'open';
   name: string;
   url: string;
-  /** In front of every key, so that nothing else on the server is touched. */
+  /** Key prefix that isolates this run from other data on the server. */
   prefix: string;
   marketplacePort: number;
 }
 
 export type Order =
   | Opening
-  /** All tasks call, with or without asking the account's semaphore first, until they are told to rest. */
+  /** Starts calling the API; with `guarded`, under the account's semaphore. */
   | { do: 'work'; guarded: boolean }
   /** Each task finishes its call. */
   | { do: 'rest' };
 
-/** Of one process, from `work` to `rest`. */
+/** One process's statistics, from `work` to `rest`. */
 export interface Tally {
-  /** For each answer "busy": how long it took. */
+  /** The latency of each failed `tryAcquire`. */
   busyMs: number[];
   /** Leases that ended before their call did. */
   lost: number;

@@ -1,4 +1,4 @@
-/* What a run measured. `--json` prints exactly this. */
+/* The result of a run, as printed by `--json`. */
 import { LIMIT } from './rules.ts';
 
 /** A scene as the marketplace counted it. */
@@ -17,7 +17,7 @@ export interface Judged {
 }
 
 export interface Guarded extends Judged {
-  /** Answers "busy" of `tryAcquire`, and how long they took. */
+  /** The count and latency of failed `tryAcquire` calls. */
   busy: number;
   busyMedianMs: number;
   busyP99Ms: number;
@@ -29,29 +29,29 @@ export interface Guarded extends Judged {
 export interface DeadSeats {
   account: number;
   seats: number;
-  /** When these leases (the last of them) were to end, by what the server said right after the kill. */
+  /** Bounds on the expiry of the last lease, from an inspection right after the kill. */
   endsMs: { earliest: number; latest: number };
-  /** The last look that showed one of them was asked for then. */
+  /** Request time of the last inspection that still showed a lease. */
   lastSeenMs: number;
-  /** The answer that showed none of them any more came then. */
+  /** Reply time of the first inspection that showed none. */
   backAfterMs: number;
   /** Calls for this account meanwhile, through the permits that were left. */
   callsMeanwhile: number;
 }
 
-/** Busy answers are those of the processes that lived on: the dead one took its own with it. */
+/** The busy statistics cover only the surviving processes. */
 export interface Killed extends Guarded {
   ttlMs: number;
   /** Calls whose connection broke with the process. Those that were answered while it was stopped are not among them. */
   brokenOff: number;
   dead: DeadSeats[];
-  /** Of all accounts, by the other processes, until the last permit was back. */
+  /** Calls by the surviving processes until the last permit expired. */
   callsMeanwhile: number;
 }
 
 export interface Ending {
   accounts: number;
-  /** Permits that were still held when all had gone home. */
+  /** Permits that were still held after all workers stopped. */
   held: number;
   /** Accounts whose permits could be acquired all at once. */
   acquirable: number;
@@ -72,7 +72,7 @@ export interface Result {
 
 /** Server and orchestrator measure the same time with two clocks. */
 const CLOCKS_MS = 10;
-/** What a semaphore must not let happen, if it did happen in this run. */
+/** Describes the first violated invariant, if any. */
 export function broken({ withSemaphore, killed, ending }: Result): string | undefined {
   return overLimit(withSemaphore) ?? overLimit(killed) ?? wronglyBack(killed) ?? leftBehind(ending);
 }

@@ -1,6 +1,6 @@
-/* The numbers of the story. */
+/* Parameters of the simulation. */
 
-/** What the marketplace allows: so many calls at once per account. Every account's semaphore has the same limit. */
+/** The marketplace's limit on concurrent calls per account. Every account's semaphore has the same limit. */
 export const LIMIT = 5;
 export const ACCOUNTS = 20;
 /** The first few accounts get most of the calls, so that their limit is reached all the time. */
@@ -26,9 +26,9 @@ interface Range {
 export const CALL_MS: Range = { least: 10, most: 40 };
 /** Between two calls of a task. */
 export const PAUSE_MS: Range = { least: 80, most: 240 };
-/** After "busy", before the task tries its luck with another account. */
+/** After "busy", before the task tries another account. */
 export const BUSY_PAUSE_MS: Range = { least: 20, most: 60 };
-/** How long the marketplace punishes an account that went over the limit. */
+/** How long the marketplace blocks an account that went over the limit. */
 export const BLOCKED_MS = 100;
 
 export function between({ least, most }: Range): number {

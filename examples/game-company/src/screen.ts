@@ -1,14 +1,14 @@
-/* Where the story is told: lines, and on a terminal a block under them that is redrawn while the workers work. */
+/* Progress output: lines, and on a terminal a block under them that is redrawn while the workers work. */
 import { paint } from '@holdfast/example-common';
 
 export interface Screen {
   /** A heading, with an empty line before it. */
   heading(text: string): void;
   say(...lines: string[]): void;
-  /** Shows this block, always anew, until the end of the watch. */
+  /** Redraws this block until `endWatch()`. */
   watch(block: () => string[]): void;
   endWatch(): void;
-  /** Nothing is shown any more. May be called again. */
+  /** Stops output. Idempotent. */
   close(): void;
 }
 
@@ -17,9 +17,9 @@ const FRAME_MS = 100;
 export class LineScreen implements Screen {
   private open = true;
   private timer: NodeJS.Timeout | undefined;
-  /** Lines of the block that stand on the terminal now. */
+  /** The number of block lines currently on screen. */
   private height = 0;
-  /** A block needs a terminal that can move its cursor, and where no line is broken in two. */
+  /** A block needs a terminal that can move its cursor, and is wide enough not to wrap. */
   private readonly live = process.stdout.isTTY && process.env.TERM !== 'dumb' && process.stdout.columns >= 80;
 
   heading(text: string): void {
@@ -50,7 +50,7 @@ export class LineScreen implements Screen {
     this.height = block.length;
   }
 
-  /** In the place of the block. */
+  /** Overwrites the block. */
   private write(lines: string[]): void {
     const clear = this.height > 0 ? `\r\x1b[${this.height}A\x1b[J` : '';
     this.height = 0;

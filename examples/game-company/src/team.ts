@@ -27,7 +27,7 @@ export class Team {
     holdfast.on('lost', () => this.tally.lost++);
   }
 
-  /** Rejects as soon as a task fails; resolves when all rest. */
+  /** Rejects as soon as a task fails; resolves when all have stopped. */
   async work(guarded: boolean): Promise<void> {
     this.working = true;
     this.tally = { busyMs: [], lost: 0 };
@@ -55,7 +55,7 @@ export class Team {
     return true;
   }
 
-  /** The same call, if one of the account's permits is free. Says whether it was. */
+  /** The same call, if one of the account's permits is free. Returns false otherwise. */
   private async callWithSeat(account: number): Promise<boolean> {
     const askedAt = performance.now();
     await using lease = await this.seats(account).tryAcquire();
@@ -63,7 +63,7 @@ export class Team {
       this.tally.busyMs.push(performance.now() - askedAt);
       return false;
     }
-    // Should the permit be lost while the call runs, the call is broken off: somebody else may have the permit.
+    // Abort the call if the lease is lost, because another worker may now hold the permit.
     await this.marketplace.offer(account, lease.signal).catch((error: Error) => {
       if (!lease.lost) throw error;
     });

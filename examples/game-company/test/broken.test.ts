@@ -33,7 +33,7 @@ function result(changed: { [K in keyof Result]?: Partial<Result[K]> } = {}): Res
   };
 }
 
-test('a run as it should be has nothing to complain of, however bad it was without a semaphore', () => {
+test('a correct run passes, regardless of the unprotected scene', () => {
   expect(broken(result())).toBeUndefined();
 });
 
@@ -49,7 +49,7 @@ test.each([
     /still taken/,
   ],
   ['a permit held at the end', { ending: { held: 1 } }, /1 permits were still held/],
-  ['a permit that cannot be had', { ending: { acquirable: 19 } }, /only 19 accounts/],
-])('%s is noticed', (_, changed, sentence) => {
+  ['a permit that is unavailable', { ending: { acquirable: 19 } }, /only 19 accounts/],
+])('%s is detected', (_, changed, sentence) => {
   expect(broken(result(changed))).toMatch(sentence);
 });

@@ -6,11 +6,11 @@ const ESCAPE = '\x1b';
 const start = starter(new URL('../dist/main.js', import.meta.url));
 const run = (args: string[] = [], env: Record<string, string> = {}) => start(args, env).ended;
 
-/** A private copy is unpacked before the clock of any test runs. */
+/** Unpack a server first if necessary, so that it does not count against a test's timeout. */
 beforeAll(() => findServer(), 200_000);
 
 describe('the game company', { tags: ['extended'] }, () => {
-  test('tells in plain lines what goes wrong without a semaphore, and what one does about it', async () => {
+  test('exceeds the limit without a semaphore and not with one, in plain text', async () => {
     const { code, stdout, stderr } = await run();
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(Number(/one with (\d+) calls at once/.exec(stdout)?.[1])).toBeGreaterThan(5);
@@ -24,7 +24,7 @@ describe('the game company', { tags: ['extended'] }, () => {
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(80);
   });
 
-  test('--json prints one document with what was measured; a server of REDIS_URL is left as it was', async () => {
+  test('--json prints the measurements; the REDIS_URL server is left unchanged', async () => {
     await using server = await startServer({ password: 'se/cr et' });
     await server.command('SET', 'mine', 'untouched');
     const { code, stdout, stderr } = await run(['--json'], { REDIS_URL: server.url });
@@ -52,14 +52,14 @@ describe('the game company', { tags: ['extended'] }, () => {
   });
 });
 
-describe('what can go wrong at the start', () => {
-  test('without any server it says so in one sentence', async () => {
+describe('startup errors', () => {
+  test('without any server it prints a one-line error', async () => {
     const { code, stdout, stderr } = await run([], { HOLDFAST_TEST_SERVERS: 'none' });
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
     expect(stderr).toMatch(/^This example needs a Redis or Valkey server, but none was found [^\n]+\.\n$/);
   });
 
-  test('a REDIS_URL where nobody listens is one sentence, without the password', async () => {
+  test('an unreachable REDIS_URL gives a one-line error without the password', async () => {
     const url = `redis://me:hush%21@127.0.0.1:${await closedPort()}/2`;
     const { code, stdout, stderr } = await run([], { REDIS_URL: url });
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
@@ -67,7 +67,7 @@ describe('what can go wrong at the start', () => {
     expect(stderr).not.toMatch(/hush/);
   });
 
-  test('--help explains it; an unknown option is refused with the same text', async () => {
+  test('--help prints the usage; an unknown option is refused with the same text', async () => {
     const [help, wrong] = await Promise.all([run(['--help']), run(['--fast'])]);
     expect(help).toMatchObject({ code: 0, stderr: '' });
     expect(help.stdout).toMatch(/^Usage: npm run game-company/);
@@ -78,7 +78,7 @@ describe('what can go wrong at the start', () => {
 
 describe('Ctrl-C', { tags: ['extended'] }, () => {
   test.each(['With a semaphore', 'SIGKILL to process'])(
-    'at "%s" ends with 130 and leaves no worker and no server behind',
+    'at "%s" exits with 130 and leaves no worker and no server behind',
     async (moment) => {
       const program = start([], {});
       await program.printed(moment);
@@ -90,7 +90,7 @@ describe('Ctrl-C', { tags: ['extended'] }, () => {
     },
   );
 
-  test('leaves no keys behind on a server of REDIS_URL', async () => {
+  test('leaves no keys behind on the REDIS_URL server', async () => {
     await using server = await startServer();
     const program = start([], { REDIS_URL: server.url });
     await program.printed('With a semaphore');

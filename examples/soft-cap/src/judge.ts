@@ -1,8 +1,8 @@
-/* How many queries ran at once, as the database saw it: it knows nothing of Redis or permits but the tokens. */
+/* Measures concurrency at the database, which sees only fencing tokens. */
 import { Phase } from './phase.ts';
 
 export class Judge {
-  /** Queries whose sender hung up before the answer. */
+  /** Queries whose sender hung up before the response. */
   interrupted = 0;
   private readonly running = new Set<number>();
   private readonly finished = new Set<number>();
@@ -16,7 +16,7 @@ export class Judge {
     return this.running.size + this.finished.size;
   }
 
-  /** From here on, whoever had a permit before. `phase.know` tells who that was. */
+  /** Starts measuring a new limit. `know` supplies the existing holders. */
   beginPhase(limit: number): Phase {
     this.phase = new Phase(limit, this.count);
     return this.phase;

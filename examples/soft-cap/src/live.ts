@@ -1,4 +1,4 @@
-/* For a terminal: what can be seen at this moment. */
+/* The live status block. */
 import { paint } from '@holdfast/example-common';
 import type { Judge } from './judge.ts';
 import { bar, type Timeline } from './timeline.ts';

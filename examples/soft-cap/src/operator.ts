@@ -1,4 +1,4 @@
-/* Changes the limit while all are working, and measures what comes of it. */
+/* Changes the limit while all are working, and measures the effect. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { good, machineNow, ms } from '@holdfast/example-common';
 import { eventually } from '@holdfast/testkit';
@@ -9,13 +9,13 @@ import type { Stage } from './stage.ts';
 /** How long the workers go on under each limit. */
 const PHASE_MS = 1_800;
 
-/** Also on a very busy machine. */
+/** Generous enough for a very busy machine. */
 const PATIENT = { withinMs: 20_000, everyMs: 5 };
 
-/** Its figures are final when the next one begins. */
+/** A phase's figures, final once the next phase starts. */
 export type Measured = () => Change;
 
-/** The first limit: nobody is there yet. */
+/** Sets the initial limit before any worker starts. */
 export async function start(stage: Stage, limit: number, work: () => void): Promise<Measured> {
   const phase = stage.judge.beginPhase(limit);
   await stage.permits.setLimit(limit);
@@ -63,7 +63,7 @@ function begun({ begins }: Phase, count: number): Promise<number> {
   return eventually(() => begins[count - 1], { ...PATIENT, what: `${count} queries to begin` });
 }
 
-/** Tells the judge who holds a permit by now. @returns how many wait */
+/** Records the current holders. @returns the queue length */
 async function meetHolders({ permits, judge }: Stage): Promise<number> {
   const { leases, queueLength } = await permits.inspect();
   judge.know(leases.map(({ fencingToken }) => fencingToken));

@@ -6,9 +6,9 @@ export class Phase {
   readonly beganAt = machineNow();
   /** When each query began, in order. */
   readonly begins: number[] = [];
-  /** The most queries at once. */
+  /** Peak concurrency. */
   max: number;
-  /** The same, since no more than `limit` of those that held a permit before are left. */
+  /** Peak concurrency after the earlier holders have drained to `limit`. */
   maxAfterReached = 0;
   reachedAt: number | undefined;
   /** When the first query began whose permit is newer than the change, and how many of those before had ended by then. */
@@ -16,7 +16,7 @@ export class Phase {
   endedBefore = 0;
   /** How many held a permit right after the change. */
   holders = 0;
-  /** Queries with a newer permit that began above the limit: none may. */
+  /** Queries with a newer permit that began above the limit; must be 0. */
   tooMany = 0;
   private before: Set<number> | undefined;
 
@@ -51,7 +51,7 @@ export class Phase {
     this.endedBefore = this.holders - stillThere;
   }
 
-  /** One that was granted before, but whose query is still on its way, counts as well. */
+  /** Earlier holders count even if their queries have not arrived yet. */
   private look(running: number): void {
     if (this.reachedAt !== undefined || !this.before) return;
     if (running <= this.limit && this.before.size <= this.limit) this.reachedAt = machineNow();

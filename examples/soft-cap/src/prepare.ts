@@ -1,4 +1,4 @@
-/* What the scenes need: a database, worker processes, and a place to tell what happens. */
+/* What the scenes need: a database, worker processes, and the output. */
 import {
   type Cleanup,
   dim,

@@ -1,8 +1,8 @@
-/* What the program tells its workers, and what they report. Sent over IPC, so plain data only. */
+/* IPC messages between the parent and its workers. Plain data only. */
 import type { Told } from '@holdfast/example-common';
 import type { LeaseLostReason } from 'holdfast';
 
-/** The one semaphore of this example: how many queries the database shall have to bear at once. */
+/** The one semaphore of this example: it limits concurrent database queries. */
 export const CAP = { name: 'database', ttlMs: 5_000 };
 export const TASKS = 6;
 /** What each worker process believes the limit to be. The last one was started with an old configuration. */
@@ -12,15 +12,15 @@ export type Order =
   | {
       do: 'open';
       url: string;
-      /** In front of every key, so that nothing else on the server is touched. */
+      /** Key prefix that isolates this run from other data on the server. */
       prefix: string;
       limit: number;
       /** Address of the database. */
       database: string;
     }
-  /** Runs so many tasks, each of which sends one query after the other. */
+  /** Starts `tasks` query loops. */
   | { do: 'work'; tasks: number }
-  /** Lets the queries under way end, and begins no more. */
+  /** Finishes in-flight queries and stops. */
   | { do: 'stop' };
 
 export type Happening =

@@ -1,15 +1,15 @@
-/* What a run measured. `--json` prints exactly this. Times in ms. */
+/* The result of a run, as printed by `--json`. Times in ms. */
 
 /** From one `setLimit` to the next. */
 export interface Change {
   /** 0: none was set. */
   from: number;
   to: number;
-  /** From the call of `setLimit` to its answer. */
+  /** The latency of `setLimit`. */
   answeredAfterMs: number;
   /** How many held a permit right after. */
   holders: number;
-  /** Until as many more queries had begun as it was raised by; `null` when it was not. */
+  /** Time until a query had begun for every added permit; `null` unless the limit was raised. */
   servedAfterMs: number | null;
   /** Until the first query with a newer permit began, and how many of the holders had ended by then. */
   admittedAfterMs: number | null;
@@ -42,7 +42,7 @@ export interface Result {
   interrupted: number;
   lost: number;
   changes: Change[];
-  /** For each worker, the limit it was started with and how often it was told that another one counts. */
+  /** For each worker, the limit it was started with and its number of mismatch warnings. */
   warnings: { worker: string; limit: number; times: number }[];
   warning: string;
   timeline: Moment[];
@@ -50,7 +50,7 @@ export interface Result {
   tookMs: number;
 }
 
-/** What must not happen, if it did happen in this run. */
+/** Describes the first violated invariant, if any. */
 export function broken({ changes, interrupted, lost, warnings, end }: Result): string | undefined {
   const untold = warnings.filter(({ times }) => times !== 1);
   return [

@@ -1,4 +1,4 @@
-/* The whole run: a place, workers, an operator who changes his mind three times, and the end. */
+/* The whole run: a server, workers, three limit changes, and shutdown. */
 import { type Cleanup, type MakeStory, machineNow, needPlace } from '@holdfast/example-common';
 import { lower, type Measured, raise, start } from './operator.ts';
 import { prepare } from './prepare.ts';

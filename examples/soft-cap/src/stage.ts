@@ -1,4 +1,4 @@
-/* What every scene has at hand. */
+/* The context shared by all scenes. */
 import type { Member, Reports, Story } from '@holdfast/example-common';
 import type { Semaphore } from 'holdfast';
 import type { Judge } from './judge.ts';
@@ -10,7 +10,7 @@ export interface Stage {
   readonly members: readonly Member<Order, Report>[];
   readonly reports: Reports<Report>;
   readonly judge: Judge;
-  /** The operator's. It believes no limit of its own: it sets them. */
+  /** The operator's handle, created without a limit. */
   readonly permits: Semaphore;
   readonly timeline: Timeline;
   readonly warnings: Warnings;

@@ -1,4 +1,4 @@
-/* The summary at the end, from what was measured. */
+/* The summary table. */
 import { bad, good, ms } from '@holdfast/example-common';
 import Table from 'cli-table3';
 import type { Change, Result } from './result.ts';

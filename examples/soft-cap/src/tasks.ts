@@ -9,7 +9,7 @@ export class Tasks {
   private readonly permits: Semaphore;
   private readonly stopping = new AbortController();
 
-  /** @param limit counts only until somebody has stored another one */
+  /** @param limit applies only until a limit is stored with `setLimit` */
   constructor({ database, holdfast, limit }: { database: string; holdfast: Holdfast; limit: number }) {
     this.database = database;
     this.permits = holdfast.semaphore(CAP.name, { limit, ttlMs: CAP.ttlMs, waitMs: WAIT_MS });
@@ -31,7 +31,7 @@ export class Tasks {
       try {
         await this.permits.use((lease) => this.query(lease), { signal });
       } catch (error) {
-        if (error === signal.reason) return sent; // the wait was cancelled; a query under way never is
+        if (error === signal.reason) return sent; // the wait was cancelled; an in-flight query never is
         throw error;
       }
     }

@@ -6,7 +6,7 @@ import type { Judge } from './judge.ts';
 import type { Moment } from './result.ts';
 
 const LOOK_EVERY_MS = 100;
-/** A row for each half second; one for each look while more are held than the limit allows. */
+/** A row for each half second; one per poll while more are held than the limit allows. */
 const ROW_EVERY_MS = 500;
 
 export const HEADER = dim('     time  limit  held  free  waiting   running in the database');

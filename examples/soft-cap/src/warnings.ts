@@ -1,4 +1,4 @@
-/* What the library told the workers that is not as it should be. */
+/* Collects the workers' warnings and lost leases. */
 import { dim, type Story } from '@holdfast/example-common';
 import { CONFIGURED, type Report } from './protocol.ts';
 
@@ -8,7 +8,7 @@ const WIDTH = 72;
 export class Warnings {
   /** Leases that ended while a query ran. */
   lost = 0;
-  /** The first text of all. */
+  /** The message of the first warning. */
   first = '';
   private readonly told: string[] = [];
   private readonly story: Story;
@@ -22,7 +22,7 @@ export class Warnings {
     if (report.is === 'warned' && report.code === CODE) this.limitDiffers(report.from, report.message);
   }
 
-  /** How often this worker was told that its limit does not count. */
+  /** The number of limit mismatch warnings for this worker. */
   times(worker: string): number {
     return this.told.filter((each) => each === worker).length;
   }

@@ -7,7 +7,7 @@ const start = starter(new URL('../dist/main.js', import.meta.url));
 /** Long for a query that waits for nothing, short for a busy machine. */
 const BUSY_MS = 2_000;
 
-/** A private copy is unpacked before the clock of any test runs. */
+/** Unpack a server first if necessary, so that it does not count against a test's timeout. */
 beforeAll(() => findServer(), 200_000);
 
 /** Only the two full runs overlap, as they mostly wait. A program that is starting would starve the leases of one that is running. */
@@ -61,7 +61,7 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     }
   }
 
-  test.concurrent('tells it in plain lines, on a server of REDIS_URL that is left as it was', {
+  test.concurrent('prints plain text and leaves the REDIS_URL server unchanged', {
     tags: ['extended'],
   }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
@@ -86,20 +86,20 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     expect(survivors(below)).toEqual([]);
   }
 
-  test.each(['1  The limit is 4'])('Ctrl-C at "%s" ends with 130 and leaves no process behind', interruptAt);
+  test.each(['1  The limit is 4'])('Ctrl-C at "%s" exits with 130 and leaves no process behind', interruptAt);
   test.each(['3  The operator lowers it'])(
-    'Ctrl-C at "%s" ends with 130 and leaves no process behind',
+    'Ctrl-C at "%s" exits with 130 and leaves no process behind',
     { tags: ['extended'] },
     interruptAt,
   );
 
-  test('without any server it says so in one sentence', async () => {
+  test('without any server it prints a one-line error', async () => {
     const { code, stdout, stderr } = await start([], { HOLDFAST_TEST_SERVERS: 'none' }).ended;
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
     expect(stderr).toMatch(/^This example needs a Redis or Valkey server[^\n]+\.\n$/);
   });
 
-  test('--help explains it', async () => {
+  test('--help prints the usage', async () => {
     const { code, stdout } = await start(['--help']).ended;
     expect(code).toBe(0);
     expect(stdout).toMatch(/^Usage: npm run soft-cap /);

@@ -1,13 +1,13 @@
-/* For a terminal: who sits where at this moment. */
+/* The live status block. */
 import { dim, good, machineNow, number, paint } from '@holdfast/example-common';
 import type { Connection, Judge } from './judge.ts';
 import { type Report, SEATS } from './protocol.ts';
 
 export class Board {
   ttlMs = 1;
-  /** In the order in which they had asked. */
+  /** In request order. */
   readonly asked: string[] = [];
-  /** In the order in which they got a slot. */
+  /** In grant order. */
   readonly seated: string[] = [];
 
   see(report: Report): void {

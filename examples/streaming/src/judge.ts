@@ -1,7 +1,7 @@
-/* Who was connected from when to when, as the server saw it: it knows nothing of Redis, leases or limits. */
+/* The stream server's connection log, an independent check on the semaphore. */
 import { machineNow } from '@holdfast/example-common';
 
-/** What a subscriber shows at the door. */
+/** The credentials in a subscriber's request. */
 export interface Ticket {
   subscriber: string;
   seat: number;
@@ -14,7 +14,7 @@ export interface Connection extends Ticket {
   closedAt: number | undefined;
   /** Events pushed to it. */
   sent: number;
-  /** Still there when somebody with a newer token for its slot came, so the server ended it. */
+  /** Closed by the server because a newer fencing token claimed its slot. */
   displaced: boolean;
 }
 

@@ -1,4 +1,4 @@
-/* What the scenes need: subscriber processes, and a proxy before Redis for one of them. */
+/* What the scenes need: subscriber processes, and a proxy in front of Redis for one of them. */
 import { type Cleanup, Member, machineNow, type Place, Reports, type Story } from '@holdfast/example-common';
 import { startProxy, type TcpProxy } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
@@ -18,9 +18,9 @@ interface Parts {
   cleanup: Cleanup;
 }
 
-/** Short, so that a dead subscriber is not waited for long. Who is not run for two thirds of it loses its slot: */
+/** Short, so that a crashed subscriber's slot expires quickly. A stall of two thirds of the TTL loses the lease. */
 export const TTL_MS = 1_000;
-/** so it is longer where it took long to start everybody, since this machine has other things to do. */
+/** A slow startup indicates a busy machine, which gets a longer TTL. */
 const BUSY = { startMs: 2_500, ttlMs: 3_000 };
 
 /** @returns when every subscriber is ready, and none has asked for a slot */

@@ -50,7 +50,7 @@ export class PriceServer {
     response.flushHeaders();
   }
 
-  /** A slot belongs to its highest token: a holder that sleeps through the end of its lease is found out here. */
+  /** A slot belongs to its highest token: this fences off a holder that was paused past its expiry. */
   private makeRoom({ seat, token }: Ticket): boolean {
     const before = this.judge.open.find((connection) => connection.seat === seat);
     if (!before) return true;

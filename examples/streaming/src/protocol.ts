@@ -1,4 +1,4 @@
-/* What the program tells its subscribers, and what they report. Sent over IPC, so plain data only. */
+/* IPC messages between the parent and its workers. Plain data only. */
 import type { Told } from '@holdfast/example-common';
 import type { LeaseLostReason } from 'holdfast';
 
@@ -10,22 +10,22 @@ export const NAMES = ['A', 'B', 'C', 'D', 'E', 'F', 'G'];
 export type Order =
   | {
       do: 'open';
-      /** Of Redis, or of the proxy before it. */
+      /** The URL of Redis or of the proxy in front of it. */
       url: string;
       /** The name in the server's certificate, where the address is the proxy's. */
       servername: string | undefined;
       ttlMs: number;
-      /** In front of every key, so that nothing else on the server is touched. */
+      /** Key prefix that isolates this run from other data on the server. */
       prefix: string;
-      /** Of the stream of prices. */
+      /** The URL of the price stream. */
       stream: string;
     }
   /** Takes a slot, waiting for it if need be, and listens until it leaves or loses the slot. */
   | { do: 'subscribe' }
-  /** Ends the connection, then gives the slot back. */
+  /** Ends the connection, then releases the slot. */
   | { do: 'leave' };
 
-/** What one subscription has seen, from its slot to its end. */
+/** Statistics of one subscription. */
 export interface Heard {
   token: number;
   renewals: number;
@@ -43,7 +43,7 @@ export type Happening =
   | { is: 'listening' }
   /** `lease.signal` aborted. `endsAt`: when the validity ends, by what the lease said at its last renewal. */
   | { is: 'told'; reason: LeaseLostReason | undefined; endsAt: number }
-  /** The connection is closed, the slot not yet given back. */
+  /** The connection is closed, the slot not yet released. */
   | ({ is: 'closed' } & Heard)
   | { is: 'done' };
 

@@ -1,12 +1,12 @@
-/* What a run measured. `--json` prints exactly this. Times in ms. */
+/* The result of a run, as printed by `--json`. Times in ms. */
 
 export interface Kept {
   subscriber: string;
   token: number;
-  /** The same lease all that time, by the server's own account at the end. */
+  /** Whether Redis still reported the original fencing token at the end. */
   sameToken: boolean;
   heldForMs: number;
-  /** How often the lease would have ended without renewals. */
+  /** The hold time as a multiple of the TTL. */
   ttls: number;
   renewals: number;
   events: number;
@@ -23,7 +23,7 @@ export interface HandedOver {
 export interface CutOff {
   subscriber: string;
   next: string;
-  /** All from the moment when its connection to Redis went silent. */
+  /** These times are relative to the start of the partition. */
   toldAfterMs: number;
   leaseEndsAfterMs: number;
   closedAfterMs: number;
@@ -39,7 +39,7 @@ export interface CutOff {
 export interface Killed {
   subscriber: string;
   next: string;
-  /** Left of the dead one's lease, as Redis said right before. */
+  /** The lease's remaining TTL just before the kill, according to the server. */
   leftMs: number | undefined;
   nextAfterMs: number;
 }
@@ -49,9 +49,9 @@ export interface Result {
   seats: number;
   subscribers: number;
   ttlMs: number;
-  /** In the order in which they got a slot. */
+  /** In grant order. */
   seated: string[];
-  /** In the order in which they had asked. */
+  /** In request order. */
   asked: string[];
   handedOver: HandedOver;
   cutOff: CutOff;
@@ -63,7 +63,7 @@ export interface Result {
   tookMs: number;
 }
 
-/** What must not happen, if it did happen in this run. */
+/** Describes the first violated invariant, if any. */
 export function broken(result: Result): string | undefined {
   return [...brokenSeats(result), ...brokenLeases(result)][0];
 }
@@ -83,7 +83,7 @@ function brokenSeats({ connections, seats, seated, asked, cutOff, end }: Result)
 
 function brokenLeases({ cutOff, kept, killed, ttlMs }: Result): string[] {
   const { toldAfterMs, leaseEndsAfterMs, closedAfterMs, nextAfterMs } = cutOff;
-  // A busy machine may run a process late by some of this without anybody being to blame.
+  // Tolerance for scheduling delays on a busy machine.
   const busyMs = ttlMs / 2;
   return [
     toldAfterMs > leaseEndsAfterMs + busyMs && 'the partitioned subscriber was notified after its lease had ended',

@@ -1,4 +1,4 @@
-/* The whole run: a place, a stream, subscribers, six scenes. */
+/* The whole run: a server, a stream, subscribers, six scenes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type Cleanup,
@@ -22,7 +22,7 @@ import { keep } from './scenes/kept.ts';
 import { kill } from './scenes/killed.ts';
 import { queueUp, type Stage, type Visit } from './stage.ts';
 
-/** Time to read, and for renewals to be at work. */
+/** Time to read, and for renewals to run. */
 const PAUSE_MS = 800;
 
 export async function run(makeStory: MakeStory, cleanup: Cleanup): Promise<Result> {
@@ -73,6 +73,6 @@ async function play(stage: Stage) {
 /** Redis can be reached again. Its slot is somebody else's by now, so it waits behind the others. */
 async function comeBack(stage: Stage): Promise<Visit> {
   stage.proxy.heal();
-  stage.proxy.cut(); // what has lost bytes stays silent; a new connection does not
+  stage.proxy.cut(); // force a reconnect, since the old connection has lost bytes
   return queueUp(stage, CUT_OFF);
 }

@@ -1,4 +1,4 @@
-/* What every scene has at hand. */
+/* The context shared by all scenes. */
 import type { Member, ReportOf, Reports, Story } from '@holdfast/example-common';
 import { eventually, type TcpProxy } from '@holdfast/testkit';
 import type { Semaphore } from 'holdfast';
@@ -11,12 +11,12 @@ export interface Stage {
   readonly server: PriceServer;
   /** In front of Redis, for the one subscriber that will be cut off. */
   readonly proxy: TcpProxy;
-  /** Used here for looking only, until the end. */
+  /** Used only for inspection until the last scene. */
   readonly seats: Semaphore;
-  /** Of every lease. */
+  /** The TTL of every lease. */
   readonly ttlMs: number;
   readonly story: Story;
-  /** Who asks for a slot is noted here. */
+  /** Subscriber names, in request order. */
   readonly asked: string[];
 }
 
@@ -26,7 +26,7 @@ export function member({ members }: Stage, name: string): Member<Order, Report> 
   return found;
 }
 
-/** What comes of asking for a slot. */
+/** A pending subscription. */
 export interface Visit {
   readonly name: string;
   readonly seated: Promise<ReportOf<Report, 'seated'>>;
@@ -41,7 +41,7 @@ export function subscribe(stage: Stage, name: string): Visit {
   return { name, seated, listening };
 }
 
-/** Asks, and is in the queue behind those who asked before. */
+/** Subscribes, and resolves once the subscriber is queued. */
 export async function queueUp(stage: Stage, name: string): Promise<Visit> {
   const { queueLength } = await stage.seats.inspect();
   const visit = subscribe(stage, name);
@@ -50,7 +50,7 @@ export async function queueUp(stage: Stage, name: string): Promise<Visit> {
   return visit;
 }
 
-/** Ends its connection and gives its slot back. */
+/** Ends its connection and releases its slot. */
 export async function leave(stage: Stage, name: string): Promise<ReportOf<Report, 'closed'>> {
   const closed = stage.reports.until('closed', name);
   const done = stage.reports.until('done', name);

@@ -1,4 +1,4 @@
-/* A subscriber process: opens its own connection to Redis, then does what it is told and reports. */
+/* A subscriber process: opens its own connection to Redis, then handles commands from the parent. */
 import { followOrders, tell, workerName } from '@holdfast/example-common/worker';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
@@ -10,7 +10,7 @@ let subscriber: Subscriber | undefined;
 async function open({ url, servername, ttlMs, prefix, stream }: Order & { do: 'open' }): Promise<void> {
   const redis = servername ? new Redis(url, { tls: { servername } }) : new Redis(url);
   redis.on('error', () => {}); // a command that fails is reported; ioredis would print each attempt
-  // Both once before it counts: what is loaded at first use may keep a busy machine longer than a lease lasts.
+  // Warm up both clients: on a busy machine, lazy loading can take longer than the TTL.
   await Promise.all([redis.ping(), fetch(stream, { method: 'HEAD' })]);
   const name = workerName();
   const label = `subscriber ${name}`;

@@ -1,4 +1,4 @@
-/* The summary at the end, from what was measured. */
+/* The summary table. */
 import { bad, good, ms, number } from '@holdfast/example-common';
 import Table from 'cli-table3';
 import type { Result } from './result.ts';

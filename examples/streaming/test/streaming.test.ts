@@ -6,12 +6,12 @@ import type { Result } from '../src/result.ts';
 const startProgram = starter(new URL('../dist/main.js', import.meta.url));
 /** The program allows for delays of half a ttl, and cannot tell at its start how busy the machine will become. */
 const start: typeof startProgram = (args, env) => startProgram(args, { STREAMING_TTL_MS: '3000', ...env });
-/** A private copy is unpacked before the clock of any test runs. */
+/** Unpack a server first if necessary, so that it does not count against a test's timeout. */
 beforeAll(() => findServer(), 200_000);
 
 /** Only the two full runs overlap, as they mostly wait. A program that is starting would starve the leases of one that is running. */
 describe('the streaming example', { timeout: 120_000 }, () => {
-  test.concurrent('--json prints one document: never more connections than slots, whatever happens to whom', {
+  test.concurrent('--json prints one document: never more connections than slots, despite failures', {
     tags: ['extended'],
   }, async () => {
     const { code, stdout, stderr } = await start(['--json']).ended;
@@ -51,7 +51,7 @@ describe('the streaming example', { timeout: 120_000 }, () => {
     expect(Number.isSafeInteger(kept.token)).toBe(true);
   }
 
-  test.concurrent('tells it in plain lines, on a server of REDIS_URL that is left as it was', {
+  test.concurrent('prints plain text and leaves the REDIS_URL server unchanged', {
     tags: ['extended'],
   }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
@@ -76,14 +76,14 @@ describe('the streaming example', { timeout: 120_000 }, () => {
     expect(survivors(below)).toEqual([]);
   }
 
-  test.each(['1  The slots fill'])('Ctrl-C at "%s" ends with 130 and leaves no process behind', interruptAt);
+  test.each(['1  The slots fill'])('Ctrl-C at "%s" exits with 130 and leaves no process behind', interruptAt);
   test.each(['Nothing gets through', 'SIGKILL'])(
-    'Ctrl-C at "%s" ends with 130 and leaves no process behind',
+    'Ctrl-C at "%s" exits with 130 and leaves no process behind',
     { tags: ['extended'] },
     interruptAt,
   );
 
-  test('without any server, or with a wrong REDIS_URL, it says so in one sentence', async () => {
+  test('without any server, or with a wrong REDIS_URL, it prints a one-line error', async () => {
     const none = await start([], { HOLDFAST_TEST_SERVERS: 'none' }).ended;
     expect(none).toMatchObject({ code: 1, stdout: '' });
     expect(none.stderr).toMatch(/^This example needs a Redis or Valkey server[^\n]+\.\n$/);
@@ -94,7 +94,7 @@ describe('the streaming example', { timeout: 120_000 }, () => {
     expect(wrong.stderr).not.toContain('hush');
   });
 
-  test('--help explains it', async () => {
+  test('--help prints the usage', async () => {
     const { code, stdout } = await start(['--help']).ended;
     expect(code).toBe(0);
     expect(stdout).toMatch(/^Usage: npm run streaming /);

@@ -7,7 +7,7 @@ import type { WorkerProcess } from '../crew.ts';
 import type { Killed } from '../result.ts';
 import { allDo, type Stage } from './scene.ts';
 
-/** Long enough for the background renewal to be at work. */
+/** Long enough for the background renewal to run. */
 const HOLD_FIRST_MS = 800;
 
 export async function killed(
@@ -34,7 +34,7 @@ async function holdFirst({ reports }: Stage, victim: WorkerProcess): Promise<voi
   await holds;
 }
 
-/** As the server knows it. */
+/** Reads the state from Redis. */
 async function sayWhoHolds({ view }: Stage, holdfast: Holdfast): Promise<number | undefined> {
   const { holder, queueLength, remainingMs } = await holdfast.inspect('desk');
   const left = remainingMs === undefined ? 'no time' : ms(remainingMs);

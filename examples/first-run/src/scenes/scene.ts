@@ -4,7 +4,7 @@ import type { Worker } from '../crew.ts';
 import type { Order, Report } from '../protocol.ts';
 import type { Shop } from '../shop.ts';
 
-/** What every scene has at hand. */
+/** The context shared by all scenes. */
 export interface Stage {
   readonly workers: readonly Worker[];
   readonly reports: Reports<Report>;
@@ -17,7 +17,7 @@ export const STOCK = 200;
 export const PRICE = 40;
 export const CURRENCY = 'euros';
 
-/** Gives all the same order, and waits until all have done it. */
+/** Sends the command to all workers and waits for them to finish. */
 export async function allDo(stage: Stage, workers: readonly Worker[], order: Order): Promise<void> {
   const done = workers.map(({ name }) => stage.reports.until('done', name));
   for (const worker of workers) worker.send(order);

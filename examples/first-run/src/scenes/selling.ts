@@ -3,7 +3,7 @@ import type { Round } from '../protocol.ts';
 import type { Sale } from '../result.ts';
 import { allDo, CURRENCY, PRICE, STOCK, type Stage } from './scene.ts';
 
-/** All workers sell one stock, each as long as it sees something left. The result is what they recorded. */
+/** Runs the workers until the stock is sold out, and counts the recorded sales. */
 export async function sellAll(stage: Stage, round: Round): Promise<Sale> {
   const { shop, workers } = stage;
   await shop.open(round, STOCK);

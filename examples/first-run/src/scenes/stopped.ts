@@ -5,7 +5,7 @@ import type { Report } from '../protocol.ts';
 import type { Stopped } from '../result.ts';
 import type { Stage } from './scene.ts';
 
-/** The stop has to fall into this time between the last check and the write. It is over before the lease is. */
+/** The window between the lease check and the write in which SIGSTOP must arrive. Shorter than the TTL. */
 const BUSY_MS = 1_200;
 
 export async function stopped(stage: Stage, victim: WorkerProcess, next: WorkerProcess): Promise<Stopped> {

@@ -1,4 +1,4 @@
-/* Whose permits are taken, as `inspect` tells it. All times are from the moment when the process was stopped. */
+/* Tracks a killed process's permits with `inspect`. All times are from the moment when the process was stopped. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ms } from '@holdfast/example-common';
 import type { SemaphoreHolder } from 'holdfast';
@@ -14,7 +14,7 @@ const GIVE_UP_MS = TTL_MS + 15_000;
 export interface Taken {
   readonly account: number;
   readonly seats: number;
-  /** Of the lease that ends last. */
+  /** The longest remaining TTL. */
   readonly leftMs: number;
 }
 
@@ -51,7 +51,7 @@ function sum(account: number, leases: readonly SemaphoreHolder[]): Taken {
   };
 }
 
-/** Looks again and again, until no account shows a lease of the dead process. */
+/** Polls until no account shows a lease of the dead process. */
 export async function untilBack(
   stage: Stage,
   pid: number,

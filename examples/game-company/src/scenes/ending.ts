@@ -3,7 +3,7 @@ import type { Ending } from '../result.ts';
 import { ACCOUNTS, LIMIT } from '../rules.ts';
 import { ALL_ACCOUNTS, type Stage, semaphoreOf } from './stage.ts';
 
-/** All have gone home: nothing may be held, and everything must be there to be had. */
+/** Checks that no permit has leaked after all workers stop. */
 export async function ending(stage: Stage): Promise<Ending> {
   const { screen } = stage;
   screen.heading('4  All workers have stopped');

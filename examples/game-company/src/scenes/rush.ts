@@ -6,7 +6,7 @@ import type { Tally } from '../protocol.ts';
 import type { Judged } from '../result.ts';
 import type { Stage } from './stage.ts';
 
-/** All processes at work, from its making to its end. */
+/** A period of load, from construction until `end()`. */
 export class Rush {
   readonly books: Books;
   private readonly startedAt = performance.now();
@@ -20,7 +20,7 @@ export class Rush {
     stage.screen.watch(() => [accountHeader(), accountRow('calls now', this.books.openNow)]);
   }
 
-  /** These processes finish their calls; then the books are read. */
+  /** Drains these processes, then reads the counters. */
   async end(processes: readonly WorkerProcess[]): Promise<{ judged: Judged; tallies: Tally[] }> {
     const { screen } = this.stage;
     const tallies = await Promise.all(processes.map((process) => process.rest()));

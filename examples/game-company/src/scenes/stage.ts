@@ -4,7 +4,7 @@ import type { Marketplace } from '../marketplace.ts';
 import { ACCOUNTS, LIMIT, semaphoreName, TTL_MS } from '../rules.ts';
 import type { Screen } from '../screen.ts';
 
-/** What every scene has at hand. */
+/** The context shared by all scenes. */
 export interface Stage {
   readonly processes: readonly WorkerProcess[];
   readonly marketplace: Marketplace;

@@ -3,7 +3,7 @@ import { eventually } from '@holdfast/testkit';
 import type { CutOff } from '../result.ts';
 import type { Stage, Visit } from '../stage.ts';
 
-/** Redis becomes silent for one subscriber, and for nobody else. Its connection to the stream stays as good as it was. */
+/** Partitions one subscriber from Redis, leaving its stream connection intact. */
 export async function cutOff(stage: Stage, name: string, next: Visit): Promise<CutOff> {
   const { story, reports, server, proxy } = stage;
   story.heading('3  A subscriber is partitioned from Redis, but not from the stream');

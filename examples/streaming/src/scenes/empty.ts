@@ -3,7 +3,7 @@ import { SEATS } from '../protocol.ts';
 import type { Result } from '../result.ts';
 import { leave, type Stage } from '../stage.ts';
 
-/** Nothing is left behind: all slots can be had in one call. */
+/** Checks for leaks by acquiring all slots in one call. */
 export async function empty(stage: Stage): Promise<Result['end']> {
   const { story, server, seats } = stage;
   story.heading('6  All subscribers leave');

@@ -7,7 +7,7 @@ import { queueUp, type Stage, subscribe, type Visit } from '../stage.ts';
 /** Time to see that nothing changes while all slots are taken. */
 const WATCH_MS = 1_000;
 
-/** Everybody asks, one after the other. @returns those who wait, in their order */
+/** Subscribes each process in turn. @returns the waiters, in queue order */
 export async function fill(stage: Stage): Promise<Visit[]> {
   const { story, server, seats, ttlMs } = stage;
   const { limit } = SEATS;

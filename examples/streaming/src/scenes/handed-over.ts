@@ -2,7 +2,7 @@ import { good, ms } from '@holdfast/example-common';
 import type { HandedOver } from '../result.ts';
 import { leave, type Stage, type Visit } from '../stage.ts';
 
-/** A slot that is given back goes to whoever waits longest, in the same step. */
+/** A release hands the slot atomically to the first waiter. */
 export async function handOver(stage: Stage, name: string, next: Visit): Promise<HandedOver> {
   const closed = await leave(stage, name);
   const { at, seat } = await next.seated;

@@ -4,7 +4,7 @@ import type { HandedOver, Kept } from '../result.ts';
 import type { Stage, Visit } from '../stage.ts';
 import { handOver } from './handed-over.ts';
 
-/** A lease that was never renewed would have ended so many times. */
+/** The minimum hold time, in TTLs. */
 const TTLS = 10;
 
 /** The one that came first has been connected all the time. It leaves only now. */
@@ -28,7 +28,7 @@ export async function keep(stage: Stage, name: string, next: Visit) {
   return { kept: await saying, returned };
 }
 
-/** As Redis knows it. */
+/** Reads the state from Redis. */
 async function leaseOf({ seats }: Stage, name: string) {
   const { leases } = await seats.inspect();
   const lease = leases.find(({ holder }) => holder.label === `subscriber ${name}`);

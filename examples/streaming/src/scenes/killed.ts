@@ -8,7 +8,7 @@ export async function kill(stage: Stage, name: string, next: Visit): Promise<Kil
   const askedAt = machineNow();
   const seen = await leftOf(stage, server.judge.of(name).token);
   const killedAt = machineNow();
-  // At least: the answer took its time.
+  // A lower bound, allowing for the round trip.
   const leftMs = seen === undefined ? undefined : Math.max(0, seen - (killedAt - askedAt));
   await member(stage, name).kill();
   story.say(
@@ -21,7 +21,7 @@ export async function kill(stage: Stage, name: string, next: Visit): Promise<Kil
   return { subscriber: name, next: next.name, leftMs, nextAfterMs };
 }
 
-/** As Redis knows it. */
+/** Reads the state from Redis. */
 async function leftOf({ seats }: Stage, token: number): Promise<number | undefined> {
   const { leases } = await seats.inspect();
   return leases.find(({ fencingToken }) => fencingToken === token)?.remainingMs;

@@ -1,4 +1,4 @@
-/** How each client says what a right lock needs: shown as the fix. */
+/** Client-specific code snippets for the suggested fixes. */
 import type { Language } from '../syntax/code.ts';
 
 export interface Client {
@@ -80,7 +80,7 @@ const CLIENTS = {
   },
 } satisfies Readonly<Record<string, Client>>;
 
-/** By what the file imports, else the usual one of its language. */
+/** Detects the client from the imports, defaulting to the language's most common one. */
 export function clientOf(language: Language, source: string): Client {
   const says = (wanted: RegExp) => wanted.test(source);
   switch (language) {

@@ -1,7 +1,7 @@
-/** Code of any language, as far as a reviewer of locks has to understand it: each language's parser tree is translated into this. */
+/** The language-independent intermediate representation that each parse tree is translated into. */
 
 interface Node {
-  /** First line, from 1. */
+  /** The first line, 1-based. */
   readonly line: number;
 }
 
@@ -49,7 +49,7 @@ export type Code =
   | (Node & { readonly is: 'object'; readonly entries: readonly (readonly [Code, Code])[] })
   | (Node & { readonly is: 'list'; readonly items: readonly Code[] })
   | (Node & { readonly is: 'function'; readonly fn: Fn })
-  /** In order; the value is the last one's. */
+  /** A sequence, which evaluates to its last expression. */
   | (Node & { readonly is: 'block'; readonly items: readonly Code[] })
   | (Node & { readonly is: 'if'; readonly test: Code; readonly then: Code; readonly else?: Code })
   /** Without a test it ends by `break` or `return` alone. */
@@ -74,7 +74,7 @@ export type Code =
   | (Node & { readonly is: 'yield'; readonly value?: Code })
   /** Runs when the function ends (Go). */
   | (Node & { readonly is: 'defer'; readonly call: Code })
-  /** Runs beside (a goroutine, a thread). */
+  /** Runs concurrently (a goroutine, a thread). */
   | (Node & { readonly is: 'spawn'; readonly call: Code })
   | (Node & { readonly is: 'nothing' });
 
@@ -95,7 +95,7 @@ export interface Fn {
   readonly line: number;
   readonly owner?: Class;
   readonly unit: Unit;
-  /** What stands before it: `@contextmanager`, `@Scheduled`. */
+  /** Decorators and annotations: `@contextmanager`, `@Scheduled`. */
   readonly decorators: readonly string[];
 }
 
@@ -103,11 +103,11 @@ export interface Class {
   readonly name: string;
   readonly line: number;
   readonly parents: readonly string[];
-  /** Constants, and what fields are set to where they are declared or in the constructor. */
+  /** Constants and field initialisers, including assignments in the constructor. */
   readonly fields: Map<string, Code>;
   readonly types: Map<string, string>;
   readonly methods: Map<string, Fn>;
-  /** Of the constructor. */
+  /** The constructor's parameters. */
   parameters: readonly Parameter[];
 }
 
@@ -135,7 +135,7 @@ export interface Unit {
   readonly classes: Class[];
   /** For a name that is imported from a relative path, that path without its extension (JavaScript). */
   readonly imports: Map<string, string>;
-  /** What runs when the file is loaded. */
+  /** The top-level code. */
   top: Code;
 }
 

@@ -35,7 +35,7 @@ export const number: Rule = (tree, reader) => ({
   line: tree.line,
 });
 
-/** A string without anything in it that is computed. */
+/** A string literal without interpolation. */
 export const plainString: Rule = (tree, reader) => {
   const literal = reader.text(tree);
   const content = literal.replace(/^[@$a-zA-Z]*("{3}|'{3}|`|"|')\n?/, '').replace(/("{3}|'{3}|`|"|')$/, '');
@@ -180,7 +180,7 @@ export function forRule(first: string, condition: string, after: string): Rule {
   };
 }
 
-/** Over a list: how often is not known. */
+/** A for-each loop, with an unknown number of iterations. */
 export function each(over: Code, target: Code, body: Code, line: number): Code {
   const element: Code = { is: 'index', of: over, index: { is: 'name', name: 'each item', line }, line };
   return {
@@ -220,10 +220,10 @@ export function call(of: Code | undefined, name: string, args: readonly Argument
   return { is: 'call', ...(of && { of }), name, args, line };
 }
 
-/** A call of whatever stands in front of the brackets. */
+/** A call with an arbitrary callee expression. */
 export function callOf(called: Code, args: readonly Argument[], line: number): Code {
   if (called.is === 'name') return call(undefined, called.name, args, line);
-  // In a chain over several lines it stands where its name does.
+  // In a multi-line chain, a call is located at its method name.
   if (called.is === 'member') return call(called.of, called.name, args, called.line);
   return call(called, '()', args, line);
 }

@@ -1,4 +1,4 @@
-/** From the text of a file to its `Code`, with the parsers of tree-sitter as WebAssembly. */
+/** Parses source text into `Code` with tree-sitter's WebAssembly parsers. */
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { Language as Grammar, Parser } from 'web-tree-sitter';
@@ -32,7 +32,7 @@ const RULES: Readonly<Record<Language, Rules>> = {
 const parsers = new Map<Language, Parser>();
 let started: Promise<void> | undefined;
 
-/** Loads what is needed for this language; then `parse` can be called. */
+/** Loads the language's grammar. Required before `parse`. */
 export async function prepare(language: Language): Promise<void> {
   if (parsers.has(language)) return;
   started ??= Parser.init();
@@ -45,7 +45,7 @@ export async function prepare(language: Language): Promise<void> {
 
 export interface Parsed {
   readonly unit: Unit;
-  /** The parser could not make sense of a part of it. */
+  /** Whether the file has syntax errors. */
   readonly broken: boolean;
 }
 
@@ -65,7 +65,7 @@ export function parse(path: string, language: Language, source: string): Parsed 
   return { unit: reader.unit, broken };
 }
 
-/** What is assigned at the top of the file. */
+/** Top-level assignments. */
 function constantsOf(code: Code): [string, Code][] {
   if (code.is === 'block') return code.items.flatMap(constantsOf);
   return code.is === 'assign' && code.target.is === 'name' && code.value.is !== 'function'

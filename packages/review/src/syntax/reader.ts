@@ -11,9 +11,9 @@ interface NewFunction {
   readonly parameters: readonly Parameter[];
   readonly body: Tree | undefined;
   readonly decorators?: readonly string[];
-  /** Its fields are set to what this one assigns. */
+  /** Marks a constructor, whose assignments initialise the fields. */
   readonly constructs?: boolean;
-  /** Of methods that stand outside of their class (Go). */
+  /** The receiver type of a method declared outside its class (Go). */
   readonly owner?: Class;
 }
 
@@ -52,7 +52,7 @@ export class Reader {
     return tree === undefined ? '' : this.#source.slice(tree.start, tree.end);
   }
 
-  /** A type nobody has a rule for is what its parts are, in their order. */
+  /** A node type without a rule becomes the sequence of its children. */
   code(tree: Tree | undefined): Code {
     if (tree === undefined) return { is: 'nothing', line: 0 };
     const rule = this.#rules[tree.type];
@@ -69,7 +69,7 @@ export class Reader {
   /** The function as a value. */
   fn(made: NewFunction): Code {
     const owner = made.owner ?? this.#owner;
-    // What stands in a method belongs to its class, but is no method of it.
+    // A function nested in a method shares its class, but is not a method.
     const outer = this.#owner;
     this.#owner = owner;
     this.#depth++;

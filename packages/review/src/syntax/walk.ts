@@ -1,6 +1,6 @@
 import type { Call, Code, Language } from './code.ts';
 
-/** Every part of the code, the outer ones first; also what is in functions inside of it. */
+/** Pre-order traversal, including nested functions. */
 export function walk(code: Code, visit: (code: Code) => void): void {
   visit(code);
   for (const part of parts(code)) walk(part, visit);
