@@ -6,7 +6,7 @@ import { runToEnd } from '../examples/common/dist/index.js';
 import { ownServer } from '../packages/lab/dist/cli/server.js';
 import { explore } from '../packages/lab/dist/explore/explore.js';
 import { diagram } from '../packages/lab/dist/report/diagram.js';
-import { drawingKey } from '../packages/lab/dist/report/drawing-key.js';
+import { diagramLegend } from '../packages/lab/dist/report/diagram-legend.js';
 import { scenarioReport } from '../packages/lab/dist/report/report.js';
 import { rowsOf } from '../packages/lab/dist/report/sequence.js';
 import { STYLE } from '../packages/lab/dist/report/style.js';
@@ -29,7 +29,7 @@ await runToEnd(async (cleanup) => {
     const svg = String(diagram(found, rowsOf(found, found.shown)));
     drawings[fault] = { about, why: found.shown.why, orders, bad, svg };
   }
-  const made = { server: label, style: STYLE, key: String(drawingKey()), drawings };
+  const made = { server: label, style: STYLE, key: String(diagramLegend()), drawings };
   writeFileSync(FILE, `${JSON.stringify(made, null, 2)}\n`);
   return 0;
 });

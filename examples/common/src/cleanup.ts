@@ -5,7 +5,7 @@ export class Cleanup {
 
   /** A step added after cleanup has started runs immediately. */
   add(step: () => unknown): void {
-    if (this.running) void bounded(step);
+    if (this.running) void withTimeout(step);
     else this.steps.push(step);
   }
 
@@ -16,13 +16,13 @@ export class Cleanup {
   }
 
   private async runAll(): Promise<void> {
-    for (let step = this.steps.pop(); step; step = this.steps.pop()) await bounded(step);
+    for (let step = this.steps.pop(); step; step = this.steps.pop()) await withTimeout(step);
   }
 }
 
 const STEP_MS = 4_000;
 
-async function bounded(step: () => unknown): Promise<void> {
+async function withTimeout(step: () => unknown): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<void>((resolve) => {
     timer = setTimeout(resolve, STEP_MS);

@@ -11,13 +11,13 @@ export interface Program<R extends { tookMs: number }> {
   /** The human-readable summary. */
   summary(result: R): string;
   /** Describes the first violated invariant, if any. */
-  broken(result: R): string | undefined;
+  findViolation(result: R): string | undefined;
   /** What to read next. */
   next: string;
 }
 
 /** Signals within this interval count as one. */
-const TWICE_MS = 500;
+const DEBOUNCE_MS = 500;
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 };
 
 /** Runs the program and ends the process. */
@@ -36,7 +36,7 @@ async function show<R extends { tookMs: number }>(
   const result = await program.run(json, cleanup);
   await cleanup.run();
   process.stdout.write(json ? jsonDocument(result) : ending(program, result));
-  const why = program.broken(result);
+  const why = program.findViolation(result);
   if (why) process.stderr.write(`${bad('Check failed')}: ${why}.\n`);
   return why ? 1 : 0;
 }
@@ -103,6 +103,6 @@ function whenEnded(): Promise<number> {
 function atNextSignal(signal: string, code: number): void {
   const firstAt = performance.now();
   process.on(signal, () => {
-    if (performance.now() - firstAt > TWICE_MS) process.exit(code);
+    if (performance.now() - firstAt > DEBOUNCE_MS) process.exit(code);
   });
 }

@@ -1,12 +1,12 @@
 /** Common fields of a report: its type, its sender and the sender's `machineNow()`. */
-export interface Told {
+export interface BaseReport {
   is: string;
   from: string;
   at: number;
 }
 
 /** The report of one kind. */
-export type ReportOf<R extends Told, K extends R['is']> = Extract<R, { is: K }>;
+export type ReportOf<R extends BaseReport, K extends R['is']> = Extract<R, { is: K }>;
 
 interface Watcher<R> {
   wants(report: R): boolean;
@@ -15,10 +15,10 @@ interface Watcher<R> {
 }
 
 /** Longer than any wait in a scene, even on a very busy machine. */
-const PATIENCE_MS = 90_000;
+const TIMEOUT_MS = 90_000;
 
 /** Collects worker reports in arrival order and lets callers await future ones. */
-export class Reports<R extends Told> {
+export class Reports<R extends BaseReport> {
   readonly all: R[] = [];
   private readonly watchers = new Set<Watcher<R>>();
   private failure: Error | undefined;
@@ -59,8 +59,8 @@ export class Reports<R extends Told> {
     const watched = new Promise<R>((resolve, reject) => {
       watcher = { wants, resolve, reject };
       this.watchers.add(watcher);
-      const late = new Error(`no report "${what}" within ${PATIENCE_MS} ms`);
-      timer = setTimeout(() => reject(late), PATIENCE_MS);
+      const late = new Error(`no report "${what}" within ${TIMEOUT_MS} ms`);
+      timer = setTimeout(() => reject(late), TIMEOUT_MS);
     });
     return watched.finally(() => {
       clearTimeout(timer);

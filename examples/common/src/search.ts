@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Grace period in which a version probe finishes on its own. */
-const ALONE_MS = 300;
+const GRACE_MS = 300;
 
 /** Kills child processes until the search settles, since each of its steps may spawn another. */
 export async function endSearch(finding: Promise<unknown>): Promise<void> {
@@ -13,7 +13,7 @@ export async function endSearch(finding: Promise<unknown>): Promise<void> {
     settled = true;
   };
   finding.then(settle, settle);
-  await Promise.race([finding, sleep(ALONE_MS)]).catch(() => {});
+  await Promise.race([finding, sleep(GRACE_MS)]).catch(() => {});
   while (!settled) {
     for (const pid of childPids()) kill(pid);
     await sleep(20);

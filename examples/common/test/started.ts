@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { descendantsOf, listProcesses, type ProcessEntry } from '@holdfast/testkit';
 
-interface Ended {
+interface ProcessResult {
   code: number | null;
   stdout: string;
   stderr: string;
@@ -12,7 +12,7 @@ interface Ended {
 
 class Started {
   readonly child: ChildProcess;
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<ProcessResult>;
   stdout = '';
   stderr = '';
 

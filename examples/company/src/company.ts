@@ -1,9 +1,9 @@
 /* Starts, redeploys, kills and pauses the company's processes, and acts as their job queue. */
 import { machineNow } from '@holdfast/example-common';
 import { startWorker, type Worker } from '@holdfast/testkit';
-import type { Books } from './books.ts';
 import { Data } from './data.ts';
-import { DRAIN_MS, type Order, type Report, ROLES, type Role, STAFF } from './protocol.ts';
+import type { Ledger } from './ledger.ts';
+import { type Command, DRAIN_MS, PROCESS_COUNTS, type Report, ROLES, type Role } from './protocol.ts';
 
 const SCRIPT = new URL('./worker.js', import.meta.url);
 /** Deadline for a graceful shutdown. */
@@ -20,46 +20,48 @@ export class Company {
   /** Processes that did not exit after SIGTERM. */
   stuck = 0;
   private programs: readonly Program[] = [];
-  private hired = 0;
+  private spawned = 0;
   private readonly data = new Data();
 
   constructor(
     private readonly sentinels: number[],
-    private readonly books: Books,
+    private readonly ledger: Ledger,
   ) {}
 
   async open(): Promise<void> {
-    await Promise.all(ROLES.flatMap((role) => Array.from({ length: STAFF[role] }, () => this.hire(role))));
+    await Promise.all(
+      ROLES.flatMap((role) => Array.from({ length: PROCESS_COUNTS[role] }, () => this.spawn(role))),
+    );
   }
 
   /** A rolling deployment: each replacement starts before the old process drains. */
   async deploy(): Promise<void> {
     this.release++;
     for (const old of this.programs) {
-      await this.hire(old.role);
+      await this.spawn(old.role);
       await this.end(old);
     }
   }
 
   async crash(): Promise<void> {
-    const victim = this.anybody();
-    this.dismiss(victim);
+    const victim = this.pickRandom();
+    this.remove(victim);
     await victim.process.kill9();
-    this.books.still(victim.name, machineNow());
-    await this.hire(victim.role);
+    this.ledger.markInactive(victim.name, machineNow());
+    await this.spawn(victim.role);
   }
 
   /** Pauses a random process. */
   async pause(ms: number): Promise<void> {
-    const { name, process } = this.anybody();
+    const { name, process } = this.pickRandom();
     process.stop();
-    this.books.still(name, machineNow());
+    this.ledger.markInactive(name, machineNow());
     await new Promise((resolve) => setTimeout(resolve, ms));
     process.cont();
   }
 
   hurry(on: boolean): void {
-    for (const { process } of this.programs) process.send({ do: 'hurry', on } satisfies Order);
+    for (const { process } of this.programs) process.send({ do: 'hurry', on } satisfies Command);
   }
 
   async close(): Promise<void> {
@@ -71,11 +73,11 @@ export class Company {
     await Promise.all(this.programs.map(({ process }) => process.kill9()));
   }
 
-  private async hire(role: Role): Promise<void> {
-    const name = `${role}-${++this.hired}`;
+  private async spawn(role: Role): Promise<void> {
+    const name = `${role}-${++this.spawned}`;
     const process = startWorker(SCRIPT, { args: [name] });
     const program = { name, role, process };
-    process.send({ do: 'start', sentinels: this.sentinels, release: this.release } satisfies Order);
+    process.send({ do: 'start', sentinels: this.sentinels, release: this.release } satisfies Command);
     const ready = new Promise<void>((resolve, reject) => {
       this.listen(program, resolve).then(() => reject(new Error(`${name} ended: ${process.stderr}`)), reject);
     });
@@ -90,12 +92,12 @@ export class Company {
       if (report.is === 'order') this.deliver(report.lease);
       if (report.is === 'write') {
         const isRefused = !this.data.write(report.what, report.token);
-        if (process.running) process.send({ do: 'hear', write: report.write, isRefused } satisfies Order);
-        if (isRefused) this.books.hear({ is: 'refused', from: name, at: report.at });
+        if (process.running) process.send({ do: 'hear', write: report.write, isRefused } satisfies Command);
+        if (isRefused) this.ledger.receive({ is: 'refused', from: name, at: report.at });
       }
-      this.books.hear(report);
+      this.ledger.receive(report);
     }
-    this.books.still(name, machineNow());
+    this.ledger.markInactive(name, machineNow());
   }
 
   /** Delivers to a payment worker, and duplicates one delivery in five. */
@@ -104,11 +106,11 @@ export class Company {
     const first = Math.floor(Math.random() * workers.length);
     const count = Math.random() < 0.2 ? 2 : 1;
     for (const { process } of [...workers, ...workers].slice(first, first + count))
-      if (process.running) process.send({ do: 'pay', lease } satisfies Order);
+      if (process.running) process.send({ do: 'pay', lease } satisfies Command);
   }
 
   private async end(program: Program): Promise<void> {
-    this.dismiss(program);
+    this.remove(program);
     process.kill(program.process.pid, 'SIGTERM');
     const timer = setTimeout(() => {
       this.stuck++;
@@ -118,11 +120,11 @@ export class Company {
     clearTimeout(timer);
   }
 
-  private dismiss(program: Program): void {
+  private remove(program: Program): void {
     this.programs = this.programs.filter((one) => one !== program);
   }
 
-  private anybody(): Program {
+  private pickRandom(): Program {
     const one = this.programs[Math.floor(Math.random() * this.programs.length)];
     if (one === undefined) throw new Error('no worker is running');
     return one;

@@ -1,7 +1,7 @@
 /* The company: `npm run company`. See --help. */
 import { parseArgs } from 'node:util';
-import { bad, chooseStory, jsonDocument, number, runToEnd, UsageError } from '@holdfast/example-common';
-import { broken, type Result } from './result.ts';
+import { bad, chooseOutput, jsonDocument, number, runToEnd, UsageError } from '@holdfast/example-common';
+import { findViolation, type Result } from './result.ts';
 import { run } from './run.ts';
 import { summaryTable } from './table.ts';
 
@@ -29,7 +29,7 @@ function minutesOf(text: string): number {
 }
 
 function show(result: Result, json: boolean): number {
-  const why = broken(result);
+  const why = findViolation(result);
   const took = `All figures are from this run, which took ${number(result.tookMs / 60_000, 1)} minutes.`;
   process.stdout.write(json ? jsonDocument(result) : `\n${summaryTable(result)}\n${took}\n${NEXT}\n`);
   if (why) process.stderr.write(`${bad('Check failed')}: ${why}.\n`);
@@ -45,9 +45,9 @@ await runToEnd(async (cleanup) => {
   const { minutes, json, help } = parseArgs({ options }).values;
   if (help) process.stdout.write(HELP);
   if (help) return 0;
-  const story = chooseStory(json)(() => []);
-  cleanup.add(() => story.close());
-  const result = await run(minutesOf(minutes), story, cleanup);
+  const output = chooseOutput(json)(() => []);
+  cleanup.add(() => output.close());
+  const result = await run(minutesOf(minutes), output, cleanup);
   await cleanup.run();
   return show(result, json);
 });

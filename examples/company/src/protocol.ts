@@ -4,7 +4,7 @@ export const ROLES = ['api', 'payments', 'nightly', 'reports', 'documents', 'lea
 export type Role = (typeof ROLES)[number];
 
 /** How many processes of each role run at a time. */
-export const STAFF: Readonly<Record<Role, number>> = {
+export const PROCESS_COUNTS: Readonly<Record<Role, number>> = {
   api: 1,
   payments: 2,
   nightly: 3,
@@ -18,14 +18,14 @@ export const DRAIN_MS = 5_000;
 /** The bank's concurrency limit, which alternates between releases. */
 export const bankLimit = (release: number): number => 2 + (release % 2);
 
-export type Order =
+export type Command =
   | { do: 'start'; sentinels: number[]; release: number }
   | { do: 'pay'; lease: string }
   /** The reply to a write. */
   | { do: 'hear'; write: number; isRefused: boolean }
   | { do: 'hurry'; on: boolean };
 
-export type Happening =
+export type WorkerEvent =
   | { is: 'ready' }
   | { is: 'order'; lease: string }
   /** A critical section began, using `takes` out of a capacity of `most`. */
@@ -38,4 +38,4 @@ export type Happening =
   | { is: 'lost' }
   | { is: 'error'; code: string };
 
-export type Report = Happening & { from: string; at: number };
+export type Report = WorkerEvent & { from: string; at: number };

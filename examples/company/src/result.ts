@@ -1,7 +1,7 @@
 /* The result of a run, as printed by `--json`. */
-import type { Page } from './books.ts';
+import type { Counters } from './ledger.ts';
 
-export interface Phase extends Page {
+export interface Phase extends Counters {
   name: string;
   /** Whether the server lost its lock state. */
   forgets: boolean;
@@ -19,7 +19,7 @@ export interface Result {
 }
 
 /** Describes the first violated invariant, if any. */
-export function broken({ phases, stuck, limit, expectedLimit }: Result): string | undefined {
+export function findViolation({ phases, stuck, limit, expectedLimit }: Result): string | undefined {
   const overlap = phases.find(({ forgets, overlaps }) => !forgets && overlaps > 0);
   const unexplained = phases.find(({ unexplainedWaits }) => unexplainedWaits > 0);
   const idle = phases.find(({ works }) => works === 0);

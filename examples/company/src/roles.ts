@@ -1,8 +1,8 @@
 /* One iteration of each role. This is the code to copy. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { tell } from '@holdfast/example-common/worker';
+import { sendReport } from '@holdfast/example-common/worker';
 import { AcquireTimeoutError, type Holdfast, NotAdoptedError } from 'holdfast';
-import { bankLimit, type Happening, type Role } from './protocol.ts';
+import { bankLimit, type Role, type WorkerEvent } from './protocol.ts';
 import { work } from './work.ts';
 
 export interface Job {
@@ -24,7 +24,7 @@ export const ROUNDS: Readonly<Record<Exclude<Role, 'payments'>, (job: Job) => Pr
   /** Takes an order and answers its caller; the payment worker finishes under the same lease. */
   api: async ({ holdfast }) => {
     const lease = await holdfast.lock(`order:${any(40)}`).acquire();
-    tell<Happening>({ is: 'order', lease: lease.detach({ ttlMs: 10_000 }) });
+    sendReport<WorkerEvent>({ is: 'order', lease: lease.detach({ ttlMs: 10_000 }) });
   },
 
   /** The same schedule on three machines: one of them runs, once a second. */
@@ -68,8 +68,8 @@ export async function pay({ holdfast, release }: Job, text: string): Promise<voi
     await work(order, 1);
   } catch (error) {
     if (!(error instanceof NotAdoptedError)) throw error;
-    tell<Happening>({ is: 'twice' });
+    sendReport<WorkerEvent>({ is: 'twice' });
   }
 }
 
-export const pause = (isHurried: boolean): Promise<void> => sleep(isHurried ? 5 : 100 + any(100));
+export const pause = (isBursting: boolean): Promise<void> => sleep(isBursting ? 5 : 100 + any(100));

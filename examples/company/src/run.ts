@@ -1,45 +1,45 @@
 /* Starts the company, injects each fault in turn, and shuts down. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Cleanup, machineNow, type Story, UsageError } from '@holdfast/example-common';
+import { type Cleanup, machineNow, type Output, UsageError } from '@holdfast/example-common';
 import { startSentinel, tryFindServer } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
-import { Books } from './books.ts';
 import { Company } from './company.ts';
+import { FAULTS, type Fault } from './faults.ts';
+import { Ledger } from './ledger.ts';
 import { type Operator, see } from './operator.ts';
 import { bankLimit } from './protocol.ts';
 import type { Phase, Result } from './result.ts';
-import { TROUBLES, type Trouble } from './troubles.ts';
 
 /** Interval between repetitions of a fault. */
-const BREATH_MS = 4_000;
+const PAUSE_MS = 4_000;
 /** High enough that a stall on a busy machine does not trigger an unplanned failover. */
 const DEAD_MS = 5_000;
 /** Allowance for delayed reports. */
 const LATE_MS = 1_000;
 
-export async function run(minutes: number, story: Story, cleanup: Cleanup): Promise<Result> {
+export async function run(minutes: number, output: Output, cleanup: Cleanup): Promise<Result> {
   const found = await tryFindServer();
   if ('why' in found) throw new UsageError(`This example needs a Redis or Valkey server: ${found.why}`);
   const startedAt = machineNow();
-  story.say('Starting a master, a replica, three Sentinels and twelve workers.');
+  output.print('Starting a master, a replica, three Sentinels and twelve workers.');
   const group = await startSentinel({ downAfterMs: DEAD_MS, server: { binary: found.server } });
   cleanup.add(() => group.shutdown());
-  const books = new Books();
-  const company = new Company(group.sentinelPorts, books);
+  const ledger = new Ledger();
+  const company = new Company(group.sentinelPorts, ledger);
   cleanup.add(() => company.kill());
   await company.open();
   const operator = operatorAt(group.sentinelPorts, cleanup);
-  const phaseMs = (minutes * 60_000) / TROUBLES.length;
+  const phaseMs = (minutes * 60_000) / FAULTS.length;
   const phases: Phase[] = [];
-  for (const trouble of TROUBLES) {
-    story.heading(trouble.name);
-    const seen = await endure(trouble, phaseMs, { company, group }, operator);
-    story.say(`   the operator sees: ${seen}`);
+  for (const fault of FAULTS) {
+    output.heading(fault.name);
+    const seen = await runPhase(fault, phaseMs, { company, group }, operator);
+    output.print(`   the operator sees: ${seen}`);
     phases.push({
-      name: trouble.name,
-      forgets: trouble.forgets ?? false,
-      ...books.turn(machineNow() - LATE_MS),
+      name: fault.name,
+      forgets: fault.forgets ?? false,
+      ...ledger.flush(machineNow() - LATE_MS),
       seen,
     });
   }
@@ -62,18 +62,18 @@ function operatorAt(sentinels: readonly number[], cleanup: Cleanup): Operator {
 }
 
 /** Repeats the fault for `ms`. Returns the operator's view after the first injection. */
-async function endure(
-  trouble: Trouble,
+async function runPhase(
+  fault: Fault,
   ms: number,
-  scene: Parameters<Trouble['strike']>[0],
+  scene: Parameters<Fault['inject']>[0],
   operator: Operator,
 ): Promise<string> {
   const endsAt = machineNow() + ms;
   let seen: string | undefined;
   do {
-    await trouble.strike(scene);
+    await fault.inject(scene);
     seen ??= await see(operator);
-    await sleep(Math.max(1_500, Math.min(BREATH_MS, endsAt - machineNow())));
+    await sleep(Math.max(1_500, Math.min(PAUSE_MS, endsAt - machineNow())));
   } while (machineNow() < endsAt);
   return seen;
 }

@@ -1,8 +1,8 @@
 /* Work under a lease: in small steps, and only as long as the lease is held. Each step writes with the fencing token. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { tell } from '@holdfast/example-common/worker';
+import { sendReport } from '@holdfast/example-common/worker';
 import type { Lease } from 'holdfast';
-import type { Happening } from './protocol.ts';
+import type { WorkerEvent } from './protocol.ts';
 import { write } from './writes.ts';
 
 const STEP_MS = 15;
@@ -27,13 +27,13 @@ export async function work(
 ): Promise<void> {
   const id = `${process.pid}/${++count}`;
   const { name: what, waitedMs, fencingToken: token } = lease;
-  tell<Happening>({ is: 'began', what, id, ...share, waitedMs });
+  sendReport<WorkerEvent>({ is: 'began', what, id, ...share, waitedMs });
   try {
     for (let step = 0; step < steps && !lease.signal.aborted; step++) {
       await sleep(STEP_MS);
       if (isFenced) await write(what, token);
     }
   } finally {
-    tell<Happening>({ is: 'ended', id });
+    sendReport<WorkerEvent>({ is: 'ended', id });
   }
 }

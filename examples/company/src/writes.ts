@@ -1,6 +1,6 @@
 /* Client for the fenced data store. */
-import { tell } from '@holdfast/example-common/worker';
-import type { Happening } from './protocol.ts';
+import { sendReport } from '@holdfast/example-common/worker';
+import type { WorkerEvent } from './protocol.ts';
 
 /** The token is stale, so the lease is useless even if it still appears to be held. */
 class RefusedError extends Error {
@@ -13,12 +13,12 @@ let count = 0;
 export async function write(what: string, token: number): Promise<void> {
   const isRefused = await new Promise<boolean>((resolve) => {
     unanswered.set(++count, resolve);
-    tell<Happening>({ is: 'write', write: count, what, token });
+    sendReport<WorkerEvent>({ is: 'write', write: count, what, token });
   });
   if (isRefused) throw new RefusedError(`${what}: stale fencing token`);
 }
 
-export function hear(write: number, isRefused: boolean): void {
+export function receive(write: number, isRefused: boolean): void {
   unanswered.get(write)?.(isRefused);
   unanswered.delete(write);
 }

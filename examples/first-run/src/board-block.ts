@@ -1,9 +1,9 @@
 /* Renders the status board. */
 import { number, paint, type Style } from '@holdfast/example-common';
-import type { Board, Doing, Line } from './board.ts';
+import type { Board, Line, WorkerState } from './board.ts';
 import { letters } from './letters.ts';
 
-const STYLES: Record<Doing, Style> = {
+const STYLES: Record<WorkerState, Style> = {
   starting: 'dim',
   ready: 'dim',
   selling: 'yellow',
@@ -19,10 +19,10 @@ export function boardBlock(board: Board, width: number): string[] {
 }
 
 /** Short enough for any terminal; `paint` adds no width. */
-function workerLine({ name, pid, doing, sold }: Line, selling: boolean): string {
+function workerLine({ name, pid, state, sold }: Line, selling: boolean): string {
   const who = `  worker ${letters(name)} ${paint('dim', `pid ${pid ?? '-'}`.padEnd(12))}`;
   const count = selling && sold > 0 ? `sold ${String(sold).padStart(3)}` : '';
-  return `${who}${paint(STYLES[doing], doing.padEnd(10))}${count}`;
+  return `${who}${paint(STYLES[state], state.padEnd(10))}${count}`;
 }
 
 function stockLine({ stock, stockLeft }: Board, width: number): string {

@@ -1,18 +1,19 @@
 /* Live status: each worker's state, the stock and the history of holders. */
-import { NAMES } from './crew.ts';
-import type { Report } from './protocol.ts';
 
-export type Doing = 'starting' | 'ready' | 'selling' | 'waiting' | 'HOLDS' | 'stopped' | 'killed';
+import type { Report } from './protocol.ts';
+import { NAMES } from './workers.ts';
+
+export type WorkerState = 'starting' | 'ready' | 'selling' | 'waiting' | 'HOLDS' | 'stopped' | 'killed';
 
 export interface Line {
   name: string;
   pid: number | undefined;
-  doing: Doing;
+  state: WorkerState;
   sold: number;
 }
 
 export class Board {
-  readonly lines: Line[] = NAMES.map((name) => ({ name, pid: undefined, doing: 'starting', sold: 0 }));
+  readonly lines: Line[] = NAMES.map((name) => ({ name, pid: undefined, state: 'starting', sold: 0 }));
   title = '';
   stock = 0;
   stockLeft: number | undefined;
@@ -33,8 +34,8 @@ export class Board {
     return line;
   }
 
-  mark(name: string, doing: Doing): void {
-    this.line(name).doing = doing;
+  mark(name: string, state: WorkerState): void {
+    this.line(name).state = state;
   }
 
   see(report: Report): void {
@@ -49,7 +50,7 @@ export class Board {
    * held at once is counted from the times in their reports, not from here.
    */
   private seeHold(name: string): void {
-    for (const line of this.lines) if (line.doing === 'HOLDS') line.doing = 'waiting';
+    for (const line of this.lines) if (line.state === 'HOLDS') line.state = 'waiting';
     this.mark(name, 'HOLDS');
     this.holders += name;
   }
@@ -57,7 +58,7 @@ export class Board {
   private seeSale(name: string, stockLeft: number): void {
     const line = this.line(name);
     line.sold++;
-    if (line.doing === 'ready') line.doing = 'selling';
+    if (line.state === 'ready') line.state = 'selling';
     this.stockLeft = stockLeft;
   }
 }

@@ -1,6 +1,6 @@
 /* The first-run program: `npm start`. See --help. */
-import { chooseStory, runProgram } from '@holdfast/example-common';
-import { broken } from './result.ts';
+import { chooseOutput, runProgram } from '@holdfast/example-common';
+import { findViolation } from './result.ts';
 import { run } from './run.ts';
 import { summaryTable } from './table.ts';
 
@@ -21,8 +21,8 @@ const NEXT = `Next: README.md covers the features, the guarantees and their limi
 
 await runProgram({
   help: HELP,
-  run: (json, cleanup) => run(chooseStory(json), cleanup),
+  run: (json, cleanup) => run(chooseOutput(json), cleanup),
   summary: summaryTable,
-  broken,
+  findViolation,
   next: NEXT,
 });

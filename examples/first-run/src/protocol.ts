@@ -4,7 +4,7 @@ import type { LeaseLostReason, ReleaseOutcome } from 'holdfast';
 /** Each round of selling has a stock of its own. */
 export type Round = 'without-lock' | 'with-lock';
 
-export interface Opening {
+export interface OpenCommand {
   do: 'open';
   name: string;
   url: string;
@@ -12,7 +12,7 @@ export interface Opening {
   prefix: string;
 }
 
-export type Order =
+export type Command =
   /** Sells until nothing is left. */
   | { do: 'sell'; round: Round }
   /** Holds the lock for `forMs`. */
@@ -20,7 +20,7 @@ export type Order =
   /** Writes under the lock, and blocks for `busyMs` between its last check and the write. */
   | { do: 'write'; busyMs: number };
 
-export type Happening =
+export type WorkerEvent =
   | { is: 'ready' }
   | { is: 'waiting' }
   | { is: 'holds'; token: number; handedOff: boolean; leftMs: number }
@@ -31,4 +31,4 @@ export type Happening =
   | { is: 'done' };
 
 /** `at` is `machineNow()` in the reporting process. */
-export type Report = Happening & { from: string; at: number };
+export type Report = WorkerEvent & { from: string; at: number };

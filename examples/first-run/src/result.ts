@@ -52,9 +52,9 @@ export interface Result {
 }
 
 /** Describes the first violated invariant, if any. */
-export function broken({ withLock, stopped }: Result): string | undefined {
+export function findViolation({ withLock, stopped }: Result): string | undefined {
   if (withLock.oversold !== 0) return `with the lock ${withLock.oversold} tickets were oversold`;
   if (withLock.overlaps > 0) return `the lock had two holders at once, ${withLock.overlaps} times`;
-  if (stopped && !stopped.refused) return 'the paused worker\'s stale write was accepted';
+  if (stopped && !stopped.refused) return "the paused worker's stale write was accepted";
   return undefined;
 }

@@ -15,14 +15,14 @@ export interface Shop {
   recordSale(round: Round, seller: string): Promise<void>;
   /** Who sold, one entry per sale: what was really recorded. */
   sales(round: Round): Promise<string[]>;
-  writeToTill(token: number, by: string): Promise<Written>;
+  fencedWrite(token: number, by: string): Promise<Written>;
 }
 
 /** Keys expire in case the run is killed before it cleans up. */
 const KEY_TTL_S = 600;
 
 /** An atomic compare-and-write, which is all that a resource needs for fencing. */
-const TILL = `
+const FENCED_WRITE = `
 local highest = tonumber(redis.call('hget', KEYS[1], 'token') or '0')
 if tonumber(ARGV[1]) < highest then return { 0, string.format('%.0f', highest) } end
 redis.call('hset', KEYS[1], 'token', ARGV[1], 'by', ARGV[2])
@@ -57,9 +57,9 @@ export class RedisShop implements Shop {
     return this.redis.lrange(this.key(round, 'sales'), 0, -1);
   }
 
-  async writeToTill(token: number, by: string): Promise<Written> {
+  async fencedWrite(token: number, by: string): Promise<Written> {
     const till = `${this.prefix}:till-content`;
-    const [accepted, highest] = (await this.redis.eval(TILL, 1, till, token, by, KEY_TTL_S)) as [
+    const [accepted, highest] = (await this.redis.eval(FENCED_WRITE, 1, till, token, by, KEY_TTL_S)) as [
       number,
       string,
     ];
@@ -101,7 +101,7 @@ export class MemoryShop implements Shop {
     return this.sold.get(round) ?? [];
   }
 
-  async writeToTill(token: number): Promise<Written> {
+  async fencedWrite(token: number): Promise<Written> {
     await nextTurn();
     const accepted = token >= this.highest;
     if (accepted) this.highest = token;

@@ -1,27 +1,27 @@
 /* Computes a scene's result from the marketplace's counters and the workers' reports. */
-import type { Books } from './books.ts';
+import type { Ledger } from './ledger.ts';
 import { percentile } from './percentile.ts';
 import type { Tally } from './protocol.ts';
-import type { Guarded, Judged } from './result.ts';
+import type { CallStats, Guarded } from './result.ts';
 import { LIMIT } from './rules.ts';
 
-export function judge(books: Books, tookMs: number): Judged {
-  const { calls, refused, mostAtOnce } = books;
+export function judge(ledger: Ledger, tookMs: number): CallStats {
+  const { calls, refused, mostAtOnce } = ledger;
   return {
     calls,
     refused,
     acceptedPerSecond: ((calls - refused) / tookMs) * 1000,
     mostAtOnce,
     highest: Math.max(...mostAtOnce),
-    accountsOverLimit: mostAtOnce.filter((most) => most > LIMIT).length,
+    accountsOverLimit: mostAtOnce.filter((max) => max > LIMIT).length,
     tookMs,
   };
 }
 
-export function withTallies(judged: Judged, tallies: readonly Tally[]): Guarded {
+export function withTallies(stats: CallStats, tallies: readonly Tally[]): Guarded {
   const busyMs = tallies.flatMap((tally) => tally.busyMs);
   return {
-    ...judged,
+    ...stats,
     busy: busyMs.length,
     busyMedianMs: percentile(busyMs, 0.5),
     busyP99Ms: percentile(busyMs, 0.99),

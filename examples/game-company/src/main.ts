@@ -1,6 +1,6 @@
 /* The game company: `npm run game-company`. See --help. */
 import { runProgram } from '@holdfast/example-common';
-import { broken } from './result.ts';
+import { findViolation } from './result.ts';
 import { run } from './run.ts';
 import { LineScreen, SILENT } from './screen.ts';
 import { summaryTable } from './table.ts';
@@ -26,6 +26,6 @@ await runProgram({
   help: HELP,
   run: (json, cleanup) => run(json ? SILENT : new LineScreen(), cleanup),
   summary: summaryTable,
-  broken,
+  findViolation,
   next: NEXT,
 });

@@ -10,12 +10,12 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Books } from './books.ts';
+import { Ledger } from './ledger.ts';
 import { between, CALL_MS } from './rules.ts';
 
 export class Marketplace {
   /** The current scene's. */
-  books = new Books();
+  ledger = new Ledger();
   private readonly server = createServer((request, response) => void this.answer(request, response));
 
   private constructor() {
@@ -33,9 +33,9 @@ export class Marketplace {
     return (this.server.address() as AddressInfo).port;
   }
 
-  openBooks(): Books {
-    this.books = new Books();
-    return this.books;
+  resetLedger(): Ledger {
+    this.ledger = new Ledger();
+    return this.ledger;
   }
 
   async close(): Promise<void> {
@@ -46,16 +46,16 @@ export class Marketplace {
   }
 
   private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { books } = this;
+    const { ledger } = this;
     const account = Number(/^\/accounts\/(\d+)\/offers$/.exec(request.url ?? '')?.[1]);
-    if (!books.pages[account - 1]) return void response.writeHead(404).end();
+    if (!ledger.pages[account - 1]) return void response.writeHead(404).end();
     response.once('close', () => {
-      if (!response.writableEnded) books.brokenOff++;
+      if (!response.writableEnded) ledger.brokenOff++;
     });
-    const admitted = books.page(account).begin(performance.now());
+    const admitted = ledger.page(account).begin(performance.now());
     await sleep(between(CALL_MS));
     // Decrement before responding, so that the caller can safely reuse its permit.
-    books.page(account).end();
+    ledger.page(account).end();
     if (response.destroyed) return;
     response.writeHead(admitted ? 200 : 429).end(admitted ? 'offered' : 'account blocked');
   }

@@ -1,6 +1,6 @@
 /* IPC messages between the parent and its workers. Plain data only. */
 
-export interface Opening {
+export interface OpenCommand {
   do: 'open';
   name: string;
   url: string;
@@ -9,8 +9,8 @@ export interface Opening {
   marketplacePort: number;
 }
 
-export type Order =
-  | Opening
+export type Command =
+  | OpenCommand
   /** Starts calling the API; with `guarded`, under the account's semaphore. */
   | { do: 'work'; guarded: boolean }
   /** Each task finishes its call. */

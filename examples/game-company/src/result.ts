@@ -2,7 +2,7 @@
 import { LIMIT } from './rules.ts';
 
 /** A scene as the marketplace counted it. */
-export interface Judged {
+export interface CallStats {
   calls: number;
   /** With 429. */
   refused: number;
@@ -16,7 +16,7 @@ export interface Judged {
   tookMs: number;
 }
 
-export interface Guarded extends Judged {
+export interface Guarded extends CallStats {
   /** The count and latency of failed `tryAcquire` calls. */
   busy: number;
   busyMedianMs: number;
@@ -26,7 +26,7 @@ export interface Guarded extends Judged {
 }
 
 /** All times are from the moment when the process was stopped, right before the kill. */
-export interface DeadSeats {
+export interface OrphanedPermits {
   account: number;
   seats: number;
   /** Bounds on the expiry of the last lease, from an inspection right after the kill. */
@@ -44,7 +44,7 @@ export interface Killed extends Guarded {
   ttlMs: number;
   /** Calls whose connection broke with the process. Those that were answered while it was stopped are not among them. */
   brokenOff: number;
-  dead: DeadSeats[];
+  dead: OrphanedPermits[];
   /** Calls by the surviving processes until the last permit expired. */
   callsMeanwhile: number;
 }
@@ -63,7 +63,7 @@ export interface Result {
   tasks: number;
   accounts: number;
   limit: number;
-  withoutSemaphore: Judged;
+  withoutSemaphore: CallStats;
   withSemaphore: Guarded;
   killed: Killed;
   ending: Ending;
@@ -73,8 +73,8 @@ export interface Result {
 /** Server and orchestrator measure the same time with two clocks. */
 const CLOCKS_MS = 10;
 /** Describes the first violated invariant, if any. */
-export function broken({ withSemaphore, killed, ending }: Result): string | undefined {
-  return overLimit(withSemaphore) ?? overLimit(killed) ?? wronglyBack(killed) ?? leftBehind(ending);
+export function findViolation({ withSemaphore, killed, ending }: Result): string | undefined {
+  return overLimit(withSemaphore) ?? overLimit(killed) ?? wrongExpiry(killed) ?? leaked(ending);
 }
 
 function overLimit({ highest, refused, lost }: Guarded): string | undefined {
@@ -84,7 +84,7 @@ function overLimit({ highest, refused, lost }: Guarded): string | undefined {
   return undefined;
 }
 
-function wronglyBack({ dead }: Killed): string | undefined {
+function wrongExpiry({ dead }: Killed): string | undefined {
   if (dead.length === 0) return 'the permits of the killed process were free before the first inspection';
   const early = dead.find(({ backAfterMs, endsMs }) => backAfterMs < endsMs.earliest - CLOCKS_MS);
   if (early) return `a dead process's permit of account ${early.account} was free before its expiry`;
@@ -92,7 +92,7 @@ function wronglyBack({ dead }: Killed): string | undefined {
   return late && `a dead process's permit of account ${late.account} was still taken after its expiry`;
 }
 
-function leftBehind({ accounts, held, acquirable }: Ending): string | undefined {
+function leaked({ accounts, held, acquirable }: Ending): string | undefined {
   if (held > 0) return `${held} permits were still held at the end`;
   if (acquirable < accounts) return `only ${acquirable} accounts had all permits available at the end`;
   return undefined;

@@ -19,20 +19,20 @@ export const TASKS = PROCESSES.length * TASKS_EACH;
 export const TTL_MS = 2_000;
 
 interface Range {
-  readonly least: number;
-  readonly most: number;
+  readonly min: number;
+  readonly max: number;
 }
 
-export const CALL_MS: Range = { least: 10, most: 40 };
+export const CALL_MS: Range = { min: 10, max: 40 };
 /** Between two calls of a task. */
-export const PAUSE_MS: Range = { least: 80, most: 240 };
+export const PAUSE_MS: Range = { min: 80, max: 240 };
 /** After "busy", before the task tries another account. */
-export const BUSY_PAUSE_MS: Range = { least: 20, most: 60 };
+export const BUSY_PAUSE_MS: Range = { min: 20, max: 60 };
 /** How long the marketplace blocks an account that went over the limit. */
 export const BLOCKED_MS = 100;
 
-export function between({ least, most }: Range): number {
-  return least + Math.random() * (most - least);
+export function between({ min, max }: Range): number {
+  return min + Math.random() * (max - min);
 }
 
 /** From 1. */

@@ -1,25 +1,25 @@
 /* The whole run: a server, a marketplace, worker processes, four scenes. */
-import { type Cleanup, dim, findPlace, type Place, UsageError } from '@holdfast/example-common';
+import { type Backend, type Cleanup, dim, findBackend, UsageError } from '@holdfast/example-common';
 import { Holdfast } from 'holdfast';
-import { WorkerProcess } from './crew.ts';
 import { Marketplace } from './marketplace.ts';
 import type { Result } from './result.ts';
 import { ACCOUNTS, LIMIT, PROCESSES, TASKS, TASKS_EACH } from './rules.ts';
+import type { SceneContext } from './scenes/context.ts';
 import { ending } from './scenes/ending.ts';
 import { killed } from './scenes/killed.ts';
-import type { Stage } from './scenes/stage.ts';
 import { withSemaphore } from './scenes/with-semaphore.ts';
 import { withoutSemaphore } from './scenes/without-semaphore.ts';
 import type { Screen } from './screen.ts';
+import { WorkerProcess } from './worker-process.ts';
 
 export async function run(screen: Screen, cleanup: Cleanup): Promise<Result> {
   cleanup.add(() => screen.close());
-  const place = await findPlace('game-company', cleanup);
-  if ('why' in place) throw noServer(place.why);
+  const backend = await findBackend('game-company', cleanup);
+  if ('why' in backend) throw noServer(backend.why);
   const startedAt = performance.now();
-  const stage = await setUp(place, screen, cleanup);
-  const scenes = await playAll(stage);
-  const { label: server } = place;
+  const context = await setUp(backend, screen, cleanup);
+  const scenes = await playAll(context);
+  const { label: server } = backend;
   const numbers = { processes: PROCESSES.length, tasks: TASKS, accounts: ACCOUNTS, limit: LIMIT };
   return { server, ...numbers, ...scenes, tookMs: performance.now() - startedAt };
 }
@@ -30,11 +30,11 @@ function noServer(why: string): UsageError {
   );
 }
 
-async function setUp(place: Place, screen: Screen, cleanup: Cleanup): Promise<Stage> {
-  const { redis, url, prefix } = place;
+async function setUp(backend: Backend, screen: Screen, cleanup: Cleanup): Promise<SceneContext> {
+  const { redis, url, prefix } = backend;
   const marketplace = await Marketplace.open();
   cleanup.add(() => marketplace.close());
-  introduce(screen, place, marketplace);
+  introduce(screen, backend, marketplace);
   const holdfast = new Holdfast(redis, { prefix, label: 'game company' });
   cleanup.add(() => holdfast.close());
   const processes = PROCESSES.map((name) => new WorkerProcess(name));
@@ -43,10 +43,10 @@ async function setUp(place: Place, screen: Screen, cleanup: Cleanup): Promise<St
   return { processes, marketplace, holdfast, screen };
 }
 
-function introduce(screen: Screen, { label, where, data }: Place, { port }: Marketplace): void {
+function introduce(screen: Screen, { label, where, data }: Backend, { port }: Marketplace): void {
   const crew = `${PROCESSES.length} processes of ${TASKS_EACH}`;
   screen.heading(`A game company: ${TASKS} workers (${crew}) sell in ${ACCOUNTS} accounts`);
-  screen.say(
+  screen.print(
     `   of a marketplace. Its third-party API allows ${LIMIT} concurrent calls`,
     '   per account. The API does the counting; a few accounts get most of the calls.',
     dim(`   Server: ${label}, ${where}`),
@@ -55,12 +55,12 @@ function introduce(screen: Screen, { label, where, data }: Place, { port }: Mark
   );
 }
 
-async function playAll(stage: Stage) {
-  const [victim] = stage.processes as [WorkerProcess];
+async function playAll(context: SceneContext) {
+  const [victim] = context.processes as [WorkerProcess];
   return {
-    withoutSemaphore: await withoutSemaphore(stage),
-    withSemaphore: await withSemaphore(stage),
-    killed: await killed(stage, victim),
-    ending: await ending(stage),
+    withoutSemaphore: await withoutSemaphore(context),
+    withSemaphore: await withSemaphore(context),
+    killed: await killed(context, victim),
+    ending: await ending(context),
   };
 }

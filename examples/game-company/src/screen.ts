@@ -4,7 +4,7 @@ import { paint } from '@holdfast/example-common';
 export interface Screen {
   /** A heading, with an empty line before it. */
   heading(text: string): void;
-  say(...lines: string[]): void;
+  print(...lines: string[]): void;
   /** Redraws this block until `endWatch()`. */
   watch(block: () => string[]): void;
   endWatch(): void;
@@ -23,10 +23,10 @@ export class LineScreen implements Screen {
   private readonly live = process.stdout.isTTY && process.env.TERM !== 'dumb' && process.stdout.columns >= 80;
 
   heading(text: string): void {
-    this.say('', paint('bold', text));
+    this.print('', paint('bold', text));
   }
 
-  say(...lines: string[]): void {
+  print(...lines: string[]): void {
     if (this.open) this.write(lines);
   }
 
@@ -59,4 +59,4 @@ export class LineScreen implements Screen {
 }
 
 /** For `--json`: the one document is written at the end. */
-export const SILENT: Screen = { heading() {}, say() {}, watch() {}, endWatch() {}, close() {} };
+export const SILENT: Screen = { heading() {}, print() {}, watch() {}, endWatch() {}, close() {} };

@@ -1,7 +1,7 @@
 /* The summary table. */
 import { bad, good, ms, number } from '@holdfast/example-common';
 import Table from 'cli-table3';
-import type { Ending, Guarded, Judged, Killed, Result } from './result.ts';
+import type { CallStats, Ending, Guarded, Killed, Result } from './result.ts';
 import { LIMIT } from './rules.ts';
 
 /** 80 columns with the borders. */
@@ -10,7 +10,7 @@ const WIDTHS = [21, 56];
 export function summaryTable({ withoutSemaphore, withSemaphore, killed, ending }: Result): string {
   const table = new Table({ style: { head: [], border: [] }, colWidths: WIDTHS });
   table.push(
-    ['without a semaphore', judgedCell(withoutSemaphore)],
+    ['without a semaphore', statsCell(withoutSemaphore)],
     ['with a semaphore', guardedCell(withSemaphore)],
     ['killed process', killedCell(killed)],
     ['at the end', endingCell(ending)],
@@ -18,7 +18,7 @@ export function summaryTable({ withoutSemaphore, withSemaphore, killed, ending }
   return table.toString();
 }
 
-function judgedCell({ calls, refused, highest, acceptedPerSecond }: Judged): string {
+function statsCell({ calls, refused, highest, acceptedPerSecond }: CallStats): string {
   const paint = highest > LIMIT ? bad : good;
   return [
     paint(`up to ${highest} calls at once on one account, limit ${LIMIT}`),
@@ -30,7 +30,7 @@ function judgedCell({ calls, refused, highest, acceptedPerSecond }: Judged): str
 function guardedCell(guarded: Guarded): string {
   const { busy, busyMedianMs, busyP99Ms } = guarded;
   return [
-    judgedCell(guarded),
+    statsCell(guarded),
     `${number(busy)} "busy" replies, with a latency of`,
     `median ${ms(busyMedianMs)}, p99 ${ms(busyP99Ms)}`,
   ].join('\n');

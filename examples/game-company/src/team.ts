@@ -42,10 +42,10 @@ export class Team {
   }
 
   private async keepCalling(guarded: boolean): Promise<void> {
-    await sleep(between({ least: 0, most: PAUSE_MS.most })); // not all at the same moment
+    await sleep(between({ min: 0, max: PAUSE_MS.max })); // not all at the same moment
     while (this.working) {
       const account = pickAccount();
-      const called = guarded ? await this.callWithSeat(account) : await this.call(account);
+      const called = guarded ? await this.callWithPermit(account) : await this.call(account);
       await sleep(between(called ? PAUSE_MS : BUSY_PAUSE_MS));
     }
   }
@@ -56,7 +56,7 @@ export class Team {
   }
 
   /** The same call, if one of the account's permits is free. Returns false otherwise. */
-  private async callWithSeat(account: number): Promise<boolean> {
+  private async callWithPermit(account: number): Promise<boolean> {
     const askedAt = performance.now();
     await using lease = await this.seats(account).tryAcquire();
     if (!lease) {

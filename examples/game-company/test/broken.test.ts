@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { broken, type Guarded, type Result } from '../src/result.ts';
+import { findViolation, type Guarded, type Result } from '../src/result.ts';
 
 const GOOD: Guarded = {
   calls: 100,
@@ -34,7 +34,7 @@ function result(changed: { [K in keyof Result]?: Partial<Result[K]> } = {}): Res
 }
 
 test('a correct run passes, regardless of the unprotected scene', () => {
-  expect(broken(result())).toBeUndefined();
+  expect(findViolation(result())).toBeUndefined();
 });
 
 test.each([
@@ -51,5 +51,5 @@ test.each([
   ['a permit held at the end', { ending: { held: 1 } }, /1 permits were still held/],
   ['a permit that is unavailable', { ending: { acquirable: 19 } }, /only 19 accounts/],
 ])('%s is detected', (_, changed, sentence) => {
-  expect(broken(result(changed))).toMatch(sentence);
+  expect(findViolation(result(changed))).toMatch(sentence);
 });

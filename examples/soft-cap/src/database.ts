@@ -1,12 +1,12 @@
 /* A real HTTP server that stands in for a database: each query keeps it busy for a while, and it counts them. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { Judge } from './judge.ts';
+import { Monitor } from './monitor.ts';
 
-const QUERY_MS = { least: 120, most: 280 };
+const QUERY_MS = { min: 120, max: 280 };
 
 export class Database {
-  readonly judge = new Judge();
+  readonly monitor = new Monitor();
   private readonly server: Server;
 
   static async start(): Promise<Database> {
@@ -30,21 +30,21 @@ export class Database {
 
   private answer({ method, headers }: IncomingMessage, response: ServerResponse): void {
     if (method !== 'POST') return void response.end();
-    const { judge } = this;
+    const { monitor } = this;
     const token = Number(headers['x-permit']);
-    judge.begin(token);
+    monitor.begin(token);
     const timer = setTimeout(
       () => {
-        judge.end(token);
+        monitor.end(token);
         response.end();
       },
-      QUERY_MS.least + Math.random() * (QUERY_MS.most - QUERY_MS.least),
+      QUERY_MS.min + Math.random() * (QUERY_MS.max - QUERY_MS.min),
     );
     response.on('close', () => {
       if (response.writableEnded) return;
       clearTimeout(timer);
-      judge.interrupted++;
-      judge.end(token);
+      monitor.interrupted++;
+      monitor.end(token);
     });
   }
 }

@@ -1,6 +1,6 @@
 /* The soft-cap example: `npm run soft-cap`. See --help. */
-import { chooseStory, runProgram } from '@holdfast/example-common';
-import { broken } from './result.ts';
+import { chooseOutput, runProgram } from '@holdfast/example-common';
+import { findViolation } from './result.ts';
 import { run } from './run.ts';
 import { summaryTable } from './table.ts';
 
@@ -23,8 +23,8 @@ To change the limit for all processes: semaphore.setLimit().`;
 
 await runProgram({
   help: HELP,
-  run: (json, cleanup) => run(chooseStory(json), cleanup),
+  run: (json, cleanup) => run(chooseOutput(json), cleanup),
   summary: summaryTable,
-  broken,
+  findViolation,
   next: NEXT,
 });

@@ -2,56 +2,56 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { good, machineNow, ms } from '@holdfast/example-common';
 import { eventually } from '@holdfast/testkit';
+import type { SceneContext } from './context.ts';
 import type { Phase } from './phase.ts';
 import type { Change } from './result.ts';
-import type { Stage } from './stage.ts';
 
 /** How long the workers go on under each limit. */
 const PHASE_MS = 1_800;
 
 /** Generous enough for a very busy machine. */
-const PATIENT = { withinMs: 20_000, everyMs: 5 };
+const POLLING = { withinMs: 20_000, everyMs: 5 };
 
 /** A phase's figures, final once the next phase starts. */
 export type Measured = () => Change;
 
 /** Sets the initial limit before any worker starts. */
-export async function start(stage: Stage, limit: number, work: () => void): Promise<Measured> {
-  const phase = stage.judge.beginPhase(limit);
-  await stage.permits.setLimit(limit);
+export async function start(context: SceneContext, limit: number, work: () => void): Promise<Measured> {
+  const phase = context.monitor.beginPhase(limit);
+  await context.permits.setLimit(limit);
   const answeredAfterMs = machineNow() - phase.beganAt;
-  stage.judge.know([]);
+  context.monitor.setHolders([]);
   work();
   await begun(phase, limit);
   await sleep(PHASE_MS);
   return () => ({ ...figures(phase, 0), answeredAfterMs, servedAfterMs: null });
 }
 
-export async function raise(stage: Stage, from: number, to: number): Promise<Measured> {
-  const { judge, permits, story } = stage;
-  const phase = judge.beginPhase(to);
+export async function raise(context: SceneContext, from: number, to: number): Promise<Measured> {
+  const { monitor, permits, output } = context;
+  const phase = monitor.beginPhase(to);
   await permits.setLimit(to);
   const answeredAfterMs = machineNow() - phase.beganAt;
-  await meetHolders(stage);
+  await recordHolders(context);
   const servedAfterMs = (await begun(phase, to - from)) - phase.beganAt;
-  story.say(
+  output.print(
     `   ${to - from} more queries began within ${good(ms(servedAfterMs))} of calling setLimit(${to}).`,
   );
   await sleep(PHASE_MS);
   return () => ({ ...figures(phase, from), answeredAfterMs, servedAfterMs });
 }
 
-export async function lower(stage: Stage, from: number, to: number): Promise<Measured> {
-  const { judge, permits, story } = stage;
-  const phase = judge.beginPhase(to);
+export async function lower(context: SceneContext, from: number, to: number): Promise<Measured> {
+  const { monitor, permits, output } = context;
+  const phase = monitor.beginPhase(to);
   await permits.setLimit(to);
   const answeredAfterMs = machineNow() - phase.beganAt;
-  const waiting = await meetHolders(stage);
-  story.say(`   ${phase.holders} hold a permit and keep it; ${waiting} wait, and nobody is admitted.`);
-  await eventually(() => phase.admittedAt, { ...PATIENT, what: 'the next one to be admitted' });
+  const waiting = await recordHolders(context);
+  output.print(`   ${phase.holders} hold a permit and keep it; ${waiting} wait, and nobody is admitted.`);
+  await eventually(() => phase.admittedAt, { ...POLLING, what: 'the next one to be admitted' });
   const { endedBefore, holders } = phase;
   const { admittedAfterMs } = figures(phase, from);
-  story.say(
+  output.print(
     `   The next waiter was admitted after ${good(ms(admittedAfterMs ?? 0))}, when ${endedBefore} of the ${holders} had ended.`,
   );
   await sleep(PHASE_MS);
@@ -60,13 +60,13 @@ export async function lower(stage: Stage, from: number, to: number): Promise<Mea
 
 /** @returns when that many queries had begun */
 function begun({ begins }: Phase, count: number): Promise<number> {
-  return eventually(() => begins[count - 1], { ...PATIENT, what: `${count} queries to begin` });
+  return eventually(() => begins[count - 1], { ...POLLING, what: `${count} queries to begin` });
 }
 
 /** Records the current holders. @returns the queue length */
-async function meetHolders({ permits, judge }: Stage): Promise<number> {
+async function recordHolders({ permits, monitor }: SceneContext): Promise<number> {
   const { leases, queueLength } = await permits.inspect();
-  judge.know(leases.map(({ fencingToken }) => fencingToken));
+  monitor.setHolders(leases.map(({ fencingToken }) => fencingToken));
   return queueLength;
 }
 

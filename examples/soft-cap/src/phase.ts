@@ -26,7 +26,7 @@ export class Phase {
   }
 
   /** @param tokens of those that held a permit right after the change, and whose queries have not ended */
-  know(tokens: Set<number>, holders: number, running: number): void {
+  setHolders(tokens: Set<number>, holders: number, running: number): void {
     this.before = tokens;
     this.holders = holders;
     this.look(running);

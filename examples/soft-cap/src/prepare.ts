@@ -1,58 +1,62 @@
 /* What the scenes need: a database, worker processes, and the output. */
 import {
+  type Backend,
   type Cleanup,
   dim,
-  type MakeStory,
-  Member,
-  type Place,
+  type Output,
+  type OutputFactory,
   Reports,
-  type Story,
+  WorkerHandle,
 } from '@holdfast/example-common';
 import { Holdfast } from 'holdfast';
+import type { SceneContext } from './context.ts';
 import { Database } from './database.ts';
 import { block } from './live.ts';
-import { CAP, CONFIGURED, type Order, type Report, TASKS } from './protocol.ts';
-import type { Stage } from './stage.ts';
+import { CAP, CONFIGURED, type Command, type Report, TASKS } from './protocol.ts';
 import { rowText, Timeline } from './timeline.ts';
 import { Warnings } from './warnings.ts';
 
 /** @returns when every worker is ready, and none has begun */
-export async function prepare(place: Place, makeStory: MakeStory, cleanup: Cleanup): Promise<Stage> {
+export async function prepare(
+  backend: Backend,
+  createOutput: OutputFactory,
+  cleanup: Cleanup,
+): Promise<SceneContext> {
   const database = await Database.start();
   cleanup.add(() => database.close());
-  const { judge } = database;
-  const holdfast = new Holdfast(place.redis, { prefix: place.prefix, label: 'operator' });
+  const { monitor } = database;
+  const holdfast = new Holdfast(backend.redis, { prefix: backend.prefix, label: 'operator' });
   cleanup.add(() => holdfast.close());
   const permits = holdfast.semaphore(CAP.name);
-  const timeline: Timeline = new Timeline(permits, judge, (row) => story.say(rowText(row)));
-  const story = makeStory(() => block(timeline, judge));
-  cleanup.add(() => story.close());
-  introduce(story, place);
-  const warnings = new Warnings(story);
+  const timeline: Timeline = new Timeline(permits, monitor, (row) => output.print(rowText(row)));
+  const output = createOutput(() => block(timeline, monitor));
+  cleanup.add(() => output.close());
+  introduce(output, backend);
+  const warnings = new Warnings(output);
   const reports = new Reports<Report>((report) => warnings.see(report));
-  const members = await hire(place, database, reports, cleanup);
-  return { members, reports, judge, permits, timeline, warnings, story };
+  const members = await spawn(backend, database, reports, cleanup);
+  return { members, reports, monitor, permits, timeline, warnings, output };
 }
 
-function introduce(story: Story, { label, where, data }: Place): void {
+function introduce(output: Output, { label, where, data }: Backend): void {
   const workers = Object.keys(CONFIGURED).length;
-  story.heading(
+  output.heading(
     `Holdfast: ${workers} workers with ${TASKS} tasks each share a database of limited capacity.`,
   );
-  story.say(dim(`   Server: ${label}, ${where}`), dim(`           ${data}`));
-  story.say('   Each query needs a permit. An operator changes the limit at run time.');
+  output.print(dim(`   Server: ${label}, ${where}`), dim(`           ${data}`));
+  output.print('   Each query needs a permit. An operator changes the limit at run time.');
 }
 
-async function hire(
-  { url, prefix }: Place,
+async function spawn(
+  { url, prefix }: Backend,
   database: Database,
   reports: Reports<Report>,
   cleanup: Cleanup,
-): Promise<Member<Order, Report>[]> {
+): Promise<WorkerHandle<Command, Report>[]> {
   const script = new URL('./worker.js', import.meta.url);
   const all = Object.entries(CONFIGURED).map(([name, limit]) => {
     const ready = reports.until('ready', name);
-    const worker = new Member<Order, Report>(name, script, reports);
+    const worker = new WorkerHandle<Command, Report>(name, script, reports);
     worker.send({ do: 'open', url, prefix, limit, database: database.url });
     return { worker, ready };
   });

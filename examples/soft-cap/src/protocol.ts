@@ -1,5 +1,5 @@
 /* IPC messages between the parent and its workers. Plain data only. */
-import type { Told } from '@holdfast/example-common';
+import type { BaseReport } from '@holdfast/example-common';
 import type { LeaseLostReason } from 'holdfast';
 
 /** The one semaphore of this example: it limits concurrent database queries. */
@@ -8,7 +8,7 @@ export const TASKS = 6;
 /** What each worker process believes the limit to be. The last one was started with an old configuration. */
 export const CONFIGURED: Readonly<Record<string, number>> = { A: 4, B: 4, C: 4, D: 8 };
 
-export type Order =
+export type Command =
   | {
       do: 'open';
       url: string;
@@ -23,7 +23,7 @@ export type Order =
   /** Finishes in-flight queries and stops. */
   | { do: 'stop' };
 
-export type Happening =
+export type WorkerEvent =
   | { is: 'ready' }
   /** A `warning` event of the library. */
   | { is: 'warned'; code: string; message: string }
@@ -31,4 +31,4 @@ export type Happening =
   | { is: 'lost'; reason: LeaseLostReason }
   | { is: 'stopped'; queries: number };
 
-export type Report = Happening & Told;
+export type Report = WorkerEvent & BaseReport;

@@ -23,7 +23,7 @@ export interface Change {
   tooMany: number;
 }
 
-export interface Moment {
+export interface Sample {
   atMs: number;
   limit: number | undefined;
   held: number;
@@ -45,13 +45,13 @@ export interface Result {
   /** For each worker, the limit it was started with and its number of mismatch warnings. */
   warnings: { worker: string; limit: number; times: number }[];
   warning: string;
-  timeline: Moment[];
+  timeline: Sample[];
   end: { limit: number | undefined; held: number; waiting: number };
   tookMs: number;
 }
 
 /** Describes the first violated invariant, if any. */
-export function broken({ changes, interrupted, lost, warnings, end }: Result): string | undefined {
+export function findViolation({ changes, interrupted, lost, warnings, end }: Result): string | undefined {
   const untold = warnings.filter(({ times }) => times !== 1);
   return [
     ...changes.flatMap(brokenChange),

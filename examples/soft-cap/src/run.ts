@@ -1,25 +1,25 @@
 /* The whole run: a server, workers, three limit changes, and shutdown. */
-import { type Cleanup, type MakeStory, machineNow, needPlace } from '@holdfast/example-common';
+import { type Cleanup, machineNow, type OutputFactory, requireBackend } from '@holdfast/example-common';
+import type { SceneContext } from './context.ts';
 import { lower, type Measured, raise, start } from './operator.ts';
 import { prepare } from './prepare.ts';
 import { CONFIGURED, TASKS } from './protocol.ts';
 import type { Change, Result } from './result.ts';
-import type { Stage } from './stage.ts';
 import { HEADER } from './timeline.ts';
 
-export async function run(makeStory: MakeStory, cleanup: Cleanup): Promise<Result> {
-  const place = await needPlace('soft-cap', cleanup);
+export async function run(createOutput: OutputFactory, cleanup: Cleanup): Promise<Result> {
+  const backend = await requireBackend('soft-cap', cleanup);
   const startedAt = machineNow();
-  const stage = await prepare(place, makeStory, cleanup);
-  const changes = await operate(stage);
-  const { queries, end } = await stop(stage);
-  const { judge, warnings, timeline } = stage;
+  const context = await prepare(backend, createOutput, cleanup);
+  const changes = await operate(context);
+  const { queries, end } = await stop(context);
+  const { monitor, warnings, timeline } = context;
   return {
-    server: place.label,
-    workers: stage.members.length,
+    server: backend.label,
+    workers: context.members.length,
     tasks: TASKS,
     queries,
-    interrupted: judge.interrupted,
+    interrupted: monitor.interrupted,
     lost: warnings.lost,
     changes,
     warnings: Object.entries(CONFIGURED).map(([worker, limit]) => ({
@@ -34,44 +34,41 @@ export async function run(makeStory: MakeStory, cleanup: Cleanup): Promise<Resul
   };
 }
 
-async function operate(stage: Stage): Promise<Change[]> {
+async function operate(context: SceneContext): Promise<Change[]> {
   const heading = (text: string, ...lines: string[]) => {
-    stage.story.heading(text);
-    stage.story.say(...lines, HEADER);
+    context.output.heading(text);
+    context.output.print(...lines, HEADER);
   };
   const work = () => {
-    for (const member of stage.members) member.send({ do: 'work', tasks: TASKS });
-    stage.timeline.watch().catch((error: Error) => stage.reports.fail(error));
+    for (const member of context.members) member.send({ do: 'work', tasks: TASKS });
+    context.timeline.watch().catch((error: Error) => context.reports.fail(error));
   };
   const measured: Measured[] = [];
-  heading(
-    '1  The limit is 4',
-    '   The limit stored by the operator overrides each worker\'s configuration.',
-  );
-  measured.push(await start(stage, 4, work));
+  heading('1  The limit is 4', "   The limit stored by the operator overrides each worker's configuration.");
+  measured.push(await start(context, 4, work));
   heading(
     '2  The operator raises it to 10',
     '   setLimit grants the new permits to waiters immediately, in FIFO order.',
   );
-  measured.push(await raise(stage, 4, 10));
+  measured.push(await raise(context, 4, 10));
   heading(
     '3  The operator lowers it to 3',
     '   Holders keep their permits. Waiters are admitted once enough are released.',
   );
-  measured.push(await lower(stage, 10, 3));
+  measured.push(await lower(context, 10, 3));
   heading('4  The operator raises it to 6');
-  measured.push(await raise(stage, 3, 6));
+  measured.push(await raise(context, 3, 6));
   return measured.map((change) => change());
 }
 
-async function stop({ members, reports, timeline, permits, story }: Stage) {
+async function stop({ members, reports, timeline, permits, output }: SceneContext) {
   timeline.stop();
-  story.heading('5  The workers stop');
+  output.heading('5  The workers stop');
   const stopped = members.map(({ name }) => reports.until('stopped', name));
   for (const member of members) member.send({ do: 'stop' });
   const sent = (await Promise.all(stopped)).map(({ queries }) => queries);
   const { limit, held, queueLength: waiting } = await permits.inspect();
-  story.say('   In-flight queries finish; waiters are cancelled and leave the queue.');
-  story.say(`   Redis: limit ${limit}, ${held} held, ${waiting} waiting.`);
+  output.print('   In-flight queries finish; waiters are cancelled and leave the queue.');
+  output.print(`   Redis: limit ${limit}, ${held} held, ${waiting} waiting.`);
   return { queries: sent.reduce((sum, each) => sum + each, 0), end: { limit, held, waiting } };
 }

@@ -17,7 +17,7 @@ export class Tasks {
 
   /** Until `stop()`. @returns how many queries they have sent */
   async run(count: number): Promise<number> {
-    const sent = await Promise.all(Array.from({ length: count }, () => this.oneAfterTheOther()));
+    const sent = await Promise.all(Array.from({ length: count }, () => this.queryLoop()));
     return sent.reduce((sum, each) => sum + each, 0);
   }
 
@@ -25,7 +25,7 @@ export class Tasks {
     this.stopping.abort();
   }
 
-  private async oneAfterTheOther(): Promise<number> {
+  private async queryLoop(): Promise<number> {
     const { signal } = this.stopping;
     for (let sent = 0; ; sent++) {
       try {

@@ -2,27 +2,27 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dim, machineNow, number, paint } from '@holdfast/example-common';
 import type { Semaphore } from 'holdfast';
-import type { Judge } from './judge.ts';
-import type { Moment } from './result.ts';
+import type { Monitor } from './monitor.ts';
+import type { Sample } from './result.ts';
 
-const LOOK_EVERY_MS = 100;
+const POLL_MS = 100;
 /** A row for each half second; one per poll while more are held than the limit allows. */
 const ROW_EVERY_MS = 500;
 
 export const HEADER = dim('     time  limit  held  free  waiting   running in the database');
 
 export class Timeline {
-  readonly rows: Moment[] = [];
-  latest: Moment | undefined;
+  readonly rows: Sample[] = [];
+  latest: Sample | undefined;
   private readonly permits: Semaphore;
-  private readonly judge: Judge;
+  private readonly monitor: Monitor;
   private startedAt = 0;
-  private readonly rowAdded: (row: Moment) => void;
+  private readonly rowAdded: (row: Sample) => void;
   private going = true;
 
-  constructor(permits: Semaphore, judge: Judge, rowAdded: (row: Moment) => void) {
+  constructor(permits: Semaphore, monitor: Monitor, rowAdded: (row: Sample) => void) {
     this.permits = permits;
-    this.judge = judge;
+    this.monitor = monitor;
     this.rowAdded = rowAdded;
   }
 
@@ -31,7 +31,7 @@ export class Timeline {
     this.startedAt = machineNow();
     while (this.going) {
       this.see(await this.look());
-      await sleep(LOOK_EVERY_MS);
+      await sleep(POLL_MS);
     }
   }
 
@@ -39,12 +39,12 @@ export class Timeline {
     this.going = false;
   }
 
-  private async look(): Promise<Moment> {
+  private async look(): Promise<Sample> {
     const { limit, held, free, queueLength: waiting } = await this.permits.inspect();
-    return { atMs: machineNow() - this.startedAt, limit, held, free, waiting, running: this.judge.count };
+    return { atMs: machineNow() - this.startedAt, limit, held, free, waiting, running: this.monitor.count };
   }
 
-  private see(moment: Moment): void {
+  private see(moment: Sample): void {
     if (!this.going) return;
     this.latest = moment;
     const last = this.rows.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY;
@@ -55,7 +55,7 @@ export class Timeline {
   }
 }
 
-export function rowText({ atMs, limit, held, free, waiting, running }: Moment): string {
+export function rowText({ atMs, limit, held, free, waiting, running }: Sample): string {
   const time = `${number(atMs / 1000, 1)} s`.padStart(9);
   const counts = [String(limit ?? '-').padStart(7), ...[held, free].map((n) => String(n).padStart(6))];
   return `${time}${counts.join('')}${String(waiting).padStart(9)}   ${bar(running, limit ?? 0)}`;

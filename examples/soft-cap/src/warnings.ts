@@ -1,5 +1,5 @@
 /* Collects the workers' warnings and lost leases. */
-import { dim, type Story } from '@holdfast/example-common';
+import { dim, type Output } from '@holdfast/example-common';
 import { CONFIGURED, type Report } from './protocol.ts';
 
 const CODE = 'HOLDFAST_LIMIT_DIFFERS';
@@ -11,10 +11,10 @@ export class Warnings {
   /** The message of the first warning. */
   first = '';
   private readonly told: string[] = [];
-  private readonly story: Story;
+  private readonly output: Output;
 
-  constructor(story: Story) {
-    this.story = story;
+  constructor(output: Output) {
+    this.output = output;
   }
 
   see(report: Report): void {
@@ -30,8 +30,8 @@ export class Warnings {
   private limitDiffers(worker: string, message: string): void {
     this.told.push(worker);
     const who = `   ${worker} was started with limit ${CONFIGURED[worker]}`;
-    if (this.first) this.story.say(`${who}, and gets the same warning once.`);
-    else this.story.say(`${who}. It gets one warning event:`, ...wrapped(message));
+    if (this.first) this.output.print(`${who}, and gets the same warning once.`);
+    else this.output.print(`${who}. It gets one warning event:`, ...wrapped(message));
     this.first ||= message;
   }
 }

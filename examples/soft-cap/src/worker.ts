@@ -1,25 +1,25 @@
 /* A worker process: opens its own connection, then runs tasks as it is told. */
-import { followOrders, tell, workerName } from '@holdfast/example-common/worker';
+import { handleCommands, sendReport, workerName } from '@holdfast/example-common/worker';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
-import type { Happening, Order } from './protocol.ts';
+import type { Command, WorkerEvent } from './protocol.ts';
 import { Tasks } from './tasks.ts';
 
 let tasks: Tasks | undefined;
 
-async function open({ url, prefix, limit, database }: Order & { do: 'open' }): Promise<void> {
+async function open({ url, prefix, limit, database }: Command & { do: 'open' }): Promise<void> {
   const redis = new Redis(url);
   redis.on('error', () => {}); // a command that fails is reported; ioredis would print each attempt
   await Promise.all([redis.ping(), fetch(database, { method: 'HEAD' })]);
   const holdfast = new Holdfast(redis, { prefix, label: `worker ${workerName()}` });
-  holdfast.on('warning', ({ code, message }) => tell<Happening>({ is: 'warned', code, message }));
-  holdfast.on('lost', ({ reason }) => tell<Happening>({ is: 'lost', reason }));
+  holdfast.on('warning', ({ code, message }) => sendReport<WorkerEvent>({ is: 'warned', code, message }));
+  holdfast.on('lost', ({ reason }) => sendReport<WorkerEvent>({ is: 'lost', reason }));
   tasks = new Tasks({ database, holdfast, limit });
-  tell<Happening>({ is: 'ready' });
+  sendReport<WorkerEvent>({ is: 'ready' });
 }
 
-followOrders(async (order: Order) => {
+handleCommands(async (order: Command) => {
   if (order.do === 'open') await open(order);
   else if (order.do === 'stop') tasks?.stop();
-  else tell<Happening>({ is: 'stopped', queries: (await tasks?.run(order.tasks)) ?? 0 });
+  else sendReport<WorkerEvent>({ is: 'stopped', queries: (await tasks?.run(order.tasks)) ?? 0 });
 });

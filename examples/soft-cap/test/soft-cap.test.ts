@@ -25,8 +25,8 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
       [10, 3],
       [3, 6],
     ]);
-    for (const change of result.changes) ofAny(change);
-    ofTheLowered(result.changes[2] as Change);
+    for (const change of result.changes) expectWithinLimit(change);
+    expectDrained(result.changes[2] as Change);
     expect(result.warnings.map(({ limit, times }) => [limit, times])).toEqual([
       [4, 1],
       [4, 1],
@@ -35,10 +35,10 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     ]);
     expect(result.warning).toContain('the limit 8 was asked for, but 4 is stored and counts');
     expect(result.end).toEqual({ limit: 6, held: 0, waiting: 0 });
-    ofTheTimeline(result);
+    expectTimeline(result);
   });
 
-  function ofAny({ from, to, max, maxAfterReached, tooMany, servedAfterMs }: Change): void {
+  function expectWithinLimit({ from, to, max, maxAfterReached, tooMany, servedAfterMs }: Change): void {
     expect(max).toBeLessThanOrEqual(Math.max(from, to));
     expect(maxAfterReached).toBeLessThanOrEqual(to);
     expect(maxAfterReached).toBeGreaterThan(0);
@@ -47,13 +47,13 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     if (servedAfterMs !== null) expect(servedAfterMs).toBeLessThan(BUSY_MS);
   }
 
-  function ofTheLowered({ to, holders, endedBefore, reachedAfterMs, admittedAfterMs }: Change): void {
+  function expectDrained({ to, holders, endedBefore, reachedAfterMs, admittedAfterMs }: Change): void {
     expect(holders).toBeGreaterThan(to);
     expect(endedBefore).toBeGreaterThan(holders - to);
     expect(admittedAfterMs).toBeGreaterThanOrEqual(reachedAfterMs ?? Number.POSITIVE_INFINITY);
   }
 
-  function ofTheTimeline({ timeline }: Result): void {
+  function expectTimeline({ timeline }: Result): void {
     expect(new Set(timeline.map(({ limit }) => limit))).toEqual(new Set([4, 10, 3, 6]));
     for (const { limit = 0, held, free, waiting } of timeline) {
       expect(free).toBe(Math.max(0, limit - held));

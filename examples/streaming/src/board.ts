@@ -1,6 +1,6 @@
 /* The live status block. */
 import { dim, good, machineNow, number, paint } from '@holdfast/example-common';
-import type { Connection, Judge } from './judge.ts';
+import type { Connection, Monitor } from './monitor.ts';
 import { type Report, SEATS } from './protocol.ts';
 
 export class Board {
@@ -14,14 +14,14 @@ export class Board {
     if (report.is === 'seated') this.seated.push(report.from);
   }
 
-  block(judge: Judge): string[] {
-    const open = judge.open;
+  block(monitor: Monitor): string[] {
+    const open = monitor.open;
     const seats = Array.from({ length: SEATS.limit }, (_, seat) => seat);
     const waiting = this.asked.slice(this.seated.length).join(' ') || '-';
     return [
       ...seats.map((seat) => seatLine(seat, open, this.ttlMs)),
       `  waiting  ${paint('yellow', waiting)}`,
-      `  ${open.length} connections, never more than ${judge.maxOpen}`,
+      `  ${open.length} connections, never more than ${monitor.maxOpen}`,
     ];
   }
 }

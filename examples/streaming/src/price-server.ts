@@ -1,13 +1,13 @@
 /* A real HTTP server that pushes a price every 50 ms to whoever is connected (Server-Sent Events). */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { type Connection, Judge, type Ticket } from './judge.ts';
+import { type Connection, Monitor, type Ticket } from './monitor.ts';
 import { eventText } from './sse.ts';
 
 const PUSH_EVERY_MS = 50;
 
 export class PriceServer {
-  readonly judge = new Judge();
+  readonly monitor = new Monitor();
   private readonly server: Server;
   private readonly streams = new Map<Connection, ServerResponse>();
   private readonly timer: NodeJS.Timeout;
@@ -40,11 +40,11 @@ export class PriceServer {
     if (!request.socket.readable) return;
     const ticket = ticketOf(request);
     if (!this.makeRoom(ticket)) return void response.writeHead(409).end();
-    const connection = this.judge.admit(ticket);
+    const connection = this.monitor.admit(ticket);
     this.streams.set(connection, response);
     response.on('close', () => {
       this.streams.delete(connection);
-      this.judge.close(connection);
+      this.monitor.close(connection);
     });
     response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
     response.flushHeaders();
@@ -52,12 +52,12 @@ export class PriceServer {
 
   /** A slot belongs to its highest token: this fences off a holder that was paused past its expiry. */
   private makeRoom({ seat, token }: Ticket): boolean {
-    const before = this.judge.open.find((connection) => connection.seat === seat);
+    const before = this.monitor.open.find((connection) => connection.seat === seat);
     if (!before) return true;
     if (before.token >= token) return false;
     // The response emits `close` only some turns after its socket has ended.
     before.displaced = this.streams.get(before)?.socket?.readable === true;
-    this.judge.close(before);
+    this.monitor.close(before);
     this.streams.get(before)?.destroy();
     return true;
   }

@@ -1,5 +1,5 @@
 /* IPC messages between the parent and its workers. Plain data only. */
-import type { Told } from '@holdfast/example-common';
+import type { BaseReport } from '@holdfast/example-common';
 import type { LeaseLostReason } from 'holdfast';
 
 /** The one semaphore of this example: how many may be connected to the stream at once. */
@@ -7,7 +7,7 @@ export const SEATS = { name: 'stream:prices', limit: 4 };
 /** Subscriber processes, in the order in which they ask for a slot. */
 export const NAMES = ['A', 'B', 'C', 'D', 'E', 'F', 'G'];
 
-export type Order =
+export type Command =
   | {
       do: 'open';
       /** The URL of Redis or of the proxy in front of it. */
@@ -26,7 +26,7 @@ export type Order =
   | { do: 'leave' };
 
 /** Statistics of one subscription. */
-export interface Heard {
+export interface StreamStats {
   token: number;
   renewals: number;
   events: number;
@@ -34,7 +34,7 @@ export interface Heard {
   missed: number;
 }
 
-export type Happening =
+export type WorkerEvent =
   /** Its program is loaded. */
   | { is: 'started' }
   | { is: 'ready' }
@@ -44,7 +44,7 @@ export type Happening =
   /** `lease.signal` aborted. `endsAt`: when the validity ends, by what the lease said at its last renewal. */
   | { is: 'told'; reason: LeaseLostReason | undefined; endsAt: number }
   /** The connection is closed, the slot not yet released. */
-  | ({ is: 'closed' } & Heard)
+  | ({ is: 'closed' } & StreamStats)
   | { is: 'done' };
 
-export type Report = Happening & Told;
+export type Report = WorkerEvent & BaseReport;

@@ -64,7 +64,7 @@ export interface Result {
 }
 
 /** Describes the first violated invariant, if any. */
-export function broken(result: Result): string | undefined {
+export function findViolation(result: Result): string | undefined {
   return [...brokenSeats(result), ...brokenLeases(result)][0];
 }
 
@@ -86,7 +86,8 @@ function brokenLeases({ cutOff, kept, killed, ttlMs }: Result): string[] {
   // Tolerance for scheduling delays on a busy machine.
   const busyMs = ttlMs / 2;
   return [
-    toldAfterMs > leaseEndsAfterMs + busyMs && 'the partitioned subscriber was notified after its lease had ended',
+    toldAfterMs > leaseEndsAfterMs + busyMs &&
+      'the partitioned subscriber was notified after its lease had ended',
     closedAfterMs > nextAfterMs + busyMs && 'the partitioned subscriber overlapped with the next holder',
     killed.nextAfterMs > ttlMs + busyMs && "the killed subscriber's slot was not free after one TTL",
     !kept.sameToken && `${kept.subscriber} did not keep its original lease`,

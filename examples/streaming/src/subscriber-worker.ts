@@ -1,13 +1,13 @@
 /* A subscriber process: opens its own connection to Redis, then handles commands from the parent. */
-import { followOrders, tell, workerName } from '@holdfast/example-common/worker';
+import { handleCommands, sendReport, workerName } from '@holdfast/example-common/worker';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
-import type { Happening, Order } from './protocol.ts';
+import type { Command, WorkerEvent } from './protocol.ts';
 import { Subscriber } from './subscriber.ts';
 
 let subscriber: Subscriber | undefined;
 
-async function open({ url, servername, ttlMs, prefix, stream }: Order & { do: 'open' }): Promise<void> {
+async function open({ url, servername, ttlMs, prefix, stream }: Command & { do: 'open' }): Promise<void> {
   const redis = servername ? new Redis(url, { tls: { servername } }) : new Redis(url);
   redis.on('error', () => {}); // a command that fails is reported; ioredis would print each attempt
   // Warm up both clients: on a busy machine, lazy loading can take longer than the TTL.
@@ -17,12 +17,12 @@ async function open({ url, servername, ttlMs, prefix, stream }: Order & { do: 'o
   // A subscriber that cannot reach Redis should not wait long for the reply to its release.
   const holdfast = new Holdfast(redis, { prefix, label, commandTimeoutMs: Math.ceil(ttlMs / 2) });
   subscriber = new Subscriber({ name, stream, ttlMs, holdfast });
-  tell<Happening>({ is: 'ready' });
+  sendReport<WorkerEvent>({ is: 'ready' });
 }
 
-followOrders(async (order: Order) => {
+handleCommands(async (order: Command) => {
   if (order.do === 'open') await open(order);
   else if (order.do === 'subscribe') await subscriber?.subscribe();
   else subscriber?.end();
 });
-tell<Happening>({ is: 'started' });
+sendReport<WorkerEvent>({ is: 'started' });

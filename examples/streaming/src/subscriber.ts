@@ -1,12 +1,12 @@
 /* One subscriber: takes a slot, keeps that one lease for as long as it listens, and stops listening when the lease is lost. */
-import { machineNow, tell } from '@holdfast/example-common/worker';
+import { machineNow, sendReport } from '@holdfast/example-common/worker';
 import type { Holdfast, Semaphore, SemaphoreLease, Slot } from 'holdfast';
-import { type Happening, type Heard, SEATS } from './protocol.ts';
+import { SEATS, type StreamStats, type WorkerEvent } from './protocol.ts';
 import { eventIds } from './sse.ts';
 
 const WAIT_MS = 60_000;
 
-interface Means {
+interface SubscriberOptions {
   name: string;
   /** Address of the stream. */
   stream: string;
@@ -24,7 +24,7 @@ export class Subscriber {
   /** When the lease ends if no renewal gets through any more. */
   private endsAt = 0;
 
-  constructor({ name, stream, ttlMs, holdfast }: Means) {
+  constructor({ name, stream, ttlMs, holdfast }: SubscriberOptions) {
     this.name = name;
     this.stream = stream;
     this.seats = holdfast.semaphore(SEATS.name, { limit: SEATS.limit, ttlMs, slots: true });
@@ -43,12 +43,12 @@ export class Subscriber {
     const lease = await this.seats.acquire({ waitMs: WAIT_MS });
     this.begin(lease, machineNow() - askedAt);
     try {
-      tell<Happening>({ is: 'closed', ...(await this.listen(lease)) });
+      sendReport<WorkerEvent>({ is: 'closed', ...(await this.listen(lease)) });
     } finally {
       // A lost lease ends by itself, so it does not matter then whether this gets through.
       await lease.release().catch(() => {});
     }
-    tell<Happening>({ is: 'done' });
+    sendReport<WorkerEvent>({ is: 'done' });
   }
 
   end(): void {
@@ -59,7 +59,7 @@ export class Subscriber {
     this.renewals = 0;
     this.endsAt = machineNow() + lease.remainingMs();
     const { handedOff } = this;
-    tell<Happening>({
+    sendReport<WorkerEvent>({
       is: 'seated',
       seat: slotOf(lease).slot,
       token: lease.fencingToken,
@@ -67,18 +67,18 @@ export class Subscriber {
       waitedMs,
     });
     lease.signal.addEventListener('abort', () =>
-      tell<Happening>({ is: 'told', reason: lease.lost?.reason, endsAt: this.endsAt }),
+      sendReport<WorkerEvent>({ is: 'told', reason: lease.lost?.reason, endsAt: this.endsAt }),
     );
   }
 
   /** Handing `lease.signal` to the request is all it takes: a lost lease closes the connection. */
-  private async listen(lease: SemaphoreLease): Promise<Heard> {
+  private async listen(lease: SemaphoreLease): Promise<StreamStats> {
     const heard = { token: lease.fencingToken, renewals: 0, events: 0, missed: 0 };
     const signal = AbortSignal.any([lease.signal, this.leave.signal]);
     try {
       const response = await fetch(this.stream, { signal, headers: this.ticket(lease) });
       if (!response.ok || !response.body) throw new Error(`the stream answered ${response.status}`);
-      tell<Happening>({ is: 'listening' });
+      sendReport<WorkerEvent>({ is: 'listening' });
       await count(eventIds(response.body), heard);
       throw new Error('the server ended the stream');
     } catch (error) {
@@ -99,7 +99,7 @@ function slotOf({ slots: [slot] }: SemaphoreLease): Slot {
   return slot;
 }
 
-async function count(ids: AsyncIterable<number>, heard: Heard): Promise<void> {
+async function count(ids: AsyncIterable<number>, heard: StreamStats): Promise<void> {
   let last: number | undefined;
   for await (const id of ids) {
     heard.events++;

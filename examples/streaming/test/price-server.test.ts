@@ -26,6 +26,6 @@ test.each([
   // The server sees both events in one turn of the event loop, as it does on a busy machine.
   if (hangsUp) first.destroy();
   await request(next, 'GET', 2);
-  expect(server.judge.all.map(({ displaced }) => displaced)).toEqual([!hangsUp, false]);
-  expect(server.judge.maxOpen).toBe(1);
+  expect(server.monitor.all.map(({ displaced }) => displaced)).toEqual([!hangsUp, false]);
+  expect(server.monitor.maxOpen).toBe(1);
 });

@@ -22,11 +22,11 @@ describe('the streaming example', { timeout: 120_000 }, () => {
     expect(result.connections.maxOpen).toBe(4);
     expect(result.seated).toEqual(['A', 'B', 'C', 'D', 'E', 'F', 'G', 'B']);
     expect(result.end).toEqual({ held: 0, waiting: 0, allAtOnce: true, oneMore: false });
-    ofTheCutOff(result);
-    ofTheOthers(result);
+    expectPartition(result);
+    expectHandOffs(result);
   });
 
-  function ofTheCutOff({ cutOff, ttlMs }: Result): void {
+  function expectPartition({ cutOff, ttlMs }: Result): void {
     const busyMs = ttlMs / 2; // a busy machine may run a process late by some of this
     expect(cutOff).toMatchObject({ subscriber: 'B', next: 'F', reason: 'expired' });
     expect(cutOff.leaseEndsAfterMs).toBeLessThanOrEqual(ttlMs);
@@ -38,7 +38,7 @@ describe('the streaming example', { timeout: 120_000 }, () => {
     expect(cutOff.pushedMeanwhile).toBeGreaterThan(0);
   }
 
-  function ofTheOthers({ handedOver, returned, killed, kept, ttlMs }: Result): void {
+  function expectHandOffs({ handedOver, returned, killed, kept, ttlMs }: Result): void {
     expect(handedOver).toMatchObject({ left: 'D', next: 'E' });
     expect(handedOver.nextAfterMs).toBeLessThan(ttlMs / 2);
     expect(returned).toMatchObject({ left: 'A', next: 'B' });

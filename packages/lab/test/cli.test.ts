@@ -14,7 +14,7 @@ const PROGRAM = fileURLToPath(new URL('../bin/holdfast-lab.js', import.meta.url)
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-lab-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-interface Ended {
+interface ProcessResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -23,7 +23,7 @@ interface Ended {
 function start(
   args: readonly string[],
   env: Record<string, string> = {},
-): { child: ChildProcess; ended: Promise<Ended> } {
+): { child: ChildProcess; ended: Promise<ProcessResult> } {
   const { FORCE_COLOR, HOLDFAST_TEST_SERVERS, ...own } = process.env;
   const child = spawn(process.execPath, [PROGRAM, ...args], { env: { ...own, ...env } });
   const text = { stdout: '', stderr: '' };
@@ -161,9 +161,7 @@ test('exits with 1 if an expected bug is not found', async () => {
 test('exits with 1 and a message if no server is available', async () => {
   const { code, stdout, stderr } = await run(['run', '0'], { HOLDFAST_TEST_SERVERS: 'none' });
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
-  expect(stderr).toMatch(
-    /^The lab needs its own server, but none was found: .+\. Put a .* on the PATH\.\n$/,
-  );
+  expect(stderr).toMatch(/^The lab needs its own server, but none was found: .+\. Put a .* on the PATH\.\n$/);
 });
 
 test('Ctrl-C exits quietly with 130 and stops the server', async () => {

@@ -8,11 +8,11 @@ import { violations } from '../src/market/check.ts';
 import { BUYERS_FUNDS, listing, MARKET, open } from '../src/market/data.ts';
 import { expectations } from '../src/market/expectations.ts';
 import { type MarketProgress, runMarket } from '../src/market/market.ts';
-import type { MarketNow } from '../src/market/read-market.ts';
+import type { MarketSnapshot } from '../src/market/read-market.ts';
 import type { MarketResult } from '../src/market/result.ts';
+import { PROTECTED } from '../src/market/strategies/index.ts';
+import { watching } from '../src/market/strategies/watch.ts';
 import { marketLegend, marketTable } from '../src/market/table.ts';
-import { PROTECTED } from '../src/market/ways/index.ts';
-import { watching } from '../src/market/ways/watch.ts';
 
 const SLOW_MACHINE_MS = 300_000;
 
@@ -96,7 +96,7 @@ test(
   async () => {
     // Five buyers at a market that is almost empty: they meet all the time.
     const loads = [{ listers: 1, buyers: 5, opening: 5 }];
-    const run = runMarket({ seconds: 2, loads, ways: ['unprotected'] });
+    const run = runMarket({ seconds: 2, loads, strategies: ['unprotected'] });
     await expect(run).rejects.toThrow(/^no protection at 1\+5: .*was sold twice, to buyer\d and to buyer\d/);
   },
   SLOW_MACHINE_MS,
@@ -119,7 +119,7 @@ describe('the final audit', () => {
     inventories: new Map([['buyer1', [cheap.item]]]),
     listings: new Map([[`${dear.item}.seller1`, dear.price]]),
   };
-  const wrong = (now: Partial<MarketNow>) => violations({ ...right, ...now }, load, journals).join('; ');
+  const wrong = (now: Partial<MarketSnapshot>) => violations({ ...right, ...now }, load, journals).join('; ');
 
   test('accepts a consistent market', () => {
     expect(violations(right, load, journals)).toEqual([]);

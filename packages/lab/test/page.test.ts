@@ -96,11 +96,11 @@ describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
     const box = tab.getByRole('region', { name: 'Measurements' });
     const scrolled = await box.evaluate((one) => {
       one.scrollLeft = one.scrollWidth;
-      const [head, ways] = [one.querySelector('.load span'), one.querySelector('th[scope="row"]')];
+      const [head, strategies] = [one.querySelector('.load span'), one.querySelector('th[scope="row"]')];
       const left = one.getBoundingClientRect().left;
       return [
         one.scrollLeft > 0,
-        ...[head, ways].map((text) => (text?.getBoundingClientRect().left ?? -1) >= left),
+        ...[head, strategies].map((text) => (text?.getBoundingClientRect().left ?? -1) >= left),
       ];
     });
     expect(scrolled).toEqual([true, true, true]);

@@ -6,7 +6,7 @@ export const EVIL = '<img src=x onerror="alert(1)">';
 
 const COUNTS = { asExpected: true, scripted: false, complete: true, share: 1, tookMs: 12 };
 
-const crowd: ScenarioReport = {
+const overlap: ScenarioReport = {
   ...COUNTS,
   name: `two at once ${EVIL}`,
   about: `A, B and the clock ${EVIL}`,
@@ -60,7 +60,7 @@ export const RUN: RunReport = {
   maxOrders: 6_000,
   tookMs: 1_234,
   steps: [
-    { id: '5', name: `fair semaphore ${EVIL}`, about: `What it is ${EVIL}`, scenarios: [crowd, right] },
+    { id: '5', name: `fair semaphore ${EVIL}`, about: `What it is ${EVIL}`, scenarios: [overlap, right] },
   ],
 };
 

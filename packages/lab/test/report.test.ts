@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
 import { barChart } from '../src/report/bar-chart.ts';
+import { countsOf, legible, toneOf, totalOf, verdictOf, wrap } from '../src/report/format.ts';
 import { marketCharts } from '../src/report/market-view.ts';
 import { markup } from '../src/report/markup.ts';
 import { page } from '../src/report/page.ts';
 import { scenarioReport, scriptReport, unexpected } from '../src/report/report.ts';
 import { rowsOf } from '../src/report/sequence.ts';
-import { countsOf, legible, toneOf, totalOf, verdictOf, wrap } from '../src/report/words.ts';
 import { EVIL, MARKET, RUN } from './report-fixture.ts';
 
 const [step] = RUN.steps;
-const [crowd, right] = step?.scenarios ?? [];
-if (!crowd?.shown || !right) throw new Error('the fixture has two scenarios, one with an interleaving');
-const rows = rowsOf(crowd, crowd.shown);
+const [overlap, right] = step?.scenarios ?? [];
+if (!overlap?.shown || !right) throw new Error('the fixture has two scenarios, one with an interleaving');
+const rows = rowsOf(overlap, overlap.shown);
 const html = page({ run: RUN, market: MARKET });
 
 test('every value on the page is escaped', () => {
@@ -58,34 +58,40 @@ test('markup escapes plain values, including those in arrays', () => {
 test('counts say how many interleavings there are, or what share was seen', () => {
   expect(countsOf(right)).toBe('924 interleavings, 0 failing');
   expect(countsOf({ ...right, orders: 1, bad: 1 })).toBe('1 interleaving, 1 failing');
-  expect(countsOf(crowd)).toBe('12,000 of about 3 million interleavings (0.4 %), 31 failing');
-  expect(countsOf({ ...crowd, share: 0.25 })).toBe('12,000 of about 48,000 interleavings (25 %), 31 failing');
-  expect(countsOf({ ...crowd, share: 1e-9 })).toBe(
+  expect(countsOf(overlap)).toBe('12,000 of about 3 million interleavings (0.4 %), 31 failing');
+  expect(countsOf({ ...overlap, share: 0.25 })).toBe(
+    '12,000 of about 48,000 interleavings (25 %), 31 failing',
+  );
+  expect(countsOf({ ...overlap, share: 1e-9 })).toBe(
     '12,000 of about 12 trillion interleavings (less than 0.001 %), 31 failing',
   );
-  expect(countsOf({ ...crowd, share: 1 })).toBe('12,000 interleavings (nearly all), 31 failing');
+  expect(countsOf({ ...overlap, share: 1 })).toBe('12,000 interleavings (nearly all), 31 failing');
 });
 
 test('a verdict states whether it was expected and whether it rests on a sample', () => {
-  expect(verdictOf(crowd)).toBe('bug found, as expected');
+  expect(verdictOf(overlap)).toBe('bug found, as expected');
   expect(verdictOf(right)).toBe('no failing interleaving, as expected');
   expect(verdictOf({ ...right, complete: false })).toBe('no failing interleaving in the sample, as expected');
-  expect(verdictOf({ ...right, skipped: 'this server does not support DELEX' })).toBe('this server does not support DELEX');
-  const missed = { ...crowd, bad: 0, asExpected: false };
-  expect(verdictOf(missed)).toBe('no failing interleaving in the sample, NOT as expected: this scenario has a known bug');
+  expect(verdictOf({ ...right, skipped: 'this server does not support DELEX' })).toBe(
+    'this server does not support DELEX',
+  );
+  const missed = { ...overlap, bad: 0, asExpected: false };
+  expect(verdictOf(missed)).toBe(
+    'no failing interleaving in the sample, NOT as expected: this scenario has a known bug',
+  );
   expect(unexpected([{ ...RUN.steps[0], id: '5', name: '', about: '', scenarios: [missed, right] }])).toEqual(
     [`Not as expected: step 5, “two at once ${EVIL}”: the expected bug was not found.`],
   );
 });
 
 test('a bug is never green, even if expected', () => {
-  expect([crowd, right].map(toneOf)).toEqual(['found', 'good']);
-  expect(toneOf({ ...crowd, bad: 0, asExpected: false })).toBe('bad');
+  expect([overlap, right].map(toneOf)).toEqual(['found', 'good']);
+  expect(toneOf({ ...overlap, bad: 0, asExpected: false })).toBe('bad');
   expect(toneOf({ ...right, skipped: 'this server does not support DELEX' })).toBe('dim');
 });
 
 test('a passing script has a trace but no violation', async () => {
-  const lines = crowd.shown?.lines ?? [];
+  const lines = overlap.shown?.lines ?? [];
   const script = { name: 'a script', about: '', actors: ['A', 'B'], expects: 'no bug' } as const;
   const good = await scriptReport({ ...script, run: async () => ({ why: undefined, lines }) });
   expect(good).toMatchObject({ asExpected: true, scripted: true, bad: 0 });
@@ -98,9 +104,9 @@ test('a passing script has a trace but no violation', async () => {
 });
 
 test('a script can specify the failing line', async () => {
-  const { why, lines } = crowd.shown ?? { why: '', lines: [] };
+  const { why, lines } = overlap.shown ?? { why: '', lines: [] };
   expect(
-    rowsOf(crowd, { why, lines, moment: 4 })
+    rowsOf(overlap, { why, lines, moment: 4 })
       .map(({ wrong }) => wrong)
       .indexOf(true),
   ).toBe(4);

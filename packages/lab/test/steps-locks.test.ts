@@ -8,7 +8,7 @@ import { listServers, newerServers, startServer } from '../../testkit/src/index.
 import { connections } from '../src/explore/connections.ts';
 import { explore } from '../src/explore/explore.ts';
 import type { Line, Step } from '../src/explore/scenario.ts';
-import type { Played, Script } from '../src/explore/script.ts';
+import type { Script, ScriptResult } from '../src/explore/script.ts';
 import { simple } from '../src/steps/1-simple-lock.ts';
 import { withTimeout } from '../src/steps/2-lock-with-timeout.ts';
 import { oneCommand } from '../src/steps/3-one-command.ts';
@@ -154,7 +154,7 @@ describe('release by one command', () => {
 });
 
 describe('scripts', () => {
-  const played = new Map<string, Promise<Played>>();
+  const played = new Map<string, Promise<ScriptResult>>();
   const play = (script: Script) => {
     const run = played.get(script.name) ?? script.run();
     played.set(script.name, run);

@@ -5,7 +5,7 @@
  */
 import { describe, expect, test, vi } from 'vitest';
 import { explore } from '../src/explore/explore.ts';
-import type { Found, Scenario } from '../src/explore/scenario.ts';
+import type { Exploration, Scenario } from '../src/explore/scenario.ts';
 import { basicSemaphore } from '../src/steps/4-basic-semaphore.ts';
 import { fairSemaphore } from '../src/steps/5-fair-semaphore.ts';
 import { guardedFairSemaphore } from '../src/steps/6-guarded-fair-semaphore.ts';
@@ -24,8 +24,8 @@ const scenarios = steps.flatMap(({ id, scenarios }) =>
 const these = (expects: Scenario['expects']) =>
   scenarios.filter(({ scenario }) => scenario.expects === expects);
 
-const known = new Map<Scenario, Promise<Found>>();
-function everyOrder(scenario: Scenario): Promise<Found> {
+const known = new Map<Scenario, Promise<Exploration>>();
+function exploreAll(scenario: Scenario): Promise<Exploration> {
   const found = known.get(scenario) ?? explore(scenario, lab.own, { maxOrders: 3_000, seed: 1 });
   known.set(scenario, found);
   return found;
@@ -61,7 +61,7 @@ const stories: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The lines about the same commands as `story`, in its form. */
-function told({ shortest }: Found, story: readonly string[]): readonly string[] {
+function told({ shortest }: Exploration, story: readonly string[]): readonly string[] {
   const words = new Set(story.map((line) => line.split(' ')[1]));
   const lines =
     shortest?.lines.map(({ who, what, reply }) => ({ who, word: what.split(' ')[0], reply })) ?? [];
@@ -73,7 +73,7 @@ function told({ shortest }: Found, story: readonly string[]): readonly string[] 
 
 describe('broken semaphores fail with the textbook counterexample', () => {
   test.for(these('bug'))('$title', async ({ title, scenario }) => {
-    const found = await everyOrder(scenario);
+    const found = await exploreAll(scenario);
     expect(found.complete).toBe(true);
     expect(found.bad).toBeGreaterThan(0);
     const story = stories[title] ?? [];
@@ -84,7 +84,7 @@ describe('broken semaphores fail with the textbook counterexample', () => {
 
 describe('a correct semaphore has no failing interleaving', () => {
   test.for(these('no bug'))('$title', async ({ scenario }) => {
-    expect(await everyOrder(scenario)).toMatchObject({ complete: true, bad: 0 });
+    expect(await exploreAll(scenario)).toMatchObject({ complete: true, bad: 0 });
   });
 });
 
@@ -100,7 +100,7 @@ describe('correct semaphores do not pass vacuously', () => {
 
 test('a tie is decided by the names: both entries have the same score', async () => {
   const scenario = basicSemaphore.scenarios.find(({ name }) => name === 'the same millisecond') as Scenario;
-  const { shortest } = await everyOrder(scenario);
+  const { shortest } = await exploreAll(scenario);
   const [b, a] =
     shortest?.lines.filter(({ what }) => what.startsWith('ZADD')).map(({ what }) => what.split(' ')) ?? [];
   expect([b?.[3], a?.[3]]).toEqual(['b1', 'a1']);
@@ -109,7 +109,7 @@ test('a tie is decided by the names: both entries have the same score', async ()
 
 test('without clock skew, the failure needs entries that arrive out of sequence', async () => {
   const scenario = basicSemaphore.scenarios.find(({ name }) => name === 'read early, added late') as Scenario;
-  const { shortest } = await everyOrder(scenario);
+  const { shortest } = await exploreAll(scenario);
   const times =
     shortest?.lines.filter(({ what }) => what.startsWith('ZADD')).map(({ what }) => what.split(' ')[2]) ?? [];
   expect(times).toHaveLength(2);

@@ -1,14 +1,14 @@
 /** What is reported: the fields of `--json`. */
 import type { Timeout } from './analysis/event.ts';
 import type { Context } from './files/context.ts';
-import type { Fault, Sure } from './judge/fault.ts';
+import type { Confidence, Fault } from './judge/fault.ts';
 
 export interface Finding {
   /** The path as given, relative to the working directory. */
   readonly file: string;
   readonly line: number;
   readonly fault: Fault;
-  readonly sure: Sure;
+  readonly sure: Confidence;
   /** Unresolved parts are in braces: `lock:{id}`. */
   readonly key: string;
   readonly title: string;
@@ -21,7 +21,7 @@ export interface Finding {
 }
 
 /** A finding with the extra fields for human-readable reports. */
-export interface Shown extends Finding {
+export interface DetailedFinding extends Finding {
   readonly code: readonly { readonly line: number; readonly text: string }[];
   readonly silenced?: string;
 }

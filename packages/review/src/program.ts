@@ -20,7 +20,7 @@ interface Options {
   readonly exclude?: readonly string[];
 }
 
-const MORE = `
+const HELP_FOOTER = `
 Examples:
   holdfast review
   holdfast review src --exit-code
@@ -56,7 +56,7 @@ export async function main(words: readonly string[]): Promise<number> {
     .option('--include-tests', 'include findings in tests and examples')
     .option('--exit-code', 'exit with 1 if there are findings')
     .helpOption('-h, --help', 'show this help')
-    .addHelpText('after', MORE)
+    .addHelpText('after', HELP_FOOTER)
     .exitOverride()
     .configureOutput({
       outputError: (text) => process.stderr.write(`holdfast: ${text.replace(/^error: /, '')}`),
@@ -79,7 +79,8 @@ export async function main(words: readonly string[]): Promise<number> {
 
 async function run(paths: readonly string[], options: Options): Promise<number> {
   if (options.json && options.sarif) throw new UsageError('--json and --sarif are mutually exclusive');
-  if (options.inventory && options.sarif) throw new UsageError('--inventory and --sarif are mutually exclusive');
+  if (options.inventory && options.sarif)
+    throw new UsageError('--inventory and --sarif are mutually exclusive');
   const done = await scan(paths, { ...options, progress: progress() });
   if (options.html !== undefined) await writeFile(options.html, page(done));
   if (options.json)
@@ -90,7 +91,7 @@ async function run(paths: readonly string[], options: Options): Promise<number> 
   else if (options.inventory) process.stdout.write(terminalInventory(done));
   else if (options.html === undefined) process.stdout.write(terminal(done));
   else process.stdout.write(`${summary(done).join('\n')}\nWrote ${printable(options.html)}\n`);
-  if (options.json || options.sarif) noteMissing(done);
+  if (options.json || options.sarif) printCaveats(done);
   return options.exitCode && done.findings.length > 0 ? 1 : 0;
 }
 
@@ -99,7 +100,7 @@ function plain({ file, line, fault, sure, key, title, why, fix, shown, context }
 }
 
 /** Prints to stderr the caveats that machine-readable output omits. */
-function noteMissing(done: Scan): void {
+function printCaveats(done: Scan): void {
   const { skipped, broken } = done;
   for (const caveat of caveats(done)) process.stderr.write(`holdfast: ${caveat}; see --inventory\n`);
   for (const [why, files] of skipped) process.stderr.write(`holdfast: skipped ${files.length}, ${why}\n`);
@@ -109,14 +110,14 @@ function noteMissing(done: Scan): void {
 /** Shows progress on a TTY after the first second. */
 function progress(): Progress {
   const startedAt = performance.now();
-  let saidAt = startedAt;
+  let printedAt = startedAt;
   return (phase, done, all) => {
     const now = performance.now();
     if (!process.stderr.isTTY || now - startedAt < 1_000) return;
     if (done === all) process.stderr.write('\r\u001b[K');
-    else if (now - saidAt > 200) {
+    else if (now - printedAt > 200) {
       process.stderr.write(`\r\u001b[K${phase} ${done} of ${all} files`);
-      saidAt = now;
+      printedAt = now;
     }
   };
 }

@@ -3,11 +3,11 @@ import { findFiles } from './files/find.ts';
 import { load, type Source } from './files/load.ts';
 import type { Skipped } from './files/read.ts';
 import { silenceOf } from './files/silence.ts';
-import type { InventoryEntry, Shown } from './finding.ts';
+import type { DetailedFinding, InventoryEntry } from './finding.ts';
 import { textCandidates } from './inventory/candidates.ts';
 import { clientOf } from './judge/clients.ts';
 import { EXPLAINED } from './judge/explain.ts';
-import type { Sure } from './judge/fault.ts';
+import type { Confidence } from './judge/fault.ts';
 import type { Verdict } from './judge/judge.ts';
 import type { Violation } from './judge/rules.ts';
 import { groupBy } from './multimap.ts';
@@ -15,11 +15,11 @@ import { review } from './review.ts';
 import { REDIS } from './vocabulary.ts';
 
 export interface Scan {
-  readonly findings: readonly Shown[];
+  readonly findings: readonly DetailedFinding[];
   /** The findings in tests and examples, unless `includeTests` adds them to `findings`. */
-  readonly inTests: readonly Shown[];
+  readonly inTests: readonly DetailedFinding[];
   readonly includeTests: boolean;
-  readonly silenced: readonly Shown[];
+  readonly silenced: readonly DetailedFinding[];
   readonly inventory: readonly InventoryEntry[];
   readonly files: number;
   readonly lines: number;
@@ -27,7 +27,7 @@ export interface Scan {
   /** Files with syntax errors, of which only a part was read. */
   readonly broken: readonly string[];
   /** Comments that would silence a finding if they gave a reason. */
-  readonly unreasoned: readonly string[];
+  readonly missingReasons: readonly string[];
 }
 
 export type Progress = (phase: 'reading' | 'analysing', done: number, all: number) => void;
@@ -52,15 +52,19 @@ export async function scan(
   progress?.('analysing', sources.length, sources.length);
 
   const byPath = new Map(sources.map((source) => [source.path, source]));
-  const [findings, inTests, silenced]: [Shown[], Shown[], Shown[]] = [[], [], []];
-  const unreasoned: string[] = [];
+  const [findings, inTests, silenced]: [DetailedFinding[], DetailedFinding[], DetailedFinding[]] = [
+    [],
+    [],
+    [],
+  ];
+  const missingReasons: string[] = [];
   for (const found of violationsOf(verdicts)) {
     const source = byPath.get(found.file) as Source;
     const shown = explained(found, source);
     const silence = silenceOf(source.text.split('\n'), found.line, found.fault);
     if (silence?.reason) silenced.push({ ...shown, silenced: silence.reason });
     else (source.context && !includeTests ? inTests : findings).push(shown);
-    if (silence?.reason === '') unreasoned.push(`${found.file}:${found.line}`);
+    if (silence?.reason === '') missingReasons.push(`${found.file}:${found.line}`);
   }
   const inventory = verdicts.map((verdict) => entryOf(verdict, byPath.get(verdict.file) as Source));
   const broken = sources.filter((source) => source.broken).map(({ path }) => path);
@@ -74,7 +78,7 @@ export async function scan(
     lines,
     skipped,
     broken,
-    unreasoned,
+    missingReasons,
   };
 }
 
@@ -99,7 +103,7 @@ function reviewSources(sources: readonly Source[], onUnit: () => void): Verdict[
 const COMMANDS =
   /\b(setnx|p?setex|getset|p?expire|[zs]add|zrem|b?[lr]pop|(in|de)cr(by)?|evalsha)\(|['"]nx['"]|\bnx[:=]/i;
 
-type Found = Violation & { readonly sure: Sure };
+type Found = Violation & { readonly sure: Confidence };
 
 /** Each once, also if several locks share a release. */
 function violationsOf(verdicts: readonly Verdict[]): Found[] {
@@ -140,7 +144,10 @@ function entryOf(verdict: Verdict, { context }: Source): InventoryEntry {
 
 const CONTEXT_LINES = 1;
 
-function explained({ file, line, fault, sure, key }: Found, { text, language, context }: Source): Shown {
+function explained(
+  { file, line, fault, sure, key }: Found,
+  { text, language, context }: Source,
+): DetailedFinding {
   const { title, why, fix, shown } = EXPLAINED[fault];
   const from = Math.max(1, line - CONTEXT_LINES);
   const code = text

@@ -1,20 +1,24 @@
 import { bad, good, machineNow, ms, type ReportOf } from '@holdfast/example-common';
-import { TTL_MS } from '../clerk.ts';
-import type { WorkerProcess } from '../crew.ts';
 import type { Report } from '../protocol.ts';
 import type { Stopped } from '../result.ts';
-import type { Stage } from './scene.ts';
+import { TTL_MS } from '../seller.ts';
+import type { WorkerProcess } from '../workers.ts';
+import type { SceneContext } from './scene.ts';
 
 /** The window between the lease check and the write in which SIGSTOP must arrive. Shorter than the TTL. */
 const BUSY_MS = 1_200;
 
-export async function stopped(stage: Stage, victim: WorkerProcess, next: WorkerProcess): Promise<Stopped> {
-  stage.board.begin('stopped');
-  stage.view.heading(`4  A holder is paused until its lease expires (TTL ${ms(TTL_MS)})`);
-  const stoppedAt = await stop(stage, victim);
-  const nextAfterMs = (await nextWrites(stage, next)) - stoppedAt;
-  stage.view.say(`   ${next.name} acquired the lock ${ms(nextAfterMs)} into the pause, and wrote.`);
-  const late = await wakeUp(stage, victim, stoppedAt);
+export async function stopped(
+  context: SceneContext,
+  victim: WorkerProcess,
+  next: WorkerProcess,
+): Promise<Stopped> {
+  context.board.begin('stopped');
+  context.view.heading(`4  A holder is paused until its lease expires (TTL ${ms(TTL_MS)})`);
+  const stoppedAt = await stop(context, victim);
+  const nextAfterMs = (await nextWrites(context, next)) - stoppedAt;
+  context.view.print(`   ${next.name} acquired the lock ${ms(nextAfterMs)} into the pause, and wrote.`);
+  const late = await wakeUp(context, victim, stoppedAt);
   const { token, highest, accepted } = late;
   return {
     ttlMs: TTL_MS,
@@ -26,20 +30,20 @@ export async function stopped(stage: Stage, victim: WorkerProcess, next: WorkerP
   };
 }
 
-async function stop({ reports, view, board }: Stage, victim: WorkerProcess): Promise<number> {
+async function stop({ reports, view, board }: SceneContext, victim: WorkerProcess): Promise<number> {
   const holds = reports.until('holds', victim.name);
   victim.send({ do: 'write', busyMs: BUSY_MS });
   const { leftMs } = await holds;
   victim.stop();
   const stoppedAt = machineNow();
   board.mark(victim.name, 'stopped');
-  view.say(`   ${victim.name} checked its lease: ${ms(leftMs)} left, so it may write.`);
-  view.say(`   ${bad('SIGSTOP')} to ${victim.name} (pid ${victim.pid}), right before that write.`);
+  view.print(`   ${victim.name} checked its lease: ${ms(leftMs)} left, so it may write.`);
+  view.print(`   ${bad('SIGSTOP')} to ${victim.name} (pid ${victim.pid}), right before that write.`);
   return stoppedAt;
 }
 
 /** @returns when it acquired the lock */
-async function nextWrites({ reports }: Stage, next: WorkerProcess): Promise<number> {
+async function nextWrites({ reports }: SceneContext, next: WorkerProcess): Promise<number> {
   const holds = reports.until('holds', next.name);
   const done = reports.until('done', next.name);
   next.send({ do: 'write', busyMs: 0 });
@@ -48,15 +52,15 @@ async function nextWrites({ reports }: Stage, next: WorkerProcess): Promise<numb
   return at;
 }
 
-async function wakeUp({ reports, view, board }: Stage, victim: WorkerProcess, stoppedAt: number) {
+async function wakeUp({ reports, view, board }: SceneContext, victim: WorkerProcess, stoppedAt: number) {
   const wrote = reports.until('wrote', victim.name);
   const done = reports.until('done', victim.name);
   victim.cont();
   const wokenAt = machineNow();
   board.mark(victim.name, 'HOLDS');
-  view.say(`   SIGCONT after ${ms(wokenAt - stoppedAt)}: ${victim.name} resumes its write.`);
+  view.print(`   SIGCONT after ${ms(wokenAt - stoppedAt)}: ${victim.name} resumes its write.`);
   const late = await wrote;
-  view.say(...outcome(late));
+  view.print(...outcome(late));
   await done;
   return { ...late, wokenAt };
 }

@@ -2,21 +2,21 @@ import { bad, dim, good, ms, number } from '@holdfast/example-common';
 import { countOverlaps, type Hold, handOffTimes, holdsIn, percentile } from '../holds.ts';
 import { letters } from '../letters.ts';
 import type { LockedSale } from '../result.ts';
-import { STOCK, type Stage } from './scene.ts';
+import { type SceneContext, STOCK } from './scene.ts';
 import { sellAll } from './selling.ts';
 
 const PER_LINE = 60;
 
-export async function withLock(stage: Stage): Promise<LockedSale> {
-  const { view, board, reports } = stage;
+export async function withLock(context: SceneContext): Promise<LockedSale> {
+  const { view, board, reports } = context;
   board.begin('with a lock', STOCK);
   view.heading('2  With a lock');
-  view.say('   The same code, inside lock.use(...). The holders, in order:');
+  view.print('   The same code, inside lock.use(...). The holders, in order:');
   const before = reports.all.length;
-  const sale = await sellAll(stage, 'with-lock');
+  const sale = await sellAll(context, 'with-lock');
   const holds = holdsIn(reports.all.slice(before));
   const result = { ...sale, ...measured(holds) };
-  view.say(...turns(holds), outcome(result), checked(result, holds.length));
+  view.print(...turns(holds), outcome(result), checked(result, holds.length));
   return result;
 }
 

@@ -1,15 +1,15 @@
 import { bad, number } from '@holdfast/example-common';
 import type { Sale } from '../result.ts';
-import { STOCK, type Stage } from './scene.ts';
+import { type SceneContext, STOCK } from './scene.ts';
 import { sellAll } from './selling.ts';
 
-export async function withoutLock(stage: Stage): Promise<Sale> {
-  const { view, board } = stage;
+export async function withoutLock(context: SceneContext): Promise<Sale> {
+  const { view, board } = context;
   board.begin('without a lock', STOCK);
   view.heading('1  Without a lock');
-  view.say('   Each worker reads the stock, waits 2 to 5 ms and writes back stock - 1.');
-  const sale = await sellAll(stage, 'without-lock');
-  view.say(outcome(sale));
+  view.print('   Each worker reads the stock, waits 2 to 5 ms and writes back stock - 1.');
+  const sale = await sellAll(context, 'without-lock');
+  view.print(outcome(sale));
   return sale;
 }
 

@@ -1,29 +1,29 @@
 import { bad, good } from '@holdfast/example-common';
 import type { Ending } from '../result.ts';
 import { ACCOUNTS, LIMIT } from '../rules.ts';
-import { ALL_ACCOUNTS, type Stage, semaphoreOf } from './stage.ts';
+import { ALL_ACCOUNTS, type SceneContext, semaphoreOf } from './context.ts';
 
 /** Checks that no permit has leaked after all workers stop. */
-export async function ending(stage: Stage): Promise<Ending> {
-  const { screen } = stage;
+export async function ending(context: SceneContext): Promise<Ending> {
+  const { screen } = context;
   screen.heading('4  All workers have stopped');
-  const held = await Promise.all(ALL_ACCOUNTS.map((account) => heldOf(stage, account)));
-  const all = await Promise.all(ALL_ACCOUNTS.map((account) => canAcquireAll(stage, account)));
+  const held = await Promise.all(ALL_ACCOUNTS.map((account) => heldOf(context, account)));
+  const all = await Promise.all(ALL_ACCOUNTS.map((account) => canAcquireAll(context, account)));
   const result = {
     accounts: ACCOUNTS,
     held: held.reduce((sum, each) => sum + each, 0),
     acquirable: all.filter(Boolean).length,
   };
-  screen.say(...outcome(result));
+  screen.print(...outcome(result));
   return result;
 }
 
-async function heldOf(stage: Stage, account: number): Promise<number> {
-  return (await semaphoreOf(stage, account).inspect()).held;
+async function heldOf(context: SceneContext, account: number): Promise<number> {
+  return (await semaphoreOf(context, account).inspect()).held;
 }
 
-async function canAcquireAll(stage: Stage, account: number): Promise<boolean> {
-  await using lease = await semaphoreOf(stage, account).tryAcquire(LIMIT);
+async function canAcquireAll(context: SceneContext, account: number): Promise<boolean> {
+  await using lease = await semaphoreOf(context, account).tryAcquire(LIMIT);
   return lease !== undefined;
 }
 

@@ -1,37 +1,37 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bad, good, ms, number } from '@holdfast/example-common';
-import type { WorkerProcess } from '../crew.ts';
 import { withTallies } from '../judge.ts';
-import type { DeadSeats, Killed } from '../result.ts';
+import type { Killed, OrphanedPermits } from '../result.ts';
 import { HOT_ACCOUNTS, LIMIT, TTL_MS } from '../rules.ts';
-import { look, type Taken, untilBack } from './dead-seats.ts';
-import { Rush } from './rush.ts';
-import { ALL_ACCOUNTS, type Stage } from './stage.ts';
+import type { WorkerProcess } from '../worker-process.ts';
+import { ALL_ACCOUNTS, type SceneContext } from './context.ts';
+import { LoadPhase } from './load-phase.ts';
+import { look, type Taken, untilExpired } from './orphaned-permits.ts';
 
 const WORK_FIRST_MS = 500;
 const WORK_AFTER_MS = 500;
 /** Where the process is most likely to hold something. */
 const HOT = ALL_ACCOUNTS.slice(0, HOT_ACCOUNTS);
-const LOOK_EVERY_MS = 30;
-const MOST_LOOKS = 200;
+const POLL_MS = 30;
+const MAX_POLLS = 200;
 
-export async function killed(stage: Stage, victim: WorkerProcess): Promise<Killed> {
-  const { screen, processes } = stage;
+export async function killed(context: SceneContext, victim: WorkerProcess): Promise<Killed> {
+  const { screen, processes } = context;
   screen.heading(`3  A worker process is killed in the middle of its calls (TTL ${ms(TTL_MS)})`);
-  const rush = new Rush(stage, true);
+  const load = new LoadPhase(context, true);
   await sleep(WORK_FIRST_MS);
-  const frozenAt = await freezeHolding(stage, victim);
+  const frozenAt = await freezeHolding(context, victim);
   await victim.kill();
-  const callsBefore = rush.books.calls;
-  const first = await look(stage, victim.pid, ALL_ACCOUNTS, frozenAt);
-  screen.say(...loss(victim, first.taken));
-  const dead = await untilBack(stage, victim.pid, first, frozenAt);
-  const callsMeanwhile = rush.books.calls - callsBefore;
-  screen.say(...back(dead, callsMeanwhile));
+  const callsBefore = load.ledger.calls;
+  const first = await look(context, victim.pid, ALL_ACCOUNTS, frozenAt);
+  screen.print(...loss(victim, first.taken));
+  const dead = await untilExpired(context, victim.pid, first, frozenAt);
+  const callsMeanwhile = load.ledger.calls - callsBefore;
+  screen.print(...back(dead, callsMeanwhile));
   await sleep(WORK_AFTER_MS);
-  const { judged, tallies } = await rush.end(processes.filter((process) => process !== victim));
-  const { brokenOff } = rush.books;
-  return { ...withTallies(judged, tallies), ttlMs: TTL_MS, brokenOff, dead, callsMeanwhile };
+  const { stats, tallies } = await load.end(processes.filter((process) => process !== victim));
+  const { brokenOff } = load.ledger;
+  return { ...withTallies(stats, tallies), ttlMs: TTL_MS, brokenOff, dead, callsMeanwhile };
 }
 
 /**
@@ -39,14 +39,14 @@ export async function killed(stage: Stage, victim: WorkerProcess): Promise<Kille
  * to 40 ms: a process that ran on might release its permits between the check and the kill.)
  * @returns when it was stopped; from then on it can neither renew nor release
  */
-async function freezeHolding(stage: Stage, victim: WorkerProcess): Promise<number> {
-  for (let looks = 0; looks < MOST_LOOKS; looks++) {
+async function freezeHolding(context: SceneContext, victim: WorkerProcess): Promise<number> {
+  for (let looks = 0; looks < MAX_POLLS; looks++) {
     const frozenAt = performance.now();
     victim.freeze();
-    const { taken } = await look(stage, victim.pid, HOT, frozenAt);
+    const { taken } = await look(context, victim.pid, HOT, frozenAt);
     if (taken.length > 0) return frozenAt;
     victim.thaw();
-    await sleep(LOOK_EVERY_MS);
+    await sleep(POLL_MS);
   }
   throw new Error(`worker process ${victim.name} was never seen with a permit`);
 }
@@ -59,7 +59,7 @@ function loss({ name, pid }: WorkerProcess, taken: readonly Taken[]): string[] {
   ];
 }
 
-function back(dead: readonly DeadSeats[], callsMeanwhile: number): string[] {
+function back(dead: readonly OrphanedPermits[], callsMeanwhile: number): string[] {
   if (dead.length === 0) return [`   ${bad('They were free before the first inspection.')}`];
   const times = dead.map(({ backAfterMs }) => backAfterMs);
   const [first, last] = [ms(Math.min(...times)), ms(Math.max(...times))];
@@ -70,7 +70,7 @@ function back(dead: readonly DeadSeats[], callsMeanwhile: number): string[] {
   ];
 }
 
-function worstHit(dead: readonly DeadSeats[]): string {
+function worstHit(dead: readonly OrphanedPermits[]): string {
   const [worst] = [...dead].sort((a, b) => b.seats - a.seats);
   if (!worst) return '';
   const { account, seats, callsMeanwhile } = worst;

@@ -3,24 +3,24 @@ import { bad, good, ms, number } from '@holdfast/example-common';
 import { withTallies } from '../judge.ts';
 import type { Guarded } from '../result.ts';
 import { LIMIT } from '../rules.ts';
-import { Rush } from './rush.ts';
-import type { Stage } from './stage.ts';
+import type { SceneContext } from './context.ts';
+import { LoadPhase } from './load-phase.ts';
 
 const WORK_MS = 3_000;
 
-export async function withSemaphore(stage: Stage): Promise<Guarded> {
-  const { screen, processes } = stage;
+export async function withSemaphore(context: SceneContext): Promise<Guarded> {
+  const { screen, processes } = context;
   screen.heading('2  With a semaphore');
-  screen.say(
+  screen.print(
     `   Each account has a semaphore with ${LIMIT} permits, shared by all processes.`,
     '   A worker acquires a permit, calls the API and releases it. If none is free,',
     '   tryAcquire() returns immediately, and the worker tries another account.',
   );
-  const rush = new Rush(stage, true);
+  const load = new LoadPhase(context, true);
   await sleep(WORK_MS);
-  const { judged, tallies } = await rush.end(processes);
-  const result = withTallies(judged, tallies);
-  screen.say(...outcome(result));
+  const { stats, tallies } = await load.end(processes);
+  const result = withTallies(stats, tallies);
+  screen.print(...outcome(result));
   return result;
 }
 

@@ -1,18 +1,18 @@
 import { bad, good, machineNow, ms } from '@holdfast/example-common';
 import { eventually } from '@holdfast/testkit';
+import type { SceneContext, Subscription } from '../context.ts';
 import type { CutOff } from '../result.ts';
-import type { Stage, Visit } from '../stage.ts';
 
 /** Partitions one subscriber from Redis, leaving its stream connection intact. */
-export async function cutOff(stage: Stage, name: string, next: Visit): Promise<CutOff> {
-  const { story, reports, server, proxy } = stage;
-  story.heading('3  A subscriber is partitioned from Redis, but not from the stream');
-  const connection = server.judge.of(name);
+export async function cutOff(context: SceneContext, name: string, next: Subscription): Promise<CutOff> {
+  const { output, reports, server, proxy } = context;
+  output.heading('3  A subscriber is partitioned from Redis, but not from the stream');
+  const connection = server.monitor.of(name);
   const told = reports.until('told', name);
   proxy.silence('both', 'drop');
   const cutAt = machineNow();
   const sentBefore = connection.sent;
-  story.say(`   Nothing gets through between ${name} and ${bad('Redis')}. Prices still reach it.`);
+  output.print(`   Nothing gets through between ${name} and ${bad('Redis')}. Prices still reach it.`);
   const { at, endsAt, reason } = await told;
   const closedAt = await eventually(() => connection.closedAt, {
     withinMs: 20_000,
@@ -27,12 +27,12 @@ export async function cutOff(stage: Stage, name: string, next: Visit): Promise<C
     leaseEndsAfterMs: endsAt - cutAt,
     closedAfterMs: closedAt - cutAt,
     nextAfterMs: seated.at - cutAt,
-    nextConnectedAfterMs: server.judge.of(next.name).openedAt - cutAt,
+    nextConnectedAfterMs: server.monitor.of(next.name).openedAt - cutAt,
     reason,
     pushedMeanwhile: connection.sent - sentBefore,
     displaced: connection.displaced,
   };
-  story.say(...lines(result));
+  output.print(...lines(result));
   return result;
 }
 

@@ -2,7 +2,8 @@
 import type { Cleanup } from '@holdfast/example-common';
 import { explore } from '../explore/explore.ts';
 import type { Scenario } from '../explore/scenario.ts';
-import type { Connections } from '../explore/stage.ts';
+import type { Connections } from '../explore/scheduler.ts';
+import { plural } from '../report/format.ts';
 import {
   type LabStep,
   type RunReport,
@@ -12,7 +13,6 @@ import {
   scriptReport,
   stepReport,
 } from '../report/report.ts';
-import { plural } from '../report/words.ts';
 import { Progress } from './progress.ts';
 import { scenarioText, stepHeading } from './scenario-text.ts';
 import { ownServer } from './server.ts';

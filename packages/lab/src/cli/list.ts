@@ -1,8 +1,8 @@
 /** `holdfast-lab list`. */
 import { dim } from '@holdfast/example-common';
 import Table from 'cli-table3';
+import { wrap } from '../report/format.ts';
 import type { LabStep } from '../report/report.ts';
-import { wrap } from '../report/words.ts';
 import { screenWidth } from './screen.ts';
 
 /** The width of the table's borders, and of the two spaces in each cell. */

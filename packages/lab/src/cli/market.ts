@@ -1,8 +1,8 @@
 /** `holdfast-lab market`. */
 import { bad, type Cleanup, dim, good, jsonDocument } from '@holdfast/example-common';
+import { wrap } from '../report/format.ts';
 import type { Expectation, MarketFigures, MarketReport } from '../report/market-view.ts';
 import { page } from '../report/page.ts';
-import { wrap } from '../report/words.ts';
 import { checkHtmlFile, writeHtmlFile } from './html-file.ts';
 import type { MarketOptions } from './options.ts';
 import { Progress } from './progress.ts';

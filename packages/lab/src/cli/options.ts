@@ -19,13 +19,13 @@ export interface MarketOptions extends Output {
   readonly seconds: number;
 }
 
-export function whole(text: string): number {
+export function parseWholeNumber(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
   return Number(text);
 }
 
-export function wholeFromOne(text: string): number {
-  const value = whole(text);
+export function parsePositiveInteger(text: string): number {
+  const value = parseWholeNumber(text);
   if (value < 1) throw new InvalidArgumentError('Expected a positive integer.');
   return value;
 }

@@ -1,6 +1,6 @@
 /** `holdfast-lab play`: a page on which the reader chooses the order. */
 import type { Cleanup } from '@holdfast/example-common';
-import { everyTurn } from '../explore/every-turn.ts';
+import { buildChoiceTree } from '../explore/choice-tree.ts';
 import { type Playable, playPage } from '../report/play-page.ts';
 import type { LabStep } from '../report/report.ts';
 import { chooseSteps } from './choose.ts';
@@ -8,7 +8,7 @@ import { checkHtmlFile, writeHtmlFile } from './html-file.ts';
 import { ownServer } from './server.ts';
 
 /** The greatest number of interleavings on a page. That is more than a reader tries, and the page still opens quickly. */
-const MOST_ORDERS = 45;
+const MAX_INTERLEAVINGS = 45;
 
 export async function playCommand(
   steps: readonly LabStep[],
@@ -24,7 +24,7 @@ export async function playCommand(
     for (const scenario of scenarios.filter(
       ({ expects, needs }) => expects === 'bug' && needs === undefined,
     )) {
-      const start = await everyTurn(scenario, connections, MOST_ORDERS);
+      const start = await buildChoiceTree(scenario, connections, MAX_INTERLEAVINGS);
       if (start !== undefined) playable.push({ step: id, scenario, start });
     }
   writeHtmlFile(html, () => playPage(label, playable));

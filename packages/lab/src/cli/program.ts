@@ -4,9 +4,15 @@ import { Command, CommanderError } from 'commander';
 import type { LabStep } from '../report/report.ts';
 import { listTable } from './list.ts';
 import { type Market, marketCommand } from './market.ts';
-import { type MarketOptions, type RunOptions, seconds, whole, wholeFromOne } from './options.ts';
+import {
+  type MarketOptions,
+  parsePositiveInteger,
+  parseWholeNumber,
+  type RunOptions,
+  seconds,
+} from './options.ts';
 import { playCommand } from './play.ts';
-import { ORDERS_OF_ALL, ORDERS_OF_SOME, runCommand } from './run.ts';
+import { ALL_STEPS_BOUND, DEFAULT_BOUND, runCommand } from './run.ts';
 
 export interface Lab {
   readonly steps: readonly LabStep[];
@@ -60,15 +66,15 @@ function programOf(lab: Lab, cleanup: Cleanup, ended: (code: number) => void): C
     .description('list the steps and their scenarios')
     .action(() => void process.stdout.write(listTable(lab.steps)));
   withOutput(program.command('run'))
-    .description('run steps and show each scenario\'s shortest failing interleaving')
+    .description("run steps and show each scenario's shortest failing interleaving")
     // Not <step...>: if no step is given, a list of the steps helps more than commander's message about a missing argument.
     .argument('[step...]', 'step ids or names, or "all"')
     .usage('[options] <step...>')
-    .option('--seed <n>', 'random seed for sampling', whole, 1)
+    .option('--seed <n>', 'random seed for sampling', parseWholeNumber, 1)
     .option(
       '--max-orders <n>',
-      `sample scenarios that have more interleavings (default: ${ORDERS_OF_SOME}; ${ORDERS_OF_ALL} for all steps)`,
-      wholeFromOne,
+      `sample scenarios that have more interleavings (default: ${DEFAULT_BOUND}; ${ALL_STEPS_BOUND} for all steps)`,
+      parsePositiveInteger,
     )
     .option('--market', 'also run the marketplace benchmark')
     .option('--seconds <n>', 'marketplace duration per strategy and load', seconds, CELL_S)

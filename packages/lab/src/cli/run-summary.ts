@@ -1,7 +1,7 @@
 /** The last lines of the output of a run. */
 import { bad, dim, good, number } from '@holdfast/example-common';
+import { totalOf } from '../report/format.ts';
 import type { RunReport } from '../report/report.ts';
-import { totalOf } from '../report/words.ts';
 
 export function runSummary({ steps, server, node, seed, tookMs }: RunReport): string {
   const scenarios = steps.flatMap((step) => step.scenarios);

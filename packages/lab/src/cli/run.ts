@@ -10,9 +10,9 @@ import type { RunOptions } from './options.ts';
 import type { Lab } from './program.ts';
 import { runSummary } from './run-summary.ts';
 
-export const ORDERS_OF_SOME = 2_000;
+export const DEFAULT_BOUND = 2_000;
 /** With this bound, all steps together end within 90 s, even on a slow machine. */
-export const ORDERS_OF_ALL = 1_500;
+export const ALL_STEPS_BOUND = 1_500;
 
 /** Resolves with the exit code: 1 if a scenario did not end as expected. */
 export async function runCommand(
@@ -24,7 +24,7 @@ export async function runCommand(
   const chosen = chooseSteps(steps, names);
   checkHtmlFile(options.html);
   const ordersByDefault =
-    chosen.length > 1 && chosen.length === steps.length ? ORDERS_OF_ALL : ORDERS_OF_SOME;
+    chosen.length > 1 && chosen.length === steps.length ? ALL_STEPS_BOUND : DEFAULT_BOUND;
   const { seed, maxOrders = ordersByDefault, json = false } = options;
   const run = await exploreSteps(chosen, { seed, maxOrders, silent: json }, cleanup);
   const measured = options.market && (await measureMarket(market, options.seconds, cleanup));

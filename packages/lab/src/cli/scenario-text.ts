@@ -1,9 +1,9 @@
 /** Prints the result of a scenario on a terminal. */
 import { bad, dim, good, paint } from '@holdfast/example-common';
 import Table from 'cli-table3';
-import type { ScenarioReport, ShownOrder, StepReport } from '../report/report.ts';
+import { countsOf, shownHeading, toneOf, verdictOf, wrap } from '../report/format.ts';
+import type { ScenarioReport, StepReport, Trace } from '../report/report.ts';
 import { legendOf, type Row, rowsOf } from '../report/sequence.ts';
-import { countsOf, shownHeading, toneOf, verdictOf, wrap } from '../report/words.ts';
 import { screenWidth } from './screen.ts';
 
 export function stepHeading({ id, name, about }: Omit<StepReport, 'scenarios'>): string {
@@ -24,7 +24,7 @@ export function scenarioText(scenario: ScenarioReport): string {
 
 const TONES = { good, bad, dim, found: (text: string) => paint('yellow', text) };
 
-function shownText(scenario: ScenarioReport, shown: ShownOrder): string[] {
+function shownText(scenario: ScenarioReport, shown: Trace): string[] {
   const rows = rowsOf(scenario, shown);
   const heading = wrap(shownHeading(scenario, shown), screenWidth() - 2);
   const legend = legendOf(rows);
@@ -67,9 +67,7 @@ function ownLines({ kind, what, reply, enters, leaves, wrong }: Row, width: numb
     ...said,
     ...answered,
     ...enters.flatMap((name) => wrap(`▶ ${name} starts work`, width).map((line) => paint('green', line))),
-    ...(kind === 'crash'
-      ? []
-      : leaves.flatMap((name) => wrap(`■ ${name} stops work`, width).map(dim))),
+    ...(kind === 'crash' ? [] : leaves.flatMap((name) => wrap(`■ ${name} stops work`, width).map(dim))),
     ...(wrong ? wrap('✗ violation', width).map(bad) : []),
   ];
 }

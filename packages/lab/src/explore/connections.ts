@@ -1,6 +1,6 @@
 /** The connections to the lab's own server, whose data are deleted before every interleaving. */
 import { Redis } from 'ioredis';
-import type { Connections } from './stage.ts';
+import type { Connections } from './scheduler.ts';
 
 export interface OwnConnections extends Connections, Disposable {}
 

@@ -4,8 +4,8 @@
  * estimates the number of interleavings from it (Knuth, "Estimating the efficiency of backtrack programs", 1975).
  */
 import { seededRandom } from '@holdfast/testkit';
-import type { Found, Scenario } from './scenario.ts';
-import { type Connections, type Run, Stage } from './stage.ts';
+import type { Exploration, Scenario } from './scenario.ts';
+import { type Connections, type Run, Scheduler } from './scheduler.ts';
 
 export interface Bounds {
   /** If there are more interleavings than this, a sample is run. */
@@ -21,15 +21,19 @@ export interface Choice {
   readonly of: number;
 }
 
-export async function explore(scenario: Scenario, connections: Connections, given: Bounds): Promise<Found> {
+export async function explore(
+  scenario: Scenario,
+  connections: Connections,
+  given: Bounds,
+): Promise<Exploration> {
   const bounds = { ...given, maxOrders: Math.min(given.maxOrders, scenario.maxOrders ?? given.maxOrders) };
   const startedAt = performance.now();
-  const skipped = await lacking(scenario, connections);
+  const skipped = await missingCommand(scenario, connections);
   if (skipped !== undefined) return { ...NOTHING, scenario, skipped };
   const tally = new Tally();
-  const runOrder = async (pick: (depth: number, count: number) => number) => {
+  const runInterleaving = async (pick: (depth: number, count: number) => number) => {
     const choices: Choice[] = [];
-    const run = await new Stage(scenario, connections, false).run((count) => {
+    const run = await new Scheduler(scenario, connections, false).run((count) => {
       const taken = pick(choices.length, count);
       choices.push({ taken, of: count });
       return taken;
@@ -38,8 +42,8 @@ export async function explore(scenario: Scenario, connections: Connections, give
     if (tally.runs % 50 === 0) bounds.progress?.(tally.runs);
     return choices;
   };
-  const complete = await everyOrder(runOrder, bounds.maxOrders);
-  const share = complete ? 1 : await sample(runOrder, bounds, tally);
+  const complete = await exploreAll(runInterleaving, bounds.maxOrders);
+  const share = complete ? 1 : await sample(runInterleaving, bounds, tally);
   return {
     scenario,
     orders: tally.orders,
@@ -57,7 +61,7 @@ const NOTHING = { orders: 0, bad: 0, complete: false, share: 0, shortest: undefi
  * Finds out whether the server lacks a command, by trying it. Version numbers do not show that, since those of Redis and Valkey mean
  * different things.
  */
-async function lacking({ needs }: Scenario, { own }: Connections): Promise<string | undefined> {
+async function missingCommand({ needs }: Scenario, { own }: Connections): Promise<string | undefined> {
   const [command, ...args] = needs ?? [];
   if (command === undefined) return undefined;
   const reply = await own.call(command, args).catch((error: Error) => error);
@@ -66,15 +70,15 @@ async function lacking({ needs }: Scenario, { own }: Connections): Promise<strin
   return `this server does not support ${command}`;
 }
 
-type RunOrder = (pick: (depth: number, count: number) => number) => Promise<Choice[]>;
+type RunInterleaving = (pick: (depth: number, count: number) => number) => Promise<Choice[]>;
 
 /** Resolves with false if there are more interleavings than the bound. */
-export async function everyOrder(runOrder: RunOrder, maxOrders: number): Promise<boolean> {
+export async function exploreAll(runInterleaving: RunInterleaving, maxOrders: number): Promise<boolean> {
   let prefix: number[] | undefined = [];
   for (let orders = 0; prefix !== undefined; orders++) {
     if (orders >= maxOrders) return false;
     const given: readonly number[] = prefix;
-    prefix = next(await runOrder((depth) => given[depth] ?? 0));
+    prefix = next(await runInterleaving((depth) => given[depth] ?? 0));
   }
   return true;
 }
@@ -87,11 +91,15 @@ function next(choices: readonly Choice[]): number[] | undefined {
 }
 
 /** Runs `maxOrders` random interleavings. Returns an estimate of which part of all interleavings was run. */
-async function sample(runOrder: RunOrder, { maxOrders, seed }: Bounds, tally: Tally): Promise<number> {
+async function sample(
+  runInterleaving: RunInterleaving,
+  { maxOrders, seed }: Bounds,
+  tally: Tally,
+): Promise<number> {
   const draw = seededRandom(seed);
   let sum = 0;
   for (let i = 0; i < maxOrders; i++) {
-    const choices = await runOrder((_, count) => Math.floor(draw() * count));
+    const choices = await runInterleaving((_, count) => Math.floor(draw() * count));
     sum += choices.reduce((product, { of }) => product * of, 1);
   }
   return Math.min(1, tally.orders / (sum / maxOrders));
@@ -100,7 +108,7 @@ async function sample(runOrder: RunOrder, { maxOrders, seed }: Bounds, tally: Ta
 /** Runs an interleaving once more, and records the keys after each step. */
 async function shown(scenario: Scenario, connections: Connections, choices: readonly Choice[]) {
   let depth = 0;
-  const run = await new Stage(scenario, connections, true).run(() => choices[depth++]?.taken ?? 0);
+  const run = await new Scheduler(scenario, connections, true).run(() => choices[depth++]?.taken ?? 0);
   if (run.why === undefined) throw new Error(`${scenario.name}: a failing interleaving passed on replay`);
   return { why: run.why, lines: run.lines };
 }

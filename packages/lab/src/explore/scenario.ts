@@ -24,7 +24,7 @@ export interface ExploredActor extends Actor {
   /** Like `send`, but the output shows `text` instead of the arguments. */
   sendAs(text: string, ...args: Command): Promise<unknown>;
   /** Sends a command outside of the interleaving: at once, and without showing it. */
-  aside(...args: Command): Promise<unknown>;
+  sendUnscheduled(...args: Command): Promise<unknown>;
   /** Subscribes to a channel. That is a step of the interleaving, and so is the arrival of each message. */
   listen(channel: string, received: (text: string) => void): Promise<void>;
   /**
@@ -37,7 +37,7 @@ export interface ExploredActor extends Actor {
 }
 
 /** An event that happens once in every interleaving, at any point of it. */
-export type Happening =
+export type InjectedFault =
   /** The actor dies, and sends no further command. */
   | { readonly is: 'crash'; readonly actor: string }
   /** The key expires, if it has an expiry. With `of`, only if that is its value: the lease of one holder. */
@@ -53,10 +53,10 @@ export type Outcome =
   | { readonly is: 'stuck' };
 
 /** The state at the end of an interleaving. */
-export interface End {
+export interface FinalState {
   readonly outcomes: Readonly<Record<string, Outcome>>;
   /** Describes the first moment at which the limit was exceeded; `undefined` if there was none. */
-  readonly crowd: string | undefined;
+  readonly overlap: string | undefined;
   /** Reads from the server, outside of the interleaving. */
   read(...args: readonly (string | number)[]): Promise<unknown>;
 }
@@ -68,7 +68,7 @@ export interface Scenario {
   readonly actors: Readonly<Record<string, (actor: ExploredActor) => Promise<unknown>>>;
   /** Commands that set up the server's state before the interleaving. */
   readonly setup?: readonly (readonly (string | number)[])[];
-  readonly happenings?: readonly Happening[];
+  readonly faults?: readonly InjectedFault[];
   /** By how many ms an actor's clock is ahead of the true time. */
   readonly clockAheadMs?: Readonly<Record<string, number>>;
   /** How many permits may be in use at the same time. Default 1. */
@@ -76,11 +76,11 @@ export interface Scenario {
   /** If there are more interleavings than this, a sample is run. Default: the explorer's bound. */
   readonly maxOrders?: number;
   /** After at most this many ms, a waiting actor asks again by itself. Without it, only a message ends a wait. */
-  readonly looksAgainMs?: number;
+  readonly pollWithinMs?: number;
   /** The keys whose values the output shows. */
   readonly shows?: readonly string[];
   /** Says in one sentence what went wrong; `undefined` = nothing did. Default: whether the limit was exceeded. */
-  readonly verdict?: (end: End) => Promise<string | undefined> | string | undefined;
+  readonly verdict?: (end: FinalState) => Promise<string | undefined> | string | undefined;
   /** A harmless call of a command that not every server has. If the server lacks it, the scenario is skipped. */
   readonly needs?: readonly string[];
   /** Whether there is an interleaving with a bug. */
@@ -112,7 +112,7 @@ export interface Line {
   readonly inside: readonly string[];
 }
 
-export interface Found {
+export interface Exploration {
   readonly scenario: Scenario;
   /** How many different interleavings were run. */
   readonly orders: number;

@@ -11,11 +11,11 @@ export interface Script {
   readonly about: string;
   /** The names of the actors. The lines of all other names are events. */
   readonly actors: readonly string[];
-  readonly run: () => Promise<Played>;
+  readonly run: () => Promise<ScriptResult>;
   readonly expects: 'bug' | 'no bug';
 }
 
-export interface Played {
+export interface ScriptResult {
   readonly lines: readonly Line[];
   /** What went wrong, in one sentence; `undefined` = nothing did. */
   readonly why: string | undefined;
@@ -24,7 +24,7 @@ export interface Played {
 }
 
 /** A server, and its name in the output. */
-export interface Place {
+export interface NamedServer {
   readonly name: string;
   command(...args: (string | number)[]): Promise<unknown>;
 }
@@ -42,7 +42,7 @@ export class Recorder {
   }
 
   /** Sends a command for an actor, and records it. Rejects if the server refuses it or does not answer. */
-  async send(who: string, to: Place, args: readonly (string | number)[]): Promise<unknown> {
+  async send(who: string, to: NamedServer, args: readonly (string | number)[]): Promise<unknown> {
     const reply = await to.command(...args).catch((error: Error) => error);
     await this.say(who, `${args.join(' ')} → ${to.name}`, answerOf(reply));
     if (reply instanceof Error) throw reply;
@@ -70,7 +70,7 @@ export class Recorder {
   }
 
   /** An actor that uses the locks of the steps on this server. */
-  actor(name: string, on: Place): Actor {
+  actor(name: string, on: NamedServer): Actor {
     let ids = 0;
     return {
       name,

@@ -6,19 +6,24 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { type Listing, MARKET } from './data.ts';
 import type { Journal } from './protocol.ts';
+import type { Strategy } from './strategies/strategy.ts';
 import type { Tally } from './tally.ts';
-import type { Way } from './ways/way.ts';
 
-const LOOK_AGAIN_MS = 1;
+const POLL_MS = 1;
 
-export async function buyer(redis: Redis, way: Way, tally: Tally, { id }: { id: string }): Promise<Journal> {
+export async function buyer(
+  redis: Redis,
+  way: Strategy,
+  tally: Tally,
+  { id }: { id: string },
+): Promise<Journal> {
   const bought: Listing[] = [];
   let startedAt: number | undefined;
   while (tally.running) {
     const member = await redis.zrandmember(MARKET);
     if (typeof member !== 'string') {
       startedAt = undefined;
-      await sleep(LOOK_AGAIN_MS);
+      await sleep(POLL_MS);
       continue;
     }
     startedAt ??= performance.now();
@@ -28,7 +33,7 @@ export async function buyer(redis: Redis, way: Way, tally: Tally, { id }: { id: 
       continue;
     }
     bought.push(outcome);
-    tally.through(startedAt);
+    tally.completed(startedAt);
     startedAt = undefined;
   }
   if (startedAt !== undefined) tally.waited(startedAt);

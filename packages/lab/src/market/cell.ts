@@ -2,13 +2,13 @@
 import { startWorker, type Worker } from '@holdfast/testkit';
 import type { Redis } from 'ioredis';
 import { MarketBrokenError, violations } from './check.ts';
+import { type CpuTime, cpuTime, spent } from './cpu-time.ts';
 import { buyers, type Load, labelOf, open, openingOf, sellers } from './data.ts';
-import { type ProcessorTime, processorTime, spent } from './processor.ts';
 import type { Assignment, Finished, FromWorker, Go, Role } from './protocol.ts';
 import { readMarket } from './read-market.ts';
 import type { Cell } from './result.ts';
+import { STRATEGY_LABELS, type StrategyName } from './strategies/index.ts';
 import { summary } from './summary.ts';
-import { WAY_LABELS, type WayName } from './ways/index.ts';
 
 /** The relative path is right from both `src` (in tests) and `dist`. Worker processes always run the built code. */
 const SCRIPT = new URL('../../dist/market/worker.js', import.meta.url);
@@ -16,13 +16,13 @@ const SCRIPT = new URL('../../dist/market/worker.js', import.meta.url);
  * The bounds of the warm-up, which is a fifth of the run. In it, connections, subscriptions, scripts and compiled code are made, and
  * nothing is counted.
  */
-const WARM_UP_MS = { least: 300, most: 1_000 };
+const WARM_UP_MS = { min: 300, max: 1_000 };
 const START_WITHIN_MS = 30_000;
 /** The time limit of the longest operation, plus a reserve. */
 const END_WITHIN_MS = 15_000;
 
 export interface CellPlan {
-  readonly way: WayName;
+  readonly way: StrategyName;
   readonly load: Load;
   readonly seconds: number;
 }
@@ -34,7 +34,7 @@ export async function runCell(redis: Redis, plan: CellPlan): Promise<Cell> {
   const { finished, processor } = await trade(redis, plan);
   const journals = finished.map(({ journal }) => journal);
   const wrong = violations(await readMarket(redis, load), load, journals);
-  if (wrong.length > 0) throw new MarketBrokenError(`${WAY_LABELS[way]} at ${labelOf(load)}`, wrong);
+  if (wrong.length > 0) throw new MarketBrokenError(`${STRATEGY_LABELS[way]} at ${labelOf(load)}`, wrong);
   return summary(
     plan,
     finished.map(({ measured }) => measured),
@@ -44,35 +44,35 @@ export async function runCell(redis: Redis, plan: CellPlan): Promise<Cell> {
 
 interface Trade {
   readonly finished: readonly Finished[];
-  readonly processor: ProcessorTime;
+  readonly processor: CpuTime;
 }
 
 async function trade(redis: Redis, { way, load, seconds }: CellPlan): Promise<Trade> {
   const port = Number(redis.options.port);
-  const hire = (role: Role) => (id: string) =>
-    employ({ port, way, role, id, firstItem: role === 'lister' ? openingOf(load) : 0 });
-  const workers = [...sellers(load).map(hire('lister')), ...buyers(load).map(hire('buyer'))];
+  const spawnAs = (role: Role) => (id: string) =>
+    spawnWorker({ port, way, role, id, firstItem: role === 'lister' ? openingOf(load) : 0 });
+  const workers = [...sellers(load).map(spawnAs('lister')), ...buyers(load).map(spawnAs('buyer'))];
   try {
-    await Promise.all(workers.map((worker) => hear(worker, 'ready', START_WITHIN_MS)));
-    const before = await processorTime(redis);
+    await Promise.all(workers.map((worker) => waitForMessage(worker, 'ready', START_WITHIN_MS)));
+    const before = await cpuTime(redis);
     const go: Go = { type: 'go', warmUpMs: warmUpMs(seconds), runMs: seconds * 1_000 };
     for (const worker of workers) worker.send({ ...go });
     const withinMs = go.warmUpMs + go.runMs + END_WITHIN_MS;
-    const done = await Promise.all(workers.map((worker) => hear(worker, 'done', withinMs)));
-    return { finished: done as Finished[], processor: spent(before, await processorTime(redis)) };
+    const done = await Promise.all(workers.map((worker) => waitForMessage(worker, 'done', withinMs)));
+    return { finished: done as Finished[], processor: spent(before, await cpuTime(redis)) };
   } finally {
     await Promise.all(workers.map((worker) => worker.kill9()));
   }
 }
 
 function warmUpMs(seconds: number): number {
-  return Math.min(WARM_UP_MS.most, Math.max(WARM_UP_MS.least, seconds * 200));
+  return Math.min(WARM_UP_MS.max, Math.max(WARM_UP_MS.min, seconds * 200));
 }
 
-function employ(assignment: Assignment): Worker {
+function spawnWorker(assignment: Assignment): Worker {
   return startWorker(SCRIPT, { env: { ASSIGNMENT: JSON.stringify(assignment) } });
 }
 
-function hear(worker: Worker, type: FromWorker['type'], withinMs: number): Promise<FromWorker> {
+function waitForMessage(worker: Worker, type: FromWorker['type'], withinMs: number): Promise<FromWorker> {
   return worker.waitFor<FromWorker>((message) => message.type === type, withinMs);
 }

@@ -13,7 +13,7 @@ import {
   sellers,
 } from './data.ts';
 import type { Journal } from './protocol.ts';
-import type { MarketNow } from './read-market.ts';
+import type { MarketSnapshot } from './read-market.ts';
 
 export class MarketBrokenError extends Error {
   override readonly name = 'MarketBrokenError';
@@ -29,7 +29,7 @@ export class MarketBrokenError extends Error {
 const SHOWN = 5;
 
 /** Describes everything that is wrong; empty if nothing is. */
-export function violations(now: MarketNow, load: Load, journals: readonly Journal[]): string[] {
+export function violations(now: MarketSnapshot, load: Load, journals: readonly Journal[]): string[] {
   return [
     ...soldTwice(journals),
     ...wrongPrices(load, journals),
@@ -60,7 +60,7 @@ function* wrongPrices(load: Load, journals: readonly Journal[]): Generator<strin
   }
 }
 
-function* wrongFunds(now: MarketNow, load: Load, journals: readonly Journal[]): Generator<string> {
+function* wrongFunds(now: MarketSnapshot, load: Load, journals: readonly Journal[]): Generator<string> {
   const due = new Map<string, number>([
     ...sellers(load).map((id) => [id, 0] as const),
     ...buyers(load).map((id) => [id, BUYERS_FUNDS] as const),
@@ -82,7 +82,7 @@ function* wrongFunds(now: MarketNow, load: Load, journals: readonly Journal[]): 
 }
 
 /** Every item has to be in exactly one place, and in the right one. */
-function* wrongPlaces(now: MarketNow, load: Load, journals: readonly Journal[]): Generator<string> {
+function* wrongPlaces(now: MarketSnapshot, load: Load, journals: readonly Journal[]): Generator<string> {
   const places = whereItems(now);
   for (const [item, should] of whereItemsShould(load, journals)) {
     const found = places.get(item) ?? ['nowhere'];
@@ -92,7 +92,7 @@ function* wrongPlaces(now: MarketNow, load: Load, journals: readonly Journal[]):
   for (const [item, found] of places) yield `${item} in ${found.join(' and ')} was never created`;
 }
 
-function whereItems({ inventories, listings }: MarketNow): Map<string, string[]> {
+function whereItems({ inventories, listings }: MarketSnapshot): Map<string, string[]> {
   const places = new Map<string, string[]>();
   const put = (item: string, place: string) => places.set(item, [...(places.get(item) ?? []), place]);
   for (const [id, items] of inventories) for (const item of items) put(item, `inventory of ${id}`);

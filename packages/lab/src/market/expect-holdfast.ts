@@ -21,11 +21,11 @@ export function holdfastAhead(chapter: Cell | undefined, holdfast: Cell | undefi
       better: 'more',
     }),
   ];
-  return all.map(toldOnce());
+  return all.map(deduplicateReasons());
 }
 
 /** If several expectations fail for the same reason, only the first one gives it. */
-function toldOnce(): (one: Expectation) => Expectation {
+function deduplicateReasons(): (one: Expectation) => Expectation {
   let told = false;
   return (one) => {
     const again = told && !one.holds;
@@ -42,7 +42,7 @@ function whyOnMarket(chapter: Cell, holdfast: Cell): string {
 }
 
 function whyOnItem(chapter: Cell, holdfast: Cell): string {
-  return `item locks are uncontended, so this compares their overhead: ${number(holdfast.commandsPerOperation)} commands and ${number(processorUs(holdfast))} µs of CPU time per operation against ${number(chapter.commandsPerOperation)} and ${number(processorUs(chapter))}. Holdfast's lock runs more code, which is slow until the JIT has compiled it: each worker had ${number(workerSeconds(holdfast))} s of CPU time. Among ten processes (${APART}) an acquire and release costs 1,100 to 1,700 µs in the first seconds against the polling lock's 600 to 800, after ten seconds 240 to 480 against 150 to 300. Warm and alone it takes 1.45 times as long for a name that is new to the process, as almost every listing's is, and 1.3 times for one that is not.`;
+  return `item locks are uncontended, so this compares their overhead: ${number(holdfast.commandsPerOperation)} commands and ${number(cpuUs(holdfast))} µs of CPU time per operation against ${number(chapter.commandsPerOperation)} and ${number(cpuUs(chapter))}. Holdfast's lock runs more code, which is slow until the JIT has compiled it: each worker had ${number(workerSeconds(holdfast))} s of CPU time. Among ten processes (${APART}) an acquire and release costs 1,100 to 1,700 µs in the first seconds against the polling lock's 600 to 800, after ten seconds 240 to 480 against 150 to 300. Warm and alone it takes 1.45 times as long for a name that is new to the process, as almost every listing's is, and 1.3 times for one that is not.`;
 }
 
 /** The average CPU time of a worker in seconds, including the warm-up. */
@@ -51,5 +51,5 @@ function workerSeconds({ checked, workersUsPerOperation, load }: Cell): number {
   return us / 1e6 / (load.listers + load.buyers);
 }
 
-const processorUs = (cell: Cell) => cell.serverUsPerOperation + cell.workersUsPerOperation;
+const cpuUs = (cell: Cell) => cell.serverUsPerOperation + cell.workersUsPerOperation;
 const fairness = ({ fairness }: Cell) => fairness.toFixed(2);

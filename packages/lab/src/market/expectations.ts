@@ -63,6 +63,6 @@ function itemAhead(result: MarketResult, market: Cell | undefined, item: Cell | 
 
 function whyNotFar({ cpus }: MarketResult, cell: Cell): string {
   const costUs = cell.serverUsPerOperation + cell.workersUsPerOperation;
-  const most = (cpus * 1e6) / costUs;
-  return `without contention the run is CPU-bound. An operation costs ${number(costUs)} µs of CPU time, ${number(cell.serverUsPerOperation)} in the server and the rest in the worker, so ${cpus} cores can do ${number(most)} per second at most; server and workers had ${percent(cell.ownShare)} of them, other programs ${percent(cell.othersShare)}.`;
+  const max = (cpus * 1e6) / costUs;
+  return `without contention the run is CPU-bound. An operation costs ${number(costUs)} µs of CPU time, ${number(cell.serverUsPerOperation)} in the server and the rest in the worker, so ${cpus} cores can do ${number(max)} per second at most; server and workers had ${percent(cell.ownShare)} of them, other programs ${percent(cell.othersShare)}.`;
 }

@@ -2,12 +2,12 @@
 import type { Redis } from 'ioredis';
 import { DELIVERY, inventory, type Listing, listing } from './data.ts';
 import type { Journal } from './protocol.ts';
+import type { Strategy } from './strategies/strategy.ts';
 import type { Tally } from './tally.ts';
-import type { Way } from './ways/way.ts';
 
 export async function lister(
   redis: Redis,
-  way: Way,
+  way: Strategy,
   tally: Tally,
   { id, firstItem }: { id: string; firstItem: number },
 ): Promise<Journal> {
@@ -20,7 +20,7 @@ export async function lister(
     const startedAt = performance.now();
     const outcome = await way.list(one);
     if (outcome === 'listed') listed.push(one);
-    if (outcome === 'listed') tally.through(startedAt);
+    if (outcome === 'listed') tally.completed(startedAt);
     else tally.missed(outcome);
   }
   return { id, listed, bought: [], delivered };

@@ -8,7 +8,7 @@ import { Redis } from 'ioredis';
 import { runCell } from './cell.ts';
 import type { Load } from './data.ts';
 import type { Cell, MarketResult } from './result.ts';
-import { PROTECTED, WAY_LABELS, type WayName } from './ways/index.ts';
+import { PROTECTED, STRATEGY_LABELS, type StrategyName } from './strategies/index.ts';
 
 const LOADS: readonly Load[] = [
   { listers: 1, buyers: 1 },
@@ -20,7 +20,7 @@ export interface MarketOptions {
   /** How long each cell runs, up to `MAX_SECONDS`. Default 5. */
   readonly seconds?: number;
   readonly loads?: readonly Load[];
-  readonly ways?: readonly WayName[];
+  readonly strategies?: readonly StrategyName[];
   /** Called before each cell, and once at the end with `done` equal to `of`. */
   readonly onProgress?: (progress: MarketProgress) => void;
 }
@@ -37,20 +37,20 @@ export const MAX_SECONDS = 600;
 
 /** @throws MarketBrokenError if a run has lost or duplicated money or items */
 export async function runMarket(options: MarketOptions = {}): Promise<MarketResult> {
-  const { seconds = 5, loads = LOADS, ways = PROTECTED, onProgress = () => {} } = options;
+  const { seconds = 5, loads = LOADS, strategies = PROTECTED, onProgress = () => {} } = options;
   if (!(seconds > 0 && seconds <= MAX_SECONDS)) {
     throw new RangeError(`seconds: expected a number above 0 and up to ${MAX_SECONDS}, got ${seconds}`);
   }
   await using server = await startServer();
   const redis = new Redis({ host: '127.0.0.1', port: server.port });
-  const plans = loads.flatMap((load) => ways.map((way) => ({ way, load, seconds })));
+  const plans = loads.flatMap((load) => strategies.map((way) => ({ way, load, seconds })));
   const cells: Cell[] = [];
   try {
     for (const plan of plans) {
       onProgress({
         done: cells.length,
         of: plans.length,
-        now: { label: WAY_LABELS[plan.way], load: plan.load },
+        now: { label: STRATEGY_LABELS[plan.way], load: plan.load },
       });
       cells.push(await runCell(redis, plan));
     }

@@ -1,12 +1,12 @@
 /** The messages between the processes of the market. */
 import type { Listing } from './data.ts';
-import type { WayName } from './ways/index.ts';
+import type { StrategyName } from './strategies/index.ts';
 
 export type Role = 'lister' | 'buyer';
 
 export interface Assignment {
   readonly port: number;
-  readonly way: WayName;
+  readonly way: StrategyName;
   readonly role: Role;
   readonly id: string;
   /** For a lister: the number of its first item that is not on the market yet. */

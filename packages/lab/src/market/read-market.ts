@@ -1,14 +1,14 @@
 import type { Redis } from 'ioredis';
 import { buyers, inventory, type Load, MARKET, sellers, user } from './data.ts';
 
-export interface MarketNow {
+export interface MarketSnapshot {
   readonly funds: ReadonlyMap<string, number>;
   readonly inventories: ReadonlyMap<string, readonly string[]>;
   /** The price of each member of the market. */
   readonly listings: ReadonlyMap<string, number>;
 }
 
-export async function readMarket(redis: Redis, load: Load): Promise<MarketNow> {
+export async function readMarket(redis: Redis, load: Load): Promise<MarketSnapshot> {
   const funds = new Map<string, number>();
   const inventories = new Map<string, string[]>();
   for (const id of [...sellers(load), ...buyers(load)]) {

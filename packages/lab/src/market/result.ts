@@ -1,7 +1,7 @@
 /** The result of a run of the market, as plain data. */
 import type { ChapterFigures } from './chapter.ts';
 import { type Load, labelOf } from './data.ts';
-import type { WayName } from './ways/index.ts';
+import type { StrategyName } from './strategies/index.ts';
 
 /** How long the operations of one kind took, from beginning to end. */
 export interface Waits {
@@ -13,7 +13,7 @@ export interface Waits {
 
 /** The measurements of one way under one load. There is a cell only if no money and no items were lost. */
 export interface Cell {
-  readonly way: WayName;
+  readonly way: StrategyName;
   readonly label: string;
   readonly load: Load;
   readonly seconds: number;
@@ -64,6 +64,6 @@ export interface MarketResult {
   readonly cells: readonly Cell[];
 }
 
-export function cellOf({ cells }: MarketResult, way: WayName, load: string): Cell | undefined {
+export function cellOf({ cells }: MarketResult, way: StrategyName, load: string): Cell | undefined {
   return cells.find((cell) => cell.way === way && labelOf(cell.load) === load);
 }

@@ -1,16 +1,16 @@
 /** Combines the measurements of all workers into one cell of the table. */
 import type { CellPlan } from './cell.ts';
 import { CHAPTER } from './chapter.ts';
+import type { CpuTime } from './cpu-time.ts';
 import { labelOf } from './data.ts';
-import type { ProcessorTime } from './processor.ts';
 import type { Measured, Role } from './protocol.ts';
 import type { Cell, Waits } from './result.ts';
-import { WAY_LABELS } from './ways/index.ts';
+import { STRATEGY_LABELS } from './strategies/index.ts';
 
 export function summary(
   { way, load, seconds }: CellPlan,
   measured: readonly Measured[],
-  processor: ProcessorTime,
+  processor: CpuTime,
 ): Cell {
   const of = (role: Role) => measured.filter((one) => one.role === role);
   const listed = total(of('lister'), 'done');
@@ -23,7 +23,7 @@ export function summary(
   const chapter = CHAPTER[way];
   return {
     way,
-    label: WAY_LABELS[way],
+    label: STRATEGY_LABELS[way],
     load,
     seconds,
     listed,

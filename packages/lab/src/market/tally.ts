@@ -31,7 +31,7 @@ export class Tally {
    * Called when an operation has ended. If that is after the end of the run, it does not count as done, but its wait up to then does.
    * Otherwise the longest waits would be missing.
    */
-  through(startedAt: number): void {
+  completed(startedAt: number): void {
     if (this.counts) this.done++;
     this.waited(startedAt);
   }

@@ -21,19 +21,19 @@ const BAR_HEIGHT = 12;
 /** The space for the figure after the longest bar. */
 const FIGURE = 80;
 /** The shortest bar, so that even a very small value is visible. */
-const LEAST = 2;
+const MIN_WIDTH = 2;
 /** The number of colours in the style sheet. */
 const COLOURS = 6;
 
 export function barChart({ title, unit, groups }: Chart): Markup {
-  const most = Math.max(...groups.flatMap(({ bars }) => bars.map(({ value }) => value)), Number.MIN_VALUE);
+  const max = Math.max(...groups.flatMap(({ bars }) => bars.map(({ value }) => value)), Number.MIN_VALUE);
   const drawn: Markup[] = [];
   let y = TITLE;
   for (const { label, bars } of groups) {
     drawn.push(markup`<text class="group" x="0" y="${y + 16}">${label}</text>`);
     y += GROUP_HEAD;
     for (const [i, bar] of bars.entries()) {
-      drawn.push(barAt(y, i % COLOURS, bar, most, unit));
+      drawn.push(barAt(y, i % COLOURS, bar, max, unit));
       y += BAR_PITCH;
     }
   }
@@ -42,8 +42,8 @@ export function barChart({ title, unit, groups }: Chart): Markup {
 ${drawn}</svg>`;
 }
 
-function barAt(y: number, colour: number, { label, value }: Bar, most: number, unit: string): Markup {
-  const width = Math.max(LEAST, Math.round(((WIDTH - FIGURE) * value) / most));
+function barAt(y: number, colour: number, { label, value }: Bar, max: number, unit: string): Markup {
+  const width = Math.max(MIN_WIDTH, Math.round(((WIDTH - FIGURE) * value) / max));
   return markup`<text class="label" x="0" y="${y + 11}">${label}</text>
 <rect class="bar b${colour}" x="0" y="${y + 16}" width="${width}" height="${BAR_HEIGHT}" rx="2"/>
 <text class="figure" x="${width + 6}" y="${y + 26}">${figure(value)} ${unit}</text>

@@ -1,6 +1,7 @@
 /** Computes the positions in a sequence diagram: lifelines from left to right, and rows from top to bottom. All sizes are in px. */
+
+import { wrap } from './format.ts';
 import type { Row } from './sequence.ts';
-import { wrap } from './words.ts';
 
 /** The width of a character in the fixed-width font of the commands at 12 px, with a margin for wider fonts. */
 const CHARACTER = 7.4;
@@ -84,8 +85,8 @@ function keyTexts({ changes, wrong }: Row): KeyText[] {
   return wrong ? [...keys, { text: '✗ violation', kind: 'alarm' }] : keys;
 }
 
-function within([least, most]: readonly [number, number], sizes: readonly number[]): number {
-  return Math.ceil(Math.min(most, Math.max(least, ...sizes)));
+function within([min, max]: readonly [number, number], sizes: readonly number[]): number {
+  return Math.ceil(Math.min(max, Math.max(min, ...sizes)));
 }
 
 function charactersIn(width: number): number {

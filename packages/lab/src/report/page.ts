@@ -1,12 +1,12 @@
 /** Writes the report as a single HTML page that loads nothing else. */
 import { number } from '@holdfast/example-common';
-import { drawingKey } from './drawing-key.ts';
+import { diagramLegend } from './diagram-legend.ts';
+import { plural, totalOf } from './format.ts';
 import { type MarketReport, marketSection } from './market-view.ts';
 import { type Markup, markup, trusted } from './markup.ts';
 import { type RunReport, type StepReport, unexpected } from './report.ts';
 import { stepSection } from './steps-view.ts';
 import { STYLE } from './style.ts';
-import { plural, totalOf } from './words.ts';
 
 export interface Report {
   readonly run?: RunReport | undefined;
@@ -39,7 +39,7 @@ ${run && aboutRun(run)}
 </header>
 ${contents(run?.steps ?? [], market !== undefined)}
 <main>
-${anyDrawing(run) ? drawingKey() : undefined}
+${hasDiagram(run) ? diagramLegend() : undefined}
 ${run?.steps.map(stepSection)}
 ${market && marketSection(market)}
 </main>
@@ -56,7 +56,7 @@ function aboutRun({ server, node, at, seed, maxOrders, tookMs, steps }: RunRepor
 ${wrong}`;
 }
 
-function anyDrawing(run: RunReport | undefined): boolean {
+function hasDiagram(run: RunReport | undefined): boolean {
   return run?.steps.some(({ scenarios }) => scenarios.some(({ shown }) => shown !== undefined)) ?? false;
 }
 
@@ -64,7 +64,9 @@ function contents(steps: readonly StepReport[], market: boolean): Markup {
   const entries = steps.map(({ id, name, scenarios }) => {
     const bugs = scenarios.filter(({ bad }) => bad > 0).length;
     const found =
-      bugs === 0 ? 'no failing interleaving' : `failing interleavings in ${bugs} of ${plural(scenarios.length, 'scenario')}`;
+      bugs === 0
+        ? 'no failing interleaving'
+        : `failing interleavings in ${bugs} of ${plural(scenarios.length, 'scenario')}`;
     return markup`<li><a href="#step-${id}">Step ${id}: ${name}</a> <span class="small">${found}</span></li>\n`;
   });
   const last = market

@@ -2,12 +2,12 @@
  * Writes the page on which the reader chooses the order of the commands. It needs no script: a choice shows its part of the page, and hides
  * the others.
  */
-import type { Turn } from '../explore/every-turn.ts';
+import type { Turn } from '../explore/choice-tree.ts';
 import type { Line, Scenario } from '../explore/scenario.ts';
+import { legible } from './format.ts';
 import { type Markup, markup } from './markup.ts';
 import { pageHead } from './page.ts';
 import { STYLE } from './style.ts';
-import { legible } from './words.ts';
 
 export interface Playable {
   readonly step: string;
@@ -64,6 +64,7 @@ const said = ({ who, what }: Line): Markup => markup`<b>${who}</b> <code>${legib
 
 function after({ reply, keys, inside }: Line): Markup {
   const there = Object.entries(keys).map(([key, value]) => `${legible(key)} = ${legible(value)}`);
-  const works = inside.length > 0 ? ` · ${inside.join(' and ')} ${inside.length > 1 ? 'are working' : 'is working'}` : '';
+  const works =
+    inside.length > 0 ? ` · ${inside.join(' and ')} ${inside.length > 1 ? 'are working' : 'is working'}` : '';
   return markup`<p class="after">${reply && `→ ${legible(reply)} · `}<code class="keys">${there.join(', ') || 'no keys'}</code>${works}</p>`;
 }

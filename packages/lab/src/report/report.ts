@@ -1,5 +1,5 @@
 /** The result of a run as plain data. The JSON document, the text and the page are made from it. */
-import type { Found, Line, Scenario, Step } from '../explore/scenario.ts';
+import type { Exploration, Line, Scenario, Step } from '../explore/scenario.ts';
 
 export interface RunReport {
   /** For example "Redis 7.0.15". */
@@ -38,10 +38,10 @@ export interface ScenarioReport extends Pick<Scenario, 'name' | 'about' | 'expec
   readonly share: number;
   readonly tookMs: number;
   /** The shortest interleaving with a bug, or the course of a script. */
-  readonly shown?: ShownOrder;
+  readonly shown?: Trace;
 }
 
-export interface ShownOrder {
+export interface Trace {
   /** What went wrong, in one sentence; `undefined` = nothing did. */
   readonly why: string | undefined;
   readonly lines: readonly Line[];
@@ -49,7 +49,12 @@ export interface ShownOrder {
   readonly moment?: number;
 }
 
-export function scenarioReport({ scenario, shortest, skipped, ...counts }: Found & Skipped): ScenarioReport {
+export function scenarioReport({
+  scenario,
+  shortest,
+  skipped,
+  ...counts
+}: Exploration & Skipped): ScenarioReport {
   const { name, about, expects, limit = 1, clockAheadMs = {} } = scenario;
   const actors = Object.keys(scenario.actors).map((actor) => ({
     name: actor,
@@ -71,7 +76,7 @@ interface Skipped {
 /** A run that follows a script, on its own servers and processes. */
 interface Script extends Pick<Scenario, 'name' | 'about' | 'expects'> {
   readonly actors: readonly string[];
-  readonly run: () => Promise<ShownOrder>;
+  readonly run: () => Promise<Trace>;
 }
 
 /** A step that may also have runs that follow a script. */

@@ -1,7 +1,7 @@
 /** Turns an interleaving into rows for the output: the changed keys, who began or ended to work, and the moment of the bug. */
 import type { Line } from '../explore/scenario.ts';
-import type { ScenarioReport, ShownOrder } from './report.ts';
-import { ABOUT_T, legible } from './words.ts';
+import { ABOUT_T, legible } from './format.ts';
+import type { ScenarioReport, Trace } from './report.ts';
 
 export type Kind =
   | 'command'
@@ -28,7 +28,7 @@ export interface Row {
   readonly wrong: boolean;
 }
 
-export function rowsOf({ actors, limit }: ScenarioReport, shown: ShownOrder): Row[] {
+export function rowsOf({ actors, limit }: ScenarioReport, shown: Trace): Row[] {
   const { lines, why } = shown;
   const names = actors.map(({ name }) => name);
   const moment = why === undefined ? -1 : (shown.moment ?? momentOf(lines, limit));
@@ -59,8 +59,8 @@ export function legendOf(rows: readonly Row[]): string | undefined {
 
 /** The first line at which the limit is exceeded. If there is none, the bug shows at the end, so it is the last line. */
 function momentOf(lines: readonly Line[], limit: number): number {
-  const crowd = lines.findIndex(({ inside }) => inside.length > limit);
-  return crowd >= 0 ? crowd : lines.length - 1;
+  const overlap = lines.findIndex(({ inside }) => inside.length > limit);
+  return overlap >= 0 ? overlap : lines.length - 1;
 }
 
 function kindOf({ who, what, reply }: Line, names: readonly string[]): Pick<Row, 'kind' | 'actor' | 'what'> {

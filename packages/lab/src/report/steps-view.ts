@@ -1,9 +1,9 @@
 /** The part of the page about a step: what it shows, the result of each scenario, and the shortest failing interleaving as a diagram and as text. */
 import { diagram } from './diagram.ts';
+import { countsOf, shownHeading, toneOf, verdictOf } from './format.ts';
 import { type Markup, markup } from './markup.ts';
-import type { ScenarioReport, ShownOrder, StepReport } from './report.ts';
+import type { ScenarioReport, StepReport, Trace } from './report.ts';
 import { legendOf, type Row, rowsOf } from './sequence.ts';
-import { countsOf, shownHeading, toneOf, verdictOf } from './words.ts';
 
 export function stepSection({ id, name, about, scenarios }: StepReport): Markup {
   return markup`<section id="step-${id}">
@@ -25,7 +25,7 @@ ${shown && shownPart(scenario, shown)}
 `;
 }
 
-function shownPart(scenario: ScenarioReport, shown: ShownOrder): Markup {
+function shownPart(scenario: ScenarioReport, shown: Trace): Markup {
   const rows = rowsOf(scenario, shown);
   const legend = legendOf(rows);
   return markup`<p class="${shown.why === undefined ? '' : 'why'}">${shownHeading(scenario, shown)}</p>

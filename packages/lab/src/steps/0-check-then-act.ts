@@ -1,5 +1,5 @@
 /** Step 0: no lock. Each command is atomic, but the two together are not. */
-import type { Actor, End, Step } from '../explore/scenario.ts';
+import type { Actor, FinalState, Step } from '../explore/scenario.ts';
 
 /** The later steps also use this, as the work under their locks. */
 export async function buy(actor: Actor): Promise<boolean> {
@@ -10,7 +10,7 @@ export async function buy(actor: Actor): Promise<boolean> {
   return true;
 }
 
-export function soldTwice({ outcomes }: End): string | undefined {
+export function soldTwice({ outcomes }: FinalState): string | undefined {
   const sold = Object.values(outcomes).filter((one) => one.is === 'done' && one.value === true).length;
   return sold > 1 ? `${sold} tickets were sold, but only 1 was in stock` : undefined;
 }

@@ -2,14 +2,14 @@
 import type { Step } from '../explore/scenario.ts';
 import { soldTwice } from './0-check-then-act.ts';
 import {
+  acquireAndRelease,
+  acquireAndVerify,
   buyUnder,
-  keptForEver,
   LOCK_OF_A_IS_REMOVED,
-  robbed,
-  takeAndFree,
-  takeAndLook,
+  neverExpires,
+  releasedByOther,
   waitFor,
-} from './locks/plays.ts';
+} from './locks/behaviours.ts';
 import { releaseBlindly } from './locks/releases.ts';
 import { simpleLock } from './locks/simple-lock.ts';
 
@@ -27,7 +27,7 @@ export const simple: Step = {
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
       actors: { A: buyUnder(simpleLock), B: buyUnder(simpleLock) },
-      verdict: (end) => soldTwice(end) ?? end.crowd,
+      verdict: (end) => soldTwice(end) ?? end.overlap,
       expects: 'no bug',
     },
     {
@@ -36,27 +36,27 @@ export const simple: Step = {
       setup: [['SET', 'stock', 1]],
       shows: ['lock'],
       actors: { A: buyUnder(simpleLock), B: waitFor(simpleLock) },
-      happenings: [{ is: 'crash', actor: 'A' }],
-      verdict: keptForEver,
+      faults: [{ is: 'crash', actor: 'A' }],
+      verdict: neverExpires,
       expects: 'bug',
     },
     {
       name: 'release by a blind DEL',
       about:
-        'An operator mistakes A\'s lock for a stale one and deletes it. B acquires it, then A releases a lock it no longer holds.',
+        "An operator mistakes A's lock for a stale one and deletes it. B acquires it, then A releases a lock it no longer holds.",
       shows: ['lock'],
-      actors: { A: takeAndFree(blindLock), B: takeAndLook(blindLock) },
-      happenings: [LOCK_OF_A_IS_REMOVED],
-      verdict: robbed,
+      actors: { A: acquireAndRelease(blindLock), B: acquireAndVerify(blindLock) },
+      faults: [LOCK_OF_A_IS_REMOVED],
+      verdict: releasedByOther,
       expects: 'bug',
     },
     {
       name: 'release by WATCH, compare, MULTI, DEL, EXEC',
       about: 'As above, but A deletes the key only if it still owns it.',
       shows: ['lock'],
-      actors: { A: takeAndFree(simpleLock), B: takeAndLook(simpleLock) },
-      happenings: [LOCK_OF_A_IS_REMOVED],
-      verdict: robbed,
+      actors: { A: acquireAndRelease(simpleLock), B: acquireAndVerify(simpleLock) },
+      faults: [LOCK_OF_A_IS_REMOVED],
+      verdict: releasedByOther,
       expects: 'no bug',
     },
   ],

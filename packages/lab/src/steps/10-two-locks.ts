@@ -2,10 +2,10 @@
  * Two locks at the same time. A holder of one lock that waits for another may wait for somebody who waits for the first one: a deadlock. To
  * detect it, one has to know who waits for what. Holdfast knows that, and hand-written locks do not.
  */
-import type { Actor, End, Step } from '../explore/scenario.ts';
+import type { Actor, FinalState, Step } from '../explore/scenario.ts';
 import { oneCommandLock } from './locks/one-command-lock.ts';
-import { readersTogether, twiceAndLate } from './two-locks/alike.ts';
-import { allTogether, foundDeadlock } from './two-locks/together.ts';
+import { allTogether, foundDeadlock } from './two-locks/deadlock.ts';
+import { readersTogether, twiceAndLate } from './two-locks/lock-variants.ts';
 
 /** Acquires the locks in this order, and keeps those that it has while it waits for the next. Returns the lock that it did not get, if any. */
 const inOrder =
@@ -24,7 +24,7 @@ const inOrder =
   };
 
 /** Describes a deadlock: every actor holds one lock, and waits for one that another holds. */
-function circle({ outcomes }: End): string | undefined {
+function cycle({ outcomes }: FinalState): string | undefined {
   const waits = Object.entries(outcomes).flatMap(([name, outcome]) =>
     outcome.is === 'done' && typeof outcome.value === 'string' && !outcome.value.endsWith('nothing')
       ? [`${name} waits for ${outcome.value}`]
@@ -44,7 +44,7 @@ export const twoLocks: Step = {
       about: 'A takes x and then y, B takes y and then x.',
       shows: ['x', 'y'],
       actors: { A: inOrder(['x', 'y']), B: inOrder(['y', 'x']) },
-      verdict: circle,
+      verdict: cycle,
       expects: 'bug',
     },
     {
@@ -52,7 +52,7 @@ export const twoLocks: Step = {
       about: 'A takes x and then y, B y and then z, C z and then x: the cycle needs all three.',
       shows: ['x', 'y', 'z'],
       actors: { A: inOrder(['x', 'y'], 1), B: inOrder(['y', 'z'], 1), C: inOrder(['z', 'x'], 1) },
-      verdict: circle,
+      verdict: cycle,
       expects: 'bug',
     },
     {
@@ -60,7 +60,7 @@ export const twoLocks: Step = {
       about: 'A and B both take x and then y.',
       shows: ['x', 'y'],
       actors: { A: inOrder(['x', 'y']), B: inOrder(['x', 'y']) },
-      verdict: circle,
+      verdict: cycle,
       expects: 'no bug',
     },
   ],
@@ -68,26 +68,29 @@ export const twoLocks: Step = {
     {
       ...foundDeadlock,
       name: 'Holdfast finds the circle',
-      about: 'A holds x and waits for y, B holds y and waits for x; one gets a DeadlockError and the other proceeds.',
+      about:
+        'A holds x and waits for y, B holds y and waits for x; one gets a DeadlockError and the other proceeds.',
       expects: 'no bug',
     },
     {
       ...allTogether,
       name: 'Holdfast takes all or none',
-      about: 'A requests x and y, B requests y and x. Each acquires both atomically, so they cannot deadlock.',
+      about:
+        'A requests x and y, B requests y and x. Each acquires both atomically, so they cannot deadlock.',
       expects: 'no bug',
     },
     {
       ...readersTogether,
       name: 'Holdfast lets readers in together',
-      about: 'A and B read concurrently. C writes once both have released, and excludes readers while it does.',
+      about:
+        'A and B read concurrently. C writes once both have released, and excludes readers while it does.',
       expects: 'no bug',
     },
     {
       ...twiceAndLate,
       name: 'Holdfast, one lock twice, and a write that comes too late',
       about:
-        'A re-enters its lock and then stalls. B acquires it after the lease and the cooldown, and the server rejects A\'s stale write.',
+        "A re-enters its lock and then stalls. B acquires it after the lease and the cooldown, and the server rejects A's stale write.",
       expects: 'no bug',
     },
   ],

@@ -2,9 +2,9 @@
  * Other common faults of hand-written locks: releases without holding the lock, errors that are taken for success, permits that nobody
  * releases.
  */
-import type { Actor, End, ExploredActor, Step } from '../explore/scenario.ts';
+import type { Actor, ExploredActor, FinalState, Step } from '../explore/scenario.ts';
+import { acquireAndRelease, acquireAndVerify, LEASE_OF_A_ENDS, releasedByOther } from './locks/behaviours.ts';
 import { oneCommandLock } from './locks/one-command-lock.ts';
-import { LEASE_OF_A_ENDS, robbed, takeAndFree, takeAndLook } from './locks/plays.ts';
 import { COMPARE_AND_DELETE, releaseBlindly } from './locks/releases.ts';
 
 const LOCK = 'lock';
@@ -26,12 +26,12 @@ async function workUnderLock(actor: Actor): Promise<void> {
 }
 
 /** Releases even if it did not get the lock, as in `try { if (!locked) return; … } finally { redis.del(lock) }`. */
-async function releaseInAnyCase(actor: Actor): Promise<void> {
+async function releaseUnconditionally(actor: Actor): Promise<void> {
   if (await take(actor)) await work(actor);
   await actor.send('DEL', LOCK);
 }
 
-async function breakIn(actor: Actor): Promise<void> {
+async function forceAcquire(actor: Actor): Promise<void> {
   if (!(await take(actor))) {
     await actor.send('DEL', LOCK);
     if (!(await take(actor))) return;
@@ -39,7 +39,7 @@ async function breakIn(actor: Actor): Promise<void> {
   await work(actor);
 }
 
-async function goOnWithoutAnswer(actor: ExploredActor): Promise<void> {
+async function failOpen(actor: ExploredActor): Promise<void> {
   await actor.readClock();
   actor.note('its request to Redis times out');
   await work(actor);
@@ -49,16 +49,16 @@ async function goOnWithoutAnswer(actor: ExploredActor): Promise<void> {
 async function takeWithoutOwner(actor: ExploredActor): Promise<string> {
   const id = actor.id();
   if ((await actor.send('SET', LOCK, 'locked', 'NX', 'PX', LEASE_MS)) !== 'OK') return 'not acquired';
-  await actor.aside('SET', 'holder', id);
+  await actor.sendUnscheduled('SET', 'holder', id);
   const freed = await actor.send('EVAL', COMPARE_AND_DELETE, 1, LOCK, 'locked');
-  return freed === 1 && (await actor.aside('GET', 'holder')) !== id ? "another's" : 'its own';
+  return freed === 1 && (await actor.sendUnscheduled('GET', 'holder')) !== id ? "another's" : 'its own';
 }
 
 async function renewBlindly(actor: ExploredActor): Promise<string> {
   const id = actor.id();
   if ((await actor.send('SET', LOCK, id, 'NX', 'PX', LEASE_MS)) !== 'OK') return 'not acquired';
   const renewed = await actor.send('PEXPIRE', LOCK, LEASE_MS);
-  return renewed === 1 && (await actor.aside('GET', LOCK)) !== id ? "another's" : 'its own';
+  return renewed === 1 && (await actor.sendUnscheduled('GET', LOCK)) !== id ? "another's" : 'its own';
 }
 
 async function workWithPermit(actor: Actor): Promise<string> {
@@ -71,7 +71,7 @@ async function workWithPermit(actor: Actor): Promise<string> {
   return 'not acquired';
 }
 
-async function permitIsLost({ outcomes: { A, B }, read }: End): Promise<string | undefined> {
+async function permitLeaked({ outcomes: { A, B }, read }: FinalState): Promise<string | undefined> {
   if (A?.is !== 'crashed' || B?.is !== 'done' || B.value !== 'not acquired') return undefined;
   return (await read('GET', PERMITS)) === '1' ? 'A crashed and leaked its permit' : undefined;
 }
@@ -84,26 +84,26 @@ export const moreFaults: Step = {
   scenarios: [
     {
       name: 'a blind DEL after the lease has run out',
-      about: 'A\'s lease expires before A releases it, and B acquires the lock.',
+      about: "A's lease expires before A releases it, and B acquires the lock.",
       shows: [LOCK],
       actors: {
-        A: takeAndFree({ ...oneCommandLock, release: releaseBlindly }),
-        B: takeAndLook(oneCommandLock),
+        A: acquireAndRelease({ ...oneCommandLock, release: releaseBlindly }),
+        B: acquireAndVerify(oneCommandLock),
       },
-      happenings: [LEASE_OF_A_ENDS],
-      verdict: robbed,
+      faults: [LEASE_OF_A_ENDS],
+      verdict: releasedByOther,
       expects: 'bug',
     },
     {
       name: 'all write the same value',
       about:
-        'A\'s lease expires and B acquires the lock. A\'s compare-and-delete succeeds, because both wrote the same value.',
+        "A's lease expires and B acquires the lock. A's compare-and-delete succeeds, because both wrote the same value.",
       shows: [LOCK],
       actors: { A: takeWithoutOwner, B: takeWithoutOwner },
-      happenings: [{ is: 'expiry', key: LOCK }],
+      faults: [{ is: 'expiry', key: LOCK }],
       verdict: ({ outcomes }) =>
         Object.values(outcomes).some((one) => one.is === 'done' && one.value === "another's")
-          ? 'one client released the other\'s lock'
+          ? "one client released the other's lock"
           : undefined,
       expects: 'bug',
     },
@@ -112,32 +112,32 @@ export const moreFaults: Step = {
       about:
         'A holds the lock. B fails to acquire it, but its finally block deletes it anyway, and C acquires it.',
       shows: [LOCK],
-      actors: { A: workUnderLock, B: releaseInAnyCase, C: workUnderLock },
+      actors: { A: workUnderLock, B: releaseUnconditionally, C: workUnderLock },
       expects: 'bug',
     },
     {
       name: 'who does not get the lock deletes it',
       about: 'A holds the lock. B assumes that it is stale, deletes it and acquires it.',
       shows: [LOCK],
-      actors: { A: workUnderLock, B: breakIn },
+      actors: { A: workUnderLock, B: forceAcquire },
       expects: 'bug',
     },
     {
       name: 'an error counts as the lock',
       about: 'A holds the lock. B cannot reach Redis and proceeds anyway.',
       shows: [LOCK],
-      actors: { A: workUnderLock, B: goOnWithoutAnswer },
+      actors: { A: workUnderLock, B: failOpen },
       expects: 'bug',
     },
     {
       name: 'a renewal that does not look whose lock it is',
-      about: 'A\'s lease expires, B acquires the lock, and A extends it.',
+      about: "A's lease expires, B acquires the lock, and A extends it.",
       shows: [LOCK],
       actors: { A: renewBlindly, B: workUnderLock },
-      happenings: [LEASE_OF_A_ENDS],
+      faults: [LEASE_OF_A_ENDS],
       verdict: ({ outcomes: { A } }) =>
         A?.is === 'done' && A.value === "another's"
-          ? 'A extended B\'s lock and believes it is still the holder'
+          ? "A extended B's lock and believes it is still the holder"
           : undefined,
       expects: 'bug',
     },
@@ -146,8 +146,8 @@ export const moreFaults: Step = {
       about: 'A crashes while holding the only permit, and B tries to acquire it.',
       shows: [PERMITS],
       actors: { A: workWithPermit, B: workWithPermit },
-      happenings: [{ is: 'crash', actor: 'A' }],
-      verdict: permitIsLost,
+      faults: [{ is: 'crash', actor: 'A' }],
+      verdict: permitLeaked,
       expects: 'bug',
     },
   ],

@@ -1,25 +1,25 @@
 /** Step 2: a second command gives the lock an expiry, so that a dead holder does not keep it. The gap between the two commands is a new bug. */
 import type { Scenario, Step } from '../explore/scenario.ts';
 import { soldTwice } from './0-check-then-act.ts';
-import { chapterCheck, checkOfToday, lockWithTimeout, type Missing } from './locks/lock-with-timeout.ts';
-import { buyUnder, keep, keptForEver, waitFor } from './locks/plays.ts';
+import { buyUnder, keep, neverExpires, waitFor } from './locks/behaviours.ts';
+import { chapterCheck, lockWithTimeout, type Missing, negativeTtlCheck } from './locks/lock-with-timeout.ts';
 
 const crashInTheGap = (missing: Missing) =>
   ({
     setup: [['SET', 'stock', 1]],
     shows: ['lock'],
     actors: { A: buyUnder(keep(lockWithTimeout(missing)), 1), B: waitFor(lockWithTimeout(missing)) },
-    happenings: [{ is: 'crash', actor: 'A' }],
-    verdict: keptForEver,
+    faults: [{ is: 'crash', actor: 'A' }],
+    verdict: neverExpires,
   }) satisfies Partial<Scenario>;
 
-const lock = lockWithTimeout(checkOfToday);
+const lock = lockWithTimeout(negativeTtlCheck);
 
 export const withTimeout: Step = {
   id: '2',
   name: 'lock with timeout',
   about:
-    'SETNX, then EXPIRE, so a crashed holder\'s lock expires. A client that fails to acquire it adds the expiry if it is missing. But the lock can also expire under a slow holder.',
+    "SETNX, then EXPIRE, so a crashed holder's lock expires. A client that fails to acquire it adds the expiry if it is missing. But the lock can also expire under a slow holder.",
   scenarios: [
     {
       ...crashInTheGap(undefined),
@@ -35,9 +35,10 @@ export const withTimeout: Step = {
       expects: 'bug',
     },
     {
-      ...crashInTheGap(checkOfToday),
+      ...crashInTheGap(negativeTtlCheck),
       name: 'repaired if “ttl < 0”',
-      about: 'A crashes at an arbitrary point. When B fails to acquire the lock, it reads the TTL and sets the expiry if the reply is -1.',
+      about:
+        'A crashes at an arbitrary point. When B fails to acquire the lock, it reads the TTL and sets the expiry if the reply is -1.',
       expects: 'no bug',
     },
     {
@@ -46,7 +47,7 @@ export const withTimeout: Step = {
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
       actors: { A: buyUnder(lock, 1), B: buyUnder(lock, 1) },
-      verdict: (end) => soldTwice(end) ?? end.crowd,
+      verdict: (end) => soldTwice(end) ?? end.overlap,
       expects: 'no bug',
     },
     {
@@ -55,7 +56,7 @@ export const withTimeout: Step = {
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
       actors: { A: buyUnder(keep(lock), 1), B: buyUnder(keep(lock), 1) },
-      happenings: [{ is: 'expiry', key: 'lock' }],
+      faults: [{ is: 'expiry', key: 'lock' }],
       verdict: soldTwice,
       expects: 'bug',
     },

@@ -4,18 +4,18 @@
  */
 import type { Scenario, Step } from '../explore/scenario.ts';
 import { soldTwice } from './0-check-then-act.ts';
-import type { Release } from './locks/hand-made.ts';
-import { oneCommandLock } from './locks/one-command-lock.ts';
 import {
+  acquireAndRelease,
+  acquireAndVerify,
   buyUnder,
   keep,
-  keptForEver,
   LEASE_OF_A_ENDS,
-  robbed,
-  takeAndFree,
-  takeAndLook,
+  neverExpires,
+  releasedByOther,
   waitFor,
-} from './locks/plays.ts';
+} from './locks/behaviours.ts';
+import type { Release } from './locks/lab-lock.ts';
+import { oneCommandLock } from './locks/one-command-lock.ts';
 import {
   releaseByDelex,
   releaseByDelifeq,
@@ -24,7 +24,7 @@ import {
   releaseWatched,
 } from './locks/releases.ts';
 
-const ABOUT = 'A\'s lease expires before A releases it, and B acquires the lock.';
+const ABOUT = "A's lease expires before A releases it, and B acquires the lock.";
 
 /** A key that does not exist. Deleting it has no effect, but shows whether the server has the command. */
 const NONE = 'holdfast-lab:none';
@@ -33,9 +33,9 @@ const lateRelease = (release: Release) =>
   ({
     about: ABOUT,
     shows: ['lock'],
-    actors: { A: takeAndFree({ ...oneCommandLock, release }), B: takeAndLook(oneCommandLock) },
-    happenings: [LEASE_OF_A_ENDS],
-    verdict: robbed,
+    actors: { A: acquireAndRelease({ ...oneCommandLock, release }), B: acquireAndVerify(oneCommandLock) },
+    faults: [LEASE_OF_A_ENDS],
+    verdict: releasedByOther,
   }) satisfies Partial<Scenario>;
 
 export const oneCommand: Step = {
@@ -46,12 +46,13 @@ export const oneCommand: Step = {
   scenarios: [
     {
       name: 'the holder crashes',
-      about: 'A crashes at an arbitrary point while B tries to acquire the lock. The key always has an expiry.',
+      about:
+        'A crashes at an arbitrary point while B tries to acquire the lock. The key always has an expiry.',
       setup: [['SET', 'stock', 1]],
       shows: ['lock'],
       actors: { A: buyUnder(oneCommandLock), B: waitFor(oneCommandLock) },
-      happenings: [{ is: 'crash', actor: 'A' }],
-      verdict: keptForEver,
+      faults: [{ is: 'crash', actor: 'A' }],
+      verdict: neverExpires,
       expects: 'no bug',
     },
     {
@@ -60,7 +61,7 @@ export const oneCommand: Step = {
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
       actors: { A: buyUnder(oneCommandLock), B: buyUnder(oneCommandLock) },
-      verdict: (end) => soldTwice(end) ?? end.crowd,
+      verdict: (end) => soldTwice(end) ?? end.overlap,
       expects: 'no bug',
     },
     { ...lateRelease(releaseChecked), name: 'release by GET, compare, DEL', expects: 'bug' },
@@ -85,7 +86,7 @@ export const oneCommand: Step = {
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
       actors: { A: buyUnder(keep(oneCommandLock), 1), B: buyUnder(keep(oneCommandLock), 1) },
-      happenings: [{ is: 'expiry', key: 'lock' }],
+      faults: [{ is: 'expiry', key: 'lock' }],
       verdict: soldTwice,
       expects: 'bug',
     },

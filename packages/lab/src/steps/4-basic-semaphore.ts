@@ -1,17 +1,17 @@
 /** Step 4: a semaphore as a sorted set whose scores are the clients' clocks. */
 import type { ExploredActor, Scenario, Step } from '../explore/scenario.ts';
 import { acquireBasic, releaseBasic } from './semaphores/basic.ts';
+import { acquiresAndReleases } from './semaphores/permit.ts';
 import { inMulti, oneByOne } from './semaphores/pipeline.ts';
-import { visits } from './semaphores/seat.ts';
 
 /** The best case for this semaphore: the clock is read at the same moment at which all its commands run. */
-const atOnce = visits(
+const atOnce = acquiresAndReleases(
   (actor) => acquireBasic(actor, { limit: 2, pipeline: inMulti, time: () => actor.now() }),
   releaseBasic,
 );
 
 const oneSeat = (readTime: (actor: ExploredActor) => number | Promise<number>) =>
-  visits(async (actor) => {
+  acquiresAndReleases(async (actor) => {
     const time = await readTime(actor);
     return acquireBasic(actor, { limit: 1, pipeline: oneByOne, time: () => time });
   }, releaseBasic);
@@ -34,14 +34,14 @@ const scenarios: readonly Scenario[] = [
   {
     ...threeForTwoSeats,
     name: 'a clock 10 ms ahead',
-    about: 'As above, but A\'s clock is 10 ms ahead, so later clients rank before it.',
+    about: "As above, but A's clock is 10 ms ahead, so later clients rank before it.",
     clockAheadMs: { A: 10 },
     expects: 'bug',
   },
   {
     ...threeForTwoSeats,
     name: 'a clock 10 ms behind',
-    about: 'As above, but C\'s clock is 10 ms behind, so it ranks before earlier clients.',
+    about: "As above, but C's clock is 10 ms behind, so it ranks before earlier clients.",
     clockAheadMs: { C: -10 },
     expects: 'bug',
   },
@@ -67,6 +67,6 @@ export const basicSemaphore: Step = {
   id: '4',
   name: 'basic semaphore',
   about:
-    'A sorted set has one entry per holder, scored by the client\'s clock. A client prunes expired entries, adds its own, and holds a permit (a seat) if it ranks below the limit. This is correct only if entries arrive in timestamp order. Clock skew, a tie, or a pause after reading the clock can each exceed the limit.',
+    "A sorted set has one entry per holder, scored by the client's clock. A client prunes expired entries, adds its own, and holds a permit (a seat) if it ranks below the limit. This is correct only if entries arrive in timestamp order. Clock skew, a tie, or a pause after reading the clock can each exceed the limit.",
   scenarios,
 };

@@ -2,20 +2,36 @@
 import type { Scenario, Step } from '../explore/scenario.ts';
 import { releaseFair } from './semaphores/fair.ts';
 import { acquireGuarded, acquireGuardedToTheEnd, GUARD } from './semaphores/guard.ts';
+import {
+  acquiresAndHolds,
+  acquiresAndReleases,
+  existingHolder,
+  holdsPermit,
+  KEYS,
+  TIMEOUT_MS,
+} from './semaphores/permit.ts';
 import { inMulti, oneByOne } from './semaphores/pipeline.ts';
-import { KEYS, seated, sits, stays, TIMEOUT_MS, visits } from './semaphores/seat.ts';
 
 const shows = [GUARD, ...Object.values(KEYS)];
 
-const visitor = visits((actor) => acquireGuarded(actor, { limit: 1, pipeline: oneByOne }), releaseFair);
-const second = visits((actor) => acquireGuarded(actor, { limit: 2, pipeline: oneByOne }), releaseFair);
-const guest = stays((actor) => acquireGuarded(actor, { limit: 1, pipeline: inMulti }));
-const carefulGuest = stays((actor) => acquireGuardedToTheEnd(actor, { limit: 1, pipeline: inMulti }));
+const visitor = acquiresAndReleases(
+  (actor) => acquireGuarded(actor, { limit: 1, pipeline: oneByOne }),
+  releaseFair,
+);
+const second = acquiresAndReleases(
+  (actor) => acquireGuarded(actor, { limit: 2, pipeline: oneByOne }),
+  releaseFair,
+);
+const guest = acquiresAndHolds((actor) => acquireGuarded(actor, { limit: 1, pipeline: inMulti }));
+const carefulGuest = acquiresAndHolds((actor) =>
+  acquireGuardedToTheEnd(actor, { limit: 1, pipeline: inMulti }),
+);
 
 const scenarios: readonly Scenario[] = [
   {
     name: 'one seat, commands one by one',
-    about: 'A and B compete for one permit. The guard\'s holder increments the counter and checks its rank before anyone else can.',
+    about:
+      "A and B compete for one permit. The guard's holder increments the counter and checks its rank before anyone else can.",
     shows,
     actors: { A: visitor, B: visitor },
     expects: 'no bug',
@@ -26,8 +42,8 @@ const scenarios: readonly Scenario[] = [
       'C holds one of two permits; A and B compete for the other. The clock of A is 10 ms ahead, that of B 10 ms behind.',
     shows,
     limit: 2,
-    setup: seated('c1', { agoMs: 5 }),
-    actors: { A: second, B: second, C: sits },
+    setup: existingHolder('c1', { agoMs: 5 }),
+    actors: { A: second, B: second, C: holdsPermit },
     clockAheadMs: { A: 10, B: -10 },
     expects: 'no bug',
   },
@@ -37,7 +53,7 @@ const scenarios: readonly Scenario[] = [
       'A may crash at any point. If it holds the guard, nobody gets a permit until the guard expires, but the limit is never exceeded.',
     shows,
     actors: { A: visitor, B: visitor },
-    happenings: [{ is: 'crash', actor: 'A' }],
+    faults: [{ is: 'crash', actor: 'A' }],
     expects: 'no bug',
   },
   {
@@ -46,22 +62,21 @@ const scenarios: readonly Scenario[] = [
       'A stalls between its two pipelines until the guard expires. B acquires the guard and a permit, then A ranks before it: the race of step 5 again.',
     shows,
     actors: { A: guest, B: guest },
-    happenings: [{ is: 'expiry', key: GUARD }],
+    faults: [{ is: 'expiry', key: GUARD }],
     expects: 'bug',
   },
   {
     name: 'the lease runs out, and the release of the guard says so',
     about:
-      'An addition to the book\'s algorithm: a client that finds on release that it lost the guard gives up its permit.',
+      "An addition to the book's algorithm: a client that finds on release that it lost the guard gives up its permit.",
     shows,
     actors: { A: carefulGuest, B: carefulGuest },
-    happenings: [{ is: 'expiry', key: GUARD }],
+    faults: [{ is: 'expiry', key: GUARD }],
     expects: 'no bug',
   },
   {
     name: 'a clock ahead by a whole timeout',
-    about:
-      'B\'s clock is ahead by the full timeout, so B prunes the permit that A has just acquired.',
+    about: "B's clock is ahead by the full timeout, so B prunes the permit that A has just acquired.",
     shows,
     actors: { A: guest, B: guest },
     clockAheadMs: { B: TIMEOUT_MS },

@@ -1,9 +1,15 @@
 /** Step 7: holders that work for longer than the timeout, and refresh their permits. */
-import type { End, ExploredActor, Scenario, Step } from '../explore/scenario.ts';
+import type { ExploredActor, FinalState, Scenario, Step } from '../explore/scenario.ts';
 import { acquireFair, releaseFair } from './semaphores/fair.ts';
+import { acquiresAndReleases, existingHolder, KEYS, TIMEOUT_MS } from './semaphores/permit.ts';
 import { inMulti, oneByOne, type Pipeline } from './semaphores/pipeline.ts';
-import { cannotAdd, doesNotLook, doesNotUndo, type Refresh, undoes } from './semaphores/refresh.ts';
-import { KEYS, seated, TIMEOUT_MS, visits } from './semaphores/seat.ts';
+import {
+  type Refresh,
+  refreshIfExists,
+  refreshIgnoringReply,
+  refreshWithoutRollback,
+  refreshWithRollback,
+} from './semaphores/refresh.ts';
 
 /**
  * An actor that has had its permit for the whole timeout. Before it goes on, it refreshes the permit, and tries that up to `times` times if the
@@ -26,71 +32,71 @@ async function worksOn(actor: ExploredActor, id: string): Promise<boolean> {
   return true;
 }
 
-const wants = (pipeline: Pipeline) =>
-  visits((actor) => acquireFair(actor, { limit: 1, pipeline }), releaseFair);
+const nextOperation = (pipeline: Pipeline) =>
+  acquiresAndReleases((actor) => acquireFair(actor, { limit: 1, pipeline }), releaseFair);
 
-const ranOut = { shows: Object.values(KEYS), setup: seated('a1', { agoMs: TIMEOUT_MS }) };
+const expired = { shows: Object.values(KEYS), setup: existingHolder('a1', { agoMs: TIMEOUT_MS }) };
 
 /**
  * After all actors have left, a permit that is still taken belongs to nobody. Only entries in both sets count, since the next acquire removes
  * the others.
  */
-async function tooManyOrGhost({ crowd, read }: End): Promise<string | undefined> {
+async function tooManyOrGhost({ overlap, read }: FinalState): Promise<string | undefined> {
   const ghosts = (await read('ZINTER', 2, KEYS.owner, KEYS.time)) as string[];
-  if (crowd !== undefined || ghosts.length === 0) return crowd;
+  if (overlap !== undefined || ghosts.length === 0) return overlap;
   return `all clients have finished, but ${ghosts.join(' and ')} occupies a permit until it times out`;
 }
 
 const scenarios: readonly Scenario[] = [
   {
-    ...ranOut,
+    ...expired,
     name: 'a refresh whose answer is ignored',
     about:
-      'A\'s permit has expired. B prunes it and is admitted. A\'s refresh re-adds the entry, and A assumes that it succeeded.',
-    actors: { A: asks(doesNotLook, { times: 1 }), B: wants(inMulti) },
+      "A's permit has expired. B prunes it and is admitted. A's refresh re-adds the entry, and A assumes that it succeeded.",
+    actors: { A: asks(refreshIgnoringReply, { times: 1 }), B: nextOperation(inMulti) },
     expects: 'bug',
   },
   {
-    ...ranOut,
+    ...expired,
     name: 'not undone, and asked again',
     about:
       'A detects the loss but leaves the re-added entry, so its next refresh (from another timer, or a retry) succeeds. A rollback does not help if the first reply is lost, because the client never learns that it needs one.',
-    actors: { A: asks(doesNotUndo, { times: 2 }), B: wants(inMulti) },
+    actors: { A: asks(refreshWithoutRollback, { times: 2 }), B: nextOperation(inMulti) },
     expects: 'bug',
   },
   {
-    ...ranOut,
+    ...expired,
     name: 'not undone: a ghost takes the seat',
     about:
       'The refresh lands between the pruning and ZINTERSTORE, so the entry stays in the owner set. A knows it lost the permit and B is rejected, so the permit is orphaned for a full timeout.',
-    actors: { A: asks(doesNotUndo, { times: 1 }), B: wants(oneByOne) },
+    actors: { A: asks(refreshWithoutRollback, { times: 1 }), B: nextOperation(oneByOne) },
     verdict: tooManyOrGhost,
     expects: 'bug',
   },
   {
-    ...ranOut,
+    ...expired,
     name: 'not undone, pipelines in MULTI/EXEC: no ghost',
     about:
-      'As above, with transactions. A\'s leftover entry is only in the timestamp set, where it occupies no permit. It is harmless until A refreshes again.',
-    actors: { A: asks(doesNotUndo, { times: 1 }), B: wants(inMulti) },
+      "As above, with transactions. A's leftover entry is only in the timestamp set, where it occupies no permit. It is harmless until A refreshes again.",
+    actors: { A: asks(refreshWithoutRollback, { times: 1 }), B: nextOperation(inMulti) },
     verdict: tooManyOrGhost,
     expects: 'no bug',
   },
   {
-    ...ranOut,
+    ...expired,
     name: 'undone',
     about:
       'A failed refresh is rolled back. Every retry fails while another client holds the permit, and nothing is left behind.',
-    actors: { A: asks(undoes, { times: 2 }), B: wants(oneByOne) },
+    actors: { A: asks(refreshWithRollback, { times: 2 }), B: nextOperation(oneByOne) },
     verdict: tooManyOrGhost,
     expects: 'no bug',
   },
   {
-    ...ranOut,
+    ...expired,
     name: 'ZADD XX: nothing to undo',
     about:
       'ZADD XX, which is newer than the book, never adds an entry. The refresh leaves nothing behind even if its reply is lost.',
-    actors: { A: asks(cannotAdd, { times: 2 }), B: wants(oneByOne) },
+    actors: { A: asks(refreshIfExists, { times: 2 }), B: nextOperation(oneByOne) },
     verdict: tooManyOrGhost,
     expects: 'no bug',
   },

@@ -1,6 +1,6 @@
 /** Step 8: Holdfast's lock and semaphore in the same explorer. There must be no failing interleaving. */
 import type { Lease } from 'holdfast';
-import type { End, ExploredActor, Scenario, Step } from '../explore/scenario.ts';
+import type { ExploredActor, FinalState, Scenario, Step } from '../explore/scenario.ts';
 import { holdfastOf } from './holdfast-actor.ts';
 
 /** Without renewals, since an interleaving ends long before the first one. */
@@ -19,7 +19,7 @@ async function waitAndWork(actor: ExploredActor): Promise<string> {
 
 /** Records the fencing token before the next turn, so that the list is in the order of the grants. */
 async function noteGrant(actor: ExploredActor, { fencingToken }: Lease): Promise<void> {
-  await actor.aside('RPUSH', 'granted', fencingToken);
+  await actor.sendUnscheduled('RPUSH', 'granted', fencingToken);
 }
 
 async function tryAndWrite(actor: ExploredActor): Promise<string> {
@@ -91,24 +91,28 @@ async function tryAgain(actor: ExploredActor): Promise<string> {
   return 'busy';
 }
 
-async function keptForEver({ crowd, read }: End): Promise<string | undefined> {
-  return crowd ?? (Number(await read('PTTL', 'lock')) === -1 ? 'the lock has no expiry' : undefined);
+async function neverExpires({ overlap, read }: FinalState): Promise<string | undefined> {
+  return overlap ?? (Number(await read('PTTL', 'lock')) === -1 ? 'the lock has no expiry' : undefined);
 }
 
-function crowdOrStuck({ crowd, outcomes }: End): string | undefined {
+function overlapOrStuck({ overlap, outcomes }: FinalState): string | undefined {
   const stuck = Object.entries(outcomes).find(
     ([, outcome]) => outcome.is === 'stuck' || outcome.is === 'failed',
   );
-  return crowd ?? (stuck && `${stuck[0]} waits forever`);
+  return overlap ?? (stuck && `${stuck[0]} waits forever`);
 }
 
-async function tokensGoBack({ read }: End): Promise<string | undefined> {
+async function tokensGoBack({ read }: FinalState): Promise<string | undefined> {
   const tokens = ((await read('LRANGE', 'granted', 0, -1)) as string[]).map(Number);
   const back = tokens.some((token, i) => i > 0 && token <= (tokens[i - 1] ?? 0));
   return back ? `the fencing tokens are not increasing: ${tokens.join(', ')}` : undefined;
 }
 
-const common = { expects: 'no bug', verdict: crowdOrStuck, looksAgainMs: 1_500 } satisfies Partial<Scenario>;
+const common = {
+  expects: 'no bug',
+  verdict: overlapOrStuck,
+  pollWithinMs: 1_500,
+} satisfies Partial<Scenario>;
 
 export const holdfastStep: Step = {
   id: '8',
@@ -136,26 +140,27 @@ export const holdfastStep: Step = {
       name: 'the holder dies',
       about: 'A may crash at any point, leaving its lease to expire. B makes three attempts.',
       actors: { A: tryAgain, B: tryAgain },
-      happenings: [{ is: 'crash', actor: 'A' }],
+      faults: [{ is: 'crash', actor: 'A' }],
       shows: ['lock'],
-      verdict: keptForEver,
+      verdict: neverExpires,
     },
     {
       ...common,
       name: 'the lease runs out, the resource looks at the token',
       about: 'A and B try the lock and write with their fencing token, while either lease may expire.',
       actors: { A: tryAndWrite, B: tryAndWrite },
-      happenings: [{ is: 'expiry', key: 'lock' }],
+      faults: [{ is: 'expiry', key: 'lock' }],
       shows: ['fence', 'granted'],
       verdict: tokensGoBack,
     },
     {
       ...common,
       name: 'a free lock is taken by two plain commands',
-      about: 'A and B each acquire and release the lock twice. The other client may run between the two commands.',
+      about:
+        'A and B each acquire and release the lock twice. The other client may run between the two commands.',
       actors: { A: lockTwice, B: lockTwice },
       shows: ['lock', 'granted'],
-      verdict: async (end) => end.crowd ?? (await tokensGoBack(end)),
+      verdict: async (end) => end.overlap ?? (await tokensGoBack(end)),
     },
     {
       ...common,
@@ -163,7 +168,7 @@ export const holdfastStep: Step = {
       about:
         'As above, but a lease may expire at any point. The later grant must have the higher fencing token.',
       actors: { A: lockTwice, B: tryAndWrite },
-      happenings: [{ is: 'expiry', key: 'lock' }],
+      faults: [{ is: 'expiry', key: 'lock' }],
       shows: ['lock', 'granted'],
       verdict: tokensGoBack,
     },

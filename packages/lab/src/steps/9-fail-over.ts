@@ -26,7 +26,7 @@ export const failOver: Step = {
       ...holdfastFailOver,
       name: 'Holdfast on one master, its replica is promoted',
       about:
-        'Holdfast on a single server also grants two leases. B\'s fencing token is higher, so the resource can tell them apart.',
+        "Holdfast on a single server also grants two leases. B's fencing token is higher, so the resource can tell them apart.",
       expects: 'bug',
     },
     {
@@ -44,8 +44,7 @@ export const failOver: Step = {
     {
       ...majorityFailOver,
       name: 'a majority of three by hand, one fails over',
-      about:
-        'A has the lock on three servers; one is replaced by a stale replica; B tries all three.',
+      about: 'A has the lock on three servers; one is replaced by a stale replica; B tries all three.',
       expects: 'no bug',
     },
     {

@@ -29,7 +29,7 @@ function clientOf(actor: ExploredActor, doing: () => string): Client {
     drops: 0,
     send: (command) =>
       ASIDE.has(command.name)
-        ? actor.aside(...wire(command))
+        ? actor.sendUnscheduled(...wire(command))
         : actor.sendAs(`${doing()} script`, ...wire(command)),
     // Use two turns, so that others can act in between. On a real connection, the two commands are one write, but not one atomic step.
     sendPair: (first, second) => {

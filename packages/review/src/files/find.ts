@@ -32,7 +32,7 @@ const LANGUAGES: Readonly<Record<string, Language>> = {
 };
 
 /** Dependencies and build output, skipped outside a git repository. */
-const OTHERS = new Set([
+const IGNORED_DIRECTORIES = new Set([
   'node_modules',
   'vendor',
   'dist',
@@ -69,10 +69,8 @@ export async function findFiles(paths: readonly string[], exclude: readonly stri
       );
     });
     if (!about.isDirectory() && languageOf(path) === undefined)
-      throw new UsageError(
-        `${path}: unsupported file type (supported: ${Object.keys(LANGUAGES).join(' ')})`,
-      );
-    const files = about.isDirectory() ? ((await ofGit(path)) ?? (await ofFolder(path))) : [path];
+      throw new UsageError(`${path}: unsupported file type (supported: ${Object.keys(LANGUAGES).join(' ')})`);
+    const files = about.isDirectory() ? ((await listWithGit(path)) ?? (await walkDirectory(path))) : [path];
     for (const file of files) {
       const language = languageOf(file);
       if (language === undefined) continue;
@@ -93,7 +91,7 @@ export async function findFiles(paths: readonly string[], exclude: readonly stri
   return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
-async function ofGit(folder: string): Promise<string[] | undefined> {
+async function listWithGit(folder: string): Promise<string[] | undefined> {
   const args = ['-C', folder, 'ls-files', '-z', '--cached', '--others', '--exclude-standard'];
   const listed = await run('git', args, { maxBuffer: 1 << 28 }).catch(() => undefined);
   // A folder that git ignores as a whole was named on purpose.
@@ -104,15 +102,15 @@ async function ofGit(folder: string): Promise<string[] | undefined> {
     .map((file) => join(folder, file));
 }
 
-async function ofFolder(folder: string): Promise<string[]> {
+async function walkDirectory(folder: string): Promise<string[]> {
   const entries = await readdir(folder).catch(() => []);
   const files: string[] = [];
   for (const name of entries) {
     const path = join(folder, name);
     const about = await lstat(path).catch(() => undefined);
     // A link to a folder is not followed: it may lead back.
-    if (about?.isDirectory() && !OTHERS.has(name) && !name.startsWith('.'))
-      files.push(...(await ofFolder(path)));
+    if (about?.isDirectory() && !IGNORED_DIRECTORIES.has(name) && !name.startsWith('.'))
+      files.push(...(await walkDirectory(path)));
     else if (about?.isFile() || about?.isSymbolicLink()) files.push(path);
   }
   return files;

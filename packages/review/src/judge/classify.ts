@@ -2,13 +2,13 @@
 import { basename } from 'node:path';
 import { contains, identity } from '../analysis/value.ts';
 import { ACQUIRE, BUSY, LOCK, NOT_A_LOCK, RELEASE, words } from '../vocabulary.ts';
-import type { Sure } from './fault.ts';
+import type { Confidence } from './fault.ts';
 import type { Hold } from './hold.ts';
 import { locationOf } from './location.ts';
 import type { Lock } from './lock.ts';
 
 export type Classification =
-  | { readonly status: 'judged'; readonly sure: Sure }
+  | { readonly status: 'judged'; readonly sure: Confidence }
   | { readonly status: 'not-a-lock' | 'not-understood'; readonly reason: string };
 
 const notALock = (reason: string): Classification => ({ status: 'not-a-lock', reason });

@@ -10,8 +10,7 @@ export interface Explanation {
   readonly shown: { readonly step: string; readonly scenario: string };
 }
 
-const release = (client: Client) =>
-  `compare the token and delete atomically: ${client.run('RELEASE')}`;
+const release = (client: Client) => `compare the token and delete atomically: ${client.run('RELEASE')}`;
 const take = (client: Client) => `set value and expiry in one command: ${client.take}`;
 
 export const EXPLAINED: Readonly<Record<Fault, Explanation>> = {
@@ -48,13 +47,13 @@ export const EXPLAINED: Readonly<Record<Fault, Explanation>> = {
   },
   'no-owner': {
     title: 'All holders write the same value',
-    why: "Without a unique token, a release cannot verify that it owns the lock.",
+    why: 'Without a unique token, a release cannot verify that it owns the lock.',
     fix: (client) => `write a new random token each time: ${client.take}`,
     shown: { step: '11', scenario: 'all write the same value' },
   },
   'releases-others-lock': {
     title: 'The lock is released even if it was not acquired',
-    why: "A process that failed to acquire the lock deletes it, which admits a second holder.",
+    why: 'A process that failed to acquire the lock deletes it, which admits a second holder.',
     fix: () => 'release only after a successful acquire: on failure, return before the try block',
     shown: { step: '11', scenario: 'the release also runs without the lock' },
   },
@@ -65,7 +64,7 @@ export const EXPLAINED: Readonly<Record<Fault, Explanation>> = {
     shown: { step: '11', scenario: 'an error counts as the lock' },
   },
   'client-clock': {
-    title: 'Expiry depends on the client\'s clock',
+    title: "Expiry depends on the client's clock",
     why: 'A machine whose clock is fast takes a lock or permit that is still in use.',
     fix: (client) =>
       `use a server-side TTL: ${client.take}; in a script, take the time from redis.call('TIME')`,
@@ -88,7 +87,7 @@ export const EXPLAINED: Readonly<Record<Fault, Explanation>> = {
     title: 'A crashed process leaks its permit',
     why: 'Permits do not expire individually, so every crash reduces the capacity.',
     fix: () =>
-      "keep permits in a sorted set scored by expiry (server time), and prune expired ones in the acquire script",
+      'keep permits in a sorted set scored by expiry (server time), and prune expired ones in the acquire script',
     shown: { step: '11', scenario: 'a counter as semaphore: a holder crashes' },
   },
 };

@@ -16,4 +16,4 @@ export const FAULTS = [
 
 export type Fault = (typeof FAULTS)[number];
 
-export type Sure = 'certain' | 'likely';
+export type Confidence = 'certain' | 'likely';

@@ -1,7 +1,7 @@
 /** The HTML report: each finding with the lab's diagram of its shortest failing interleaving. */
 
 import { readFileSync } from 'node:fs';
-import type { Shown } from '../finding.ts';
+import type { DetailedFinding } from '../finding.ts';
 import { EXTEND, RELEASE } from '../judge/explain.ts';
 import type { Fault } from '../judge/fault.ts';
 import type { Scan } from '../scan.ts';
@@ -86,7 +86,7 @@ ${all.map(article).join('\n')}
 </section>`;
 }
 
-function article({ file, line, sure, fix, shown, code, context }: Shown): string {
+function article({ file, line, sure, fix, shown, code, context }: DetailedFinding): string {
   const rows = code.map(({ line: at, text }) => {
     const row = `${String(at).padStart(5)}  ${escaped(text)}`;
     return at === line ? `<mark>${row}</mark>` : `${row}\n`;
@@ -99,7 +99,7 @@ function article({ file, line, sure, fix, shown, code, context }: Shown): string
 </article>`;
 }
 
-function scripts(findings: readonly Shown[]): string {
+function scripts(findings: readonly DetailedFinding[]): string {
   const used = [
     ['RELEASE', RELEASE],
     ['EXTEND', EXTEND],

@@ -1,7 +1,7 @@
 /** SARIF 2.1.0, with the properties that GitHub's code scanning requires. */
 import { createHash } from 'node:crypto';
 import { relative, sep } from 'node:path';
-import type { Shown } from '../finding.ts';
+import type { DetailedFinding } from '../finding.ts';
 import { clientOf } from '../judge/clients.ts';
 import { EXPLAINED } from '../judge/explain.ts';
 import { FAULTS } from '../judge/fault.ts';
@@ -41,7 +41,7 @@ export function sarif(scan: Scan): string {
 const uriOf = (file: string): string => relative('.', file).split(sep).map(encodeURIComponent).join('/');
 
 function result(
-  { file, line, fault, sure, why, fix, code, context }: Shown,
+  { file, line, fault, sure, why, fix, code, context }: DetailedFinding,
   occurrences: Map<string, number>,
 ): object {
   const uri = uriOf(file);

@@ -3,10 +3,10 @@ import type { InventoryEntry } from '../finding.ts';
 import type { Scan } from '../scan.ts';
 
 /** Control and bidirectional formatting characters, which could disguise source text. */
-const UNSEEN = /[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
+const CONTROL_CHARACTERS = /[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
 
 export function printable(text: string): string {
-  return text.replace(/\t/g, '  ').replace(UNSEEN, '\ufffd');
+  return text.replace(/\t/g, '  ').replace(CONTROL_CHARACTERS, '\ufffd');
 }
 
 const many = (count: number, one: string, more = `${one}s`) =>
@@ -56,17 +56,15 @@ export function caveats(scan: Scan): string[] {
 }
 
 export function summary(scan: Scan): string[] {
-  const { findings, silenced, files, lines, skipped, broken, unreasoned } = scan;
+  const { findings, silenced, files, lines, skipped, broken, missingReasons } = scan;
   const open = caveats(scan).join(', ');
   const rest = [
     ...[...skipped].map(
       ([why, all]) =>
         `${many(all.length, 'file')} skipped: ${why}${all.length <= 3 ? ` (${all.map(printable).join(', ')})` : ''}`,
     ),
-    ...broken.map(
-      (file) => `${printable(file)}: only partially parsed; the rest was not reviewed`,
-    ),
-    ...unreasoned.map(
+    ...broken.map((file) => `${printable(file)}: only partially parsed; the rest was not reviewed`),
+    ...missingReasons.map(
       (place) =>
         `${printable(place)}: holdfast-ignore silences a finding only with a reason after the fault name`,
     ),

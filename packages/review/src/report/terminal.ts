@@ -1,7 +1,7 @@
 /** The terminal report, with code excerpts. */
 
 import { styleText } from 'node:util';
-import type { Shown } from '../finding.ts';
+import type { DetailedFinding } from '../finding.ts';
 import { EXTEND, RELEASE } from '../judge/explain.ts';
 import type { Scan } from '../scan.ts';
 import { caveatSections, inventorySections, type Section } from './inventory.ts';
@@ -34,7 +34,18 @@ function list({ title, rows }: Section): string[] {
   return [paint('bold', `${title}:`), ...rows.map((row) => `  ${row}`), ''];
 }
 
-function block({ file, line, fault, sure, title, why, fix, shown, code, context }: Shown): string[] {
+function block({
+  file,
+  line,
+  fault,
+  sure,
+  title,
+  why,
+  fix,
+  shown,
+  code,
+  context,
+}: DetailedFinding): string[] {
   const width = String(code.at(-1)?.line ?? line).length;
   return [
     `${paint('bold', `${printable(file)}:${line}`)}  ${paint('red', title)}  ${paint('dim', `(${fault}, ${sure}${context ? `, ${context}` : ''})`)}`,

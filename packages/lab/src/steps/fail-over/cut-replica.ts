@@ -1,6 +1,6 @@
 /** A master and a replica whose connection is cut. Since replication is asynchronous, the master still answers OK. */
 import { eventually, type RedisProcess, startProxy, startReplica, startServer } from '@holdfast/testkit';
-import type { Place, Recorder } from '../../explore/script.ts';
+import type { NamedServer, Recorder } from '../../explore/script.ts';
 
 export class Pair implements AsyncDisposable {
   readonly #link: AsyncDisposable;
@@ -38,13 +38,13 @@ export async function cutPair(): Promise<Pair> {
 }
 
 /** Gives a server its name in the output. */
-export const place = (name: string, server: RedisProcess): Place => ({
+export const place = (name: string, server: RedisProcess): NamedServer => ({
   name,
   command: (...args) => server.command(...args),
 });
 
 /** The value of the key on each server, without servers that do not answer. */
-export async function holders(places: readonly Place[], key: string): Promise<Record<string, string>> {
+export async function holders(places: readonly NamedServer[], key: string): Promise<Record<string, string>> {
   const values = await Promise.all(
     places.map(async (one) => [`${key} on ${one.name}`, await one.command('GET', key).catch(() => null)]),
   );

@@ -1,12 +1,12 @@
 /** The lab's hand-written lock at a majority of three servers, when one of them loses its data. This is not Holdfast's quorum. */
 import { startServer } from '@holdfast/testkit';
-import { type Place, type Played, Recorder, type Script } from '../../explore/script.ts';
+import { type NamedServer, Recorder, type Script, type ScriptResult } from '../../explore/script.ts';
 import { acquireOnMajority, type Quorum } from '../locks/redlock.ts';
 import { cutPair, holders, place } from './cut-replica.ts';
 
 const LOCK = 'lock';
 
-function quorumOf(places: Place[]): Quorum {
+function quorumOf(places: NamedServer[]): Quorum {
   return { places, recorder: new Recorder(() => holders(places, LOCK)) };
 }
 
@@ -14,7 +14,7 @@ async function take(quorum: Quorum, who: string): Promise<void> {
   if (await acquireOnMajority(quorum, who, LOCK)) quorum.recorder.enter(who);
 }
 
-async function verdict({ recorder }: Quorum): Promise<Played> {
+async function verdict({ recorder }: Quorum): Promise<ScriptResult> {
   await recorder.say('A', 'is still working');
   const inside = recorder.lines.at(-1)?.inside ?? [];
   const why = inside.length > 1 ? `${inside.join(' and ')} each have a majority` : undefined;
@@ -22,7 +22,7 @@ async function verdict({ recorder }: Quorum): Promise<Played> {
 }
 
 /** All three servers have granted the lock. Node 1 is the master of a replica that does not have it. */
-async function oneFailsOver(): Promise<Played> {
+async function oneFailsOver(): Promise<ScriptResult> {
   await using pair = await cutPair();
   await using second = await startServer();
   await using third = await startServer();
@@ -37,7 +37,7 @@ async function oneFailsOver(): Promise<Played> {
 }
 
 /** Only two servers have granted the lock, and one of them loses its data. */
-async function oneForgets(): Promise<Played> {
+async function oneForgets(): Promise<ScriptResult> {
   await using first = await startServer();
   await using second = await startServer();
   await using third = await startServer();

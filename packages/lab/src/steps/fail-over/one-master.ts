@@ -2,21 +2,21 @@
 import { Holdfast, type Lease } from 'holdfast';
 import { Redis } from 'ioredis';
 import type { Actor } from '../../explore/scenario.ts';
-import { type Played, Recorder, type Script } from '../../explore/script.ts';
+import { Recorder, type Script, type ScriptResult } from '../../explore/script.ts';
 import { oneCommandLock } from '../locks/one-command-lock.ts';
 import { cutPair, holders, type Pair, place } from './cut-replica.ts';
 
 const LOCK = 'lock';
 
 /** A kind of lock that can be used on either server. */
-interface Way {
+interface Strategy {
   take(who: string, where: keyof Pick<Pair, 'master' | 'replica'>): Promise<void>;
   /** Whether this actor still holds the lock, according to the server that it knows. */
   look(who: string): Promise<boolean>;
 }
 
 /** A acquires the lock on the master, the replica is promoted, and B acquires it there. Then both check whether they hold it. */
-async function failOver(pair: Pair, recorder: Recorder, { take, look }: Way): Promise<Played> {
+async function failOver(pair: Pair, recorder: Recorder, { take, look }: Strategy): Promise<ScriptResult> {
   await recorder.say('network', 'the link from the master to its replica is cut');
   await take('A', 'master');
   await pair.promote(recorder, 'the master');
@@ -25,7 +25,7 @@ async function failOver(pair: Pair, recorder: Recorder, { take, look }: Way): Pr
   return { lines: recorder.lines, why: both ? 'A and B hold the same lock' : undefined };
 }
 
-async function handMade(): Promise<Played> {
+async function handMade(): Promise<ScriptResult> {
   await using pair = await cutPair();
   const places = { master: place('the master', pair.master), replica: place('the new master', pair.replica) };
   const recorder = new Recorder(() => holders(Object.values(places), LOCK));
@@ -42,7 +42,7 @@ async function handMade(): Promise<Played> {
   });
 }
 
-async function withHoldfast(): Promise<Played> {
+async function withHoldfast(): Promise<ScriptResult> {
   await using pair = await cutPair();
   const members: Record<string, Member> = {};
   const tokens = () =>

@@ -6,7 +6,7 @@
 import { startServer, startWorker } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
-import { type Played, Recorder, type Script } from '../../explore/script.ts';
+import { Recorder, type Script, type ScriptResult } from '../../explore/script.ts';
 import { Register } from './register.ts';
 
 /** The relative path is right from both `src` and `dist`. */
@@ -15,7 +15,7 @@ const LOCK = 'lock';
 /** Short, since B has to wait until the lease ends, but long enough for A to check it on a busy machine. */
 const TTL_MS = 2_000;
 
-interface Told {
+interface WorkerMessage {
   readonly is: 'holding' | 'write' | 'lost';
   readonly fencingToken: number;
   readonly reason?: string;
@@ -26,11 +26,11 @@ export const pausedClient = (fenced: boolean): Pick<Script, 'actors' | 'run'> =>
   run: () => play(new Register(fenced)),
 });
 
-async function play(register: Register): Promise<Played> {
+async function play(register: Register): Promise<ScriptResult> {
   await using server = await startServer();
   const recorder = new Recorder(async () => shown(register));
   await using worker = startWorker(PAUSED_HOLDER, { args: [String(server.port), LOCK, String(TTL_MS)] });
-  const told = (is: Told['is']) => worker.waitFor<Told>((message) => message.is === is);
+  const told = (is: WorkerMessage['is']) => worker.waitFor<WorkerMessage>((message) => message.is === is);
 
   const { fencingToken } = await told('holding');
   recorder.enter('A');
@@ -60,7 +60,7 @@ async function takeOver(port: number, register: Register, recorder: Recorder): P
   const holdfast = new Holdfast(redis);
   try {
     await holdfast.lock(LOCK).use(async ({ fencingToken }) => {
-      await recorder.say('time', 'A\'s lease expires');
+      await recorder.say('time', "A's lease expires");
       recorder.enter('B');
       await recorder.say('B', `acquires ${LOCK} with Holdfast`, tokenOf(fencingToken));
       const reply = register.write('from B', fencingToken);
@@ -82,5 +82,5 @@ const shown = ({ value, highestToken }: Register): Record<string, string> => ({
 });
 
 function overwritten({ value }: Register): string | undefined {
-  return value === 'from B' ? undefined : 'A overwrote B\'s write after its own lease had expired';
+  return value === 'from B' ? undefined : "A overwrote B's write after its own lease had expired";
 }

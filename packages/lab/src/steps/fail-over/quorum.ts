@@ -2,12 +2,12 @@
 import { type RedisProcess, startProxy, startServer } from '@holdfast/testkit';
 import { Holdfast, type Lease } from 'holdfast';
 import { Redis } from 'ioredis';
-import { type Place, type Played, Recorder, type Script } from '../../explore/script.ts';
+import { type NamedServer, Recorder, type Script, type ScriptResult } from '../../explore/script.ts';
 import { cutPair, place } from './cut-replica.ts';
 
 const LOCK = 'lock';
 
-interface Node extends Place {
+interface Node extends NamedServer {
   readonly port: number;
 }
 
@@ -54,7 +54,7 @@ class Members implements AsyncDisposable {
     await this.recorder.say(who, 'renews its lease', await lease?.renew());
   }
 
-  verdict(): Played {
+  verdict(): ScriptResult {
     const valid = this.#all.filter(({ lease }) => lease !== undefined && lease.remainingMs() > 0);
     const names = valid.map(({ who }) => who).join(' and ');
     return {
@@ -85,8 +85,8 @@ function node(number: number, server: RedisProcess, what = ''): Node {
 
 async function withServers(
   count: number,
-  play: (servers: RedisProcess[]) => Promise<Played>,
-): Promise<Played> {
+  play: (servers: RedisProcess[]) => Promise<ScriptResult>,
+): Promise<ScriptResult> {
   const servers = await Promise.all(Array.from({ length: count }, () => startServer()));
   try {
     return await play(servers);
@@ -96,7 +96,7 @@ async function withServers(
 }
 
 /** All servers have granted the lock. Node 1 is the master of a replica that does not have it. */
-async function oneFailsOver(servers: readonly RedisProcess[]): Promise<Played> {
+async function oneFailsOver(servers: readonly RedisProcess[]): Promise<ScriptResult> {
   await using pair = await cutPair();
   const others = servers.map((server, i) => node(i + 2, server));
   await using members = new Members([node(1, pair.master), ...others]);
@@ -110,7 +110,7 @@ async function oneFailsOver(servers: readonly RedisProcess[]): Promise<Played> {
 }
 
 /** All servers have granted the lock, and as many are killed as a majority can do without. */
-async function someAreKilled(servers: readonly RedisProcess[]): Promise<Played> {
+async function someAreKilled(servers: readonly RedisProcess[]): Promise<ScriptResult> {
   await using members = new Members(servers.map((server, i) => node(i + 1, server)));
   await members.take('A');
   const victims = servers.slice(majorityOf(servers.length));
@@ -125,7 +125,7 @@ async function someAreKilled(servers: readonly RedisProcess[]): Promise<Played> 
  * A can reach only a bare majority, which grants the lock, and one of these servers loses its data. None of the servers saves its data to a
  * disk.
  */
-async function oneForgets(servers: readonly RedisProcess[]): Promise<Played> {
+async function oneForgets(servers: readonly RedisProcess[]): Promise<ScriptResult> {
   const majority = majorityOf(servers.length);
   const far = servers.slice(majority);
   const links = await Promise.all(far.map(({ port }) => startProxy({ port })));

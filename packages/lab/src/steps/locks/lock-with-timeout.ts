@@ -3,7 +3,7 @@
  * that does not get the lock checks whether it has an expiry, and sets a missing one.
  */
 import type { Actor } from '../../explore/scenario.ts';
-import { type HandMadeLock, LEASE_S } from './hand-made.ts';
+import { type LabLock, LEASE_S } from './lab-lock.ts';
 import { releaseWatched } from './releases.ts';
 
 /** Decides by the reply to TTL whether the expiry is missing. `undefined` = never check. */
@@ -16,9 +16,9 @@ export type Missing = ((ttl: number) => boolean) | undefined;
 export const chapterCheck: Missing = (ttl) => !ttl;
 
 /** A correct check. TTL answers -1 for a key without an expiry, and -2 if there is no key; EXPIRE has no effect then. */
-export const checkOfToday: Missing = (ttl) => ttl < 0;
+export const negativeTtlCheck: Missing = (ttl) => ttl < 0;
 
-export function lockWithTimeout(missing: Missing): HandMadeLock {
+export function lockWithTimeout(missing: Missing): LabLock {
   return {
     async acquire(actor, key, tries) {
       const id = actor.id();

@@ -1,5 +1,5 @@
 /** The lock of step 3: SET NX PX sets the lock and its expiry in one command. */
-import { type Acquire, type HandMadeLock, LEASE_S } from './hand-made.ts';
+import { type Acquire, type LabLock, LEASE_S } from './lab-lock.ts';
 import { releaseByScript } from './releases.ts';
 
 const acquire: Acquire = async (actor, key, tries) => {
@@ -10,4 +10,4 @@ const acquire: Acquire = async (actor, key, tries) => {
   return undefined;
 };
 
-export const oneCommandLock: HandMadeLock = { acquire, release: releaseByScript };
+export const oneCommandLock: LabLock = { acquire, release: releaseByScript };

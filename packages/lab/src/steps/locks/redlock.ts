@@ -3,12 +3,12 @@
  * server, one after the other. If more than half of them grant the lock, the caller holds it for the rest of the lease. It shows what a
  * majority can and cannot do. This is not Holdfast's quorum.
  */
-import type { Place, Recorder } from '../../explore/script.ts';
-import { LEASE_S } from './hand-made.ts';
+import type { NamedServer, Recorder } from '../../explore/script.ts';
+import { LEASE_S } from './lab-lock.ts';
 import { COMPARE_AND_DELETE } from './releases.ts';
 
 export interface Quorum {
-  readonly places: readonly Place[];
+  readonly places: readonly NamedServer[];
   readonly recorder: Recorder;
 }
 
@@ -17,7 +17,7 @@ export async function acquireOnMajority(quorum: Quorum, who: string, key: string
   const { places, recorder } = quorum;
   const leaseMs = LEASE_S * 1000;
   const askedAt = performance.now();
-  const got: Place[] = [];
+  const got: NamedServer[] = [];
   for (const one of places) {
     const command = ['SET', key, idOf(who), 'NX', 'PX', leaseMs];
     // A server that does not answer counts as a refusal.

@@ -2,7 +2,7 @@
  * The lock of step 1: SETNX sets a key whose value identifies the holder. In the chapter the value is 128 random bits; here it is a
  * readable name.
  */
-import type { Acquire, HandMadeLock } from './hand-made.ts';
+import type { Acquire, LabLock } from './lab-lock.ts';
 import { releaseWatched } from './releases.ts';
 
 const acquire: Acquire = async (actor, key, tries) => {
@@ -13,4 +13,4 @@ const acquire: Acquire = async (actor, key, tries) => {
   return undefined;
 };
 
-export const simpleLock: HandMadeLock = { acquire, release: releaseWatched };
+export const simpleLock: LabLock = { acquire, release: releaseWatched };

@@ -3,17 +3,17 @@
  * below the limit. The fault is that the rank depends on the written times, and not on the interleaving in which the entries arrived.
  */
 import type { ExploredActor } from '../../explore/scenario.ts';
+import { isBelow, KEYS, TIMEOUT_MS } from './permit.ts';
 import type { Pipeline } from './pipeline.ts';
-import { isBelow, KEYS, TIMEOUT_MS } from './seat.ts';
 
-interface BasicWay {
+interface BasicOptions {
   readonly limit: number;
   readonly pipeline: Pipeline;
   /** Returns the client's time. Called when the pipeline is made. */
   readonly time: () => number;
 }
 
-export async function acquireBasic(actor: ExploredActor, way: BasicWay): Promise<string | undefined> {
+export async function acquireBasic(actor: ExploredActor, way: BasicOptions): Promise<string | undefined> {
   const id = actor.id();
   const [, , rank] = await way.pipeline(actor, () => [
     ['ZREMRANGEBYSCORE', KEYS.time, '-inf', way.time() - TIMEOUT_MS],

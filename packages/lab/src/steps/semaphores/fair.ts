@@ -5,17 +5,17 @@
  * between them is the fault.
  */
 import type { ExploredActor } from '../../explore/scenario.ts';
+import { isBelow, KEYS, TIMEOUT_MS } from './permit.ts';
 import { inMulti, type Pipeline } from './pipeline.ts';
-import { isBelow, KEYS, TIMEOUT_MS } from './seat.ts';
 
-export interface FairWay {
+export interface FairOptions {
   readonly limit: number;
   readonly pipeline: Pipeline;
 }
 
 export async function acquireFair(
   actor: ExploredActor,
-  { limit, pipeline }: FairWay,
+  { limit, pipeline }: FairOptions,
 ): Promise<string | undefined> {
   const id = actor.id();
   const now = actor.now();

@@ -1,6 +1,6 @@
 /** A short lock around the whole acquire of the semaphore. It is the lock of step 3, released by compare-and-delete. */
 import type { ExploredActor } from '../../explore/scenario.ts';
-import { acquireFair, type FairWay, releaseFair } from './fair.ts';
+import { acquireFair, type FairOptions, releaseFair } from './fair.ts';
 
 export const GUARD = 'guard';
 const LEASE_MS = 10_000;
@@ -10,7 +10,7 @@ const RELEASE =
   "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
 
 /** As in the chapter, it does not check whether it still held the lock at the end. */
-export async function acquireGuarded(actor: ExploredActor, way: FairWay): Promise<string | undefined> {
+export async function acquireGuarded(actor: ExploredActor, way: FairOptions): Promise<string | undefined> {
   return (await guarded(actor, () => acquireFair(actor, way)))?.value;
 }
 
@@ -20,7 +20,7 @@ export async function acquireGuarded(actor: ExploredActor, way: FairWay): Promis
  */
 export async function acquireGuardedToTheEnd(
   actor: ExploredActor,
-  way: FairWay,
+  way: FairOptions,
 ): Promise<string | undefined> {
   const done = await guarded(actor, () => acquireFair(actor, way));
   if (done?.value === undefined || done.kept) return done?.value;

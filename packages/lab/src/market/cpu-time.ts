@@ -1,0 +1,36 @@
+/** Measures who has used the processors, so that the table can say whether the machine was busy. */
+import { cpus } from 'node:os';
+import type { Redis } from 'ioredis';
+
+export interface CpuTime {
+  readonly serverUs: number;
+  /** The time that all programs of this machine have used. */
+  readonly machineBusyMs: number;
+  /** The time that all processors could have given. */
+  readonly machineMs: number;
+}
+
+export async function cpuTime(redis: Redis): Promise<CpuTime> {
+  const info = await redis.info('cpu');
+  const seconds = (kind: string) =>
+    Number(new RegExp(`^used_cpu_${kind}:([\\d.]+)`, 'm').exec(info)?.[1] ?? 0);
+  const times = cpus().map((cpu) => cpu.times);
+  const machineMs = times.reduce(
+    (all, { user, nice, sys, irq, idle }) => all + user + nice + sys + irq + idle,
+    0,
+  );
+  const idleMs = times.reduce((all, { idle }) => all + idle, 0);
+  return {
+    serverUs: (seconds('user') + seconds('sys')) * 1e6,
+    machineBusyMs: machineMs - idleMs,
+    machineMs,
+  };
+}
+
+export function spent(from: CpuTime, to: CpuTime): CpuTime {
+  return {
+    serverUs: to.serverUs - from.serverUs,
+    machineBusyMs: to.machineBusyMs - from.machineBusyMs,
+    machineMs: to.machineMs - from.machineMs,
+  };
+}
