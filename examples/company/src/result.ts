@@ -10,7 +10,7 @@ export interface Phase extends Counters {
 
 export interface Result {
   phases: Phase[];
-  /** Processes that did not exit when they were told to. */
+  /** Processes that did not exit after SIGTERM. */
   stuck: number;
   /** The bank's final limit, and the one configured by the last release. */
   limit: number | undefined;

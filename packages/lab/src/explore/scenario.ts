@@ -75,7 +75,7 @@ export interface Scenario {
   readonly limit?: number;
   /** If there are more interleavings than this, a sample is run. Default: the explorer's bound. */
   readonly maxOrders?: number;
-  /** After at most this many ms, a waiting actor asks again by itself. Without it, only a message ends a wait. */
+  /** After at most this many ms, a waiting actor polls. Without it, only a message ends a wait. */
   readonly pollWithinMs?: number;
   /** The keys whose values the output shows. */
   readonly shows?: readonly string[];
@@ -121,7 +121,7 @@ export interface Exploration {
   readonly skipped?: string;
   /** Whether all interleavings were run. */
   readonly complete: boolean;
-  /** Which part of all interleavings was run; an estimate if they are not complete. */
+  /** The fraction of all interleavings that ran; an estimate if sampled. */
   readonly share: number;
   /** The shortest interleaving with a bug. */
   readonly shortest: { readonly why: string; readonly lines: readonly Line[] } | undefined;

@@ -87,7 +87,7 @@ export class Scheduler {
     }
   }
 
-  /** Called when no actor has a command or a message. Resolves with true if a waiting actor asks again by itself. */
+  /** Called when no actor has a command or a message. Resolves with true if a waiting actor polls. */
   private async awaitPoll(): Promise<boolean> {
     const until = performance.now() + (this.scenario.pollWithinMs ?? 0);
     const waiting = this.actors.filter(({ outcome }) => outcome === undefined);

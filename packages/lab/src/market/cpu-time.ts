@@ -1,4 +1,4 @@
-/** Measures who has used the processors, so that the table can say whether the machine was busy. */
+/** Measures CPU usage, so that the table can say whether the machine was busy. */
 import { cpus } from 'node:os';
 import type { Redis } from 'ioredis';
 

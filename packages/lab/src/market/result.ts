@@ -21,9 +21,9 @@ export interface Cell {
   readonly bought: number;
   /** The retries of listings and purchases together. */
   readonly retries: number;
-  /** Purchases in which somebody else was faster. They are no retries, since the buyer then picks another listing. */
+  /** Purchases in which another buyer won the race. They are not retries, since the buyer then picks another listing. */
   readonly gone: number;
-  /** Operations that were given up at their time limit. */
+  /** Operations that timed out. */
   readonly late: number;
   readonly buying: Waits;
   readonly listing: Waits;

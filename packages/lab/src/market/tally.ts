@@ -3,9 +3,9 @@ export class Tally {
   done = 0;
   readonly waitsMs: number[] = [];
   retries = 0;
-  /** Purchases in which somebody else was faster. The buyer picks another listing at once, and its wait goes on. */
+  /** Purchases in which another buyer won the race. The buyer picks another listing at once, and its wait goes on. */
   gone = 0;
-  /** Operations that were given up at their time limit. */
+  /** Operations that timed out. */
   late = 0;
   private readonly from: number;
   readonly until: number;

@@ -34,10 +34,10 @@ export interface ScenarioReport extends Pick<Scenario, 'name' | 'about' | 'expec
   readonly bad: number;
   /** Whether all interleavings were run. */
   readonly complete: boolean;
-  /** Which part of all interleavings was run; an estimate if they are not complete. */
+  /** The fraction of all interleavings that ran; an estimate if sampled. */
   readonly share: number;
   readonly tookMs: number;
-  /** The shortest interleaving with a bug, or the course of a script. */
+  /** The shortest interleaving with a bug, or the trace of a script. */
   readonly shown?: Trace;
 }
 
@@ -84,7 +84,7 @@ export interface LabStep extends Step {
   readonly scripts?: readonly Script[];
 }
 
-/** Runs a script, and reports its course. */
+/** Runs a script, and reports its trace. */
 export async function scriptReport({
   name,
   about,

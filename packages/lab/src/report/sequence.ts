@@ -1,4 +1,4 @@
-/** Turns an interleaving into rows for the output: the changed keys, who began or ended to work, and the moment of the bug. */
+/** Turns an interleaving into rows for the output: the changed keys, critical sections, and the moment of the bug. */
 import type { Line } from '../explore/scenario.ts';
 import { ABOUT_T, legible } from './format.ts';
 import type { ScenarioReport, Trace } from './report.ts';

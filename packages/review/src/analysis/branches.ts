@@ -1,16 +1,16 @@
-/** What a condition says about a lock, for each way that it can go. */
+/** What a condition says about a lock, on each branch. */
 import { contains, identity, plain, same, truth, type Value } from './value.ts';
 
 export interface Branch {
   readonly yes: boolean;
-  /** Worth to be noted: whose lock it is, how long it lasts. */
+  /** A fact to record about the lock's owner or TTL. */
   readonly event?: {
     readonly what: 'compare' | 'clock' | 'remaining' | 'limit' | 'present' | 'absent' | 'offline';
     readonly key: string;
   } & Readonly<Record<string, unknown>>;
-  /** The same question again has the same answer. */
+  /** Identifies the condition, so that repeating it gives the same outcome. */
   readonly fact?: string;
-  /** This way Redis did not answer. */
+  /** On this branch, Redis did not reply. */
   readonly failed?: boolean;
 }
 
@@ -54,7 +54,7 @@ function assume(fact: string): Branch[] {
 
 const OPPOSITE: Readonly<Record<string, string>> = { '<': '>', '>': '<', '<=': '>=', '>=': '<=' };
 
-/** `undefined`: it is no comparison. */
+/** Returns `undefined` if it is not a comparison. */
 export function compare(op: string, left: Value, right: Value): readonly Branch[] | undefined {
   if (!/^(==|!=|<|>|<=|>=|in|not in|=~|instanceof)$/.test(op)) return undefined;
   const [a, b] = [plain(left), plain(right)];
@@ -117,7 +117,7 @@ function errorIs(error: Value & { is: 'error' }, other: Value): Branch {
   return { yes: false, failed: !error.nil };
 }
 
-/** What `ttl == -1`, `ttl < 0`, `ttl == 0` say; TTL answers -1 for a key without expiry. */
+/** What `ttl == -1`, `ttl < 0`, `ttl == 0` say; TTL returns -1 for a key without expiry. */
 function remaining(value: Value & { is: 'remaining' }, op: string, limit: Value): readonly Branch[] {
   const number = limit.is === 'constant' ? limit.value : undefined;
   const holds = (ttl: number | null): boolean => {

@@ -1,4 +1,4 @@
-/** Functions of the languages' own libraries whose result says something about a lock: random values, times, texts, conversions. */
+/** Standard library functions that matter to a lock: random values, clocks, strings and conversions. */
 import { COLLECTION } from './command.ts';
 import { type Arg, contains, identity, NULL, plain, text, unknown, type Value } from './value.ts';
 
@@ -74,7 +74,7 @@ export function known(name: string, of: Value | undefined, args: readonly Arg[])
 
 const clockUnless = (of: Value | undefined): Value => (of?.is === 'server clock' ? of : { is: 'clock' });
 
-/** Of the receiver, or of the first thing that it is given: `String.valueOf(x)`, `x.toString()`. */
+/** Of the receiver, or of its first argument: `String.valueOf(x)`, `x.toString()`. */
 function converted(of: Value | undefined, values: readonly Value[]): Value | undefined {
   const given = values.find((one) => plain(one).is !== 'constant') ?? values[0];
   if (of === undefined) return given;
@@ -136,7 +136,7 @@ export function compared(
   return first && second ? [first, second] : undefined;
 }
 
-/** `x.isPresent()`, `is_null(x)`: whether there is anything. */
+/** `x.isPresent()`, `is_null(x)`: null checks. */
 export function presence(
   name: string,
   of: Value | undefined,

@@ -1,19 +1,19 @@
-/** From a call of any client to the command that it sends. */
+/** Maps a call in any client to the Redis command that it sends. */
 
 import type { Language } from '../syntax/code.ts';
 import type { Timeout } from './event.ts';
 import { type Arg, identity, NULL, plain, type Value } from './value.ts';
 
 export interface Command {
-  /** As Redis calls it, in small letters. */
+  /** The Redis command name, in lower case. */
   readonly verb: string;
   readonly key: Value;
-  /** What stands behind the key. */
+  /** The arguments after the key. */
   readonly rest: readonly Arg[];
   readonly keyName?: string;
 }
 
-/** What clients call a command when they do not call it as Redis does. Without `Async`, in small letters. */
+/** Client aliases for commands, in lower case and without `Async`. */
 const NAMES: Readonly<Record<string, string>> = {
   setifabsent: 'setnx',
   putifabsent: 'setnx',
@@ -148,7 +148,7 @@ export function commandOf(
   if (verb === undefined) return undefined;
   if (small === 'putifabsent' && verb === 'setnx' && !/redis|cache/i.test(identity(of ?? NULL)))
     return undefined;
-  // `time()` and `time.time()` are those of the language.
+  // `time()` and `time.time()` are standard library calls.
   if (verb === 'time' && (of === undefined || /^\{?(time|date|datetime|system)/i.test(identity(of))))
     return undefined;
   if (args.length === 0 && !KEYLESS.has(verb)) return undefined;
@@ -169,7 +169,7 @@ function isLocalCollection(value: Value): boolean {
 /** The caches of Django, Laravel and Rails, which are used as locks, too. */
 function ofCache(name: string, args: readonly Arg[], language: Language): Command | undefined {
   if (name === 'add' && args.length > 1) {
-    // Django's keys live for five minutes if nothing else is said.
+    // Django's keys live for five minutes by default.
     const byDefault: Arg[] =
       language === 'python' && args.length === 2
         ? [{ name: 'timeout', value: { is: 'constant', value: 300 } }]
@@ -222,7 +222,7 @@ const EXPIRY =
   /^(px|ex|pxat|exat|ttl|expiry|expires_in|expires|expiration|timeout|expire|expireseconds)$|^(ttl|expir|time|seconds|millis|duration)/;
 const IF_ABSENT = /^nx$|not_?exists?|if_?absent|unless_exist/i;
 
-/** What a `SET` is told behind the value, in the form of any client: words, names, objects, a chain of calls. */
+/** Parses SET options in any client's style: flags, keyword arguments, objects or builder chains. */
 export function setOptions(options: readonly Arg[]): SetOptions {
   const words = options.flatMap(({ name, value }) => wordsOf(name, value));
   const is = (wanted: RegExp) => words.some(({ word, on }) => on && wanted.test(word));
@@ -276,6 +276,6 @@ function wordsOf(name: string | undefined, given: Value): Word[] {
     return [{ word: value.value.toLowerCase(), on: true }];
   if (value.is === 'unknown' && IF_ABSENT.test(value.name)) return [{ word: 'nx', on: true }];
   if (value.is === 'unknown' && /\bexists$/i.test(value.name)) return [{ word: 'xx', on: true }];
-  // A number, a duration, or something that is not known: how long.
+  // A number, a duration, or an unknown value is the TTL.
   return value.is === 'constant' && typeof value.value === 'boolean' ? [] : [{ word: 'ttl', on }];
 }

@@ -1,4 +1,4 @@
-/** Conditions and operators. Each possible answer of a condition is a path of its own. */
+/** Conditions and operators. Each possible outcome forks the path. */
 
 import type { Code } from '../syntax/code.ts';
 import { type Branch, compare, decide } from './branches.ts';
@@ -8,7 +8,7 @@ import type { Outcome } from './outcome.ts';
 import { answered, type Scope, type State, set } from './scope.ts';
 import { FALSE, NULL, plain, TRUE, truth, unknown, type Value } from './value.ts';
 
-/** As `true` or `false`: where it is not known, both. */
+/** Evaluates to a boolean, forking if it is unknown. */
 export function test(interpreter: Interpreter, code: Code, state: State, scope: Scope): Outcome[] {
   if (code.is === 'binary' && (code.op === '&&' || code.op === '||'))
     return both(interpreter, code, state, scope, true);

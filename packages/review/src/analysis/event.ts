@@ -26,7 +26,7 @@ export type Got = 'yes' | 'no' | 'error';
 
 interface Common extends Place {
   readonly key: string;
-  /** Of commands that nothing can come between. */
+  /** Identifies the enclosing script or transaction. */
   readonly atomic?: number;
   readonly failed: boolean;
   readonly beside: boolean;

@@ -1,4 +1,4 @@
-/** Commands that are sent together: a pipeline, or a transaction, which nothing comes between. */
+/** Pipelines and transactions. */
 import type { Language } from '../syntax/code.ts';
 import type { State } from './scope.ts';
 import { type Arg, identity, truth, type Value } from './value.ts';
@@ -18,12 +18,12 @@ export function groupOf(
 ): Together | undefined {
   const small = name.replace(/Async$/, '').toLowerCase();
   if (of === undefined) return undefined;
-  // `db.transaction(…)` is one of a database.
+  // `db.transaction(…)` is a database transaction.
   if (small === 'transaction' && !/redis|client|valkey|conn/i.test(identity(of))) return undefined;
   if (ATOMIC.test(small)) return { atomic: true };
   if (!TOGETHER.test(small)) return undefined;
   const transaction = args.find((one) => one.name === 'transaction')?.value ?? args[0]?.value;
-  // redis-py makes a transaction of it unless it is told not to.
+  // redis-py pipelines are transactional by default.
   return { atomic: language === 'python' && (transaction === undefined || truth(transaction) !== false) };
 }
 

@@ -1,7 +1,5 @@
-/**
- * Goes through a function on every path that matters for a lock: taken, refused, Redis does not answer, the work fails. What happens to keys on a
- * path is noted in its state (`event.ts`); the judge reads only that.
- */
+/** Abstract interpreter. Follows each path that matters for a lock (acquired, contended, Redis error, failing work) and records
+ * its events (`event.ts`), which are the only input to the rules. */
 
 import type { Code, Fn, Unit } from '../syntax/code.ts';
 import { using, yields } from './blocks.ts';
@@ -20,7 +18,7 @@ import type { SymbolTable } from './symbols.ts';
 import { Tries, yesAfterError } from './tries.ts';
 import { FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value.ts';
 
-/** One way through a function, from its call to its end. */
+/** One path through a function, from its call to its end. */
 export interface Path {
   readonly events: readonly Event[];
   readonly ends: 'return' | 'throw';
@@ -48,7 +46,7 @@ export class Interpreter {
   #steps = 0;
   #budget = 0;
   #scopes = 0;
-  /** Functions that were made and not called: they are called by somebody else. */
+  /** Closures that escape without being called. */
   readonly #uncalled = new Map<Fn, { readonly scope: Scope; readonly variables: State['variables'] }>();
   readonly #called = new Set<Fn>();
 
@@ -57,7 +55,7 @@ export class Interpreter {
     this.symbols = symbols;
   }
 
-  /** Every path through it, and through the functions that it makes for others to call. */
+  /** Every path through it, and through its escaping closures. */
   paths(fn: Fn): Path[] {
     this.#uncalled.clear();
     this.#called.clear();
@@ -276,7 +274,7 @@ export class Interpreter {
     }
   }
 
-  /** Beside what follows: what it does is done, but it neither ends nor stops anything. */
+  /** Runs concurrent code: its effects are recorded, but it does not affect control flow. */
   aside(state: State, run: (state: State) => Outcome[]): Outcome[] {
     const done = run({ ...state, beside: true });
     return mergePaths(

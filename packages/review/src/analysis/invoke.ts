@@ -1,4 +1,4 @@
-/** Runs a function of these files where it is called. */
+/** Inlines a function defined in the reviewed files. */
 
 import type { Fn } from '../syntax/code.ts';
 import type { Interpreter } from './interpreter.ts';

@@ -1,4 +1,4 @@
-/** A call of what the languages bring along (`builtins.ts`): a comparison, a test for nothing, a pause, a promise. */
+/** Standard library calls (`builtins.ts`): comparisons, null checks, sleeps and promises. */
 
 import type { Code } from '../syntax/code.ts';
 import { compare, decide } from './branches.ts';

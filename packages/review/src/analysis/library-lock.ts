@@ -1,4 +1,4 @@
-/** Calls of a lock that a library has made: they take it, release it, or delete it by force. */
+/** Calls on a library's lock object: acquire, release and force-release. */
 import type { Code } from '../syntax/code.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';

@@ -1,4 +1,4 @@
-/** Locks of known libraries: what their making says about expiry, and which calls take and release them. */
+/** Locks of known libraries: what their constructors say about expiry, and which calls take and release them. */
 import type { Language } from '../syntax/code.ts';
 import { type Arg, identity, plain, text, type Value } from './value.ts';
 
@@ -28,7 +28,7 @@ export function lockMade(
   const values = unnamed(args);
   const receiver = of ? identity(of) : '';
   if (language === 'python') {
-    // redis-py and what has taken over its Lock: the connection comes first, or is the receiver.
+    // redis-py and libraries that copy its Lock: the connection comes first, or is the receiver.
     const own =
       name === 'lock' && of !== undefined && (values.length > 0 || byName(args, 'name', 'key') !== undefined);
     const direct = name === 'Lock' && (values.length >= 2 || byName(args, 'name') !== undefined);

@@ -1,4 +1,4 @@
-/** Goes through a loop: not at all, once, and twice. */
+/** Unrolls a loop zero, one and two times. */
 import type { Code } from '../syntax/code.ts';
 import { walk } from '../syntax/walk.ts';
 import { test } from './conditions.ts';
@@ -43,13 +43,13 @@ export function runLoop(
     if (going.length === 0) break;
   }
   if (code.test && !code.testLast) check(going);
-  // One that never ends is followed for its rounds.
+  // An infinite loop is followed only for the unrolled iterations.
   if (left.length === 0) left.push(...going);
-  // Those that went around come first: where nothing else differs, they stand for all.
+  // Paths that iterated come first, so that they survive merging.
   return mergePaths(left.reverse());
 }
 
-/** What is counted in a loop has any value in it. */
+/** Widens loop counters to unknown values. */
 function uncounted(code: Code, state: State, scope: Scope): State {
   let names = counted.get(code);
   if (names === undefined) {

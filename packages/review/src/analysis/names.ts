@@ -1,4 +1,4 @@
-/** What a name, a member or a field stands for on this path, and what an assignment changes. */
+/** Resolves names, members and fields on a path, and applies assignments. */
 
 import type { Code, Fn, Parameter, Unit } from '../syntax/code.ts';
 import { methodOf } from './callee.ts';
@@ -236,11 +236,11 @@ export class Names {
     return type === undefined ? undefined : this.#initial(name, undefined, unit, owner);
   }
 
-  /** What it is wherever it is used: computed once, and without effect. */
+  /** Evaluates a constant once, without side effects. */
   constant(code: Code, unit: Unit, owner?: Scope['class'], self?: Value): Value {
     const known = self === undefined ? this.#constants.get(code) : undefined;
     if (known !== undefined) return known;
-    // It may be made of itself.
+    // The definition may be recursive.
     if (this.#making.has(code)) return unknown('itself');
     this.#making.add(code);
     const fn: Fn = {

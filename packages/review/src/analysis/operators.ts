@@ -1,4 +1,4 @@
-/** What is known of a value that is made of others: a member, a part, a sum. Pure. */
+/** Pure operators on abstract values: member access, indexing and addition. */
 import { filled } from './builtins.ts';
 import { contains, FALSE, identity, NULL, plain, TRUE, text, unknown, type Value } from './value.ts';
 
@@ -6,7 +6,7 @@ export function entry(value: Value, name: string): Value | undefined {
   return value.is === 'object' ? value.entries.findLast(([key]) => key === name)?.[1] : undefined;
 }
 
-/** Of what is known as a whole, a part is the same: of a stored value, of a reply. */
+/** A part of a stored value or reply inherits its abstract value. */
 export function ofMember(of: Value, name: string): Value {
   const whole = of.is === 'unknown' ? `${of.name}.${name}` : name;
   if (/^(DateTime|DateTimeOffset)\.(Utc)?Now$/.test(whole)) return { is: 'clock' };
@@ -30,7 +30,7 @@ export function part(of: Value = NULL, index: Value = NULL): Value {
   return of;
 }
 
-/** Texts behind each other, or a sum: a time and a number are a time. */
+/** Concatenation or addition. A time plus a number is a time. */
 export function joined(parts: readonly Value[]): Value {
   const values = parts.map(plain);
   const isText = values.some(

@@ -8,11 +8,11 @@ export interface Outcome {
   readonly state: State;
 }
 
-/** More paths than this are not told apart by what is merely unknown. */
+/** Above this count, paths that differ only in unknowns are merged. */
 const MANY = 8;
 const TOO_MANY = 48;
 
-/** Paths on which the same has happened are one. */
+/** Merges equivalent paths. */
 export function mergePaths(outcomes: readonly Outcome[]): Outcome[] {
   if (outcomes.length < 2) return [...outcomes];
   const once = (name: (one: Outcome) => string) =>

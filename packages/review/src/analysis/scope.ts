@@ -1,16 +1,16 @@
-/** Where a name is looked up, and what has happened so far: both are never changed, only continued, since a path may fork. */
+/** Scopes and path state. Both are immutable, because a path may fork. */
 import type { Class, Code, Fn, Unit } from '../syntax/code.ts';
 import type { Event } from './event.ts';
 import type { Value } from './value.ts';
 
-/** One call of one function. */
+/** A call frame. */
 export interface Scope {
   readonly id: number;
   readonly fn: Fn;
   readonly unit: Unit;
-  /** Where the function was written: its outer names. */
+  /** The enclosing lexical scope. */
   readonly outer?: Scope;
-  /** Who called. */
+  /** The caller. */
   readonly caller?: Scope;
   readonly callLine: number;
   readonly depth: number;
@@ -52,7 +52,7 @@ export interface State {
   readonly group:
     | { readonly id: number; readonly atomic: boolean; readonly replies: readonly Value[] }
     | undefined;
-  /** Runs again and again, or beside. */
+  /** Runs repeatedly or concurrently. */
   readonly beside: boolean;
   /** The step budget ran out or a promise stays pending, so the rest of the path is not known. */
   readonly truncated?: boolean;
@@ -86,7 +86,7 @@ export function get(state: State, key: string): Value | undefined {
   return undefined;
 }
 
-/** What was answered to the same question since the last round of a loop. */
+/** The earlier outcome of the same condition in this loop iteration. */
 export function answered(state: State, fact: string): Value | undefined {
   for (let one = state.variables; one !== undefined && one.key !== ROUND; one = one.before)
     if (one.key === `? ${fact}`) return one.value;

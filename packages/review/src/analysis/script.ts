@@ -1,4 +1,4 @@
-/** Lua in strings: found, and given its KEYS and ARGV in the way of each client. */
+/** Finds embedded Lua scripts and binds KEYS and ARGV by each client's convention. */
 import { type Arg, identity, NULL, plain, type Value } from './value.ts';
 
 export interface Script {
@@ -63,7 +63,7 @@ export function scriptArguments(given: readonly Arg[], script: Script): ScriptAr
   const [first, second] = values;
   if (first?.is === 'list' && isNumber(second) && values.length === 2)
     return split(first.items, Number(identity(second as Value)));
-  // A client or a context may stand before them.
+  // A client or a context may precede them.
   const isClient = (one: Value) =>
     one.is === 'unknown' && /(conn|client|redis|rdb|ctx|context)\W*$|(Return|Output)Type/i.test(one.name);
   const operands = values.filter(

@@ -1,4 +1,4 @@
-/** What a command does to a lock, and what it may answer. */
+/** What a command does to a lock, and its possible replies. */
 
 import type { Fn } from '../syntax/code.ts';
 import { parse } from '../syntax/parse.ts';
@@ -231,7 +231,7 @@ export class Sender {
     }
   }
 
-  /** Taken, refused, or no answer. */
+  /** Forks into success, contention and error. */
   acquire(
     { key, keyName, timeout, value, library, line, bySet }: Acquire,
     state: State,
@@ -277,7 +277,7 @@ export class Sender {
     return [{ how: 'on', value, state: { ...state, group: undefined } }];
   }
 
-  /** Nothing comes between the commands of a script. */
+  /** A script's commands are atomic. */
   script(
     { source }: Script,
     { keys, args }: ScriptArguments,

@@ -1,4 +1,4 @@
-/** `try` and `catch`: what may throw, which handler gets it, and what the code answers after an error. */
+/** `try` and `catch`: what may throw, which handler gets it, and what the code returns after an error. */
 import type { Catch, Code } from '../syntax/code.ts';
 import type { Interpreter } from './interpreter.ts';
 import { mergePaths, type Outcome } from './outcome.ts';
@@ -7,14 +7,14 @@ import { truth, unknown, type Value } from './value.ts';
 
 export class Tries {
   readonly #interpreter: Interpreter;
-  /** For each `try` around: the states in which something in it may have thrown. */
+  /** For each enclosing `try`: the states in which something in it may have thrown. */
   readonly #around: Map<string, State>[] = [];
 
   constructor(interpreter: Interpreter) {
     this.#interpreter = interpreter;
   }
 
-  /** Forgets those of the function before. */
+  /** Clears the previous function's state. */
   clear(): void {
     this.#around.length = 0;
   }
@@ -82,7 +82,7 @@ export class Tries {
   }
 }
 
-/** A yes where an error was caught. */
+/** A success result from an error handler. */
 export function yesAfterError(
   interpreter: Interpreter,
   value: Value,

@@ -1,24 +1,24 @@
-/** What is known of a value without running the program. */
+/** Abstract values. */
 import type { Class, Fn } from '../syntax/code.ts';
 import type { Scope } from './scope.ts';
 
 export type Value =
   | { readonly is: 'constant'; readonly value: string | number | boolean | null }
-  /** Parts behind each other. */
+  /** A string concatenation. */
   | { readonly is: 'text'; readonly parts: readonly Value[] }
-  /** Not known, but the same name means the same thing. */
+  /** A symbolic value: equal names denote equal values. */
   | {
       readonly is: 'unknown';
       readonly name: string;
       /** A parameter whose default is null or 0. */
       readonly optional?: boolean;
     }
-  /** Random: nobody else has it. */
+  /** A unique random token. */
   | { readonly is: 'random' }
   /** The time of this process, or computed from it. */
   | { readonly is: 'clock' }
   | { readonly is: 'server clock' }
-  /** Yes or no, in whatever form the client says it: 1, "OK", true; 0, null, false. */
+  /** Success or failure, in any client's representation: 1, "OK", true; 0, null, false. */
   | {
       readonly is: 'reply';
       readonly yes: boolean /** SET says no with an empty reply, SETNX with 0. */;
@@ -32,7 +32,7 @@ export type Value =
       readonly exists?: 'key' | 'field';
     }
   | { readonly is: 'remaining'; readonly key: string; readonly nullWithoutExpiry: boolean }
-  /** How many are in there, or the rank among them. */
+  /** A collection's size, or a rank in it. */
   | { readonly is: 'count'; readonly key: string }
   | { readonly is: 'object'; readonly entries: readonly (readonly [string, Value])[] }
   | { readonly is: 'list'; readonly items: readonly Value[] }
@@ -41,7 +41,7 @@ export type Value =
   | { readonly is: 'answer'; readonly value: Value; readonly error: Value }
   | { readonly is: 'error'; readonly nil?: boolean }
   | { readonly is: 'instance'; readonly class: Class; readonly args: readonly Arg[]; readonly scope: Scope }
-  /** An object of a client or library, of which its making is known. */
+  /** An object of a client or library, whose construction is known. */
   | {
       readonly is: 'made';
       readonly name: string;
@@ -67,7 +67,7 @@ export const text = (value: string): Value => ({ is: 'constant', value });
 const MAX_NAME = 160;
 export const unknown = (name: string): Value => ({ is: 'unknown', name: name.slice(-MAX_NAME) });
 
-/** `lock:{id}`: what stands in braces is not known, but the same each time. */
+/** `lock:{id}`: the part in braces is symbolic. */
 export function identity(value: Value): string {
   switch (value.is) {
     case 'constant':

@@ -1,4 +1,4 @@
-/** A call of which nothing is known. It may be the work that the lock is for. */
+/** An opaque call, which may be the protected work. */
 import type { Code } from '../syntax/code.ts';
 import { isLogging } from './builtins.ts';
 import type { Interpreter } from './interpreter.ts';
@@ -11,7 +11,7 @@ export const CALLBACK = /^(cb|callback|done|next|fn|reject)$/;
 const BESIDE =
   /^(setInterval|setTimeout|schedule\w*|Timer|Thread|start_new_thread|submit|runAsync|AfterFunc|execute_async|every|launch|async|TimerTask|StartNew|Run|new_thread|fixedRateTimer)$/;
 
-/** Notes the work. The functions that the call gets may run in it. */
+/** Records the work. Callbacks passed to the call may run during it. */
 export function runWork(
   interpreter: Interpreter,
   call: Code & { readonly is: 'call' },

@@ -1,19 +1,19 @@
-/** One try to take a lock on one path, and what becomes of it. */
+/** One acquire attempt on one path, and its outcome. */
 
 import type { Acquire, Event, Got } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import { identity, pattern, truth, type Value } from '../analysis/value.ts';
 import type { Fn } from '../syntax/code.ts';
 
-/** How far the code knows that the lock is still its own when it deletes or extends it. */
+/** The kind of ownership check that guards a delete or an extension. */
 type Guard = 'none' | 'compared' | 'atomic' | 'other';
 
 export interface Access {
   readonly event: Event;
   readonly guard: Guard;
-  /** Behind a check of TTL that never or only for a lock without expiry lets it through. */
+  /** Guarded by a TTL check that passes never, or only for a lock without an expiry. */
   readonly ttl?: 'never' | 'endless';
-  /** Behind a comparison with the time of this process. */
+  /** Guarded by a comparison with the client's clock. */
   readonly clock?: Event;
   /** Other work was done before. */
   readonly afterWork: boolean;
@@ -35,16 +35,16 @@ export interface Hold {
   readonly clocks: readonly Event[];
   readonly neverTrue: readonly Event[];
   readonly works: ReadonlySet<string>;
-  /** It is asked for again, or waited for. */
+  /** The caller retries or waits. */
   readonly waits: boolean;
   /** It is retried by a recursive call, whose result is not known. */
   readonly recurses: boolean;
   readonly overwritten: boolean;
   readonly looked: boolean;
-  /** It is asked whose it is: a release that found another's. */
+  /** An ownership check found another holder. */
   readonly asked: boolean;
   readonly failed: boolean;
-  /** Where an error was turned into a yes. */
+  /** Where an error was turned into success. */
   readonly agreed?: Event;
   readonly ends: 'return' | 'throw';
   readonly says: boolean | undefined;
@@ -153,7 +153,7 @@ export function follow(events: readonly Event[], key: string, watched: boolean):
   };
 }
 
-/** An error that is returned is no yes, nor is a value beside it (Go). */
+/** A returned error is not success, even with a value beside it (Go). */
 export function saysYes(value: Value): boolean | undefined {
   if (value.is === 'error') return false;
   if (value.is === 'object') {
@@ -174,7 +174,7 @@ export function saysYes(value: Value): boolean | undefined {
   return value.items[0] && truth(value.items[0]);
 }
 
-/** Where an error becomes a yes: the value that says so, else where it was caught. */
+/** Where an error becomes success: the value that says so, else where it was caught. */
 function turnsToYes(events: readonly Event[]): Event | undefined {
   let caught: Event | undefined;
   for (const event of events) {

@@ -64,7 +64,7 @@ const classRule: Rule = (tree, reader) =>
     },
   );
 
-/** What stands behind `=`. */
+/** The initialiser. */
 function behindEquals(tree: Tree): Tree | undefined {
   const at = tree.children.findIndex(({ type }) => type === '=');
   return at < 0 ? field(tree, 'value') : tree.children[at + 1];

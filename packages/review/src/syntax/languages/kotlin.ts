@@ -1,4 +1,4 @@
-/** The parser of Kotlin names few of a node's parts, so most are known by their place. */
+/** The Kotlin grammar has few field names, so most children are found by position. */
 import type { Argument, Catch, Code, Parameter } from '../code.ts';
 import {
   assign,

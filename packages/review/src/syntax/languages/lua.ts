@@ -1,4 +1,4 @@
-/** Lua, as scripts for the server are written in it. */
+/** The subset of Lua used in Redis scripts. */
 import type { Code } from '../code.ts';
 import { args, binary, callOf, each, ifRule, inner, list, plainString, SHARED } from '../common.ts';
 import type { Reader, Rule, Rules } from '../reader.ts';

@@ -160,7 +160,7 @@ const caseRule: Rule = (tree, reader) => {
   return made ?? nothing(tree, reader);
 };
 
-/** The text of `<<~NAME` stands behind the line, in the order of their beginnings. */
+/** Heredoc bodies follow the line, in the order of their openers. */
 function heredocs(tree: Tree): Tree[] {
   return tree.type === 'heredoc_body' ? [tree] : tree.children.flatMap(heredocs);
 }
