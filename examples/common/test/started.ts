@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { descendantsOf, listProcesses, type ProcessEntry } from '@holdfast/testkit';
 
-interface Ended {
+interface ProcessResult {
   code: number | null;
   stdout: string;
   stderr: string;
@@ -12,11 +12,11 @@ interface Ended {
 
 class Started {
   readonly child: ChildProcess;
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<ProcessResult>;
   stdout = '';
   stderr = '';
 
-  /** Without what the tests themselves were told: where a server is, and whether to use colours. */
+  /** Does not inherit the test run's server and colour settings. */
   constructor(main: URL, args: string[], env: Record<string, string>) {
     const { REDIS_URL, FORCE_COLOR, HOLDFAST_TEST_SERVERS, ...own } = process.env;
     this.child = spawn(process.execPath, [fileURLToPath(main), ...args], { env: { ...own, ...env } });

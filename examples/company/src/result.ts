@@ -1,31 +1,31 @@
-/* What a run measured. `--json` prints exactly this. */
-import type { Page } from './books.ts';
+/* The result of a run, as printed by `--json`. */
+import type { Counters } from './ledger.ts';
 
-export interface Phase extends Page {
+export interface Phase extends Counters {
   name: string;
-  /** The server forgot who held what. */
+  /** Whether the server lost its lock state. */
   forgets: boolean;
   seen: string;
 }
 
 export interface Result {
   phases: Phase[];
-  /** Programs that did not end when they were told to. */
+  /** Processes that did not exit after SIGTERM. */
   stuck: number;
-  /** Of the bank, at the end, and what the last release says. */
+  /** The bank's final limit, and the one configured by the last release. */
   limit: number | undefined;
   expectedLimit: number;
   tookMs: number;
 }
 
-/** What must not happen, if it did happen in this run. */
-export function broken({ phases, stuck, limit, expectedLimit }: Result): string | undefined {
+/** Describes the first violated invariant, if any. */
+export function findViolation({ phases, stuck, limit, expectedLimit }: Result): string | undefined {
   const overlap = phases.find(({ forgets, overlaps }) => !forgets && overlaps > 0);
   const unexplained = phases.find(({ unexplainedWaits }) => unexplainedWaits > 0);
   const idle = phases.find(({ works }) => works === 0);
-  if (overlap) return `during "${overlap.name}" ${overlap.overlaps} worked where others did`;
-  if (unexplained) return `during "${unexplained.name}" somebody waited for what nobody held`;
-  if (idle) return `during "${idle.name}" nobody worked`;
-  if (stuck > 0) return `${stuck} programs did not end`;
+  if (overlap) return `during "${overlap.name}" there were ${overlap.overlaps} overlaps`;
+  if (unexplained) return `during "${unexplained.name}" a process waited for a free lock`;
+  if (idle) return `during "${idle.name}" no work was done`;
+  if (stuck > 0) return `${stuck} processes did not exit`;
   return limit === expectedLimit ? undefined : `the bank's limit is ${limit}, and not ${expectedLimit}`;
 }

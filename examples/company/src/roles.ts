@@ -1,8 +1,8 @@
-/* What the programs of the company do, round after round. This is the code to copy. */
+/* One iteration of each role. This is the code to copy. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { tell } from '@holdfast/example-common/worker';
+import { sendReport } from '@holdfast/example-common/worker';
 import { AcquireTimeoutError, type Holdfast, NotAdoptedError } from 'holdfast';
-import { bankLimit, type Happening, type Role } from './protocol.ts';
+import { bankLimit, type Role, type WorkerEvent } from './protocol.ts';
 import { work } from './work.ts';
 
 export interface Job {
@@ -24,7 +24,7 @@ export const ROUNDS: Readonly<Record<Exclude<Role, 'payments'>, (job: Job) => Pr
   /** Takes an order and answers its caller; the payment worker finishes under the same lease. */
   api: async ({ holdfast }) => {
     const lease = await holdfast.lock(`order:${any(40)}`).acquire();
-    tell<Happening>({ is: 'order', lease: lease.detach({ ttlMs: 10_000 }) });
+    sendReport<WorkerEvent>({ is: 'order', lease: lease.detach({ ttlMs: 10_000 }) });
   },
 
   /** The same schedule on three machines: one of them runs, once a second. */
@@ -46,7 +46,7 @@ export const ROUNDS: Readonly<Record<Exclude<Role, 'payments'>, (job: Job) => Pr
     else await document.write.use((lease) => work(lease, 2, WRITER));
   },
 
-  /** For as long as it may. */
+  /** Leads until shutdown or until the lease is lost. */
   leader: async ({ holdfast, isStopping }) => {
     await holdfast.lock('leader').use(
       async (lease) => {
@@ -63,13 +63,13 @@ export async function pay({ holdfast, release }: Job, text: string): Promise<voi
     await using order = await holdfast.adopt(text);
     const bank = holdfast.semaphore('bank', { limit: bankLimit(release), limitVersion: release });
     const most = Math.max(bankLimit(0), bankLimit(1));
-    // `within`: it belongs to work that may be finished, also while this process is shutting down.
+    // `within`: a nested acquire is still allowed while this process drains.
     await bank.use((permit) => work(permit, 2, { takes: 1, most }), { within: order });
     await work(order, 1);
   } catch (error) {
     if (!(error instanceof NotAdoptedError)) throw error;
-    tell<Happening>({ is: 'twice' });
+    sendReport<WorkerEvent>({ is: 'twice' });
   }
 }
 
-export const pause = (isHurried: boolean): Promise<void> => sleep(isHurried ? 5 : 100 + any(100));
+export const pause = (isBursting: boolean): Promise<void> => sleep(isBursting ? 5 : 100 + any(100));

@@ -1,8 +1,8 @@
-/* Writes to the data of the company, which refuses a fencing token that is older than one before. */
-import { tell } from '@holdfast/example-common/worker';
-import type { Happening } from './protocol.ts';
+/* Client for the fenced data store. */
+import { sendReport } from '@holdfast/example-common/worker';
+import type { WorkerEvent } from './protocol.ts';
 
-/** Held or not, the lease is of no use any more. */
+/** The token is stale, so the lease is useless even if it still appears to be held. */
 class RefusedError extends Error {
   readonly code = 'REFUSED';
 }
@@ -13,12 +13,12 @@ let count = 0;
 export async function write(what: string, token: number): Promise<void> {
   const isRefused = await new Promise<boolean>((resolve) => {
     unanswered.set(++count, resolve);
-    tell<Happening>({ is: 'write', write: count, what, token });
+    sendReport<WorkerEvent>({ is: 'write', write: count, what, token });
   });
-  if (isRefused) throw new RefusedError(`${what}: somebody with a newer token has written`);
+  if (isRefused) throw new RefusedError(`${what}: stale fencing token`);
 }
 
-export function hear(write: number, isRefused: boolean): void {
+export function receive(write: number, isRefused: boolean): void {
   unanswered.get(write)?.(isRefused);
   unanswered.delete(write);
 }

@@ -1,8 +1,8 @@
-/* What a run measured. `--json` prints exactly this. */
+/* The result of a run, as printed by `--json`. */
 import { LIMIT } from './rules.ts';
 
 /** A scene as the marketplace counted it. */
-export interface Judged {
+export interface CallStats {
   calls: number;
   /** With 429. */
   refused: number;
@@ -16,8 +16,8 @@ export interface Judged {
   tookMs: number;
 }
 
-export interface Guarded extends Judged {
-  /** Answers "busy" of `tryAcquire`, and how long they took. */
+export interface Guarded extends CallStats {
+  /** The count and latency of failed `tryAcquire` calls. */
   busy: number;
   busyMedianMs: number;
   busyP99Ms: number;
@@ -26,32 +26,32 @@ export interface Guarded extends Judged {
 }
 
 /** All times are from the moment when the process was stopped, right before the kill. */
-export interface DeadSeats {
+export interface OrphanedPermits {
   account: number;
   seats: number;
-  /** When these leases (the last of them) were to end, by what the server said right after the kill. */
+  /** Bounds on the expiry of the last lease, from an inspection right after the kill. */
   endsMs: { earliest: number; latest: number };
-  /** The last look that showed one of them was asked for then. */
+  /** Request time of the last inspection that still showed a lease. */
   lastSeenMs: number;
-  /** The answer that showed none of them any more came then. */
+  /** Reply time of the first inspection that showed none. */
   backAfterMs: number;
-  /** Calls for this account meanwhile, through the seats that were left. */
+  /** Calls for this account meanwhile, through the permits that were left. */
   callsMeanwhile: number;
 }
 
-/** Busy answers are those of the processes that lived on: the dead one took its own with it. */
+/** The busy statistics cover only the surviving processes. */
 export interface Killed extends Guarded {
   ttlMs: number;
   /** Calls whose connection broke with the process. Those that were answered while it was stopped are not among them. */
   brokenOff: number;
-  dead: DeadSeats[];
-  /** Of all accounts, by the other processes, until the last seat was back. */
+  dead: OrphanedPermits[];
+  /** Calls by the surviving processes until the last permit expired. */
   callsMeanwhile: number;
 }
 
 export interface Ending {
   accounts: number;
-  /** Permits that were still held when all had gone home. */
+  /** Permits that were still held after all workers stopped. */
   held: number;
   /** Accounts whose permits could be acquired all at once. */
   acquirable: number;
@@ -63,7 +63,7 @@ export interface Result {
   tasks: number;
   accounts: number;
   limit: number;
-  withoutSemaphore: Judged;
+  withoutSemaphore: CallStats;
   withSemaphore: Guarded;
   killed: Killed;
   ending: Ending;
@@ -72,9 +72,9 @@ export interface Result {
 
 /** Server and orchestrator measure the same time with two clocks. */
 const CLOCKS_MS = 10;
-/** What a semaphore must not let happen, if it did happen in this run. */
-export function broken({ withSemaphore, killed, ending }: Result): string | undefined {
-  return overLimit(withSemaphore) ?? overLimit(killed) ?? wronglyBack(killed) ?? leftBehind(ending);
+/** Describes the first violated invariant, if any. */
+export function findViolation({ withSemaphore, killed, ending }: Result): string | undefined {
+  return overLimit(withSemaphore) ?? overLimit(killed) ?? wrongExpiry(killed) ?? leaked(ending);
 }
 
 function overLimit({ highest, refused, lost }: Guarded): string | undefined {
@@ -84,16 +84,16 @@ function overLimit({ highest, refused, lost }: Guarded): string | undefined {
   return undefined;
 }
 
-function wronglyBack({ dead }: Killed): string | undefined {
-  if (dead.length === 0) return 'the seats of the killed process were free before anybody could look';
+function wrongExpiry({ dead }: Killed): string | undefined {
+  if (dead.length === 0) return 'the permits of the killed process were free before the first inspection';
   const early = dead.find(({ backAfterMs, endsMs }) => backAfterMs < endsMs.earliest - CLOCKS_MS);
-  if (early) return `a dead process's seat of account ${early.account} was free before its time`;
+  if (early) return `a dead process's permit of account ${early.account} was free before its expiry`;
   const late = dead.find(({ lastSeenMs, endsMs }) => lastSeenMs > endsMs.latest + CLOCKS_MS);
-  return late && `a dead process's seat of account ${late.account} was still taken after its time`;
+  return late && `a dead process's permit of account ${late.account} was still taken after its expiry`;
 }
 
-function leftBehind({ accounts, held, acquirable }: Ending): string | undefined {
+function leaked({ accounts, held, acquirable }: Ending): string | undefined {
   if (held > 0) return `${held} permits were still held at the end`;
-  if (acquirable < accounts) return `only of ${acquirable} accounts all permits could be acquired at the end`;
+  if (acquirable < accounts) return `only ${acquirable} accounts had all permits available at the end`;
   return undefined;
 }

@@ -1,6 +1,6 @@
-/* The numbers of the story. */
+/* Parameters of the simulation. */
 
-/** What the marketplace allows: so many calls at once per account. Every account's semaphore has the same limit. */
+/** The marketplace's limit on concurrent calls per account. Every account's semaphore has the same limit. */
 export const LIMIT = 5;
 export const ACCOUNTS = 20;
 /** The first few accounts get most of the calls, so that their limit is reached all the time. */
@@ -13,26 +13,26 @@ export const TASKS_EACH = 50;
 export const TASKS = PROCESSES.length * TASKS_EACH;
 
 /**
- * How long a seat is kept for a process that died with it. Far longer than a call: the marketplace goes on with a call
+ * How long a permit is kept for a process that died with it. Far longer than a call: the marketplace goes on with a call
  * that was broken off, and until it is done that call counts.
  */
 export const TTL_MS = 2_000;
 
 interface Range {
-  readonly least: number;
-  readonly most: number;
+  readonly min: number;
+  readonly max: number;
 }
 
-export const CALL_MS: Range = { least: 10, most: 40 };
+export const CALL_MS: Range = { min: 10, max: 40 };
 /** Between two calls of a task. */
-export const PAUSE_MS: Range = { least: 80, most: 240 };
-/** After "busy", before the task tries its luck with another account. */
-export const BUSY_PAUSE_MS: Range = { least: 20, most: 60 };
-/** How long the marketplace punishes an account that went over the limit. */
+export const PAUSE_MS: Range = { min: 80, max: 240 };
+/** After "busy", before the task tries another account. */
+export const BUSY_PAUSE_MS: Range = { min: 20, max: 60 };
+/** How long the marketplace blocks an account that went over the limit. */
 export const BLOCKED_MS = 100;
 
-export function between({ least, most }: Range): number {
-  return least + Math.random() * (most - least);
+export function between({ min, max }: Range): number {
+  return min + Math.random() * (max - min);
 }
 
 /** From 1. */

@@ -27,7 +27,7 @@ export class Team {
     holdfast.on('lost', () => this.tally.lost++);
   }
 
-  /** Rejects as soon as a task fails; resolves when all rest. */
+  /** Rejects as soon as a task fails; resolves when all have stopped. */
   async work(guarded: boolean): Promise<void> {
     this.working = true;
     this.tally = { busyMs: [], lost: 0 };
@@ -42,10 +42,10 @@ export class Team {
   }
 
   private async keepCalling(guarded: boolean): Promise<void> {
-    await sleep(between({ least: 0, most: PAUSE_MS.most })); // not all at the same moment
+    await sleep(between({ min: 0, max: PAUSE_MS.max })); // not all at the same moment
     while (this.working) {
       const account = pickAccount();
-      const called = guarded ? await this.callWithSeat(account) : await this.call(account);
+      const called = guarded ? await this.callWithPermit(account) : await this.call(account);
       await sleep(between(called ? PAUSE_MS : BUSY_PAUSE_MS));
     }
   }
@@ -55,15 +55,15 @@ export class Team {
     return true;
   }
 
-  /** The same call, if one of the account's seats is free. Says whether it was. */
-  private async callWithSeat(account: number): Promise<boolean> {
+  /** The same call, if one of the account's permits is free. Returns false otherwise. */
+  private async callWithPermit(account: number): Promise<boolean> {
     const askedAt = performance.now();
     await using lease = await this.seats(account).tryAcquire();
     if (!lease) {
       this.tally.busyMs.push(performance.now() - askedAt);
       return false;
     }
-    // Should the seat be lost while the call runs, the call is broken off: somebody else may have the seat.
+    // Abort the call if the lease is lost, because another worker may now hold the permit.
     await this.marketplace.offer(account, lease.signal).catch((error: Error) => {
       if (!lease.lost) throw error;
     });

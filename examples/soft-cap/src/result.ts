@@ -1,15 +1,15 @@
-/* What a run measured. `--json` prints exactly this. Times in ms. */
+/* The result of a run, as printed by `--json`. Times in ms. */
 
 /** From one `setLimit` to the next. */
 export interface Change {
   /** 0: none was set. */
   from: number;
   to: number;
-  /** From the call of `setLimit` to its answer. */
+  /** The latency of `setLimit`. */
   answeredAfterMs: number;
   /** How many held a permit right after. */
   holders: number;
-  /** Until as many more queries had begun as it was raised by; `null` when it was not. */
+  /** Time until a query had begun for every added permit; `null` unless the limit was raised. */
   servedAfterMs: number | null;
   /** Until the first query with a newer permit began, and how many of the holders had ended by then. */
   admittedAfterMs: number | null;
@@ -23,7 +23,7 @@ export interface Change {
   tooMany: number;
 }
 
-export interface Moment {
+export interface Sample {
   atMs: number;
   limit: number | undefined;
   held: number;
@@ -42,22 +42,22 @@ export interface Result {
   interrupted: number;
   lost: number;
   changes: Change[];
-  /** For each worker, the limit it was started with and how often it was told that another one counts. */
+  /** For each worker, the limit it was started with and its number of mismatch warnings. */
   warnings: { worker: string; limit: number; times: number }[];
   warning: string;
-  timeline: Moment[];
+  timeline: Sample[];
   end: { limit: number | undefined; held: number; waiting: number };
   tookMs: number;
 }
 
-/** What must not happen, if it did happen in this run. */
-export function broken({ changes, interrupted, lost, warnings, end }: Result): string | undefined {
+/** Describes the first violated invariant, if any. */
+export function findViolation({ changes, interrupted, lost, warnings, end }: Result): string | undefined {
   const untold = warnings.filter(({ times }) => times !== 1);
   return [
     ...changes.flatMap(brokenChange),
     interrupted > 0 && `${interrupted} queries were interrupted`,
     lost > 0 && `${lost} leases were lost`,
-    ...untold.map(({ worker, times }) => `${worker} was told ${times} times that its limit does not count`),
+    ...untold.map(({ worker, times }) => `${worker} got ${times} limit mismatch warnings instead of one`),
     end.held + end.waiting > 0 && `at the end ${end.held} permits were held and ${end.waiting} waited`,
   ].find((text) => text !== false);
 }

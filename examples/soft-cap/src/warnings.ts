@@ -1,5 +1,5 @@
-/* What the library told the workers that is not as it should be. */
-import { dim, type Story } from '@holdfast/example-common';
+/* Collects the workers' warnings and lost leases. */
+import { dim, type Output } from '@holdfast/example-common';
 import { CONFIGURED, type Report } from './protocol.ts';
 
 const CODE = 'HOLDFAST_LIMIT_DIFFERS';
@@ -8,13 +8,13 @@ const WIDTH = 72;
 export class Warnings {
   /** Leases that ended while a query ran. */
   lost = 0;
-  /** The first text of all. */
+  /** The message of the first warning. */
   first = '';
   private readonly told: string[] = [];
-  private readonly story: Story;
+  private readonly output: Output;
 
-  constructor(story: Story) {
-    this.story = story;
+  constructor(output: Output) {
+    this.output = output;
   }
 
   see(report: Report): void {
@@ -22,7 +22,7 @@ export class Warnings {
     if (report.is === 'warned' && report.code === CODE) this.limitDiffers(report.from, report.message);
   }
 
-  /** How often this worker was told that its limit does not count. */
+  /** The number of limit mismatch warnings for this worker. */
   times(worker: string): number {
     return this.told.filter((each) => each === worker).length;
   }
@@ -30,8 +30,8 @@ export class Warnings {
   private limitDiffers(worker: string, message: string): void {
     this.told.push(worker);
     const who = `   ${worker} was started with limit ${CONFIGURED[worker]}`;
-    if (this.first) this.story.say(`${who}, and is told the same, once.`);
-    else this.story.say(`${who}. It is told once, by a warning event:`, ...wrapped(message));
+    if (this.first) this.output.print(`${who}, and gets the same warning once.`);
+    else this.output.print(`${who}. It gets one warning event:`, ...wrapped(message));
     this.first ||= message;
   }
 }

@@ -7,7 +7,7 @@ const start = starter(new URL('../dist/main.js', import.meta.url));
 /** Long for a query that waits for nothing, short for a busy machine. */
 const BUSY_MS = 2_000;
 
-/** A private copy is unpacked before the clock of any test runs. */
+/** Unpack a server first if necessary, so that it does not count against a test's timeout. */
 beforeAll(() => findServer(), 200_000);
 
 /** Only the two full runs overlap, as they mostly wait. A program that is starting would starve the leases of one that is running. */
@@ -25,8 +25,8 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
       [10, 3],
       [3, 6],
     ]);
-    for (const change of result.changes) ofAny(change);
-    ofTheLowered(result.changes[2] as Change);
+    for (const change of result.changes) expectWithinLimit(change);
+    expectDrained(result.changes[2] as Change);
     expect(result.warnings.map(({ limit, times }) => [limit, times])).toEqual([
       [4, 1],
       [4, 1],
@@ -35,10 +35,10 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     ]);
     expect(result.warning).toContain('the limit 8 was requested, but 4 is stored and takes precedence');
     expect(result.end).toEqual({ limit: 6, held: 0, waiting: 0 });
-    ofTheTimeline(result);
+    expectTimeline(result);
   });
 
-  function ofAny({ from, to, max, maxAfterReached, tooMany, servedAfterMs }: Change): void {
+  function expectWithinLimit({ from, to, max, maxAfterReached, tooMany, servedAfterMs }: Change): void {
     expect(max).toBeLessThanOrEqual(Math.max(from, to));
     expect(maxAfterReached).toBeLessThanOrEqual(to);
     expect(maxAfterReached).toBeGreaterThan(0);
@@ -47,13 +47,13 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     if (servedAfterMs !== null) expect(servedAfterMs).toBeLessThan(BUSY_MS);
   }
 
-  function ofTheLowered({ to, holders, endedBefore, reachedAfterMs, admittedAfterMs }: Change): void {
+  function expectDrained({ to, holders, endedBefore, reachedAfterMs, admittedAfterMs }: Change): void {
     expect(holders).toBeGreaterThan(to);
     expect(endedBefore).toBeGreaterThan(holders - to);
     expect(admittedAfterMs).toBeGreaterThanOrEqual(reachedAfterMs ?? Number.POSITIVE_INFINITY);
   }
 
-  function ofTheTimeline({ timeline }: Result): void {
+  function expectTimeline({ timeline }: Result): void {
     expect(new Set(timeline.map(({ limit }) => limit))).toEqual(new Set([4, 10, 3, 6]));
     for (const { limit = 0, held, free, waiting } of timeline) {
       expect(free).toBe(Math.max(0, limit - held));
@@ -61,15 +61,15 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     }
   }
 
-  test.concurrent('tells it in plain lines, on a server of REDIS_URL that is left as it was', {
+  test.concurrent('prints plain text and leaves the REDIS_URL server unchanged', {
     tags: ['extended'],
   }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
     await server.command('SET', 'mine', 'untouched');
     const { code, stdout, stderr } = await start([], { REDIS_URL: server.url }).ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-    expect(stdout).toMatch(/6 more queries began within [\d.,]+ ms of the call of setLimit\(10\)/);
-    expect(stdout).toMatch(/the first one admitted when \d+ of \d+ had ended/);
+    expect(stdout).toMatch(/6 more queries began within [\d.,]+ ms of calling setLimit\(10\)/);
+    expect(stdout).toMatch(/first waiter admitted when \d+ of \d+ had ended/);
     expect(stdout).toContain('Redis: limit 6, 0 held, 0 waiting');
     expect(stdout).not.toContain('\x1b');
     expect(stdout).not.toMatch(/se(\/|%2F)cr/);
@@ -86,20 +86,20 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     expect(survivors(below)).toEqual([]);
   }
 
-  test.each(['1  The limit is 4'])('Ctrl-C at "%s" ends with 130 and leaves no process behind', interruptAt);
+  test.each(['1  The limit is 4'])('Ctrl-C at "%s" exits with 130 and leaves no process behind', interruptAt);
   test.each(['3  The operator lowers it'])(
-    'Ctrl-C at "%s" ends with 130 and leaves no process behind',
+    'Ctrl-C at "%s" exits with 130 and leaves no process behind',
     { tags: ['extended'] },
     interruptAt,
   );
 
-  test('without any server it says so in one sentence', async () => {
+  test('without any server it prints a one-line error', async () => {
     const { code, stdout, stderr } = await start([], { HOLDFAST_TEST_SERVERS: 'none' }).ended;
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
     expect(stderr).toMatch(/^This example needs a Redis or Valkey server[^\n]+\.\n$/);
   });
 
-  test('--help explains it', async () => {
+  test('--help prints the usage', async () => {
     const { code, stdout } = await start(['--help']).ended;
     expect(code).toBe(0);
     expect(stdout).toMatch(/^Usage: npm run soft-cap /);

@@ -1,32 +1,32 @@
-/* What the program tells its subscribers, and what they report. Sent over IPC, so plain data only. */
-import type { Told } from '@holdfast/example-common';
+/* IPC messages between the parent and its workers. Plain data only. */
+import type { BaseReport } from '@holdfast/example-common';
 import type { LeaseLostReason } from 'holdfast';
 
 /** The one semaphore of this example: how many may be connected to the stream at once. */
 export const SEATS = { name: 'stream:prices', limit: 4 };
-/** Subscriber processes, in the order in which they ask for a seat. */
+/** Subscriber processes, in the order in which they ask for a slot. */
 export const NAMES = ['A', 'B', 'C', 'D', 'E', 'F', 'G'];
 
-export type Order =
+export type Command =
   | {
       do: 'open';
-      /** Of Redis, or of the proxy before it. */
+      /** The URL of Redis or of the proxy in front of it. */
       url: string;
       /** The name in the server's certificate, where the address is the proxy's. */
       servername: string | undefined;
       ttlMs: number;
-      /** In front of every key, so that nothing else on the server is touched. */
+      /** Key prefix that isolates this run from other data on the server. */
       prefix: string;
-      /** Of the stream of prices. */
+      /** The URL of the price stream. */
       stream: string;
     }
-  /** Takes a seat, waiting for it if need be, and listens until it leaves or loses the seat. */
+  /** Takes a slot, waiting for it if need be, and listens until it leaves or loses the slot. */
   | { do: 'subscribe' }
-  /** Ends the connection, then gives the seat back. */
+  /** Ends the connection, then releases the slot. */
   | { do: 'leave' };
 
-/** What one subscription has seen, from its seat to its end. */
-export interface Heard {
+/** Statistics of one subscription. */
+export interface StreamStats {
   token: number;
   renewals: number;
   events: number;
@@ -34,7 +34,7 @@ export interface Heard {
   missed: number;
 }
 
-export type Happening =
+export type WorkerEvent =
   /** Its program is loaded. */
   | { is: 'started' }
   | { is: 'ready' }
@@ -43,8 +43,8 @@ export type Happening =
   | { is: 'listening' }
   /** `lease.signal` aborted. `endsAt`: when the validity ends, by what the lease said at its last renewal. */
   | { is: 'told'; reason: LeaseLostReason | undefined; endsAt: number }
-  /** The connection is closed, the seat not yet given back. */
-  | ({ is: 'closed' } & Heard)
+  /** The connection is closed, the slot not yet released. */
+  | ({ is: 'closed' } & StreamStats)
   | { is: 'done' };
 
-export type Report = Happening & Told;
+export type Report = WorkerEvent & BaseReport;

@@ -1,12 +1,12 @@
-/* What a run measured. `--json` prints exactly this. Times in ms. */
+/* The result of a run, as printed by `--json`. Times in ms. */
 
 export interface Kept {
   subscriber: string;
   token: number;
-  /** The same lease all that time, by the server's own account at the end. */
+  /** Whether Redis still reported the original fencing token at the end. */
   sameToken: boolean;
   heldForMs: number;
-  /** How often the lease would have ended without renewals. */
+  /** The hold time as a multiple of the TTL. */
   ttls: number;
   renewals: number;
   events: number;
@@ -16,14 +16,14 @@ export interface Kept {
 export interface HandedOver {
   left: string;
   next: string;
-  /** From just before the release until the next one had the seat. */
+  /** From just before the release until next waiter got the slot. */
   nextAfterMs: number;
 }
 
 export interface CutOff {
   subscriber: string;
   next: string;
-  /** All from the moment when its connection to Redis went silent. */
+  /** These times are relative to the start of the partition. */
   toldAfterMs: number;
   leaseEndsAfterMs: number;
   closedAfterMs: number;
@@ -39,7 +39,7 @@ export interface CutOff {
 export interface Killed {
   subscriber: string;
   next: string;
-  /** Left of the dead one's lease, as Redis said right before. */
+  /** The lease's remaining TTL just before the kill, according to the server. */
   leftMs: number | undefined;
   nextAfterMs: number;
 }
@@ -49,9 +49,9 @@ export interface Result {
   seats: number;
   subscribers: number;
   ttlMs: number;
-  /** In the order in which they got a seat. */
+  /** In grant order. */
   seated: string[];
-  /** In the order in which they had asked. */
+  /** In request order. */
   asked: string[];
   handedOver: HandedOver;
   cutOff: CutOff;
@@ -63,8 +63,8 @@ export interface Result {
   tookMs: number;
 }
 
-/** What must not happen, if it did happen in this run. */
-export function broken(result: Result): string | undefined {
+/** Describes the first violated invariant, if any. */
+export function findViolation(result: Result): string | undefined {
   return [...brokenSeats(result), ...brokenLeases(result)][0];
 }
 
@@ -72,25 +72,26 @@ function brokenSeats({ connections, seats, seated, asked, cutOff, end }: Result)
   const { maxOpen, displaced } = connections;
   const wrong = displaced.filter((name) => name !== cutOff.subscriber);
   return [
-    maxOpen > seats && `${maxOpen} were connected at once, with ${seats} seats`,
-    wrong.length > 0 && `${wrong.join(', ')} held a seat that was given to somebody else`,
-    String(seated) !== String(asked) && `they asked in the order ${asked} and were seated as ${seated}`,
-    end.held + end.waiting > 0 && `when all had left, ${end.held} seats were held and ${end.waiting} waited`,
-    !end.allAtOnce && 'when all had left, the seats could not be acquired at once',
-    end.oneMore && `there was one seat more than ${seats}`,
+    maxOpen > seats && `${maxOpen} were connected at once, with ${seats} slots`,
+    wrong.length > 0 && `${wrong.join(', ')} held a slot that was given to somebody else`,
+    String(seated) !== String(asked) && `they asked in the order ${asked} but were admitted as ${seated}`,
+    end.held + end.waiting > 0 && `when all had left, ${end.held} slots were held and ${end.waiting} waited`,
+    !end.allAtOnce && 'when all had left, the slots could not be acquired at once',
+    end.oneMore && `there was one slot more than ${seats}`,
   ].filter((text) => text !== false);
 }
 
 function brokenLeases({ cutOff, kept, killed, ttlMs }: Result): string[] {
   const { toldAfterMs, leaseEndsAfterMs, closedAfterMs, nextAfterMs } = cutOff;
-  // A busy machine may run a process late by some of this without anybody being to blame.
+  // Tolerance for scheduling delays on a busy machine.
   const busyMs = ttlMs / 2;
   return [
-    toldAfterMs > leaseEndsAfterMs + busyMs && 'the one that was cut off was told after its lease had ended',
-    closedAfterMs > nextAfterMs + busyMs && 'the one that was cut off was still connected when the next came',
-    killed.nextAfterMs > ttlMs + busyMs && "the dead one's seat was not free after one ttl",
-    !kept.sameToken && `${kept.subscriber} has another lease than at first`,
+    toldAfterMs > leaseEndsAfterMs + busyMs &&
+      'the partitioned subscriber was notified after its lease had ended',
+    closedAfterMs > nextAfterMs + busyMs && 'the partitioned subscriber overlapped with the next holder',
+    killed.nextAfterMs > ttlMs + busyMs && "the killed subscriber's slot was not free after one TTL",
+    !kept.sameToken && `${kept.subscriber} did not keep its original lease`,
     kept.missed > 0 && `${kept.subscriber} missed ${kept.missed} events`,
-    kept.ttls < 10 && `${kept.subscriber} kept its lease for ${kept.ttls.toFixed(1)} ttls only`,
+    kept.ttls < 10 && `${kept.subscriber} kept its lease for ${kept.ttls.toFixed(1)} TTLs only`,
   ].filter((text) => text !== false);
 }

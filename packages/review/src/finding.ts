@@ -1,15 +1,15 @@
 /** What is reported: the fields of `--json`. */
 import type { Timeout } from './analysis/event.ts';
 import type { Context } from './files/context.ts';
-import type { Fault, Sure } from './judge/fault.ts';
+import type { Confidence, Fault } from './judge/fault.ts';
 
 export interface Finding {
-  /** As it was given, from the current folder on. */
+  /** The path as given, relative to the working directory. */
   readonly file: string;
   readonly line: number;
   readonly fault: Fault;
-  readonly sure: Sure;
-  /** What is not known of it stands in braces: `lock:{id}`. */
+  readonly sure: Confidence;
+  /** Unresolved parts are in braces: `lock:{id}`. */
   readonly key: string;
   readonly title: string;
   readonly why: string;
@@ -20,8 +20,8 @@ export interface Finding {
   readonly context?: Context;
 }
 
-/** With what only people need. */
-export interface Shown extends Finding {
+/** A finding with the extra fields for human-readable reports. */
+export interface DetailedFinding extends Finding {
   readonly code: readonly { readonly line: number; readonly text: string }[];
   readonly silenced?: string;
 }

@@ -2,7 +2,8 @@
 import type { Cleanup } from '@holdfast/example-common';
 import { explore } from '../explore/explore.ts';
 import type { Scenario } from '../explore/scenario.ts';
-import type { Connections } from '../explore/stage.ts';
+import type { Connections } from '../explore/scheduler.ts';
+import { plural } from '../report/format.ts';
 import {
   type LabStep,
   type RunReport,
@@ -12,7 +13,6 @@ import {
   scriptReport,
   stepReport,
 } from '../report/report.ts';
-import { plural } from '../report/words.ts';
 import { Progress } from './progress.ts';
 import { scenarioText, stepHeading } from './scenario-text.ts';
 import { ownServer } from './server.ts';
@@ -68,7 +68,7 @@ function partsOf({ scenarios, scripts = [] }: LabStep): Part[] {
 const exploring =
   (scenario: Scenario): Part['play'] =>
   async (connections, { seed, maxOrders }, progress) => {
-    // If there are more orders than the bound, as many again are sampled. So twice the bound is the most that are run.
-    const told = (orders: number) => progress.at(orders / (2 * maxOrders), plural(orders, 'order'));
+    // If there are more interleavings than the bound, as many again are sampled. So twice the bound is the most that are run.
+    const told = (orders: number) => progress.at(orders / (2 * maxOrders), plural(orders, 'interleaving'));
     return scenarioReport(await explore(scenario, connections, { seed, maxOrders, progress: told }));
   };

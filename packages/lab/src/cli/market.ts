@@ -1,8 +1,8 @@
 /** `holdfast-lab market`. */
 import { bad, type Cleanup, dim, good, jsonDocument } from '@holdfast/example-common';
+import { wrap } from '../report/format.ts';
 import type { Expectation, MarketFigures, MarketReport } from '../report/market-view.ts';
 import { page } from '../report/page.ts';
-import { wrap } from '../report/words.ts';
 import { checkHtmlFile, writeHtmlFile } from './html-file.ts';
 import type { MarketOptions } from './options.ts';
 import { Progress } from './progress.ts';
@@ -34,7 +34,7 @@ export async function marketCommand(
   const measured = await measureMarket(market, options.seconds, cleanup);
   process.stdout.write(options.json ? jsonDocument(marketJson(measured)) : marketText(market, measured));
   writeHtmlFile(options.html, () => page({ market: measured }));
-  // An expectation about times that does not hold is no failure. Only lost money or items are one, and they end the run with an error.
+  // An expectation about times that does not hold is not a failure. Only lost money or items are one, and they end the run with an error.
   return 0;
 }
 

@@ -1,9 +1,9 @@
 /** Prints the result of a scenario on a terminal. */
 import { bad, dim, good, paint } from '@holdfast/example-common';
 import Table from 'cli-table3';
-import type { ScenarioReport, ShownOrder, StepReport } from '../report/report.ts';
+import { countsOf, shownHeading, toneOf, verdictOf, wrap } from '../report/format.ts';
+import type { ScenarioReport, StepReport, Trace } from '../report/report.ts';
 import { legendOf, type Row, rowsOf } from '../report/sequence.ts';
-import { countsOf, shownHeading, toneOf, verdictOf, wrap } from '../report/words.ts';
 import { screenWidth } from './screen.ts';
 
 export function stepHeading({ id, name, about }: Omit<StepReport, 'scenarios'>): string {
@@ -24,7 +24,7 @@ export function scenarioText(scenario: ScenarioReport): string {
 
 const TONES = { good, bad, dim, found: (text: string) => paint('yellow', text) };
 
-function shownText(scenario: ScenarioReport, shown: ShownOrder): string[] {
+function shownText(scenario: ScenarioReport, shown: Trace): string[] {
   const rows = rowsOf(scenario, shown);
   const heading = wrap(shownHeading(scenario, shown), screenWidth() - 2);
   const legend = legendOf(rows);
@@ -40,7 +40,7 @@ function sequence({ actors }: ScenarioReport, rows: readonly Row[]): string {
   const heads = actors.map(({ name, clockAheadMs }) => name + clockText(clockAheadMs));
   const head = (text: string) => wrap(text, cell).map((line) => paint('underline', line));
   const table = new Table({
-    head: ['', ...[...heads, 'server: keys that changed'].map((text) => head(text).join('\n'))],
+    head: ['', ...[...heads, 'server: changed keys'].map((text) => head(text).join('\n'))],
     style: { head: [], border: [], 'padding-left': 0, 'padding-right': 2 },
     chars: NO_LINES,
   });
@@ -66,17 +66,15 @@ function ownLines({ kind, what, reply, enters, leaves, wrong }: Row, width: numb
   return [
     ...said,
     ...answered,
-    ...enters.flatMap((name) => wrap(`▶ ${name} works`, width).map((line) => paint('green', line))),
-    ...(kind === 'crash'
-      ? []
-      : leaves.flatMap((name) => wrap(`■ ${name} has done its work`, width).map(dim))),
-    ...(wrong ? wrap('✗ here it goes wrong', width).map(bad) : []),
+    ...enters.flatMap((name) => wrap(`▶ ${name} starts work`, width).map((line) => paint('green', line))),
+    ...(kind === 'crash' ? [] : leaves.flatMap((name) => wrap(`■ ${name} stops work`, width).map(dim))),
+    ...(wrong ? wrap('✗ violation', width).map(bad) : []),
   ];
 }
 
 function keyLines({ changes }: Row, width: number): string[] {
   return changes.flatMap(({ key, value }) =>
-    value === undefined ? wrap(`${key} is gone`, width).map(dim) : wrap(`${key} = ${value}`, width),
+    value === undefined ? wrap(`${key} deleted`, width).map(dim) : wrap(`${key} = ${value}`, width),
   );
 }
 

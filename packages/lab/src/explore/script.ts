@@ -1,6 +1,6 @@
 /**
- * A run that follows a script once, on its own servers and processes. It is for faults that cannot be shown as an order of commands on one
- * server, such as a fail-over. The commands are really sent, and the replies that are shown are those of the servers.
+ * A run that follows a script once, on its own servers and processes. It is for faults that cannot be shown as an interleaving of commands on one
+ * server, such as a failover. The commands are really sent, and the replies that are shown are those of the servers.
  */
 import type { Actor, Line } from './scenario.ts';
 import { textOf } from './values.ts';
@@ -11,20 +11,20 @@ export interface Script {
   readonly about: string;
   /** The names of the actors. The lines of all other names are events. */
   readonly actors: readonly string[];
-  readonly run: () => Promise<Played>;
+  readonly run: () => Promise<ScriptResult>;
   readonly expects: 'bug' | 'no bug';
 }
 
-export interface Played {
+export interface ScriptResult {
   readonly lines: readonly Line[];
   /** What went wrong, in one sentence; `undefined` = nothing did. */
   readonly why: string | undefined;
-  /** The index of the line at which it went wrong. Default: the first line at which more actors work than may. */
+  /** The index of the line at which it went wrong. Default: the first line at which the limit is exceeded. */
   readonly moment?: number;
 }
 
 /** A server, and its name in the output. */
-export interface Place {
+export interface NamedServer {
   readonly name: string;
   command(...args: (string | number)[]): Promise<unknown>;
 }
@@ -42,7 +42,7 @@ export class Recorder {
   }
 
   /** Sends a command for an actor, and records it. Rejects if the server refuses it or does not answer. */
-  async send(who: string, to: Place, args: readonly (string | number)[]): Promise<unknown> {
+  async send(who: string, to: NamedServer, args: readonly (string | number)[]): Promise<unknown> {
     const reply = await to.command(...args).catch((error: Error) => error);
     await this.say(who, `${args.join(' ')} → ${to.name}`, answerOf(reply));
     if (reply instanceof Error) throw reply;
@@ -70,7 +70,7 @@ export class Recorder {
   }
 
   /** An actor that uses the locks of the steps on this server. */
-  actor(name: string, on: Place): Actor {
+  actor(name: string, on: NamedServer): Actor {
     let ids = 0;
     return {
       name,
@@ -88,7 +88,7 @@ export class Recorder {
   }
 }
 
-/** The reply as text. Errors of the connection become `no answer`, since their messages contain ports, which differ from run to run. */
+/** The reply as text. Errors of the connection become `no reply`, since their messages contain ports, which differ from run to run. */
 function answerOf(reply: unknown): string {
-  return reply instanceof Error && reply.name !== 'ReplyError' ? 'no answer' : textOf(reply);
+  return reply instanceof Error && reply.name !== 'ReplyError' ? 'no reply' : textOf(reply);
 }

@@ -13,7 +13,7 @@ import {
   sellers,
 } from './data.ts';
 import type { Journal } from './protocol.ts';
-import type { MarketNow } from './read-market.ts';
+import type { MarketSnapshot } from './read-market.ts';
 
 export class MarketBrokenError extends Error {
   override readonly name = 'MarketBrokenError';
@@ -29,7 +29,7 @@ export class MarketBrokenError extends Error {
 const SHOWN = 5;
 
 /** Describes everything that is wrong; empty if nothing is. */
-export function violations(now: MarketNow, load: Load, journals: readonly Journal[]): string[] {
+export function violations(now: MarketSnapshot, load: Load, journals: readonly Journal[]): string[] {
   return [
     ...soldTwice(journals),
     ...wrongPrices(load, journals),
@@ -60,7 +60,7 @@ function* wrongPrices(load: Load, journals: readonly Journal[]): Generator<strin
   }
 }
 
-function* wrongFunds(now: MarketNow, load: Load, journals: readonly Journal[]): Generator<string> {
+function* wrongFunds(now: MarketSnapshot, load: Load, journals: readonly Journal[]): Generator<string> {
   const due = new Map<string, number>([
     ...sellers(load).map((id) => [id, 0] as const),
     ...buyers(load).map((id) => [id, BUYERS_FUNDS] as const),
@@ -78,21 +78,21 @@ function* wrongFunds(now: MarketNow, load: Load, journals: readonly Journal[]): 
     if (funds !== due.get(id)) yield `${id} has ${funds} and should have ${due.get(id)}`;
   }
   const left = sum([...now.funds.values()]);
-  if (left !== all) yield `there was ${all} of money and now there is ${left}`;
+  if (left !== all) yield `there was ${all} in total funds, and now there is ${left}`;
 }
 
 /** Every item has to be in exactly one place, and in the right one. */
-function* wrongPlaces(now: MarketNow, load: Load, journals: readonly Journal[]): Generator<string> {
+function* wrongPlaces(now: MarketSnapshot, load: Load, journals: readonly Journal[]): Generator<string> {
   const places = whereItems(now);
   for (const [item, should] of whereItemsShould(load, journals)) {
     const found = places.get(item) ?? ['nowhere'];
     if (found.join() !== should) yield `${item} is in ${found.join(' and ')}, should be in ${should}`;
     places.delete(item);
   }
-  for (const [item, found] of places) yield `${item} in ${found.join(' and ')} was never made`;
+  for (const [item, found] of places) yield `${item} in ${found.join(' and ')} was never created`;
 }
 
-function whereItems({ inventories, listings }: MarketNow): Map<string, string[]> {
+function whereItems({ inventories, listings }: MarketSnapshot): Map<string, string[]> {
   const places = new Map<string, string[]>();
   const put = (item: string, place: string) => places.set(item, [...(places.get(item) ?? []), place]);
   for (const [id, items] of inventories) for (const item of items) put(item, `inventory of ${id}`);

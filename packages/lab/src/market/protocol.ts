@@ -1,12 +1,12 @@
 /** The messages between the processes of the market. */
 import type { Listing } from './data.ts';
-import type { WayName } from './ways/index.ts';
+import type { StrategyName } from './strategies/index.ts';
 
 export type Role = 'lister' | 'buyer';
 
 export interface Assignment {
   readonly port: number;
-  readonly way: WayName;
+  readonly way: StrategyName;
   readonly role: Role;
   readonly id: string;
   /** For a lister: the number of its first item that is not on the market yet. */
@@ -19,7 +19,7 @@ export interface Go {
   readonly runMs: number;
 }
 
-/** Everything that a worker has done, including the warm-up, for the check at the end. */
+/** Everything that a worker has done, including the warm-up, for the final audit. */
 export interface Journal {
   readonly id: string;
   readonly listed: readonly Listing[];

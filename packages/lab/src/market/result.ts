@@ -1,7 +1,7 @@
 /** The result of a run of the market, as plain data. */
 import type { ChapterFigures } from './chapter.ts';
 import { type Load, labelOf } from './data.ts';
-import type { WayName } from './ways/index.ts';
+import type { StrategyName } from './strategies/index.ts';
 
 /** How long the operations of one kind took, from beginning to end. */
 export interface Waits {
@@ -13,7 +13,7 @@ export interface Waits {
 
 /** The measurements of one way under one load. There is a cell only if no money and no items were lost. */
 export interface Cell {
-  readonly way: WayName;
+  readonly way: StrategyName;
   readonly label: string;
   readonly load: Load;
   readonly seconds: number;
@@ -21,9 +21,9 @@ export interface Cell {
   readonly bought: number;
   /** The retries of listings and purchases together. */
   readonly retries: number;
-  /** Purchases in which somebody else was faster. They are no retries, since the buyer then picks another listing. */
+  /** Purchases in which another buyer won the race. They are not retries, since the buyer then picks another listing. */
   readonly gone: number;
-  /** Operations that were given up at their time limit. */
+  /** Operations that timed out. */
   readonly late: number;
   readonly buying: Waits;
   readonly listing: Waits;
@@ -35,14 +35,14 @@ export interface Cell {
   readonly fairness: number;
   /** How many commands the workers have sent to the server. */
   readonly commandsPerOperation: number;
-  /** The processor time of the server, and below that of all workers together, in µs. */
+  /** The CPU time of the server, and below that of all workers together, in µs. */
   readonly serverUsPerOperation: number;
   readonly workersUsPerOperation: number;
-  /** The parts of the machine's processor time that the server and the workers have used, and (`othersShare`) all other programs. */
+  /** The parts of the machine's CPU time that the server and the workers have used, and (`othersShare`) all other programs. */
   readonly ownShare: number;
   readonly othersShare: number;
   readonly in60s: In60s;
-  /** The numbers for the check at the end. They include the warm-up, and operations that ended after the run. */
+  /** The numbers for the final audit. They include the warm-up, and operations that ended after the run. */
   readonly checked: { readonly listed: number; readonly bought: number };
   readonly chapter: ChapterFigures | null;
 }
@@ -64,6 +64,6 @@ export interface MarketResult {
   readonly cells: readonly Cell[];
 }
 
-export function cellOf({ cells }: MarketResult, way: WayName, load: string): Cell | undefined {
+export function cellOf({ cells }: MarketResult, way: StrategyName, load: string): Cell | undefined {
   return cells.find((cell) => cell.way === way && labelOf(cell.load) === load);
 }

@@ -3,9 +3,9 @@ export class Tally {
   done = 0;
   readonly waitsMs: number[] = [];
   retries = 0;
-  /** Purchases in which somebody else was faster. The buyer picks another listing at once, and its wait goes on. */
+  /** Purchases in which another buyer won the race. The buyer picks another listing at once, and its wait goes on. */
   gone = 0;
-  /** Operations that were given up at their time limit. */
+  /** Operations that timed out. */
   late = 0;
   private readonly from: number;
   readonly until: number;
@@ -31,7 +31,7 @@ export class Tally {
    * Called when an operation has ended. If that is after the end of the run, it does not count as done, but its wait up to then does.
    * Otherwise the longest waits would be missing.
    */
-  through(startedAt: number): void {
+  completed(startedAt: number): void {
     if (this.counts) this.done++;
     this.waited(startedAt);
   }

@@ -1,8 +1,9 @@
 /** Computes the positions in a sequence diagram: lifelines from left to right, and rows from top to bottom. All sizes are in px. */
-import type { Row } from './sequence.ts';
-import { wrap } from './words.ts';
 
-/** The width of a character in the fixed-width font of the commands at 12 px, with a reserve for wider fonts. */
+import { wrap } from './format.ts';
+import type { Row } from './sequence.ts';
+
+/** The width of a character in the fixed-width font of the commands at 12 px, with a margin for wider fonts. */
 const CHARACTER = 7.4;
 export const LINE = 15;
 const HEAD = 48;
@@ -78,14 +79,14 @@ function place(row: Row, top: number, room: number, keysRoom: number): PlacedRow
 function keyTexts({ changes, wrong }: Row): KeyText[] {
   const keys = changes.map(({ key, value }): KeyText => {
     return value === undefined
-      ? { text: `${key} is gone`, kind: 'gone' }
+      ? { text: `${key} deleted`, kind: 'gone' }
       : { text: `${key} = ${value}`, kind: 'key' };
   });
-  return wrong ? [...keys, { text: '✗ here it goes wrong', kind: 'alarm' }] : keys;
+  return wrong ? [...keys, { text: '✗ violation', kind: 'alarm' }] : keys;
 }
 
-function within([least, most]: readonly [number, number], sizes: readonly number[]): number {
-  return Math.ceil(Math.min(most, Math.max(least, ...sizes)));
+function within([min, max]: readonly [number, number], sizes: readonly number[]): number {
+  return Math.ceil(Math.min(max, Math.max(min, ...sizes)));
 }
 
 function charactersIn(width: number): number {

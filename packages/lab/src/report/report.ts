@@ -1,5 +1,5 @@
 /** The result of a run as plain data. The JSON document, the text and the page are made from it. */
-import type { Found, Line, Scenario, Step } from '../explore/scenario.ts';
+import type { Exploration, Line, Scenario, Step } from '../explore/scenario.ts';
 
 export interface RunReport {
   /** For example "Redis 7.0.15". */
@@ -26,30 +26,35 @@ export interface ScenarioReport extends Pick<Scenario, 'name' | 'about' | 'expec
   readonly actors: readonly { readonly name: string; readonly clockAheadMs: number }[];
   /** How many actors may work at the same time. */
   readonly limit: number;
-  /** True if it followed a script once, so that there are no orders to count. */
+  /** True if it followed a script once, so that there are no interleavings to count. */
   readonly scripted: boolean;
   /** Why it was not run. */
   readonly skipped?: string;
   readonly orders: number;
   readonly bad: number;
-  /** Whether all orders were run. */
+  /** Whether all interleavings were run. */
   readonly complete: boolean;
-  /** Which part of all orders was run; an estimate if they are not complete. */
+  /** The fraction of all interleavings that ran; an estimate if sampled. */
   readonly share: number;
   readonly tookMs: number;
-  /** The shortest order with a bug, or the course of a script. */
-  readonly shown?: ShownOrder;
+  /** The shortest interleaving with a bug, or the trace of a script. */
+  readonly shown?: Trace;
 }
 
-export interface ShownOrder {
+export interface Trace {
   /** What went wrong, in one sentence; `undefined` = nothing did. */
   readonly why: string | undefined;
   readonly lines: readonly Line[];
-  /** The index of the line at which it went wrong. Default: the first line at which more actors work than may, or else the last line. */
+  /** The index of the line at which it went wrong. Default: the first line at which the limit is exceeded, or else the last line. */
   readonly moment?: number;
 }
 
-export function scenarioReport({ scenario, shortest, skipped, ...counts }: Found & Skipped): ScenarioReport {
+export function scenarioReport({
+  scenario,
+  shortest,
+  skipped,
+  ...counts
+}: Exploration & Skipped): ScenarioReport {
   const { name, about, expects, limit = 1, clockAheadMs = {} } = scenario;
   const actors = Object.keys(scenario.actors).map((actor) => ({
     name: actor,
@@ -71,7 +76,7 @@ interface Skipped {
 /** A run that follows a script, on its own servers and processes. */
 interface Script extends Pick<Scenario, 'name' | 'about' | 'expects'> {
   readonly actors: readonly string[];
-  readonly run: () => Promise<ShownOrder>;
+  readonly run: () => Promise<Trace>;
 }
 
 /** A step that may also have runs that follow a script. */
@@ -79,7 +84,7 @@ export interface LabStep extends Step {
   readonly scripts?: readonly Script[];
 }
 
-/** Runs a script, and reports its course. */
+/** Runs a script, and reports its trace. */
 export async function scriptReport({
   name,
   about,
@@ -109,8 +114,8 @@ export function unexpected(steps: readonly StepReport[]): string[] {
     scenarios
       .filter(({ asExpected }) => !asExpected)
       .map(({ name, expects }) => {
-        const missing = 'no bad order was found, and there must be one';
-        const what = expects === 'bug' ? missing : 'a bad order was found, and none may be bad';
+        const missing = 'the expected bug was not found';
+        const what = expects === 'bug' ? missing : 'an unexpected bug was found';
         return `Not as expected: step ${id}, “${name}”: ${what}.`;
       }),
   );

@@ -1,5 +1,5 @@
 /** Step 0: no lock. Each command is atomic, but the two together are not. */
-import type { Actor, End, Step } from '../explore/scenario.ts';
+import type { Actor, FinalState, Step } from '../explore/scenario.ts';
 
 /** The later steps also use this, as the work under their locks. */
 export async function buy(actor: Actor): Promise<boolean> {
@@ -10,16 +10,16 @@ export async function buy(actor: Actor): Promise<boolean> {
   return true;
 }
 
-export function soldTwice({ outcomes }: End): string | undefined {
+export function soldTwice({ outcomes }: FinalState): string | undefined {
   const sold = Object.values(outcomes).filter((one) => one.is === 'done' && one.value === true).length;
-  return sold > 1 ? `${sold} tickets were sold, there was 1` : undefined;
+  return sold > 1 ? `${sold} tickets were sold, but only 1 was in stock` : undefined;
 }
 
 export const checkThenAct: Step = {
   id: '0',
   name: 'check-then-act',
   about:
-    'Two buyers read the stock, decide, and write. Redis runs each command atomically, but what was read may be old when it is acted on.',
+    'Two buyers read the stock, check it and write it back. Each command is atomic, but the value may be stale by the time a buyer acts on it.',
   scenarios: [
     {
       name: 'two buyers, one ticket',

@@ -3,7 +3,7 @@ import { type Client, type Command, Holdfast } from 'holdfast';
 import type { ExploredActor } from '../explore/scenario.ts';
 
 /**
- * Background commands of Holdfast, which are no part of the order: the process's card, the check of the server, and the test whether it may
+ * Background commands of Holdfast, which are not part of the interleaving: the process's card, the check of the server, and the test whether it may
  * publish.
  */
 const ASIDE = new Set(['SET', 'INFO', 'PUBSUB', 'PUBLISH']);
@@ -29,7 +29,7 @@ function clientOf(actor: ExploredActor, doing: () => string): Client {
     drops: 0,
     send: (command) =>
       ASIDE.has(command.name)
-        ? actor.aside(...wire(command))
+        ? actor.sendUnscheduled(...wire(command))
         : actor.sendAs(`${doing()} script`, ...wire(command)),
     // Use two turns, so that others can act in between. On a real connection, the two commands are one write, but not one atomic step.
     sendPair: (first, second) => {

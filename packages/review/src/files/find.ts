@@ -1,4 +1,4 @@
-/** The files to read: of a folder those that git does not ignore. */
+/** Finds the source files to review, respecting .gitignore. */
 
 import { execFile } from 'node:child_process';
 import { lstat, readdir, realpath, stat } from 'node:fs/promises';
@@ -31,8 +31,8 @@ const LANGUAGES: Readonly<Record<string, Language>> = {
   '.lua': 'lua',
 };
 
-/** Other people's code, and what was made of it, where no git says so. */
-const OTHERS = new Set([
+/** Dependencies and build output, skipped outside a git repository. */
+const IGNORED_DIRECTORIES = new Set([
   'node_modules',
   'vendor',
   'dist',
@@ -56,7 +56,7 @@ export interface SourceFile {
   readonly context: Context | undefined;
 }
 
-/** Sorted, each once, also where paths overlap or links lead in a circle. */
+/** Sorted and deduplicated, even with overlapping paths or symlink cycles. */
 export async function findFiles(paths: readonly string[], exclude: readonly string[]): Promise<SourceFile[]> {
   const found = new Map<string, SourceFile>();
   const excluded = exclude.map(globToRegExp);
@@ -64,15 +64,13 @@ export async function findFiles(paths: readonly string[], exclude: readonly stri
     const about = await stat(path).catch((error: NodeJS.ErrnoException) => {
       throw new UsageError(
         error.code === 'ENOENT'
-          ? `${path} is not there`
+          ? `${path}: no such file or directory`
           : `${path} cannot be read: ${error.code ?? error.message}`,
       );
     });
     if (!about.isDirectory() && languageOf(path) === undefined)
-      throw new UsageError(
-        `${path} is in no language that is reviewed (${Object.keys(LANGUAGES).join(' ')})`,
-      );
-    const files = about.isDirectory() ? ((await ofGit(path)) ?? (await ofFolder(path))) : [path];
+      throw new UsageError(`${path}: unsupported file type (supported: ${Object.keys(LANGUAGES).join(' ')})`);
+    const files = about.isDirectory() ? ((await listWithGit(path)) ?? (await walkDirectory(path))) : [path];
     for (const file of files) {
       const language = languageOf(file);
       if (language === undefined) continue;
@@ -93,7 +91,7 @@ export async function findFiles(paths: readonly string[], exclude: readonly stri
   return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
-async function ofGit(folder: string): Promise<string[] | undefined> {
+async function listWithGit(folder: string): Promise<string[] | undefined> {
   const args = ['-C', folder, 'ls-files', '-z', '--cached', '--others', '--exclude-standard'];
   const listed = await run('git', args, { maxBuffer: 1 << 28 }).catch(() => undefined);
   // A folder that git ignores as a whole was named on purpose.
@@ -104,15 +102,15 @@ async function ofGit(folder: string): Promise<string[] | undefined> {
     .map((file) => join(folder, file));
 }
 
-async function ofFolder(folder: string): Promise<string[]> {
+async function walkDirectory(folder: string): Promise<string[]> {
   const entries = await readdir(folder).catch(() => []);
   const files: string[] = [];
   for (const name of entries) {
     const path = join(folder, name);
     const about = await lstat(path).catch(() => undefined);
     // A link to a folder is not followed: it may lead back.
-    if (about?.isDirectory() && !OTHERS.has(name) && !name.startsWith('.'))
-      files.push(...(await ofFolder(path)));
+    if (about?.isDirectory() && !IGNORED_DIRECTORIES.has(name) && !name.startsWith('.'))
+      files.push(...(await walkDirectory(path)));
     else if (about?.isFile() || about?.isSymbolicLink()) files.push(path);
   }
   return files;

@@ -1,7 +1,7 @@
-/** A page for a colleague: each finding beside the lab's drawing of the shortest order in which it breaks. */
+/** The HTML report: each finding with the lab's diagram of its shortest failing interleaving. */
 
 import { readFileSync } from 'node:fs';
-import type { Shown } from '../finding.ts';
+import type { DetailedFinding } from '../finding.ts';
 import { EXTEND, RELEASE } from '../judge/explain.ts';
 import type { Fault } from '../judge/fault.ts';
 import type { Scan } from '../scan.ts';
@@ -80,13 +80,13 @@ function section(fault: Fault, { findings }: Scan, { drawings, server }: Drawing
 <p>${escaped(first?.why ?? '')}</p>
 ${all.map(article).join('\n')}
 <h3>How it breaks</h3>
-<p>${escaped(about)} Of ${orders} orders of these commands, run on ${escaped(server)}, ${bad} go wrong; this is the shortest.</p>
+<p>${escaped(about)} On ${escaped(server)}, ${bad} of ${orders} interleavings of these commands fail. This is the shortest.</p>
 <p class="why">${escaped(why)}</p>
 <div class="scroll drawing" tabindex="0" role="region" aria-label="Sequence diagram">${svg}</div>
 </section>`;
 }
 
-function article({ file, line, sure, fix, shown, code, context }: Shown): string {
+function article({ file, line, sure, fix, shown, code, context }: DetailedFinding): string {
   const rows = code.map(({ line: at, text }) => {
     const row = `${String(at).padStart(5)}  ${escaped(text)}`;
     return at === line ? `<mark>${row}</mark>` : `${row}\n`;
@@ -95,17 +95,17 @@ function article({ file, line, sure, fix, shown, code, context }: Shown): string
 <h3>${escaped(file)}:${line} <span class="small">${sure}${context ? `, ${context}` : ''}</span></h3>
 <pre>${rows.join('')}</pre>
 <p>Fix: ${escaped(fix)}</p>
-<p class="small">To see it happen: <code>${escaped(shown)}</code></p>
+<p class="small">To reproduce: <code>${escaped(shown)}</code></p>
 </article>`;
 }
 
-function scripts(findings: readonly Shown[]): string {
+function scripts(findings: readonly DetailedFinding[]): string {
   const used = [
     ['RELEASE', RELEASE],
     ['EXTEND', EXTEND],
   ].filter(([name = '']) => findings.some(({ fix }) => fix.includes(name)));
   if (used.length === 0) return '';
-  return `<section><h2>The scripts</h2><pre>${used.map(([name, text]) => `${name} = "${escaped(text ?? '')}"`).join('\n')}</pre></section>`;
+  return `<section><h2>Lua scripts</h2><pre>${used.map(([name, text]) => `${name} = "${escaped(text ?? '')}"`).join('\n')}</pre></section>`;
 }
 
 function escaped(text: string): string {

@@ -2,11 +2,11 @@
 import type { InventoryEntry } from '../finding.ts';
 import type { Scan } from '../scan.ts';
 
-/** Control characters, and those that turn the direction of the text: what stands in a file shall look as it is. */
-const UNSEEN = /[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
+/** Control and bidirectional formatting characters, which could disguise source text. */
+const CONTROL_CHARACTERS = /[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
 
 export function printable(text: string): string {
-  return text.replace(/\t/g, '  ').replace(UNSEEN, '\ufffd');
+  return text.replace(/\t/g, '  ').replace(CONTROL_CHARACTERS, '\ufffd');
 }
 
 const many = (count: number, one: string, more = `${one}s`) =>
@@ -56,19 +56,17 @@ export function caveats(scan: Scan): string[] {
 }
 
 export function summary(scan: Scan): string[] {
-  const { findings, silenced, files, lines, skipped, broken, unreasoned } = scan;
+  const { findings, silenced, files, lines, skipped, broken, missingReasons } = scan;
   const open = caveats(scan).join(', ');
   const rest = [
     ...[...skipped].map(
       ([why, all]) =>
         `${many(all.length, 'file')} skipped: ${why}${all.length <= 3 ? ` (${all.map(printable).join(', ')})` : ''}`,
     ),
-    ...broken.map(
-      (file) => `${printable(file)}: the parser does not understand a part of it; that part was not reviewed`,
-    ),
-    ...unreasoned.map(
+    ...broken.map((file) => `${printable(file)}: only partially parsed; the rest was not reviewed`),
+    ...missingReasons.map(
       (place) =>
-        `${printable(place)}: holdfast-ignore silences a finding only with a reason behind the fault`,
+        `${printable(place)}: holdfast-ignore silences a finding only with a reason after the fault name`,
     ),
   ];
   return [

@@ -1,7 +1,7 @@
-/** Findings for people at a terminal, with the lines of code. */
+/** The terminal report, with code excerpts. */
 
 import { styleText } from 'node:util';
-import type { Shown } from '../finding.ts';
+import type { DetailedFinding } from '../finding.ts';
 import { EXTEND, RELEASE } from '../judge/explain.ts';
 import type { Scan } from '../scan.ts';
 import { caveatSections, inventorySections, type Section } from './inventory.ts';
@@ -16,7 +16,7 @@ export function terminal(scan: Scan): string {
     ...(findings.some(({ fix }) => fix.includes('RELEASE')) ? [`RELEASE = "${RELEASE}"`] : []),
     ...(findings.some(({ fix }) => fix.includes('EXTEND')) ? [`EXTEND = "${EXTEND}"`] : []),
   ];
-  const legend = scripts.length > 0 ? ['The scripts:', ...scripts.map((one) => `  ${one}`), ''] : [];
+  const legend = scripts.length > 0 ? ['Lua scripts:', ...scripts.map((one) => `  ${one}`), ''] : [];
   return [
     ...findings.flatMap(block),
     ...legend,
@@ -34,7 +34,18 @@ function list({ title, rows }: Section): string[] {
   return [paint('bold', `${title}:`), ...rows.map((row) => `  ${row}`), ''];
 }
 
-function block({ file, line, fault, sure, title, why, fix, shown, code, context }: Shown): string[] {
+function block({
+  file,
+  line,
+  fault,
+  sure,
+  title,
+  why,
+  fix,
+  shown,
+  code,
+  context,
+}: DetailedFinding): string[] {
   const width = String(code.at(-1)?.line ?? line).length;
   return [
     `${paint('bold', `${printable(file)}:${line}`)}  ${paint('red', title)}  ${paint('dim', `(${fault}, ${sure}${context ? `, ${context}` : ''})`)}`,

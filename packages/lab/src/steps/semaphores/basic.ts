@@ -1,19 +1,19 @@
 /**
- * The first semaphore: a sorted set with an entry for each holder, whose score is the client's clock. A client has a seat if its rank is
- * below the limit. The fault is that the rank depends on the written times, and not on the order in which the entries arrived.
+ * The first semaphore: a sorted set with an entry for each holder, whose score is the client's clock. A client has a permit if its rank is
+ * below the limit. The fault is that the rank depends on the written times, and not on the interleaving in which the entries arrived.
  */
 import type { ExploredActor } from '../../explore/scenario.ts';
+import { isBelow, KEYS, TIMEOUT_MS } from './permit.ts';
 import type { Pipeline } from './pipeline.ts';
-import { isBelow, KEYS, TIMEOUT_MS } from './seat.ts';
 
-interface BasicWay {
+interface BasicOptions {
   readonly limit: number;
   readonly pipeline: Pipeline;
   /** Returns the client's time. Called when the pipeline is made. */
   readonly time: () => number;
 }
 
-export async function acquireBasic(actor: ExploredActor, way: BasicWay): Promise<string | undefined> {
+export async function acquireBasic(actor: ExploredActor, way: BasicOptions): Promise<string | undefined> {
   const id = actor.id();
   const [, , rank] = await way.pipeline(actor, () => [
     ['ZREMRANGEBYSCORE', KEYS.time, '-inf', way.time() - TIMEOUT_MS],
