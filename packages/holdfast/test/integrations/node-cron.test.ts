@@ -147,6 +147,29 @@ test.concurrent.each([
   redis.disconnect();
 });
 
+test.concurrent.each([true, false])(
+  'a drain waits for the running job (noOverlap: %s)',
+  async (noOverlap) => {
+    const holdfast = Holdfast.inMemory();
+    const order: string[] = [];
+    await new Promise<void>((resolve) => {
+      const job = async () => {
+        await task.destroy();
+        resolve(holdfast.close({ drainMs: 600_000 }));
+        await sleep(100);
+        order.push('finished');
+      };
+      const task = cron.schedule('* * * * * *', job, {
+        name: 'drained',
+        distributed: true,
+        runCoordinator: runCoordinator(holdfast, { noOverlap }),
+      });
+    });
+    order.push('closed');
+    expect(order).toEqual(['finished', 'closed']);
+  },
+);
+
 test('rejects invalid arguments at startup', async () => {
   await using holdfast = Holdfast.inMemory();
   expect(() => runCoordinator({} as never)).toThrow(/new Holdfast/);

@@ -2,7 +2,7 @@
 import type { RunCoordinator } from 'node-cron';
 import { quote } from '../../errors.ts';
 import { type HoldfastLocks, partsOf } from '../../holdfast-locks.ts';
-import type { Lease } from '../../lease/lease.ts';
+import { Lease } from '../../lease/lease.ts';
 import { boolean, checkKeys } from '../../options.ts';
 import { checkInstance } from '../check-instance.ts';
 import { checkNodeCronVersion, hasNoOverlap } from './tasks.ts';
@@ -21,7 +21,7 @@ const SCHEDULED_TIME = /:\d{4}-\d\d-\d\dT[\d:.]+Z$/;
 /**
  * A coordinator for node-cron's `setRunCoordinator()`, or for a task's `runCoordinator` option. Each run has its own lock, named after the
  * task and the scheduled time. It is held for at least the task's `distributedLease` (30 s by default), which is the clock skew that is
- * tolerated. A run whose replica crashes is not retried.
+ * tolerated. A run whose replica crashes is not retried. `close({ drainMs })` waits for runs in progress.
  *
  * One round trip per replica and tick, and one more for the winner with `noOverlap`. While Redis is unreachable, no replica runs the task:
  * node-cron logs the error and emits `execution:skipped`.
@@ -46,8 +46,10 @@ export function runCoordinator(
         void lease[Symbol.asyncDispose]();
         lease = await holdfast.lock(`${task}:running`, { ttlMs, minHoldMs: 0, renew: true }).tryAcquire();
       }
-      if (lease !== undefined) running.set(key, lease);
-      return lease !== undefined;
+      if (lease === undefined) return false;
+      if (lease.isHeld) Lease.holdOf(lease).isWork();
+      running.set(key, lease);
+      return true;
     },
     async onComplete(key) {
       const lease = running.get(key);
