@@ -182,6 +182,14 @@ function suite({ peers, platforms }: (typeof INSTALLATIONS)[number]): void {
       expect(await scenario('http', platform)).toEqual(['PONG', 'PONG', 'PONG']);
     });
 
+  for (const platform of platforms)
+    test(`${platform}: responds with 503 to late requests and cancelled waiters, while hooks can lock`, async () => {
+      expect(await scenario('lateRequests', platform)).toEqual({
+        ran: ['hook'],
+        statuses: { waiter: 503, onModuleDestroy: 503, beforeApplicationShutdown: 503, unlocked: 201 },
+      });
+    });
+
   test('across processes: methods exclude each other, a tick runs once, and SIGTERM lets a method finish', {
     timeout: 120_000,
   }, async () => {

@@ -43,6 +43,7 @@ class Lifecycle {
     const shutdown = applications.get(this.holdfast)?.shutdown;
     if (phase === 'shutdown') {
       await this.holdfast.close();
+      shutdown?.dispose();
       applications.delete(this.holdfast);
     }
     shutdown?.endPhase();

@@ -2,8 +2,10 @@
  * Drains locked work before each of Nest's three shutdown phases, since an application may close its connections in any of them. The
  * instance stays open until the end: shutdown hooks may use locks, and the HTTP server still accepts requests during the first two phases.
  */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Server, ServerResponse } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ClosedError } from '../../errors.ts';
 import type { Holdfast } from '../../holdfast.ts';
 import { partsOf } from '../../holdfast-locks.ts';
 import { heldByCaller } from '../../lease/held-by-caller.ts';
@@ -13,11 +15,19 @@ import { pause } from '../../util/deadline.ts';
 const POLL_MS = 10;
 /** A paused call may come from a shutdown hook, in which case the phase cannot end without it. */
 const MAX_PAUSE_MS = 1_000;
+const SHUTTING_DOWN = 'the application is shutting down';
+
+/** Adds the fields of `http-errors`, which Nest turns into a 503. Nest 10 sends the message to the client, so it omits the lock name. */
+export function asServiceUnavailable(error: ClosedError): ClosedError {
+  return Object.assign(error, { message: SHUTTING_DOWN, status: 503, statusCode: 503, expose: false });
+}
 
 export class Shutdown {
   started = false;
   private readonly session: Session;
   private readonly responses = new Set<ServerResponse>();
+  /** Distinguishes requests that arrive during shutdown from hooks. It costs nothing until the first one. */
+  private readonly lateRequest = new AsyncLocalStorage<true>();
   private paused: Promise<void> | undefined;
   private resume: () => void = () => {};
   private timer: NodeJS.Timeout | undefined;
@@ -31,14 +41,18 @@ export class Shutdown {
 
   trackRequests(server: Server | undefined): void {
     server?.prependListener?.('request', (_, response) => {
+      if (this.started) this.lateRequest.enterWith(true);
       this.responses.add(response);
       response.once('close', () => this.responses.delete(response));
     });
   }
 
-  /** New calls wait while connections may be closing, so that they do not fail halfway. Calls made by running work go ahead. */
-  admission(): Promise<void> | undefined {
-    return this.paused && heldByCaller(this.session, undefined).length === 0 ? this.paused : undefined;
+  /** Calls made by running work go ahead, and those of late requests are rejected. Others wait while connections may be closing. */
+  async admit(lockName: string, asyncContext: boolean): Promise<void> {
+    if (heldByCaller(this.session, undefined).length > 0) return;
+    if (this.lateRequest.getStore()) throw Object.assign(new ClosedError(SHUTTING_DOWN), { lockName });
+    // Without async context, a nested call looks like a new one, and pausing it would stall the drain.
+    if (asyncContext) await this.paused;
   }
 
   async beginPhase(): Promise<void> {
@@ -71,6 +85,11 @@ export class Shutdown {
 
   async releaseAll(): Promise<void> {
     await Promise.all(this.session.leases.all().map((lease) => lease.end('closed')));
+  }
+
+  /** Before Node 24, an enabled AsyncLocalStorage slows down every await in the process. */
+  dispose(): void {
+    this.lateRequest.disable();
   }
 
   /** All waits share one `drainMs`. */

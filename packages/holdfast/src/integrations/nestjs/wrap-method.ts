@@ -9,6 +9,7 @@ import { addStartupCheck, applications, HOLDFAST, holdfastOf } from './applicati
 import { holdLazyResult } from './lazy-results.ts';
 import { type NameOf, nameFrom } from './names.ts';
 import { closeAndThrow, openLease, type Use } from './open-lease.ts';
+import { asServiceUnavailable } from './shutdown.ts';
 
 type Method = (this: object, ...args: unknown[]) => unknown;
 
@@ -80,15 +81,13 @@ async function invoke(site: Site, policy: Policy, name: string, body: () => unkn
   if (policy.skippable && shutdown?.started) return undefined;
   const use = policy.prepare(site, name);
   const acquire = async () => {
-    // Without async context, a nested call looks like a new one, and pausing it would stall the drain.
-    if (asyncContext && shutdown?.started) await shutdown.admission();
+    if (shutdown?.started) await shutdown.admit(name, asyncContext);
     return await openLease(use, asyncContext);
   };
   const held = await acquire().catch((error: unknown) => {
-    const unavailable =
-      error instanceof AcquireTimeoutError || (error instanceof ClosedError && shutdown?.started);
-    if (policy.skippable && unavailable) return undefined;
-    throw error;
+    const shuttingDown = error instanceof ClosedError && shutdown?.started;
+    if (policy.skippable && (shuttingDown || error instanceof AcquireTimeoutError)) return undefined;
+    throw shuttingDown ? asServiceUnavailable(error) : error;
   });
   if (held === undefined) return undefined;
   try {

@@ -1,6 +1,6 @@
 /** Small NestJS applications, compiled with a user's compiler options. Each scenario reports what it observed. */
 import { once } from 'node:events';
-import { get } from 'node:http';
+import { get, request } from 'node:http';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -9,6 +9,7 @@ import {
   Injectable,
   Module,
   type ModuleMetadata,
+  Post,
   Scope,
   Sse,
   StreamableFile,
@@ -43,6 +44,11 @@ const boot = (
   imports: ModuleMetadata['imports'] = [holdfastModule()],
 ) => NestFactory.createApplicationContext(moduleOf({ imports, providers }), QUIET);
 const outcome = (work: Promise<unknown>) => work.catch((error: Error) => error.name);
+
+async function bootHttp(platform: string, metadata: ModuleMetadata) {
+  const { ExpressAdapter, FastifyAdapter } = await import(`@nestjs/platform-${platform}`);
+  return await NestFactory.create(moduleOf(metadata), new (ExpressAdapter ?? FastifyAdapter)(), QUIET);
+}
 
 async function until(condition: () => unknown): Promise<void> {
   while (!(await condition())) await sleep(5);
@@ -293,6 +299,46 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
     );
   },
 
+  async lateRequests(platform) {
+    const ran: string[] = [];
+    const statuses: Record<string, number> = {};
+    @Controller()
+    class Api {
+      @Post('pay') @Locked('late') async pay() {
+        ran.push('pay');
+      }
+      @Post('busy') @Locked('busy') async busy() {}
+      @Post('unlocked') unlocked() {}
+      @Locked('late') async flush() {
+        ran.push('hook');
+      }
+      async onModuleDestroy() {
+        statuses.waiter = await waiter;
+        statuses.onModuleDestroy = await post('pay');
+        await this.flush();
+      }
+      async beforeApplicationShutdown() {
+        statuses.beforeApplicationShutdown = await post('pay');
+        statuses.unlocked = await post('unlocked');
+      }
+    }
+    const app = await bootHttp(platform, { imports: [holdfastModule({ drainMs: 50 })], controllers: [Api] });
+    await app.listen(0, '127.0.0.1');
+    const base = await app.getUrl();
+    /** The body follows in a separate packet, so the handler is not called from the request event. */
+    async function post(path: string): Promise<number> {
+      const headers = { 'content-type': 'application/json', expect: '100-continue' };
+      const sent = request(`${base}/${path}`, { method: 'POST', agent: false, headers });
+      sent.once('continue', () => sent.end('{}'));
+      return (await once(sent, 'response'))[0].resume().statusCode;
+    }
+    await redis.set('busy', 'another process', 'PX', LONG);
+    const waiter = post('busy');
+    await until(async () => (await app.get(Holdfast).inspect('busy')).queueLength === 1);
+    await app.close();
+    return { ran, statuses };
+  },
+
   async http(platform) {
     const database = new Redis(url);
     let arrived = 0;
@@ -320,12 +366,7 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
         return database.quit();
       }
     }
-    const { ExpressAdapter, FastifyAdapter } = await import(`@nestjs/platform-${platform}`);
-    const app = await NestFactory.create(
-      moduleOf({ imports: [holdfastModule()], controllers: [Api] }),
-      new (ExpressAdapter ?? FastifyAdapter)(),
-      QUIET,
-    );
+    const app = await bootHttp(platform, { imports: [holdfastModule()], controllers: [Api] });
     const ui = dashboard(redis);
     app.use('/locks', ui.handler);
     await app.listen(0, '127.0.0.1');
