@@ -248,6 +248,16 @@ test.for(['~* +@read +@connection', '~* &* +@all -@write', '%R~* &* +@all'])(
   },
 );
 
+test('does not claim that snapshots are enabled if CONFIG is denied', async () => {
+  const server = await started();
+  await server.command('ACL', 'SETUSER', 'app', 'on', '>pw', '~*', '&*', '+@all', '-config');
+  const { checks } = await doctor(`redis://app:pw@127.0.0.1:${server.port}`);
+  expect(checks.persistence).toMatchObject({
+    status: 'warn',
+    found: 'no append-only file, snapshots unknown',
+  });
+});
+
 test('prints each check with an explanation, then the ACL rule', async () => {
   const { url } = await started();
   const { code, stdout } = await run(url, ['doctor']);

@@ -136,7 +136,8 @@ function persistence({ info, config }: Facts, quorum: boolean): Rating {
   if (info.kvrocks_version !== undefined) return rateLog('RocksDB', 'rocksdb.write_options.sync', 'yes');
   if (info.aof_enabled === undefined) return unknown('without persistence, a restart loses held locks');
   if (info.aof_enabled === '1') return rateLog('append-only file', 'appendfsync', 'always');
-  const found = config.save === '' ? 'none' : `snapshots only (save ${config.save ?? 'unknown'})`;
+  const snapshots = config.save === '' ? 'none' : `snapshots only (save ${config.save})`;
+  const found = config.save === undefined ? 'no append-only file, snapshots unknown' : snapshots;
   const means = quorum
     ? 'a node that restarts empty can grant a held lock again; set appendonly yes and appendfsync always'
     : 'a restart loses held locks (holders notice at their next renewal; tokens keep increasing); set appendonly yes';
