@@ -68,8 +68,7 @@ export function addRun(program: Command, exitWith: ExitWith, all: readonly strin
       .addOption(
         durationOption(
           '--kill-after <duration>',
-          'delay between SIGTERM and SIGKILL if the lease is lost',
-          '5s',
+          'delay between SIGTERM and SIGKILL if the lease is lost (default: a sixth of the TTL, at most 5s)',
         ),
       )
       .option('--shell', 'run the command string with /bin/sh -c')

@@ -9,7 +9,7 @@ export interface RunOptions extends ConnectionOptions {
   readonly limit?: number;
   readonly permits?: number;
   readonly busyExit: number;
-  readonly killAfter: number;
+  readonly killAfter?: number;
   readonly shell?: true;
   readonly quiet?: true;
   readonly verbose?: true;

@@ -9,7 +9,7 @@ import type { Command } from './command.ts';
 
 export interface SuperviseOptions {
   readonly ttl: number;
-  readonly killAfter: number;
+  readonly killAfter?: number;
   readonly json?: true;
 }
 
@@ -23,7 +23,7 @@ export async function supervise(command: Command, lease: Lease, options: Supervi
   if (reason === undefined) return first as number;
   const exited = typeof first === 'number';
   note(`${reason}; ${exited ? 'the command has already exited' : 'terminating the command'}`, options.json);
-  if (!exited) await command.terminate(options.killAfter);
+  if (!exited) await command.terminate(killAfterMs(options));
   return EXIT.lost;
 }
 
@@ -40,8 +40,15 @@ const MARGIN = 1 / 10;
 /** After a process pause, a renewal may be about to succeed, so check again before giving up. */
 const RECHECK_MS = 100;
 
+/** The delay between SIGTERM and SIGKILL. The default leaves at least 40% of any TTL for a renewal that has to reconnect. */
+export function killAfterMs({ ttl, killAfter }: SuperviseOptions): number {
+  return killAfter ?? Math.min(5_000, Math.floor(ttl / 6));
+}
+
 /** The part of the lease that is reserved for terminating the command. */
-function reserveMs({ ttl, killAfter }: SuperviseOptions): number {
+function reserveMs(options: SuperviseOptions): number {
+  const { ttl } = options;
+  const killAfter = killAfterMs(options);
   return killAfter <= ttl / 2 ? killAfter + ttl * MARGIN : ttl / 4;
 }
 
