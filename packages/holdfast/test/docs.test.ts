@@ -138,16 +138,16 @@ describe('examples', () => {
 
     it('the graceful shutdown example exits immediately at the second Ctrl-C', async () => {
       await using program = startLongWork();
-      await untilThere('till');
+      await untilThere('lock:till');
       const again = setInterval(() => process.kill(program.pid, 'SIGINT'), 20);
       program.exited.finally(() => clearInterval(again));
       expect(await program.exited).toEqual({ code: 130, signal: null });
     });
 
     it('the graceful shutdown example exits cleanly while waiting for the lock', async () => {
-      await servers[1]?.command('SET', 'till', 'somebody else has it', 'PX', 60_000);
+      await servers[1]?.command('SET', 'lock:till', 'somebody else has it', 'PX', 60_000);
       await using program = startLongWork();
-      await untilThere('holdfast:{till}:queue:');
+      await untilThere('holdfast:{lock:till}:queue:');
       process.kill(program.pid, 'SIGTERM');
       expect(await program.exited).toEqual({ code: 0, signal: null });
       expect(program.stderr).toBe('');
