@@ -150,7 +150,7 @@ test('run --json prints one document, and --html writes the page', async () => {
 
 test('exits with 1 if an expected bug is not found', async () => {
   // The first interleaving is a good one, and so is the one that this seed draws.
-  const { code, stdout, stderr } = await run(['run', '0', '--max-orders', '1', '--seed', '5']);
+  const { code, stdout, stderr } = await run(['run', '0', '--max-orders', '1', '--seed', '2']);
   expect(stdout).toContain('NOT as expected');
   expect(stderr).toContain(
     'Not as expected: step 0, “two buyers, one ticket”: the expected bug was not found.',
