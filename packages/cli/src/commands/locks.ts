@@ -68,7 +68,7 @@ export function addRun(program: Command, exitWith: ExitWith, all: readonly strin
       .addOption(
         durationOption(
           '--kill-after <duration>',
-          'delay between SIGTERM and SIGKILL if the lease is lost (default: a sixth of the TTL, at most 5s)',
+          'delay between SIGTERM and SIGKILL if the lease is lost (default: 5s; at most a sixth of the TTL if renewals fail)',
         ),
       )
       .option('--shell', 'run the command string with /bin/sh -c')

@@ -10,7 +10,7 @@ import { Guard } from './guard.ts';
 import { hintAfter } from './hint.ts';
 import type { RunOptions } from './options.ts';
 import { Signals } from './signals.ts';
-import { killAfterMs, supervise } from './supervise.ts';
+import { fullKillAfterMs, supervise } from './supervise.ts';
 import { Wait } from './wait.ts';
 
 export async function run(name: string, argv: readonly string[], options: RunOptions): Promise<number> {
@@ -49,7 +49,7 @@ async function underLease(
     // A slow reply may have used up much of the lease. The command should start with a fresh one.
     if (lease.remainingMs() < options.ttl / 2) await lease.renew();
     if (signals.interruptedBy !== undefined) return signals.exitCode;
-    using guard = options.guard ? new Guard(killAfterMs(options), noGuard) : undefined;
+    using guard = options.guard ? new Guard(fullKillAfterMs(options), noGuard) : undefined;
     const command = await Command.start(argv, environment(lease), (pid) => guard?.watch(pid));
     signals.forwardTo(command, guard && ((signal) => guard.wasBroadcast(signal)));
     if (options.verbose)

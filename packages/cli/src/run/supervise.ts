@@ -23,7 +23,8 @@ export async function supervise(command: Command, lease: Lease, options: Supervi
   if (reason === undefined) return first as number;
   const exited = typeof first === 'number';
   note(`${reason}; ${exited ? 'the command has already exited' : 'terminating the command'}`, options.json);
-  if (!exited) await command.terminate(killAfterMs(options));
+  if (!exited)
+    await command.terminate(lease.lost === undefined ? killAfterMs(options) : fullKillAfterMs(options));
   return EXIT.lost;
 }
 
@@ -40,9 +41,16 @@ const MARGIN = 1 / 10;
 /** After a process pause, a renewal may be about to succeed, so check again before giving up. */
 const RECHECK_MS = 100;
 
-/** The delay between SIGTERM and SIGKILL. The default leaves at least 40% of any TTL for a renewal that has to reconnect. */
+const DEFAULT_KILL_AFTER_MS = 5_000;
+
+/** The delay between SIGTERM and SIGKILL. */
+export function fullKillAfterMs({ killAfter = DEFAULT_KILL_AFTER_MS }: SuperviseOptions): number {
+  return killAfter;
+}
+
+/** The same when renewals fail, and it has to fit into the lease. The default leaves at least 40% of any TTL for a renewal that has to reconnect. */
 export function killAfterMs({ ttl, killAfter }: SuperviseOptions): number {
-  return killAfter ?? Math.min(5_000, Math.floor(ttl / 6));
+  return killAfter ?? Math.min(DEFAULT_KILL_AFTER_MS, Math.floor(ttl / 6));
 }
 
 /** The part of the lease that is reserved for terminating the command. */
