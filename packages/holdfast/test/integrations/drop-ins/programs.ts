@@ -1,4 +1,5 @@
 /** Random programs for the differential test. Each call of a `Step` makes one library call, and returns what a program can see of it. */
+import { seededRandom } from '../../../../testkit/src/index.ts';
 import type { Any, Libraries } from './support.ts';
 
 export type Pick = <T>(...choices: T[]) => T;
@@ -10,11 +11,8 @@ export const UNIT_MS = 600_000;
 const LONG_NAME = 'long'.repeat(2_000);
 
 export function seeded(seed: number): Pick {
-  let state = seed;
-  return (...choices) => {
-    state = (Math.imul(state ^ (state >>> 15), 2_246_822_519) + 374_761_393) >>> 0;
-    return choices[Math.floor((state / 2 ** 32) * choices.length)] as never;
-  };
+  const random = seededRandom(seed);
+  return (...choices) => choices[Math.floor(random() * choices.length)] as never;
 }
 
 /** Server errors name the script, which differs. */
