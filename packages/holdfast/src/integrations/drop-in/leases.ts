@@ -9,6 +9,8 @@ import type { Session } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
 import { clientErrorOf, holdfastErrorOf } from './connection.ts';
 import { type Handle, Refused, succeeds, Unavailable } from './handle.ts';
+import { denialOf, fallBack } from './permissions.ts';
+import { LOCK_SCRIPTS, PlainHandle } from './plain.ts';
 import type { Servers } from './servers.ts';
 
 /** After a stall, a late grant has to be undone before the next request: its reply, the release, and the release again after NOSCRIPT. */
@@ -81,7 +83,8 @@ export class LeaseHandle implements Handle {
   async renew(requestedMs: number): Promise<void> {
     const ttlMs = this.capped(requestedMs);
     const sentAt = performance.now();
-    const renewed = await this.count(async (target, value, lease) => {
+    const renewPlain = (plain: Handle) => plain.renew(ttlMs);
+    const renewed = await this.count(renewPlain, async (target, value, lease) => {
       const hold = lease && Lease.holdOf(lease);
       // Another handle may have set a later expiry, which a renewal replaces.
       const outcome = await (hold?.ttlMs === ttlMs ? hold.shortenToTtl() : hold?.renew(ttlMs));
@@ -95,7 +98,8 @@ export class LeaseHandle implements Handle {
 
   async release(): Promise<void> {
     const hadExpired = this.leases.length > 0 && this.expiresAt <= performance.now();
-    const released = await this.count(async (target, value, lease, isRetry) => {
+    const releasePlain = (plain: Handle) => plain.release();
+    const released = await this.count(releasePlain, async (target, value, lease, isRetry) => {
       const reply = await (lease?.release() ?? this.session.release(target, value));
       // The request that timed out has released it.
       return (isRetry && !hadExpired) || (reply !== 'lost' && reply !== 'expired');
@@ -124,8 +128,12 @@ export class LeaseHandle implements Handle {
     return Math.min(ttlMs, this.targets[0]?.shared ? MAX_TTL_MS : MAX_LOCK_TTL_MS);
   }
 
-  /** Resolves with the number of targets on which `operation` succeeds. */
+  /**
+   * Resolves with the number of targets on which `operation` succeeds.
+   * @param ifDenied the same operation on the lock's key alone, e.g. for a lease that a less restricted process has acquired
+   */
   private async count(
+    ifDenied: (plain: Handle) => Promise<void>,
     operation: (
       target: Acquirable,
       value: string,
@@ -136,15 +144,27 @@ export class LeaseHandle implements Handle {
     const outcomes = this.targets.map(async (target, i) => {
       const lease = this.leases[i];
       const value = this.values[i] ?? this.value;
-      for (let timeouts = 0; ; ) {
-        try {
-          return await operation(target, value, lease?.isHeld ? lease : undefined, timeouts > 0);
-        } catch (error) {
-          await this.outlast(error, ++timeouts);
-        }
+      try {
+        return await this.retryTimeouts((isRetry) =>
+          operation(target, value, lease?.isHeld ? lease : undefined, isRetry),
+        );
+      } catch (error) {
+        if (target.shared || !denialOf(error)) throw error;
+        const plain = new PlainHandle(this.servers, { scripts: LOCK_SCRIPTS }, [target.key], value);
+        return await succeeds(fallBack(this.servers, () => ifDenied(plain)));
       }
     });
     return (await Promise.all(outcomes)).filter(Boolean).length;
+  }
+
+  private async retryTimeouts(operation: (isRetry: boolean) => Promise<boolean>): Promise<boolean> {
+    for (let timeouts = 0; ; ) {
+      try {
+        return await operation(timeouts > 0);
+      } catch (error) {
+        await this.outlast(error, ++timeouts);
+      }
+    }
   }
 
   /** After a timeout, resolves when the servers reply again. Rejects for any other error. */

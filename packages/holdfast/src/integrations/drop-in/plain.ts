@@ -1,6 +1,6 @@
 /**
  * Locks in the original libraries' own format, with no queue and no fencing token. They cover what a lease cannot: locks that an original
- * acquired, mocks, custom scripts, and arguments that only the server can judge.
+ * acquired, restricted Redis users, mocks, custom scripts, and arguments that only the server can judge.
  */
 import type { Connection, Evaluate } from './connection.ts';
 import { type Handle, Refused } from './handle.ts';
@@ -30,7 +30,7 @@ return deleted`,
 
 export interface PlainFormat {
   readonly scripts: Scripts;
-  readonly evaluate: Evaluate;
+  readonly evaluate?: Evaluate;
   /** Whether several attempts use the same value. */
   readonly reusesValues?: boolean;
   /** From ARGV[3] on. */

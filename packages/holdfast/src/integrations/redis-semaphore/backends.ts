@@ -13,9 +13,10 @@ import type { Acquirable } from '../../store/store.ts';
 import { type Evaluate, sha1 } from '../drop-in/connection.ts';
 import { type Handle, Refused } from '../drop-in/handle.ts';
 import { isTtl, LeaseHandle, lockOf } from '../drop-in/leases.ts';
-import { LOCK_SCRIPTS, PlainHandle } from '../drop-in/plain.ts';
+import { leaseOrPlain, withoutFallback } from '../drop-in/permissions.ts';
+import { PlainHandle } from '../drop-in/plain.ts';
 import { type Servers, serversOf } from '../drop-in/servers.ts';
-import { FIND_LEASES, SEMAPHORE_SCRIPTS } from './scripts.ts';
+import { FIND_LOCK, FIND_PERMITS, MUTEX_SCRIPTS, SEMAPHORE_SCRIPTS } from './scripts.ts';
 
 export interface Backend {
   readonly servers: Servers;
@@ -34,7 +35,7 @@ const DETACHED = '{"holdfast":';
 
 const evaluate: Evaluate = (client, method, script, keyCount, args) =>
   client[method](script, keyCount, ...args);
-const MUTEX_FORMAT = { scripts: LOCK_SCRIPTS, evaluate, reusesValues: true };
+const MUTEX_FORMAT = { scripts: MUTEX_SCRIPTS, evaluate, reusesValues: true };
 
 export function mutexBackend(clients: readonly object[], key: string, given: string): Backend {
   const servers = serversOf(clients);
@@ -48,14 +49,16 @@ export function mutexBackend(clients: readonly object[], key: string, given: str
     shared: false,
     acquire(lockTimeout, queueMs, signal) {
       if (!isTtl(lockTimeout)) return plain.acquire(lockTimeout);
-      return new LeaseHandle(servers, [stored]).acquire(lockTimeout, queueMs, async (ttlMs, waitMs) => {
-        try {
-          return [await Lock.acquireAs(lock, { ttlMs, waitMs, renew: false, signal, identifier })];
-        } catch (error) {
-          // For SET NX, a key of any type is taken.
-          throw error instanceof WrongTypeError ? new Refused(0, { cause: error }) : error;
-        }
-      });
+      const lease = () =>
+        new LeaseHandle(servers, [stored]).acquire(lockTimeout, queueMs, async (ttlMs, waitMs) => {
+          try {
+            return [await Lock.acquireAs(lock, { ttlMs, waitMs, renew: false, signal, identifier })];
+          } catch (error) {
+            // For SET NX, a key of any type is taken.
+            throw error instanceof WrongTypeError ? new Refused(0, { cause: error }) : error;
+          }
+        });
+      return leaseOrPlain(servers, { lease, plain: () => plain.acquire(lockTimeout) });
     },
     find: async () => [...(await findLeases(servers, stored, identifier)), plain],
   };
@@ -87,11 +90,16 @@ export function semaphoreBackend(
     acquire(lockTimeout, queueMs, signal) {
       const limitVersion = versionOf(servers, name, limit);
       const semaphore = new Semaphore(context, name, { limit, limitVersion }, settings);
-      return new LeaseHandle(servers, [target]).acquire(lockTimeout, queueMs, async (ttlMs, waitMs) => [
-        await Semaphore.acquireAs(semaphore, identifier, { ttlMs, waitMs, renew: false, signal, permits }),
-      ]);
+      const lease = new LeaseHandle(servers, [target]).acquire(
+        lockTimeout,
+        queueMs,
+        async (ttlMs, waitMs) => [
+          await Semaphore.acquireAs(semaphore, identifier, { ttlMs, waitMs, renew: false, signal, permits }),
+        ],
+      );
+      return withoutFallback(target, lease);
     },
-    find: async () => [...(await findLeases(servers, target, identifier)), plain],
+    find: async () => [...(await withoutFallback(target, findLeases(servers, target, identifier))), plain],
   };
 }
 
@@ -100,7 +108,8 @@ function plainBackend(servers: Servers, plain: PlainHandle): Backend {
 }
 
 async function findLeases(servers: Servers, target: Acquirable, identifier: string): Promise<Handle[]> {
-  const call = { script: FIND_LEASES, keys: [target.key], args: [identityOf(identifier)] };
+  const script = target.shared ? FIND_PERMITS : FIND_LOCK;
+  const call = { script, keys: [target.key], args: [identityOf(identifier)] };
   // Every majority includes a server that has the lease.
   const values = identifier.startsWith(DETACHED)
     ? [parseDetached(identifier).lease]

@@ -1,15 +1,24 @@
 /** The Lua that only this entry needs. */
-import type { Scripts } from '../drop-in/plain.ts';
+import { LOCK_SCRIPTS, type Scripts } from '../drop-in/plain.ts';
 
-/** Returns the values of the leases in KEYS[1] that start with ARGV[1]. The key is a lock, a semaphore, or one node's part of a quorum semaphore. */
-export const FIND_LEASES = `
+/** Like FIND_LOCK, these use only the commands of redis-semaphore's mutex: the Redis user may have no others. */
+export const MUTEX_SCRIPTS: Scripts = {
+  ...LOCK_SCRIPTS,
+  acquire: `return redis.call('set', KEYS[1], ARGV[1], 'PX', ARGV[2], 'NX') and 1 or 0`,
+};
+
+/** Returns a list with the value of the lock KEYS[1] if it starts with ARGV[1]. */
+export const FIND_LOCK = `
+local value = redis.pcall('get', KEYS[1])
+return type(value) == 'string' and string.sub(value, 1, #ARGV[1]) == ARGV[1] and { value } or {}`;
+
+/** Returns the values of the leases in KEYS[1] that start with ARGV[1]. The key is a semaphore, or one node's part of a quorum semaphore. */
+export const FIND_PERMITS = `
 local kind, found = redis.call('type', KEYS[1]).ok, {}
 local function consider(value)
   if string.sub(value, 1, #ARGV[1]) == ARGV[1] then found[#found + 1] = value end
 end
-if kind == 'string' then
-  consider(redis.call('get', KEYS[1]))
-elseif kind == 'hash' then
+if kind == 'hash' then
   for _, slot in ipairs(redis.call('hvals', KEYS[1])) do consider(string.match(slot, '^%S*')) end
 elseif kind == 'zset' then
   local tokens = redis.call('zrange', KEYS[1], '-inf', '(0', 'byscore', 'withscores')

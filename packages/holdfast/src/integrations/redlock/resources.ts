@@ -8,6 +8,7 @@ import { tokenIn } from '../../protocol/holder-id.ts';
 import { crypto } from '../../util/crypto.ts';
 import type { Handle } from '../drop-in/handle.ts';
 import { isTtl, LeaseHandle, lockOf } from '../drop-in/leases.ts';
+import { leaseOrPlain, withoutFallback } from '../drop-in/permissions.ts';
 import { LOCK_SCRIPTS, type PlainFormat, PlainHandle } from '../drop-in/plain.ts';
 import type { Servers } from '../drop-in/servers.ts';
 
@@ -32,10 +33,15 @@ export class Resources {
   /** One attempt to acquire all keys, or none. */
   acquire(ttlMs: number, waitMs: number): Promise<Handle> {
     const locks = isTtl(ttlMs) ? this.locks() : undefined;
-    if (locks === undefined) return this.plain(crypto().randomBytes(16).toString('hex')).acquire(ttlMs);
-    return new LeaseHandle(this.servers, locks.map(storedOf)).acquire(ttlMs, waitMs, (leaseMs, queueMs) =>
-      this.request(locks, leaseMs, queueMs),
-    );
+    const plain = () => this.plain(crypto().randomBytes(16).toString('hex')).acquire(ttlMs);
+    if (locks === undefined) return plain();
+    const targets = locks.map(storedOf);
+    const lease = () =>
+      new LeaseHandle(this.servers, targets).acquire(ttlMs, waitMs, (leaseMs, queueMs) =>
+        this.request(locks, leaseMs, queueMs),
+      );
+    const escaped = targets.find(({ key, name }) => key !== name);
+    return escaped ? withoutFallback(escaped, lease()) : leaseOrPlain(this.servers, { lease, plain });
   }
 
   attach<L extends object>(lock: L, handle: Handle): L {

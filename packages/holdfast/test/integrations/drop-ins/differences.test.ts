@@ -102,6 +102,24 @@ const DIFFERENCES: Record<string, Difference> = {
     original: [true, true, true],
     ours: [true, true, false],
   },
+  Permissions: {
+    async run({ semaphore }, full) {
+      await using world = await full.restrictedTo('+@all ~semaphore:*');
+      return await outcomeOf(() => new semaphore.Semaphore(world.redis, 'a', 1, ONCE).acquire());
+    },
+    original: 'ok',
+    ours: expect.stringContaining('~holdfast-semaphore:*'),
+  },
+  'Out of memory': {
+    async run({ semaphore }, { redis }) {
+      await redis.config('SET', 'maxmemory', 1);
+      const outcome = await outcomeOf(() => new semaphore.Semaphore(redis, 'a', 1, ONCE).acquire());
+      await redis.config('SET', 'maxmemory', 0);
+      return outcome;
+    },
+    original: 'ok',
+    ours: expect.stringContaining('OOM'),
+  },
   'Repeated acquires': {
     async run({ semaphore }, { clients, redis }) {
       const mutex = new semaphore.RedlockMutex(clients, 'a', ONCE);
@@ -125,7 +143,7 @@ const DIFFERENCES: Record<string, Difference> = {
 test.for(Object.entries(DIFFERENCES))('%s', async ([, { run, original, ours }]) => {
   await using first = await newWorld();
   await using second = await newWorld();
-  expect(await Promise.all([run(ORIGINALS, first), run(OURS, second)])).toEqual([original, ours]);
+  expect([await run(ORIGINALS, first), await run(OURS, second)]).toEqual([original, ours]);
 });
 
 test('the guide lists exactly these differences', () => {

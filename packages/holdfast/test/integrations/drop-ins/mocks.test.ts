@@ -40,6 +40,9 @@ test('renews under fake timers, and mocks share their locks', async () => {
   const redis = new Mock();
   const mutex = new OURS.semaphore.Mutex(new Mock(), 'timers');
   await mutex.acquire();
+  expect(await new OURS.semaphore.Mutex(redis, 'timers', { acquireAttemptsLimit: 1 }).tryAcquire()).toBe(
+    false,
+  );
   await new OURS.redlock.default([new Mock()]).using(['timers'], 5_000, async (signal: AbortSignal) => {
     await vi.advanceTimersByTimeAsync(30_000);
     expect([signal.aborted, await redis.exists('timers', 'mutex:timers')]).toEqual([false, 2]);

@@ -30,6 +30,8 @@ export interface World extends AsyncDisposable {
   delayReplies(ms: number): void;
   /** The keys on the first server, without the prefix. */
   keys(): Promise<string[]>;
+  /** The same key space for a new Redis user. Key patterns in the ACL `rules` get the prefix. */
+  restrictedTo(rules: string): Promise<World>;
 }
 
 /** Starts three servers for the test file. */
@@ -40,7 +42,7 @@ export function useWorlds(): (serverCount?: number, options?: RedisOptions) => P
     servers = await startServers(3, {});
   });
   afterAll(() => Promise.all(servers.map((server) => server.shutdown())));
-  return async (serverCount = 1, options = {}) => {
+  return async function newWorld(serverCount = 1, options: RedisOptions = {}): Promise<World> {
     const keyPrefix = `world${++worlds}:`;
     const proxies = await Promise.all(servers.slice(0, serverCount).map(startProxy));
     const clients = proxies.map(
@@ -61,6 +63,12 @@ export function useWorlds(): (serverCount?: number, options?: RedisOptions) => P
         for (const proxy of proxies) proxy.delay({ downMs });
       },
       keys: async () => (await redis.keys(`${keyPrefix}*`)).map((key) => key.slice(keyPrefix.length)).sort(),
+      async restrictedTo(rules) {
+        const username = `user${++worlds}`;
+        const list = rules.replaceAll('~', `~${keyPrefix}`).split(' ');
+        await Promise.all(clients.map((client) => client.acl('SETUSER', username, 'on', '>secret', ...list)));
+        return await newWorld(serverCount, { keyPrefix, username, password: 'secret' });
+      },
       async [Symbol.asyncDispose]() {
         for (const client of clients) client.disconnect();
         await Promise.all(proxies.map((proxy) => proxy.shutdown()));
