@@ -124,9 +124,9 @@ export class Hold implements Endable, ObservedHold {
     return this.guards.run(commands);
   }
 
-  /** For an adopted lease, which may last longer on the server than its ttl. */
-  shortenToTtl(): Promise<RenewOutcome> {
-    return this.watchdog.shortenToTtl();
+  /** For a lease that may last longer on the server than its ttl: it was adopted, or renewed elsewhere. */
+  shortenToTtl(ttlMs?: number): Promise<RenewOutcome> {
+    return this.watchdog.shortenToTtl(ttlMs);
   }
 
   /** Makes `close({ drainMs })` wait for the release of this hold, as it does for the functions of `use`. */

@@ -128,9 +128,9 @@ export class Watchdog implements Renewing, Timed {
     return this.renews ? this.renewNow() : this.verify();
   }
 
-  shortenToTtl(): Promise<RenewOutcome> {
+  shortenToTtl(ttlMs?: number): Promise<RenewOutcome> {
     this.mustShorten = true;
-    return this.renewNow();
+    return this.renewNow(ttlMs);
   }
 
   /** Sets the expiry for the process that adopts the lease. This is the last renewal. */

@@ -87,7 +87,7 @@ export class LeaseHandle implements Handle {
     const renewed = await this.count(renewPlain, async (target, value, lease) => {
       const hold = lease && Lease.holdOf(lease);
       // Another handle may have set a later expiry, which a renewal replaces.
-      const outcome = await (hold?.ttlMs === ttlMs ? hold.shortenToTtl() : hold?.renew(ttlMs));
+      const outcome = await hold?.shortenToTtl(ttlMs);
       return (
         outcome === 'renewed' || (await target.renew(value, ttlMs, this.session.limits(), true)) === 'renewed'
       );
