@@ -93,7 +93,7 @@ test('tests locks in a Cluster, and does not recommend minReplicas there', {
   }
 });
 
-test('warns when a prefixed name collides with an unprefixed one', async () => {
+test('warns when a prefixed name collides with an unprefixed one', { tags: ['extended'] }, async () => {
   const { url } = await started();
   const redis = new Redis(url);
   const [plain, app, other] = [undefined, 'app', 'other'].map(
@@ -125,7 +125,9 @@ test('warns about a master with replicas, and fails a replica', { tags: ['extend
   expect(checks.replicas).toMatchObject({ status: 'bad', found: 'this is a replica' });
 });
 
-test('lists missing permissions, and prints an ACL rule that grants them', async () => {
+test('lists missing permissions, and prints an ACL rule that grants them', {
+  tags: ['extended'],
+}, async () => {
   const { url, port } = await started({
     aclLines: ['user app on >pw-of-app ~x:* resetchannels -@all +ping +get +set +eval'],
   });

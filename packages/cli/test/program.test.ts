@@ -227,7 +227,7 @@ COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(
   });
 });
 
-test('bench and lab delegate to their packages', async () => {
+test('bench and lab delegate to their packages', { tags: ['extended'] }, async () => {
   const lab = await run(server.url, ['lab', '--help']);
   expect(lab.code).toBe(0);
   expect(lab.stdout).toContain('holdfast-lab run');

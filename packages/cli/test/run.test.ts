@@ -484,7 +484,9 @@ describe('a semaphore', () => {
 });
 
 describe('a quorum', () => {
-  test('tolerates a minority outage, and lists the unreachable servers without a majority', async () => {
+  test('tolerates a minority outage, and lists the unreachable servers without a majority', {
+    tags: ['extended'],
+  }, async () => {
     const nodes = await Promise.all([startServer(), startServer(), startServer()]);
     const urls = nodes.map(({ url }) => url).join(',');
     try {
@@ -512,5 +514,5 @@ describe('a quorum', () => {
     } finally {
       await Promise.all(nodes.map((node) => node.shutdown()));
     }
-  }, 60_000);
+  });
 });

@@ -29,7 +29,7 @@ function measured() {
   };
 }
 
-test('5,000 equal waits cost one note and one check', async () => {
+test('5,000 equal waits cost one note and one check', { tags: ['extended'] }, async () => {
   const { holdfast, writes, checks } = measured();
   const api = holdfast.semaphore('api', { limit: 10 });
   await holdfast.lock('job').use(() => Promise.all(times(5_000, () => api.use(() => {}))));
