@@ -144,7 +144,7 @@ describe('--wait forever', () => {
     'survives %s while queued, with a warning',
     async ([, fault]) => {
       await using server = await startServer();
-      await server.command('SET', 'job', 'another holder');
+      await server.command('SET', 'job', 'another holder', 'PX', 600_000);
       const job = standby(server.url);
       await eventually(() => server.command('ZCARD', 'holdfast:{job}:queue:'));
       const repair = await fault(server);

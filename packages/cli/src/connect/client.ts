@@ -82,6 +82,9 @@ async function handshake(client: Client, { db }: Address): Promise<void> {
   await client.ping().catch((error: Error) => {
     if (!error.message.startsWith('NOPERM')) throw error;
   });
+  // After a failed AUTH, the PING may succeed as the default user. ioredis reports the failure a tick later, and closes the socket.
+  await new Promise(setImmediate);
+  if (client instanceof Redis && !client.stream.writable) throw new Error('Connection is closed.');
 }
 
 /** Reconnects when the server has been demoted to a replica, since its address may now lead to the new master. */
