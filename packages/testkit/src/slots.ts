@@ -5,8 +5,16 @@ const require = createRequire(import.meta.url);
 /** The number of slots in a cluster. */
 export const SLOTS = 16_384;
 
-/** The slot of a key, or of its hash tag. The package has no type declarations. */
-export const keySlot: (key: string) => number = require('cluster-key-slot');
+/** The package has no type declarations. */
+const calculateSlot: (key: string | Uint8Array) => number = require('cluster-key-slot');
+
+/** The slot of a key, or of its hash tag. */
+export function keySlot(key: string): number {
+  if (!/^[^{]*\{\}/.test(key)) return calculateSlot(key);
+  // After an empty tag Redis hashes the whole key, while the package looks for another tag. A CRC is linear, and neither half has braces.
+  const half = (mask: number): number => calculateSlot(Buffer.from(key).map((byte) => byte & mask));
+  return half(0xf0) ^ half(0x0f);
+}
 
 export interface SlotRange {
   from: number;
