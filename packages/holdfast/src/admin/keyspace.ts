@@ -17,7 +17,7 @@ const QUEUE_KINDS = 'queue|waiters|turns';
 const HELPER_KEY = new RegExp(`^(?:\\S{1,100}:)?${HELPER}`);
 const QUEUE_KEY = new RegExp(`^${RESERVED}\\{.*\\}:(?:${QUEUE_KINDS}):`, 's');
 const HELPER_PARTS = new RegExp(
-  `^(.*?)${RESERVED}\\{(.+)\\}:(?:${QUEUE_KINDS}|fence|guard|offers|result):(.*)$`,
+  `^(.*?)${RESERVED}\\{([^}]+)\\}:(?:${QUEUE_KINDS}|fence|guard|offers|result):(.*)$`,
   's',
 );
 

@@ -28,3 +28,8 @@ describe.each(['', 'app:'])('key classification with the prefix %j', (prefix) =>
     expect(helpers.filter((key) => isQueueKey(key, prefix))).toEqual([keys.queue, keys.waiters, keys.turns]);
   });
 });
+
+it('finds the main key of a name that contains the end of a helper key', () => {
+  const { lock, fence } = lockKeys('x}:fence:y', { prefix: '', clientPrefix: '' });
+  expect(parseHelperKey(fence)?.mainKey).toBe(lock);
+});
