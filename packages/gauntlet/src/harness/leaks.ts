@@ -87,8 +87,11 @@ export async function leakedKeys(
   const all = (await server.command('KEYS', '*')) as string[];
   const keys = all.filter((key) => !FILLER.test(key));
   const own = subject.kind === 'semaphore' || subject.kind === 'readWrite' ? names : [];
-  const unexpected = keys.filter((key) => !LONG_LIVED.test(key) && !own.includes(key));
   const expiries = (await server.pipeline(keys.map((key) => ['PTTL', key]))).map(Number);
+  // A fault between the two commands of the shard probe leaves its keys, for a minute at most.
+  const isProbe = (key: string, i: number): boolean =>
+    key.includes('holdfast:probe:') && (expiries[i] ?? 0) <= 60_000;
+  const unexpected = keys.filter((key, i) => !LONG_LIVED.test(key) && !own.includes(key) && !isProbe(key, i));
   const persistent = keys.filter((_, i) => expiries[i] === -1);
   const contents = await Promise.all(unexpected.map((key) => contentOf(server, key)));
   return [
