@@ -32,7 +32,7 @@ local waits = ARGV[3] ~= ''
 local value = redis.call('get', KEYS[1])
 local mine = value and string.sub(value, 1, #ARGV[1]) == ARGV[1]
 
---! alive
+--! mark-alive
 if waits then markAlive(KEYS[4], ARGV[3]) end
 
 -- The confirmation of an offer, a missed grant, or a copy of an earlier request. A delayed copy may arrive while the caller is at work, so this

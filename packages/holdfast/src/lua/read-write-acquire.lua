@@ -31,7 +31,7 @@ end
 --! offers
 --! read-write-serve
 local waits = ARGV[4] ~= ''
---! alive
+--! mark-alive
 if waits then markAlive(KEYS[3], ARGV[4]) end
 -- The confirmation of an offer, a resent command, or a missed grant. As in acquire.lua, this never shortens the lease.
 local has, endsUs, token = find(holder)

@@ -13,7 +13,7 @@
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 if ARGV[3] ~= '' then
-  --! alive
+  --! mark-alive
   redis.call('zrem', KEYS[2], ARGV[3])
   markAlive(KEYS[3], ARGV[3])
 end
@@ -26,8 +26,8 @@ local mine = mode and (ARGV[2] == '' or ARGV[2] == token)
 local status = mine and endsUs > nowUs and 'released' or 'expired'
 if mine then leave(ARGV[1], mode) end
 if ARGV[4] ~= '0' and status == 'released' then
-  --! nobody
-  --! ask-anew
+  --! placeholder-id
+  --! wake-waiters
   local its = nobody(ARGV[1], token)
   weight = weight + weights[mode]
   redis.call('zadd', KEYS[1], nowUs + ARGV[4] * 1000, its .. ' ' .. mode, -token, '=' .. its, weight, '#weight')

@@ -13,7 +13,7 @@
 -- Returns 'released', 'given', 'mute', 'more' (still held: call again), 'lost' (somebody else holds it) or 'expired' (nobody holds it). If it was
 -- handed to a waiter on the caller's own channel, returns the message that would have been published
 if ARGV[3] and ARGV[3] ~= '' then
-  --! alive
+  --! mark-alive
   redis.call('zrem', KEYS[3], ARGV[3])
   markAlive(KEYS[4], ARGV[3])
 end
@@ -23,8 +23,8 @@ if value ~= ARGV[1] and (not value or string.match(value, '^(hf1%-[^:]*):') ~= A
   return value and 'lost' or 'expired'
 end
 if ARGV[5] and ARGV[5] ~= '' then
-  --! nobody
-  --! ask-anew
+  --! placeholder-id
+  --! wake-waiters
   local holder, token = string.match(value, '^([^:]+):(%d+)$')
   -- The order matters: a server that is out of memory refuses a SET, but not after another write of the same script.
   redis.call('pexpire', KEYS[1], ARGV[5])

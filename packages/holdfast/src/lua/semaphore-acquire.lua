@@ -36,12 +36,12 @@ if simple and nowUs - nowUs % 1000000 == lastToken - lastToken % 1000000 then
 end
 
 --! leave
---! ask-anew
---! ask-cooling
+--! wake-waiters
+--! wake-on-cooldown
 --! offers
 --! serve
 local waits = ARGV[6] ~= ''
---! alive
+--! mark-alive
 if waits then markAlive(KEYS[3], ARGV[6]) end
 -- The confirmation of an offer, a resent command, or a missed grant. As in acquire.lua, this never shortens the lease.
 if endsUs and endsUs > nowUs then

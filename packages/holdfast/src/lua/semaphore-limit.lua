@@ -17,8 +17,8 @@ redis.call('pexpire', KEYS[1], 2592000000)
 if redis.call('exists', KEYS[2]) == 0 then return '' end
 --! leave
 --! take
---! ask-anew
---! ask-cooling
+--! wake-waiters
+--! wake-on-cooldown
 --! offers
 --! serve
 local more = dropEnded()

@@ -15,7 +15,7 @@
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 if ARGV[5] ~= '' then
-  --! alive
+  --! mark-alive
   redis.call('zrem', KEYS[2], ARGV[5])
   markAlive(KEYS[3], ARGV[5])
 end
@@ -27,8 +27,8 @@ if ARGV[6] ~= '0' and status == 'released' then
   local cooling = ARGV[1] .. ' 0' .. ARGV[2]
   redis.call('zrem', KEYS[1], ARGV[1] .. ' ' .. ARGV[2])
   redis.call('zadd', KEYS[1], nowUs + ARGV[6] * 1000, cooling)
-  --! ask-anew
-  --! ask-cooling
+  --! wake-waiters
+  --! wake-on-cooldown
   askCooling()
   return { status }
 end
@@ -42,8 +42,8 @@ local limit, lastToken, fresh = tonumber(meta[1]), -(tonumber(meta[2]) or 0), fa
 if not limit then return { status } end
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 --! take
---! ask-anew
---! ask-cooling
+--! wake-waiters
+--! wake-on-cooldown
 --! offers
 --! serve
 local more = dropEnded()

@@ -16,10 +16,10 @@ local limit = tonumber(string.match(redis.call('hget', KEYS[1], 'limit') or '', 
 --! used-tokens
 --! offers
 --! serve-slots
---! nobody
---! ask-anew
+--! placeholder-id
+--! wake-waiters
 if ARGV[3] ~= '' then
-  --! alive
+  --! mark-alive
   redis.call('zrem', KEYS[2], ARGV[3])
   markAlive(KEYS[3], ARGV[3])
 end

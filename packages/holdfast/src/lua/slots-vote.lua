@@ -51,7 +51,7 @@ for slot in slotsOf(ARGV[1]) do
   end
 end
 local waits = ARGV[7] ~= ''
---! alive
+--! mark-alive
 if waits then markAlive(KEYS[3], ARGV[7]) end
 local served = 'empty'
 -- A caller that already had all of its slots is ahead of the queue.

@@ -16,7 +16,7 @@
 --! offers
 --! hand-off
 local waits = ARGV[4] ~= ''
---! alive
+--! mark-alive
 if waits then markAlive(KEYS[4], ARGV[4]) end
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)

@@ -53,7 +53,7 @@ export function newHolderId(clientId: string, renewedToMs?: number, identity = H
 /** The length of the mark and the secret bits. The scripts of `inspect` return only what comes after them. */
 const SECRET_LENGTH = HOLDER_MARK.length + Math.ceil((RANDOM_BYTES * 4) / 3);
 
-/** Replaces the ttl if nobody holds the lock any more, but `minHoldMs` keeps it reserved: see `lua/parts/nobody.lua`. */
+/** Replaces the ttl if nobody holds the lock any more, but `minHoldMs` keeps it reserved: see `lua/parts/placeholder-id.lua`. */
 export const NOBODY = '0.';
 
 /** The holderId of such a lock in memory. */

@@ -137,7 +137,9 @@ export class RedisStore implements Store {
 
   /** Does what a hand-off does, from within a script, because some services refuse just that. */
   async probe(channel: string, key: string, limits: CallLimits): Promise<void> {
-    await this.runner.script(scripts.hears, [key], [channel, this.client.cluster ? '1' : ''], { limits });
+    await this.runner.script(scripts.pubsubProbe, [key], [channel, this.client.cluster ? '1' : ''], {
+      limits,
+    });
   }
 
   assertUsable(subject?: Subject): void {

@@ -183,7 +183,7 @@ export class ScriptRunner {
     mainKey: string | undefined,
   ): Promise<WrongTypeError> {
     if (call.subject === undefined || mainKey === undefined) return error;
-    const query = this.script(scripts.whatIs, [mainKey], [], {
+    const query = this.script(scripts.keyType, [mainKey], [], {
       limits: { deadlineAt: call.limits.deadlineAt },
     });
     return new WrongTypeError(call.subject, String(await query.catch(() => '')), error.cause);
