@@ -1,15 +1,15 @@
--- Takes several free locks in one step, or none of them. All get the same token, which is greater than every fence. If a lock has waiters, they go first.
+-- Takes several free locks atomically, or none of them. All get the same token, which is greater than every fence. If a lock has waiters, they go first.
 -- KEYS[1] lock
 -- KEYS[2] fence
 -- KEYS[3] queue
--- KEYS[4] offers  and the same of each further lock
+-- KEYS[4] offers  followed by the same four keys for each further lock
 -- ARGV[1] holderId
 -- ARGV[2] ttlMs
 -- Returns {'granted' or 'yours', token, leaseMs}; or, for the first lock that is taken, {'busy', remainingMs, foreign, number}; all strings
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 local token = tonumber(now)
-local mine, all = 0, nil
+local mine, resentReply = 0, nil
 for i = 1, #KEYS, 4 do
   local value = redis.call('get', KEYS[i])
   if not value and redis.call('exists', KEYS[i + 2]) == 1 then
@@ -24,7 +24,7 @@ for i = 1, #KEYS, 4 do
   end
   local isMine = value and string.sub(value, 1, #ARGV[1]) == ARGV[1]
   if isMine then
-    mine, all = mine + 4, { 'yours', string.sub(value, #ARGV[1] + 2), ARGV[2] }
+    mine, resentReply = mine + 4, { 'yours', string.sub(value, #ARGV[1] + 2), ARGV[2] }
   elseif value or redis.call('exists', KEYS[i + 2]) == 1 then
     local foreign = (value and string.sub(value, 1, 4) ~= 'hf1-') and '1' or '0'
     return { 'busy', tostring(redis.call('pttl', KEYS[i])), foreign, tostring((i + 3) / 4) }
@@ -37,7 +37,7 @@ if mine == #KEYS then
   for i = 1, #KEYS, 4 do
     if redis.call('pttl', KEYS[i]) < tonumber(ARGV[2]) then redis.call('pexpire', KEYS[i], ARGV[2]) end
   end
-  return all
+  return resentReply
 end
 token = string.format('%.0f', token)
 for i = 1, #KEYS, 4 do

@@ -7,12 +7,12 @@
 -- ARGV[1] holderId      the lock's value is holderId:token
 -- ARGV[2] ttlMs
 -- ARGV[3] member        the waiter's queue entry; '' = does not wait
--- ARGV[4] ticket        its place; '' = behind all others; 'new' = the same, and the lock is probably free
+-- ARGV[4] ticket        its queue position; '' = the tail; 'new' = the tail, and the lock is probably free
 -- ARGV[5] queueTtlMs
 -- ARGV[6] stamp         optional; the fast path may have set the lock with this token, which does not count
 -- Returns {'granted' or 'yours', token, leaseMs} or {'busy', remainingMs, foreign}
 -- or {'queued', remainingMs, foreign, ticket, rank, isNew, nowUs}; large numbers are strings. foreign: '1' if another library holds it, '2' if the
--- holder uses another prefix, so that its release knows another queue
+-- holder uses another prefix, so that its release serves a different queue
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 local ticket = ARGV[4]
@@ -35,7 +35,7 @@ local mine = value and string.sub(value, 1, #ARGV[1]) == ARGV[1]
 --! mark-alive
 if waits then markAlive(KEYS[4], ARGV[3]) end
 
--- The confirmation of an offer, a missed grant, or a copy of an earlier request. A delayed copy may arrive while the caller is at work, so this
+-- The confirmation of an offer, a missed grant, or a duplicate request. A delayed duplicate may arrive while the caller holds the lock, so this
 -- neither replaces nor shortens the lease.
 if mine and string.sub(value, #ARGV[1] + 2) ~= ARGV[6] then
   if waits then redis.call('zrem', KEYS[3], ARGV[3]) end
@@ -73,8 +73,8 @@ local place, isNew, rank = join(KEYS[3], ARGV[3], ticket, now, ARGV[5])
 -- If others wait already, the fence is marked.
 if rank == 0 then
   --! mark-queued
-  -- The fence has the token of each grant for a quarter of an hour, unless the holder uses another name for this key.
-  local its = value and foreign == '0' and tonumber(string.match(value, ':(%d+)$'))
-  if its and its > now - 900000000 and its > (tonumber(redis.call('zrange', KEYS[2], 0, 0, 'withscores')[2]) or 0) then foreign = '2' end
+  -- The fence keeps each grant's token for at least 15 minutes, unless the holder uses another name for this key.
+  local holderToken = value and foreign == '0' and tonumber(string.match(value, ':(%d+)$'))
+  if holderToken and holderToken > now - 900000000 and holderToken > (tonumber(redis.call('zrange', KEYS[2], 0, 0, 'withscores')[2]) or 0) then foreign = '2' end
 end
 return { 'queued', remainingMs, foreign, place, rank, isNew, now }

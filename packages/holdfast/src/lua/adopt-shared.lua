@@ -1,11 +1,11 @@
--- Gives a lease of a semaphore or a read-write lock to another holder in one step, with its permits and slots, or its mode.
+-- Atomically transfers a lease of a semaphore or read-write lock to another holder, with its permits and slots, or its mode.
 -- KEYS[1] leases
 -- ARGV[1] from      holderId, or a prefix of it
--- ARGV[2] its       its token; '' = it is unknown
--- ARGV[3] what      how many permits, or the mode's letter
+-- ARGV[2] oldToken  '' = unknown
+-- ARGV[3] claim     the number of permits, or the mode's letter
 -- ARGV[4] to        holderId
--- ARGV[5] token     '' = a new one; else the one that it had before: an adoption is taken back
--- ARGV[6] ttlMs     a later expiry stays if `its` is given; '0' undoes an adoption, and keeps the expiry
+-- ARGV[5] token     '' = a new one; otherwise the previous token, to undo an adoption
+-- ARGV[6] ttlMs     a later expiry is kept if `oldToken` is given; '0' undoes an adoption, and keeps the expiry
 -- ARGV[7] cooldownMs  optional; the lease counts as expired if no more than this is left
 -- Returns {'granted', token, leaseMs, slots}, {'yours', …} (a resent command) or {'gone'}; all strings
 local time = redis.call('time')
@@ -14,34 +14,34 @@ local from = ARGV[1]
 local expiredUs, endsUs = nowUs + (ARGV[7] or 0) * 1000, nowUs + ARGV[6] * 1000
 
 -- Finds the holderId with this prefix among the live leases with the same permits or mode. No 500 leases end in the same µs.
-local function wholeOf(front)
+local function findByPrefix(prefix)
   local first, found = string.format('(%.0f', expiredUs), nil
   repeat
     found = redis.call('zrange', KEYS[1], first, '+inf', 'byscore', 'limit', 0, 1000, 'withscores')
     for i = 1, #found, 2 do
-      local holder, what = string.match(found[i], '^(%S+) (%w+)$')
-      if what == ARGV[3] and holder ~= ARGV[4] and string.sub(holder, 1, #front) == front then return holder end
+      local holder, claim = string.match(found[i], '^(%S+) (%w+)$')
+      if claim == ARGV[3] and holder ~= ARGV[4] and string.sub(holder, 1, #prefix) == prefix then return holder end
     end
     first = found[#found]
   until #found < 2000
-  return front
+  return prefix
 end
 
-if not string.find(from, '.', 1, true) then from = wholeOf(from) end
+if not string.find(from, '.', 1, true) then from = findByPrefix(from) end
 local old, new = from .. ' ' .. ARGV[3], ARGV[4] .. ' ' .. ARGV[3]
 local meta = redis.call('zmscore', KEYS[1], old, '=' .. from, new, '=' .. ARGV[4], '#token')
 
--- The slots that a holder has; they become those of `heir`.
-local function slotsOf(holder, heir)
+-- Returns a holder's slots, and transfers them to `adopter` if given.
+local function slotsOf(holder, adopter)
   local slots = {}
   for i = 1, 1000 do
-    local at = redis.call('zscore', KEYS[1], '^' .. holder .. ' ' .. i)
-    if not at then break end
-    if heir then
+    local score = redis.call('zscore', KEYS[1], '^' .. holder .. ' ' .. i)
+    if not score then break end
+    if adopter then
       redis.call('zrem', KEYS[1], '^' .. holder .. ' ' .. i)
-      redis.call('zadd', KEYS[1], at, '^' .. heir .. ' ' .. i)
+      redis.call('zadd', KEYS[1], score, '^' .. adopter .. ' ' .. i)
     end
-    slots[i] = at - 4000000
+    slots[i] = score - 4000000
   end
   return table.concat(slots, ',')
 end
@@ -54,7 +54,7 @@ end
 if not meta[1] or tonumber(meta[1]) <= expiredUs then return { 'gone' } end
 if ARGV[2] ~= '' and tonumber(meta[2]) ~= -ARGV[2] then return { 'gone' } end
 local token = ARGV[5]
--- The removal first: it is what a server that is out of memory allows, and opens the way for the rest.
+-- Remove first: a server that is out of memory allows a removal, and then any later write of the same script.
 redis.call('zrem', KEYS[1], old, '=' .. from, '^' .. from, '+' .. from)
 if token == '' then
   token = string.format('%.0f', math.max(nowUs, 1 - tonumber(meta[5])))

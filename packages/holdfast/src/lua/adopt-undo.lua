@@ -1,8 +1,8 @@
 -- Undoes an adoption: the lease may be adopted again until it ends.
 -- KEYS[1] lock
 -- ARGV[1] value     of the adopter: holderId:token, or the holderId alone
--- ARGV[2] before    the value that it had
--- Returns 'released', 'lost' (another's) or 'expired' (nobody's)
+-- ARGV[2] before    the value to restore
+-- Returns 'released', 'lost' (another holder) or 'expired' (no holder)
 local value = redis.call('get', KEYS[1])
 if not value then return 'expired' end
 if string.sub(value, 1, #ARGV[1]) ~= ARGV[1] then return 'lost' end

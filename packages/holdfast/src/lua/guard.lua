@@ -1,15 +1,15 @@
--- Runs the caller's commands in one step if this holder still has the lease. If the same call arrives again, it does nothing.
+-- Runs the caller's commands atomically if this holder still has the lease. A duplicate call does nothing.
 -- KEYS[1] lock
--- KEYS[2] guard      which guarded call of this lease was the last: 'value number'. A day, like the fence: the lease may be renewed before
+-- KEYS[2] guard      the last guarded call of this lease: 'value number'. Kept for a day, since the lease may be renewed before
 --                    the call is sent again
--- KEYS beyond        those of the commands, in their order
+-- KEYS[3…]           the commands' keys, in order
 -- ARGV[1] value      holderId:token
--- ARGV[2] cooldownMs the lease is over when no more than this is left
+-- ARGV[2] cooldownMs the lease counts as expired if no more than this is left
 -- ARGV[3] number     of this call, from 1
--- ARGV beyond        of each command: its name, how many keys, how many arguments, the arguments
+-- ARGV[4…]           for each command: its name, key count, argument count and arguments
 -- Returns {'done', 'ok' or 'error', reply, …} with one pair for each command, or {'lost'}, {'expired'}, {'again'}
-local whose, last = string.match(redis.call('get', KEYS[2]) or '', '^(%S+) (%d+)$')
-if whose == ARGV[1] and tonumber(last) >= tonumber(ARGV[3]) then return { 'again' } end
+local lastValue, last = string.match(redis.call('get', KEYS[2]) or '', '^(%S+) (%d+)$')
+if lastValue == ARGV[1] and tonumber(last) >= tonumber(ARGV[3]) then return { 'again' } end
 local value = redis.call('get', KEYS[1])
 if value ~= ARGV[1] then return { value and 'lost' or 'expired' } end
 if redis.call('pttl', KEYS[1]) <= tonumber(ARGV[2]) then return { 'expired' } end

@@ -1,11 +1,11 @@
--- Returns who holds a lock, permits or a read-write lock that somebody wants, for finding deadlocks. These are whole holderIds, which are never shown. Reads only.
+-- Returns the holders that block a request, for deadlock detection. These are full holderIds, which must never be shown. Read-only.
 -- KEYS[1] main
 -- KEYS[2] queue
--- ARGV[1] most       with more holders than this none are returned
--- ARGV[2] permits    wanted, or the weight of a read-write lock's mode: when enough are free and nobody waits for them, nobody is in the way; '' = all holders
--- Returns {holderId, …} of leases that have not ended, or 'unknown' (too many, or another library's lock)
+-- ARGV[1] maxHolders above this, the reply is 'unknown'
+-- ARGV[2] permits    requested, or the weight of a read-write mode; if enough are free and the queue is empty, no holder blocks; '' = all holders
+-- Returns {holderId, …} of unexpired leases, or 'unknown' (too many, or another library's lock)
 local kind = redis.call('type', KEYS[1]).ok
-local most = tonumber(ARGV[1])
+local maxHolders = tonumber(ARGV[1])
 if kind == 'none' then return {} end
 if kind == 'string' then
   local holder = string.match(redis.call('get', KEYS[1]), '^(hf1%-[^:]+):')
@@ -22,7 +22,7 @@ local function add(holder, permits)
 end
 if kind == 'zset' then
   limit = redis.call('zscore', KEYS[1], '#limit') or weights.w
-  local leases = redis.call('zrange', KEYS[1], string.format('(%.0f', nowUs), '+inf', 'byscore', 'limit', 0, most + 1)
+  local leases = redis.call('zrange', KEYS[1], string.format('(%.0f', nowUs), '+inf', 'byscore', 'limit', 0, maxHolders + 1)
   for _, lease in ipairs(leases) do
     local holder, permits = string.match(lease, '^(hf1%-%S+) (%w+)$')
     if holder then add(holder, tonumber(permits) or weights[permits]) end
@@ -36,7 +36,7 @@ elseif kind == 'hash' then
 else
   return 'unknown'
 end
-if #holders > most then return 'unknown' end
+if #holders > maxHolders then return 'unknown' end
 local wanted = tonumber(ARGV[2])
 if wanted and limit and held + wanted <= tonumber(limit) and redis.call('exists', KEYS[2]) == 0 then return {} end
 return holders

@@ -1,4 +1,4 @@
--- Returns who holds the lock and who waits, for `inspect`: only what follows the secret part of a holderId. Reads only.
+-- Returns who holds the lock and who waits, for `inspect`: only what follows the secret part of a holderId. Read-only.
 -- KEYS[1] lock
 -- KEYS[2] fence
 -- KEYS[3] queue

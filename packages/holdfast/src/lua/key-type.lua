@@ -1,6 +1,6 @@
--- Returns what kind of key a name has, for the message of an error. Reads only.
+-- Returns the type of a name's key, for error messages. Read-only.
 -- KEYS[1] main
--- Returns 'lock', 'semaphore', 'read-write lock', or the type of a key that is none of ours ('none' when there is none)
+-- Returns 'lock', 'semaphore', 'read-write lock', or the Redis type of a foreign key ('none' if it does not exist)
 local kind = redis.call('type', KEYS[1]).ok
 if kind == 'zset' and redis.call('zscore', KEYS[1], '#limit') then return 'semaphore' end
 if kind == 'zset' and redis.call('zscore', KEYS[1], '#weight') then return 'read-write lock' end

@@ -1,12 +1,12 @@
--- Takes a lease when it fits and nobody was there before; else joins the queue, or reports that it is busy.
+-- Takes a lease if its mode is compatible and no waiter is ahead. Otherwise joins the queue, or reports that the lock is busy.
 -- KEYS[1] leases
 -- KEYS[2] turns
 -- KEYS[3] offers
 -- ARGV[1] holderId
--- ARGV[2] mode       'r' = reads, 'u' = may upgrade, 'w' = writes
+-- ARGV[2] mode       'r' = read, 'u' = upgradeable, 'w' = write
 -- ARGV[3] ttlMs
 -- ARGV[4] member     the waiter's queue entry; '' = does not wait
--- ARGV[5] ticket     its place; '' = a new one, behind all others
+-- ARGV[5] ticket     its queue position; '' = the tail
 -- ARGV[6] queueTtlMs
 -- Returns {'granted' or 'yours', token, leaseMs}, {'busy', remainingMs}, {'more'} (call again) or
 -- {'queued', remainingMs, ticket, rank, isNew, nowUs}; all strings
@@ -16,10 +16,10 @@ local nowUs = time[1] * 1000000 + time[2]
 local meta = redis.call('zmscore', KEYS[1], '#weight', '#token', '=' .. holder)
 local weight, lastToken = tonumber(meta[1]) or 0, -(tonumber(meta[2]) or 0)
 if not meta[1] and redis.call('exists', KEYS[1]) == 1 then
-  return redis.error_reply('WRONGTYPE a sorted set that is no read-write lock')
+  return redis.error_reply('WRONGTYPE a sorted set that is not a read-write lock')
 end
 --! read-write-state
--- The common case. Leases that have ended and are in nobody's way are dropped by the first grant of each second, up to 500.
+-- The common case. Expired leases that block no request are dropped by the first grant of each second, up to 500.
 local queued = redis.call('exists', KEYS[2]) == 1
 local simple = not queued and not meta[3] and fits(mode)
 if simple and math.floor(nowUs / 1000000) == math.floor(lastToken / 1000000) then
@@ -34,16 +34,16 @@ local waits = ARGV[4] ~= ''
 --! mark-alive
 if waits then markAlive(KEYS[3], ARGV[4]) end
 -- The confirmation of an offer, a resent command, or a missed grant. As in acquire.lua, this never shortens the lease.
-local has, endsUs, token = find(holder)
-if has and endsUs > nowUs then
+local heldMode, endsUs, token = find(holder)
+if heldMode and endsUs > nowUs then
   if waits then redis.call('zrem', KEYS[2], ARGV[4]) end
   redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
-  redis.call('zadd', KEYS[1], 'xx', 'gt', nowUs + ARGV[3] * 1000, holder .. ' ' .. has)
+  redis.call('zadd', KEYS[1], 'xx', 'gt', nowUs + ARGV[3] * 1000, holder .. ' ' .. heldMode)
   return { 'yours', token, ARGV[3] }
 end
-if has then leave(holder, has) end
+if heldMode then leave(holder, heldMode) end
 
-local more = dropEnded()
+local more = dropExpired()
 --! join
 local ticket, isNew
 local now = string.format('%.0f', nowUs)
@@ -58,8 +58,8 @@ end
 if more then return { 'more' } end
 if not waits then return { 'busy', '-1' } end
 
-local remainingMs = nextEndMs()
--- The first waiter may die meanwhile silently.
+local remainingMs = nextExpiryMs()
+-- The first waiter may die unnoticed.
 if free then remainingMs = math.min(remainingMs, 1000) end
 local rank = redis.call('zrank', KEYS[2], ARGV[4])
 return { 'queued', tostring(remainingMs), ticket, rank, isNew, now }

@@ -1,14 +1,14 @@
--- Returns who reads, writes and waits, for `inspect`: only what follows the secret part of a holderId. Reads only.
+-- Returns who reads, writes and waits, for `inspect`: only what follows the secret part of a holderId. Read-only.
 -- KEYS[1] leases
 -- KEYS[2] turns
--- ARGV[1] from       only leases that end then or later, in µs, the first to end first; '(' before it: later
+-- ARGV[1] from       the minimum expiry in µs, exclusive with a leading '('. Results are sorted by expiry
 -- ARGV[2] count      page size
 -- Returns {nowUs, queueLength, {clientId, wants, ticket, …}, {holder, mode, token, upgraded or '', endsUs, …}}; all strings. Leases
--- that have ended are included until they are dropped. An upgrade wants '^'.
+-- that have expired are included until they are dropped. For an upgrade, `wants` is '^'.
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 if redis.call('exists', KEYS[1]) == 1 and not redis.call('zscore', KEYS[1], '#weight') then
-  return redis.error_reply('WRONGTYPE a sorted set that is no read-write lock')
+  return redis.error_reply('WRONGTYPE a sorted set that is not a read-write lock')
 end
 local waiters, leases = {}, {}
 local queued = redis.call('zrange', KEYS[2], 0, 99, 'withscores')
@@ -18,9 +18,9 @@ for i = 1, #queued, 2 do
 end
 local ends = redis.call('zrange', KEYS[1], ARGV[1], '+inf', 'byscore', 'limit', 0, ARGV[2], 'withscores')
 for i = 1, #ends, 2 do
-  local whose, mode = string.match(ends[i], '^(%S+) (%a)$')
-  local tokens = redis.call('zmscore', KEYS[1], '=' .. whose, '^' .. whose)
+  local holder, mode = string.match(ends[i], '^(%S+) (%a)$')
+  local tokens = redis.call('zmscore', KEYS[1], '=' .. holder, '^' .. holder)
   local upgraded = tokens[2] and string.sub(tokens[2], 2) or ''
-  for _, field in ipairs({ string.sub(whose, 27), mode, string.sub(tokens[1], 2), upgraded, ends[i + 1] }) do leases[#leases + 1] = field end
+  for _, field in ipairs({ string.sub(holder, 27), mode, string.sub(tokens[1], 2), upgraded, ends[i + 1] }) do leases[#leases + 1] = field end
 end
 return { string.format('%.0f', nowUs), tostring(redis.call('zcard', KEYS[2])), waiters, leases }

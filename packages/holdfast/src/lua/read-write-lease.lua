@@ -1,4 +1,4 @@
--- Which lease has a token, its own or that of its upgrade, for its release by somebody else. Reads only.
+-- Finds a lease by its token or its upgrade's token, for `forceRelease`. Read-only.
 -- KEYS[1] leases
 -- ARGV[1] token
 -- Returns {holderId, the lease's own token}, or {} when there is none; all strings

@@ -1,15 +1,15 @@
--- Ends a lease that is still this holder's, whatever its mode, and serves the queue. With a member it also leaves the queue,
--- which may be what those behind it waited for.
+-- Releases a lease in any mode if this holder still has it, and serves the queue. With a member, it also dequeues that waiter,
+-- which may unblock the waiters behind it.
 -- KEYS[1] leases
 -- KEYS[2] turns
 -- KEYS[3] offers
--- ARGV[1] holderId   '' = nobody: only serves the queue
+-- ARGV[1] holderId   '' = only serve the queue
 -- ARGV[2] token      '' when a waiter that gives up never received it
 -- ARGV[3] member     '' = was not in the queue
--- ARGV[4] takenMs    its place stays taken for this long, without a holder; '0' = it does not
+-- ARGV[4] takenMs    the lease stays reserved for this long, without a holder; '0' = no reservation
 -- ARGV[5] own        the caller's channel, if waiters there are notified through the reply; '' = none
--- Returns {'released' or 'expired'} when nobody waits; else also how the queue was served, how many were served, and what
--- waiters on the caller's own channel would have received
+-- Returns {'released' or 'expired'} if the queue is empty; otherwise also the status of `serve`, the number of grants, and the
+-- messages for the caller's own channel
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 if ARGV[3] ~= '' then
@@ -28,10 +28,10 @@ if mine then leave(ARGV[1], mode) end
 if ARGV[4] ~= '0' and status == 'released' then
   --! placeholder-id
   --! wake-waiters
-  local its = nobody(ARGV[1], token)
+  local placeholder = placeholderId(ARGV[1], token)
   weight = weight + weights[mode]
-  redis.call('zadd', KEYS[1], nowUs + ARGV[4] * 1000, its .. ' ' .. mode, -token, '=' .. its, weight, '#weight')
-  askAnew(KEYS[2])
+  redis.call('zadd', KEYS[1], nowUs + ARGV[4] * 1000, placeholder .. ' ' .. mode, -token, '=' .. placeholder, weight, '#weight')
+  wakeWaiters(KEYS[2])
   return { status }
 end
 if redis.call('exists', KEYS[2]) == 0 then return { status } end
@@ -40,7 +40,7 @@ if redis.call('exists', KEYS[2]) == 0 then return { status } end
 --! read-write-drop
 --! offers
 --! read-write-serve
-local more = dropEnded()
-local near = { channel = ARGV[5] }
-local served, given = serve(nil, near)
-return { status, (more and served == 'full') and 'more' or served, given, unpack(near) }
+local more = dropExpired()
+local own = { channel = ARGV[5] }
+local served, given = serve(nil, own)
+return { status, (more and served == 'full') and 'more' or served, given, unpack(own) }

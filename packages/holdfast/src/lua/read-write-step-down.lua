@@ -1,15 +1,15 @@
--- Makes a lease less than it is, without a gap, and serves the queue: a reader, or, where an upgrade is taken back, what it was before.
+-- Atomically downgrades a lease to a reader, or undoes its upgrade, and serves the queue.
 -- KEYS[1] leases
 -- KEYS[2] turns
 -- KEYS[3] offers
 -- ARGV[1] holderId
 -- ARGV[2] token      of the lease
--- ARGV[3] number     of the attempt to upgrade that is taken back; '' = becomes a reader
--- ARGV[4] upgraded   the token of that upgrade; '' when it is unknown: then that attempt is over
+-- ARGV[3] number     of the upgrade attempt to undo; '' = downgrade to a reader
+-- ARGV[4] upgraded   the token of that upgrade; '' = unknown, which ends the attempt
 -- ARGV[5] member     '' = was not in the queue
 -- ARGV[6] own        the caller's channel, if waiters there are notified through the reply; '' = none
--- Returns {'done' or 'gone'} when nobody waits; else also how the queue was served, how many were served, and what
--- waiters on the caller's own channel would have received
+-- Returns {'done' or 'gone'} if the queue is empty; otherwise also the status of `serve`, the number of grants, and the
+-- messages for the caller's own channel
 local holder, number = ARGV[1], tonumber(ARGV[3])
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
@@ -24,8 +24,8 @@ local mine = mode and endsUs > nowUs and token == ARGV[2]
 if mine and not number and mode ~= 'r' then change(holder, mode, 'r', endsUs) end
 if mine and number then
   local last = tonumber(meta[4]) or 0
-  local its = mode == 'w' and last == number and (ARGV[4] == '' or tonumber(meta[3]) == -ARGV[4])
-  if its then change(holder, 'w', 'u', endsUs) end
+  local isThisUpgrade = mode == 'w' and last == number and (ARGV[4] == '' or tonumber(meta[3]) == -ARGV[4])
+  if isThisUpgrade then change(holder, 'w', 'u', endsUs) end
   if ARGV[4] == '' and number >= last then redis.call('zadd', KEYS[1], number + 0.5, '+' .. holder) end
 end
 local status = mine and 'done' or 'gone'
@@ -34,7 +34,7 @@ if redis.call('exists', KEYS[2]) == 0 then return { status } end
 --! read-write-drop
 --! offers
 --! read-write-serve
-local more = dropEnded()
-local near = { channel = ARGV[6] }
-local served, given = serve(nil, near)
-return { status, (more and served == 'full') and 'more' or served, given, unpack(near) }
+local more = dropExpired()
+local own = { channel = ARGV[6] }
+local served, given = serve(nil, own)
+return { status, (more and served == 'full') and 'more' or served, given, unpack(own) }

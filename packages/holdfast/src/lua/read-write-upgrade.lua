@@ -1,9 +1,9 @@
--- Makes a lease that may upgrade a writer as soon as nobody else holds; else it waits before all others, so that no new reader gets in.
+-- Upgrades a lease to a writer if it is the only holder. Otherwise it waits at the head of the queue, which blocks new readers.
 -- KEYS[1] leases
 -- KEYS[2] turns
 -- ARGV[1] holderId   of the lease
 -- ARGV[2] token      of the lease
--- ARGV[3] number     of this attempt; one that is over, or had another after it, gets nothing
+-- ARGV[3] number     of this attempt; an ended or superseded attempt is refused
 -- ARGV[4] member     the waiter's queue entry; '' = does not wait
 -- ARGV[5] queueTtlMs
 -- Returns {'granted' or 'yours', token, leaseMs}, {'gone'} (the queue should be served), {'more'} (call again), {'busy', remainingMs} or
@@ -16,25 +16,25 @@ local weight, lastToken = tonumber(meta[1]) or 0, -(tonumber(meta[2]) or 0)
 --! read-write-state
 --! read-write-change
 --! read-write-drop
-local mode, endsUs, again = upgradeable(holder, ARGV[2], ARGV[3])
+local mode, endsUs, isRetry = upgradeable(holder, ARGV[2], ARGV[3])
 if not mode then
   if waits then redis.call('zrem', KEYS[2], ARGV[4]) end
   return { 'gone' }
 end
 local leaseMs = tostring(math.floor((endsUs - nowUs) / 1000))
-local more = dropEnded()
-if mode == 'w' or alone() then
+local more = dropExpired()
+if mode == 'w' or isSoleHolder() then
   if waits then redis.call('zrem', KEYS[2], ARGV[4]) end
   -- Always a write, so that a WAIT on this connection also covers an upgrade that a release has granted.
   redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
-  if mode == 'w' and again then return { 'yours', string.sub(meta[3], 2), leaseMs } end
+  if mode == 'w' and isRetry then return { 'yours', string.sub(meta[3], 2), leaseMs } end
   return { 'granted', upgrade(holder, mode, endsUs, ARGV[3]), leaseMs }
 end
 if more then return { 'more' } end
-local remainingMs = tostring(nextEndMs(holder .. ' u'))
+local remainingMs = tostring(nextExpiryMs(holder .. ' u'))
 if not waits then return { 'busy', remainingMs } end
 
 --! join
--- Less than the ticket of anybody else, which is a time in µs.
+-- Lower than any ordinary ticket, which is a time in µs.
 local ticket, isNew = join(KEYS[2], ARGV[4], string.format('%.0f', nowUs - 1e15), '', ARGV[5])
 return { 'queued', remainingMs, ticket, '0', isNew, string.format('%.0f', nowUs) }

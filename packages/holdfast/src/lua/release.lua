@@ -7,9 +7,9 @@
 -- ARGV[1] value    holderId:token, or the holderId alone when a waiter that gives up never received its token
 -- ARGV[2] own      optional; the caller's channel, if it waits for the reply there; '' = none
 -- ARGV[3] member   optional; '' = none
--- ARGV[4] stamp    optional; what a waiter of a quorum gets as its token
--- ARGV[5] takenMs  optional; it stays taken for this long, without a holder
--- ARGV[6] next     optional; a waiter of the caller's process, who gets it before the first one
+-- ARGV[4] stamp    optional; the token for a quorum waiter
+-- ARGV[5] takenMs  optional; the lock stays reserved for this long, without a holder
+-- ARGV[6] next     optional; the queue entry of a waiter in the caller's process, which is served ahead of the queue
 -- Returns 'released', 'given', 'mute', 'more' (still held: call again), 'lost' (somebody else holds it) or 'expired' (nobody holds it). If it was
 -- handed to a waiter on the caller's own channel, returns the message that would have been published
 if ARGV[3] and ARGV[3] ~= '' then
@@ -28,8 +28,8 @@ if ARGV[5] and ARGV[5] ~= '' then
   local holder, token = string.match(value, '^([^:]+):(%d+)$')
   -- The order matters: a server that is out of memory refuses a SET, but not after another write of the same script.
   redis.call('pexpire', KEYS[1], ARGV[5])
-  redis.call('set', KEYS[1], nobody(holder, token) .. ':' .. token, 'keepttl')
-  askAnew(KEYS[3])
+  redis.call('set', KEYS[1], placeholderId(holder, token) .. ':' .. token, 'keepttl')
+  wakeWaiters(KEYS[3])
   return 'released'
 end
 local ticket = ARGV[6] and redis.call('zscore', KEYS[3], ARGV[6])
@@ -45,7 +45,7 @@ end
 --! offers
 --! hand-off
 local time = redis.call('time')
-local served, told = handOff(first, time[1] .. string.sub('00000' .. time[2], -6), nil, ARGV[4], ARGV[2])
+local served, message = handOff(first, time[1] .. string.sub('00000' .. time[2], -6), nil, ARGV[4], ARGV[2])
 -- After a pop, the script may write even if the server is out of memory. The DEL comes last, so that the lock stays held if the reply is 'more'.
 if served == 'empty' or served == 'mute' then redis.call('del', KEYS[1]) end
-return told or (served == 'empty' and 'released' or served)
+return message or (served == 'empty' and 'released' or served)

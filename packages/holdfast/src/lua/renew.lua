@@ -2,8 +2,8 @@
 -- KEYS[1] lock
 -- ARGV[1] value     holderId:token
 -- ARGV[2] ttlMs
--- ARGV[3] shortens  optional; without it, a later end stays
--- Returns 'renewed', 'lost' (another's) or 'expired' (nobody's)
+-- ARGV[3] shortens  optional; without it, a later expiry is kept
+-- Returns 'renewed', 'lost' (another holder) or 'expired' (no holder)
 -- A '+' at the end means that the lease lasts over a second longer than requested, e.g. because the clock was set back.
 local value = redis.call('get', KEYS[1])
 if value ~= ARGV[1] then return value and 'lost' or 'expired' end

@@ -1,18 +1,18 @@
--- Takes permits when enough are free and nobody was there before; else joins the queue, or reports that it is busy.
+-- Takes permits if enough are free and no waiter is ahead. Otherwise joins the queue, or reports that the semaphore is busy.
 -- KEYS[1] permits
 -- KEYS[2] waiters
 -- KEYS[3] offers
 -- ARGV[1] holderId
 -- ARGV[2] permits
 -- ARGV[3] ttlMs
--- ARGV[4] limit      what the caller believes; the stored one wins; '' = it does not know
+-- ARGV[4] limit      the caller's limit; a stored one takes precedence; '' = unknown
 -- ARGV[5] slotted    '1' = each permit gets a slot
 -- ARGV[6] member     the waiter's queue entry; '' = does not wait
--- ARGV[7] ticket     its place; '' = a new one, behind all others
+-- ARGV[7] ticket     its queue position; '' = the tail
 -- ARGV[8] queueTtlMs
 -- ARGV[9] version    optional; of the caller's limit
 -- Returns {'granted' or 'yours', limit, token, leaseMs, slots}, {'busy', limit, remainingMs}, {'no limit'}, {'too many', limit},
--- {'more'} (call again) or {'queued', limit, remainingMs, ticket, rank, isNew, nowUs}; what may be large is a string
+-- {'more'} (call again) or {'queued', limit, remainingMs, ticket, rank, isNew, nowUs}; large numbers are strings
 -- `+ 0` parses a string once, and `tonumber` twice.
 local holder, permits = ARGV[1], ARGV[2] + 0
 local time = redis.call('time')
@@ -23,12 +23,12 @@ local meta = redis.call('zmscore', KEYS[1], '#limit', '#held', '#token', holder 
 local limit, held, lastToken, endsUs = meta[1] and meta[1] + 0, (meta[2] or 0) + 0, -(meta[3] or 0), meta[4] and meta[4] + 0
 local fresh = not limit
 if fresh then
-  if redis.call('exists', KEYS[1]) == 1 then return redis.error_reply('WRONGTYPE a sorted set that is no semaphore') end
+  if redis.call('exists', KEYS[1]) == 1 then return redis.error_reply('WRONGTYPE a sorted set that is not a semaphore') end
   limit = tonumber(ARGV[4])
   if not limit then return { 'no limit' } end
 end
 --! take
--- The common case. Leases that have ended and are in nobody's way are dropped by the first grant of each second, up to 500.
+-- The common case. Expired leases that block no request are dropped by the first grant of each second, up to 500.
 local queued = redis.call('exists', KEYS[2]) == 1
 local simple = not queued and not endsUs and ARGV[5] == '0' and held + permits <= limit
 if simple and nowUs - nowUs % 1000000 == lastToken - lastToken % 1000000 then
@@ -57,7 +57,7 @@ if endsUs and endsUs > nowUs then
 end
 if endsUs then leave(holder, permits, ARGV[5] == '1') end
 
-local more = dropEnded()
+local more = dropExpired()
 if permits > limit then
   if waits and redis.call('zrem', KEYS[2], ARGV[6]) == 1 then serve() end
   return { 'too many', limit }
@@ -74,7 +74,7 @@ local free = held + permits <= limit
 if free and served ~= 'full' then
   if ticket then redis.call('zrem', KEYS[2], ARGV[6]) end
   local token, taken = take(holder, permits, ARGV[3], ARGV[5])
-  if queued then askCooling() end
+  if queued then wakeOnCooldown() end
   return { 'granted', limit, token, ARGV[3], taken }
 end
 if more then return { 'more' } end
@@ -82,7 +82,7 @@ if not waits then return { 'busy', limit, '-1' } end
 
 local first = redis.call('zrange', KEYS[1], '1000000000000', '+inf', 'byscore', 'limit', '0', '1', 'withscores')
 local remainingMs = first[2] and math.ceil((first[2] - nowUs) / 1000) or -1
--- The first waiter wants more than is free, and may die meanwhile silently.
+-- The first waiter needs more permits than are free, and may die unnoticed.
 if free then remainingMs = math.min(remainingMs, 1000) end
 if served then rank = redis.call('zrank', KEYS[2], ARGV[6]) end
 return { 'queued', limit, remainingMs, ticket, rank, isNew, now }

@@ -1,4 +1,4 @@
--- Which lease has a token, for its release by somebody else. Reads only.
+-- Finds a lease by its token, for `forceRelease`. Read-only.
 -- KEYS[1] permits
 -- ARGV[1] token
 -- Returns {holderId, permits}, or {} when there is none; all strings
@@ -8,8 +8,8 @@ for _, member in ipairs(redis.call('zrange', KEYS[1], '-' .. ARGV[1], '-' .. ARG
   while holder and from do
     local leases = redis.call('zrange', KEYS[1], 1e12, '+inf', 'byscore', 'limit', from, 1000)
     for _, lease in ipairs(leases) do
-      local whose, permits = string.match(lease, '^(%S+) (%d+)$')
-      if whose == holder then return { holder, permits } end
+      local owner, permits = string.match(lease, '^(%S+) (%d+)$')
+      if owner == holder then return { holder, permits } end
     end
     from = #leases == 1000 and from + 1000
   end

@@ -1,17 +1,17 @@
--- Gives permits back if they are still this holder's, to the next live waiters where there are any. With a member it also
--- leaves the queue, which may be what those behind it waited for.
+-- Releases permits if this holder still has them, and hands them to the next live waiters. With a member, it also
+-- dequeues that waiter, which may unblock those behind it.
 -- KEYS[1] permits
 -- KEYS[2] waiters
 -- KEYS[3] offers
--- ARGV[1] holderId   '' = nobody: only serves the queue
+-- ARGV[1] holderId   '' = only serve the queue
 -- ARGV[2] permits
 -- ARGV[3] token      '' when a waiter that gives up never received it
 -- ARGV[4] slotted    '1' = each permit has a slot
 -- ARGV[5] member     '' = was not in the queue
--- ARGV[6] takenMs    they stay taken for this long, without a holder; '0' = they do not
+-- ARGV[6] takenMs    the permits stay reserved for this long, without a holder; '0' = no reservation
 -- ARGV[7] own        the caller's channel, if waiters there are notified through the reply; '' = none
--- Returns {'released' or 'expired'} when nobody waits; else also how the queue was served, how many got permits, and what waiters
--- on the caller's own channel would have received
+-- Returns {'released' or 'expired'} if the queue is empty; otherwise also the status of `serve`, the number of grants, and the
+-- messages for the caller's own channel
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 if ARGV[5] ~= '' then
@@ -29,14 +29,14 @@ if ARGV[6] ~= '0' and status == 'released' then
   redis.call('zadd', KEYS[1], nowUs + ARGV[6] * 1000, cooling)
   --! wake-waiters
   --! wake-on-cooldown
-  askCooling()
+  wakeOnCooldown()
   return { status }
 end
 --! leave
 if mine then leave(ARGV[1], ARGV[2], ARGV[4] == '1') end
 if redis.call('exists', KEYS[2]) == 0 then return { status } end
 
--- Only here somebody waits; without a limit (the key is gone) they have to poll.
+-- From here on there are waiters. Without a limit (the key is gone), they have to poll.
 meta = redis.call('zmscore', KEYS[1], '#limit', '#token')
 local limit, lastToken, fresh = tonumber(meta[1]), -(tonumber(meta[2]) or 0), false
 if not limit then return { status } end
@@ -46,7 +46,7 @@ local now = time[1] .. string.sub('00000' .. time[2], -6)
 --! wake-on-cooldown
 --! offers
 --! serve
-local more = dropEnded()
-local near = { channel = ARGV[7] }
-local served, given = serve(nil, near)
-return { status, (more and served == 'full') and 'more' or served, given, unpack(near) }
+local more = dropExpired()
+local own = { channel = ARGV[7] }
+local served, given = serve(nil, own)
+return { status, (more and served == 'full') and 'more' or served, given, unpack(own) }

@@ -1,11 +1,11 @@
--- As semaphore-renew.lua, and keeps tokens for callers of the holder's process who have the permits after it, with the same lease.
+-- Like semaphore-renew.lua, and reserves tokens for other callers of the holder's process that will use the same lease after it.
 -- KEYS[1] permits
 -- ARGV[1] holderId
 -- ARGV[2] permits
 -- ARGV[3] token
 -- ARGV[4] ttlMs
 -- ARGV[5] tokens    how many
--- Returns the first of them, 'expired' (nobody's), or 'lost' (the limit has been lowered, so no further turn may begin)
+-- Returns the first reserved token, 'expired' (no holder), or 'lost' (the limit has been lowered, so no further turn may begin)
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 local member = ARGV[1] .. ' ' .. ARGV[2]
@@ -14,7 +14,7 @@ if not lease[1] or tonumber(lease[1]) <= nowUs or tonumber(lease[2]) ~= -ARGV[3]
 if tonumber(lease[4]) > tonumber(lease[5]) then return 'lost' end
 local first = 1 - (lease[3] or lease[2])
 local last = string.format('%.0f', first + ARGV[5] - 1)
--- In this order: a server that is out of memory refuses a ZADD, but not after another write of the same script.
+-- The order matters: a server that is out of memory refuses a ZADD, but not after another write of the same script.
 redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
 redis.call('zadd', KEYS[1], math.max(nowUs + ARGV[4] * 1000, lease[1]), member, '-' .. last, '#token')
 return string.format('%.0f', first)

@@ -1,10 +1,10 @@
--- Gives what a lease has at this node to another holder. See adopt.lua.
+-- Transfers a lease's slots on this node to another holder. See adopt.lua.
 -- KEYS[1] permits
 -- ARGV[1] from      holderId:token; or the holderId alone, or a prefix of it
--- ARGV[2] holderId  who gets it
--- ARGV[3] stamp     its new token; where an adoption is taken back, the one before
--- ARGV[4] ttlMs     a later expiry stays if `from` has a token; '' undoes an adoption, and keeps the expiry
--- ARGV[5] slot      one that the lease had
+-- ARGV[2] holderId  the adopter
+-- ARGV[3] stamp     the new token, or the previous one to undo an adoption
+-- ARGV[4] ttlMs     a later expiry is kept if `from` has a token; '' undoes an adoption, and keeps the expiry
+-- ARGV[5] slot      any slot of the lease
 -- ARGV[6] cooldownMs  optional; the lease counts as expired if no more than this is left
 -- Returns {'granted' or 'stale', nowUs, slots, fence} or {'gone', nowUs, who}; all strings
 local time = redis.call('time')
@@ -13,8 +13,8 @@ local limit
 --! slots
 --! used-tokens
 local now = string.format('%.0f', nowUs)
-local from, itsToken = string.match(ARGV[1], '^([^:]+):?(%d*)$')
--- An earlier attempt of this holder may not have been taken back yet.
+local from, fromToken = string.match(ARGV[1], '^([^:]+):?(%d*)$')
+-- An earlier attempt of this holder may not have been undone yet.
 local holders = { from, ARGV[2] }
 if not string.find(from, '.', 1, true) then
   for _, field in ipairs(redis.call('hgetall', KEYS[1])) do
@@ -25,11 +25,11 @@ end
 local found, fence = {}, 0
 for _, holder in ipairs(holders) do
   for slot in slotsOf(holder) do
-    local _, its, ends = slotAt(slot)
-    local isAdoptable = (itsToken == '' or its == itsToken) and ends > nowUs + (ARGV[6] or 0) * 1000
+    local _, slotToken, ends = slotAt(slot)
+    local isAdoptable = (fromToken == '' or slotToken == fromToken) and ends > nowUs + (ARGV[6] or 0) * 1000
     if isAdoptable or (holder == ARGV[2] and ends > nowUs) then
       found[#found + 1] = { slot, ends, holder == ARGV[2] }
-      if holder ~= ARGV[2] or its ~= ARGV[3] then fence = math.max(fence, isUsed(tonumber(ARGV[3])) and topFence() or 0, fenceOf(slot)) end
+      if holder ~= ARGV[2] or slotToken ~= ARGV[3] then fence = math.max(fence, isUsed(tonumber(ARGV[3])) and topFence() or 0, fenceOf(slot)) end
     end
   end
 end
@@ -37,12 +37,12 @@ if #found == 0 then
   local value = redis.call('hget', KEYS[1], ARGV[5])
   return { 'gone', now, value and string.sub(redis.sha1hex(value), 1, 12) or 'nobody' }
 end
-local back = ARGV[4] == ''
-local status = (back or tonumber(ARGV[3]) > fence) and 'granted' or 'stale'
+local isUndo = ARGV[4] == ''
+local status = (isUndo or tonumber(ARGV[3]) > fence) and 'granted' or 'stale'
 local slots = {}
-for i, one in ipairs(found) do
-  slots[i] = one[1]
-  local keptMs = (back or itsToken ~= '' or one[3]) and (one[2] - nowUs) / 1000 or 0
-  if status == 'granted' then take(one[1], ARGV[2], ARGV[3], math.max(keptMs, tonumber(ARGV[4]) or 0)) end
+for i, entry in ipairs(found) do
+  slots[i] = entry[1]
+  local keptMs = (isUndo or fromToken ~= '' or entry[3]) and (entry[2] - nowUs) / 1000 or 0
+  if status == 'granted' then take(entry[1], ARGV[2], ARGV[3], math.max(keptMs, tonumber(ARGV[4]) or 0)) end
 end
 return { status, now, table.concat(slots, ','), string.format('%.0f', fence) }

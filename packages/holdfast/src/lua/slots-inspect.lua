@@ -1,4 +1,4 @@
--- What a semaphore has at this node, for people: never the secret part of a holderId. Reads only.
+-- Returns a semaphore's state on this node, for `inspect`: never the secret part of a holderId. Read-only.
 -- KEYS[1] permits
 -- KEYS[2] waiters
 -- Returns {nowUs, limit or '', queueLength, {slot, holder, token, endsUs, …}, {clientId, permits, ticket, …} (the first 100)}

@@ -1,4 +1,4 @@
--- Which lease has a token, for its release by somebody else. Reads only.
+-- Finds a lease by its token, for `forceRelease`. Read-only.
 -- KEYS[1] slots
 -- ARGV[1] token
 -- Returns holderId:token, or '' when it has no slot here

@@ -1,10 +1,10 @@
--- Sets the limit at this node, unless a later one is there, and serves those that a higher one lets in.
+-- Sets the limit on this node, unless a newer one is stored, and serves the waiters that a higher limit admits.
 -- KEYS[1] permits
 -- KEYS[2] waiters
 -- KEYS[3] offers
 -- ARGV[1] limit
 -- ARGV[2] stamp     orders the limits; the first waiter's token
--- ARGV[3] version   optional; this is what other nodes have, with that version ('' = none), and nobody is served
+-- ARGV[3] version   optional; the limit is copied from other nodes with this version ('' = none), and the queue is not served
 -- Returns 'set', or the stamp of the later limit
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]

@@ -1,13 +1,13 @@
--- Gives slots back if they are still this holder's, to the next waiters where their slots are free.
+-- Releases slots if this holder still has them, and hands them to the next waiters whose requests fit.
 -- KEYS[1] permits
 -- KEYS[2] waiters
 -- KEYS[3] offers
 -- ARGV[1] value       holderId:token, or the holderId alone for all slots of one acquire
 -- ARGV[2] stamp       the first waiter's token; '' = nobody is served (see retract.lua)
--- ARGV[3] member      leaves the queue; '' = none
--- ARGV[4] ticket      puts it back at its place instead; '' = no
+-- ARGV[3] member      the queue entry to remove; '' = none
+-- ARGV[4] ticket      requeues the entry at this position instead; '' = do not
 -- ARGV[5] queueTtlMs
--- ARGV[6] takenMs     optional; they stay taken for this long, without a holder
+-- ARGV[6] takenMs     optional; the slots stay reserved for this long, without a holder
 -- Returns 'released', 'given', 'mute' or 'expired'
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
@@ -26,9 +26,9 @@ end
 local holder, token = string.match(ARGV[1], '^([^:]+):?(%d*)$')
 local outcome = 'expired'
 for slot in slotsOf(holder) do
-  local _, its = slotAt(slot)
-  if token == '' or its == token then
-    if ARGV[6] then take(slot, nobody(holder, its), its, ARGV[6]) else drop(slot, holder) end
+  local _, slotToken = slotAt(slot)
+  if token == '' or slotToken == token then
+    if ARGV[6] then take(slot, placeholderId(holder, slotToken), slotToken, ARGV[6]) else drop(slot, holder) end
     outcome = 'released'
   end
 end
@@ -37,7 +37,7 @@ if ARGV[2] ~= '' and limit > 0 then
   if outcome == 'released' and given > 0 then outcome = 'given' end
   if outcome == 'released' and served == 'mute' then outcome = 'mute' end
 end
-if ARGV[6] then askAnew(KEYS[2]) end
+if ARGV[6] then wakeWaiters(KEYS[2]) end
 if ARGV[4] ~= '' then
 --! join
   join(KEYS[2], ARGV[3], ARGV[4], '', ARGV[5])

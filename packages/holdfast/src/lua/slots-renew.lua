@@ -1,8 +1,8 @@
--- Sets the end of slots that are still this holder's. Never creates one.
+-- Sets the expiry of the slots that this holder still has. Never creates one.
 -- KEYS[1] permits
 -- ARGV[1] value     holderId:token
 -- ARGV[2] ttlMs
--- ARGV[3] shortens  optional; without it, a later end stays
+-- ARGV[3] shortens  optional; without it, a later expiry is kept
 -- Returns the slots: '3,7'
 -- A '+' at the end means that the lease lasts over a second longer than requested, e.g. because the clock was set back.
 local time = redis.call('time')
@@ -12,8 +12,8 @@ local limit
 local holder, token = string.match(ARGV[1], '^([^:]+):(%d+)$')
 local renewed, mark = {}, ''
 for slot in slotsOf(holder) do
-  local _, its, ends = slotAt(slot)
-  if its == token and ends > nowUs then
+  local _, slotToken, ends = slotAt(slot)
+  if slotToken == token and ends > nowUs then
     if ARGV[3] or ends < nowUs + ARGV[2] * 1000 then take(slot, holder, token, ARGV[2]) end
     if not ARGV[3] and (ends - nowUs) / 1000 - ARGV[2] > 1000 then mark = '+' end
     renewed[#renewed + 1] = slot

@@ -1,4 +1,4 @@
--- The vote of one node of a quorum on one attempt to take slots of a semaphore, one vote per slot, and the place in this node's
+-- The vote of one node of a quorum on one attempt to take slots of a semaphore, one vote per slot. The waiter joins this node's
 -- queue when not all are accepted. Queued waiters come first. A stale stamp reserves a free slot for the caller's next attempt, as in vote.lua.
 -- KEYS[1] permits
 -- KEYS[2] waiters
@@ -8,7 +8,7 @@
 -- ARGV[3] stamp         becomes the fencing token of the slots that a majority accepts
 -- ARGV[4] limit         the caller's, for a node that has none stored; '' = it knows none
 -- ARGV[5] permits       how many are wanted
--- ARGV[6] slots         which are proposed: '3,7'; '*' = none, but reserve any free ones
+-- ARGV[6] slots         the proposed slots: '3,7'; '*' = none, but reserve any free ones
 -- ARGV[7] member        the waiter's queue entry; '' = does not wait
 -- ARGV[8] ticket
 -- ARGV[9] queueTtlMs
@@ -17,33 +17,33 @@
 -- 'limit stamp version' as this node had it, or '' when it had none
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
-local its, version, before = unpack(redis.call('hmget', KEYS[1], 'limit', 'version', 'high'))
-local had = its
+local setting, version, storedHigh = unpack(redis.call('hmget', KEYS[1], 'limit', 'version', 'high'))
+local hadSetting = setting
 if ARGV[10] and tonumber(version or -1) < tonumber(ARGV[10]) then
-  local high = math.max(tonumber(ARGV[4]), tonumber(string.match(its or '', '^%d+') or 0), tonumber(before or 0))
-  -- A node that had none has not been told anything yet: whatever another one was told comes later.
-  its, version = ARGV[4] .. ' ' .. (had and ARGV[3] or '0'), ARGV[10]
-  redis.call('hset', KEYS[1], 'limit', its, 'high', high, 'version', version)
+  local high = math.max(tonumber(ARGV[4]), tonumber(string.match(setting or '', '^%d+') or 0), tonumber(storedHigh or 0))
+  -- A node without a stored limit uses stamp 0, so that a limit set on any other node counts as newer.
+  setting, version = ARGV[4] .. ' ' .. (hadSetting and ARGV[3] or '0'), ARGV[10]
+  redis.call('hset', KEYS[1], 'limit', setting, 'high', high, 'version', version)
   redis.call('pexpire', KEYS[1], 2592000000)
 end
-local stored = string.match(its or '', '^%d+')
+local stored = string.match(setting or '', '^%d+')
 local limit = tonumber(stored or ARGV[4])
 local permits = tonumber(ARGV[5])
 local nowText = string.format('%.0f', nowUs)
-local answer = { 'voted', nowText, tostring(limit or ''), had and its .. ' ' .. (version or '') or '', '', '', '0', '-1', '0', '0', '' }
+local reply = { 'voted', nowText, tostring(limit or ''), hadSetting and setting .. ' ' .. (version or '') or '', '', '', '0', '-1', '0', '0', '' }
 if not limit or permits > limit then
-  answer[1] = limit and 'too many' or 'no limit'
-  return answer
+  reply[1] = limit and 'too many' or 'no limit'
+  return reply
 end
 --! slots
 --! used-tokens
 --! offers
 --! serve-slots
--- What an earlier attempt or a release gave it here has found no majority, or it would not ask any more.
+-- Slots from an earlier attempt or hand-off have won no majority, or the caller would not be retrying.
 local kept, isLate = 0, false
 for slot in slotsOf(ARGV[1]) do
-  local _, its, ends = slotAt(slot)
-  if tonumber(its) < tonumber(ARGV[3]) then
+  local _, slotToken, ends = slotAt(slot)
+  if tonumber(slotToken) < tonumber(ARGV[3]) then
     drop(slot, ARGV[1])
     if ends > nowUs and string.find(',' .. ARGV[6] .. ',', ',' .. slot .. ',', 1, true) then kept = kept + 1 end
   else
@@ -62,7 +62,7 @@ end
 
 if not stored then
   redis.call('hset', KEYS[1], 'limit', limit .. ' 0', 'high', limit)
-  keep()
+  refreshTtl()
 end
 local high = tonumber(redis.call('hget', KEYS[1], 'high'))
 local mayVote = served ~= 'full' and served ~= 'more'
@@ -90,21 +90,21 @@ for slot in string.gmatch(mayVote and ARGV[6] or '', '%d+') do
   end
 end
 
-answer[5] = table.concat(accepted, ',')
+reply[5] = table.concat(accepted, ',')
 if #accepted == permits then
   if waits then redis.call('zrem', KEYS[2], ARGV[7]) end
-  return answer
+  return reply
 end
 
 local free, remainingMs = freeFor(ARGV[1])
 if ARGV[6] == '*' and mayVote and #free >= permits then
   for i = 1, permits do reserve(free[i]) end
 end
-answer[7], answer[11] = string.format('%.0f', fence), table.concat(reserved, ',')
-answer[6] = mayVote and table.concat(free, ',') or ''
-answer[8] = tostring(remainingMs)
-if not waits then return answer end
+reply[7], reply[11] = string.format('%.0f', fence), table.concat(reserved, ',')
+reply[6] = mayVote and table.concat(free, ',') or ''
+reply[8] = tostring(remainingMs)
+if not waits then return reply end
 --! join
 local _, isNew, rank = join(KEYS[2], ARGV[7], ARGV[8], nowText, ARGV[9])
-answer[9], answer[10] = rank, isNew
-return answer
+reply[9], reply[10] = rank, isNew
+return reply

@@ -4,7 +4,7 @@
 -- ARGV[1] value     holderId:token
 -- ARGV[2] ttlMs
 -- ARGV[3] tokens    how many
--- Returns the first of them, 'lost' (another's) or 'expired' (nobody's)
+-- Returns the first reserved token, 'lost' (another holder) or 'expired' (no holder)
 local value = redis.call('get', KEYS[1])
 if value ~= ARGV[1] then return value and 'lost' or 'expired' end
 --! fence

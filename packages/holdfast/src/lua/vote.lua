@@ -9,9 +9,9 @@
 -- ARGV[2] ttlMs
 -- ARGV[3] stamp         becomes the fencing token when a majority accepts it; the lock's value is holderId:stamp
 -- ARGV[4] member        the waiter's queue entry; '' = does not wait
--- ARGV[5] ticket        its place, the same on all nodes
+-- ARGV[5] ticket        its queue position, the same on all nodes
 -- ARGV[6] queueTtlMs
--- Returns {'yes', nowUs, kept} (kept for it until now), {'stale', nowUs, fence} or {'held', nowUs, who, remainingMs, foreign, rank, isNew}; all strings
+-- Returns {'yes', nowUs, wasReserved}, {'stale', nowUs, fence} or {'held', nowUs, who, remainingMs, foreign, rank, isNew}; all strings
 --! fence
 --! offers
 --! hand-off

@@ -6,8 +6,8 @@ local function lastToken()
   return tonumber(fence[2]) or 0, fence[1]
 end
 
--- `before` is the member that `lastToken` returned. GT makes no difference, since tokens grow. But a server that is too old for a hand-off does not
--- know GT, so it refuses the first acquire and not a release that somebody waits for.
+-- `before` is the member that `lastToken` returned. GT is redundant, since tokens increase. But a server that is too old for a hand-off does not
+-- support GT, so it rejects the first acquire instead of a later, contended release.
 local function keepToken(token, member, before)
   redis.call('zadd', KEYS[2], 'gt', token, member)
   if before and before ~= member then redis.call('zrem', KEYS[2], before) end

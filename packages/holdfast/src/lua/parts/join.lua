@@ -1,5 +1,4 @@
--- Puts a waiter into a queue, behind all others or at its old place. Returns its ticket, 1 if it was not in the queue (else 0), and how many are in
--- front of it.
+-- Enqueues a waiter, at the tail or at its previous position. Returns its ticket, 1 if it was not in the queue (else 0), and its rank.
 local function join(queue, member, ticket, nowText, queueTtlMs)
   local place = ticket == '' and nowText or ticket
   local isNew = redis.call('zadd', queue, 'nx', place, member)

@@ -1,4 +1,4 @@
--- Somebody waits now, so no plain command may raise the fence any more.
+-- There is a waiter now, so the fast path may no longer raise the fence.
 local alone = redis.call('zscore', KEYS[2], 'alone')
 if alone then
   redis.call('zadd', KEYS[2], alone, 'queued')

@@ -1,22 +1,22 @@
 -- A read-write lock's key: one sorted set, so that it is lost as a whole or not at all.
---   holderId mode   when that lease ends, in µs of the server's clock (1e12 and more); r = reads, u = may upgrade, w = writes
+--   holderId mode   the lease's expiry, in µs of server time (at least 1e12); r = read, u = upgradeable, w = write
 --   =holderId       minus its fencing token
 --   ^holderId       minus the token of its upgrade, if it had one
---   +holderId       the number of its last attempt to upgrade; a half more when that one is over
---   #weight         of all leases;  #token: minus the last fencing token
--- A reader weighs 1, one that may upgrade M, a writer 2M-1, and all together at most 2M-1: so one comparison decides, and nobody
--- walks over readers. Every change of a lease changes #weight in the same step. Needs `nowUs`, `weight`, `lastToken`.
+--   +holderId       the number of its last upgrade attempt, plus 0.5 once that has ended
+--   #weight         the total of all leases;  #token: minus the last fencing token
+-- A reader weighs 1, an upgradeable reader M and a writer 2M-1, and the total is at most 2M-1. So one comparison decides, without
+-- iterating over readers. Every change to a lease updates #weight atomically. Needs `nowUs`, `weight`, `lastToken`.
 local weights = { r = 1, u = 1048576, w = 2097151 }
 
 local function fits(mode)
   return weight + weights[mode] <= weights.w
 end
 
--- The mode, the end and the token of somebody's lease.
+-- Returns the mode, expiry and token of a holder's lease.
 local function find(holder)
-  local of = redis.call('zmscore', KEYS[1], holder .. ' r', holder .. ' u', holder .. ' w', '=' .. holder)
+  local scores = redis.call('zmscore', KEYS[1], holder .. ' r', holder .. ' u', holder .. ' w', '=' .. holder)
   for i, mode in ipairs({ 'r', 'u', 'w' }) do
-    if of[i] then return mode, tonumber(of[i]), string.format('%.0f', -of[4]) end
+    if scores[i] then return mode, tonumber(scores[i]), string.format('%.0f', -scores[4]) end
   end
 end
 
@@ -36,7 +36,7 @@ local function take(holder, mode, leaseMs)
   return token
 end
 
--- The removal first, here and below: it is what a server that is out of memory allows, and opens the way for the rest.
+-- Remove first: a server that is out of memory allows a removal, and then any later write of the same script.
 local function leave(holder, mode)
   redis.call('zrem', KEYS[1], holder .. ' ' .. mode, '=' .. holder, '^' .. holder, '+' .. holder)
   weight = weight - weights[mode]

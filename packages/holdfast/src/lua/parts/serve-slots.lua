@@ -1,8 +1,8 @@
--- Gives the first waiters this node's vote for the lowest free slots, in strict order, as long as enough are free. They hold when a
--- majority gave them the same. Who listens is asked before the message is sent, and the lease is written before it: see hand-off.lua. Whoever joined
--- a moment ago need not listen yet, but polls: its turn is kept.
+-- Gives waiters this node's vote for the lowest free slots, in FIFO order, while enough are free. A waiter holds the slots once a
+-- majority agrees. As in hand-off.lua, the subscriber check and the write precede the message. A new waiter that is
+-- not subscribed yet polls, and keeps its turn. `serve` returns a status and the number of grants:
 -- 'empty'; 'full' (the first waiter's slots are not free); 'self' (the caller is first); 'mute' (no permission to use PUBSUB or publish); 'more'.
--- Then how many were served. They get the unused tokens from `stamp` upwards, so nodes with the same state agree on them.
+-- Grants get the unused tokens from `stamp` upwards, so nodes with the same state agree on them.
 local function choose(free, permits, stamp)
   local chosen = {}
   for _, slot in ipairs(free) do
@@ -11,8 +11,8 @@ local function choose(free, permits, stamp)
   return #chosen == permits and chosen
 end
 
--- Whoever has a slot here is no waiter of this node: its own attempt is in flight or has won, or a late message has put it back into the queue. What
--- a majority gave it must not get another token; an attempt that fails comes back to its place.
+-- A holder of a slot on this node is not treated as a waiter: its attempt is in flight or has won, or a late command has requeued it.
+-- Slots that a majority has granted must keep their token. A failed attempt rejoins at its old position.
 local function holds(holder)
   for slot in slotsOf(holder) do
     local _, _, ends = slotAt(slot)
@@ -28,10 +28,10 @@ local function serve(self, stamp)
     local holder, leaseMs, permits, kind, channel = string.match(first[1], '^(%S+) (%d+) (%d+) %d ([qr]) (.*)$')
     permits = tonumber(permits)
     if holder == self then return 'self', given end
-    local answer = redis.pcall('pubsub', kind == 'r' and 'shardnumsub' or 'numsub', channel)
-    if answer.err then return 'mute', given end
-    if answer[2] == 0 and leaseMs % 2 == 1 and nowUs - first[2] < 500000 and not holds(holder) then return 'full', given end
-    local waits = answer[2] > 0 and not holds(holder)
+    local reply = redis.pcall('pubsub', kind == 'r' and 'shardnumsub' or 'numsub', channel)
+    if reply.err then return 'mute', given end
+    if reply[2] == 0 and leaseMs % 2 == 1 and nowUs - first[2] < 500000 and not holds(holder) then return 'full', given end
+    local waits = reply[2] > 0 and not holds(holder)
     local terms = waits and termsFor(KEYS[3], channel, first[2], leaseMs, nowUs)
     local free = waits and terms ~= 'skip' and permits <= limit and freeFor(holder)
     if free and #free < permits then return 'full', given end

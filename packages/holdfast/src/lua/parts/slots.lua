@@ -1,18 +1,18 @@
 -- A semaphore at one node of a quorum: one hash, so that it is lost as a whole or not at all.
---   slot        holderId:token endsUs       (a number below the limit; ends by this server's clock)
+--   slot        holderId:token endsUs       (the slot is a number below the limit; the expiry is in this server's time)
 --   f slot      its fence: the greatest stamp that was accepted for it
---   =holderId   the slots it has here: ,3,7,
+--   =holderId   its slots on this node: ,3,7,
 --   top         the greatest fence; earlier versions do not write it
---   limit       limit stamp;  high: no slot from there on is held
+--   limit       limit stamp;  high: an exclusive upper bound on held slots
 -- Needs `nowUs`, and `limit` (a number or nil).
-local function parsed(text)
+local function parseSlot(text)
   if not text then return nil, nil, 0 end
   local holder, token, ends = string.match(text, '^(%S+):(%d+) (%d+)$')
   return holder, token, tonumber(ends)
 end
 
 local function slotAt(slot)
-  return parsed(redis.call('hget', KEYS[1], slot))
+  return parseSlot(redis.call('hget', KEYS[1], slot))
 end
 
 local function index(holder, slot, has)
@@ -34,8 +34,8 @@ local function fenceOf(slot)
   return tonumber(redis.call('hget', KEYS[1], 'f' .. slot) or 0)
 end
 
--- For 26 hours, which outlives every lease; after setLimit for 30 days.
-local function keep()
+-- The key lives 26 hours, which outlasts every lease, or 30 days after setLimit.
+local function refreshTtl()
   if redis.call('pttl', KEYS[1]) < 90000000 then redis.call('pexpire', KEYS[1], 93600000) end
 end
 
@@ -50,16 +50,16 @@ local function take(slot, holder, token, leaseMs)
   if tonumber(token) > fenceOf(slot) then redis.call('hset', KEYS[1], 'f' .. slot, token) end
   if tonumber(token) > topFence() then redis.call('hset', KEYS[1], 'top', token) end
   index(holder, slot, true)
-  keep()
+  refreshTtl()
 end
 
 local function slotsOf(holder)
   return string.gmatch(redis.call('hget', KEYS[1], '=' .. holder) or '', '%d+')
 end
 
--- The slots that are free, or this holder's; and in how many ms the first of the others ends (-1: there is none).
--- After the limit was lowered there are none until those above it have left: each of them has a majority, so every later
--- majority meets a node that says no.
+-- Returns the slots that are free or this holder's, and the ms until the next other slot expires (-1 if there is none).
+-- After the limit is lowered, none are free until the slots above it are released. Each of those is held on a majority, so every later
+-- majority includes a node that refuses.
 local function freeFor(holder)
   local free, firstUs = {}, nil
   local high = tonumber(redis.call('hget', KEYS[1], 'high') or limit)
@@ -67,7 +67,7 @@ local function freeFor(holder)
   for slot = 0, math.max(limit, high) - 1 do names[slot + 1] = slot end
   local texts = redis.call('hmget', KEYS[1], unpack(names))
   for slot = 0, #names - 1 do
-    local other, _, ends = parsed(texts[slot + 1])
+    local other, _, ends = parseSlot(texts[slot + 1])
     if other and other ~= holder and ends > nowUs then
       firstUs = math.min(firstUs or ends, ends)
       blocked = blocked or slot >= limit

@@ -1,4 +1,4 @@
--- Writes a lease. Needs `now` (µs, as a text), `nowUs`, `limit`, `held`, `lastToken`, and `fresh`: there was no key.
+-- Writes a lease. Needs `now` (µs, as a string), `nowUs`, `limit`, `held`, `lastToken`, and `fresh` (the key did not exist).
 -- The lowest free slots: if N permits are free, so are N slots below the limit.
 local function takeSlots(holder, permits)
   local taken, slots = {}, tonumber(redis.call('zscore', KEYS[1], '#slots')) or 0
@@ -18,11 +18,11 @@ end
 local function take(holder, permits, leaseMs, slotted)
   local token = nowUs > lastToken and now or string.format('%.0f', lastToken + 1)
   held = held + permits
-  local minus = '-' .. token
+  local negatedToken = '-' .. token
   -- Redis would format numbers as floats, which is slow. Each %d fits into 32 bits.
   local endsUs = nowUs + leaseMs * 1000
   local ends = string.format('%d%09d', (endsUs - endsUs % 1e9) / 1e9, endsUs % 1e9)
-  redis.call('zadd', KEYS[1], ends, holder .. ' ' .. permits, minus, '=' .. holder, minus, '#token', string.format('%d', held), '#held')
+  redis.call('zadd', KEYS[1], ends, holder .. ' ' .. permits, negatedToken, '=' .. holder, negatedToken, '#token', string.format('%d', held), '#held')
   if fresh then
     redis.call('zadd', KEYS[1], limit, '#limit')
     redis.call('pexpire', KEYS[1], '93600000')

@@ -1,13 +1,13 @@
--- A lock or permit that is only kept taken (`minHoldMs`) is free sooner than its waiters know. Tells the first waiter of up to three processes to poll
--- again, since one of them may die in the meantime. All keep their places.
-local function askAnew(queue)
-  local told, heard = {}, 0
+-- A lock or permit that is only reserved (`minHoldMs`) becomes free sooner than its waiters expect. Tells the first waiter of up to three processes to poll
+-- again, since one of them may die in the meantime. All keep their queue positions.
+local function wakeWaiters(queue)
+  local notified, delivered = {}, 0
   for _, member in ipairs(redis.call('zrange', queue, '0', '19')) do
     local holder, kind, channel = string.match(member, '^(%S+) .* ([psqr]) (%S+)$')
-    if heard < 3 and channel and not told[channel] then
-      told[channel] = true
-      local answer = redis.pcall((kind == 's' or kind == 'r') and 'spublish' or 'publish', channel, holder .. ' ask')
-      if type(answer) == 'number' and answer > 0 then heard = heard + 1 end
+    if delivered < 3 and channel and not notified[channel] then
+      notified[channel] = true
+      local reply = redis.pcall((kind == 's' or kind == 'r') and 'spublish' or 'publish', channel, holder .. ' ask')
+      if type(reply) == 'number' and reply > 0 then delivered = delivered + 1 end
     end
   end
 end
