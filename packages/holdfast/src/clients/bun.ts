@@ -57,14 +57,14 @@ function openBunLink(template: BunRedisLike, events: LinkEvents): Link {
   let destroyed = false;
 
   async function connect(): Promise<BunConnection> {
-    const made = (await template.duplicate()) as BunConnection;
-    connection = made;
-    if (!destroyed && !made.connected) await made.connect();
-    if (destroyed) made.close();
-    made.onclose = events.lost;
+    const duplicate = (await template.duplicate()) as BunConnection;
+    connection = duplicate;
+    if (!destroyed && !duplicate.connected) await duplicate.connect();
+    if (destroyed) duplicate.close();
+    duplicate.onclose = events.lost;
     // A duplicate inherits `autoReconnect`, and may have missed messages when it reconnects.
-    made.onconnect = () => events.lost(new Error('the connection was replaced'));
-    return made;
+    duplicate.onconnect = () => events.lost(new Error('the connection was replaced'));
+    return duplicate;
   }
 
   const ready = connect();

@@ -1,12 +1,12 @@
 import type { WatchedLink } from './watched-link.ts';
 
-/** The state of a channel that is subscribed, or shall be. */
+/** The state of an active or pending subscription. */
 export interface ChannelState {
   /** The connection on which the channel is subscribed, or is being subscribed. */
   link: WatchedLink | undefined;
   /** True while `Subscriptions` is trying to subscribe the channel. */
   subscribing: boolean;
-  /** The cluster node that was asked last. */
+  /** The cluster node that was tried last. */
   lastNode: string | undefined;
   /** The cluster node that ended the subscription, because the slot has another owner now. */
   droppedBy: string | undefined;

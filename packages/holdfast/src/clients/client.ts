@@ -15,7 +15,7 @@ export interface Command {
   readonly tail?: readonly string[];
 }
 
-/** What a subscriber calls. These handlers never throw. */
+/** A subscriber's callbacks. They never throw. */
 export interface SubscriberEvents {
   /** A message arrived on a channel. */
   message(channel: string, text: string): void;
@@ -48,11 +48,11 @@ export interface Client {
   readonly cluster: boolean;
   /** Optional: true if the client cannot be behind a sharding proxy, which saves the probe for one. */
   readonly unsharded?: true;
-  /** `closed`: its owner has closed it for good, so every call would fail. */
+  /** `closed`: its owner has closed it permanently, so every call would fail. */
   readonly state: 'usable' | 'not connected' | 'closed';
   /**
-   * How many connections were lost so far. If this number grows during a command, a client that sends commands again after a reconnect
-   * may have sent that command twice. Holdfast also checks its leases whenever it grows.
+   * The number of connections lost so far. If it grows during a command, a client that resends after a reconnect may have sent that command
+   * twice. Holdfast also checks its leases whenever it grows.
    */
   readonly drops: number;
   /** Sends a command without any delay, in the order of the calls. Rejects with the client's own error. */

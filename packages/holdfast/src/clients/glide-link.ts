@@ -1,6 +1,6 @@
 import { isRefusal, type Link, type LinkEvents } from './link.ts';
 
-/** A GLIDE client from which another one can be made: its class has `createClient`, and it keeps its configuration in `config`. */
+/** A GLIDE client that can be duplicated: its class has `createClient`, and it keeps its configuration in `config`. */
 export interface GlideTemplate {
   close(): void;
 }
@@ -31,7 +31,7 @@ interface Message {
  * Overrides the options that could disturb a subscriber connection. All others, such as addresses and credentials, stay as the user has
  * set them.
  */
-const FOR_MESSAGES = {
+const SUBSCRIBER_OPTIONS = {
   lazyConnect: true, // otherwise it would keep the process alive while it connects
   protocol: undefined, // subscriptions need RESP 3, the default
   databaseId: undefined, // channels do not belong to a database, and the user may not be allowed to SELECT
@@ -43,21 +43,21 @@ const FOR_MESSAGES = {
   requestTimeout: 2_000,
 };
 
-/** A subscription that is not confirmed by then fails, and `Subscriptions` tries it again. */
-const CONFIRMED_WITHIN_MS = 500;
+/** A subscription that is not confirmed within this time fails, and `Subscriptions` retries it. */
+const SUBSCRIBE_TIMEOUT_MS = 500;
 
 /** Time to unsubscribe before closing. It is long because GLIDE replies late while a node of the cluster is down. */
-const FAREWELL_MS = 10_000;
+const UNSUBSCRIBE_TIMEOUT_MS = 10_000;
 
 /**
  * Returns 1 if the user may run the command in ARGV. The script gets a key that it does not use, since some services refuse scripts without
  * keys.
  */
-const MAY = 'return redis.acl_check_cmd(unpack(ARGV)) and 1 or 0';
+const ACL_CHECK = 'return redis.acl_check_cmd(unpack(ARGV)) and 1 or 0';
 
 /**
- * A second GLIDE client, as the subscriber connection. GLIDE reconnects and subscribes again by itself, without an event. Since messages may have been
- * missed then, this class finds out about it and reports the link as lost.
+ * A second GLIDE client, as the subscriber connection. GLIDE reconnects and resubscribes without emitting an event. Since messages may have
+ * been missed, this class detects that and reports the link as lost.
  */
 export class GlideLink implements Link {
   readonly ready: Promise<void>;
@@ -126,9 +126,10 @@ export class GlideLink implements Link {
     if (connection !== undefined) void this.leave(connection);
   }
 
-  /** Unsubscribes before closing: a closed GLIDE client stays connected for some seconds, and a release would count it as a listener. */
+  /** Unsubscribes before closing: a closed GLIDE client stays connected for some seconds, and a release would count it as a subscriber. */
   private async leave(connection: GlideConnection): Promise<void> {
-    const unsubscribe = () => connection[this.sharded ? 'sunsubscribe' : 'unsubscribe'](null, FAREWELL_MS);
+    const unsubscribe = () =>
+      connection[this.sharded ? 'sunsubscribe' : 'unsubscribe'](null, UNSUBSCRIBE_TIMEOUT_MS);
     try {
       await unsubscribe();
       // If GLIDE was connecting just now, it has subscribed to the earlier channels again.
@@ -142,19 +143,19 @@ export class GlideLink implements Link {
   }
 
   private async connect(template: GlideTemplate): Promise<void> {
-    const made = await duplicate(template, ({ channel, message }) =>
+    const created = await duplicate(template, ({ channel, message }) =>
       this.events.message(String(channel), String(message)),
     );
-    if (this.destroyed) return made.close();
-    this.connection = made;
-    made.socket?.unref?.();
-    const read = made.notificationToPubSubMessageSafe;
-    made.notificationToPubSubMessageSafe = (...push) => {
-      const message = read.apply(made, push);
+    if (this.destroyed) return created.close();
+    this.connection = created;
+    created.socket?.unref?.();
+    const read = created.notificationToPubSubMessageSafe;
+    created.notificationToPubSubMessageSafe = (...push) => {
+      const message = read.apply(created, push);
       if (message === null) this.changed();
       return message;
     };
-    await made.ping();
+    await created.ping();
   }
 
   private changed(): void {
@@ -169,8 +170,11 @@ export class GlideLink implements Link {
   private async checkRight(channel: string): Promise<void> {
     const command = this.sharded ? 'SSUBSCRIBE' : 'SUBSCRIBE';
     const options = this.sharded ? { route: { type: 'primarySlotKey', key: channel } } : {};
-    const may = await this.usable.customCommand(['EVAL', MAY, '1', channel, command, channel], options);
-    if (may !== 1) throw new Error(`NOPERM this user may not ${command} to the channel of this process`);
+    const allowed = await this.usable.customCommand(
+      ['EVAL', ACL_CHECK, '1', channel, command, channel],
+      options,
+    );
+    if (allowed !== 1) throw new Error(`NOPERM this user may not ${command} to the channel of this process`);
   }
 
   /** Whether the node of this channel replies, even if with a refusal. While the node is down, a new connection would not help. */
@@ -181,7 +185,7 @@ export class GlideLink implements Link {
   private async change(how: 'subscribe' | 'unsubscribe', channel: string): Promise<void> {
     this.pending++;
     try {
-      await this.usable[this.sharded ? (`s${how}` as const) : how]([channel], CONFIRMED_WITHIN_MS);
+      await this.usable[this.sharded ? (`s${how}` as const) : how]([channel], SUBSCRIBE_TIMEOUT_MS);
     } finally {
       this.pending--;
     }
@@ -203,7 +207,7 @@ function duplicate(template: GlideTemplate, callback: (message: Message) => void
   const advancedConfiguration = { ...config.advancedConfiguration, pubsubReconciliationIntervalMs: 100 };
   return itsClass.createClient({
     ...config,
-    ...FOR_MESSAGES,
+    ...SUBSCRIBER_OPTIONS,
     pubsubSubscriptions,
     advancedConfiguration,
   });

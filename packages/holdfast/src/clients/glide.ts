@@ -14,14 +14,14 @@ export interface GlideClusterLike extends GlideLike {
   ssubscribe(channels: Iterable<string>, timeoutMs: number): Promise<unknown>;
 }
 
-/** The configuration that the client was made with, as far as it is used here. */
+/** The relevant part of the client's configuration. */
 interface Configuration {
   readonly addresses: readonly { readonly host: string; readonly port?: number }[];
   readonly useTLS?: boolean;
 }
 
 /** GLIDE has no event for a subscription that did not come back after a reconnect, so each ping also checks the subscriptions. */
-const PULSE = { pingEveryMs: 1_000, timeoutMs: 5_000 };
+const HEARTBEAT = { pingEveryMs: 1_000, timeoutMs: 5_000 };
 
 /** GLIDE's `Decoder.String`: replies as strings, also from a client whose own default is Buffers. */
 const AS_STRINGS = { decoder: 1 };
@@ -56,27 +56,27 @@ function adapterOf(client: GlideLike, { kind, cluster }: Pick<Client, 'kind' | '
       try {
         return await client.customCommand([command.name, ...wireArguments(command)], options);
       } catch (error) {
-        throw asTheServerSaidIt(error);
+        throw restoreServerMessage(error);
       }
     },
     async openSubscriber(events) {
       const open = (_: unknown, link: LinkEvents) => new GlideLink(client, cluster, link);
-      return new Subscriptions({ open, pulse: PULSE }, events);
+      return new Subscriptions({ open, pulse: HEARTBEAT }, events);
     },
     detach() {},
   };
 }
 
 /**
- * Names the master, since the client may be set to read from replicas. A command without a key goes to one node: by default GLIDE sends it
- * to all and merges the replies.
+ * Routes to the master, since the client may be set to read from replicas. A command without a key goes to one node: by default GLIDE sends
+ * it to all and merges the replies.
  */
 function routeOf({ keys: [key] }: Command): object | string {
   return key === undefined ? 'randomNode' : { type: 'primarySlotKey', key };
 }
 
-/** GLIDE renames most of the server's error words. These are the server's own. */
-const WORDS: Record<string, string> = {
+/** GLIDE renames most of the server's error codes. This maps them back. */
+const ERROR_CODES: Record<string, string> = {
   Ask: 'ASK',
   BusyLoadingError: 'LOADING',
   ClusterDown: 'CLUSTERDOWN',
@@ -96,14 +96,14 @@ const WORDS: Record<string, string> = {
  * Matches `An error was signalled by the server: - ReadOnly: You can't …`, `OOM: …`, and the error of a server that refused the connection
  * of a lazy client.
  */
-const SAID =
+const SERVER_ERROR =
   /(?:^An error was signalled by the server: - (\w+)|(?:^|Received error for address `[^`]*`: )([A-Z]{3,})): (.*)/s;
 
-/** Changes the error's message to what the server wrote, e.g. `READONLY You can't …`. */
-function asTheServerSaidIt(error: unknown): unknown {
+/** Restores the server's original error message, e.g. `READONLY You can't …`. */
+function restoreServerMessage(error: unknown): unknown {
   if (!(error instanceof Error)) return error;
-  const [, renamed, word, text] = SAID.exec(error.message) ?? [];
-  const said = renamed === undefined ? word : (WORDS[renamed] ?? renamed);
-  if (said !== undefined) error.message = `${said} ${text?.trim()}`;
+  const [, renamed, word, text] = SERVER_ERROR.exec(error.message) ?? [];
+  const match = renamed === undefined ? word : (ERROR_CODES[renamed] ?? renamed);
+  if (match !== undefined) error.message = `${match} ${text?.trim()}`;
   return error;
 }

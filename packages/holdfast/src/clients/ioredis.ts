@@ -5,7 +5,7 @@ import { type Emitter, watchDrops } from './drops.ts';
 import { type IoredisConnection, openIoredisLink } from './ioredis-link.ts';
 import { Subscriptions } from './subscriptions.ts';
 
-/** What is used of both `Redis` and `Cluster` of ioredis. */
+/** The methods used on both `Redis` and `Cluster` of ioredis. */
 export interface IoredisCommander extends Emitter {
   readonly status: string;
   call(name: string, ...args: string[]): Promise<unknown>;
@@ -78,13 +78,15 @@ export function callIoredis(
   name: string,
   args: string[],
 ): Promise<unknown> {
-  if (options.enableAutoPipelining) return callAtOnce(client, options, name, args);
+  if (options.enableAutoPipelining) return callUnpipelined(client, options, name, args);
   const lowerCase = inLowerCase(name);
-  return args.length > MANY ? callWithList(client, lowerCase, args) : client.call(lowerCase, ...args);
+  return args.length > MAX_SPREAD_ARGS
+    ? callWithList(client, lowerCase, args)
+    : client.call(lowerCase, ...args);
 }
 
 /** A call with more arguments than this may overflow the stack. */
-const MANY = 10_000;
+const MAX_SPREAD_ARGS = 10_000;
 
 /** The client also accepts a list of arguments, but no one type describes that for all of its versions. */
 function callWithList(client: IoredisCommander, name: string, args: string[]): Promise<unknown> {
@@ -102,10 +104,10 @@ function inLowerCase(name: string): string {
 
 /**
  * Sends a command without automatic pipelining, which would delay it to a later turn of the event loop, and refuses keys like `a{}b{c}`,
- * since the client computes another slot for them than the server. The client reads the option at each command, so it can be turned off for
+ * since the client computes a different slot for them than the server. The client reads the option at each command, so it can be turned off for
  * one.
  */
-function callAtOnce(
+function callUnpipelined(
   client: IoredisCommander,
   options: IoredisOptions,
   name: string,

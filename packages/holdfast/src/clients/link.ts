@@ -1,6 +1,6 @@
 /**
- * A subscriber connection that is used until it breaks, and then thrown away. The client library never reconnects it, resends on it or
- * queues for it, so all libraries behave alike. `subscriptions.ts` opens the next one.
+ * A subscriber connection that is discarded when it breaks. The client library never reconnects it, resends on it or queues for it, so all
+ * libraries behave alike. `subscriptions.ts` opens the next one.
  */
 export interface Link {
   /** Resolves when the connection is established, and rejects when it has failed. */
@@ -28,7 +28,7 @@ export function movedTo(error: unknown): string | undefined {
   return error instanceof Error ? /^MOVED \d+ (\S*:\d+)/.exec(error.message)?.[1] : undefined;
 }
 
-/** Whether the server refused, and would refuse again: no permission, a wrong password, an unknown command. */
+/** Whether the error is permanent: no permission, a wrong password, an unknown command. */
 export function isRefusal(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   return (
@@ -37,7 +37,7 @@ export function isRefusal(error: unknown): boolean {
   );
 }
 
-/** Splits an address. If it has no host, the host in the client's own options counts. */
+/** Splits an address. A missing host defaults to the one in the client's options. */
 export function hostAndPort(address: string): { host?: string; port: number } {
   const colon = address.lastIndexOf(':'); // IPv6 addresses contain more colons
   const port = Number(address.slice(colon + 1));

@@ -8,7 +8,7 @@ type Callback = (error: Error | null, reply?: unknown) => void;
 
 /** A client of node-redis 3, which uses callbacks, and adds its `prefix` to the keys itself. */
 export interface NodeRedis3Like extends Emitter {
-  /** True once its owner has closed it for good. */
+  /** True once its owner has closed it permanently. */
   readonly closing: boolean;
   readonly ready?: boolean;
   readonly times_connected: number;

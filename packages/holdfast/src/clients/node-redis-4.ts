@@ -16,7 +16,7 @@ export interface NodeRedis4Like extends Emitter, Sending {
   readonly options?:
     | { readonly socket?: object | undefined; readonly legacyMode?: boolean | undefined }
     | undefined;
-  /** The client with promises, for a client in legacy mode, which itself uses callbacks. Throws in any other mode. */
+  /** The promise API of a client in legacy (callback) mode. Throws in any other mode. */
   readonly v4: object;
   duplicate(overrides?: object): object;
 }

@@ -90,7 +90,7 @@ export function fromNodeRedisCluster<Node extends ClusterNode>(client: NodeRedis
 }
 
 /**
- * For a key with an empty `{}`, node-redis computes another slot than the server, and version 5 never reaches the right node. So such a key
+ * For a key with an empty `{}`, node-redis computes a different slot than the server, and version 5 never reaches the right node. So such a key
  * is routed by a short key of the same slot.
  */
 function routeOf(key: string): string {

@@ -51,16 +51,16 @@ export function openNodeRedisLink(
     const listener: Listener = (message, channel) => events.message(channel, message);
 
     async function connect(): Promise<void> {
-      const made = await make();
-      if (destroyed) return quietly(() => made.destroy());
-      client = made;
+      const created = await make();
+      if (destroyed) return quietly(() => created.destroy());
+      client = created;
       client.on('error', events.lost); // without a listener, a lost connection would end the process
       client.on('end', () => events.lost(new Error('the connection was closed')));
       client.on('sharded-channel-moved', events.dropped);
       client.unref();
       await client.connect();
       // node-redis sometimes ignores a `destroy` while it is connecting.
-      if (destroyed) quietly(() => made.destroy());
+      if (destroyed) quietly(() => created.destroy());
     }
 
     const usable = () => {

@@ -2,7 +2,7 @@ import { backoffMs } from '../util/backoff.ts';
 
 const RETRY = { firstMs: 50, maxMs: 1000 };
 
-/** Pauses between attempts, which grow with their number. They do not keep the process alive, and `end` ends all of them at once. */
+/** Backoff delays between attempts. They do not keep the process alive, and `end` cuts all of them short. */
 export class Pauses {
   readonly #running = new Map<NodeJS.Timeout, () => void>();
 

@@ -29,10 +29,10 @@ export function recogniseClients(value: unknown): Client[] {
     throw clientError(
       'clients: the list is empty; pass clients (of ioredis, iovalkey, node-redis or GLIDE) of 3 or 5 independent servers, or one client',
     );
-  const twice = value.findIndex((one, i) => value.indexOf(one) !== i);
-  if (twice >= 0)
+  const duplicate = value.findIndex((one, i) => value.indexOf(one) !== i);
+  if (duplicate >= 0)
     throw clientError(
-      `clients: entry ${twice + 1} is a duplicate and would vote twice; pass each server once`,
+      `clients: entry ${duplicate + 1} is a duplicate and would vote twice; pass each server once`,
     );
   return value.map((one, i) => recogniseClient(one, `clients: entry ${i + 1}: `));
 }
@@ -43,7 +43,7 @@ export function recogniseClient(value: unknown, what = 'client: '): Client {
   const has = (...names: string[]) =>
     names.every((name) => typeof (value as Record<string, unknown>)[name] === 'function');
   if (has('send', 'openSubscriber', 'detach')) return value as Client;
-  const adapter = isImitation(value) ? undefined : adapterOf(value, has);
+  const adapter = isMock(value) ? undefined : adapterOf(value, has);
   if (adapter !== undefined) return sharingSubscriber(value, adapter);
   throw clientError(`${what}${otherObject(value, has)}`);
 }
@@ -97,7 +97,7 @@ function otherObject(value: object, has: (...names: string[]) => boolean): strin
 const STATE = ['options', 'isOpen', 'config', 'connected', 'client'];
 
 /** Recognises mocks that may have all the methods of a client: ioredis-mock, and automatic mocks. A real client with spies still has its state. */
-function isImitation(value: object): boolean {
+function isMock(value: object): boolean {
   if (/RedisMock/.test(value.constructor?.name ?? '')) return true;
   const isState = (name: string) => ['object', 'boolean'].includes(typeof Reflect.get(value, name));
   return hasSpies(value) && !STATE.some(isState);

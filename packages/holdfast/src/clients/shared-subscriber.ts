@@ -9,7 +9,7 @@ type Open = Client['openSubscriber'];
 /** The shared connection of each client that a user passed. */
 const all = new WeakMap<object, SharedSubscriber>();
 
-/** @param adapter an adapter that only one instance uses; it is changed */
+/** @param adapter an adapter that only one instance uses; modified in place */
 export function sharingSubscriber(client: object, adapter: Client): Client {
   const { openSubscriber } = adapter;
   const join: Open = (events) => {

@@ -13,12 +13,11 @@ import { type Pulse, WatchedLink } from './watched-link.ts';
  * confirmed again; nothing runs after `close`. Messages that are sent during an interruption may be missed.
  */
 
-const PULSE: Pulse = { pingEveryMs: 10_000, timeoutMs: 5_000 };
+const HEARTBEAT: Pulse = { pingEveryMs: 10_000, timeoutMs: 5_000 };
 /** How many MOVED replies in a row are followed. */
-const MAX_HOPS = 5;
+const MAX_REDIRECTS = 5;
 /**
- * With which of the growing pauses to begin after an interruption. In a cluster it is a longer one, since the nodes need a moment to learn
- * of a failover.
+ * The initial backoff step after an interruption. It is higher in a cluster, since the nodes need a moment to learn of a failover.
  */
 const FIRST_PAUSE = { single: 1, cluster: 3 };
 /**
@@ -26,7 +25,7 @@ const FIRST_PAUSE = { single: 1, cluster: 3 };
  * wrong node, and other nodes may still name it for a moment. If they still do after this many failures (about a second), it is the master
  * again.
  */
-const BELIEVED_AFTER = 6;
+const TRUST_AFTER_FAILURES = 6;
 
 export interface Wiring {
   readonly open: OpenLink;
@@ -108,7 +107,7 @@ export class Subscriptions implements Subscriber {
     let address = await this.#wiring.homeOf?.(channel, state.lastNode);
     for (let hops = 0; this.#wanted(channel, state); hops++) {
       state.lastNode = address;
-      if (address !== undefined && address === state.droppedBy && failed < BELIEVED_AFTER)
+      if (address !== undefined && address === state.droppedBy && failed < TRUST_AFTER_FAILURES)
         throw new Error('the node that dropped the channel does not own its slot');
       const link = this.#linkTo(address);
       // Set before the reply arrives: the same packet may also contain the end of the subscription or of the connection.
@@ -124,7 +123,7 @@ export class Subscriptions implements Subscriber {
       } catch (error) {
         if (state.link === link) state.link = undefined;
         address = movedTo(error);
-        if (address === undefined || hops === MAX_HOPS) throw error;
+        if (address === undefined || hops === MAX_REDIRECTS) throw error;
       }
     }
   }
@@ -142,7 +141,7 @@ export class Subscriptions implements Subscriber {
         dropped: (channel) => this.#noteInterruption(channel, link, 'dropped'),
       },
       () => this.#linkLost(key, link),
-      this.#wiring.pulse ?? PULSE,
+      this.#wiring.pulse ?? HEARTBEAT,
     );
     this.#links.set(key, link);
     return link;
@@ -169,7 +168,7 @@ export class Subscriptions implements Subscriber {
     await Promise.all(
       channels.map(async (channel) => {
         const state = this.#channels.get(channel);
-        // Begin with a pause: a server that accepts and ends every subscription must not be asked in a tight loop.
+        // Back off first, to avoid a tight loop with a server that accepts and then ends every subscription.
         if (state)
           await this.#keepTrying(channel, state, FIRST_PAUSE[this.#wiring.homeOf ? 'cluster' : 'single']);
       }),
@@ -188,7 +187,7 @@ export class Subscriptions implements Subscriber {
   #refused(channel: string, state: ChannelState, error: Error): void {
     this.#channels.delete(channel);
     state.reject(error);
-    // If the subscription had never been confirmed, the rejection of `subscribe` says enough.
+    // If the subscription was never confirmed, the rejection of `subscribe` already reports the failure.
     if (state.confirmed) this.#events.dropped(channel);
     this.#endUnused();
   }

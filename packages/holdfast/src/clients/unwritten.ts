@@ -7,13 +7,13 @@
  */
 import type { Emitter } from './drops.ts';
 
-/** Makes the replies strings, even if the client's own type mapping makes Buffers. */
+/** Decodes replies as strings, even if the client's type mapping selects Buffers. */
 const AS_STRINGS = { typeMapping: {} };
 /**
  * Turns off the client's own timeout (5 s by default). It makes an `AbortSignal.timeout` for each command, which takes a sixth of the time of a
  * free lock, and ends only commands that are not written yet. On a ready connection, all are written in the same turn.
  */
-const AT_ONCE = { typeMapping: {}, timeout: undefined };
+const NO_TIMEOUT = { typeMapping: {}, timeout: undefined };
 
 type Send = (options: object) => Promise<unknown>;
 
@@ -30,7 +30,7 @@ const known = new WeakMap<Emitter, Unwritten>();
  */
 export function sendOn(client: Connection, send: Send, event = 'reconnecting'): Promise<unknown> {
   // node-redis 6 does not have the bug.
-  if ('_keyPrefix' in client) return send(client.isReady ? AT_ONCE : AS_STRINGS);
+  if ('_keyPrefix' in client) return send(client.isReady ? NO_TIMEOUT : AS_STRINGS);
   const unwritten = known.get(client) ?? new Unwritten(client, event);
   known.set(client, unwritten);
   return unwritten.send(send);
@@ -66,7 +66,7 @@ class Unwritten {
   }
 
   private broke(): void {
-    // The last one first: node-redis's queue breaks if the first of several commands is removed before the others.
+    // In reverse order: node-redis's queue breaks if the first of several commands is removed before the others.
     for (const withdrawal of this.turn.reverse()) withdrawal.abort();
     this.turn = [];
     this.brokenTurn ??= new Promise((resolve) => {

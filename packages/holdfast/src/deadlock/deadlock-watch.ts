@@ -158,7 +158,7 @@ class DeadlockWatch {
 
   private async check(): Promise<void> {
     const first = await this.read();
-    // Our waits have the same holders in their way, so all that the graph leads back to are in the same cycle.
+    // Our waits are blocked by the same holders, so all those that the graph leads back to are in the same cycle.
     const reached = this.find(({ wait }) => first.has(wait.id));
     if (reached === undefined) return;
     const cycle = cycleOf(first, reached.wait.id);

@@ -1,7 +1,7 @@
-/** The graph of who waits for whom, and the search for cycles in it. Pure functions. */
+/** The wait-for graph and its cycle detection. Pure functions. */
 import type { Wait } from './notes.ts';
 
-/** A wait, with the holders that are in its way. */
+/** A wait, with the holders that block it. */
 export interface Edges {
   readonly wait: Wait;
   /** For each holder, what it waits for itself; an empty list if it does not wait. No entries if the holders are unknown. */
@@ -57,10 +57,9 @@ function reachable(next: (id: string) => readonly string[], start: string): Set<
 }
 
 /**
- * The wait to give up: that of the caller that has held something for the shortest time. All processes that see the cycle choose the same
- * one. It is not the wait that began last, since that caller often has nearly all it needs; if many try again at once, each would undo the
- * others' progress (a livelock). With this rule, the caller that has held something for the longest time always gets to its end, and then
- * the next one.
+ * Chooses the victim: the wait of the caller that has held something for the shortest time. All processes that see the cycle choose the
+ * same one. It is not the most recent wait, since that caller often has nearly all it needs; if many retry at once, each would undo the
+ * others' progress (a livelock). With this rule, the oldest holder always completes, and then the next oldest.
  */
 export function victimOf(cycle: readonly Wait[]): Wait | undefined {
   return cycle.toSorted(byAge).at(-1);
@@ -70,17 +69,17 @@ function byAge(a: Wait, b: Wait): number {
   return a.heldSince - b.heldSince || (a.id < b.id ? -1 : 1);
 }
 
-/** The shortest way through the cycle from `start` back to it. */
+/** The shortest path through the cycle from `start` back to it. */
 export function shortestCycle(graph: Graph, cycle: readonly Wait[], start: string): readonly Wait[] {
   const inside = new Set(cycle.map(({ id }) => id));
-  const ways: string[][] = [[start]];
+  const paths: string[][] = [[start]];
   const seen = new Set<string>();
-  for (let way = ways.shift(); way !== undefined; way = ways.shift()) {
-    for (const id of successors(graph, way.at(-1) ?? start)) {
-      if (id === start) return way.map((one) => waitOf(graph, one));
+  for (let path = paths.shift(); path !== undefined; path = paths.shift()) {
+    for (const id of successors(graph, path.at(-1) ?? start)) {
+      if (id === start) return path.map((one) => waitOf(graph, one));
       if (!inside.has(id) || seen.has(id)) continue;
       seen.add(id);
-      ways.push([...way, id]);
+      paths.push([...path, id]);
     }
   }
   return [];
@@ -93,8 +92,8 @@ function waitOf(graph: Graph, id: string): Wait {
 }
 
 /**
- * Whether the second reading has the same waits with the same holders in their way. Then none of them ended in between, so all existed at
- * the same time.
+ * Whether the second reading has the same waits, blocked by the same holders. Then none of them ended in between, so all existed at the
+ * same time.
  */
 export function sameCycle(first: Graph, second: Graph, cycle: readonly Wait[]): boolean {
   return cycle.every(({ id }) => {

@@ -5,7 +5,7 @@ import type { Session } from '../session/session.ts';
 import { backgroundTimeout } from '../util/background.ts';
 import { digestOf, type Wait } from './notes.ts';
 
-/** Also how long others believe the note of a process that has died. */
+/** Also how long the note of a crashed process remains visible. */
 const TTL_MS = 2_000;
 const REFRESH_MS = 1_000;
 /** A note with more waits is not rewritten on every change, which would cost quadratic traffic. */

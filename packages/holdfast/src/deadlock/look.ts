@@ -3,7 +3,7 @@ import type { CallLimits, Store, WantedBy } from '../store/store.ts';
 import type { Edges, Graph } from './graph.ts';
 import { digestOf, type Wait, waitsOf, waitTargetKey } from './notes.ts';
 
-/** A bound on the work. The waits of a larger deadlock end by their `waitMs`. */
+/** Bounds the search. The waits of a larger deadlock time out after their `waitMs`. */
 const MAX_WAITS = 500;
 
 type Target = WantedBy & Pick<Wait, 'own'>;

@@ -7,7 +7,7 @@ import type { Subject } from '../errors.ts';
 import type { CallLimits, Store, WantedBy } from '../store/store.ts';
 import { crypto } from '../util/crypto.ts';
 
-const MAX_TEXT = 100_000;
+const MAX_NOTE_LENGTH = 100_000;
 
 export interface Wait {
   /** Never reused. Equal waits under one lease share it for as long as any of them lasts. */
@@ -16,11 +16,11 @@ export interface Wait {
   readonly name: string;
   /** How many permits of a semaphore it wants. */
   readonly permits: number;
-  /** For an upgrade: the digest of the lease that it would change. That lease is not in its way. */
+  /** For an upgrade: the digest of the lease to upgrade, which does not block it. */
   readonly own?: string;
   /** The Holdfast instance that waits. */
   readonly clientId: string;
-  /** When the wait began, by the process's wall clock, in ms. Only shown to people. */
+  /** When the wait began, by the process's wall clock, in ms. For display only. */
   readonly since: number;
   /**
    * Since when the caller has held something, in ms: the wall clock at the start of the process, plus monotonic time. The caller with the
@@ -39,7 +39,7 @@ export function digestOf(holderId: string, name: string): string {
 
 export type WaitTarget = Pick<Wait, 'kind' | 'name' | 'permits' | 'own'>;
 
-/** Waits with the same key have the same holders in their way. */
+/** Waits with the same key are blocked by the same holders. */
 export function waitTargetKey({ kind, permits, own, name }: WantedBy & Pick<Wait, 'own'>): string {
   return `${kind} ${permits} ${own} ${name}`;
 }
@@ -49,9 +49,9 @@ export async function waitsOf(store: Store, digest: string, limits: CallLimits):
   return parsed(await store.waits.noted(digest, limits));
 }
 
-/** Other processes write the notes, so everything that does not have the right form is ignored. */
+/** Other processes write the notes, so anything malformed is ignored. */
 function parsed(text: string | undefined): readonly Wait[] {
-  if (text === undefined || text.length > MAX_TEXT) return [];
+  if (text === undefined || text.length > MAX_NOTE_LENGTH) return [];
   try {
     const list: unknown = JSON.parse(text);
     return Array.isArray(list) ? list.filter(isWait) : [];

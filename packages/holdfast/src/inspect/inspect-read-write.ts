@@ -1,4 +1,4 @@
-/** `readWrite.inspect()`: who reads, who writes and who waits, for people and dashboards. It changes nothing, and never shows a holderId. */
+/** `readWrite.inspect()`: who reads, who writes and who waits, for operators and dashboards. It is read-only, and never shows a holderId. */
 
 import { type ProcessCard, processInfoOf } from '../session/process-info.ts';
 import type { Session } from '../session/session.ts';
@@ -8,9 +8,9 @@ export interface ReadWriteInspection {
   readonly name: string;
   /** Not `free` while `minHoldMs` keeps it reserved after a release: see `cooling`. */
   readonly state: 'free' | 'reading' | 'writing';
-  /** The number of readers, without an upgradeable lease. */
+  /** The number of readers, excluding an upgradeable lease. */
   readonly readers: number;
-  /** The current leases, earliest expiry first. Up to 1,000 are read in one step; more are read in pages, so they may change in between. */
+  /** The current leases, earliest expiry first. Up to 1,000 are read atomically; more are read in pages, so they may change in between. */
   readonly leases: readonly ReadWriteHolder[];
   /** Released leases whose places `minHoldMs` still reserves, earliest expiry first. */
   readonly cooling: readonly CoolingPlace[];
@@ -21,7 +21,7 @@ export interface ReadWriteInspection {
 
 export interface ReadWriteHolder {
   /**
-   * The process that holds it. `host`, `pid` and `label` are missing if the server does not have them any more (after a flush, or an hour
+   * The process that holds it. `host`, `pid` and `label` are missing if the server no longer has them (after a flush, or an hour
    * after the process's last use).
    */
   readonly holder: ProcessCard;

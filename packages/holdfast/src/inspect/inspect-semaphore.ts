@@ -1,4 +1,4 @@
-/** `semaphore.inspect()`: who holds permits and who waits, for people and dashboards. It changes nothing, and never shows a holderId. */
+/** `semaphore.inspect()`: who holds permits and who waits, for operators and dashboards. It is read-only, and never shows a holderId. */
 
 import type { WaitLink } from '../errors.ts';
 import { type ProcessCard, processInfosOf } from '../session/process-info.ts';
@@ -14,7 +14,7 @@ export interface SemaphoreInspection {
   readonly held: number;
   /** How many permits the first waiter, or a newcomer if nobody waits, could acquire now. */
   readonly free: number;
-  /** The current leases, earliest expiry first. Up to 1,000 are read in one step; more are read in pages, so they may change in between. */
+  /** The current leases, earliest expiry first. Up to 1,000 are read atomically; more are read in pages, so they may change in between. */
   readonly leases: readonly SemaphoreHolder[];
   /** Released permits that `minHoldMs` still reserves, earliest expiry first. */
   readonly cooling: readonly CoolingPermits[];
@@ -30,7 +30,7 @@ export interface SemaphoreInspection {
 
 export interface SemaphoreHolder {
   /**
-   * The process that holds them. `host`, `pid` and `label` are missing if the server does not have them any more (after a flush, or an hour
+   * The process that holds them. `host`, `pid` and `label` are missing if the server no longer has them (after a flush, or an hour
    * after the process's last use).
    */
   readonly holder: ProcessCard;
@@ -73,7 +73,7 @@ export async function inspectSemaphore(
   const { waiters, queueLength } = withLocalWaiters(inspector, semaphore, seen);
   const leases = seen.leases.filter(({ clientId }) => clientId !== '');
   const cooling = seen.leases.filter(({ clientId }) => clientId === '');
-  const here = cohorts.turnsOf(semaphore);
+  const local = cohorts.turnsOf(semaphore);
   const ids = [...leases, ...waiters].map(({ clientId }) => clientId);
   const [infoFor, waits] = await Promise.all([
     processInfosOf(session, ids),
@@ -85,7 +85,7 @@ export async function inspectSemaphore(
     held,
     free: Math.max(0, (limit ?? 0) - held),
     leases: leases.map(({ clientId, ...lease }) => {
-      const turn = here.find(({ firstToken }) => firstToken === lease.fencingToken);
+      const turn = local.find(({ firstToken }) => firstToken === lease.fencingToken);
       return {
         holder: infoFor(clientId),
         ...lease,

@@ -1,4 +1,4 @@
-/** `holdfast.inspect()`: who holds a lock and who waits, for people and dashboards. It changes nothing, and never shows a holderId. */
+/** `holdfast.inspect()`: who holds a lock and who waits, for operators and dashboards. It is read-only, and never shows a holderId. */
 
 import type { WaitLink } from '../errors.ts';
 import { type ProcessCard, processInfosOf } from '../session/process-info.ts';
@@ -13,7 +13,7 @@ export interface Inspection {
   /** True if another library holds the lock. Then `holder`, `heldForMs` and `ttlMs` are unknown. */
   readonly foreign: boolean;
   /**
-   * The process that holds the lock. `host`, `pid` and `label` are missing if the server does not have them any more (after a flush, or an
+   * The process that holds the lock. `host`, `pid` and `label` are missing if the server no longer has them (after a flush, or an
    * hour after the process's last use).
    */
   readonly holder: ProcessCard | undefined;

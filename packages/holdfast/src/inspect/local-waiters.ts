@@ -1,4 +1,4 @@
-/** Callers of this process that wait for others of it (`localTurns`): the server does not know them. */
+/** Callers that are queued within this process (`localTurns`), and so are unknown to the server. */
 
 import type { Subject } from '../errors.ts';
 import type { Turn } from '../protocol/grant.ts';
@@ -20,12 +20,12 @@ interface KnownWaiter {
   readonly waitedMs: number;
 }
 
-/** As many as an inspection shows. */
-const MOST = 100;
+/** The maximum number of waiters in an inspection. */
+const MAX_WAITERS = 100;
 
 /**
- * The queue with those of this process. They come right behind the one that polls the server for all of them, or in front where this process has the lock.
- * @param waiters as the server tells them, the first 100
+ * Merges local waiters into the queue: right behind the waiter that polls on their behalf, or at the head if this process holds the lock.
+ * @param waiters the first 100, as reported by the server
  */
 export function withLocalWaiters<W extends KnownWaiter>(
   { session, cohorts }: Inspector,
@@ -35,11 +35,11 @@ export function withLocalWaiters<W extends KnownWaiter>(
   readonly waiters: readonly (W | (KnownWaiter & { readonly permits: number }))[];
   readonly queueLength: number;
 } {
-  const here = cohorts.waitersOf(subject);
-  if (here.length === 0) return { waiters, queueLength };
+  const local = cohorts.waitersOf(subject);
+  if (local.length === 0) return { waiters, queueLength };
   const { clientId } = session;
   const queued = waiters.findIndex((one) => one.clientId === clientId);
-  const own = here.map(({ waitedMs, target }) => ({ clientId, waitedMs, permits: target.permits ?? 1 }));
+  const own = local.map(({ waitedMs, target }) => ({ clientId, waitedMs, permits: target.permits ?? 1 }));
   const all = [...waiters.slice(0, queued + 1), ...own, ...waiters.slice(queued + 1)];
-  return { waiters: all.slice(0, MOST), queueLength: queueLength + here.length };
+  return { waiters: all.slice(0, MAX_WAITERS), queueLength: queueLength + local.length };
 }

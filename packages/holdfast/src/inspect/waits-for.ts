@@ -8,8 +8,7 @@ import { processInfosOf } from '../session/process-info.ts';
 import type { Session } from '../session/session.ts';
 
 /**
- * The waits of the holders of `subject`, and of all holders behind them. Empty if they cannot be read, so that `inspect` can still show the
- * rest.
+ * The transitive waits of the holders of `subject`. Empty if they cannot be read, so that `inspect` can still show the rest.
  */
 export async function waitsFor(session: Session, subject: Subject): Promise<readonly WaitLink[]> {
   const { kind, name } = subject;

@@ -1,4 +1,4 @@
-/** What a caller acquires of a name in memory: a lock, some permits of a semaphore, or a side of a read-write lock. */
+/** The in-memory `Acquirable`: a lock, some permits of a semaphore, or one side of a read-write lock. */
 
 import type { Subject } from '../../errors.ts';
 import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
@@ -28,7 +28,7 @@ export class MemoryAcquirable implements Acquirable {
   readonly key: string;
   readonly channel: string;
 
-  /** @param limit what all leases may weigh together, unless `acquire` sets it */
+  /** @param limit the maximum total weight of all leases, unless `acquire` sets it */
   constructor(
     protected readonly server: MemoryServer,
     { kind, name, key, channel }: MemoryName,
@@ -62,7 +62,7 @@ export class MemoryAcquirable implements Acquirable {
     const others = [...state.leases.values()].filter((lease) => lease !== claim.upgrades);
     const nextEndAt = Math.min(...others.map(({ expiresAt }) => expiresAt));
     const nextEndMs = Math.ceil(nextEndAt - monotonicClock.now());
-    // Where this fits, a waiter in front wants more than is free. It may go away silently, so the caller has to poll soon.
+    // If this request fits, a waiter ahead needs more than is free. That waiter may vanish unnoticed, so the caller has to poll soon.
     const blocker = { foreign: false, remainingMs: fits ? Math.min(nextEndMs, 1_000) : nextEndMs };
     const place = state.queue[state.rankOf(holderId)];
     if (place === undefined) return { status: 'busy', ...blocker };
@@ -87,7 +87,7 @@ export class MemoryAcquirable implements Acquirable {
     return 'released';
   }
 
-  /** @param fencingToken that of the lease, or of its upgrade; `undefined` means whichever lease is there */
+  /** @param fencingToken the token of the lease or of its upgrade; `undefined` matches any lease */
   async forceRelease(fencingToken: number | undefined): Promise<ReleaseReply> {
     const { state } = this;
     for (const [holderId, lease] of state.leases)
@@ -124,7 +124,7 @@ export class MemoryAcquirable implements Acquirable {
     if (known !== undefined) return { status: 'yours', ...known };
     const [front, token] = valueParts(value);
     const now = monotonicClock.now();
-    // A take-over by identifier knows only a prefix of the holderId.
+    // A takeover by identifier knows only a prefix of the holderId.
     for (const [before, lease] of state.leases) {
       const matches = before.startsWith(front) && (token === undefined || lease.token === Number(token));
       const leftMs = lease.expiresAt - now;
@@ -172,7 +172,7 @@ export class MemoryAcquirable implements Acquirable {
     return [];
   }
 
-  /** Why a lease is not there. Only a lock can have been lost to somebody: it has one holder. */
+  /** The reply for a missing lease. Only a lock can be lost to another holder, since it is exclusive. */
   private goneFrom({ leases }: WeightedSemaphore): 'lost' | 'expired' {
     return !this.shared && leases.size > 0 ? 'lost' : 'expired';
   }

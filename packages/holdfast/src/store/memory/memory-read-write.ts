@@ -58,7 +58,7 @@ class Upgrade extends MemoryAcquirable {
     this.leaseId = valueParts(value)[0];
   }
 
-  /** Takes the upgrade back. A waiter that gives up names no token, and then its attempt gets nothing any more. */
+  /** Undoes the upgrade. A waiter that gives up passes no token, which ends its attempt. */
   override async release(given: string, _limits: unknown, entry?: QueueEntry): Promise<ReleaseReply> {
     const { state } = this;
     const [waiterId, token] = valueParts(given);

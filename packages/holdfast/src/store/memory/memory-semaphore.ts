@@ -62,7 +62,7 @@ class MemoryPermits extends MemoryAcquirable {
     return await this.renewAndReserve(value, ttlMs, tokens);
   }
 
-  /** The lowest that are free. */
+  /** The lowest free slots. */
   protected override slotsIn({ leases }: WeightedSemaphore): readonly number[] {
     const taken = new Set([...leases.values()].flatMap(({ slots }) => slots));
     const free: number[] = [];

@@ -1,4 +1,4 @@
-/** What several `Holdfast.inMemory({ server })` share, as clients share a server. */
+/** The state that several `Holdfast.inMemory({ server })` instances share, as clients share a server. */
 
 import { type Subject, WrongTypeError } from '../../errors.ts';
 import { inRootContext } from '../../util/background.ts';
@@ -29,9 +29,9 @@ export class MemoryServer {
     known?.dropEnded();
     if (known?.kind === its.kind) return known;
     if (known?.exists) throw new WrongTypeError(its, known.kind);
-    const made = new WeightedSemaphore(this, its.kind);
-    this.names.set(its.key, made);
-    return made;
+    const created = new WeightedSemaphore(this, its.kind);
+    this.names.set(its.key, created);
+    return created;
   }
 
   /** Notifies the subscriber asynchronously, like a real message. @internal */

@@ -1,4 +1,4 @@
-/** Who holds what within this process, and what they wait for. */
+/** In-memory holders and their waits, for deadlock detection. */
 
 import type { Subject } from '../../errors.ts';
 import { monotonicClock } from '../../util/clock.ts';

@@ -1,6 +1,6 @@
 /**
- * What one name holds in memory: leases, whose weights together stay within a limit, and a queue in the order of arrival. A lock is one with the limit
- * 1. In a read-write lock a writer weighs as much as the limit. The scripts on a server decide alike, each in one step, so nothing in this file awaits.
+ * The in-memory state of one name: leases whose total weight stays within a limit, and a FIFO queue. A lock has the limit 1. In a
+ * read-write lock, a writer weighs as much as the limit. This mirrors the scripts, which are atomic, so nothing in this file awaits.
  */
 
 import type { Subject } from '../../errors.ts';
@@ -22,7 +22,7 @@ export interface Lease {
   readonly token: number;
   /** Differs from `token` once an upgrade has given the lease a higher one. */
   fencingToken: number;
-  /** The number of the last attempt to upgrade this lease, plus a half when that attempt is over. */
+  /** The number of the last attempt to upgrade this lease, plus 0.5 once that attempt has ended. */
   lastAttempt: number;
   /** Milliseconds of the monotonic clock. */
   expiresAt: number;
@@ -30,10 +30,10 @@ export interface Lease {
 
 export type Grant = Omit<GrantedReply, 'status'>;
 
-/** What somebody wants, and may wait for. */
+/** A request for a lease, which may be queued. */
 export interface Claim {
   readonly weight: number;
-  /** The lease that an upgrade makes heavier. Its waiter is ahead of all others, so that no new reader gets in. */
+  /** The lease to upgrade. Its waiter goes to the head of the queue, which blocks new readers. */
   readonly upgrades?: Lease | undefined;
   /** `false` means not now, and `undefined` means never. */
   fits(): boolean | undefined;
@@ -98,7 +98,7 @@ export class WeightedSemaphore {
   }
 
   /**
-   * Puts a waiter behind all others, or back to its place.
+   * Enqueues a waiter, at the tail or at its previous position.
    * @returns whether it was not in the queue
    */
   join(entry: QueueEntry, claim: Claim, place: string | undefined): boolean {
@@ -123,8 +123,8 @@ export class WeightedSemaphore {
   }
 
   /**
-   * Grants to the first waiters, in strict order, as long as they fit. A waiter whose process does not listen (yet) is dropped, and gets its old place
-   * when it polls again. The queue of a held lock stays as it is.
+   * Grants to waiters in FIFO order while they fit. A waiter whose process is not subscribed is dropped, and regains its position when it
+   * polls. The queue of a held lock is unchanged.
    * @param self the waiter that is polling; it needs no message
    * @returns whether nobody is ahead of `self` any more
    */
@@ -132,12 +132,12 @@ export class WeightedSemaphore {
     for (let [first] = this.queue; first !== undefined; [first] = this.queue) {
       const { holderId, channel, leaseMs } = first.entry;
       const fits = first.claim.fits();
-      const listens = holderId === self || this.server.listeners.has(channel);
-      if (fits === false && (listens || this.kind === 'lock')) return false;
+      const isSubscribed = holderId === self || this.server.listeners.has(channel);
+      if (fits === false && (isSubscribed || this.kind === 'lock')) return false;
       this.leave(holderId);
       if (holderId === self) return true;
-      if (listens && !fits) this.server.tell(channel, `${holderId} ask`);
-      if (listens && fits)
+      if (isSubscribed && !fits) this.server.tell(channel, `${holderId} ask`);
+      if (isSubscribed && fits)
         this.server.tell(channel, grantText(holderId, first.claim.grant(holderId, leaseMs)));
     }
     return true;
@@ -150,13 +150,13 @@ export class WeightedSemaphore {
     return this.lastToken > before ? 'given' : 'released';
   }
 
-  /** Waiters expect a lease to end later than it does now. So the first waiter of each process is told to poll. */
+  /** Tells the first waiter of each process to poll, because a lease now expires sooner than they expect. */
   pollAgain(): void {
     const first = new Map(this.queue.map(({ entry }) => [entry.channel, entry.holderId] as const).reverse());
     for (const [channel, holderId] of first) this.server.tell(channel, `${holderId} ask`);
   }
 
-  /** All holders, earliest expiry first. `more` adds what else is shown of a lease. */
+  /** All holders, earliest expiry first. `more` supplies extra fields for each lease. */
   holders<T>(more: (lease: Lease) => T) {
     const now = monotonicClock.now();
     const holders = [...this.leases].map(([holderId, lease]) => {
@@ -166,7 +166,7 @@ export class WeightedSemaphore {
     return holders.sort((a, b) => a.remainingMs - b.remainingMs);
   }
 
-  /** The first waiters in the queue. `more` adds what else is shown of a claim. */
+  /** The first waiters in the queue. `more` supplies extra fields for each claim. */
   waiters<T>(more: (claim: Claim) => T) {
     const nowUs = serverUs();
     const waiters = this.queue.slice(0, 100).map(({ entry, ticket, claim }) => {

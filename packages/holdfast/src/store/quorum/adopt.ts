@@ -91,7 +91,7 @@ export async function detachOnAllNodes(
   pendingCalls.end(value);
   if (entry === undefined) return;
   const [holderId] = valueParts(value);
-  // No lease has the token 0. A node only releases what it keeps for this waiter, if anything.
+  // No lease has the token 0. A node only releases its reservation for this waiter, if any.
   const nothing = `${holderId}:0`;
   const leave = (node: number) =>
     release(node, nothing, quorum.stamps.next(0), quorum.giveBackLimits(), entry).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** One attempt of an acquire: asks all nodes for their votes at once, and gives back what a late vote granted. */
+/** One attempt of an acquire: requests all nodes' votes in parallel, and releases what a late vote granted. */
 
 import { GivenUpError } from '../../errors.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
@@ -64,7 +64,7 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   }
 
   /**
-   * Called before the attempt is taken back. `pendingCalls.end` would not always find its call, which is closed once every node has replied or
+   * Called before the attempt is rolled back. `pendingCalls.end` would not always find its call, which is closed once every node has replied or
    * timed out.
    */
   failed(): void {
@@ -72,9 +72,9 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   }
 
   /**
-   * A vote that arrived after the decision. If the attempt has been given up, a late yes or a new place in the queue has to be given back:
-   * the node may have run the vote after the release. That cannot happen on a client that keeps the order of commands, since an unwanted
-   * vote is not sent again; so a late yes to an attempt that was released needs no second release there.
+   * Handles a vote that arrived after the decision. If the attempt was abandoned, a late yes or a new queue entry has to be undone: the
+   * node may have run the vote after the release. That cannot happen on a client that preserves command order, since an abandoned vote is
+   * not resent, so such a client needs no second release for a late yes.
    */
   straggler(node: number, vote: V): void {
     const { quorum, rules, ballot, call } = this;
@@ -95,7 +95,7 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   }
 }
 
-/** A value that releases only the place in the queue. No lease has the token 0, so a lease of the same acquire stays for its own release. */
+/** A value that only removes the queue entry. No lease has the token 0, so a lease of the same acquire is unaffected. */
 export function placeOnly({ holderId }: Ballot): string {
   return `${holderId}:0`;
 }

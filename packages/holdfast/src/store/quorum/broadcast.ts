@@ -63,7 +63,7 @@ export class Broadcast<T> implements Timed {
     this.replies = nodes.map(() => PENDING);
     this.open = nodes;
     for (const node of nodes) this.sendTo(node);
-    // Make the timer after sending, so that it does not delay the commands.
+    // Start the timer after sending, so that it does not delay the commands.
     this.checkLater(this.startedAt);
   }
 
@@ -122,7 +122,7 @@ export class Broadcast<T> implements Timed {
 
   private failed(node: QuorumNode, error: unknown): void {
     if (!this.settle(node)) return;
-    // A call that was given up before its deadline says nothing about the node.
+    // A call that was abandoned before its deadline says nothing about the node.
     node.silent = error instanceof ConnectionError && !(error instanceof GivenUpError);
     if (!(error instanceof ConnectionError)) node.unansweredSince = undefined;
     if (this.over) return;

@@ -1,8 +1,8 @@
 /**
  * One acquire over a quorum. It makes attempts until one wins a majority, somebody else holds the lock, or too few nodes reply. `Rules`
  * has what differs between a lock and the slots of a semaphore. The algorithm is Redlock (S. Sanfilippo, "Distributed Locks with Redis"):
- * each attempt asks all nodes in parallel, with a deadline for each; a failed attempt gives back at every node what it may have got there;
- * the next attempt comes after a random time.
+ * each attempt queries all nodes in parallel, with a deadline for each; a failed attempt is rolled back on every node; the next attempt
+ * follows after a random delay.
  */
 
 import { GivenUpError } from '../../errors.ts';
@@ -16,13 +16,13 @@ import type { QuorumParts, Rules } from './rules.ts';
 import type { NodeReply } from './votes.ts';
 
 /**
- * How many attempts one call makes. `stale`: again at once, since a greater stamp could win. `splits`: after a random time, since nobody
- * had a majority. A caller that waits in the queues makes fewer, because it learns its rank and polls again later.
+ * The retry limits of one call. `stale`: immediate retries, since a greater stamp could win. `splits`: retries after a random delay, since
+ * nobody had a majority. A queued caller retries less, because it learns its rank and polls again later.
  */
-const REPEATS = { once: { stale: 5, splits: 5 }, waiting: { stale: 2, splits: 0 } };
+const RETRIES = { once: { stale: 5, splits: 5 }, waiting: { stale: 2, splits: 0 } };
 const MAX_CORRECTIONS = 3;
 /**
- * The range of the random time after a split. It makes it likely that one caller is first at a majority next time. It doubles with each
+ * The range of the random delay after a split vote, which makes it likely that one caller reaches a majority first. It doubles with each
  * split, up to `mostMs` plus a round trip.
  */
 const SPLIT = { leastMs: 2, mostMs: 50 };
@@ -38,7 +38,7 @@ export async function contest<B extends Ballot, V>(
   const { quorum, proposals } = parts;
   const { clock, stamps } = quorum;
   const { entry, holderId, ttlMs, offer } = request;
-  // The waiter confirms an offer by a new attempt, which replaces the offer at each node.
+  // The waiter confirms an offer by a new attempt, which replaces the offer on each node.
   if (offer !== undefined) proposals.declined(holderId);
   const calledAt = clock.now();
   const unready = quorum.ready(rules.subject, limits);
@@ -49,41 +49,44 @@ export async function contest<B extends Ballot, V>(
   let stale = 0;
   let corrections = 0;
   let last: readonly NodeReply<V>[] | undefined;
-  /** Releases what the previous attempt has kept for this one, wherever this one has not replaced it. */
-  let releaseKept: (() => void) | undefined;
-  const most = entry === undefined ? REPEATS.once : REPEATS.waiting;
+  /** Releases the previous attempt's reservations, wherever this attempt has not replaced them. */
+  let releaseReserved: (() => void) | undefined;
+  const maxRetries = entry === undefined ? RETRIES.once : RETRIES.waiting;
   for (let failures = 0; ; ) {
     const startedAt = clock.now();
     const stamp = stamps.next(above);
     const granted = entry !== undefined && !proposals.propose(holderId, stamp);
     if (granted || limits.unwanted?.()) {
-      releaseKept?.();
+      releaseReserved?.();
       throw new GivenUpError(rules.subject);
     }
     ticket ??= entry && String(stamp);
     const value = `${holderId}:${stamp}`;
     // If the fast path fails, it costs another round trip.
-    const plain = releaseKept === undefined && stamps.fresh && !stamps.isDistant;
+    const plain = releaseReserved === undefined && stamps.fresh && !stamps.isDistant;
     const offered = last === undefined ? offer?.slots : undefined;
     const ballot = rules.ballot({ holderId, value, ttlMs, stamp, entry, ticket, plain }, last, offered);
     const attempt = new Attempt(parts, rules, ballot, startedAt, limits);
     const replies = await quorum.broadcast(attempt);
-    releaseKept?.();
-    releaseKept = undefined;
+    releaseReserved?.();
+    releaseReserved = undefined;
     const outcome = rules.outcome(replies, ballot);
     if (outcome.kind === 'won') {
-      // Else the next acquire could win a majority of nodes that do not know the limit yet.
+      // Otherwise the next acquire could win a majority of nodes that do not know the limit yet.
       await rules.corrected?.(ballot);
       return rules.won(ballot, replies, startedAt);
     }
     attempt.failed();
-    const isOver = limits.unwanted?.() === true;
+    const isAbandoned = limits.unwanted?.() === true;
     const retriesNow =
-      outcome.kind === 'stale' && !isOver && stale++ < most.stale && clock.now() < limits.deadlineAt;
+      outcome.kind === 'stale' &&
+      !isAbandoned &&
+      stale++ < maxRetries.stale &&
+      clock.now() < limits.deadlineAt;
     // The votes and reservations stay in place, so nobody can raise the fences before the next attempt arrives.
     if (retriesNow)
-      releaseKept = () => takeBack(parts, rules, { ...ballot, entry: undefined }, replies, false);
-    else takeBack(parts, rules, ballot, replies, isOver);
+      releaseReserved = () => rollBack(parts, rules, { ...ballot, entry: undefined }, replies, false);
+    else rollBack(parts, rules, ballot, replies, isAbandoned);
     last = replies;
     if (outcome.kind !== 'unreachable') limits.refused?.();
     above = Math.max(above, outcome.above);
@@ -97,7 +100,7 @@ export async function contest<B extends Ballot, V>(
     }
     const delay = splitDelayMs(splits, clock.now() - startedAt, stamps.roundTripMs);
     const isTooLate = clock.now() + delay + stamps.roundTripMs >= limits.deadlineAt;
-    if (outcome.kind === 'held' || splits++ >= most.splits || isTooLate) {
+    if (outcome.kind === 'held' || splits++ >= maxRetries.splits || isTooLate) {
       const { foreign } = outcome;
       if (entry === undefined) return { status: 'busy', remainingMs: outcome.remainingMs, foreign };
       const remainingMs = outcome.kind === 'held' ? outcome.remainingMs : FREE_MS;
@@ -115,8 +118,8 @@ export async function contest<B extends Ballot, V>(
   }
 }
 
-/** Takes a failed attempt back at every node except those that certainly refused. */
-function takeBack<B extends Ballot, V>(
+/** Rolls back a failed attempt on every node except those that certainly refused. */
+function rollBack<B extends Ballot, V>(
   parts: QuorumParts,
   rules: Rules<B, V>,
   ballot: B,
@@ -133,8 +136,8 @@ function takeBack<B extends Ballot, V>(
 }
 
 /**
- * Deletes the lock at a node and puts the waiter back at its earlier place in the queue. If the waiter has left in the meantime, its place
- * is removed again, since the script may be sent a second time after the waiter's release. Never rejects.
+ * Deletes the lock on a node and requeues the waiter at its old position. If the waiter has left in the meantime, its entry is removed
+ * again, since the script may be resent after the waiter's release. Never rejects.
  */
 async function retract<B extends Ballot, V>(
   { quorum, pendingCalls }: QuorumParts,

@@ -1,4 +1,4 @@
-/** `forceRelease` over a quorum: releases somebody else's lease at all nodes. */
+/** `forceRelease` over a quorum: releases somebody else's lease on all nodes. */
 import type { Subject } from '../../errors.ts';
 import { tokenIn } from '../../protocol/holder-id.ts';
 import type { CallLimits, ReleaseReply } from '../store.ts';
@@ -6,7 +6,7 @@ import type { Quorum } from './quorum.ts';
 import { never, valuesOf, verdict } from './votes.ts';
 
 export interface Forced {
-  /** The lease's value at this node; `undefined` if it has none. The release compares it again. */
+  /** The lease's value on this node; `undefined` if it has none. The release compares it again. */
   valueAt(node: number, limits: CallLimits): Promise<string | undefined>;
   /** The lease to release; `undefined` = the one that most nodes have. */
   readonly fencingToken: number | undefined;

@@ -12,8 +12,7 @@ export class QuorumNode {
   /** When the first request since its last reply was sent. */
   unansweredSince: number | undefined;
   /**
-   * The server's `run_id`, by which a server that was passed twice is found. `undefined` until it is known, or if the user may not ask for
-   * it.
+   * The server's `run_id`, which detects a server that was passed twice. `undefined` until it is known, or without permission to read it.
    */
   runId: string | undefined;
   private identifying: Promise<void> | undefined;

@@ -1,12 +1,12 @@
 /**
  * Votes, renewals and top-ups that a node has not replied to yet. If the attempt fails or the lease is released in the meantime, a late yes
- * has to be given back: if a node does not know a script, the script is resent, and may then run after the release.
+ * has to be released: if a node has not cached a script, the script is resent, and may then run after the release.
  */
 import { type Registered, Registry } from '../../util/registry.ts';
 
 export class PendingCall implements Registered {
   place = -1;
-  /** The attempt was taken back, or the lease was released: give back a late yes. */
+  /** The attempt was rolled back, or the lease was released: undo a late yes. */
   ended = false;
   /** The whole acquire is over: also leave the queue. */
   over = false;

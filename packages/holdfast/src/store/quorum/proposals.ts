@@ -1,6 +1,6 @@
 /**
  * For each waiter, the highest stamp that it has proposed, and whether it was granted the lock. A release may grant the lock to a waiter
- * while its own attempt is in flight, and the attempt may then change or take back the grant at some nodes. Two rules prevent that: a grant
+ * while its own attempt is in flight, and the attempt may then change or roll back the grant on some nodes. Two rules prevent that: a grant
  * counts only if its token is greater than the waiter's last proposal, and after such a grant the waiter makes no further proposal.
  */
 interface Proposal {
@@ -9,21 +9,21 @@ interface Proposal {
 }
 
 /** A bound, since a lease that was lost and never released leaves its entry behind. */
-const MAX_KEPT = 10_000;
-/** For how many waiters that are done Holdfast remembers how to give back a late grant. */
-const MAX_OVER = 1_000;
+const MAX_PROPOSALS = 10_000;
+/** The maximum number of finished waiters whose late grants can still be released. */
+const MAX_FINISHED = 1_000;
 
 export class Proposals {
   private readonly all = new Map<string, Proposal>();
   private readonly over = new Map<string, (node: number) => void>();
 
-  /** Notes a new proposal. Returns false if the waiter must not make it, because it has been granted the lock. */
+  /** Records a new proposal. Returns false if the waiter must not make it, because it has been granted the lock. */
   propose(holderId: string, stamp: number): boolean {
     const known = this.all.get(holderId);
     if (known?.granted === true) return false;
     if (known !== undefined) known.stamp = stamp;
     else this.all.set(holderId, { stamp, granted: false });
-    dropOldest(this.all, MAX_KEPT);
+    dropOldest(this.all, MAX_PROPOSALS);
     return true;
   }
 
@@ -36,24 +36,24 @@ export class Proposals {
     if (known !== undefined) known.granted = true;
   }
 
-  /** The grant was given back or has to be confirmed, so the waiter may propose again. */
+  /** The grant was released or has to be confirmed, so the waiter may propose again. */
   declined(holderId: string): void {
     const known = this.all.get(holderId);
     if (known !== undefined) known.granted = false;
   }
 
-  /** @param giveBack called if a node grants it something afterwards, because a late command had put it back into that node's queue */
-  ended(holderId: string, giveBack: (node: number) => void): void {
+  /** @param release called if a node grants it something afterwards, because a late command had put it back into that node's queue */
+  ended(holderId: string, release: (node: number) => void): void {
     this.all.delete(holderId);
-    this.over.set(holderId, giveBack);
-    dropOldest(this.over, MAX_OVER);
+    this.over.set(holderId, release);
+    dropOldest(this.over, MAX_FINISHED);
   }
 
-  /** Returns true if this waiter is done, and then gives back what the node has granted to it. */
+  /** Returns true if this waiter is done, and then releases what the node has granted to it. */
   isOver(holderId: string, node: number): boolean {
-    const giveBack = this.over.get(holderId);
-    giveBack?.(node);
-    return giveBack !== undefined;
+    const release = this.over.get(holderId);
+    release?.(node);
+    return release !== undefined;
   }
 }
 

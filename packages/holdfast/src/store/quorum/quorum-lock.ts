@@ -1,5 +1,5 @@
 /**
- * A lock that is held at a majority of independent servers: Redlock (S. Sanfilippo, "Distributed Locks with Redis"), with fencing tokens.
+ * A lock that is held on a majority of independent servers: Redlock (S. Sanfilippo, "Distributed Locks with Redis"), with fencing tokens.
  * Each attempt proposes a stamp, and a node accepts it only if it is greater than every stamp that it accepted before. Any two majorities
  * have a node in common, so a later lease has the greater token, whatever the clocks say, as long as the nodes keep their data.
  */
@@ -112,7 +112,7 @@ export class QuorumLock implements StoredLock {
     };
   }
 
-  /** A renewal counts only with a majority. After that, nodes that have lost the lease get it back. */
+  /** A renewal needs a majority. After that, the lease is restored on nodes that have lost it. */
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const nodeLimits = this.quorum.nodeLimits(limits);
     const renewed = (reply: RenewReply) => reply === 'renewed';
@@ -154,7 +154,7 @@ export class QuorumLock implements StoredLock {
   }
 }
 
-/** `yours` if a release had already kept the lock for this waiter at some node. */
+/** `yours` if a release had already reserved the lock for this waiter on some node. */
 function grantOf(
   { stamp, ttlMs }: Ballot,
   replies: readonly NodeReply<Vote>[],

@@ -1,6 +1,6 @@
 /**
  * A semaphore over a quorum. It has `limit` numbered slots, and each slot is a lock that a majority has to grant. It would be wrong to
- * count permits at each node and ask a majority whether one is free: with three nodes and a limit of 2, messages in the wrong order would
+ * count permits on each node and ask a majority whether one is free: with three nodes and a limit of 2, messages in the wrong order would
  * admit 3 holders.
  */
 
@@ -57,7 +57,7 @@ export class QuorumSemaphore implements StoredSemaphore {
     return new QuorumPermits(this, count);
   }
 
-  /** Sets the limit at a majority. If two calls cross, the later one counts. */
+  /** Sets the limit on a majority. Of two concurrent calls, the later one wins. */
   async setLimit(limit: number, limits: CallLimits): Promise<void> {
     const { quorum } = this.parts;
     if (limit > MAX_SLOTS) throw tooManySlots(limit);
@@ -97,7 +97,7 @@ export class QuorumSemaphore implements StoredSemaphore {
     return at(this.nodes, index);
   }
 
-  /** Collects what the nodes say about the limit in one attempt, and corrects nodes that have another one. */
+  /** Collects the limits that the nodes report in one attempt, and repairs nodes that disagree. */
   storedLimits(): StoredLimits {
     const { quorum } = this.parts;
     const correct = (node: number, { stamp, ...its }: LimitSetting) => {
@@ -194,7 +194,7 @@ class QuorumPermits implements Acquirable {
     return (i: number, value: string, its: CallLimits) => this.semaphore.node(i).unadopt(from, value, its);
   }
 
-  /** Each slot needs a majority of its own. After that, nodes that have lost some of the slots get them back. */
+  /** Each slot needs a majority of its own. After that, the slots are restored on nodes that have lost them. */
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
     const { quorum } = this.semaphore.parts;
     const nodeLimits = quorum.nodeLimits(limits);

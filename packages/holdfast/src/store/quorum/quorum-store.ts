@@ -55,7 +55,7 @@ export class QuorumStore implements Store {
     return new QuorumSemaphore(name, this.parts, nodes, rules);
   }
 
-  /** Not possible: no node knows who reads at the others, so admitting readers together, an upgrade or a downgrade could not be one step. */
+  /** Unsupported: no node knows the other nodes' readers, so admitting a group of readers, upgrading and downgrading could not be atomic. */
   readWrite(name: string): StoredReadWrite {
     throw argumentError(
       `read-write lock ${quote(name)}: needs one server (standalone, Sentinel or Cluster) and is not supported over a quorum; use lock() or semaphore(), or create an instance with one client`,

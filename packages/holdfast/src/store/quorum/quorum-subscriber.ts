@@ -1,7 +1,7 @@
 /**
- * Subscribes at each node, and combines the nodes' messages. A waiter has the lock when a majority has granted it with the same token. If
- * fewer have, or some nodes only keep the lock for it, the waiter is told to poll. That comes a little after the first message, since the
- * other messages are mostly still on their way.
+ * Subscribes on each node, and combines the nodes' messages. A waiter has the lock when a majority has granted it with the same token. If
+ * fewer have, or some nodes have only reserved the lock for it, the waiter is told to poll. That happens shortly after the first message,
+ * since the others are usually still in flight.
  */
 import type { Subscriber, SubscriberEvents } from '../../clients/client.ts';
 import { type GrantMessage, parseMessage } from '../../protocol/wire-format.ts';
@@ -11,7 +11,7 @@ import type { Quorum } from './quorum.ts';
 import { isClear, verdict } from './votes.ts';
 
 /** How long to wait for the messages of the other nodes after the first one. */
-const OTHERS_MS = 10;
+const COLLECT_MS = 10;
 
 /** The messages of the nodes to one waiter, about one release. */
 interface Collected {
@@ -30,7 +30,7 @@ interface Grants {
   readonly slots: Map<number | undefined, number>;
 }
 
-/** Our own clock in µs. Grants over a quorum use it in place of the server's clock, since each node has another one. */
+/** The local clock in µs. Grants over a quorum use it in place of the server's clock, since each node has its own. */
 export function toUs(ms: number): number {
   return Math.floor(ms * 1000);
 }
@@ -39,7 +39,7 @@ export class QuorumSubscriber implements Subscriber {
   private readonly subscribers: readonly Promise<Subscriber>[];
   private readonly collected = new Map<string, Collected>();
   private closed = false;
-  /** Maps the channel at one node to the combined channel of all nodes. */
+  /** Maps the channel on one node to the combined channel of all nodes. */
   private readonly logical = new Map<string, string>();
 
   constructor(
@@ -127,7 +127,7 @@ export class QuorumSubscriber implements Subscriber {
       if (!collected.granted && !this.closed) poll();
     };
     const collected: Collected = { nodes: new Set(), grants: new Map(), granted: false, forget };
-    const timer = setTimeout(forget, OTHERS_MS).unref();
+    const timer = setTimeout(forget, COLLECT_MS).unref();
     this.collected.set(holderId, collected);
     return collected;
   }

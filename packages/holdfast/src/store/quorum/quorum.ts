@@ -14,8 +14,8 @@ import { majorityOf, type NodeReply, verdict } from './votes.ts';
 
 /** A node has at least this long for its vote, however short the ttl is. */
 const MIN_NODE_MS = 50;
-/** For commands that give things back after the caller's deadline: only the node's own deadline counts. */
-const FOR_EVER: CallLimits = { deadlineAt: Number.POSITIVE_INFINITY };
+/** For cleanup commands after the caller's deadline: only the node's own deadline applies. */
+const NO_DEADLINE: CallLimits = { deadlineAt: Number.POSITIVE_INFINITY };
 /** At the first use, wait this long for all nodes to identify themselves, so that a server that was passed twice is found. */
 const IDENTIFY_GRACE_MS = 100;
 
@@ -43,14 +43,14 @@ export class Quorum {
     return Math.min(deadlineAt, this.clock.now() + ms);
   }
 
-  nodeLimits(limits = FOR_EVER): CallLimits {
+  nodeLimits(limits = NO_DEADLINE): CallLimits {
     const { unwanted, refused, resent, overlong } = limits;
     return { deadlineAt: this.nodeDeadline(limits), unwanted, refused, resent, overlong };
   }
 
-  /** For giving things back in the background. `untimed`: if a node does not know the script, it is sent even after the deadline. */
+  /** For background cleanup. `untimed`: if a node has not cached the script, it is sent even after the deadline. */
   giveBackLimits(): CallLimits {
-    return { deadlineAt: this.nodeDeadline(FOR_EVER), untimed: true };
+    return { deadlineAt: this.nodeDeadline(NO_DEADLINE), untimed: true };
   }
 
   /** Asks all nodes at once. Resolves as soon as the outcome is decided, or when no node can reply any more. Never rejects. */
@@ -98,7 +98,7 @@ export class Quorum {
     return new QuorumError(subject, this.majority, votes);
   }
 
-  /** Waits before the next try. Throws the error if it is permanent, or the caller's deadline leaves no time for another try. */
+  /** Backs off before a retry. Throws the error if it is permanent, or if the caller's deadline leaves no time to retry. */
   async pauseOrThrow(error: unknown, failures: number, limits: CallLimits): Promise<void> {
     const delay = backoffBefore(limits.deadlineAt - this.clock.now(), failures, RETRY, Math.random());
     if (!isTransient(error) || delay === undefined) throw error;
@@ -119,15 +119,15 @@ export class Quorum {
 
   private readonly identified = (node: QuorumNode, serverUs: number, sentAt: number): void => {
     this.stamps.learn(node.index, serverUs, sentAt);
-    const twin = this.nodes.find(({ runId, index }) => runId === node.runId && index !== node.index);
-    if (node.runId === undefined || twin === undefined) return;
+    const duplicate = this.nodes.find(({ runId, index }) => runId === node.runId && index !== node.index);
+    if (node.runId === undefined || duplicate === undefined) return;
     this.fault ??= argumentError(
-      `clients: ${twin.label} and ${node.label} are the same server (run_id ${node.runId}), which must not vote twice; pass clients of independent servers`,
+      `clients: ${duplicate.label} and ${node.label} are the same server (run_id ${node.runId}), which must not vote twice; pass clients of independent servers`,
     );
   };
 }
 
-/** The pauses before trying again after too many nodes have failed. */
+/** The backoff after too many nodes have failed. */
 const RETRY = { firstMs: 10, maxMs: 250 };
 
 function isPlain(error: Error): boolean {

@@ -1,4 +1,4 @@
-/** Releases a lease, or ends a wait, at all nodes. */
+/** Releases a lease, or ends a wait, on all nodes. */
 
 import type { QueueEntry } from '../../protocol/grant.ts';
 import { valueParts } from '../../protocol/holder-id.ts';
@@ -9,7 +9,7 @@ import { isDecided, valuesOf, verdict } from './votes.ts';
 
 /**
  * Resolves as soon as a majority gives the same reply. With `entry`, the whole acquire is over, so everything that any node has granted to
- * it is given back.
+ * it is released.
  * @param value `holderId:fencingToken`, or the holderId alone of a waiter that gives up
  * @param takenMs see `Acquirable.release`
  */
@@ -23,9 +23,9 @@ export async function releaseOnAllNodes<B extends Ballot, V>(
 ): Promise<ReleaseReply> {
   const [holderId, token] = valueParts(value);
   const over = entry !== undefined;
-  const giveBack = (node: number) =>
+  const releaseLateGrant = (node: number) =>
     void rules.release(node, holderId, quorum.stamps.next(0), quorum.giveBackLimits(), entry).catch(() => {});
-  if (over) proposals.ended(holderId, giveBack);
+  if (over) proposals.ended(holderId, releaseLateGrant);
   else proposals.declined(holderId);
   const named = over ? holderId : value;
   pendingCalls.end(named);

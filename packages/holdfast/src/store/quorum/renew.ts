@@ -1,4 +1,4 @@
-/** Renews a lease at all nodes, and gives it back to nodes that have lost it (a top-up). */
+/** Renews a lease on all nodes, and restores it on nodes that have lost it (a top-up). */
 
 import type { PendingCall } from './pending-calls.ts';
 import type { QuorumParts } from './rules.ts';
@@ -35,7 +35,7 @@ export async function renewOnAllNodes<T, C>(
     void byMajority.then((confirmed) => renewal.lacks(reply, confirmed) && topUp(node, confirmed, call));
     return reply;
   };
-  /** If the lease is released while the top-up is in flight, the node gives it back again. */
+  /** If the lease is released while the top-up is in flight, it is released on that node again. */
   const topUp = (node: number, confirmed: C, { ended }: PendingCall) => {
     if (ended) return;
     const own = pendingCalls.begin(value, 1);

@@ -15,7 +15,7 @@ export function tooManySlots(limit: number): RangeError {
   );
 }
 
-/** The slots that at least `least` nodes name (default: a majority), the lowest first. */
+/** The slots that at least `least` nodes report (default: a majority), in ascending order. */
 export function proposed<V>(
   replies: readonly NodeReply<V>[],
   slotsOf: (vote: V) => readonly number[],
@@ -28,7 +28,7 @@ export function proposed<V>(
   return enough.sort((a, b) => a - b);
 }
 
-/** The limit that counts for this attempt. If the semaphore is new to all nodes, it is the caller's limit. */
+/** The effective limit for this attempt. If the semaphore is new to all nodes, it is the caller's limit. */
 export function limitOf(replies: readonly NodeReply<SlotsVote>[]): number | undefined {
   const votes = valuesOf(replies);
   const counts = countingLimit(
@@ -45,12 +45,12 @@ export function wonSlots(replies: readonly NodeReply<SlotsVote>[]): number[] {
   );
 }
 
-/** The slots that a majority has accepted or calls free. */
+/** The slots that a majority has accepted or reports as free. */
 function possible(replies: readonly NodeReply<SlotsVote>[]): number[] {
   return belowLimit(replies, proposed(replies, availableSlots));
 }
 
-/** The slots that a majority keeps for the next attempt. */
+/** The slots that a majority has reserved for the next attempt. */
 export function keptSlots(replies: readonly NodeReply<SlotsVote>[]): number[] {
   return belowLimit(
     replies,
@@ -64,8 +64,8 @@ function belowLimit(replies: readonly NodeReply<SlotsVote>[], slots: number[]): 
   return slots.filter((slot) => slot < limit);
 }
 
-/** True if a node has voted by another limit: then its reply does not show which slots are free. */
-function misled(replies: readonly NodeReply<SlotsVote>[]): boolean {
+/** True if a node has voted with a different limit, so that its reply does not show which slots are free. */
+function hasLimitMismatch(replies: readonly NodeReply<SlotsVote>[]): boolean {
   const limit = limitOf(replies);
   return valuesOf(replies).some((vote) => vote.limit !== limit);
 }
@@ -124,19 +124,18 @@ export function slotsOutcome(replies: readonly NodeReply<SlotsVote>[], ballot: S
   // A majority has room, but in different slots.
   if (votes.filter(({ reserved }) => reserved.length >= ballot.permits).length >= majority)
     return outcome('split');
-  return outcome('held', firstEnd(votes, majority));
+  return outcome('held', nextExpiryMs(votes, majority));
 }
 
-/** In how many ms the first lease has ended at a majority; -2 if no node knows an end. */
-function firstEnd(votes: readonly SlotsVote[], majority: number): number {
+/** The ms until the first lease has expired on a majority; -2 if no node reports an expiry. */
+function nextExpiryMs(votes: readonly SlotsVote[], majority: number): number {
   const ends = votes.map(({ remainingMs }) => remainingMs).filter((ms) => ms >= 0);
   return ends.sort((a, b) => a - b)[Math.min(majority, ends.length) - 1] ?? -2;
 }
 
 /**
- * The slots to request. The first attempt takes random ones, so that callers at the same time mostly request different slots. Later
- * attempts take slots that the last replies call free. If the caller does not know the limit, the first attempt requests none, and learns
- * which are free.
+ * The slots to request. The first attempt picks random ones, so that concurrent callers rarely collide. Later attempts pick slots that were
+ * last reported free. If the caller does not know the limit, the first attempt requests none, and learns which are free.
  */
 export function chosenSlots(
   permits: number,
@@ -144,11 +143,11 @@ export function chosenSlots(
   last: readonly NodeReply<SlotsVote>[] | undefined,
 ): readonly number[] {
   const all = (count = 0) => Array.from({ length: count }, (_, slot) => slot);
-  const from = last === undefined ? all(limit) : misled(last) ? all(limitOf(last)) : possible(last);
+  const from = last === undefined ? all(limit) : hasLimitMismatch(last) ? all(limitOf(last)) : possible(last);
   return shuffled(from, permits);
 }
 
-/** `count` random elements: a Fisher-Yates shuffle that stops after them. */
+/** `count` random elements, by a partial Fisher-Yates shuffle. */
 function shuffled(slots: readonly number[], count: number): number[] {
   const all = [...slots];
   const most = Math.min(count, all.length);

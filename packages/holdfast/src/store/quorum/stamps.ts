@@ -19,8 +19,8 @@ interface Reading {
   readonly readAt: number;
   readonly sentAt: number;
   /**
-   * The node's clock minus our own: the greatest difference of the last second. Every reply makes it look smaller by the time that it was
-   * on its way or waited to be read, so the greatest is the closest.
+   * The node's clock offset: the maximum observed in the last second. Each reply underestimates it by its latency, so the maximum is the
+   * most accurate.
    */
   readonly aheadUs: number;
   readonly aheadSince: number;
@@ -39,10 +39,10 @@ export class Stamps {
     private readonly majority: number,
   ) {}
 
-  /** Notes a reading of a node's clock that has just arrived. Its request was sent at `sentAt`. */
+  /** Records a reading of a node's clock that has just arrived. Its request was sent at `sentAt`. */
   learn(node: number, serverUs: number, sentAt: number): void {
     const readAt = this.clock.now();
-    const aheadUs = serverUs - oursInUs(readAt);
+    const aheadUs = serverUs - localUs(readAt);
     const before = this.readings.get(node);
     const better =
       before !== undefined && before.aheadUs > aheadUs && readAt - before.aheadSince < MAX_AGE_MS;
@@ -81,13 +81,13 @@ export class Stamps {
 
   /** A stamp that is greater than `above` and all earlier ones. */
   next(above: number): number {
-    const median = Math.floor(this.aheadUs + oursInUs(this.clock.now()));
+    const median = Math.floor(this.aheadUs + localUs(this.clock.now()));
     this.last = Math.max(this.last + 1, above + 1, median);
     return this.last;
   }
 }
 
 /** Our clock in µs, slowed down by the possible drift, so that the estimate never gets ahead of the node's clock. */
-function oursInUs(ms: number): number {
+function localUs(ms: number): number {
   return ms * 1000 * (1 - DRIFT);
 }

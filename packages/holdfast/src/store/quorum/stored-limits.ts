@@ -6,8 +6,8 @@
 import type { LimitSetting, SlotsVote } from '../redis/redis-slots.ts';
 
 /**
- * Chooses which of the nodes' limits counts: the one with the highest version; among these, the one that was set last; if nobody has set
- * one, that of the majority.
+ * Chooses the authoritative limit: the one with the highest version; among these, the one that was set last; if none was set explicitly,
+ * the majority's.
  */
 export function countingLimit(
   settings: readonly (LimitSetting | undefined)[],
@@ -54,7 +54,7 @@ export class StoredLimits {
     return vote;
   }
 
-  /** Resolves with true if a node has voted by a wrong limit, or without one, after it has been sent the right one. */
+  /** Resolves with true if a node has voted with a wrong or missing limit, once it has been sent the right one. */
   async corrected(): Promise<boolean> {
     await Promise.all(this.corrections.values());
     return this.corrections.size > 0;

@@ -16,7 +16,7 @@ export function valuesOf<T>(replies: readonly NodeReply<T>[]): T[] {
   return values;
 }
 
-/** True if a majority of the nodes `says` yes, false if that is no longer possible, `undefined` while it is open. */
+/** True if a majority of the nodes `says` yes, false if that is no longer possible, `undefined` while undecided. */
 export function verdict<T>(
   replies: readonly NodeReply<T>[],
   says: (value: T) => boolean,
@@ -32,7 +32,7 @@ export function verdict<T>(
   return yes + open < majority ? false : undefined;
 }
 
-/** Whether the other replies need not be waited for: a majority says yes; or none can any more, and a majority has replied. */
+/** Whether the vote is decided: a majority says yes; or that has become impossible, and a majority has replied. */
 export function isDecided<T>(replies: readonly NodeReply<T>[], says: (value: T) => boolean): boolean {
   const reported = verdict(replies, says);
   return reported === true || (reported === false && majoritySettled(replies));
@@ -117,7 +117,7 @@ export interface QueuePosition {
   readonly isNew: boolean;
 }
 
-/** The waiter's rank: the smallest number such that at a majority of the nodes, no more waiters than that are ahead of it. */
+/** The waiter's rank: the smallest number such that on a majority of the nodes, no more waiters than that are ahead of it. */
 export function positionOf(places: readonly QueuePosition[], nodes: number): QueuePosition {
   const majority = majorityOf(nodes);
   const ranks = places.map(({ rank }) => rank).sort((a, b) => a - b);
@@ -126,9 +126,9 @@ export function positionOf(places: readonly QueuePosition[], nodes: number): Que
 }
 
 /**
- * The holders that have a majority of the nodes. `undefined` if that is not certain: a holder may have the missing votes at nodes that did
+ * The holders that have a majority of the nodes. `undefined` if that is not certain: a holder may have the missing votes on nodes that did
  * not reply, or several holders have some nodes each, and none a majority.
- * @param reported the holders at each node that replied
+ * @param reported the holders on each node that replied
  */
 export function holdersByMajority(
   reported: readonly (readonly string[])[],
