@@ -14,7 +14,7 @@ export interface Finding {
   readonly title: string;
   readonly why: string;
   readonly fix: string;
-  /** A command that shows how it breaks. */
+  /** A command that demonstrates the failure. */
   readonly shown: string;
   /** Absent in production code. */
   readonly context?: Context;

@@ -1,7 +1,7 @@
 /** The program behind `holdfast review`. */
 import { main } from './program.ts';
 
-// `holdfast review | head`: whoever reads has seen enough.
+// `holdfast review | head`: the reader has closed the pipe.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   process.exit(0);

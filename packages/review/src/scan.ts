@@ -45,7 +45,7 @@ export async function scan(
   const files = await findFiles(paths, exclude);
   const { sources, lines, skipped } = await load(files, (done) => progress?.('reading', done, files.length));
   let analysed = 0;
-  // Apart, so that a mock does not resolve a call in production code, and a test's cleanup is not taken for a release.
+  // Analysed separately, so that a mock does not resolve a call in production code, and a test's cleanup is not mistaken for a release.
   const verdicts = groupBy(sources, ({ context }) => context)
     .flatMap((group) => reviewSources(group, () => progress?.('analysing', analysed++, sources.length)))
     .sort(byLocation);
@@ -99,13 +99,13 @@ function reviewSources(sources: readonly Source[], onUnit: () => void): Verdict[
   );
 }
 
-/** Commands that give Redis away in a file that does not name it. */
+/** Commands that identify Redis in a file that does not mention it. */
 const COMMANDS =
   /\b(setnx|p?setex|getset|p?expire|[zs]add|zrem|b?[lr]pop|(in|de)cr(by)?|evalsha)\(|['"]nx['"]|\bnx[:=]/i;
 
 type Found = Violation & { readonly sure: Confidence };
 
-/** Each once, also if several locks share a release. */
+/** Deduplicated, since several locks may share a release. */
 function violationsOf(verdicts: readonly Verdict[]): Found[] {
   const all = verdicts.flatMap((verdict) =>
     verdict.violations.map(

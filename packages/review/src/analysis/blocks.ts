@@ -1,4 +1,4 @@
-/** Code that runs within something else: the body of `with`, `using` or `try (…)`, and the block that `yield` runs. */
+/** Scoped blocks: the body of `with`, `using` or `try (…)`, and the block that `yield` runs. */
 import type { Code, Fn } from '../syntax/code.ts';
 import { methodOf, resolveCallee } from './callee.ts';
 import type { Interpreter } from './interpreter.ts';
@@ -19,13 +19,13 @@ export function using(
   const body: Code = rest.length > 0 ? { ...code, resources: rest } : code.body;
   if (resource === undefined) return interpreter.run(body, state, scope);
   const { line } = code;
-  // A function with `yield`: the body runs there.
+  // In a generator, the body runs at the `yield`.
   if (resource.value.is === 'call') {
     const fn = resolveCallee(interpreter.symbols, resource.value, undefined, scope)?.fn;
     if (fn?.decorators.some((one) => /contextmanager/.test(one))) {
       const name = resource.name?.is === 'name' ? [{ name: resource.name.name }] : [];
       const inside: Fn = { name: '', parameters: name, body, line, unit: scope.unit, decorators: [] };
-      // By a name that no parameter has.
+      // Passed under a name that cannot clash with a parameter.
       const block = { name: 'with', value: { is: 'function', fn: inside, line } as Code };
       const call: Code = { ...resource.value, args: [...resource.value.args, block] };
       return interpreter.run(call, state, scope);

@@ -113,11 +113,11 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
 function errorIs(error: Value & { is: 'error' }, other: Value): Branch {
   const isNil = other.is === 'unknown' && /nil$/i.test(other.name);
   if (isNil) return { yes: error.nil === true };
-  // Whatever else it is compared with: it is there.
+  // The error is present, so it equals nothing else that it may be compared with.
   return { yes: false, failed: !error.nil };
 }
 
-/** What `ttl == -1`, `ttl < 0`, `ttl == 0` say; TTL returns -1 for a key without expiry. */
+/** Interprets `ttl == -1`, `ttl < 0` and `ttl == 0`. TTL returns -1 for a key without expiry. */
 function remaining(value: Value & { is: 'remaining' }, op: string, limit: Value): readonly Branch[] {
   const number = limit.is === 'constant' ? limit.value : undefined;
   const holds = (ttl: number | null): boolean => {
@@ -133,7 +133,7 @@ function remaining(value: Value & { is: 'remaining' }, op: string, limit: Value)
       what: 'remaining',
       key: value.key,
       endless: endless === yes && running !== yes,
-      // Neither a running lock nor one without expiry comes here.
+      // This branch is unreachable for a held lock, with or without an expiry.
       never: endless !== yes && running !== yes && !number,
     },
   }));

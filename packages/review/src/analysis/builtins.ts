@@ -17,7 +17,7 @@ const CONVERSIONS = new Set(
     /\s+/,
   ),
 );
-/** Nothing that a lock would guard. */
+/** Calls that never count as protected work. */
 const LOGGING =
   /^(log|logger|console|print|println|printf|puts|echo|warn|warning|info|debug|error|trace|fatal|notice|sleep|exit|len|count|isinstance|append|push|super|require|include|panic|errorf|printstacktrace|error_log|capture_?exception)$/i;
 const LOGGER =
@@ -53,8 +53,8 @@ export function known(name: string, of: Value | undefined, args: readonly Arg[])
     return values[0]?.is === 'constant' ? values[0] : unknown('a duration');
   const formatted = format(name, of, values);
   if (formatted !== undefined) return formatted;
-  const small = name.replace(/Async$/, '').toLowerCase();
-  if (CONVERSIONS.has(small)) return converted(of, values);
+  const lowerName = name.replace(/Async$/, '').toLowerCase();
+  if (CONVERSIONS.has(lowerName)) return converted(of, values);
   // Other calls that receive a token or a time may be the protected work.
   const inputs =
     /hash|md5|sha|hex|base64|encode|format|str|token|time|date|marshal/i.test(whole) ||
@@ -74,7 +74,7 @@ export function known(name: string, of: Value | undefined, args: readonly Arg[])
 
 const clockUnless = (of: Value | undefined): Value => (of?.is === 'server clock' ? of : { is: 'clock' });
 
-/** Of the receiver, or of its first argument: `String.valueOf(x)`, `x.toString()`. */
+/** Converts the receiver or the first argument: `String.valueOf(x)`, `x.toString()`. */
 function converted(of: Value | undefined, values: readonly Value[]): Value | undefined {
   const given = values.find((one) => plain(one).is !== 'constant') ?? values[0];
   if (of === undefined) return given;
@@ -86,27 +86,27 @@ function converted(of: Value | undefined, values: readonly Value[]): Value | und
 }
 
 function format(name: string, of: Value | undefined, values: readonly Value[]): Value | undefined {
-  const small = name.toLowerCase();
-  if (/^(sprintf|format|formatted|vsprintf)$/.test(small)) {
+  const lowerName = name.toLowerCase();
+  if (/^(sprintf|format|formatted|vsprintf)$/.test(lowerName)) {
     const own = of?.is === 'constant' && typeof of.value === 'string' ? of : undefined;
     const [pattern, ...rest] = own ? [own, ...values] : values;
-    if (small === 'format' && of?.is === 'text') return of;
+    if (lowerName === 'format' && of?.is === 'text') return of;
     if (pattern?.is !== 'constant' || typeof pattern.value !== 'string') return undefined;
     return filled(pattern.value, rest);
   }
-  if (/^(join|implode)$/.test(small)) {
+  if (/^(join|implode)$/.test(lowerName)) {
     const lists = [...(of ? [of] : []), ...values];
     const list = lists.find((one) => one.is === 'list');
     if (list?.is !== 'list') return undefined;
     const between = lists.find((one) => one.is === 'constant') ?? text(',');
     return { is: 'text', parts: list.items.flatMap((one, i) => (i === 0 ? [one] : [between, one])) };
   }
-  if (small === 'concat' && of?.is === 'list') return { is: 'list', items: [...of.items, ...values] };
-  if (small === 'concat' && of !== undefined) return { is: 'text', parts: [of, ...values] };
+  if (lowerName === 'concat' && of?.is === 'list') return { is: 'list', items: [...of.items, ...values] };
+  if (lowerName === 'concat' && of !== undefined) return { is: 'text', parts: [of, ...values] };
   return undefined;
 }
 
-/** `lock:%s`, `lock:{}`, `lock:{0}` with their values. */
+/** Interpolates a format string: `lock:%s`, `lock:{}`, `lock:{0}`. */
 export function filled(pattern: string, values: readonly Value[]): Value {
   const rest = values.flatMap((one) => (one.is === 'list' ? one.items : [one]));
   const parts = pattern.split(/(%[-0-9.]*[a-zA-Z]|\{\w*(?::[^}]*)?\})/);
@@ -118,17 +118,17 @@ export function filled(pattern: string, values: readonly Value[]): Value {
   };
 }
 
-/** `x.equals(y)`, `hash_equals(x, y)`: what is compared. */
+/** The operands of `x.equals(y)` or `hash_equals(x, y)`. */
 export function compared(
   name: string,
   of: Value | undefined,
   args: readonly Arg[],
 ): readonly [Value, Value] | undefined {
   const values = args.map(({ value }) => value);
-  const small = name.toLowerCase();
+  const lowerName = name.toLowerCase();
   if (
     !/^(equals|equalsignorecase|eql\?|hash_equals|compare_digest|timingsafeequal|sequenceequal|equal|contentequals|isequal|deepequal|secure_compare)$/.test(
-      small,
+      lowerName,
     )
   )
     return undefined;
@@ -142,17 +142,17 @@ export function presence(
   of: Value | undefined,
   args: readonly Arg[],
 ): { readonly of: Value; readonly when: boolean } | undefined {
-  const small = name.toLowerCase();
+  const lowerName = name.toLowerCase();
   const value = args[0]?.value ?? of ?? NULL;
   if (
     /^(ispresent|hasvalue|isset|present\?|istrue|any\?|boolval|isnotblank|isnotempty|nonnull|hastext|isnotnull)$/.test(
-      small,
+      lowerName,
     )
   )
     return { of: value, when: true };
   if (
     /^(isempty|isnull|is_null|nil\?|blank\?|empty\?|empty|isnullorempty|isnullorwhitespace|isfalse|isblank|iszero|isnil)$/.test(
-      small,
+      lowerName,
     )
   )
     return { of: value, when: false };

@@ -96,7 +96,7 @@ function byReceiver(
     return near.find((fn) => fn.parameters.length === call.args.length) ?? near[0];
   };
   const isCommand = verbOf(call.name) !== undefined;
-  // `redis.set(…)` is the client's, also in a project that has a redis.js.
+  // `redis.set(…)` is a client call, even in a project that has a redis.js.
   if (isCommand && types.some((type) => /^(redis|jedis|(redis)?client|conn)$/.test(type))) return undefined;
   const typed = callable.filter(({ owner, unit }) =>
     [owner?.name ?? '', ...(owner?.parents ?? []), basename(unit.path).replace(/\.\w+$/, '')].some(

@@ -1,6 +1,6 @@
 /**
- * What a call does. It may run a function of these files (`invoke.ts`), send a command (`send.ts`), use a lock that a library has made
- * (`library-lock.ts`), or be known from the language (`language-call.ts`). Anything else counts as work (`work.ts`).
+ * Evaluates a call. It may run a function in the reviewed files (`invoke.ts`), send a command (`send.ts`), use a library's lock
+ * (`library-lock.ts`), or be a standard library call (`language-call.ts`). Anything else counts as work (`work.ts`).
  */
 
 import type { Call, Code } from '../syntax/code.ts';
@@ -11,14 +11,14 @@ import { groupOf, isEnd } from './group.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invoke, invokeValue } from './invoke.ts';
 import { languageCall } from './language-call.ts';
-import { lockMade } from './library.ts';
+import { libraryLockOf } from './library.ts';
 import { useLibraryLock } from './library-lock.ts';
 import { entry } from './operators.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { NO_EVENTS, set } from './scope.ts';
 import { type Script, scriptArguments, scriptOf } from './script.ts';
-import { yesAfterError } from './tries.ts';
+import { successAfterError } from './tries.ts';
 import { type Arg, FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value.ts';
 import { CALLBACK } from './work.ts';
 
@@ -73,7 +73,7 @@ function callWith(
     return on(
       NULL,
       set(
-        yesAfterError(interpreter, args[0]?.value ?? NULL, state, scope, line),
+        successAfterError(interpreter, args[0]?.value ?? NULL, state, scope, line),
         callee.slot,
         args[0]?.value ?? NULL,
       ),
@@ -115,7 +115,7 @@ function callWith(
   }
   const receiver = of && RUNS.test(name) ? scriptOf(of) : undefined;
   if (receiver !== undefined) return runScript(receiver);
-  // A script stays the script on its way through readers and streams.
+  // A script propagates through readers and streams.
   if (of?.is === 'made' && scriptOf(of) !== undefined) return on(of);
   const file =
     /script|lua/i.test(name) && args.length === 1
@@ -138,11 +138,11 @@ function callWith(
   }
   if (/^(opsFor\w+|bound\w*Ops)$/.test(name)) return on({ is: 'made', name, args, line });
   if (call.makes || (/^(python|kotlin)$/.test(language) && call.of === undefined)) {
-    const made = interpreter.symbols.class(name, scope.unit);
-    if (made !== undefined) return on({ is: 'instance', class: made, args, scope });
+    const constructed = interpreter.symbols.class(name, scope.unit);
+    if (constructed !== undefined) return on({ is: 'instance', class: constructed, args, scope });
   }
 
-  const lock = lockMade(name, of, args, language, symbols.usesRedis(scope.unit));
+  const lock = libraryLockOf(name, of, args, language, symbols.usesRedis(scope.unit));
   if (lock !== undefined) {
     const about = [
       { name: 'library', value: { is: 'constant', value: lock.library } as Value },
@@ -163,7 +163,7 @@ function callWith(
   if (isEnd(name, of, state))
     return withCallback(interpreter, interpreter.sender.ends(state, scope), args, scope, line);
 
-  // A transaction that runs only while the value is still one's own.
+  // A transaction that is conditional on still owning the lock.
   if (name === 'StringEqual' && args[0] !== undefined) {
     const key = identity(args[0].value);
     return on(
@@ -288,7 +288,7 @@ function summarised(outcomes: Outcome[], before: State, name: string, args: read
   return [returned.find(({ value }) => value.is === 'text' || value.is === 'random') ?? opaque];
 }
 
-/** `.catch(() => …)`: what it was called on may have thrown. */
+/** `.catch(() => …)`: the receiver may have thrown. */
 function runCatches(interpreter: Interpreter, call: Call, state: State, scope: Scope): Outcome[] {
   const body: Code = call.of as Code;
   const [handler] = call.args;

@@ -86,11 +86,11 @@ const VERBS = new Set(
    eval evalsha locktake lockrelease lockextend`.split(/\s+/),
 );
 const KEYLESS = new Set(['multi', 'exec', 'discard', 'time', 'unwatch']);
-/** Calls that are given a command by its name. */
+/** Methods that take the command name as an argument. */
 const RAW =
   /^(do|docontext|call|pcall|sendcommand|executecommand|execute_command|rawcommand|executeraw|command|execute|send|send_command)$/;
 
-/** `opsForZSet().add(…)`: the same word means another command for each kind of value. */
+/** `opsForZSet().add(…)`: the same method name maps to a different command for each data type. */
 const KINDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   opsforzset: {
     add: 'zadd',
@@ -113,8 +113,8 @@ export function verbOf(name: string): string | undefined {
 }
 
 function lookUpVerb(name: string): string | undefined {
-  const small = name.replace(/(Async|Ctx|Await)$|[_?]/g, '').toLowerCase();
-  const verb = Object.hasOwn(NAMES, small) ? NAMES[small] : small;
+  const lowerName = name.replace(/(Async|Ctx|Await)$|[_?]/g, '').toLowerCase();
+  const verb = Object.hasOwn(NAMES, lowerName) ? NAMES[lowerName] : lowerName;
   return verb !== undefined && VERBS.has(verb) ? verb : undefined;
 }
 
@@ -125,34 +125,34 @@ export function commandOf(
   language: Language,
 ): Command | undefined {
   let args = language === 'go' ? withoutContext(given) : [...given];
-  const small = name.toLowerCase();
+  const lowerName = name.toLowerCase();
   const first = args[0]?.value;
   if (of !== undefined && isLocalCollection(of)) return undefined;
   // A map's delete, and singleflight's Forget.
   if (language === 'go' && (name === 'Forget' || (of === undefined && name === 'delete'))) return undefined;
-  if (RAW.test(small.replace(/async$/, '')) && first !== undefined) {
+  if (RAW.test(lowerName.replace(/async$/, '')) && first !== undefined) {
     const words = args.length === 1 || first.is === 'list' ? flat(args) : args;
     const verb = verbOf(identity(words[0]?.value ?? NULL));
     const raw = verb && /^[A-Za-z]+$/.test(identity(words[0]?.value ?? NULL)) ? verb : undefined;
-    if (raw !== undefined) return made(raw, flat(words.slice(1)));
+    if (raw !== undefined) return buildCommand(raw, flat(words.slice(1)));
   }
   const kind = of?.is === 'made' ? of.name.toLowerCase() : '';
   // boundValueOps(key).setIfAbsent(value)
   if (/^bound\w*ops$/.test(kind) && of?.is === 'made') args = [...of.args, ...args];
   if (of !== undefined && /cache/i.test(identity(of))) {
-    const cached = ofCache(small, args, language);
+    const cached = cacheCommand(lowerName, args, language);
     if (cached !== undefined) return cached;
   }
   const verb =
-    KINDS[kind.replace('bound', 'opsfor').replace(/opsfor(\w+)ops/, 'opsfor$1')]?.[small] ?? verbOf(name);
+    KINDS[kind.replace('bound', 'opsfor').replace(/opsfor(\w+)ops/, 'opsfor$1')]?.[lowerName] ?? verbOf(name);
   if (verb === undefined) return undefined;
-  if (small === 'putifabsent' && verb === 'setnx' && !/redis|cache/i.test(identity(of ?? NULL)))
+  if (lowerName === 'putifabsent' && verb === 'setnx' && !/redis|cache/i.test(identity(of ?? NULL)))
     return undefined;
   // `time()` and `time.time()` are standard library calls.
   if (verb === 'time' && (of === undefined || /^\{?(time|date|datetime|system)/i.test(identity(of))))
     return undefined;
   if (args.length === 0 && !KEYLESS.has(verb)) return undefined;
-  return made(verb, verb === 'set' ? flat(args) : args);
+  return buildCommand(verb, verb === 'set' ? flat(args) : args);
 }
 
 export const COLLECTION =
@@ -167,32 +167,32 @@ function isLocalCollection(value: Value): boolean {
 }
 
 /** The caches of Django, Laravel and Rails, which are used as locks, too. */
-function ofCache(name: string, args: readonly Arg[], language: Language): Command | undefined {
+function cacheCommand(name: string, args: readonly Arg[], language: Language): Command | undefined {
   if (name === 'add' && args.length > 1) {
     // Django's keys live for five minutes by default.
     const byDefault: Arg[] =
       language === 'python' && args.length === 2
         ? [{ name: 'timeout', value: { is: 'constant', value: 300 } }]
         : [];
-    return made('setnx', [...args, ...byDefault]);
+    return buildCommand('setnx', [...args, ...byDefault]);
   }
-  if ((name === 'write' || name === 'put') && args.length > 1) return made('set', args);
-  if (/^(has|exist\?)$/.test(name) && args.length > 0) return made('exists', args);
+  if ((name === 'write' || name === 'put') && args.length > 1) return buildCommand('set', args);
+  if (/^(has|exist\?)$/.test(name) && args.length > 0) return buildCommand('exists', args);
   // The cache may have a default timeout.
   if (name === 'set' && args.length === 2)
-    return made('set', [...args, { value: { is: 'unknown', name: 'timeout', optional: true } }]);
-  if (name === 'read' && args.length > 0) return made('get', args);
+    return buildCommand('set', [...args, { value: { is: 'unknown', name: 'timeout', optional: true } }]);
+  if (name === 'read' && args.length > 0) return buildCommand('get', args);
   return undefined;
 }
 
-function made(verb: string, args: readonly Arg[]): Command {
+function buildCommand(verb: string, args: readonly Arg[]): Command {
   const named = args.findIndex(({ name }) => name === 'key' || name === 'name');
   const at = Math.max(0, named);
   const key = args[at]?.value ?? NULL;
   return { verb, key: keyOf(key), rest: args.filter((_, i) => i !== at) };
 }
 
-/** One key in a list is that key. */
+/** Unwraps a single-element list of keys. */
 function keyOf(value: Value): Value {
   if (value.is === 'list' && value.items.length === 1) return value.items[0] ?? value;
   return value;

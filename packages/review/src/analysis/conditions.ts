@@ -46,7 +46,7 @@ function both(
   asTest: boolean,
 ): Outcome[] {
   return interpreter.after(code.left, state, scope, (value, next) => {
-    // `JSON.parse(stored || '{}')` is still what is stored.
+    // `JSON.parse(stored || '{}')` still counts as the stored value.
     if (!asTest && code.op === '||' && (value.is === 'stored' || value.is === 'count'))
       return [{ how: 'on', value, state: next }];
     if (!asTest && code.op === '||' && value.is === 'unknown' && isFallback(code.right))

@@ -1,4 +1,4 @@
-/** What happens to the keys of a lock, in the order of one path through the code. */
+/** The events on a lock's keys, in execution order along one path. */
 import type { Class, Unit } from '../syntax/code.ts';
 import type { Scope } from './scope.ts';
 import type { Value } from './value.ts';
@@ -11,18 +11,18 @@ export interface Place {
   readonly scope: Scope;
 }
 
-/** The calls that lead there, outermost first. */
+/** The call stack, outermost first. */
 export function callStack({ scope, line }: Place): { readonly scope: Scope; readonly line: number }[] {
-  const way = [{ scope, line }];
+  const stack = [{ scope, line }];
   for (let one = scope; one.caller !== undefined; one = one.caller)
-    way.push({ scope: one.caller, line: one.callLine });
-  return way.reverse();
+    stack.push({ scope: one.caller, line: one.callLine });
+  return stack.reverse();
 }
 
 /** Whether a key expires. `unknown`: it depends on a value that the analysis could not resolve. */
 export type Timeout = 'yes' | 'no' | 'unknown';
 
-export type Got = 'yes' | 'no' | 'error';
+export type AcquireResult = 'yes' | 'no' | 'error';
 
 interface Common extends Place {
   readonly key: string;
@@ -39,7 +39,7 @@ interface Common extends Place {
 export type Event =
   | (Common & {
       readonly what: 'acquire';
-      readonly got: Got;
+      readonly got: AcquireResult;
       readonly timeout: Timeout;
       /** The key is checked and then set by two separate commands. */
       readonly racy?: boolean;
@@ -64,13 +64,13 @@ export type Event =
   | (Common & { readonly what: 'write' | 'swap'; readonly value: Value; readonly timeout: Timeout })
   /** A branch on whether the key exists. */
   | (Common & { readonly what: 'present' | 'absent' })
-  /** The stored value is the one that this process wrote, or is not. */
+  /** A branch on whether the stored value is the one that this process wrote. */
   | (Common & { readonly what: 'compare'; readonly same: boolean })
-  /** The stored value against the time of this process. */
+  /** A comparison of the stored value with the client's clock. */
   | (Common & { readonly what: 'clock' })
-  /** `never`: the code believes that the lock has no expiry, but TTL does not say that so. */
+  /** `never`: the code tests for a missing expiry with a value that TTL does not return in that case. */
   | (Common & { readonly what: 'remaining'; readonly never: boolean; readonly endless: boolean })
-  /** One more in a counter, list or set. */
+  /** An increment of a counter, or an insertion into a list or set. */
   | (Common & { readonly what: 'enter'; readonly how: string; readonly value: Value })
   | (Common & { readonly what: 'leave'; readonly how: string })
   | (Common & { readonly what: 'limit'; readonly same: boolean })

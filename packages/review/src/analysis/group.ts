@@ -4,9 +4,9 @@ import type { State } from './scope.ts';
 import { type Arg, identity, truth, type Value } from './value.ts';
 
 const ATOMIC = /^(multi|transaction|txpipeline|txpipelined|createtransaction|multiexec)$/;
-const TOGETHER = /^(pipeline|pipelined|createbatch|executepipelined|batch)$/;
+const PIPELINED = /^(pipeline|pipelined|createbatch|executepipelined|batch)$/;
 
-export interface Together {
+export interface CommandGroup {
   readonly atomic: boolean;
 }
 
@@ -15,13 +15,13 @@ export function groupOf(
   of: Value | undefined,
   args: readonly Arg[],
   language: Language,
-): Together | undefined {
-  const small = name.replace(/Async$/, '').toLowerCase();
+): CommandGroup | undefined {
+  const lowerName = name.replace(/Async$/, '').toLowerCase();
   if (of === undefined) return undefined;
   // `db.transaction(…)` is a database transaction.
-  if (small === 'transaction' && !/redis|client|valkey|conn/i.test(identity(of))) return undefined;
-  if (ATOMIC.test(small)) return { atomic: true };
-  if (!TOGETHER.test(small)) return undefined;
+  if (lowerName === 'transaction' && !/redis|client|valkey|conn/i.test(identity(of))) return undefined;
+  if (ATOMIC.test(lowerName)) return { atomic: true };
+  if (!PIPELINED.test(lowerName)) return undefined;
   const transaction = args.find((one) => one.name === 'transaction')?.value ?? args[0]?.value;
   // redis-py pipelines are transactional by default.
   return { atomic: language === 'python' && (transaction === undefined || truth(transaction) !== false) };

@@ -15,7 +15,7 @@ import { mergePaths, type Outcome } from './outcome.ts';
 import { events, note, type Scope, START, type State } from './scope.ts';
 import { Sender } from './send.ts';
 import type { SymbolTable } from './symbols.ts';
-import { Tries, yesAfterError } from './tries.ts';
+import { successAfterError, Tries } from './tries.ts';
 import { FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value.ts';
 
 /** One path through a function, from its call to its end. */
@@ -122,7 +122,7 @@ export class Interpreter {
     };
   }
 
-  /** Runs the body of a function that has been called, and what it has deferred. Its value is what it returns. */
+  /** Runs a callee's body and its deferred calls, and evaluates to its return value. */
   body(fn: Fn, state: State, scope: Scope): Outcome[] {
     const speaks =
       fn.body.is !== 'block' ||
@@ -255,7 +255,7 @@ export class Interpreter {
       case 'return':
         if (code.value === undefined) return [{ how: 'return', value: NULL, state }];
         return this.after(code.value, state, scope, (value, next) => [
-          { how: 'return', value, state: yesAfterError(this, value, next, scope, code.line) },
+          { how: 'return', value, state: successAfterError(this, value, next, scope, code.line) },
         ]);
       case 'throw':
         return code.value === undefined
@@ -286,7 +286,7 @@ export class Interpreter {
     );
   }
 
-  /** The value of code without effects. Its steps do not count. */
+  /** Evaluates code without side effects, outside the step budget. */
   evaluate(code: Code, state: State, scope: Scope): Value {
     const steps = this.#steps;
     // Constants are cached, so they must not depend on what is left of the budget.
@@ -323,17 +323,17 @@ export class Interpreter {
   }
 
   #block(items: readonly Code[], state: State, scope: Scope): Outcome[] {
-    let going: Outcome[] = [{ how: 'on', value: NULL, state }];
+    let active: Outcome[] = [{ how: 'on', value: NULL, state }];
     const ended: Outcome[] = [];
     for (const item of items) {
       if (isLogStatement(item)) continue;
-      const next = going.flatMap((one) => this.run(item, one.state, scope));
+      const next = active.flatMap((one) => this.run(item, one.state, scope));
       ended.push(...next.filter(({ how }) => how !== 'on'));
-      going = mergePaths(next.filter(({ how }) => how === 'on'));
+      active = mergePaths(next.filter(({ how }) => how === 'on'));
 
-      if (going.length === 0) break;
+      if (active.length === 0) break;
     }
-    return [...mergePaths(ended), ...going];
+    return [...mergePaths(ended), ...active];
   }
 
   called(fn: Fn): void {

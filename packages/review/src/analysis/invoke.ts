@@ -6,7 +6,7 @@ import { mergePaths, type Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { type Arg, NULL, unknown, type Value } from './value.ts';
 
-const DEEP = 9;
+const MAX_DEPTH = 9;
 
 export function invokeValue(
   interpreter: Interpreter,
@@ -41,7 +41,8 @@ export function invoke(
         state: interpreter.note(state, caller, line, 'again', ''),
       },
     ];
-  if (caller.depth > DEEP || fn.body.is === 'nothing') return [{ how: 'on', value: unknown(fn.name), state }];
+  if (caller.depth > MAX_DEPTH || fn.body.is === 'nothing')
+    return [{ how: 'on', value: unknown(fn.name), state }];
   interpreter.called(fn);
   const block = args.find(({ value }) => value.is === 'function')?.value;
   const scope = interpreter.scope(fn, {

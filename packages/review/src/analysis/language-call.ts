@@ -68,7 +68,7 @@ export function languageCall(
     of?.is === 'unknown' &&
     /^redis/.test(of.name);
   const answer = args[0]?.value;
-  // redigo: an empty reply is an error of its own.
+  // redigo reports a nil reply as an error.
   if (reads && answer?.is === 'answer')
     return on(
       answer.value.is === 'reply' && answer.value.empty && answer.error === NULL

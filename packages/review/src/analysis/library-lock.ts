@@ -2,7 +2,7 @@
 import type { Code } from '../syntax/code.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
-import { BY_FORCE, GIVES, TAKES } from './library.ts';
+import { ACQUIRE_METHODS, FORCE_RELEASE_METHODS, RELEASE_METHODS } from './library.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { type Arg, identity, NULL, TRUE, truth, type Value } from './value.ts';
@@ -15,20 +15,20 @@ export function useLibraryLock(
   state: State,
   scope: Scope,
 ): Outcome[] {
-  const about = (name: string) => lock.args.find((one) => one.name === name)?.value ?? NULL;
-  const [library, key] = [identity(about('library')), identity(about('key'))];
+  const option = (name: string) => lock.args.find((one) => one.name === name)?.value ?? NULL;
+  const [library, key] = [identity(option('library')), identity(option('key'))];
   const callback = args.find(({ value }) => value.is === 'function')?.value;
-  if (GIVES.test(call.name)) {
-    const what = BY_FORCE.test(call.name) ? 'delete' : 'release';
+  if (RELEASE_METHODS.test(call.name)) {
+    const what = FORCE_RELEASE_METHODS.test(call.name) ? 'delete' : 'release';
     return [
       { how: 'on', value: TRUE, state: interpreter.note(state, scope, call.line, what, key, { library }) },
     ];
   }
-  if (TAKES.test(call.name)) {
+  if (ACQUIRE_METHODS.test(call.name)) {
     const taken = interpreter.sender.acquire(
       {
         key,
-        timeout: truth(about('expires')) ? 'yes' : 'no',
+        timeout: truth(option('expires')) ? 'yes' : 'no',
         value: { is: 'random' },
         library,
         line: lock.scope === undefined || lock.scope.unit === scope.unit ? lock.line : call.line,

@@ -8,7 +8,7 @@ export interface LibraryLock {
   readonly expires: boolean;
 }
 
-const off = (value: Value | undefined) => {
+const isDisabled = (value: Value | undefined) => {
   const given = value && plain(value);
   return given === undefined || (given.is === 'constant' && !given.value);
 };
@@ -17,8 +17,8 @@ const byName = (args: readonly Arg[], ...names: readonly string[]) =>
 const unnamed = (args: readonly Arg[]) =>
   args.filter(({ name }) => name === undefined).map(({ value }) => value);
 
-/** `r.lock("name", timeout=10)`, `redisson.getLock("name")`, `Cache::lock("name", 10)`: the object that they make. */
-export function lockMade(
+/** The lock object created by `r.lock("name", timeout=10)`, `redisson.getLock("name")` or `Cache::lock("name", 10)`. */
+export function libraryLockOf(
   name: string,
   of: Value | undefined,
   args: readonly Arg[],
@@ -46,7 +46,7 @@ export function lockMade(
     return {
       library: 'redis-py',
       key,
-      expires: !off(byName(args, 'timeout', 'expire', 'ttl', 'lock_timeout') ?? rest[1]),
+      expires: !isDisabled(byName(args, 'timeout', 'expire', 'ttl', 'lock_timeout') ?? rest[1]),
     };
   }
   const key = values[0];
@@ -57,9 +57,9 @@ export function lockMade(
     /cache|redis|store/i.test(receiver) &&
     name === 'lock'
   )
-    return { library: 'Laravel', key, expires: !off(byName(args, 'seconds') ?? values[1]) };
+    return { library: 'Laravel', key, expires: !isDisabled(byName(args, 'seconds') ?? values[1]) };
   if (language === 'php' && name === 'createLock')
-    return { library: 'Symfony', key, expires: values[1] === undefined || !off(values[1]) };
+    return { library: 'Symfony', key, expires: values[1] === undefined || !isDisabled(values[1]) };
   if (/^get(Fair|Spin|Fenced|Read|Write|ReadWrite)?Lock$/.test(name) && /redisson/i.test(receiver))
     return { library: 'Redisson', key, expires: true };
   if (/^getSemaphore|getPermitExpirableSemaphore$/.test(name) && /redisson/i.test(receiver)) return undefined;
@@ -69,8 +69,8 @@ export function lockMade(
   return undefined;
 }
 
-export const TAKES =
+export const ACQUIRE_METHODS =
   /^(acquire|lock|trylock|get|block|obtain|lockcontext|trylockcontext|lockinterruptibly|try_lock|acquireasync|lockasync|trylockasync)$/i;
-export const GIVES =
+export const RELEASE_METHODS =
   /^(release|unlock|unlockcontext|releaseasync|unlockasync|forceunlock|forcerelease|do_release)$/i;
-export const BY_FORCE = /^force/i;
+export const FORCE_RELEASE_METHODS = /^force/i;

@@ -16,7 +16,7 @@ export function runLoop(
   scope: Scope,
 ): Outcome[] {
   const left: Outcome[] = [];
-  let going: Outcome[] = [{ how: 'on', value: NULL, state: uncounted(code, state, scope) }];
+  let active: Outcome[] = [{ how: 'on', value: NULL, state: widenCounters(code, state, scope) }];
   const check = (outcomes: readonly Outcome[]) =>
     outcomes.flatMap((one) => {
       const tested = code.test ? test(interpreter, code.test, one.state, scope) : [{ ...one, value: TRUE }];
@@ -28,29 +28,29 @@ export function runLoop(
       return tested.filter(({ how, value }) => how === 'on' && truth(value));
     });
   for (let round = 0; round < ROUNDS; round++) {
-    if (!code.testLast) going = check(going);
-    const done = going.flatMap((one) => interpreter.run(code.body, one.state, scope));
+    if (!code.testLast) active = check(active);
+    const done = active.flatMap((one) => interpreter.run(code.body, one.state, scope));
     left.push(...done.filter(({ how }) => how === 'return' || how === 'throw' || how === 'retry'));
     left.push(...done.filter(({ how }) => how === 'break').map((one): Outcome => ({ ...one, how: 'on' })));
-    going = mergePaths(
+    active = mergePaths(
       done
         .filter(({ how }) => how === 'on' || how === 'continue')
         .map((one): Outcome => ({ ...one, how: 'on' })),
     );
-    if (code.after) going = going.flatMap((one) => interpreter.run(code.after as Code, one.state, scope));
-    going = going.map((one) => ({ ...one, state: nextRound(one.state) }));
-    if (code.testLast) going = check(going);
-    if (going.length === 0) break;
+    if (code.after) active = active.flatMap((one) => interpreter.run(code.after as Code, one.state, scope));
+    active = active.map((one) => ({ ...one, state: nextRound(one.state) }));
+    if (code.testLast) active = check(active);
+    if (active.length === 0) break;
   }
-  if (code.test && !code.testLast) check(going);
+  if (code.test && !code.testLast) check(active);
   // An infinite loop is followed only for the unrolled iterations.
-  if (left.length === 0) left.push(...going);
+  if (left.length === 0) left.push(...active);
   // Paths that iterated come first, so that they survive merging.
   return mergePaths(left.reverse());
 }
 
 /** Widens loop counters to unknown values. */
-function uncounted(code: Code, state: State, scope: Scope): State {
+function widenCounters(code: Code, state: State, scope: Scope): State {
   let names = counted.get(code);
   if (names === undefined) {
     const found = new Set<string>();

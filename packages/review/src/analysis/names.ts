@@ -5,11 +5,11 @@ import { methodOf } from './callee.ts';
 import { call } from './calls.ts';
 import { COLLECTION } from './command.ts';
 import type { Interpreter } from './interpreter.ts';
-import { entry, ofMember, part } from './operators.ts';
+import { entry, memberOf, part } from './operators.ts';
 import type { Outcome } from './outcome.ts';
 import { get, type Scope, START, type State, set } from './scope.ts';
 import { scriptOf } from './script.ts';
-import { yesAfterError } from './tries.ts';
+import { successAfterError } from './tries.ts';
 import { NULL, unknown, type Value } from './value.ts';
 
 /** Languages in which a bare name may be a field. */
@@ -123,7 +123,7 @@ export class Names {
           value.is === 'object' && value.entries.length > 0 && entry(value, '...') === undefined;
         // An `assign` in a pattern is a default.
         const absent = !isMissing
-          ? ofMember(value, name)
+          ? memberOf(value, name)
           : one.is === 'assign'
             ? this.constant(one.value, scope.unit)
             : NULL;
@@ -155,7 +155,7 @@ export class Names {
         return this.assign(target.of, { is: 'object', entries: [...entries, [name, value]] }, state, scope);
     }
     if (target.is !== 'name') return state;
-    const agreed = yesAfterError(
+    const agreed = successAfterError(
       this.#interpreter,
       value.is === 'constant' || value.is === 'reply' ? value : NULL,
       state,
@@ -194,7 +194,7 @@ export class Names {
     return (
       entry(of, code.name) ??
       (of.is === 'unknown' ? this.#property(code.name, scope) : undefined) ??
-      ofMember(of, code.name)
+      memberOf(of, code.name)
     );
   }
 
@@ -207,7 +207,7 @@ export class Names {
       : undefined;
   }
 
-  /** What was assigned on this path, else what the class or its constructor says. */
+  /** The value assigned on this path, or else the initial value from the class or its constructor. */
   field(name: string, state: State, scope: Scope): Value | undefined {
     const owner = scope.class;
     if (owner === undefined) return undefined;

@@ -7,7 +7,7 @@ export function entry(value: Value, name: string): Value | undefined {
 }
 
 /** A part of a stored value or reply inherits its abstract value. */
-export function ofMember(of: Value, name: string): Value {
+export function memberOf(of: Value, name: string): Value {
   const whole = of.is === 'unknown' ? `${of.name}.${name}` : name;
   if (/^(DateTime|DateTimeOffset)\.(Utc)?Now$/.test(whole)) return { is: 'clock' };
   if (/^Boolean\.(TRUE|FALSE)$/.test(whole)) return whole === 'Boolean.TRUE' ? TRUE : FALSE;

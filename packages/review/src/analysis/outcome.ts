@@ -1,4 +1,4 @@
-/** How a piece of code may end. */
+/** The possible outcomes of evaluating code. */
 import { mark, type State } from './scope.ts';
 import { truth, type Value } from './value.ts';
 
@@ -9,20 +9,22 @@ export interface Outcome {
 }
 
 /** Above this count, paths that differ only in unknowns are merged. */
-const MANY = 8;
-const TOO_MANY = 48;
+const MERGE_THRESHOLD = 8;
+const MAX_PATHS = 48;
 
 /** Merges equivalent paths. */
 export function mergePaths(outcomes: readonly Outcome[]): Outcome[] {
   if (outcomes.length < 2) return [...outcomes];
-  const once = (name: (one: Outcome) => string) =>
+  const uniqueBy = (name: (one: Outcome) => string) =>
     [...new Map([...outcomes].reverse().map((one) => [name(one), one])).values()].reverse();
   const value = ({ value: said }: Outcome) =>
     said.is === 'constant' || said.is === 'reply' ? JSON.stringify(said) : said.is;
-  const exact = once((one) => `${one.how} ${value(one)} ${mark(one.state)}`);
-  if (exact.length <= MANY) return exact;
-  const merged = once((one) => `${one.how} ${truth(one.value)} ${one.state.steps?.mark} ${one.state.failed}`);
+  const exact = uniqueBy((one) => `${one.how} ${value(one)} ${mark(one.state)}`);
+  if (exact.length <= MERGE_THRESHOLD) return exact;
+  const merged = uniqueBy(
+    (one) => `${one.how} ${truth(one.value)} ${one.state.steps?.mark} ${one.state.failed}`,
+  );
   // An even sample: the first paths alone would all share the first branch.
-  const stride = Math.ceil(merged.length / TOO_MANY);
+  const stride = Math.ceil(merged.length / MAX_PATHS);
   return merged.filter((_, i) => i % stride === 0);
 }

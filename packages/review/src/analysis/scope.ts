@@ -32,7 +32,7 @@ interface Variable {
 interface Step {
   readonly event: Event;
   readonly before: Step | undefined;
-  /** Equal for the same events: those that concern a lock. */
+  /** A fingerprint of the lock-related events. */
   readonly mark: number;
 }
 
@@ -48,7 +48,7 @@ export interface State {
   readonly deferred: Deferred | undefined;
   /** Something has gone wrong on this path: a call threw, or a result was an error. */
   readonly failed: boolean;
-  /** Commands that run together; `atomic`: nothing comes between them. */
+  /** The current pipeline or, if `atomic`, transaction. */
   readonly group:
     | { readonly id: number; readonly atomic: boolean; readonly replies: readonly Value[] }
     | undefined;
@@ -73,12 +73,12 @@ function mix(mark: number, text: string): number {
   return sum;
 }
 
-const plainly = (value: Value) => (value.is === 'reply' ? value.yes : value.is);
+const summarise = (value: Value) => (value.is === 'reply' ? value.yes : value.is);
 
 export function set(state: State, key: string, value: Value): State {
-  const said = `${key}=${value.is === 'constant' ? value.value : value.is === 'reply' ? value.yes : value.is === 'answer' ? `${plainly(value.value)}${value.error.is}` : value.is}`;
+  const signature = `${key}=${value.is === 'constant' ? value.value : value.is === 'reply' ? value.yes : value.is === 'answer' ? `${summarise(value.value)}${value.error.is}` : value.is}`;
   const before = state.variables;
-  return { ...state, variables: { key, value, before, mark: mix(before?.mark ?? 7, said) } };
+  return { ...state, variables: { key, value, before, mark: mix(before?.mark ?? 7, signature) } };
 }
 
 export function get(state: State, key: string): Value | undefined {
@@ -105,7 +105,7 @@ const QUIET = new Set<Event['what']>(['work', 'wait']);
 export function note(state: State, event: Event, quiet: boolean): State {
   const before = state.steps;
   const { what, key, line } = event;
-  const said =
+  const signature =
     quiet || QUIET.has(what)
       ? ''
       : `${what}${key}${line}${'got' in event ? event.got : ''}${'same' in event ? event.same : ''}`;
@@ -114,7 +114,7 @@ export function note(state: State, event: Event, quiet: boolean): State {
     steps: {
       event,
       before,
-      mark: said === '' ? (before?.mark ?? NO_EVENTS) : mix(before?.mark ?? NO_EVENTS, said),
+      mark: signature === '' ? (before?.mark ?? NO_EVENTS) : mix(before?.mark ?? NO_EVENTS, signature),
     },
   };
 }

@@ -3,7 +3,7 @@ import { type Arg, identity, NULL, plain, type Value } from './value.ts';
 
 export interface Script {
   readonly source: string;
-  /** How many keys it was made for (redigo). */
+  /** The declared key count (redigo). */
   readonly keys?: number;
 }
 
@@ -59,7 +59,7 @@ export function scriptArguments(given: readonly Arg[], script: Script): ScriptAr
   if (keys !== undefined) return { keys, args: named('args', 'argv', 'arguments', 'values') ?? [] };
   const values = given.map(({ value }) => value).filter((one) => one.is !== 'function');
   const isNumber = (value: Value | undefined) => value?.is === 'constant' && typeof value.value === 'number';
-  // phpredis: all of them, then how many are keys.
+  // phpredis: keys and arguments in one array, then the key count.
   const [first, second] = values;
   if (first?.is === 'list' && isNumber(second) && values.length === 2)
     return split(first.items, Number(identity(second as Value)));

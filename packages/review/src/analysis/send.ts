@@ -5,7 +5,7 @@ import { parse } from '../syntax/parse.ts';
 import type { Command } from './command.ts';
 import { setOptions } from './command.ts';
 import type { Timeout } from './event.ts';
-import type { Together } from './group.ts';
+import type { CommandGroup } from './group.ts';
 import type { Interpreter } from './interpreter.ts';
 import { mergePaths, type Outcome } from './outcome.ts';
 import { events, type Scope, type State, set } from './scope.ts';
@@ -48,7 +48,7 @@ export class Sender {
     this.#interpreter.tries.mayThrow(state);
     const sent = this.#effect(command, state, scope, line);
     if (state.group === undefined) return sent;
-    // Its reply comes with those of the others.
+    // The reply is deferred until the batch is executed.
     const chained =
       of?.is === 'batch' && /^(javascript|typescript|tsx|php|python)$/.test(scope.unit.language);
     return sent.map((one) => {
@@ -63,9 +63,11 @@ export class Sender {
   #effect({ verb, key: given, rest, keyName }: Command, state: State, scope: Scope, line: number): Outcome[] {
     const interpreter = this.#interpreter;
     const key = identity(given);
-    const say = (value: Value): Value =>
+    const asReply = (value: Value): Value =>
       scope.unit.language === 'go' ? { is: 'answer', value, error: NULL } : value;
-    const done = (value: Value, next = state): Outcome[] => [{ how: 'on', value: say(value), state: next }];
+    const done = (value: Value, next = state): Outcome[] => [
+      { how: 'on', value: asReply(value), state: next },
+    ];
     const noted = (what: Parameters<Interpreter['note']>[3], value: Value, more: object = {}) =>
       done(value, interpreter.note(state, scope, line, what, key, { keyName, ...more }));
     const value = rest[0]?.value ?? NULL;
@@ -150,11 +152,11 @@ export class Sender {
         // From here to MULTI commands are sent at once.
         return done(TRUE, interpreter.note({ ...state, group: undefined }, scope, line, 'watch', key));
       default:
-        return this.#permits(verb, key, rest, state, scope, line, say);
+        return this.#permits(verb, key, rest, state, scope, line, asReply);
     }
   }
 
-  /** Counters, sets and lists, as semaphores are made of them. */
+  /** Counters, sets and lists: the building blocks of semaphores. */
   #permits(
     verb: string,
     key: string,
@@ -162,10 +164,12 @@ export class Sender {
     state: State,
     scope: Scope,
     line: number,
-    say: (value: Value) => Value,
+    asReply: (value: Value) => Value,
   ): Outcome[] {
     const interpreter = this.#interpreter;
-    const done = (value: Value, next = state): Outcome[] => [{ how: 'on', value: say(value), state: next }];
+    const done = (value: Value, next = state): Outcome[] => [
+      { how: 'on', value: asReply(value), state: next },
+    ];
     const values = rest.map(({ value }) => value);
     const all: Value = {
       is: 'list',
@@ -174,12 +178,12 @@ export class Sender {
       ),
     };
     const count: Value = { is: 'count', key };
-    const less = values.some((one) => /^\{?-/.test(identity(one)));
+    const isNegative = values.some((one) => /^\{?-/.test(identity(one)));
     switch (verb) {
       case 'incr':
       case 'hincrby':
       case 'decr': {
-        const gives = (verb === 'decr') !== less;
+        const gives = (verb === 'decr') !== isNegative;
         return done(
           count,
           interpreter.note(state, scope, line, gives ? 'leave' : 'enter', key, {
@@ -239,8 +243,8 @@ export class Sender {
   ): Outcome[] {
     const interpreter = this.#interpreter;
     const isGo = scope.unit.language === 'go';
-    const about = { keyName, timeout, value, ...(library && { library }) };
-    const after = (got: string) => interpreter.note(state, scope, line, 'acquire', key, { ...about, got });
+    const details = { keyName, timeout, value, ...(library && { library }) };
+    const after = (got: string) => interpreter.note(state, scope, line, 'acquire', key, { ...details, got });
     const answer = (yes: Value): Value => (isGo ? { is: 'answer', value: yes, error: NULL } : yes);
     const outcomes: Outcome[] = [
       { how: 'on', value: answer(YES), state: after('yes') },
@@ -255,13 +259,13 @@ export class Sender {
   }
 
   group(
-    { atomic }: Together,
+    { atomic }: CommandGroup,
     args: readonly Arg[],
     state: State,
     scope: Scope,
     invoke: (fn: Value, args: readonly Arg[], state: State) => Outcome[],
   ): Outcome[] {
-    // `redis.pipeline(); …; pipe.multi()` is one.
+    // `redis.pipeline(); …; pipe.multi()` is a single group.
     const began = { ...state, group: { id: ++this.#groups, atomic, replies: [] } };
     const fn = args.find(({ value }) => value.is === 'function')?.value;
     if (fn === undefined) return [{ how: 'on', value: { is: 'batch' }, state: began }];
@@ -294,8 +298,8 @@ export class Sender {
       ),
     );
     const isGo = scope.unit.language === 'go';
-    const say = (value: Value): Value => (isGo ? { is: 'answer', value, error: NULL } : value);
-    if (fn === undefined) return [{ how: 'on', value: say(unknown('script')), state }];
+    const asReply = (value: Value): Value => (isGo ? { is: 'answer', value, error: NULL } : value);
+    if (fn === undefined) return [{ how: 'on', value: asReply(unknown('script')), state }];
     const interpreter = this.#interpreter;
     interpreter.tries.mayThrow(state);
     const inner = interpreter.scope(fn, {
@@ -310,7 +314,7 @@ export class Sender {
     const ended = interpreter.body(fn, began, inner).map(
       (one): Outcome => ({
         how: 'on',
-        value: say(scriptReply(one.value)),
+        value: asReply(scriptReply(one.value)),
         state: { ...one.state, group: state.group },
       }),
     );

@@ -27,7 +27,7 @@ export class Tries {
     return result;
   }
 
-  /** Something may throw here, which a `try` around it would catch. */
+  /** Records a possible exception for the enclosing `try`. */
   mayThrow(state: State): void {
     const around = this.#around.at(-1);
     const failed = { ...state, failed: true };
@@ -75,7 +75,7 @@ export class Tries {
       // The value of a `rescue`, or of `try` as an expression.
       const agreed =
         one.how === 'on'
-          ? yesAfterError(interpreter, one.value, one.state, scope, last(handler.body))
+          ? successAfterError(interpreter, one.value, one.state, scope, last(handler.body))
           : one.state;
       return { ...one, state: agreed };
     });
@@ -83,7 +83,7 @@ export class Tries {
 }
 
 /** A success result from an error handler. */
-export function yesAfterError(
+export function successAfterError(
   interpreter: Interpreter,
   value: Value,
   state: State,
@@ -96,13 +96,13 @@ export function yesAfterError(
 }
 
 const ANY = /^(Base)?(Exception|Throwable|Error|StandardError|RuntimeException)$/;
-const OF_REDIS =
+const REDIS_ERRORS =
   /redis|jedis|lettuce|connection|timeout|socket|dataaccess|^io|oserror|predis|network|clientexception|systemexception/i;
 
 /** An error of the client is not caught by a `catch (InterruptedException)`. */
 function catches({ types }: Catch, thrown: Value): boolean {
   if (types.length === 0 || types.some((type) => ANY.test(type))) return true;
-  if (thrown.is === 'error') return types.some((type) => OF_REDIS.test(type));
+  if (thrown.is === 'error') return types.some((type) => REDIS_ERRORS.test(type));
   if (thrown.is === 'made' || thrown.is === 'instance') {
     const name = thrown.is === 'made' ? thrown.name : thrown.class.name;
     return types.includes(name);

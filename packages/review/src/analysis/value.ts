@@ -15,7 +15,7 @@ export type Value =
     }
   /** A unique random token. */
   | { readonly is: 'random' }
-  /** The time of this process, or computed from it. */
+  /** The client's clock, or a value derived from it. */
   | { readonly is: 'clock' }
   | { readonly is: 'server clock' }
   /** Success or failure, in any client's representation: 1, "OK", true; 0, null, false. */
@@ -24,7 +24,7 @@ export type Value =
       readonly yes: boolean /** SET says no with an empty reply, SETNX with 0. */;
       readonly empty?: boolean;
     }
-  /** What the server has under this key. */
+  /** The value stored under this key. */
   | {
       readonly is: 'stored';
       readonly key: string;
@@ -37,7 +37,7 @@ export type Value =
   | { readonly is: 'object'; readonly entries: readonly (readonly [string, Value])[] }
   | { readonly is: 'list'; readonly items: readonly Value[] }
   | { readonly is: 'function'; readonly fn: Fn; readonly scope: Scope }
-  /** A value and an error at once (Go). */
+  /** A (value, error) pair in Go. */
   | { readonly is: 'answer'; readonly value: Value; readonly error: Value }
   | { readonly is: 'error'; readonly nil?: boolean }
   | { readonly is: 'instance'; readonly class: Class; readonly args: readonly Arg[]; readonly scope: Scope }
@@ -51,7 +51,7 @@ export type Value =
     }
   /** `resolve` or `reject` of a promise: a call stores its argument in this variable. */
   | { readonly is: 'settler'; readonly slot: string }
-  /** Commands that are sent later, together. */
+  /** A pipeline or transaction. */
   | { readonly is: 'batch' };
 
 export interface Arg {
@@ -94,13 +94,13 @@ export function identity(value: Value): string {
   }
 }
 
-/** The same for any value in the braces: `lock:*`. */
+/** Replaces symbolic parts with a wildcard: `lock:*`. */
 export function pattern(key: string): string {
   const known = patterns.get(key);
   if (known !== undefined) return known;
-  const made = key.replace(/\{+[^{}]*\}+/g, '*').replace(/\*+/g, '*');
-  patterns.set(key, made);
-  return made;
+  const wildcarded = key.replace(/\{+[^{}]*\}+/g, '*').replace(/\*+/g, '*');
+  patterns.set(key, wildcarded);
+  return wildcarded;
 }
 const patterns = new Map<string, string>();
 
@@ -151,7 +151,7 @@ export function same(one: Value, other: Value): boolean | undefined {
   return undefined;
 }
 
-/** Whether a random part, or the time, is in it. */
+/** Whether the value contains a random or time-based part. */
 export function contains(value: Value, is: Value['is']): boolean {
   if (value.is === is) return true;
   if (value.is === 'text') return value.parts.some((part) => contains(part, is));

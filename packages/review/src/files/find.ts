@@ -61,16 +61,16 @@ export async function findFiles(paths: readonly string[], exclude: readonly stri
   const found = new Map<string, SourceFile>();
   const excluded = exclude.map(globToRegExp);
   for (const path of paths) {
-    const about = await stat(path).catch((error: NodeJS.ErrnoException) => {
+    const stats = await stat(path).catch((error: NodeJS.ErrnoException) => {
       throw new UsageError(
         error.code === 'ENOENT'
           ? `${path}: no such file or directory`
           : `${path} cannot be read: ${error.code ?? error.message}`,
       );
     });
-    if (!about.isDirectory() && languageOf(path) === undefined)
+    if (!stats.isDirectory() && languageOf(path) === undefined)
       throw new UsageError(`${path}: unsupported file type (supported: ${Object.keys(LANGUAGES).join(' ')})`);
-    const files = about.isDirectory() ? ((await listWithGit(path)) ?? (await walkDirectory(path))) : [path];
+    const files = stats.isDirectory() ? ((await listWithGit(path)) ?? (await walkDirectory(path))) : [path];
     for (const file of files) {
       const language = languageOf(file);
       if (language === undefined) continue;
@@ -107,11 +107,11 @@ async function walkDirectory(folder: string): Promise<string[]> {
   const files: string[] = [];
   for (const name of entries) {
     const path = join(folder, name);
-    const about = await lstat(path).catch(() => undefined);
-    // A link to a folder is not followed: it may lead back.
-    if (about?.isDirectory() && !IGNORED_DIRECTORIES.has(name) && !name.startsWith('.'))
+    const stats = await lstat(path).catch(() => undefined);
+    // Directory symlinks are not followed, since they may form a cycle.
+    if (stats?.isDirectory() && !IGNORED_DIRECTORIES.has(name) && !name.startsWith('.'))
       files.push(...(await walkDirectory(path)));
-    else if (about?.isFile() || about?.isSymbolicLink()) files.push(path);
+    else if (stats?.isFile() || stats?.isSymbolicLink()) files.push(path);
   }
   return files;
 }

@@ -1,4 +1,4 @@
-/** Reads the files and parses those that may have to do with a lock. */
+/** Reads the files and parses those that may involve a lock. */
 
 import { LUA } from '../analysis/script.ts';
 import { push } from '../multimap.ts';

@@ -8,9 +8,9 @@ export type Skipped = 'too large' | 'generated' | 'binary' | 'not readable';
 export async function readSource(
   path: string,
 ): Promise<{ readonly text: string } | { readonly skipped: Skipped }> {
-  const about = await stat(path).catch(() => undefined);
-  if (!about?.isFile()) return { skipped: 'not readable' };
-  if (about.size > MAX_BYTES) return { skipped: 'too large' };
+  const stats = await stat(path).catch(() => undefined);
+  if (!stats?.isFile()) return { skipped: 'not readable' };
+  if (stats.size > MAX_BYTES) return { skipped: 'too large' };
   const bytes = await readFile(path).catch(() => undefined);
   if (bytes === undefined) return { skipped: 'not readable' };
   const decoded = decode(bytes);
@@ -25,14 +25,14 @@ function decode(bytes: Uint8Array): string | undefined {
   if (begins(0xff, 0xfe)) return new TextDecoder('utf-16le').decode(bytes);
   if (begins(0xfe, 0xff)) return new TextDecoder('utf-16be').decode(bytes);
   const zeros = [0, 0];
-  const looked = Math.min(bytes.length, 4_096);
-  for (let i = 0; i < looked; i++) if (bytes[i] === 0) zeros[i % 2] = (zeros[i % 2] ?? 0) + 1;
+  const sampleLength = Math.min(bytes.length, 4_096);
+  for (let i = 0; i < sampleLength; i++) if (bytes[i] === 0) zeros[i % 2] = (zeros[i % 2] ?? 0) + 1;
   const [even = 0, odd = 0] = zeros;
   // A text file may have a few stray NUL bytes; a binary is full of them.
-  if (even + odd > looked / 100) {
+  if (even + odd > sampleLength / 100) {
     // Code is mostly ASCII, so every second byte is 0.
-    if (odd > looked / 4 && even === 0) return new TextDecoder('utf-16le').decode(bytes);
-    if (even > looked / 4 && odd === 0) return new TextDecoder('utf-16be').decode(bytes);
+    if (odd > sampleLength / 4 && even === 0) return new TextDecoder('utf-16le').decode(bytes);
+    if (even > sampleLength / 4 && odd === 0) return new TextDecoder('utf-16be').decode(bytes);
     return undefined;
   }
   try {

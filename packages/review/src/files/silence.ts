@@ -2,7 +2,7 @@
 import type { Fault } from '../judge/fault.ts';
 
 export interface Silence {
-  /** Empty where none was given: then the finding stays. */
+  /** Empty if no reason was given, in which case the finding is still reported. */
   readonly reason: string;
 }
 

@@ -74,6 +74,8 @@ function triage(
       ? possible(unreached ?? 'it is named like a lock, but is set without NX')
       : dismissed('it is read and written like a cache');
   return isNamed
-    ? possible(unreached ?? 'it is named like a lock or semaphore, but no limit or no release was found')
-    : dismissed('a counter or collection for which no limit with a release was found');
+    ? possible(
+        unreached ?? 'it is named like a lock or semaphore, but its limit or its release was not found',
+      )
+    : dismissed('a counter or collection with no matching limit check and release');
 }

@@ -30,7 +30,7 @@ export function withCheckThenSet(paths: readonly Path[]): readonly Path[] {
     ...path,
     events: events.flatMap((event): Event[] => {
       const acquire = acquires.get(event.key);
-      if (acquire === undefined || done.has(event.key) || !saysTaken(event)) return [event];
+      if (acquire === undefined || done.has(event.key) || !impliesHeld(event)) return [event];
       done.add(event.key);
       return [{ ...acquire, got: 'no' }];
     }),
@@ -38,9 +38,9 @@ export function withCheckThenSet(paths: readonly Path[]): readonly Path[] {
 }
 
 const LOCKOUT = /log ?in|sign ?in|attempt|password|\botp\b|brute|\bfail/;
-const saysTaken = (event: Event): boolean =>
+const impliesHeld = (event: Event): boolean =>
   event.what === 'present' || (event.what === 'compare' && event.same);
-const saysFree = (event: Event): boolean =>
+const impliesFree = (event: Event): boolean =>
   event.what === 'absent' || (event.what === 'compare' && !event.same);
 
 function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire | undefined {
@@ -51,8 +51,8 @@ function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire 
   const swaps =
     event.what === 'swap' ||
     (event.what === 'enter' && event.how === 'counter' && event.unit.language !== 'lua');
-  const check = (swaps ? after : before).find((one) => saysFree(one) || saysTaken(one));
-  if (check === undefined || !saysFree(check) || before.some(({ what }) => what === 'limit'))
+  const check = (swaps ? after : before).find((one) => impliesFree(one) || impliesHeld(one));
+  if (check === undefined || !impliesFree(check) || before.some(({ what }) => what === 'limit'))
     return undefined;
   const location = locationOf(event);
   const name = words(location.function);

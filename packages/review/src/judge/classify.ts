@@ -32,9 +32,9 @@ export function classify(lock: Lock): Classification {
     acquire.value.is === 'constant' ? words(identity(acquire.value)) : '',
   ].filter((one) => LOCK.test(one) || /acquire/.test(one)).length;
   if (at.inWrapper && !LOCK.test(`${key} ${context}`))
-    return notUnderstood('a wrapper of SET NX whose callers were not found');
+    return notUnderstood('a SET NX wrapper whose callers were not found');
   if (named === 0 && keys.every((one) => one.includes('{random}')))
-    return notALock('the key is random, so nobody competes for it');
+    return notALock('the key is random, so it is never contended');
 
   const won = holds.filter(({ got }) => got === 'yes');
   const refused = holds.filter(({ got }) => got === 'no');
@@ -113,7 +113,7 @@ export function classify(lock: Lock): Classification {
   if (named > 0) return notUnderstood('it is named like a lock, but is not clearly used as one');
   if (otherUse) return notALock('its name suggests deduplication, a one-time token or a rate limit');
   if (won.every(({ truncated }) => truncated)) return notUnderstood('the function has too many paths');
-  if (!branches) return notALock('the code does the same whether or not the key was set');
+  if (!branches) return notALock('the code behaves the same whether or not the key was set');
   if (BUSY.test(`${key} ${name}`) || released)
     return notUnderstood('it marks work in progress, but is not always released');
   if (overwritten || elsewhere.looked) return notALock('its value is used as data');
@@ -121,11 +121,11 @@ export function classify(lock: Lock): Classification {
   return notUnderstood('no release was found');
 }
 
-/** Functions that use up a code, a link or a session. */
+/** Functions that consume a one-time code, link or session. */
 const CONSUMES =
   /check|verify|consume|redeem|confirm|accept|use(?!r)|login|logout|destroy|forget|clear|drop|invalidate/;
 
-/** Whether the code does something else when it is refused. */
+/** Whether the code behaves differently when the acquire fails. */
 function differ(won: readonly Hold[], refused: readonly Hold[]): boolean {
   const behaviours = (holds: readonly Hold[]): Set<string> =>
     new Set(

@@ -82,28 +82,28 @@ const CLIENTS = {
 
 /** Detects the client from the imports, defaulting to the language's most common one. */
 export function clientOf(language: Language, source: string): Client {
-  const says = (wanted: RegExp) => wanted.test(source);
+  const mentions = (wanted: RegExp) => wanted.test(source);
   switch (language) {
     case 'python':
       return CLIENTS.redisPy;
     case 'go':
-      return says(/redigo/) ? CLIENTS.redigo : CLIENTS.goRedis;
+      return mentions(/redigo/) ? CLIENTS.redigo : CLIENTS.goRedis;
     case 'ruby':
       return CLIENTS.redisRb;
     case 'csharp':
       return CLIENTS.stackExchange;
     case 'java':
     case 'kotlin':
-      return says(/jedis/i) ? CLIENTS.jedis : says(/io\.lettuce/) ? CLIENTS.lettuce : CLIENTS.spring;
+      return mentions(/jedis/i) ? CLIENTS.jedis : mentions(/io\.lettuce/) ? CLIENTS.lettuce : CLIENTS.spring;
     case 'php':
-      return says(/Illuminate|Facades|Cache::/)
+      return mentions(/Illuminate|Facades|Cache::/)
         ? CLIENTS.laravel
-        : says(/predis/i)
+        : mentions(/predis/i)
           ? CLIENTS.predis
           : CLIENTS.phpredis;
     default:
-      return says(/ioredis/) ||
-        !says(/from ['"](redis|@redis\/client)['"]|require\(['"]redis['"]\)|\bNX: true/)
+      return mentions(/ioredis/) ||
+        !mentions(/from ['"](redis|@redis\/client)['"]|require\(['"]redis['"]\)|\bNX: true/)
         ? CLIENTS.ioredis
         : CLIENTS.nodeRedis;
   }

@@ -6,7 +6,7 @@ export interface Explanation {
   readonly title: string;
   readonly why: string;
   readonly fix: (client: Client) => string;
-  /** What the lab shows of it. */
+  /** The lab scenario that demonstrates it. */
   readonly shown: { readonly step: string; readonly scenario: string };
 }
 

@@ -1,6 +1,6 @@
 /** One acquire attempt on one path, and its outcome. */
 
-import type { Acquire, Event, Got } from '../analysis/event.ts';
+import type { Acquire, AcquireResult, Event } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import { identity, pattern, truth, type Value } from '../analysis/value.ts';
 import type { Fn } from '../syntax/code.ts';
@@ -28,7 +28,7 @@ export interface Hold {
   readonly criticalSection: ReadonlySet<string>;
   /** An error is passed on to a callback. */
   readonly reportsError: boolean;
-  readonly got: Got;
+  readonly got: AcquireResult;
   readonly deletes: readonly Access[];
   readonly expires: readonly Access[];
   readonly releases: readonly Event[];
@@ -65,7 +65,7 @@ export function holdsOf({ events, ends, value, entry, truncated, shallow }: Path
     );
     const watched = events.some((event) => event.what === 'watch' && sameKey(event.key, acquire.key));
     const seen = follow(rest, acquire.key, watched);
-    const agreed = turnsToYes(rest);
+    const agreed = failOpenEvent(rest);
     return {
       acquire,
       got: acquire.got,
@@ -83,7 +83,7 @@ export function holdsOf({ events, ends, value, entry, truncated, shallow }: Path
       failed: rest.some(({ failed }) => failed),
       ...(agreed && { agreed }),
       ends: next === undefined ? ends : 'return',
-      says: next === undefined && ends === 'return' ? saysYes(value) : undefined,
+      says: next === undefined && ends === 'return' ? indicatesSuccess(value) : undefined,
       result: next === undefined ? identity(value) : '',
     };
   });
@@ -94,7 +94,7 @@ type Followed = Pick<
   'deletes' | 'expires' | 'releases' | 'clocks' | 'neverTrue' | 'works' | 'overwritten' | 'looked' | 'asked'
 >;
 
-/** What is done to this key from here on. */
+/** Collects the subsequent accesses to this key. */
 export function follow(events: readonly Event[], key: string, watched: boolean): Followed {
   const deletes: Access[] = [];
   const expires: Access[] = [];
@@ -154,7 +154,7 @@ export function follow(events: readonly Event[], key: string, watched: boolean):
 }
 
 /** A returned error is not success, even with a value beside it (Go). */
-export function saysYes(value: Value): boolean | undefined {
+export function indicatesSuccess(value: Value): boolean | undefined {
   if (value.is === 'error') return false;
   if (value.is === 'object') {
     const flag = value.entries.find(
@@ -174,8 +174,8 @@ export function saysYes(value: Value): boolean | undefined {
   return value.items[0] && truth(value.items[0]);
 }
 
-/** Where an error becomes success: the value that says so, else where it was caught. */
-function turnsToYes(events: readonly Event[]): Event | undefined {
+/** Where an error becomes success: the success value, or else the handler that caught it. */
+function failOpenEvent(events: readonly Event[]): Event | undefined {
   let caught: Event | undefined;
   for (const event of events) {
     if (event.what === 'agree') return event;

@@ -1,4 +1,4 @@
-/** Where an event is reported, and what the code around it is called. */
+/** The reported location of an event, and the names of its enclosing functions. */
 
 import { verbOf } from '../analysis/command.ts';
 import { callStack, type Event } from '../analysis/event.ts';
@@ -11,7 +11,7 @@ export interface Location {
   readonly file: string;
   readonly line: number;
   readonly scope: Scope;
-  /** The nearest function around it that has a name. */
+  /** The nearest enclosing named function. */
   readonly function: string;
   readonly keyName: string;
   /** It is in a wrapper that is analysed without a caller. */

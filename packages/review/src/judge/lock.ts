@@ -8,7 +8,7 @@ import { familyOf, proximity } from '../analysis/symbols.ts';
 import { pattern } from '../analysis/value.ts';
 import { groupBy } from '../multimap.ts';
 import { ACQUIRE, FORCED, LOCK, RELEASE, RENEW, words } from '../vocabulary.ts';
-import { type Access, follow, type Hold, holdsOf, sameKey, saysYes } from './hold.ts';
+import { type Access, follow, type Hold, holdsOf, indicatesSuccess, sameKey } from './hold.ts';
 import { callersOf, locationId, locationOf } from './location.ts';
 
 export interface Lock {
@@ -23,7 +23,7 @@ export interface Lock {
     readonly deletes: Access[];
     readonly expires: Access[];
     readonly clocks: Event[];
-    /** By a library, or a command that compares. */
+    /** Released by a library or a compare-and-delete command. */
     readonly releases: Event[];
     looked: boolean;
   };
@@ -31,7 +31,8 @@ export interface Lock {
 
 export function locksOf(paths: readonly Path[]): Lock[] {
   const offline = paths.filter(
-    ({ events, ends, value }) => ends === 'return' && saysYes(value) && events.every(({ key }) => key === ''),
+    ({ events, ends, value }) =>
+      ends === 'return' && indicatesSuccess(value) && events.every(({ key }) => key === ''),
   );
   const locks = groupBy(paths.flatMap(holdsOf), ({ acquire }) => locationId(acquire)).flatMap(
     (holds): Lock[] => {
@@ -122,17 +123,17 @@ function matchesByKey(event: Event, { acquire, keys }: Lock): boolean {
 function matchesByName(event: Event, { acquire, keys }: Lock): boolean {
   const [at, origin] = [locationOf(event), locationOf(acquire)];
   if (!isCounterpart(event) || (hasLiteral(event.key) && keys.every(hasLiteral))) return false;
-  const saysLock = ({ function: name, scope, keyName }: typeof at): boolean =>
+  const namesLock = ({ function: name, scope, keyName }: typeof at): boolean =>
     LOCK.test(words(name, scope.class?.name, keyName));
   if (at.file === origin.file)
     return (
-      (saysLock(origin) || ACQUIRE.test(words(origin.function))) &&
+      (namesLock(origin) || ACQUIRE.test(words(origin.function))) &&
       (!hasLiteral(event.key) || LOCK.test(words(event.key)))
     );
   return (
     dirname(at.file) === dirname(origin.file) &&
-    saysLock(at) &&
-    saysLock(origin) &&
+    namesLock(at) &&
+    namesLock(origin) &&
     !hasLiteral(event.key) &&
     event.onRedis &&
     /release|un ?lock|dispose|close/.test(words(at.function))

@@ -30,10 +30,10 @@ export function checkLock(lock: Lock): { readonly timeout: Timeout; readonly vio
   );
   const timeout = clock ? 'yes' : timeoutOf(won);
   const violations: Violation[] = [];
-  const twoSteps = won.find(expiresSeparately);
+  const nonAtomic = won.find(expiresSeparately);
   if (clock) violations.push(violation('client-clock', clock));
   else if (timeout === 'no') violations.push(violation('no-expiry', acquire));
-  else if (twoSteps) violations.push(secondStep(twoSteps));
+  else if (nonAtomic) violations.push(secondStep(nonAtomic));
   // A lock that never expires cannot change hands while it is held.
   if (timeout !== 'no') violations.push(...ownership(lock, won, clock !== undefined));
   violations.push(
@@ -110,7 +110,7 @@ function ownership({ acquire, holds, elsewhere }: Lock, won: readonly Hold[], by
     violations.push({ ...found, inferred });
   }
   const isShared = groupBy(won, ({ entry }) => entry).some((holds) =>
-    holds.every((hold) => isSameForAll(hold.acquire.value, hold.acquire.key)),
+    holds.every((hold) => isConstantValue(hold.acquire.value, hold.acquire.key)),
   );
   if (isShared && !byClock && deletes.length > 0) violations.push(violation('no-owner', acquire));
   const renewals = won
@@ -132,10 +132,10 @@ function ownership({ acquire, holds, elsewhere }: Lock, won: readonly Hold[], by
 }
 
 /** Whether every holder of this key writes the same value. */
-function isSameForAll(given: Value, key: string): boolean {
+function isConstantValue(given: Value, key: string): boolean {
   const value = plain(given);
   if (value.is === 'constant') return value.value !== null;
-  if (value.is === 'text') return value.parts.every((part) => isSameForAll(part, key));
+  if (value.is === 'text') return value.parts.every((part) => isConstantValue(part, key));
   return value.is === 'unknown' && key.includes(identity(value));
 }
 

@@ -80,9 +80,10 @@ export function semaphoresOf(paths: readonly Path[]): Verdict[] {
 
     // A fair semaphore expires its permits in one sorted set and ranks them in another.
     const context = [...new Set(site.map((use) => use.context))].flat();
-    const beside = (event: Event): boolean => locationOf(event).scope.fn === at.scope.fn;
+    const inSameFunction = (event: Event): boolean => locationOf(event).scope.fn === at.scope.fn;
     const local = context.filter(
-      (event) => (event.what === 'clock' || event.what === 'clean') && (onKey(event) || beside(event)),
+      (event) =>
+        (event.what === 'clock' || event.what === 'clean') && (onKey(event) || inSameFunction(event)),
     );
     const expiry = local.length > 0 || change.how === 'counter' ? local : cleanups.filter(onKey);
     const clock = expiry.find(({ what }) => what === 'clock');
@@ -91,7 +92,7 @@ export function semaphoresOf(paths: readonly Path[]): Verdict[] {
       : expiry.length === 0
         ? [violation('semaphore-leak', change)]
         : [];
-    const parts = context.filter((event) => isChange(event) && (beside(event) || onKey(event)));
+    const parts = context.filter((event) => isChange(event) && (inSameFunction(event) || onKey(event)));
     return [
       {
         file: at.file,

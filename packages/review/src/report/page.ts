@@ -12,7 +12,7 @@ import { summary } from './summary.ts';
 interface Drawings {
   readonly server: string;
   readonly style: string;
-  /** How to read them. */
+  /** The legend. */
   readonly key: string;
   readonly drawings: Readonly<
     Record<
@@ -28,7 +28,7 @@ interface Drawings {
   >;
 }
 
-/** Nothing is loaded, nothing runs, nothing is sent. */
+/** The content security policy: no external resources, scripts or requests. */
 const POLICY = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'";
 const STYLE = `
 pre { overflow-x: auto; padding: .6rem .8rem; border: 1px solid var(--rule); border-radius: 8px; background: var(--panel);

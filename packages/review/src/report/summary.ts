@@ -9,8 +9,8 @@ export function printable(text: string): string {
   return text.replace(/\t/g, '  ').replace(CONTROL_CHARACTERS, '\ufffd');
 }
 
-const many = (count: number, one: string, more = `${one}s`) =>
-  `${count.toLocaleString('en')} ${count === 1 ? one : more}`;
+const pluralise = (count: number, one: string, plural = `${one}s`) =>
+  `${count.toLocaleString('en')} ${count === 1 ? one : plural}`;
 
 /** The entries that count: those in tests and examples only on request. */
 export function entries(
@@ -24,34 +24,34 @@ function reviewed(judged: readonly InventoryEntry[]): string {
   const locks = judged.filter(({ kind }) => kind === 'lock').length;
   const semaphores = judged.length - locks;
   const counted = [
-    ...(locks > 0 || semaphores === 0 ? [many(locks, 'lock')] : []),
-    ...(semaphores > 0 ? [many(semaphores, 'semaphore')] : []),
+    ...(locks > 0 || semaphores === 0 ? [pluralise(locks, 'lock')] : []),
+    ...(semaphores > 0 ? [pluralise(semaphores, 'semaphore')] : []),
   ];
   const [endless = 0, unknown = 0] = ['no', 'unknown'].map(
     (wanted) => judged.filter(({ timeout }) => timeout === wanted).length,
   );
   const timeouts = [
-    ...(endless > 0 ? [`${many(endless, 'has', 'have')} no timeout`] : []),
-    ...(unknown > 0 ? [`${many(unknown, 'has', 'have')} an unknown timeout`] : []),
+    ...(endless > 0 ? [`${pluralise(endless, 'has', 'have')} no timeout`] : []),
+    ...(unknown > 0 ? [`${pluralise(unknown, 'has', 'have')} an unknown timeout`] : []),
   ];
   if (timeouts.length === 0 && judged.length > 0)
     timeouts.push(judged.length === 1 ? 'it has a timeout' : 'all have a timeout');
   return [`${counted.join(' and ')} reviewed`, ...timeouts].join(', ');
 }
 
-/** What keeps an empty list of findings from meaning that all is well. */
+/** The caveats that qualify an empty list of findings. */
 export function caveats(scan: Scan): string[] {
   const possible = scan.inventory.filter(({ status }) => status === 'not-understood').length;
-  const apart = possible - entries(scan, 'not-understood').length;
+  const inTests = possible - entries(scan, 'not-understood').length;
   const noted = entries(scan, 'judged').filter(({ note }) => note).length;
   return [
     ...(possible > 0
       ? [
-          `${many(possible, 'possible lock')} not understood${apart > 0 ? ` (${apart} in tests and examples)` : ''}`,
+          `${pluralise(possible, 'possible lock')} not understood${inTests > 0 ? ` (${inTests} in tests and examples)` : ''}`,
         ]
       : []),
-    ...(noted > 0 ? [`${many(noted, 'lock')} with a note`] : []),
-    ...(scan.inTests.length > 0 ? [`${many(scan.inTests.length, 'fault')} in tests and examples`] : []),
+    ...(noted > 0 ? [`${pluralise(noted, 'lock')} with a note`] : []),
+    ...(scan.inTests.length > 0 ? [`${pluralise(scan.inTests.length, 'fault')} in tests and examples`] : []),
   ];
 }
 
@@ -61,7 +61,7 @@ export function summary(scan: Scan): string[] {
   const rest = [
     ...[...skipped].map(
       ([why, all]) =>
-        `${many(all.length, 'file')} skipped: ${why}${all.length <= 3 ? ` (${all.map(printable).join(', ')})` : ''}`,
+        `${pluralise(all.length, 'file')} skipped: ${why}${all.length <= 3 ? ` (${all.map(printable).join(', ')})` : ''}`,
     ),
     ...broken.map((file) => `${printable(file)}: only partially parsed; the rest was not reviewed`),
     ...missingReasons.map(
@@ -70,7 +70,7 @@ export function summary(scan: Scan): string[] {
     ),
   ];
   return [
-    `${reviewed(entries(scan, 'judged'))}. ${findings.length === 0 ? 'No faults found' : `${many(findings.length, 'fault')} found`}${silenced.length > 0 ? `, ${silenced.length} silenced` : ''} in ${many(files, 'file')} (${many(lines, 'line')})${open && `${findings.length === 0 ? ', but' : ';'} ${open}`}.`,
+    `${reviewed(entries(scan, 'judged'))}. ${findings.length === 0 ? 'No faults found' : `${pluralise(findings.length, 'fault')} found`}${silenced.length > 0 ? `, ${silenced.length} silenced` : ''} in ${pluralise(files, 'file')} (${pluralise(lines, 'line')})${open && `${findings.length === 0 ? ', but' : ';'} ${open}`}.`,
     ...rest,
   ];
 }

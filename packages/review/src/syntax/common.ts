@@ -50,7 +50,7 @@ function unescaped(text: string): string {
   );
 }
 
-/** A string whose parts are texts (`texts`) and expressions (all others). */
+/** An interpolated string: nodes in `texts` are literal parts, and all others are expressions. */
 export function template(tree: Tree, reader: Reader, texts: RegExp, ignored = /start|end|brace/): Code {
   const parts = tree.children
     .filter(({ type, named: isNamed }) => isNamed && !ignored.test(type))
@@ -66,7 +66,7 @@ export function template(tree: Tree, reader: Reader, texts: RegExp, ignored = /s
   return { is: 'text', parts, line: tree.line };
 }
 
-const SAME: Readonly<Record<string, string>> = {
+const OPERATOR_ALIASES: Readonly<Record<string, string>> = {
   '===': '==',
   is: '==',
   eq: '==',
@@ -80,7 +80,7 @@ const SAME: Readonly<Record<string, string>> = {
 };
 
 export function binary(left: Code, op: string, right: Code, line: number): Code {
-  const same = SAME[op] ?? op;
+  const same = OPERATOR_ALIASES[op] ?? op;
   if (same === '+') return { is: 'text', parts: [left, right], line };
   return { is: 'binary', op: same, left, right, line };
 }
@@ -146,9 +146,9 @@ export const ifRule: Rule = (tree, reader) => {
     );
   }, undefined);
   const then = reader.code(field(tree, 'consequence') ?? field(tree, 'body'));
-  const made = choice(test(tree, reader), then, last, tree.line);
+  const node = choice(test(tree, reader), then, last, tree.line);
   const first = field(tree, 'initializer');
-  return first === undefined ? made : { is: 'block', items: [reader.code(first), made], line: tree.line };
+  return first === undefined ? node : { is: 'block', items: [reader.code(first), node], line: tree.line };
 };
 
 const whileRule: Rule = (tree, reader) =>
@@ -170,13 +170,13 @@ export function loop(test: Code | undefined, body: Code, line: number, after?: C
 export function forRule(first: string, condition: string, after: string): Rule {
   return (tree, reader) => {
     const test = field(tree, condition);
-    const made = loop(
+    const node = loop(
       test && (test.type === 'empty_statement' ? undefined : reader.code(test)),
       reader.code(field(tree, 'body') ?? named(tree).at(-1)),
       tree.line,
       reader.code(field(tree, after)),
     );
-    return { is: 'block', items: [reader.code(field(tree, first)), made], line: tree.line };
+    return { is: 'block', items: [reader.code(field(tree, first)), node], line: tree.line };
   };
 }
 

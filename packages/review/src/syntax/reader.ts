@@ -22,7 +22,7 @@ export class Reader {
   readonly #source: string;
   readonly #rules: Rules;
   #owner: Class | undefined;
-  /** What `self` is called in a method, where the language lets it choose. */
+  /** The receiver's name, in languages where a method chooses it. */
   selfName: string | undefined;
 
   constructor(path: string, language: Language, source: string, rules: Rules) {
@@ -67,22 +67,22 @@ export class Reader {
   }
 
   /** The function as a value. */
-  fn(made: NewFunction): Code {
-    const owner = made.owner ?? this.#owner;
+  fn(declared: NewFunction): Code {
+    const owner = declared.owner ?? this.#owner;
     // A function nested in a method shares its class, but is not a method.
     const outer = this.#owner;
     this.#owner = owner;
     this.#depth++;
-    const body = this.code(made.body);
+    const body = this.code(declared.body);
     this.#depth--;
     this.#owner = outer;
-    const { name, line, parameters, decorators = [] } = made;
+    const { name, line, parameters, decorators = [] } = declared;
     const fn: Fn = { name, line, parameters, body, decorators, unit: this.unit, ...(owner && { owner }) };
-    if (this.#depth === 0 || made.owner !== undefined) {
+    if (this.#depth === 0 || declared.owner !== undefined) {
       this.unit.functions.push(fn);
       if (owner !== undefined && !owner.methods.has(name)) owner.methods.set(name, fn);
     } else if (name !== '') this.unit.nested.push(fn);
-    if (made.constructs && owner !== undefined) {
+    if (declared.constructs && owner !== undefined) {
       if (parameters.length >= owner.parameters.length) owner.parameters = parameters;
       fieldsFrom(body, owner);
     }
@@ -90,16 +90,16 @@ export class Reader {
   }
   #depth = 0;
 
-  /** The function under its name. */
-  declare(made: NewFunction): Code {
-    const value = this.fn(made);
-    if (this.#owner !== undefined && this.#depth === 0) return { is: 'nothing', line: made.line };
+  /** Declares a named function. */
+  declare(declared: NewFunction): Code {
+    const value = this.fn(declared);
+    if (this.#owner !== undefined && this.#depth === 0) return { is: 'nothing', line: declared.line };
     return {
       is: 'assign',
       declares: true,
-      target: { is: 'name', name: made.name, line: made.line },
+      target: { is: 'name', name: declared.name, line: declared.line },
       value,
-      line: made.line,
+      line: declared.line,
     };
   }
 
@@ -110,7 +110,7 @@ export class Reader {
     body: () => void,
   ): Code {
     const { parents = [], parameters = [] } = about;
-    const made: Class = {
+    const declared: Class = {
       name,
       line,
       parents,
@@ -119,10 +119,10 @@ export class Reader {
       types: new Map(),
       methods: new Map(),
     };
-    for (const { name: field, type } of parameters) if (type) made.types.set(field, type);
-    this.unit.classes.push(made);
+    for (const { name: field, type } of parameters) if (type) declared.types.set(field, type);
+    this.unit.classes.push(declared);
     const [owner, depth] = [this.#owner, this.#depth];
-    this.#owner = made;
+    this.#owner = declared;
     this.#depth = 0;
     body();
     this.#owner = owner;
@@ -138,7 +138,7 @@ export class Reader {
     return this.classNamed(name, line);
   }
 
-  /** A constant or field where it is declared: of the class, else of the file. */
+  /** Declares a constant or field in the enclosing class, or else in the file. */
   declareField(name: string, value: Code | undefined, type?: string): void {
     if (value !== undefined) (this.#owner?.fields ?? this.unit.constants).set(name, value);
     if (type) this.#owner?.types.set(name, type);

@@ -65,7 +65,7 @@ const classRule: Rule = (tree, reader) =>
   );
 
 /** The initialiser. */
-function behindEquals(tree: Tree): Tree | undefined {
+function initialiserOf(tree: Tree): Tree | undefined {
   const at = tree.children.findIndex(({ type }) => type === '=');
   return at < 0 ? field(tree, 'value') : tree.children[at + 1];
 }
@@ -75,7 +75,7 @@ const fieldRule: Rule = (tree, reader) => {
   for (const one of named(declared ?? { ...tree, children: [] }).filter(
     ({ type }) => type === 'variable_declarator',
   )) {
-    const value = behindEquals(one);
+    const value = initialiserOf(one);
     const type = reader.text(declared && field(declared, 'type'));
     reader.declareField(reader.text(field(one, 'name')), value && reader.code(value), type);
   }
@@ -83,7 +83,7 @@ const fieldRule: Rule = (tree, reader) => {
 };
 
 const property: Rule = (tree, reader) => {
-  const value = field(tree, 'value') ?? behindEquals(tree);
+  const value = field(tree, 'value') ?? initialiserOf(tree);
   reader.declareField(
     reader.text(field(tree, 'name')),
     value && reader.code(value),
@@ -93,7 +93,7 @@ const property: Rule = (tree, reader) => {
 };
 
 const declarator: Rule = (tree, reader) => {
-  const value = behindEquals(tree);
+  const value = initialiserOf(tree);
   const target = field(tree, 'name') ?? child(tree, 'tuple_pattern');
   if (value === undefined) return nothing(tree, reader);
   return {
@@ -149,7 +149,7 @@ const blockRule: Rule = (tree, reader) => {
 function using(tree: Tree, body: Code, reader: Reader): Code {
   const declared = child(tree, 'variable_declaration');
   const one = declared && child(declared, 'variable_declarator');
-  const value = one ? behindEquals(one) : named(tree)[0];
+  const value = one ? initialiserOf(one) : named(tree)[0];
   const name = one && field(one, 'name');
   return {
     is: 'using',
@@ -193,10 +193,10 @@ export const CSHARP: Rules = {
   }),
   conditional_access_expression: (tree, reader) => {
     const [of, then] = named(tree);
-    const made = reader.code(then);
+    const node = reader.code(then);
     const value = reader.code(of);
-    if (made.is === 'call' && made.of === undefined) return { ...made, of: value };
-    return made;
+    if (node.is === 'call' && node.of === undefined) return { ...node, of: value };
+    return node;
   },
   member_binding_expression: (tree, reader) => ({
     is: 'name',

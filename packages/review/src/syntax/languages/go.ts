@@ -34,7 +34,7 @@ const method: Rule = (tree, reader) => {
     .replace(/^\*/, '')
     .replace(/\[.*/, '');
   reader.selfName = reader.text(receiver && field(receiver, 'name')) || undefined;
-  const made = reader.declare({
+  const node = reader.declare({
     name: reader.text(field(tree, 'name')),
     line: tree.line,
     parameters: parameters(field(tree, 'parameters'), reader),
@@ -42,19 +42,19 @@ const method: Rule = (tree, reader) => {
     owner: reader.classNamed(type, tree.line),
   });
   reader.selfName = undefined;
-  return { is: 'nothing', line: made.line };
+  return { is: 'nothing', line: node.line };
 };
 
 const typeSpec: Rule = (tree, reader) => {
-  const made = reader.classNamed(reader.text(field(tree, 'name')), tree.line);
+  const node = reader.classNamed(reader.text(field(tree, 'name')), tree.line);
   const struct = field(tree, 'type');
   for (const one of named((struct && child(struct, 'field_declaration_list')) ?? { ...tree, children: [] }))
     for (const name of fields(one, 'name'))
-      made.types.set(reader.text(name), reader.text(field(one, 'type')));
+      node.types.set(reader.text(name), reader.text(field(one, 'type')));
   return nothing(tree, reader);
 };
 
-/** One value for several names, or as many. */
+/** Either one multi-valued expression, or one value per name. */
 const several = (tree: Tree | undefined, reader: Reader): Code => {
   const items = tree ? named(tree) : [];
   return items.length === 1 ? reader.code(items[0]) : tree ? list(tree, reader) : { is: 'nothing', line: 0 };
@@ -77,14 +77,14 @@ const declaration: Rule = (tree, reader) => {
   const value = field(tree, 'value');
   const names = fields(tree, 'name');
   if (value === undefined) return nothing(tree, reader);
-  const made = several(value, reader);
+  const node = several(value, reader);
   const [only] = names;
-  if (!reader.inFunction && names.length === 1) reader.declareField(reader.text(only), made);
+  if (!reader.inFunction && names.length === 1) reader.declareField(reader.text(only), node);
   const target: Code =
     names.length === 1
       ? reader.code(only)
       : { is: 'list', items: names.map((one) => reader.code(one)), line: tree.line };
-  return { is: 'assign', declares: true, target, value: made, line: tree.line };
+  return { is: 'assign', declares: true, target, value: node, line: tree.line };
 };
 
 const forRule: Rule = (tree, reader) => {
@@ -94,9 +94,9 @@ const forRule: Rule = (tree, reader) => {
     return each(reader.code(field(range, 'right')), several(field(range, 'left'), reader), body, tree.line);
   const clause = child(tree, 'for_clause');
   const test = clause ? field(clause, 'condition') : named(tree).find((one) => one.field !== 'body');
-  const made = loop(test && reader.code(test), body, tree.line);
-  if (clause === undefined) return made;
-  return { is: 'block', items: [reader.code(field(clause, 'initializer')), made], line: tree.line };
+  const node = loop(test && reader.code(test), body, tree.line);
+  if (clause === undefined) return node;
+  return { is: 'block', items: [reader.code(field(clause, 'initializer')), node], line: tree.line };
 };
 
 const composite: Rule = (tree, reader) => {
@@ -117,11 +117,11 @@ const composite: Rule = (tree, reader) => {
   };
 };
 
-/** `switch { case a: … }`, `select`: the first case that fits. */
+/** `switch { case a: … }`, `select`: the first matching case. */
 const cases: Rule = (tree, reader) => {
   const value = field(tree, 'value');
   const first = field(tree, 'initializer');
-  const made = tree.children
+  const node = tree.children
     .filter(({ type }) => /_case$/.test(type))
     .reduceRight<Code | undefined>((rest, one) => {
       const label = field(one, 'value') ?? field(one, 'communication') ?? field(one, 'type');
@@ -138,10 +138,10 @@ const cases: Rule = (tree, reader) => {
         one.line,
       );
     }, undefined);
-  const items = [...(first ? [reader.code(first)] : []), ...(made ? [made] : [])];
+  const items = [...(first ? [reader.code(first)] : []), ...(node ? [node] : [])];
   const body: Code = { is: 'block', items, line: tree.line };
   if (tree.type === 'select_statement') return body;
-  // `break` leaves it.
+  // `break` exits the switch.
   return {
     is: 'loop',
     testLast: true,

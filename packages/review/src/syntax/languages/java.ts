@@ -99,19 +99,19 @@ const tryRule: Rule = (tree, reader) => {
 
 const switchRule: Rule = (tree, reader) => {
   const value = test(tree, reader);
-  const made = named(field(tree, 'body') ?? tree).reduceRight<Code | undefined>((rest, one) => {
+  const chain = named(field(tree, 'body') ?? tree).reduceRight<Code | undefined>((rest, one) => {
     const [label, ...body] = named(one);
-    const does = reader.block(body, one.line);
+    const caseBody = reader.block(body, one.line);
     const wanted = label && named(label)[0];
-    if (wanted === undefined) return does;
+    if (wanted === undefined) return caseBody;
     return choice(
       { is: 'binary', op: '==', left: value, right: reader.code(wanted), line: one.line },
-      does,
+      caseBody,
       rest,
       one.line,
     );
   }, undefined);
-  return made ?? value;
+  return chain ?? value;
 };
 const test = (tree: Tree, reader: Reader) => reader.code(field(tree, 'condition'));
 
@@ -141,7 +141,7 @@ export const JAVA: Rules = {
   object_creation_expression: (tree, reader) => {
     const name = reader.text(field(tree, 'type')).replace(/<.*/s, '').split('.').at(-1) ?? '';
     const body = child(tree, 'class_body');
-    // An anonymous class is its methods: a callback.
+    // An anonymous class is treated as a callback made of its methods.
     const functions = body
       ? named(body)
           .filter(({ type }) => type === 'method_declaration')

@@ -55,8 +55,8 @@ const declarator: Rule = (tree, reader) => {
   const value = field(tree, 'value');
   if (value === undefined) return { is: 'nothing', line: tree.line };
   const target = reader.code(field(tree, 'name'));
-  const made = namedValue(value, target.is === 'name' ? target.name : '', reader);
-  return { is: 'assign', declares: true, target, value: made, line: tree.line };
+  const node = namedValue(value, target.is === 'name' ? target.name : '', reader);
+  return { is: 'assign', declares: true, target, value: node, line: tree.line };
 };
 
 function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
@@ -95,14 +95,14 @@ const declaration: Rule = (tree, reader) => reader.declare(fn(tree, reader));
 
 /** A capitalised function that assigns to `this` is a constructor. */
 const functionRule: Rule = (tree, reader) => {
-  const made = fn(tree, reader);
-  if (!/^[A-Z]/.test(made.name) || !/\bthis\.\w+ *=/.test(reader.text(made.body)))
-    return reader.declare(made);
+  const node = fn(tree, reader);
+  if (!/^[A-Z]/.test(node.name) || !/\bthis\.\w+ *=/.test(reader.text(node.body)))
+    return reader.declare(node);
   return reader.fn({
-    ...made,
+    ...node,
     name: 'constructor',
     constructs: true,
-    owner: reader.classNamed(made.name, tree.line),
+    owner: reader.classNamed(node.name, tree.line),
   });
 };
 
@@ -140,8 +140,8 @@ const entry = (tree: Tree, reader: Reader): readonly [Code, Code] => {
     ];
   }
   if (tree.type === 'method_definition') {
-    const made = fn(tree, reader);
-    return [{ is: 'constant', value: made.name, line: tree.line }, reader.fn(made)];
+    const node = fn(tree, reader);
+    return [{ is: 'constant', value: node.name, line: tree.line }, reader.fn(node)];
   }
   if (tree.type === 'object_assignment_pattern')
     return [entry(field(tree, 'left') as Tree, reader)[0], assign(tree, reader)];
@@ -164,7 +164,7 @@ const object: Rule = (tree, reader) => ({
 const switchRule: Rule = (tree, reader) => {
   const value = reader.code(field(tree, 'value'));
   const cases = named(field(tree, 'body') ?? tree);
-  const made = cases.reduceRight<Code | undefined>((rest, one) => {
+  const node = cases.reduceRight<Code | undefined>((rest, one) => {
     const body = reader.block(fields(one, 'body'), one.line);
     const label = field(one, 'value');
     if (label === undefined) return body;
@@ -179,7 +179,7 @@ const switchRule: Rule = (tree, reader) => {
     is: 'loop',
     testLast: true,
     test: { is: 'constant', value: false, line: tree.line },
-    body: made ?? value,
+    body: node ?? value,
     line: tree.line,
   };
 };
@@ -225,8 +225,8 @@ export const JAVASCRIPT: Rules = {
     return callOf(reader.code(field(tree, 'function')), args(given, reader), tree.line);
   },
   new_expression: (tree, reader) => {
-    const made = field(tree, 'constructor');
-    const name = reader.text(made).split('.').at(-1) ?? '';
+    const node = field(tree, 'constructor');
+    const name = reader.text(node).split('.').at(-1) ?? '';
     return {
       ...call(undefined, name, args(field(tree, 'arguments'), reader), tree.line),
       makes: true,

@@ -44,7 +44,7 @@ const callRule: Rule = (tree, reader) => {
     ...(values ? named(values).map((one) => argument(one, reader)) : []),
     ...(lambda ? [{ value: reader.code(named(lambda).at(-1)) }] : []),
   ];
-  // `f(x) { … }` is a call of a call for the parser.
+  // The parser represents `f(x) { … }` as two nested calls.
   if (called?.type === 'call_expression' && lambda && !values) {
     const first = reader.code(called);
     if (first.is === 'call') return { ...first, args: [...first.args, ...all] };
@@ -69,14 +69,14 @@ const whenRule: Rule = (tree, reader) => {
   const subject = child(tree, 'when_subject');
   const value = subject && reader.code(named(subject).at(-1));
   const entries = tree.children.filter(({ type }) => type === 'when_entry');
-  const made = entries.reduceRight<Code | undefined>((rest, one) => {
+  const node = entries.reduceRight<Code | undefined>((rest, one) => {
     const body = reader.code(named(one).at(-1));
     const [wanted] = fields(one, 'condition');
     if (wanted === undefined) return body;
     const is = reader.code(wanted);
     return choice(value ? binary(value, '==', is, one.line) : is, body, rest, one.line);
   }, undefined);
-  return made ?? nothing(tree, reader);
+  return node ?? nothing(tree, reader);
 };
 
 const property: Rule = (tree, reader) => {
@@ -89,15 +89,15 @@ const property: Rule = (tree, reader) => {
     return { is: 'assign', declares: true, target: reader.code(declared), value: reader.code(value), line };
   const name = reader.text(declared && child(declared, 'identifier'));
   const type = reader.text(declared?.children.find((part) => /type$/.test(part.type)));
-  const made = value && reader.code(value);
-  if (!reader.inFunction) reader.declareField(name, made, type);
-  if (made === undefined || (reader.owner && !reader.inFunction)) return { is: 'nothing', line };
-  return { is: 'assign', declares: true, target: { is: 'name', name, line }, value: made, line };
+  const node = value && reader.code(value);
+  if (!reader.inFunction) reader.declareField(name, node, type);
+  if (node === undefined || (reader.owner && !reader.inFunction)) return { is: 'nothing', line };
+  return { is: 'assign', declares: true, target: { is: 'name', name, line }, value: node, line };
 };
 
 const classRule: Rule = (tree, reader) => {
-  const made = child(tree, 'primary_constructor');
-  const given = parameters(made && child(made, 'class_parameters'), reader);
+  const node = child(tree, 'primary_constructor');
+  const given = parameters(node && child(node, 'class_parameters'), reader);
   const name = reader.text(field(tree, 'name') ?? child(tree, 'identifier'));
   const parents = reader.text(child(tree, 'delegation_specifiers')).match(/\w+/g) ?? [];
   return reader.class(name, tree.line, { parents, parameters: given }, () => {
@@ -116,7 +116,7 @@ function handler(tree: Tree, reader: Reader): Catch {
 }
 
 const string: Rule = (tree, reader) => {
-  // `$name` comes as two texts: the sign, and the name with what follows it.
+  // `$name` is parsed as two text nodes: the `$`, and the name with the text after it.
   const parts: Tree[] = [];
   for (const [i, part] of tree.children.entries()) {
     const afterSign = reader.text(tree.children[i - 1]) === '$';

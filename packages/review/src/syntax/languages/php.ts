@@ -105,7 +105,7 @@ const handler = (tree: Tree, reader: Reader): Catch => ({
 
 const switchRule: Rule = (tree, reader) => {
   const value = reader.code(field(tree, 'condition'));
-  const made = named(field(tree, 'body') ?? tree).reduceRight<Code | undefined>((rest, one) => {
+  const chain = named(field(tree, 'body') ?? tree).reduceRight<Code | undefined>((rest, one) => {
     const wanted =
       field(one, 'value') ?? named(field(one, 'conditional_expressions') ?? { ...one, children: [] })[0];
     const result = field(one, 'return_expression');
@@ -123,12 +123,12 @@ const switchRule: Rule = (tree, reader) => {
       one.line,
     );
   }, undefined);
-  if (tree.type === 'match_expression') return made ?? value;
+  if (tree.type === 'match_expression') return chain ?? value;
   return {
     is: 'loop',
     testLast: true,
     test: { is: 'constant', value: false, line: tree.line },
-    body: made ?? value,
+    body: chain ?? value,
     line: tree.line,
   };
 };

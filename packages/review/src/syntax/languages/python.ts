@@ -69,9 +69,9 @@ const classRule: Rule = (tree, reader) =>
     { parents: reader.text(field(tree, 'superclasses')).match(/\w+/g) ?? [] },
     () => {
       for (const one of field(tree, 'body')?.children ?? []) {
-        const made = reader.code(one);
-        if (made.is === 'assign' && made.target.is === 'name')
-          reader.declareField(made.target.name, made.value);
+        const node = reader.code(one);
+        if (node.is === 'assign' && node.target.is === 'name')
+          reader.declareField(node.target.name, node.value);
       }
     },
   );

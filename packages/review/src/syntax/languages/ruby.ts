@@ -50,10 +50,10 @@ const body: Rule = (tree, reader) => {
   const last = parts.find(({ type }) => type === 'ensure');
   const otherwise = parts.find(({ type }) => type === 'else');
   const rest = parts.filter(({ type }) => !/^(rescue|ensure|else|heredoc_body)$/.test(type));
-  const made = reader.block(rest, tree.line);
-  if (rescues.length === 0 && last === undefined) return made;
+  const node = reader.block(rest, tree.line);
+  if (rescues.length === 0 && last === undefined) return node;
   return tryCode(
-    made,
+    node,
     rescues.map((one) => handler(one, reader)),
     last && reader.block(named(last), last.line),
     tree.line,
@@ -115,9 +115,9 @@ const classRule: Rule = (tree, reader) =>
     { parents: reader.text(field(tree, 'superclass')).match(/\w+/g) ?? [] },
     () => {
       for (const one of named(field(tree, 'body') ?? { ...tree, children: [] })) {
-        const made = reader.code(one);
-        if (made.is === 'assign' && made.target.is === 'name')
-          reader.declareField(made.target.name, made.value);
+        const node = reader.code(one);
+        if (node.is === 'assign' && node.target.is === 'name')
+          reader.declareField(node.target.name, node.value);
       }
     },
   );
@@ -131,8 +131,8 @@ const modifier =
   };
 
 const unless: Rule = (tree, reader) => {
-  const made = ifRule(tree, reader);
-  return made.is === 'if' ? { ...made, test: { is: 'not', value: made.test, line: tree.line } } : made;
+  const node = ifRule(tree, reader);
+  return node.is === 'if' ? { ...node, test: { is: 'not', value: node.test, line: tree.line } } : node;
 };
 
 const whileRule: Rule = (tree, reader) => {
@@ -148,7 +148,7 @@ const whileRule: Rule = (tree, reader) => {
 const caseRule: Rule = (tree, reader) => {
   const value = field(tree, 'value');
   const parts = named(tree).filter(({ type }) => type === 'when' || type === 'else');
-  const made = parts.reduceRight<Code | undefined>((rest, one) => {
+  const node = parts.reduceRight<Code | undefined>((rest, one) => {
     const wanted = field(one, 'pattern');
     if (wanted === undefined) return reader.block(named(one), one.line);
     const is = reader.code(wanted);
@@ -157,7 +157,7 @@ const caseRule: Rule = (tree, reader) => {
       : is;
     return choice(test, reader.code(field(one, 'body')), rest, one.line);
   }, undefined);
-  return made ?? nothing(tree, reader);
+  return node ?? nothing(tree, reader);
 };
 
 /** Heredoc bodies follow the line, in the order of their openers. */
