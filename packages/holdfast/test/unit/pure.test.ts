@@ -5,6 +5,7 @@ import { nextPollMs } from '../../src/acquire/poll-delay.ts';
 import { driftMs, handedOffAt, leaseToCover, validUntil } from '../../src/protocol/validity.ts';
 import { parseMessage } from '../../src/protocol/wire-format.ts';
 import { backoffBefore, backoffMs } from '../../src/util/backoff.ts';
+import { seed } from '../behaviour/support/seed.ts';
 
 describe('validity', () => {
   it('is shorter than the lease, counted from before the request, for any lease', () => {
@@ -18,6 +19,7 @@ describe('validity', () => {
           expect(until).toBeGreaterThan(at);
         },
       ),
+      { seed },
     );
   });
 
@@ -31,6 +33,7 @@ describe('validity', () => {
       fc.property(fc.integer({ min: 1, max: 80_000_000 }), (ms) => {
         expect(validUntil(0, leaseToCover(ms))).toBeGreaterThanOrEqual(ms);
       }),
+      { seed },
     );
   });
 
@@ -51,6 +54,7 @@ describe('validity', () => {
         const at = handedOffAt({ ours: asked, serverUs: serverClock }, startedUs, began + toUsMs, asked);
         expect(at).toBeLessThanOrEqual(began + 0.001);
       }),
+      { seed },
     );
   });
 
@@ -74,6 +78,7 @@ describe('validity', () => {
         const at = handedOffAt({ ours, serverUs }, serverClock, ours + 1_000, 0);
         expect(at).toBeLessThanOrEqual(began + 0.001);
       }),
+      { seed },
     );
   });
 
@@ -130,7 +135,10 @@ describe('polling', () => {
 
 describe('grant messages', () => {
   it('rejects anything malformed', () => {
-    fc.assert(fc.property(fc.string({ unit: 'binary', maxLength: 400 }), (text) => void parseMessage(text)));
+    fc.assert(
+      fc.property(fc.string({ unit: 'binary', maxLength: 400 }), (text) => void parseMessage(text)),
+      { seed },
+    );
     for (const text of [
       '',
       'a b c d',

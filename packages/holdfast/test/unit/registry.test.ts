@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Registry } from '../../src/util/registry.ts';
+import { seed } from '../behaviour/support/seed.ts';
 
 const sorted = (members: Iterable<{ id: number }>) => [...members].map(({ id }) => id).sort((a, b) => a - b);
 
@@ -23,6 +24,7 @@ describe('a registry', () => {
           for (const { place, ...one } of members) expect(place >= 0).toBe(sorted(model).includes(one.id));
         }
       }),
+      { seed },
     );
   });
 

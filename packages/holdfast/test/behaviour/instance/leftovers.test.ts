@@ -16,6 +16,7 @@ import {
 import { AcquireTimeoutError, type Lease } from '../../../src/index.ts';
 import { type Instance, KINDS, open } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
+import { seed } from '../support/seed.ts';
 import { allKeys, freshName, queued } from '../support/server.ts';
 import { took } from '../support/time.ts';
 
@@ -174,7 +175,6 @@ describe.each(KINDS)('%s', (kind) => {
   });
 
   test('1,000 rounds of aborts at random moments leave no key, no place and no listener', async () => {
-    const seed = Number(process.env.HOLDFAST_SEED ?? Date.now() % 1_000_000);
     const random = seededRandom(seed);
     const why = `HOLDFAST_SEED=${seed}`;
     await using one = await open(server.port, { kind });

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import {
   eventually,
   type RedisProcess,
+  seededRandom,
   startServer,
   startWorker,
   type Worker,
@@ -16,6 +17,7 @@ import type { ReadWriteMode } from '../../../src/store/store.ts';
 import { type ClientName, clients } from '../../suites/clients.ts';
 import { KINDS, open } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
+import { seed } from '../support/seed.ts';
 import { freshName } from '../support/server.ts';
 import { pass, took } from '../support/time.ts';
 
@@ -177,6 +179,7 @@ describe('a workload', { timeout: 90_000 }, () => {
     await using one = await open(server.port);
     await using two = await open(server.port, { kind: 'node-redis 6' });
     const name = freshName('endless');
+    const random = seededRandom(seed);
     const locks = [one, two].map(({ holdfast }) => holdfast.readWrite(name, { waitMs: 30_000 }));
     const sides = [...Array(readers).fill('read'), ...Array(writers).fill('write')] as ('read' | 'write')[];
     const served = sides.map(() => 0);
@@ -189,7 +192,7 @@ describe('a workload', { timeout: 90_000 }, () => {
           await (locks[i % 2] as ReadWrite)[side].use(async ({ fencingToken: token }) => {
             grants.push({ call, token });
             served[i] = (served[i] ?? 0) + 1;
-            await pass(Math.random() * 3);
+            await pass(random() * 3);
           });
         }
       }),

@@ -16,6 +16,7 @@ import { MemoryServer } from '../../../src/store/memory/memory-server.ts';
 import { MemoryStore } from '../../../src/store/memory/memory-store.ts';
 import { type Acquirable, isGrant, type ReadWriteMode, type Store } from '../../../src/store/store.ts';
 import { ReadWriteModel } from '../support/read-write-model.ts';
+import { seed } from '../support/seed.ts';
 
 const EARS = 3;
 const TTL_MS = 3_600_000;
@@ -270,7 +271,7 @@ async function obeysTheModel(subject: Subject): Promise<void> {
         await run.finish();
       },
     ),
-    { numRuns: RUNS },
+    { seed, numRuns: RUNS },
   );
 }
 

@@ -9,6 +9,7 @@ import {
   aborted,
   eventually,
   type RedisProcess,
+  seededRandom,
   startProxy,
   startServer,
   startWorker,
@@ -17,6 +18,7 @@ import type { Semaphore } from '../../../src/index.ts';
 import { waitedForAWhile } from '../../suites/listening.ts';
 import { KINDS, open } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
+import { seed } from '../support/seed.ts';
 import { freshName } from '../support/server.ts';
 import { took } from '../support/time.ts';
 
@@ -183,6 +185,7 @@ describe.each(KINDS)('%s', (kind) => {
     await using one = await open(server.port, { kind });
     await using two = await open(server.port, { kind });
     const name = freshName('aborts');
+    const random = seededRandom(seed);
     const seats = one.holdfast.semaphore(name, { limit: 4 });
     await seats.setLimit(4);
     const aborted = async (_: unknown, i: number): Promise<void> => {
@@ -191,7 +194,7 @@ describe.each(KINDS)('%s', (kind) => {
       const semaphore = (i % 2 ? one : two).holdfast.semaphore(name);
       const wait = semaphore.acquire({ permits: 1 + (i % 4), signal: abort.signal });
       if (i % 3 === 0) queueMicrotask(() => abort.abort(reason));
-      else setTimeout(() => abort.abort(reason), Math.random() * 4);
+      else setTimeout(() => abort.abort(reason), random() * 4);
       const outcome = await wait.then(
         (lease) => lease.release(),
         (error: unknown) => error,

@@ -14,6 +14,7 @@ import { CompleteStore } from '../../../src/store/complete-store.ts';
 import { MemoryServer } from '../../../src/store/memory/memory-server.ts';
 import { MemoryStore } from '../../../src/store/memory/memory-store.ts';
 import { isGrant, type Store } from '../../../src/store/store.ts';
+import { seed } from '../support/seed.ts';
 import { SemaphoreModel } from '../support/semaphore-model.ts';
 
 const EARS = 3;
@@ -222,7 +223,7 @@ async function obeysTheModel(subject: Subject): Promise<void> {
         await run.finish();
       },
     ),
-    { numRuns: RUNS },
+    { seed, numRuns: RUNS },
   );
 }
 

@@ -1,4 +1,4 @@
-/** Which keys belong to a name: properties, with names made to look like keys. Replay a failure with the seed that it prints. */
+/** Property tests of the key layout, with names that look like keys. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keySlot as kitSlot, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
@@ -13,6 +13,7 @@ import {
   readWriteKeys,
   semaphoreKeys,
 } from '../../../src/protocol/keys.ts';
+import { seed } from '../support/seed.ts';
 
 /** What keys are made of, so that names look like keys of other names, or nearly. */
 const PIECES = [
@@ -102,7 +103,7 @@ const keysOf = (name: string, rule: KeyRules) => {
   return [lock, fence, queue, waiters, turns];
 };
 const shared = (one: readonly string[], other: readonly string[]) => one.filter((key) => other.includes(key));
-const MANY = { numRuns: 5_000 };
+const MANY = { seed, numRuns: 5_000 };
 
 describe('the keys of a name', { tags: ['extended'] }, () => {
   test('are five distinct keys, shared with no other name', () => {
@@ -236,6 +237,7 @@ describe('a name', () => {
       fc.property(pieces, surrogate, pieces, (before, half, after) => {
         expect(() => checkName(before + half + after)).toThrow(TypeError);
       }),
+      { seed },
     );
     expect(() => checkName('\ude00\ud83d')).toThrow(/lone surrogate/);
   });
