@@ -127,8 +127,11 @@ describe('a lock with local turns', () => {
     const { first, others } = await crowded(name, 2, { ttlMs: 60_000, renewEveryMs: 130 });
     await first.release();
     const second = (await others[0]) as Lease;
+    // Queue first, or `a` could notice the loss and retake the free lock.
+    const waiting = b.holdfast.lock(name).acquire();
+    await queued(server, name, 1);
     await b.holdfast.lock(name).forceRelease();
-    const next = await b.holdfast.lock(name).acquire();
+    const next = await waiting;
     await eventually(() => second.signal.aborted, { what: 'told' });
     let begun = false;
     void others[1]?.then(() => {
@@ -148,6 +151,8 @@ describe('a lock with local turns', () => {
     await first.renew();
     const leaving = new AbortController();
     const waits = [lock.acquire({ signal: leaving.signal }), lock.acquire({ waitMs: 30 })];
+    // It may time out before the assertion below awaits it.
+    waits[1]?.catch(() => {});
     const calls = await callsDuring(server, ['evalsha', 'eval'], async () => {
       leaving.abort(new Error('enough'));
       await expect(waits[0]).rejects.toThrow('enough');

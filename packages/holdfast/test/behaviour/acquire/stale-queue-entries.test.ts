@@ -94,6 +94,7 @@ describe.each(subjects)('a $kind', ({ queue, of }) => {
     const putBack = await waiterSeen();
     controller.abort();
     await waited.catch(() => {});
+    await inQueue(0);
     await putBack();
     await passedOn(holding, next);
     const again = await holder.acquire();

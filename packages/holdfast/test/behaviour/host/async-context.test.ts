@@ -90,6 +90,7 @@ test('the subscriber connection and deadlock checks belong to no caller', async 
   await eventually(() => contexts.has('subscribe') && contexts.has('get'));
   await request.run('holder', () => held.release());
   expect(await waiting).toBe('waiter');
+  await eventually(() => contexts.has('del'));
   expect(Object.fromEntries(contexts)).toMatchObject({
     subscribe: undefined,
     get: undefined,

@@ -70,11 +70,13 @@ describe.each(KINDS)('%s', (kind) => {
     other.holdfast.on('waited', ({ outcome }) => outcomes.push(outcome));
     const lock = other.holdfast.lock(name);
     await expect(lock.acquire({ waitMs: 20 })).rejects.toThrow();
+    await queued(server, name, 0);
     const ending = new AbortController();
     const ended = lock.acquire({ signal: ending.signal });
     await queued(server, name, 1);
     ending.abort();
     await expect(ended).rejects.toThrow();
+    await queued(server, name, 0);
     const waiting = lock.acquire();
     await queued(server, name, 1);
     await lease.release();

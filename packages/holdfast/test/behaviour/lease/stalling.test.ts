@@ -91,8 +91,7 @@ describe('a stalled process', () => {
     await using holder = ioredis(server.port);
     const lost = recorded(holder.holdfast, 'lost');
     await using lease = await holder.holdfast.lock(freshName(), { ttlMs: 2_000, renew: false }).acquire();
-    await pass(1_000);
-    const renewing = lease.renew();
+    const renewing = lease.renew(60_000);
     block(lease.remainingMs() + 100);
     expect(lease.remainingMs()).toBe(0);
     expect(await renewing).toBe('renewed');
