@@ -1,6 +1,6 @@
 /**
  * Every example in the README and in docs/ that begins with an import is a whole program: its types are checked, and it is run against a real server. JavaScript runs as it
- * stands there, on the Node version that runs the tests.
+ * is written, on the Node version that runs the tests.
  *
  * @module-tag extended
  */
@@ -100,7 +100,7 @@ describe('examples', () => {
       },
     );
     expect(stderr).toBe('');
-    // The holder that is too late, whose write comes between the read and the write of the next one.
+    // The stale holder's write falls between the next holder's read and write.
     if (title.startsWith('docs/fencing.md')) expect(stdout).toMatch(/refused|^409$/m);
   }
 

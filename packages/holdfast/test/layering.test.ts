@@ -1,4 +1,4 @@
-/** The arrows of ARCHITECTURE.md, read from the imports: each layer knows only the ones it may. */
+/** Checks the imports against the layers in ARCHITECTURE.md. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -97,7 +97,7 @@ describe('layers', () => {
     ).toEqual(['a → b → a']);
   });
 
-  it('the library imports nothing but itself and node, its integrations also what they are for', () => {
+  it('outside its integrations, the library imports only itself and Node built-ins', () => {
     const own = files.filter(({ module }) => !inLayer(module, 'integrations'));
     const foreign = own.flatMap(({ imports }) => imports.filter((one) => !one.startsWith('node:')));
     const known = new Set(files.map(({ module }) => module));

@@ -1,4 +1,4 @@
-/** Every link from one page of the project to another leads to a page that is there, and to a heading on it. */
+/** Every internal link points to an existing page and heading. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
@@ -9,7 +9,7 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const pages = execFileSync('git', ['ls-files', '*.md'], { cwd: ROOT, encoding: 'utf8' }).trim().split('\n');
 const textOf = (page: string) => readFileSync(join(ROOT, page), 'utf8').replace(/^```.*?^```$/gms, '');
 
-/** As GitHub names them, and those that are written out. */
+/** The heading anchors that GitHub generates, plus explicit ones. */
 function anchorsOf(page: string): string[] {
   const text = textOf(page);
   const headings = [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>

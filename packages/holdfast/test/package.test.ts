@@ -14,7 +14,7 @@ const PROGRAM = `
 import { Holdfast, LeaseLostError, type Lease } from 'holdfast';
 const holdfast = Holdfast.inMemory();
 const name: Promise<string> = holdfast.lock('x').use((lease: Lease) => lease.name);
-// What a program passes on may have been left open.
+// Forwarded options may be undefined.
 export const passOn = (signal?: AbortSignal, ttlMs?: number) => holdfast.lock('x', { ttlMs }).acquire({ signal });
 export const query = (): Promise<number> => holdfast.lock('x').use((): PromiseLike<number> => Promise.resolve(1));
 export const lost = (error: unknown) => error instanceof LeaseLostError && error.reason;

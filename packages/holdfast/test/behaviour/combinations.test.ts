@@ -1,4 +1,4 @@
-/** What happens where two options meet: see the table in docs/locks.md. */
+/** How options interact: see the table in docs/locks.md. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import { Holdfast, MemoryServer } from '../../src/index.ts';

@@ -1,4 +1,4 @@
-/** Errors name the lock and say what to do. A busy lock is no error. */
+/** Errors name the lock and the remedy. Contention is not an error. */
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type RedisProcess, startServer } from '../../../testkit/src/index.ts';
@@ -18,7 +18,7 @@ afterAll(async () => {
 beforeEach(() => paceClock(server));
 
 describe('errors', () => {
-  test('name the lock, say what to do, and keep secrets', async () => {
+  test('name the lock and the remedy, and leak no secrets', async () => {
     await using instance = ioredis(server.port);
     const name = `order ${'"42"'} ${freshName()}`;
     const lock = instance.holdfast.lock(name);

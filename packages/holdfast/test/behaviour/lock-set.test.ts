@@ -74,6 +74,6 @@ test('a dead waiter for one part does not block the set', async () => {
   await one.holdfast.all(['warm', 'up']).use(() => {});
   const trying = async () =>
     expect(await (await one.holdfast.all(names).tryAcquire())?.release()).toBe('released');
-  // The two releases go together.
+  // The two releases are batched.
   expect(await callsDuring(server, ['evalsha', 'eval'], trying)).toBeLessThanOrEqual(3);
 });

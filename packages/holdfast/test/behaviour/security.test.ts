@@ -1,5 +1,5 @@
 /**
- * Forged messages, and secrets that must not show (SECURITY.md).
+ * Forged messages, and secrets that must not leak (SECURITY.md).
  *
  * @module-tag extended
  */
@@ -34,7 +34,7 @@ beforeEach(async () => {
   await server.command('FLUSHALL');
 });
 
-describe.each(KINDS)('messages that somebody else sends on the channel of a process: %s', (kind) => {
+describe.each(KINDS)('foreign messages on the channel of a process: %s', (kind) => {
   let holder: Instance;
   let waiter: Instance;
   beforeAll(async () => {
@@ -63,7 +63,7 @@ describe.each(KINDS)('messages that somebody else sends on the channel of a proc
   const grantFor = (holderId: string, token = Date.now() * 1000) => `${holderId} ${token} ${token} 30000`;
   const sameClient = (holderId: string) => holderId.replace(/hf1-[^.]+/, `hf1-${'A'.repeat(22)}`);
 
-  test('10,000 forged ones grant nothing and make it send next to nothing', async () => {
+  test('10,000 forged messages grant nothing and trigger almost no commands', async () => {
     paceClock(server);
     const { lease, waiting, holderId, channel, granted } = await waitingFor(freshName());
     const messages: (string | Buffer)[] = [];
@@ -106,7 +106,7 @@ describe.each(KINDS)('messages that somebody else sends on the channel of a proc
     expect(one.channel).toBe(two.channel);
     await one.lease.release();
     const first = await one.waiting;
-    // Its own grant once more, and with a greater token: it has been answered already.
+    // Replay its grant, also with a greater token: the waiter has already settled.
     for (const token of [first.fencingToken, first.fencingToken + 1])
       await server.command('PUBLISH', one.channel, grantFor(one.holderId, token));
     expect(await first.renew()).toBe('renewed');
@@ -152,7 +152,7 @@ test.each(['ioredis', 'node-redis'])(
     const printed = worker.stdout + worker.stderr;
     const all = [...report.seen, ...report.codes.map(String), printed];
 
-    // It did happen, all of it.
+    // Check that every error and event occurred.
     const { codes, happened } = report;
     expect(codes).toEqual(
       expect.arrayContaining(['HOLDFAST_ACQUIRE_TIMEOUT', 'HOLDFAST_LEASE_LOST', 'OOM', 'NOPERM']),

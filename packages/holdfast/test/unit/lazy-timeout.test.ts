@@ -1,4 +1,4 @@
-/** Timeouts that mostly never come still come when they have to. */
+/** Lazy timeouts are usually cleared, but must fire on time if they are not. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, it, vi } from 'vitest';
@@ -12,7 +12,7 @@ function controlTime(): void {
   Reflect.deleteProperty(setTimeout, 'clock');
 }
 
-/** Resolves with how long after `ms` it came. */
+/** Resolves with how late the timeout fired. */
 function late(ms: number): Promise<number> {
   const startedAt = performance.now();
   return new Promise((resolve) => {

@@ -1,4 +1,4 @@
-/** The pure decisions, at their edges. */
+/** Edge cases of the pure functions. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextPollMs } from '../../src/acquire/poll-delay.ts';
@@ -28,7 +28,7 @@ describe('validity', () => {
     expect(driftMs(1)).toBe(0.1);
   });
 
-  it('a lease made to cover a time covers it', () => {
+  it('of leaseToCover(ms) is at least ms', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 80_000_000 }), (ms) => {
         expect(validUntil(0, leaseToCover(ms))).toBeGreaterThanOrEqual(ms);
@@ -58,7 +58,7 @@ describe('validity', () => {
     );
   });
 
-  it('does not believe a server clock that stepped forward by an hour', () => {
+  it('ignores a server clock that stepped forward by an hour', () => {
     const arrived = 1_000;
     expect(handedOffAt({ ours: 0, serverUs: 1e15 }, 1e15 + 3_600_000_000, arrived, 0)).toBe(arrived);
   });

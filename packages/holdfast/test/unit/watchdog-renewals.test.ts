@@ -4,7 +4,7 @@ import { RenewalScheduler, type Renewing } from '../../src/session/renewal-sched
 
 const LEASES = 10_000;
 
-/** A server that answers so many at a time, and takes as long for each time. */
+/** Simulates a server that replies to 100 renewals every `batchMs`. */
 async function renewAll(batchMs: number, ttlMs: number) {
   let now = 0;
   let inFlight = 0;

@@ -1,4 +1,4 @@
-/** Why a lease ended, when its holder looks only after everything is over: by a clock that the test moves. */
+/** The loss reason when the holder checks only after all deadlines have passed, on a manual clock. */
 import { expect, it } from 'vitest';
 import type { LeaseLostReason } from '../../src/errors.ts';
 import { Watchdog } from '../../src/lease/watchdog.ts';

@@ -1,5 +1,5 @@
 /**
- * A process that is too busy to read what has arrived in time: answers, and grants by another's release.
+ * A process that is too busy to read replies and hand-offs in time.
  *
  * @module-tag extended
  */
@@ -60,7 +60,7 @@ test.each(KINDS)(
   },
 );
 
-/** How long a lease lasts that a release gives to a waiter, until the waiter's renewal makes it full. */
+/** The initial ttl of a handed-off lease, until the waiter renews it. */
 const CLAIMS = { 'ioredis 5': 1_000, 'node-redis 6': 3_000 };
 
 describe.each(KINDS)('a release that makes a waiter with %s the holder', (kind) => {

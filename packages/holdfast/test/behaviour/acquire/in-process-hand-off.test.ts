@@ -1,4 +1,4 @@
-/** Waiters of the releasing process are told by the answer to the release: see decision 9. */
+/** Waiters in the releasing process get their grant from the reply to the release: see decision 9. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import type { Holdfast } from '../../../src/index.ts';
@@ -32,7 +32,7 @@ describe.each(KINDS)('within one process, with %s', (kind) => {
     const served: number[] = [];
     const crowd = (count: number) =>
       Promise.all(Array.from({ length: count }, (_, n) => contended.use(() => void served.push(n))));
-    // The first wait opens a connection, and tries once whether a message arrives there.
+    // The first wait opens the subscriber connection, and probes it with one message.
     const tried = async () => (await commandCounts(server)).get('publish') ?? 0;
     const before = await tried();
     await crowd(5);

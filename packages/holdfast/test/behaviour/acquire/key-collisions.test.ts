@@ -13,7 +13,7 @@ test('a waiter with another prefix for the same key is served soon after the rel
   await using other = await open(server.port);
   const warnings: string[] = [];
   for (const { holdfast } of [one, other]) holdfast.on('warning', ({ code }) => warnings.push(code));
-  // Under its own name nobody is warned, however often somebody waits.
+  // Without a collision, no wait causes a warning.
   for (let i = 0; i < 3; i++) {
     const held = await other.holdfast.lock('app:n').acquire();
     const waiting = other.holdfast.lock('app:n').acquire();

@@ -54,7 +54,7 @@ function hardOfHearing(port: number): { redis: Redis; deliver(): Promise<void> }
   return { redis, deliver };
 }
 
-/** The reply to the next command for that script's body comes so much later than its lease lasts. */
+/** After `slow()`, the reply to the next EVAL is delayed by `ms`. */
 function slowToHearOnce(ms: number): { redis: Redis; slow(): void } {
   const redis = client();
   const call = redis.call.bind(redis) as (...args: unknown[]) => Promise<unknown>;
@@ -119,18 +119,18 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
       next = lease;
     });
     await waitedIn(2);
-    // W must not learn of its lease by asking.
+    // W must not discover its lease by polling.
     proxy.silence('up');
     await first.release();
     // W's lease expires unnoticed, and another request admits B.
     await eventually(() => next ?? acquire(a, name, { waitMs: 0 }).catch(() => undefined));
     const held = next as Lease | undefined;
-    // W polls, and queues behind B; then comes the message of the lease that it missed.
+    // W polls and queues behind B. Then it receives the stale grant.
     proxy.heal();
     await queue(1);
     await redis.ping();
     await deliver();
-    // By then whatever W makes of it has been done.
+    // W has handled the message by the time this round trip ends.
     expect(await held?.renew()).toBe('renewed');
     expect(late).toBeUndefined();
     await held?.release();
@@ -143,15 +143,15 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     await using b = new Holdfast(client());
     const other = freshName();
     const held = await acquire(b, other, { ttlMs: 60_000 });
-    // W listens from here on, as one does that has waited before.
+    // This wait leaves W subscribed.
     await acquire(w, other, { waitMs: 50 }).catch(() => {});
     await eventually(async () => (await queueLength(b, other)) === 0);
     const name = freshName();
-    // A restarted server, another node, a new version: scripts are sent whole once, so the giving back takes two commands.
+    // With an empty script cache, as after a restart, the release takes two commands.
     await server.command('SCRIPT', 'FLUSH');
     slow();
     const lease = await acquire(w, name, { ttlMs: 1_500, renew: false });
-    // The giving back takes two commands on W's connection: they have been answered behind these.
+    // These pings complete after both commands of the release.
     for (let i = 0; i < 3; i++) await redis.ping();
     expect(lease.remainingMs()).toBeGreaterThan(0);
     const another = await acquire(b, name, { waitMs: 0 }).catch((error: Error) => error.name);
@@ -167,7 +167,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     await using ours = new Holdfast(far);
     const name = freshName();
     await (await acquire(ours, name, {})).release();
-    // It listens already, so that nothing else comes between the try and the wait.
+    // Subscribe first, so that nothing comes between the attempt and the wait.
     const elsewhere = freshName();
     const taken = await acquire(other, elsewhere, {});
     const waited = acquire(ours, elsewhere, {});
@@ -177,7 +177,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     proxy.silence('up', 'hold');
     const asked = acquire(ours, name, { ttlMs: 1_500, waitMs: 10_000, renew: false });
     await new Promise((resolve) => setTimeout(resolve, 1_550));
-    // The server does not know how to release, as after a restart, but how to acquire.
+    // The script cache has the acquire script but not the release script, as after a restart.
     await server.command('SCRIPT', 'FLUSH');
     const knowing = await acquire(other, freshName(), {});
     proxy.heal();
@@ -196,7 +196,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
     const name = freshName();
     const options = { ttlMs: 400, waitMs: 30_000, renew: false };
     const queue = (length: number) => eventually(async () => (await queueLength(x, name)) === length);
-    // Nobody gives these back: their holders are as good as dead. The first one lasts until all the others are in the queue.
+    // These holders never release, as if they had crashed. The first lease lasts until all the others are queued.
     await acquire(x, name, { ...options, ttlMs: 4_000 });
     const first = acquire(w, name, options);
     await queue(1);

@@ -1,4 +1,4 @@
-/** `localTurns`: what a process gets is passed on to those of its callers who waited by then, once each, and then goes to the next process. */
+/** `localTurns`: a grant passes once through the local callers that were already waiting, and then goes to the next process. */
 import { once } from 'node:events';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
@@ -29,7 +29,7 @@ beforeEach(async () => {
   };
 });
 
-/** Notes who had it, with which token. */
+/** Records the order of the holders, and their tokens. */
 class Notes {
   readonly order: string[] = [];
   readonly tokens: number[] = [];
@@ -43,7 +43,7 @@ class Notes {
   }
 }
 
-/** A lease of `a` with `count` more callers behind it. They have come before it was granted. */
+/** A lease of `a`, and `count` more local callers that arrived before the grant. */
 async function crowded(name: string, count: number, options = {}) {
   const lock = a.holdfast.lock(name, options);
   const before = await other.holdfast.lock(name).acquire();
@@ -51,7 +51,7 @@ async function crowded(name: string, count: number, options = {}) {
   const others = Array.from({ length: count }, () => lock.acquire());
   await queued(server, name, 1);
   await before.release();
-  // What becomes of them is looked at by those tests that want it.
+  // Not every test awaits these.
   for (const one of others) one.catch(() => {});
   return { lock, first: await first, others };
 }
@@ -110,7 +110,7 @@ describe('a lock with local turns', () => {
     const second = (await others[0]) as Lease;
     await second.release();
     const third = (await others[1]) as Lease;
-    // Its clock stands still or goes back: the fence alone decides.
+    // If the server's clock stops or steps back, only the fence keeps tokens increasing.
     const fence = Number(
       ((await server.command('ZRANGE', fenceOf(name), '0', '0', 'WITHSCORES')) as string[])[1],
     );
@@ -240,7 +240,7 @@ describe('a lock with local turns', () => {
     await ((await others[1]) as Lease).release();
   });
 
-  test('close() ends all, and leaves nothing behind', async () => {
+  test('close() ends all turns, and leaves nothing behind', async () => {
     const name = freshName();
     const { first, others } = await crowded(name, 2);
     const ended = Promise.allSettled(others);
@@ -252,7 +252,7 @@ describe('a lock with local turns', () => {
 });
 
 describe('a semaphore with local turns', () => {
-  test('passes each permit on in the process, and never has more than the limit', async () => {
+  test('passes each permit on locally, and never exceeds the limit', async () => {
     const name = freshName('semaphore');
     const tokens: number[] = [];
     const order: string[] = [];
@@ -279,7 +279,7 @@ describe('a semaphore with local turns', () => {
   });
 });
 
-test('over several servers it is refused', async () => {
+test('localTurns is rejected over a quorum', async () => {
   const clients = [a, b, other].map(({ client }) => client);
   expect(() => new Holdfast(clients, { localTurns: true })).toThrow('localTurns');
 });

@@ -1,4 +1,4 @@
-/** `minReplicas`: no lease that fewer replicas have confirmed. */
+/** `minReplicas`: a lease is granted only after enough replicas have confirmed it. */
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { eventually, type RedisProcess, startReplica, startServer } from '../../../../testkit/src/index.ts';
@@ -54,7 +54,7 @@ describe('minReplicas', () => {
     expect((await open(1).semaphore(fresh('seats'), { limit: 2 }).tryAcquire())?.permits).toBe(1);
   });
 
-  it('where too few confirm, the acquire rejects and the lock is free again', async () => {
+  it('if too few replicas confirm, the acquire rejects and frees the lock', async () => {
     paceClock(master);
     const name = fresh('two');
     const error = await open(2)
@@ -75,7 +75,7 @@ describe('minReplicas', () => {
     await expect(open(2).lock(name).acquire()).rejects.toMatchObject({ reply: 'NOREPLICAS' });
   });
 
-  it('a signal that aborts meanwhile ends the acquire, and nothing is held', async () => {
+  it('an abort during WAIT ends the acquire, and nothing is held', async () => {
     const name = fresh('aborted');
     const abort = new AbortController();
     const holdfast = open(1, { ttlMs: 600_000, commandTimeoutMs: 600_000 });
@@ -91,7 +91,7 @@ describe('minReplicas', () => {
     await eventually(async () => (await master.command('EXISTS', name)) === 0);
   });
 
-  it('a server that stops meanwhile costs two thirds of the ttl, not the deadline of a command', async () => {
+  it('a server that stalls during WAIT costs two thirds of the ttl, not the command timeout', async () => {
     paceClock();
     const name = fresh('silent');
     const lock = open(1, { commandTimeoutMs: 600_000 }).lock(name, { ttlMs: 3_000 });

@@ -1,5 +1,5 @@
 /**
- * Waiters ask the server seldom, but never stop asking.
+ * Waiters poll rarely, but never stop polling.
  *
  * @module-tag extended
  */
@@ -22,7 +22,7 @@ afterAll(async () => {
   await server.shutdown();
 });
 
-/** How many commands clients and scripts have sent so far, without those by which the tests look at the server. */
+/** How many commands clients and scripts have sent so far, excluding the test's own probes. */
 async function commandsSent(): Promise<number> {
   const counts = await commandCounts(server);
   const names = ['evalsha', 'eval', 'publish', 'subscribe', 'set', 'get', 'info'];
@@ -87,7 +87,7 @@ describe('a queue', () => {
       const joined = await commandsSent();
       await pass(1_000);
       const waited = await commandsSent();
-      // Five renewals, and one look of each process.
+      // Five renewals, and one poll per process.
       expect(waited - joined).toBeLessThan(20 + 8 * processes);
       await lease.release();
       const tokens = await Promise.all(served);

@@ -1,4 +1,4 @@
-/** Waiters are served in FIFO order, in whatever process they wait, and dead ones cost the living next to nothing. */
+/** Waiters are served in FIFO order across processes, and dead waiters barely delay live ones. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import {
   eventually,
@@ -40,7 +40,7 @@ async function processes(name: string, kinds: readonly string[]): Promise<Worker
   return workers;
 }
 
-/** Joins one after another: the server has seen each before the next one asks. */
+/** Enqueues sequentially: each waiter is queued before the next one starts. */
 async function joinInTurn(name: string, workers: readonly Worker[], count: number): Promise<void> {
   for (let n = 0; n < count; n++) {
     workers[n % workers.length]?.send({ join: [n] });
@@ -145,7 +145,7 @@ describe('600 entries of a dead process in front, more than one script call drop
     await dead.kill9();
     const leftMs = Number(await server.command('PTTL', name));
     const { ms, value } = await took(waiting);
-    // The 601st asks 5 ms per place later than the first would have, and then at once until it is served.
+    // The 601st polls 5 ms per position later than the first would have, and then without delay until it is served.
     expect(ms).toBeLessThan(leftMs + 600 * 5 + 500);
     expect(await value.release()).toBe('released');
   });
@@ -190,7 +190,7 @@ describe('a process that dies in the queue', () => {
     expect(await isHeldBy(server, next)).toBe(true);
   });
 
-  test('and the holder with it: whoever comes next has the lock when the lease ends', async () => {
+  test('along with the holder: the next caller gets the lock when the lease expires', async () => {
     paceClock(server);
     await using live = ioredis(server.port);
     const name = freshName();
@@ -207,7 +207,7 @@ describe('a process that dies in the queue', () => {
     expect(await server.command('EXISTS', queueKey(name))).toBe(0);
   });
 
-  test('alone: every key it leaves expires by itself', async () => {
+  test('with no survivors: every key that it leaves has an expiry', async () => {
     const name = freshName();
     await using holder = startWaiters(server.port, name);
     await holder.waitFor((message) => message === 'holds');
@@ -240,7 +240,7 @@ describe('a long wait', () => {
       what: 'the waiting extends the life of the queue',
       withinMs: 4_000,
     });
-    // The first one comes back last, and is the first one still.
+    // The first waiter rejoins last, and keeps its position.
     proxy.delay({ upMs: 300 });
     await server.command('DEL', queueKey(name));
     await queued(server, name, 4);

@@ -1,6 +1,6 @@
 /**
  * Queue entries of waiters whose acquire is over: a request that was resent after a reconnect joins the queue once more, and a server that
- * comes back with older data has everybody in it who waited then. Whoever is handed the lock by mistake gives it back at once.
+ * restarts with older data restores its old waiters. A process that is handed the lock by mistake releases it immediately.
  */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -102,7 +102,7 @@ describe.each(subjects)('a $kind', ({ queue, of }) => {
     await passedOn(again, next);
   });
 
-  test('stays with a waiter that holds it when its grant comes a second time', async () => {
+  test('stays with its holder if the grant is delivered twice', async () => {
     const { holder, ghost, next } = await setUp();
     const first = await holder.acquire();
     const messages: [channel: string, text: string][] = [];
@@ -142,7 +142,7 @@ test('a late poll from a waiter that was already served leaves no queue entry', 
   const asked = held.next();
   await server.command('CLIENT', 'KILL', 'TYPE', 'pubsub');
   await asked;
-  // It listens again, so that the release reaches it.
+  // Wait until it has resubscribed, so that the hand-off reaches it.
   await inQueue(1);
   // A release by its own process grants without an offer, whose confirmation would wait for the request that is held back.
   await late.lock(name).forceRelease(first.fencingToken);
@@ -177,7 +177,7 @@ function holdBack(redis: Redis, sha: string) {
       new Promise<void>((resolve) => {
         told = resolve;
       }),
-    /** Gives the server's answer. */
+    /** Resolves with the server's reply. */
     letGo: () => letGo(),
   };
 }

@@ -42,7 +42,7 @@ async function standsIn(name: string, count: number): Promise<void> {
   await eventually(async () => (await server.command('ZCARD', key)) === count, { everyMs: 5 });
 }
 
-/** A client of `server` that gets its messages in another way. */
+/** A client of `server` with a custom subscriber. */
 function hearing(openSubscriber: Client['openSubscriber'], port = server.port): Client {
   const { kind, keyPrefix, cluster, drops, send, detach } = fromIoredis(connect(port));
   return { kind, keyPrefix, cluster, state: 'usable', drops, send, detach, openSubscriber };
@@ -55,7 +55,7 @@ const warningsOf = (holdfast: Holdfast) => {
 };
 type Warnings = ReturnType<typeof warningsOf>;
 
-/** From the release of a lock, once there was a warning, until three waiters of this instance have had it; the first of them in `firstMs`. */
+/** Releases a lock after the first warning, and measures the time until the first and the last of three waiters get it. */
 async function servedAfterRelease(holder: Holdfast, waiters: Holdfast, warnings: Warnings) {
   const name = freshName();
   const lease = await holder.lock(name).acquire();
@@ -192,7 +192,7 @@ test('a lock reserved for a new waiter without pub/sub goes to it, although an o
   const order: string[] = [];
   const waits = [unheard.lock(name).use(() => order.push('older'))];
   await standsIn(name, 1);
-  // The release takes it for dead.
+  // The release will treat it as dead.
   await waitedForAWhile(server, queueKey(name));
   waits.push(unheard.lock(name).use(() => order.push('new'), { waitMs: 900 }));
   await standsIn(name, 2);

@@ -1,4 +1,4 @@
-/** Which clients Holdfast accepts, and what it says of the others. */
+/** Which clients Holdfast accepts, and the errors for the others. */
 import { inspect } from 'node:util';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';

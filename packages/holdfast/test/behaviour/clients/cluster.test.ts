@@ -35,11 +35,11 @@ afterAll(async () => {
   await cluster?.shutdown();
 });
 
-/** Both clients at work on one lock, four loops each, and what became of it. */
+/** Runs four loops per client on one lock, and records the results. */
 class Load implements AsyncDisposable {
   readonly tokens: number[] = [];
   readonly failures: unknown[] = [];
-  /** Grants while somebody else was inside with a lease that was still good. */
+  /** Grants made while another holder with a valid lease was in the critical section. */
   overlaps = 0;
   grantedAt = performance.now();
   longestGapMs = 0;
@@ -142,7 +142,7 @@ describe('in a cluster', () => {
     await expect(asked).rejects.toThrow(/removed from the cluster, shut it down/);
   });
 
-  test('a lock keeps working with the scripts gone from every node, at any moment', async () => {
+  test('a lock survives a script cache flush on every node, at any moment', async () => {
     const flush = () =>
       Promise.all(cluster.nodes.map(({ server }) => server.command('SCRIPT', 'FLUSH').catch(() => {})));
     await using load = new Load(freshName('flushed'));
@@ -185,7 +185,7 @@ describe('in a cluster', () => {
     expectGrowing(load.tokens);
   });
 
-  test('a lock is back within seconds after its master was killed, with greater tokens', {
+  test('a lock recovers within seconds after its master is killed, with greater tokens', {
     tags: ['extended'],
   }, async () => {
     await using load = new Load(freshName('killed'));

@@ -1,4 +1,4 @@
-/** The master fails, and its replica takes over: leases go on, and waiters are served. */
+/** After a failover, leases survive and waiters are served. */
 import { createSentinel } from 'redis';
 import { expect, test } from 'vitest';
 import { eventually, type SentinelGroup, startSentinel } from '../../../../testkit/src/index.ts';

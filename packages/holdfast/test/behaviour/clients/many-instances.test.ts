@@ -35,7 +35,7 @@ test.each(KINDS)(
     });
     for (const name of names) await queued(server, name, 1);
     expect(await connections()).toBe(before + 1);
-    // In turns, so that some leave while others still wait.
+    // One at a time, so that some instances close while others still wait.
     for (const lease of held.leases) await lease.release();
     expect(await Promise.all(waiting)).toEqual(names);
     await eventually(async () => (await connections()) === before);

@@ -12,7 +12,7 @@ import { pass } from '../support/time.ts';
 
 const NESTED = new URL('../workers/nested.mjs', import.meta.url);
 const CLIENTS = ['ioredis', 'node-redis'];
-/** With which a test may be slower than the promise on a machine that does something else. */
+/** The allowance over the documented time, for a busy machine. */
 const SLACK_MS = 1_500;
 
 interface Ended {
@@ -169,14 +169,14 @@ describe('many at once', () => {
     expect(seen.reduce((sum, { done }) => sum + done, 0)).toBe(90);
     const victims = seen.reduce((sum, { deadlocks }) => sum + deadlocks, 0);
     console.log(`deadlocks: ${victims} victims in 90 rounds`);
-    // Mostly 60 to 100. When the youngest wait gave up, whoever had nearly all was given up again and again: up to 2,000.
+    // Usually 60 to 100. Choosing the youngest wait as the victim would repeatedly abort callers that hold nearly all parts: up to 2,000.
     expect(victims).toBeLessThan(250);
     const waits = async () => (await allKeys(server)).every((key) => !key.startsWith('holdfast:waits:'));
     await eventually(waits, { withinMs: 5_000 });
   });
 });
 
-/** Two that hold the same at once, and whoever wants what the second of them gives back. */
+/** Two concurrent holders of one resource: `stuck` keeps its lease, and `free` releases what a waiter needs. */
 const SHARED = {
   'a permit': ({ holdfast }: Instance, name: string) => {
     const seats = holdfast.semaphore(name, { limit: 2 });
@@ -196,7 +196,7 @@ test.each(Object.entries(SHARED))(
       aclLines: ['user deaf on >secret ~* &* +@all -subscribe -ssubscribe'],
     });
     await using other = await open(server.port);
-    // It may not be told, so it asks, half a second later each time: meanwhile what it waits for may be free.
+    // It may not subscribe, so it polls every half second. Between polls, what it waits for may be free.
     await using asking = await open(server.port, { client: { username: 'deaf', password: 'secret' } });
     asking.holdfast.on('warning', () => {});
     for (let round = 0; round < 4; round++) {

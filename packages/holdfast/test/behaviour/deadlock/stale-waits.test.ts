@@ -6,7 +6,7 @@ import { freshName, queued } from '../support/server.ts';
 import { pass } from '../support/time.ts';
 
 const ROUNDS = 5;
-/** Beside it the two looks of a watch are soon done. */
+/** Much longer than the two checks of a deadlock watch take. */
 const LATE_MS = 60;
 
 let server: RedisProcess;

@@ -1,4 +1,4 @@
-/** What an instance has measured of its holds, what it advises, and what it tells the others. */
+/** Hold-time statistics: measurement, advice and publishing. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { adviceFrom, Holdfast } from '../../../src/index.ts';
@@ -18,7 +18,7 @@ beforeEach(async () => {
 });
 afterEach(() => vi.restoreAllMocks());
 
-/** The process has been running for so much longer. */
+/** Advances the monotonic clock by `ms`. */
 function ageBy(ms: number): void {
   const real = performance.now.bind(performance);
   vi.spyOn(performance, 'now').mockImplementation(() => real() + ms);

@@ -100,7 +100,7 @@ describe.each(KINDS)('%s', (kind) => {
     for (const name of NAMES) expect(channel(`holdfast:${name}`).hasSubscribers).toBe(false);
   });
 
-  test('an event cannot be changed for the next listener', async () => {
+  test('a listener cannot mutate an event', async () => {
     const name = freshName();
     const seen: object[] = [];
     const spoil = (event: HoldfastEvents['acquired']) => {

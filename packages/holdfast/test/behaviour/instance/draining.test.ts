@@ -1,4 +1,4 @@
-/** `close({ drainMs })`: what runs may finish, nobody else begins, then the next process continues. */
+/** `close({ drainMs })`: running work may finish, new work is rejected, and the next process takes over. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast, MemoryServer } from '../../../src/index.ts';
@@ -31,7 +31,7 @@ const PLACES = [
 ];
 const LONG = { drainMs: 60_000 };
 
-/** Something that somebody else opens. */
+/** A promise that the test resolves. */
 function gate() {
   let open = () => {};
   const opened = new Promise<void>((resolve) => {

@@ -1,5 +1,5 @@
 /**
- * Whatever was done and however it ended, nothing stays: no key, place, channel, connection, listener, timer.
+ * However a call ends, it leaks no key, queue entry, channel, connection, listener or timer.
  *
  * @module-tag extended
  */
@@ -49,7 +49,7 @@ async function expectOnlyDocumentedKeys(): Promise<void> {
 /** A timeout after this long is reported as contention. */
 const PATIENCE_MS = 250;
 
-/** Acquires that end in every way. Resolves when all have, and all leases are given back. */
+/** Runs acquires with every possible outcome. Resolves when all have settled and all leases are released. */
 async function everyEnd(instances: readonly Instance[], name: string, rounds: number): Promise<string[]> {
   const ends = async ({ holdfast }: Instance) => {
     const lock = holdfast.lock(name);
@@ -161,7 +161,7 @@ describe.each(KINDS)('%s', (kind) => {
     paceClock(server);
     await using holder = await open(server.port, { kind });
     for (let round = 0; round < 40; round++) {
-      // A new one, that does not listen yet; the release comes at any moment of its first wait.
+      // A new instance is not subscribed yet. The release comes at varying moments of its first wait.
       await using waiter = await open(server.port, { kind });
       const name = freshName();
       const lease = await holder.holdfast.lock(name, { ttlMs: 60_000 }).acquire();
@@ -174,7 +174,7 @@ describe.each(KINDS)('%s', (kind) => {
     }
   });
 
-  test('1,000 rounds of aborts at random moments leave no key, no place and no listener', async () => {
+  test('1,000 rounds of aborts at random moments leak no key, queue entry or listener', async () => {
     const random = seededRandom(seed);
     const why = `HOLDFAST_SEED=${seed}`;
     await using one = await open(server.port, { kind });
@@ -197,7 +197,7 @@ describe.each(KINDS)('%s', (kind) => {
       expect(getEventListeners(abort.signal, 'abort'), why).toHaveLength(0);
     };
     for (let round = 0; round < 1_000; round += 10) await Promise.all(Array.from({ length: 10 }, aborted));
-    // What is still being taken back, is within the command's own time.
+    // Pending undos finish within the command timeout.
     await eventually(async () => (await server.command('EXISTS', name)) === 0, {
       what: `a free lock, ${why}`,
     });
@@ -209,7 +209,7 @@ describe.each(KINDS)('%s', (kind) => {
   });
 });
 
-test('a wait that was refused and then ran out of time says that others hold the lock, however short it was', async () => {
+test('a wait that times out after a refusal reports contention, however short it was', async () => {
   paceClock(server);
   await using holder = await open(server.port);
   await using waiter = await open(server.port);

@@ -1,4 +1,4 @@
-/** A program that runs for months: nothing stays in memory of a lease that is over. */
+/** A finished lease retains no memory. */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
@@ -62,7 +62,7 @@ test('waits leak nothing after their instance is closed', async () => {
   expect(() => holdfast.lock('after')).not.toThrow();
 });
 
-/** Signals that `AbortSignal.any` made of this one. */
+/** The number of signals that `AbortSignal.any` has derived from this one. */
 function dependants(signal: AbortSignal): number {
   const sets = Object.getOwnPropertySymbols(signal).filter((one) => /dependant/i.test(String(one)));
   return sets.reduce((sum, one) => sum + (Reflect.get(signal, one)?.size ?? 0), 0);

@@ -1,4 +1,4 @@
-/** What may go wrong on the way of a detached lease to its next holder. */
+/** Failures between detaching a lease and adopting it. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
@@ -36,7 +36,7 @@ describe('on a server', () => {
     }
   });
 
-  it('the lease of a lock may last for years, even if it was waited for, and says how long that took', async () => {
+  it('a lock can have a ttl of years, even after a wait, and reports waitedMs', async () => {
     await using one = ioredis(server.port);
     await using other = ioredis(server.port);
     const [name, ttlMs] = [freshName(), 900_719_925_474_099];
@@ -75,7 +75,7 @@ describe('in memory', () => {
     expect(events).toEqual(['acquired', 'released']);
   });
 
-  it('is renewed as often as its holder wants, and no more once that is stopped', async () => {
+  it('a lease is renewed every renewEveryMs, until stopRenewing()', async () => {
     paceClock();
     await using holdfast = Holdfast.inMemory();
     let renewals = 0;

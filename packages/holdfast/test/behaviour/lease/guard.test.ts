@@ -112,10 +112,10 @@ test('a resent call is applied once, even if the lease was extended in between',
   proxy.silence('down', 'drop');
   const unheard = lease.guard([['INCR', counter]]).catch((error: unknown) => error);
   await eventually(async () => (await server.command('GET', counter)) === '2');
-  // The server does that, too, and the reply is lost.
+  // The server applies this renewal too, and the reply is lost.
   void lease.renew(60_000);
   await aborted(lease.signal);
-  // What was left of the lease when the server did it is over there as well.
+  // Let the original ttl elapse on the server too.
   await pass(50);
   proxy.heal();
   proxy.cut();

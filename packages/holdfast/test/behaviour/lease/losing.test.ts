@@ -102,7 +102,7 @@ describeUnconnected(({ open }) => {
     expect(await isHeldBy(server, lease)).toBe(true);
   });
 
-  test('a late reply to a first attempt does not take back what the second attempt got', async () => {
+  test('a late reply to the first attempt does not undo the grant of the second', async () => {
     paceClock(server);
     await using proxy = await startProxy(server);
     await using late = await open(proxy.port, { commandTimeoutMs: 500 });

@@ -1,4 +1,4 @@
-/** Many leases of one process: what it sends in one turn goes out in few writes, and renewals go together. */
+/** Many leases in one process: the commands of one tick share a few socket writes, and renewals are batched. */
 import { Redis } from 'ioredis';
 import { Redis as Redis6 } from 'ioredis6';
 import Valkey from 'iovalkey';
@@ -18,7 +18,7 @@ afterAll(async () => {
   await server.shutdown();
 });
 
-/** How often the client's socket was written to, in one way or the other. */
+/** Counts the writes to the client's socket, plain or vectored. */
 function writesOf(redis: { readonly stream?: unknown }): () => number {
   let writes = 0;
   const socket = redis.stream as {
@@ -58,7 +58,7 @@ describeClients(Object.keys(CLIENTS) as (keyof typeof CLIENTS)[], (kind) => {
     const renewing = writes() - before - acquiring;
     for (const lease of leases) await lease.release();
     redis.disconnect();
-    // The first commands of an instance tell who it is, and load the script.
+    // The first commands of an instance write its process info and load the script.
     expect(acquiring).toBeLessThan(20);
     expect(renewing).toBeLessThanOrEqual(LEASES / 20);
   });

@@ -65,7 +65,7 @@ test.each(['worker-12', 'worker-1:2'])(
     const name = freshName();
     await server.command('SET', name, 'worker-1', 'PX', 60_000);
     const call = operator.client.call.bind(operator.client) as (...args: string[]) => Promise<unknown>;
-    // It looks who holds, and then releases what it saw.
+    // It reads the holder, and then releases that value.
     operator.client.call = (async (...args: string[]) => {
       const reply = await call(...args);
       if (args[0] === 'get') await server.command('SET', name, next, 'PX', 60_000);
@@ -81,7 +81,7 @@ describeUnconnected(({ open }) => {
     await using proxy = await startProxy(server);
     await using instance = await open(proxy.port);
     const lock = instance.holdfast.lock(freshName());
-    // Once before the connection has a history, once after: the ways to the server differ.
+    // Once on a new connection and once on a used one: they take different paths.
     for (const call of ['tryAcquire', 'acquire'] as const) {
       await lock.tryAcquire().then((lease) => lease?.release());
       proxy.silence('down');

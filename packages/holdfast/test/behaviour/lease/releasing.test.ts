@@ -1,4 +1,4 @@
-/** A release that falls into an outage: the lock must not stay taken while its process lives. */
+/** A release during an outage: the lock must not stay held while its process is alive. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { heard, recorded } from '../support/events.ts';

@@ -1,5 +1,5 @@
 /**
- * A process that stands still for longer than its lease.
+ * A process that stalls for longer than its lease.
  *
  * @module-tag extended
  */
@@ -40,7 +40,7 @@ describe('a stalled process', () => {
     expect(worker.stderr).toBe('');
   });
 
-  test('after a blocked event loop nothing is left of the lease, before any timer has run', async () => {
+  test('after a blocked event loop the lease is expired, before any timer has run', async () => {
     await using holder = ioredis(server.port);
     const lease = await holder.holdfast.lock(freshName(), { ttlMs: 150 }).acquire();
     const { signal } = lease;

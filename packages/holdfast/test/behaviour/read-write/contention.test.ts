@@ -167,7 +167,7 @@ describe('a workload', { timeout: 90_000 }, () => {
     }
     const added = seen.reduce((sum, one) => sum + one.added, addedByDying);
     const last = Number(await server.command('HGET', number, 'number'));
-    // It may have been killed between a change and its word of it.
+    // It may have been killed after a write but before reporting it.
     expect([added, added + 1]).toContain(last);
     expect(await lock.inspect()).toMatchObject({ state: 'free', queueLength: 0 });
   });
@@ -199,7 +199,7 @@ describe('a workload', { timeout: 90_000 }, () => {
     );
     const later = (one: { call: number; token: number }) =>
       grants.filter(({ call, token }) => call > one.call && token < one.token).length;
-    // Nobody who came behind it in the queue; but some while it was on its way there, and more while its process began to listen.
+    // A queued call is never overtaken. It can be while its request is in flight, and more often while its process subscribes.
     const asked = grants.filter(({ call }) => call > sides.length);
     expect(Math.max(...asked.map(later))).toBeLessThan(sides.length);
     expect(Math.min(...served)).toBeGreaterThan(Math.max(...served) / 2);

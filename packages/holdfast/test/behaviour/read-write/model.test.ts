@@ -1,6 +1,6 @@
 /**
- * Thousands of random commands, late ones and doubled ones among them: the scripts, and the store in memory, answer as the model
- * does, and leave what it leaves. At no moment does a writer hold with anybody else, or two that may upgrade.
+ * Model-based test with thousands of random commands, including late and duplicate ones: the scripts and the in-memory store match
+ * the model's replies and state. A writer is always the only holder, and there is at most one upgradeable lease.
  *
  * @module-tag extended
  */
@@ -23,13 +23,13 @@ const TTL_MS = 3_600_000;
 const RUNS = 150;
 const LENGTH = 60;
 
-/** A store under test, and what the test needs behind its back. */
+/** A store under test, with hooks that bypass its interface. */
 interface Subject {
   readonly store: Store;
   listen(ear: number, on: boolean): Promise<void>;
-  /** Makes the lease end now. */
+  /** Expires the lease now. */
   end(name: string, holder: string, mode: ReadWriteMode): Promise<void>;
-  /** Every message sent so far has arrived afterwards. */
+  /** Resolves with the new messages, once all that were published have arrived. */
   settled(): Promise<string[]>;
 }
 
@@ -70,7 +70,7 @@ interface Attempt {
   upgrades: number;
 }
 
-/** Somebody who acquired or tried to. */
+/** A caller that has attempted an acquire. */
 interface Actor {
   readonly holder: string;
   readonly mode: ReadWriteMode;
@@ -109,7 +109,7 @@ class Run {
     expect(modes.filter((one) => one === 'upgradeable').length).toBeLessThanOrEqual(1);
   }
 
-  /** Whatever happened: when all have gone, it can be written. */
+  /** After any history, a writer can acquire once all actors have released. */
   async finish(): Promise<void> {
     for (const actor of this.actors)
       for (const attempt of actor.attempts) {
@@ -203,7 +203,7 @@ class Run {
     expect(plain(reply)).toBe(expected);
   }
 
-  /** A waiter of this lease asks again, or a new one comes. */
+  /** The queued upgrade attempt of this lease, or else a new one. */
   private attempt(actor: Actor, ear: number | undefined): Attempt {
     const { attempts, holder } = actor;
     const waiting = attempts.find(({ id }) => this.model.queue.some((one) => one.id === id));
@@ -254,7 +254,7 @@ class Run {
   }
 }
 
-/** That somebody else got it is told by the message. */
+/** Treats a hand-off as a release: the test checks it through its message. */
 function plain(reply: string): string {
   return reply.replace('given', 'released');
 }

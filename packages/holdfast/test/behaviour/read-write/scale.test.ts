@@ -1,5 +1,5 @@
 /**
- * Read-write locks on a server: many readers, what is beyond the bound of one script, and what holders lose.
+ * Read-write locks on a server: many readers, work that exceeds one script call, and lost leases.
  *
  * @module-tag extended
  */
@@ -39,7 +39,7 @@ async function latencyUs(work: () => Promise<unknown>, times: number): Promise<s
 }
 
 const LONG = { ttlMs: 600_000, renew: false } as const;
-/** What scripts do; each second's first grant looks for leases that have ended. */
+/** The commands that scripts run. The first grant of each second also prunes expired leases. */
 const COMMANDS = ['evalsha', 'zadd', 'zrem', 'zmscore', 'zscore', 'zrange', 'zrank', 'zcard', 'pexpire'];
 const OPERATIONS: Record<string, (lock: ReadWrite) => Promise<unknown>> = {
   'read and release': async (lock) => (await lock.read.acquire()).release(),
@@ -94,7 +94,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
       expect(await looking).toMatchObject({ readers: 1_500 });
       await renewing;
     }
-    // More than a page that end at the same moment.
+    // More than one page of leases with the same expiry.
     const at = String((Date.now() + 50_000) * 1000);
     const same = leases.map(({ holderId }) => ['XX', at, `${holderId.split(':')[0]} r`]);
     await server.pipeline(same.map((args) => ['ZADD', lock.name, ...args]));
@@ -154,7 +154,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     await queueOf(lock, 1);
     const known = [`holdfast:{${lock.name}}:turns:`, lock.name];
     const isNote = (key: string) => key.startsWith('holdfast:waits:');
-    // What the holder waits for, for whoever looks for a deadlock: of the upgradeable lease, while its upgrade waits.
+    // While the upgrade waits, its lease has a note for deadlock detection.
     await eventually(async () => (await allKeys(server)).filter(isNote).length === 1);
     const keys = (await allKeys(server)).filter((key) => !key.startsWith('holdfast:process:'));
     expect(keys.filter((key) => !isNote(key))).toEqual(known.sort());
@@ -167,7 +167,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     await upgraded;
     await lease.release();
     await eventually(async () => !(await allKeys(server)).some(isNote));
-    // Nothing of a lease, its upgrade or its attempts stays.
+    // The lease, its upgrade and its attempts leave nothing behind.
     expect(await server.command('ZRANGE', lock.name, '0', '-1')).toEqual(['#token', '#weight']);
     expect(await server.command('EXISTS', `holdfast:{${lock.name}}:turns:`)).toBe(0);
   });
@@ -190,7 +190,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     await queueOf(other, 1);
     await reader.release();
     await (await writing).release();
-    // Waits when it happens.
+    // The lease is lost while its upgrade waits.
     const again = await lock.upgradeable.acquire();
     const kept = await other.read.acquire();
     const upgraded = again.upgrade({ waitMs: 30_000 });
@@ -209,7 +209,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     const lease = await lock.upgradeable.acquire();
     await lease.upgrade();
     expect(await lease.renew()).toBe('renewed');
-    // As a replica that took over before the upgrade reached it.
+    // Simulates a failover to a replica that missed the upgrade.
     const [holder] = lease.holderId.split(':');
     const ends = String(await server.command('ZSCORE', lock.name, `${holder} w`));
     await server.command('ZREM', lock.name, `${holder} w`, `^${holder}`);

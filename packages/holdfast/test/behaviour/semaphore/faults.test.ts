@@ -1,5 +1,5 @@
 /**
- * Semaphores when processes die, replies get lost, and the server forgets or refuses.
+ * Semaphores under crashes, lost replies, data loss and server errors.
  *
  * @module-tag extended
  */
@@ -112,7 +112,7 @@ describe.each(KINDS)('%s', (kind) => {
     await lease.release();
   });
 
-  test('a try whose reply is held back is undone, whether it is aborted or runs out of time', async () => {
+  test('a tryAcquire whose reply is delayed is undone, whether it is aborted or times out', async () => {
     paceClock(server);
     await using proxy = await startProxy(server);
     await using one = await open(proxy.port, { kind, commandTimeoutMs: 300 });
@@ -181,7 +181,7 @@ describe.each(KINDS)('%s', (kind) => {
     await heldOf(seats, 0);
   });
 
-  test('300 rounds of aborts at random moments leave no permit, no place and no listener', async () => {
+  test('300 rounds of aborts at random moments leak no permit, queue entry or listener', async () => {
     await using one = await open(server.port, { kind });
     await using two = await open(server.port, { kind });
     const name = freshName('aborts');
@@ -252,7 +252,7 @@ describe.each(KINDS)('%s', (kind) => {
     await (await waiting).release();
   });
 
-  test('without memory acquire fails with a typed error; release, hand-off and renewal still work', async () => {
+  test('on OOM, acquire fails with a typed error; release, hand-off and renewal still work', async () => {
     await using one = await open(server.port, { kind });
     const seats = one.holdfast.semaphore(freshName('oom'), { limit: 3 });
     const lease = await seats.acquire(2);
@@ -276,7 +276,7 @@ describe.each(KINDS)('%s', (kind) => {
     ['a hash', 'hash', ['HSET', 'field', 'x']],
     ['somebody’s sorted set', 'sorted set', ['ZADD', '1', 'x']],
   ])(
-    'at %s it is a WrongTypeError that says so, and changes nothing',
+    'a key that holds %s causes a WrongTypeError that names the type, and stays unchanged',
     async (_, found, [command, ...args]) => {
       await using one = await open(server.port, { kind });
       const name = freshName('wrong');

@@ -1,5 +1,5 @@
 /**
- * Thousands of random commands: the scripts, and the store in memory, answer as the model does, and leave what it leaves.
+ * Model-based test with thousands of random commands: the scripts and the in-memory store match the model's replies and state.
  *
  * @module-tag extended
  */
@@ -23,13 +23,13 @@ const TTL_MS = 3_600_000;
 const RUNS = 150;
 const LENGTH = 60;
 
-/** A store under test, and what the test needs behind its back. */
+/** A store under test, with hooks that bypass its interface. */
 interface Subject {
   readonly store: Store;
   listen(ear: number, on: boolean): Promise<void>;
-  /** Makes the lease end now. */
+  /** Expires the lease now. */
   end(name: string, holder: string, permits: number): Promise<void>;
-  /** Every message sent so far has arrived afterwards. */
+  /** Resolves with the new messages, once all that were published have arrived. */
   settled(): Promise<string[]>;
 }
 
@@ -66,7 +66,7 @@ const command = fc.oneof(
 );
 type Command = typeof command extends fc.Arbitrary<infer T> ? T : never;
 
-/** Somebody who acquired or tried to. */
+/** A caller that has attempted an acquire. */
 interface Actor {
   readonly holder: string;
   readonly permits: number;
@@ -101,7 +101,7 @@ class Run {
     );
   }
 
-  /** Whatever happened: when all have gone, everything can be acquired. */
+  /** After any history, all permits are available once all actors have released. */
   async finish(): Promise<void> {
     for (const { holder } of this.actors) {
       await this.acquirable(holder).release(holder, limits(), this.entryOf(holder));

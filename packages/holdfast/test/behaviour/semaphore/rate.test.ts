@@ -1,5 +1,5 @@
 /**
- * An API that allows so many calls in any window, and four processes that call it as often as they may; some are killed.
+ * Four processes call a rate-limited API as often as they may, and some are killed.
  *
  * @module-tag extended
  */

@@ -1,5 +1,5 @@
 /**
- * Semaphores with many permits, leases and waiters: the bounds of each script hold, and what is beyond them is still done.
+ * Semaphores with many permits, leases and waiters: each script call is bounded, and the remaining work still gets done.
  *
  * @module-tag extended
  */
@@ -87,7 +87,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     await using one = await open(server.port);
     const seats = one.holdfast.semaphore(freshName('crowd'), { limit: 1_000_000, ttlMs: 600_000 });
     await using lease = await seats.acquire();
-    // As that many acquires would leave it.
+    // Creates the state that this many acquires would leave.
     const copies = `local rest, ends = string.sub(ARGV[1], 27), redis.call('zscore', KEYS[1], ARGV[1] .. ' 1')
       for i = tonumber(ARGV[3]), ARGV[3] + 9998 do
         local holder = string.format('hf1-%022d', i) .. rest
@@ -130,7 +130,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     client.disconnect();
   });
 
-  test('serves 2,000 waiters of one raised limit, and each once', async () => {
+  test('serves 2,000 waiters exactly once after the limit is raised', async () => {
     await using one = await open(server.port);
     await using two = await open(server.port, { kind: 'node-redis 6' });
     const seats = one.holdfast.semaphore(freshName('many'), { limit: 1, waitMs: 60_000 });
@@ -148,7 +148,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     expect(await seats.inspect()).toMatchObject({ held: 0, free: 2_001 });
   });
 
-  test('does not walk over its leases: as many commands with 5,000 held as with 5', async () => {
+  test('does not iterate over its leases: as many commands with 5,000 held as with 5', async () => {
     await using one = await open(server.port);
     const counts: number[] = [];
     for (const held of [5, 5_000]) {

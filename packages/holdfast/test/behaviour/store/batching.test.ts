@@ -1,4 +1,4 @@
-/** Calls of one turn travel as one script call, and each of them is answered as if it were alone, in their order. */
+/** The calls of one tick are batched into one script call. They run in order, and each gets the reply that it would have got alone. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RedisProcess, startCluster, startServer } from '../../../../testkit/src/index.ts';
 import { WrongTypeError } from '../../../src/index.ts';

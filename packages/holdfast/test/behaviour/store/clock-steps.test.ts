@@ -1,5 +1,5 @@
 /**
- * The server's wall clock steps: a lease that expires by it may be gone at once, the queue outlives steps of minutes.
+ * Steps of the server's wall clock: a lease may expire immediately, but the queue survives steps of minutes.
  *
  * @module-tag extended
  */
@@ -28,7 +28,7 @@ const DAY_MS = 86_400_000;
 
 test('tokens increase when the clock steps back by less than a quarter of an hour, however old the name is', async () => {
   const name = freshName();
-  /** By a program that has just begun, and so knows nothing of the name. */
+  /** Uses a new instance, which has no cached state for the name. */
   const token = async () => {
     await using one = await open(server.port);
     return await one.holdfast.lock(name).use(({ fencingToken }) => fencingToken);

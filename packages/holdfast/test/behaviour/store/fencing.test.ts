@@ -1,4 +1,4 @@
-/** Tokens of successive grants grow, whatever happens to the server's data and clock in between. */
+/** Fencing tokens increase, whatever happens to the server's data and clock between grants. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   eventually,
@@ -49,13 +49,13 @@ describe('on one server', () => {
     await server.shutdown();
   });
 
-  test('10,000 grants by two clients, alone, in turn and handed off, have growing tokens', {
+  test('tokens increase over 10,000 grants by two clients: alone, alternating and handed off', {
     tags: ['extended'],
     timeout: 180_000,
   }, async () => {
     const name = freshName();
     const tokens: number[] = [];
-    // One that has never waited takes the plain pair: its scripts only release, but for the first grant after a queue.
+    // An instance that has never waited takes the fast path. It only runs scripts to release, and for the first grant after a queue.
     await using loner = await open(server.port);
     for (let round = 0; round < 5; round++) {
       const alone = () => inTurn(tokens, [loner.holdfast], name, 500);
@@ -81,17 +81,17 @@ describe('on one server', () => {
     expectGrowing(tokens);
   });
 
-  test('over 1,000 times FLUSHALL between grants, and with it the loss of the fence, tokens increase', {
+  test('tokens increase over 1,000 rounds in which FLUSHALL deletes the fence between grants', {
     tags: ['extended'],
   }, async () => {
     const name = freshName();
     const tokens: number[] = [];
     for (let round = 0; round < 1_000; round++) {
-      // A short one: a waiter that the flush removes from the queue asks again when the lease should have ended.
+      // A short ttl: a waiter that the flush removes from the queue polls when the lease would have expired.
       const holder = await both[round % 2]?.lock(name, { ttlMs: 200 }).acquire();
       tokens.push(holder?.fencingToken ?? 0);
       const flushed = server.command('FLUSHALL');
-      // Half of them ask before they know that the flush is done.
+      // Half of the acquires race with the flush.
       if (round % 4 < 2) await flushed;
       await both[Math.floor(round / 2) % 2]?.lock(name).use((lease) => void tokens.push(lease.fencingToken));
       await holder?.release();
@@ -100,7 +100,7 @@ describe('on one server', () => {
     expectGrowing(tokens);
   });
 
-  test('a grant that a server with older data gives late has a greater token than what was lost', async () => {
+  test('a delayed grant from a server with older data has a greater token than the lost grants', async () => {
     await using proxy = await startProxy(server);
     await using slow = await open(proxy.port);
     const name = freshName();
@@ -141,9 +141,9 @@ describe('over a Sentinel failover', { tags: ['extended'] }, () => {
   });
 
   /**
-   * Grants to both clients all the time, through whatever `during` does. While it lasts there may be two masters, each with
-   * a client that knows no other; who comes first is nobody's knowledge then. So: the tokens of each client grow
-   * throughout, and after it all are greater than any before.
+   * Both clients acquire continuously while `during` runs. In that time there may be two masters, each with
+   * its own client, and the order across clients is undefined. So each client's tokens must increase
+   * throughout, and every token afterwards must exceed all earlier ones.
    */
   async function expectGrowthThrough(during: () => Promise<unknown>): Promise<void> {
     const name = freshName();
@@ -186,7 +186,7 @@ describe('over a Sentinel failover', { tags: ['extended'] }, () => {
     const old = await currentMaster();
     await expectGrowthThrough(async () => {
       await group.failover();
-      // Until then it goes on serving those who do not know better.
+      // Until it is demoted, it keeps serving clients that have not noticed the failover.
       const demoted = async () => String(((await old.command('ROLE')) as unknown[])[0]) === 'slave';
       await eventually(demoted, { withinMs: 15_000, what: 'the old master is a replica' });
     });

@@ -17,7 +17,7 @@ import { took } from '../support/time.ts';
 interface Foreign {
   /** `acquired` or `busy`. Without a time to live the lock stays until its release. */
   acquire(name: string, ttlMs?: number, patienceMs?: number): Promise<string>;
-  /** `released`, or anything else when it was not its own any more. */
+  /** `released`, or anything else if it no longer owned the lock. */
   release(name: string): Promise<string>;
   end(): Promise<unknown>;
 }
@@ -145,7 +145,7 @@ function testsWith(start: () => Promise<Foreign>, whyUnavailable?: () => Promise
     for (const { holdfast } of [here, there]) {
       expect(await foreign.acquire(name, 30_000)).toBe('acquired');
       const waiting = holdfast.lock(name).acquire();
-      // Long enough for the pauses between its looks to have grown to their longest.
+      // Long enough for the polling backoff to reach its cap.
       await new Promise((resolve) => setTimeout(resolve, 700));
       expect(await foreign.release(name)).toBe('released');
       const { ms, value } = await took(waiting);
@@ -181,7 +181,7 @@ function testsWith(start: () => Promise<Foreign>, whyUnavailable?: () => Promise
     expect(await foreign.release(name)).toBe('released');
   });
 
-  test("inspect calls the other's lock foreign and ours not", async () => {
+  test("inspect reports only the other library's lock as foreign", async () => {
     const name = freshName();
     await foreign.acquire(name, 5_000);
     const seen = await here.holdfast.inspect(name);

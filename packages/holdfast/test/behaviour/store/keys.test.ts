@@ -15,7 +15,7 @@ import {
 } from '../../../src/protocol/keys.ts';
 import { seed } from '../support/seed.ts';
 
-/** What keys are made of, so that names look like keys of other names, or nearly. */
+/** Key fragments, so that names resemble the keys of other names. */
 const PIECES = [
   'holdfast:',
   'holdfast',
@@ -90,7 +90,7 @@ const prefix = fc
     fc.tuple(word, word, word).map(([a, b, c]) => `${a}{${b}}${c}`),
   )
   .map((text) => checkPrefix(text));
-/** What a client may put in front, as `checkedPrefix` lets it through. */
+/** Client key prefixes that `checkedPrefix` accepts. */
 const clientPrefix = fc.constantFrom(...['', '', 'app:', '{app}:', 'a{b}c:{}', 'x}'].map(checkedPrefix));
 const rules: fc.Arbitrary<KeyRules> = fc.record({ prefix, clientPrefix });
 
@@ -143,7 +143,7 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
     );
   });
 
-  test('have the plain name as their lock key, behind the prefix, so that other libraries find it', () => {
+  test('use the prefix plus the plain name as the lock key, so that other libraries find it', () => {
     fc.assert(
       fc.property(name, rules, (one, rule) => {
         const { lock } = lockKeys(one, rule);
@@ -164,7 +164,7 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
     );
   });
 
-  test('have their grants in the same slot, on a channel that says so', () => {
+  test('share their slot with the sharded grant channel', () => {
     fc.assert(
       fc.property(name, rules, (one, rule) => {
         const keys = lockKeys(one, rule);
@@ -177,7 +177,7 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
     );
   });
 
-  test('have exactly one hash tag before what they hold of the name, when there is no prefix with one', () => {
+  test('have exactly one hash tag before the embedded name, if the prefix has none', () => {
     fc.assert(
       fc.property(name, (one) => {
         const { lock, fence, queue } = lockKeys(one, { prefix: '', clientPrefix: '' });
@@ -261,7 +261,7 @@ describe('a name', () => {
 });
 
 describe('a prefix', () => {
-  test('ends where the name begins: none is the beginning of another one with its colon', () => {
+  test('is unambiguous: with its colon, none is a prefix of another', () => {
     fc.assert(
       fc.property(prefix, prefix, (one, other) => {
         if (one === '' || other === '' || one === other) return;
@@ -298,7 +298,7 @@ describe('a prefix', () => {
   });
 });
 
-test('a key prefix of the client that leaves no hash tag to the keys is refused', () => {
+test('a client key prefix that breaks hash tags is rejected', () => {
   for (const wrong of ['{', 'a{b', '{}', 'a{}b', '{}{a}', '}{'])
     expect(() => checkedPrefix(wrong), wrong).toThrow(/hash tag/);
 });

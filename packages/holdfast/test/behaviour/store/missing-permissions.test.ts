@@ -1,5 +1,5 @@
 /**
- * What users of the server who lack a right can still do.
+ * What an ACL user with a missing permission can still do.
  *
  * @module-tag extended
  */
@@ -103,7 +103,7 @@ describe('a user with a missing permission', () => {
 test('if the polling waiter is refused, the next waiter of its process takes over', async () => {
   await using waiter = as('changing');
   const name = freshName();
-  // Of a holder that died: nobody will tell of its end.
+  // The lease of a dead holder: no message will announce its end.
   await server.command('SET', name, 'hf1-dead.dead:1', 'PX', 60_000);
   const waits = [1, 2, 3].map(async (place) => {
     await queued(server, name, place - 1);
@@ -170,7 +170,7 @@ describe.each(KINDS)('with %s', (kind) => {
         await queued(server, name, 1);
         expect(await lease.release()).toBe('released');
         const { ms, value } = await took(waiting);
-        // The first waiter asks once a second.
+        // The first waiter polls once a second.
         expect(ms).toBeLessThan(1_500);
         expect(await value.release()).toBe('released');
       }

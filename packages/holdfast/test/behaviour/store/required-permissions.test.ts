@@ -29,8 +29,8 @@ const COMMANDS = [
 /** And for semaphores over several servers. */
 const QUORUM = ['hget', 'hset', 'hdel', 'hmget', 'hgetall', 'hexists'];
 /**
- * Refusals of these do no harm: INFO looks for a bad eviction policy (and is ioredis's ready check), PING for a dead line, TYPE says
- * what stands where a lock or semaphore should be.
+ * These are optional: INFO detects a bad eviction policy (and is ioredis's ready check), PING a dead connection, and TYPE
+ * names the type of a conflicting key.
  */
 const USEFUL = ['info', 'ping', 'type'];
 const rights = (commands: readonly string[]) => commands.map((command) => `+${command}`).join(' ');
@@ -51,7 +51,7 @@ beforeEach(async () => {
   await server.command('FLUSHALL');
 });
 
-/** What the server has refused since its log was reset, but for the names that clients give to their connections. */
+/** The denials in the ACL log since its reset, except for CLIENT commands. */
 async function refused(one: RedisProcess = server): Promise<string[]> {
   const log = (await one.command('ACL', 'LOG')) as string[][];
   return log
@@ -78,7 +78,7 @@ describe.each(KINDS)('%s', (kind) => {
     return Object.assign(instance, { warnings });
   }
 
-  /** Everything once: alone, in the way of somebody, given up, renewed, handed off, looked at. */
+  /** Exercises a lock: uncontended and contended acquires, timeout, renewal, hand-off and inspect. */
   async function everything(one: Holdfast, two: Holdfast): Promise<void> {
     const name = freshName();
     const [lock, other] = [one.lock(name, { waitMs: 500 }), two.lock(name, { waitMs: 500 })];
@@ -96,7 +96,7 @@ describe.each(KINDS)('%s', (kind) => {
     expect(await one.inspect(name)).toMatchObject({ state: 'free', queueLength: 0 });
   }
 
-  /** The same of a semaphore, with slots: its limit set, somebody at the wrong door. */
+  /** The same for a semaphore with slots, plus setLimit and a WrongTypeError. */
   async function everySeat(one: Holdfast, two: Holdfast): Promise<void> {
     const name = freshName('seats');
     const seats = one.semaphore(name, { limit: 2, slots: true, waitMs: 500 });
@@ -117,7 +117,7 @@ describe.each(KINDS)('%s', (kind) => {
     expect(await seats.inspect()).toMatchObject({ held: 0, limit: 3 });
   }
 
-  /** The same of a read-write lock: an upgrade and a downgrade that others wait for, somebody at the wrong door. */
+  /** The same for a read-write lock, with a contended upgrade and downgrade, and a WrongTypeError. */
   async function everySide(one: Holdfast, two: Holdfast): Promise<void> {
     const name = freshName('sides');
     const [lock, other] = [one.readWrite(name), two.readWrite(name)];
@@ -172,7 +172,7 @@ describe.each(KINDS)('%s', (kind) => {
       for (const server of servers) await server.command('ACL', 'LOG', 'RESET');
       for (let round = 0; round < 3; round++) await everything(one.holdfast, two.holdfast);
       for (let round = 0; round < 3; round++) await everySeat(one.holdfast, two.holdfast);
-      // Those to give a node back what it lost.
+      // The permissions to restore a lease on a node that lost it.
       const lease = await one.holdfast.lock('kept').acquire();
       const seat = await one.holdfast.semaphore('kept seats', { limit: 2 }).acquire();
       await servers[0]?.command('DEL', 'app:kept', 'app:kept seats');

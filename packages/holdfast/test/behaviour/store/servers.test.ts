@@ -61,7 +61,7 @@ describeUnconnected(({ open }) => {
       () => lock.use(() => expect.unreachable()),
       () => instance.holdfast.inspect(name),
     ]) {
-      // The second time knows the server's clock, and takes another way.
+      // Once it has read the server's clock, the instance takes another path.
       await instance.holdfast.lock(freshName()).tryAcquire();
       const { ms, result } = await settled<unknown>(call);
       expect(result).toMatchObject({ status: 'rejected', reason: wrongType });
@@ -87,7 +87,7 @@ describeUnconnected(({ open }) => {
     expect(await server.command('LRANGE', name, 0, -1)).toEqual(['x']);
   });
 
-  test('a server that is read-only for a while is waited for, then it is a typed error', async () => {
+  test('an acquire retries on a read-only server until waitMs, then fails with a typed error', async () => {
     paceClock(server);
     await using instance = await open(server.port);
     const lock = instance.holdfast.lock(freshName());
@@ -109,7 +109,7 @@ describeUnconnected(({ open }) => {
     }
   });
 
-  test('a lease whose renewal meets a read-only server for a while goes on', async () => {
+  test('a lease survives a server that is temporarily read-only', async () => {
     await using instance = await open(server.port);
     await using lease = await instance.holdfast
       .lock(freshName(), { ttlMs: 60_000, renewEveryMs: 300 })

@@ -1,4 +1,4 @@
-/** Work that is done many times, 500 at a time. */
+/** Runs `work` `count` times, in batches of 500. */
 export async function inBatches<T>(count: number, work: (i: number) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   for (let i = 0; i < count; i += 500) {

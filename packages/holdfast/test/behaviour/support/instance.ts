@@ -9,14 +9,14 @@ import { glide } from '../../suites/glide.ts';
 export interface Instance<Client = unknown> extends AsyncDisposable {
   readonly holdfast: Holdfast;
   readonly client: Client;
-  /** Ends only the client. */
+  /** Closes only the client. */
   end(): Promise<void>;
 }
 
 /** The two clients with which most tests run. */
 export const KINDS = ['ioredis 5', 'node-redis 6'] as const satisfies readonly ClientName[];
 
-/** With a client that is connected. */
+/** Opens an instance with a connected client. */
 export async function open(
   where: number | Address,
   {
@@ -46,7 +46,7 @@ export function instanceOf<Client>(
   };
 }
 
-/** Does not wait for the server, which may be silent or away. */
+/** Does not wait for the server, which may be unresponsive or down. */
 export function ioredis(
   port: number,
   options?: HoldfastOptions,
@@ -63,7 +63,7 @@ function ioredis6(port: number, options?: HoldfastOptions): Instance<Redis6> {
   return instanceOf({ client, end: () => client.disconnect() }, options);
 }
 
-/** Does not wait for the server, which may be silent or away. */
+/** Does not wait for the server, which may be unresponsive or down. */
 export function nodeRedis(port: number, options?: HoldfastOptions, clientOptions: RedisClientOptions = {}) {
   const client = createClient({ socket: { host: '127.0.0.1', port }, ...clientOptions });
   client.on('error', () => {});
@@ -73,12 +73,12 @@ export function nodeRedis(port: number, options?: HoldfastOptions, clientOptions
 }
 
 async function viaGlide(port: number, options?: HoldfastOptions): Promise<Instance> {
-  // By default it gives up after 250 ms, before anything could come late.
+  // Its default timeout of 250 ms would fire before any late reply arrives.
   const patient = { lazyConnect: true, requestTimeout: 5_000 };
   return instanceOf(await clients.GLIDE({ port }, patient), options);
 }
 
-/** Clients that differ in what they do while a server is silent or away. None of them waits for it to connect. */
+/** Clients that behave differently while a server is unresponsive or down. None of them waits for the connection. */
 export const UNCONNECTED: readonly {
   readonly name: string;
   open(port: number, options?: HoldfastOptions): Instance | Promise<Instance>;

@@ -1,7 +1,7 @@
-/** What a read-write lock is, in the simplest words: a list of leases and a list of waiters. No clock: leases end when told to. */
+/** A reference model of a read-write lock: a list of leases and a list of waiters. It has no clock: the test expires leases. */
 import type { ReadWriteMode } from '../../../src/store/store.ts';
 
-/** What a waiter wants: to get in, or that a lease becomes the writer. */
+/** A waiter requests either a mode or the upgrade of a lease. */
 type Wants = ReadWriteMode | { readonly holder: string; readonly number: number };
 
 interface ModelTurn {
@@ -14,9 +14,9 @@ interface ModelTurn {
 interface ModelLease {
   readonly holder: string;
   mode: ReadWriteMode;
-  /** The last attempt to upgrade; a half more when it is over. */
+  /** The number of the last upgrade attempt, plus 0.5 once it has ended. */
   last: number;
-  /** Which of all upgrades was its last. */
+  /** The sequence number of its last upgrade. */
   upgrades: number;
 }
 
@@ -24,9 +24,9 @@ export class ReadWriteModel {
   leases: ModelLease[] = [];
   queue: ModelTurn[] = [];
   readonly deaf = new Set<number>();
-  /** What processes were told since the last look: `id` or `id ask`. */
+  /** The messages published since the last check: `id` or `id ask`. */
   told: string[] = [];
-  /** Whoever was told its place comes back to it. */
+  /** A waiter that has received its ticket rejoins at the same position. */
   private readonly places = new Map<string, number>();
   private readonly current = new Map<string, number>();
   private lastPlace = 0;
@@ -149,7 +149,7 @@ export class ReadWriteModel {
     this.queue = this.queue.filter((one) => one.id !== id);
   }
 
-  /** Strict order; the asker, who certainly listens, takes its turn itself. */
+  /** Strict FIFO. The requester is known to be alive, and takes its turn itself. */
   private serve(asker?: string): void {
     for (let first = this.queue[0]; first !== undefined; first = this.queue[0]) {
       const { id, wants, ear } = first;

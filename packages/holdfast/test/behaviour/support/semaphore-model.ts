@@ -1,4 +1,4 @@
-/** What a semaphore is, in the simplest words: a list of leases and a list of waiters. No clock: leases end when told to. */
+/** A reference model of a semaphore: a list of leases and a list of waiters. It has no clock: the test expires leases. */
 
 export interface ModelWaiter {
   readonly holder: string;
@@ -19,11 +19,11 @@ export class SemaphoreModel {
   leases: ModelLease[] = [];
   queue: ModelWaiter[] = [];
   readonly deaf = new Set<number>();
-  /** Whoever was told its place comes back to it. */
+  /** A waiter that has received its ticket rejoins at the same position. */
   private readonly places = new Map<string, number>();
   private readonly current = new Map<string, number>();
   private lastPlace = 0;
-  /** What processes were told since the last look: `holder slots` or `holder ask`. */
+  /** The messages published since the last check: `holder slots` or `holder ask`. */
   told: string[] = [];
 
   get held(): number {
@@ -108,7 +108,7 @@ export class SemaphoreModel {
     return slots;
   }
 
-  /** Strict order; the asker, who certainly listens, takes its turn itself. */
+  /** Strict FIFO. The requester is known to be alive, and takes its turn itself. */
   private serve(asker?: string): void {
     const limit = this.limit ?? 0;
     for (let first = this.queue[0]; first !== undefined; first = this.queue[0]) {

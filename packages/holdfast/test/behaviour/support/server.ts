@@ -1,4 +1,4 @@
-/** What tests read off a server. */
+/** Helpers that read a server's state. */
 import { execFileSync } from 'node:child_process';
 import { eventually, type RedisProcess } from '../../../../testkit/src/index.ts';
 import type { Lease } from '../../../src/index.ts';
@@ -53,7 +53,7 @@ export async function keysLeft(server: RedisProcess): Promise<string[]> {
   return (await allKeys(server)).filter((key) => !key.startsWith('holdfast:process:'));
 }
 
-/** How often each command ran, inside scripts too; without what the kit itself asks. */
+/** How often each command ran, including inside scripts. */
 export async function commandCounts(server: RedisProcess): Promise<Map<string, number>> {
   const stats = String(await server.command('INFO', 'commandstats'));
   const lines = stats.matchAll(/^cmdstat_([^:]+):calls=(\d+)/gm);

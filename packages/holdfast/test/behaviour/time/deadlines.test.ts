@@ -29,7 +29,7 @@ describeUnconnected(({ open }) => {
     await using instance = await open(proxy.port, { commandTimeoutMs: DEADLINE_MS });
     const { holdfast } = instance;
     const [held, wanted, waited, fn] = [freshName(), freshName(), freshName(), freshName()];
-    // Once before, so that the server knows the scripts: nobody sends their text after the deadline.
+    // Load the scripts first: their source is never sent after the deadline.
     await holdfast.lock(held).use(() => {});
     const lease = await holdfast.lock(held).acquire();
     const kept = await holdfast.lock(freshName()).acquire();
@@ -130,7 +130,7 @@ describeUnconnected(({ open }) => {
     const waited = settled(() => holdfast.lock(taken.name).acquire({ within: held, waitMs: 30_000 }));
     await queued(server, taken.name, 1);
     proxy.silence('both');
-    // Longer than from one look to the next.
+    // Longer than the interval between deadlock checks.
     await pass(200);
     const asked = settled(() => holdfast.lock(freshName()).acquire({ waitMs: 30_000 }));
     const calls = [settled(() => guarded.guard([['SET', freshName(), 1]])), settled(() => guarded.release())];
@@ -189,7 +189,7 @@ describeUnconnected(({ open }) => {
   });
 });
 
-test('while the server loads its data there is a reply by the deadline, and the lock when it is done', async () => {
+test('while the server loads its data, an acquire settles by its deadline, and succeeds after loading', async () => {
   await using loading = await startServer({
     appendonly: true,
     lines: ['key-load-delay 2000', 'loading-process-events-interval-bytes 1024'],

@@ -1,8 +1,8 @@
-/** Users' tests with fake timers, as vitest and jest put them up by default. */
+/** Users' tests with the default fake timers of Vitest and Jest. */
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Holdfast, MemoryServer } from '../../../src/index.ts';
 
-/** Jest fakes these too, for the code under test alone: Node itself goes on with its own. */
+/** Jest fakes these too, but only for the code under test: Node itself keeps the real ones. */
 function alsoStopTicks(): void {
   vi.stubGlobal('process', Object.create(process, { nextTick: { value: () => {}, writable: true } }));
   vi.stubGlobal('queueMicrotask', () => {});
@@ -46,7 +46,7 @@ describe.each([
   });
 });
 
-test('a lease in memory ends when the fake clock says so', async () => {
+test('an in-memory lease expires by the fake clock', async () => {
   vi.useFakeTimers();
   const holdfast = Holdfast.inMemory();
   const renewed = await holdfast.lock('a', { ttlMs: 1_000 }).acquire();

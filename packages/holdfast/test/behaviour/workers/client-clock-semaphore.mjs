@@ -1,5 +1,5 @@
 /**
- * How counting semaphores on Redis are often written, for the observer to object to: the scores are the client's wall clock, so a
+ * A common but broken Redis semaphore, which the observer must flag: the scores are the client's wall clock, so a
  * process whose clock is ahead drops everybody's permits, and the token is that clock too. For ioredis; waits by polling.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,5 +1,5 @@
 /**
- * Does all that can go well and wrong with a lock, and collects everything that anybody could see of it: events, messages of
+ * Exercises every success and failure path of a lock, and collects all observable output: events, messages of
  * `diagnostics_channel`, errors in every form, warnings, what `console.log` shows of each object. The parent has what it printed.
  */
 import { subscribe } from 'node:diagnostics_channel';
@@ -35,7 +35,7 @@ const json = (value) => {
   }
 };
 
-/** All holderIds there are, also of acquires that never got a lease: from the commands on their way to the server. */
+/** Every holderId, including those of failed acquires, captured from outgoing commands. */
 function tapped(client) {
   const method = kind === 'ioredis' ? 'call' : 'sendCommand';
   const original = client[method].bind(client);

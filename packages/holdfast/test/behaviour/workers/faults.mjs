@@ -1,4 +1,4 @@
-/** What should never happen in a process that uses Holdfast, and has happened in this one. */
+/** Records process-level faults that Holdfast must never cause. */
 export const faults = [];
 process.on('unhandledRejection', (error) => faults.push(`unhandled rejection: ${error}`));
 process.on('uncaughtException', (error) => faults.push(`uncaught exception: ${error}`));

@@ -1,7 +1,7 @@
-/** What a process of a stress test writes down: what it knows, when it knows it. */
+/** The journal of a stress test process: it logs each event when it learns of it. */
 import { openSync, writeSync } from 'node:fs';
 
-/** Writes to `file`; also what a program must never have: an unhandled rejection, an exception, a warning. */
+/** Logs to `file`, including unhandled rejections, uncaught exceptions and warnings. */
 export function journal(file) {
   const out = openSync(file, 'a');
   const record = (type, fields, t = process.hrtime.bigint()) => {
@@ -10,7 +10,7 @@ export function journal(file) {
   const fault = (what) => (error) => record('fault', { what: `${what}: ${error?.stack}` });
   process.on('unhandledRejection', fault('unhandled rejection'));
   process.on('uncaughtException', fault('uncaught exception'));
-  // That a hold was nearly too long is true where the machine is busy.
+  // On a busy machine, a warning that a hold came close to its ttl is legitimate.
   process.on('warning', (warning) => {
     if (warning.code !== 'HOLDFAST_CLOSE_TO_TTL') fault('warning')(warning);
   });

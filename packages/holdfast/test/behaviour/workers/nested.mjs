@@ -1,5 +1,5 @@
 /**
- * Takes what it is told to, one within the other, in a program's usual way: releases everything and starts over when it is a deadlock's
+ * Acquires the requested parts in nested calls. Like a typical program, it releases everything and retries when it is a deadlock's
  * victim.
  */
 import { Holdfast } from 'holdfast';
@@ -19,7 +19,7 @@ async function within([first, ...others], innermost) {
   await kinds[first.kind](first).use(() => within(others, innermost));
 }
 
-/** Told of each part before it is asked for. */
+/** Called before each part is requested. */
 async function inTurn(parts, say) {
   try {
     await within([parts[0]], async () => {

@@ -1,4 +1,4 @@
-/** Waits for one lock as often as asked (`{ join: [n, …] }`); tells when each is served, and hands on at once. */
+/** Starts one waiter per entry of `{ join: [n, …] }`. Each releases immediately, and reports that it was served. */
 import { Holdfast } from 'holdfast';
 import { connect } from './connect.mjs';
 

@@ -1,7 +1,7 @@
 /**
  * A contending process: each of its callers repeatedly updates or reads a number under the read-write lock. The number is kept by a
- * resource that refuses a change whose fencing token is less than one that it was shown. One that was lost, or moved while somebody
- * read, shows that two were in at once. Says what it has seen at the end; may be killed before.
+ * resource that rejects writes with a stale fencing token. A lost update, or a change during a
+ * read, violates mutual exclusion. Reports its observations at the end, unless it is killed first.
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -26,12 +26,12 @@ const resource = async ({ fencingToken }, ...change) =>
   await number.eval(RESOURCE, 1, key, fencingToken, ...change);
 const moment = () => sleep(Math.random() * 6);
 
-/** A process that did not run for longer than its lease lasts holds nothing, and knows it as soon as it looks. */
+/** A process that stalled past its ttl holds nothing, and its next check of the lease reports that. */
 function fault(lease, text) {
   if (lease.lost === undefined) seen.faults.push(text);
 }
 
-/** What it sees stays so for as long as it holds. */
+/** Checks that the value is stable while the lease is held. */
 async function looks(lease, what, expected) {
   const first = expected ?? Number(await resource(lease));
   await moment();

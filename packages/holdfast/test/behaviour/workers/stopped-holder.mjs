@@ -1,4 +1,4 @@
-/** Holds a lock and renews it, through whatever happens to its process, and tells when it is lost. */
+/** Holds and renews a lock, and reports when it is lost. */
 import { Holdfast } from 'holdfast';
 import { connect } from './connect.mjs';
 

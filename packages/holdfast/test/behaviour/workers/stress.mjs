@@ -1,7 +1,7 @@
 /**
- * A process of the stress test. Does what the plan of each round says, each contender by itself; shows every lease to the resource, at
- * its beginning and again right before its release, without looking whether it still holds; and writes down what it knows,
- * when it knows it. Where a stamp begins what it holds it is taken late, and where it ends it, early.
+ * A stress test process. Each contender follows the round's plan independently. It presents every lease to the resource, after
+ * the grant and again right before the release, without checking that it is still held, and logs each event
+ * when it learns of it. Timestamps are conservative: late for the start of a hold, early for its end.
  */
 import './stress-clock.mjs';
 import { setTimeout as sleep } from 'node:timers/promises';
