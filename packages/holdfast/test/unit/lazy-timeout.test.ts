@@ -29,9 +29,9 @@ it.each([1, 19, 21, 60])('a timeout of %i ms fires after that time', async (ms) 
 
 it('a cleared timeout never fires, with or without its own timer, even if another timeout clears it', () => {
   controlTime();
-  const told: string[] = [];
+  const fired: string[] = [];
   const timeout = (name: string, ms: number) =>
-    new LazyTimeout({ timeUp: () => void told.push(name) }, performance.now() + ms, false);
+    new LazyTimeout({ timeUp: () => void fired.push(name) }, performance.now() + ms, false);
   timeout('without its own timer', 30).clear();
   const old = timeout('old', 90);
   vi.advanceTimersByTime(40);
@@ -43,17 +43,17 @@ it('a cleared timeout never fires, with or without its own timer, even if anothe
   // Both are due when the shared timer fires.
   using _paused = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 50);
   vi.runAllTimers();
-  expect(told).toEqual([]);
+  expect(fired).toEqual([]);
 });
 
 it('all overdue timeouts fire immediately after a stall', async () => {
-  const told: number[] = [];
+  const fired: number[] = [];
   const now = performance.now();
-  for (const ms of [25, 40]) new LazyTimeout({ timeUp: () => void told.push(ms) }, now + ms, false);
+  for (const ms of [25, 40]) new LazyTimeout({ timeUp: () => void fired.push(ms) }, now + ms, false);
   const until = now + 60;
   while (performance.now() < until);
   await new Promise((resolve) => setTimeout(resolve, 0));
-  expect(told).toEqual([25, 40]);
+  expect(fired).toEqual([25, 40]);
 });
 
 it('an already expired timeout fires immediately, without a negative delay', async () => {

@@ -9,8 +9,8 @@ async function renewAll(batchMs: number, ttlMs: number) {
   let now = 0;
   let inFlight = 0;
   let most = 0;
-  const told: number[] = [];
-  const renewals = new RenewalScheduler({ now: () => now }, (tookMs) => told.push(tookMs));
+  const warnings: number[] = [];
+  const renewals = new RenewalScheduler({ now: () => now }, (tookMs) => warnings.push(tookMs));
   const renewed = new Set<Renewing>();
   const answers: (() => void)[] = [];
   for (let i = 0; i < LEASES; i++) {
@@ -36,15 +36,15 @@ async function renewAll(batchMs: number, ttlMs: number) {
     }
     await new Promise(setImmediate);
   }
-  return { renewed: renewed.size, most, told };
+  return { renewed: renewed.size, most, warnings };
 }
 
 it('renews each lease once, and bounds the renewals in flight', async () => {
-  expect(await renewAll(1, 10_000)).toEqual({ renewed: LEASES, most: 2_000, told: [] });
+  expect(await renewAll(1, 10_000)).toEqual({ renewed: LEASES, most: 2_000, warnings: [] });
 });
 
 it('warns if renewals take nearly a full ttl', async () => {
-  const { renewed, told } = await renewAll(50, 10_000);
+  const { renewed, warnings } = await renewAll(50, 10_000);
   expect(renewed).toBe(LEASES);
-  expect(told[0]).toBeGreaterThan(3_333);
+  expect(warnings[0]).toBeGreaterThan(3_333);
 });

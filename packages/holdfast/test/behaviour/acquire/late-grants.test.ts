@@ -30,7 +30,7 @@ function client(port = server.port): Redis {
 }
 
 /** Its subscriber stalls: grants are read only at `deliver()`, which resolves when at least one has been. */
-function hardOfHearing(port: number): { redis: Redis; deliver(): Promise<void> } {
+function withStalledSubscriber(port: number): { redis: Redis; deliver(): Promise<void> } {
   const redis = client(port);
   const unread: (() => void)[] = [];
   let isStalled = true;
@@ -55,7 +55,7 @@ function hardOfHearing(port: number): { redis: Redis; deliver(): Promise<void> }
 }
 
 /** After `slow()`, the reply to the next EVAL is delayed by `ms`. */
-function slowToHearOnce(ms: number): { redis: Redis; slow(): void } {
+function withOneSlowReply(ms: number): { redis: Redis; slow(): void } {
   const redis = client();
   const call = redis.call.bind(redis) as (...args: unknown[]) => Promise<unknown>;
   let slow = false;
@@ -100,7 +100,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
   test('a grant that is read after it expired is discarded, even if its waiter has polled since', async () => {
     await using a = new Holdfast(client());
     await using proxy = await startProxy(server);
-    const { redis, deliver } = hardOfHearing(proxy.port);
+    const { redis, deliver } = withStalledSubscriber(proxy.port);
     await using w = new Holdfast(redis);
     await using b = new Holdfast(client());
     const name = freshName();
@@ -138,7 +138,7 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
   });
 
   test('releasing a late grant does not release the next grant of the same acquire', async () => {
-    const { redis, slow } = slowToHearOnce(1_600);
+    const { redis, slow } = withOneSlowReply(1_600);
     await using w = new Holdfast(redis);
     await using b = new Holdfast(client());
     const other = freshName();

@@ -44,7 +44,7 @@ class Notes {
 }
 
 /** A lease of `a`, and `count` more local callers that arrived before the grant. */
-async function crowded(name: string, count: number, options = {}) {
+async function contended(name: string, count: number, options = {}) {
   const lock = a.holdfast.lock(name, options);
   const before = await other.holdfast.lock(name).acquire();
   const first = lock.acquire();
@@ -81,7 +81,7 @@ describe('a lock with local turns', () => {
   test('costs three commands for each round and a confirmation every 20 ms, however many have their turn', async () => {
     const name = freshName();
     const startedAt = performance.now();
-    const { first, others } = await crowded(name, 50);
+    const { first, others } = await contended(name, 50);
     const scripts = await callsDuring(server, ['evalsha', 'eval'], async () => {
       await first.release();
       for (const other of others) await (await other).release();
@@ -105,7 +105,7 @@ describe('a lock with local turns', () => {
 
   test('issues a higher token after a process dies mid-round', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 3);
+    const { first, others } = await contended(name, 3);
     await first.release();
     const second = (await others[0]) as Lease;
     await second.release();
@@ -124,7 +124,7 @@ describe('a lock with local turns', () => {
 
   test('reports a loss to the holder, and starts no turn until the server grants one', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 2, { ttlMs: 60_000, renewEveryMs: 130 });
+    const { first, others } = await contended(name, 2, { ttlMs: 60_000, renewEveryMs: 130 });
     await first.release();
     const second = (await others[0]) as Lease;
     // Queue first, or `a` could notice the loss and retake the free lock.
@@ -146,7 +146,7 @@ describe('a lock with local turns', () => {
 
   test('a caller can cancel without a round trip', async () => {
     const name = freshName();
-    const { lock, first } = await crowded(name, 0);
+    const { lock, first } = await contended(name, 0);
     // No renewal is in flight while commands are counted.
     await first.renew();
     const leaving = new AbortController();
@@ -182,7 +182,7 @@ describe('a lock with local turns', () => {
 
   test('each turn has its own maxHoldMs', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 2, { maxHoldMs: 1_500 });
+    const { first, others } = await contended(name, 2, { maxHoldMs: 1_500 });
     await new Promise((resolve) => setTimeout(resolve, 120));
     const passedOnAt = performance.now();
     await first.release();
@@ -197,7 +197,7 @@ describe('a lock with local turns', () => {
 
   test('each turn has its own guarded writes', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 1);
+    const { first, others } = await contended(name, 1);
     expect(await first.guard([['INCR', `${name}:count`]])).toEqual([1]);
     expect(await first.guard([['INCR', `${name}:count`]])).toEqual([2]);
     await first.release();
@@ -223,7 +223,7 @@ describe('a lock with local turns', () => {
 
   test('inspect and forceRelease see the current turn locally, and the first turn remotely', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 2);
+    const { first, others } = await contended(name, 2);
     await first.release();
     const second = (await others[0]) as Lease;
     const tokenIn = async (holdfast: Holdfast) => (await holdfast.inspect(name)).fencingToken;
@@ -242,7 +242,7 @@ describe('a lock with local turns', () => {
 
   test('close() ends all turns, and leaves nothing behind', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 2);
+    const { first, others } = await contended(name, 2);
     const ended = Promise.allSettled(others);
     void first.release();
     await a.holdfast.close();

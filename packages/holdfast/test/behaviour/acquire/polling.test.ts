@@ -122,12 +122,12 @@ describe('a queue', () => {
 
   test('of five thousand live waiters: a hand-off costs the server no more than with one', async () => {
     const [alone] = await firstHandOffs(1);
-    const crowded = await firstHandOffs(5_000);
-    expect(crowded).toHaveLength(20);
-    for (const { commands } of crowded)
+    const contended = await firstHandOffs(5_000);
+    expect(contended).toHaveLength(20);
+    for (const { commands } of contended)
       expect(commands.length).toBeLessThanOrEqual(alone?.commands.length ?? 0);
     // A command that walks the queue slows down every call, a pause of the machine only some.
-    expect(Math.min(...crowded.map(({ tookUs }) => tookUs))).toBeLessThan(1_000);
+    expect(Math.min(...contended.map(({ tookUs }) => tookUs))).toBeLessThan(1_000);
   });
 
   /** Up to twenty hand-offs at the head of a queue of that length. */

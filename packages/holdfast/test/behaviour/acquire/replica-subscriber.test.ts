@@ -31,7 +31,7 @@ describe('a waiter subscribed on a replica', () => {
   /** Commands go to the master, the subscription to the replica. */
   function listeningAtReplica(): Client {
     const commands = fromIoredis(connect(master));
-    const ears = fromIoredis(connect(replica));
+    const subscriber = fromIoredis(connect(replica));
     return {
       kind: 'ioredis',
       keyPrefix: '',
@@ -39,7 +39,7 @@ describe('a waiter subscribed on a replica', () => {
       state: 'usable',
       drops: 0,
       send: (command) => commands.send(command),
-      openSubscriber: (events) => ears.openSubscriber(events),
+      openSubscriber: (events) => subscriber.openSubscriber(events),
       detach() {},
     };
   }
@@ -47,7 +47,7 @@ describe('a waiter subscribed on a replica', () => {
   test('is skipped, never overlaps with the holder, and is served eventually', async () => {
     await using normal = new Holdfast(connect(master));
     await using deaf = new Holdfast(listeningAtReplica());
-    const name = 'ears';
+    const name = 'subscriber';
     let holders = 0;
     let most = 0;
     const work = async (lock: ReturnType<Holdfast['lock']>, holdMs: number) =>

@@ -106,13 +106,13 @@ describe.each(subjects)('a $kind', ({ queue, of }) => {
     const { holder, ghost, next } = await setUp();
     const first = await holder.acquire();
     const messages: [channel: string, text: string][] = [];
-    const ear = await server.connect({
+    const subscriber = await server.connect({
       onMessage: (message) => {
         const [, , channel, text] = message as string[];
         messages.push([String(channel), String(text)]);
       },
     });
-    await ear.command('PSUBSCRIBE', 'holdfast:grants:*');
+    await subscriber.command('PSUBSCRIBE', 'holdfast:grants:*');
     const waited = ghost.acquire();
     await inQueue(1);
     await first.release();
@@ -122,7 +122,7 @@ describe.each(subjects)('a $kind', ({ queue, of }) => {
     expect(await lease.renew()).toBe('renewed');
     expect(await next.tryAcquire()).toBeUndefined();
     expect(await lease.release()).toBe('released');
-    ear.close();
+    subscriber.close();
   });
 });
 

@@ -37,13 +37,13 @@ afterAll(() => {
 });
 
 /** In the queue, subscribed or not. */
-async function standsIn(name: string, count: number): Promise<void> {
+async function inQueue(name: string, count: number): Promise<void> {
   const key = `holdfast:{${name}}:queue:`;
   await eventually(async () => (await server.command('ZCARD', key)) === count, { everyMs: 5 });
 }
 
 /** A client of `server` with a custom subscriber. */
-function hearing(openSubscriber: Client['openSubscriber'], port = server.port): Client {
+function withSubscriber(openSubscriber: Client['openSubscriber'], port = server.port): Client {
   const { kind, keyPrefix, cluster, drops, send, detach } = fromIoredis(connect(port));
   return { kind, keyPrefix, cluster, state: 'usable', drops, send, detach, openSubscriber };
 }
@@ -128,7 +128,7 @@ describe('a subscriber connection that is accepted and never answered', () => {
     const { port } = silent.address() as { port: number };
     const deaf = fromIoredis(connect(port));
     await using holder = new Holdfast(connect(server.port));
-    await using waiters = new Holdfast(hearing((events) => deaf.openSubscriber(events)));
+    await using waiters = new Holdfast(withSubscriber((events) => deaf.openSubscriber(events)));
     const warnings = warningsOf(waiters);
     const { firstMs, allMs } = await servedAfterRelease(holder, waiters, warnings);
     expect(firstMs).toBeLessThan(SOON_MS);
@@ -158,7 +158,7 @@ describe.each(['PUBSUB', 'PUBLISH'])('a service without %s', (command) => {
 test('the first waiter joins the queue before the subscriber connection is open', async () => {
   const client = fromIoredis(connect(server.port));
   let mayOpen = false;
-  const slow = hearing(async (events) => {
+  const slow = withSubscriber(async (events) => {
     await eventually(() => mayOpen);
     return client.openSubscriber(events);
   });
@@ -169,9 +169,9 @@ test('the first waiter joins the queue before the subscriber connection is open'
   const lease = await holder.lock(name).acquire();
   const order: string[] = [];
   const waits = [first.lock(name).use(() => order.push('first'))];
-  await standsIn(name, 1);
+  await inQueue(name, 1);
   waits.push(second.lock(name).use(() => order.push('second')));
-  await standsIn(name, 2);
+  await inQueue(name, 2);
   mayOpen = true;
   await queued(server, name, 2);
   await lease.release();
@@ -186,16 +186,16 @@ test('a lock reserved for a new waiter without pub/sub goes to it, although an o
     await pass(3_000);
     throw new Error('no connection for messages');
   };
-  await using unheard = new Holdfast(hearing(refusing));
+  await using unsubscribed = new Holdfast(withSubscriber(refusing));
   const name = freshName();
   const lease = await holder.lock(name).acquire();
   const order: string[] = [];
-  const waits = [unheard.lock(name).use(() => order.push('older'))];
-  await standsIn(name, 1);
+  const waits = [unsubscribed.lock(name).use(() => order.push('older'))];
+  await inQueue(name, 1);
   // The release will treat it as dead.
   await waitedForAWhile(server, queueKey(name));
-  waits.push(unheard.lock(name).use(() => order.push('new'), { waitMs: 900 }));
-  await standsIn(name, 2);
+  waits.push(unsubscribed.lock(name).use(() => order.push('new'), { waitMs: 900 }));
+  await inQueue(name, 2);
   await lease.release();
   // The server reserves it for half a second of real time; `waitMs` sets the limit on the test's clock instead.
   await server.command('PEXPIRE', name, 60_000);
@@ -210,7 +210,7 @@ test.each([
 ] as const)(
   'a %s granted before the subscription is ready has its full ttl, even without renewal',
   async (_, of) => {
-    const deaf = hearing(() => Promise.reject(new Error('no room')));
+    const deaf = withSubscriber(() => Promise.reject(new Error('no room')));
     await using holder = new Holdfast(connect(server.port));
     await using waiter = new Holdfast(deaf);
     const name = freshName();
@@ -228,7 +228,7 @@ test('a lock granted after a lost first reply has its full ttl', async () => {
   await using holder = new Holdfast(connect(server.port));
   const name = freshName();
   const lease = await holder.lock(name).acquire();
-  const client = hearing(() => Promise.reject(new Error('no room')));
+  const client = withSubscriber(() => Promise.reject(new Error('no room')));
   let isLost = false;
   const send: Client['send'] = async (command) => {
     const reply = await client.send(command);

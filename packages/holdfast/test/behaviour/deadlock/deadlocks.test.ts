@@ -28,19 +28,19 @@ interface Seen {
 }
 
 let server: RedisProcess;
-let crew: ReturnType<typeof startWorker>[];
+let workers: ReturnType<typeof startWorker>[];
 
 beforeAll(async () => {
   server = await startServer();
-  crew = Array.from({ length: 6 }, (_, i) =>
+  workers = Array.from({ length: 6 }, (_, i) =>
     startWorker(NESTED, { args: [CLIENTS[i % 2] ?? '', String(server.port), `worker ${i}`] }),
   );
-  await Promise.all(crew.map((worker) => worker.waitFor((message) => message === 'ready', 60_000)));
+  await Promise.all(workers.map((worker) => worker.waitFor((message) => message === 'ready', 60_000)));
 });
 
 afterAll(async () => {
-  for (const worker of crew) worker.send('end');
-  await Promise.all(crew.map((worker) => worker.exited));
+  for (const worker of workers) worker.send('end');
+  await Promise.all(workers.map((worker) => worker.exited));
   await server.shutdown();
 });
 
@@ -52,7 +52,7 @@ describe('a cycle', () => {
   /** Each of `size` processes holds its own and waits for the next one's. */
   async function ring(size: number): Promise<{ ends: readonly Ended[]; foundMs: number; names: string[] }> {
     const names = Array.from({ length: size }, () => freshName());
-    const these = crew.slice(0, size);
+    const these = workers.slice(0, size);
     for (const [i, worker] of these.entries())
       worker.send({ parts: locks([names[i] ?? '', names[(i + 1) % size] ?? '']) });
     await Promise.all(
@@ -89,14 +89,14 @@ describe('a cycle', () => {
     for (const name of names) expect(message).toContain(`"${name}"`);
     for (const { process, waitedMs } of cycle) {
       expect(process.label).toMatch(/^worker [01]$/);
-      expect(crew.map(({ pid }) => pid)).toContain(process.pid);
+      expect(workers.map(({ pid }) => pid)).toContain(process.pid);
       expect(waitedMs).toBeLessThan(performance.now() - from);
     }
   });
 
   test('is seen by inspect while it grows', async () => {
     const names = [freshName(), freshName(), freshName()];
-    const these = crew.slice(0, 2);
+    const these = workers.slice(0, 2);
     await using observer = await open(server.port);
     const lease = await observer.holdfast.lock(names[2] ?? '').acquire();
     for (const [i, worker] of these.entries())
@@ -126,8 +126,8 @@ describe('many at once', () => {
     rounds: (worker: number) => readonly (readonly number[])[],
     parts: readonly object[],
   ) {
-    for (const [i, worker] of crew.entries()) worker.send({ parts, rounds: rounds(i) });
-    const told = crew.map((worker) =>
+    for (const [i, worker] of workers.entries()) worker.send({ parts, rounds: rounds(i) });
+    const told = workers.map((worker) =>
       worker.waitFor<{ seen?: Seen }>(({ seen }) => seen !== undefined, 60_000),
     );
     return (await Promise.all(told)).map(({ seen }) => seen as Seen);

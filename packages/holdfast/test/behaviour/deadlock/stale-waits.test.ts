@@ -10,19 +10,19 @@ const ROUNDS = 5;
 const LATE_MS = 60;
 
 let server: RedisProcess;
-let way: TcpProxy;
+let proxy: TcpProxy;
 let late: Instance;
 let near: Instance;
 beforeAll(async () => {
   server = await startServer();
-  way = await startProxy(server);
-  late = await open(way);
+  proxy = await startProxy(server);
+  late = await open(proxy);
   near = await open(server);
 });
 afterAll(async () => {
   await late[Symbol.asyncDispose]();
   await near[Symbol.asyncDispose]();
-  await way.shutdown();
+  await proxy.shutdown();
   await server.shutdown();
 });
 
@@ -31,7 +31,7 @@ test('a finished wait is not part of any cycle', async () => {
     const [outer, inner] = [freshName(), freshName()];
     const first = await near.holdfast.lock(inner).acquire();
     const held = await late.holdfast.lock(outer).acquire();
-    way.delay({ downMs: LATE_MS });
+    proxy.delay({ downMs: LATE_MS });
     const waiting = late.holdfast.lock(inner).acquire({ within: held });
     await queued(server, inner, 1);
     const next = near.holdfast.lock(inner).acquire();
@@ -42,7 +42,7 @@ test('a finished wait is not part of any cycle', async () => {
     const last = near.holdfast.lock(outer).acquire({ within: nested });
     const outcome = expect(last).resolves.toBeDefined();
     await pass(LATE_MS);
-    way.delay({});
+    proxy.delay({});
     await held.release();
     await outcome;
     await (await last).release();

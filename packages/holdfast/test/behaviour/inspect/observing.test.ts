@@ -184,7 +184,7 @@ test('process info from another writer is validated field by field', async () =>
   await using here = await open(server.port, { label: 'honest' });
   await using _lease = await here.holdfast.lock(name).acquire();
   const { holder } = await here.holdfast.inspect(name);
-  const card = `holdfast:process:${holder?.clientId}`;
+  const infoKey = `holdfast:process:${holder?.clientId}`;
   const forged = [
     '{"host":{"a":1},"pid":"1","label":["x"],"clientId":"other","__proto__":{"polluted":1}}',
     '[]',
@@ -196,7 +196,7 @@ test('process info from another writer is validated field by field', async () =>
     `{"label":"${'x'.repeat(2_000)}"}`,
   ];
   for (const text of forged) {
-    await server.command('SET', card, text, 'PX', 60_000);
+    await server.command('SET', infoKey, text, 'PX', 60_000);
     const seen = await here.holdfast.inspect(name);
     expect(seen.holder, text.slice(0, 80)).toEqual({
       clientId: holder?.clientId,
@@ -206,8 +206,8 @@ test('process info from another writer is validated field by field', async () =>
     });
     expect('polluted' in {}).toBe(false);
   }
-  await server.command('DEL', card);
-  await server.command('RPUSH', card, 'a list');
+  await server.command('DEL', infoKey);
+  await server.command('RPUSH', infoKey, 'a list');
   expect(await here.holdfast.inspect(name)).toMatchObject({ state: 'held', holder: { label: undefined } });
 });
 

@@ -47,7 +47,7 @@ async function expectOnlyDocumentedKeys(): Promise<void> {
 }
 
 /** A timeout after this long is reported as contention. */
-const PATIENCE_MS = 250;
+const WAIT_MS = 250;
 
 /** Runs acquires with every possible outcome. Resolves when all have settled and all leases are released. */
 async function everyEnd(instances: readonly Instance[], name: string, rounds: number): Promise<string[]> {
@@ -56,10 +56,10 @@ async function everyEnd(instances: readonly Instance[], name: string, rounds: nu
     const all: string[] = [];
     for (let i = 0; i < rounds; i++) {
       // Now and then it is held for longer than the others wait.
-      const holdMs = i % 20 === 0 ? PATIENCE_MS + 150 : 0;
+      const holdMs = i % 20 === 0 ? WAIT_MS + 150 : 0;
       const outcomes = await Promise.allSettled([
         lock.use(() => holdMs > 0 && new Promise((resolve) => setTimeout(resolve, holdMs))),
-        lock.acquire({ waitMs: PATIENCE_MS }).then((lease) => lease.release()),
+        lock.acquire({ waitMs: WAIT_MS }).then((lease) => lease.release()),
         lock.acquire({ signal: AbortSignal.timeout(2) }).then((lease) => lease.release()),
         lock.tryAcquire().then((lease) => lease?.release()),
       ]);

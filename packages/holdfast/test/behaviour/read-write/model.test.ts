@@ -18,7 +18,7 @@ import { type Acquirable, isGrant, type ReadWriteMode, type Store } from '../../
 import { ReadWriteModel } from '../support/read-write-model.ts';
 import { seed } from '../support/seed.ts';
 
-const EARS = 3;
+const LISTENERS = 3;
 const TTL_MS = 3_600_000;
 const RUNS = 150;
 const LENGTH = 60;
@@ -26,7 +26,7 @@ const LENGTH = 60;
 /** A store under test, with hooks that bypass its interface. */
 interface Subject {
   readonly store: Store;
-  listen(ear: number, on: boolean): Promise<void>;
+  listen(listener: number, on: boolean): Promise<void>;
   /** Expires the lease now. */
   end(name: string, holder: string, mode: ReadWriteMode): Promise<void>;
   /** Resolves with the new messages, once all that were published have arrived. */
@@ -34,13 +34,13 @@ interface Subject {
 }
 
 const clock = { now: () => performance.now() };
-const channel = (ear: number) => `ear:${ear}`;
+const channel = (listener: number) => `listener:${listener}`;
 const limits = () => ({ deadlineAt: clock.now() + 5_000 });
 
 const mode = fc.constantFrom<ReadWriteMode>('read', 'read', 'upgradeable', 'upgradeable', 'write');
 const pick = fc.nat({ max: 40 });
-const ear = fc.nat({ max: EARS - 1 });
-const waits = fc.option(ear, { nil: undefined });
+const listener = fc.nat({ max: LISTENERS - 1 });
+const waits = fc.option(listener, { nil: undefined });
 /** Which attempt of a lease: the last one, or one before it. */
 const back = fc.nat({ max: 2 });
 const command = fc.oneof(
@@ -57,14 +57,14 @@ const command = fc.oneof(
     weight: 4,
     arbitrary: fc.record({ do: fc.constant('take back' as const), pick, back, heard: fc.boolean() }),
   },
-  { weight: 1, arbitrary: fc.record({ do: fc.constant('deafen' as const), ear }) },
+  { weight: 1, arbitrary: fc.record({ do: fc.constant('deafen' as const), listener }) },
 );
 type Command = typeof command extends fc.Arbitrary<infer T> ? T : never;
 
 interface Attempt {
   readonly id: string;
   readonly number: number;
-  readonly ear: number | undefined;
+  readonly listener: number | undefined;
   /** Of its last grant, and which of the lease's upgrades that was. */
   token: number;
   upgrades: number;
@@ -74,7 +74,7 @@ interface Attempt {
 interface Actor {
   readonly holder: string;
   readonly mode: ReadWriteMode;
-  readonly ear: number | undefined;
+  readonly listener: number | undefined;
   readonly attempts: Attempt[];
   ticket: string | undefined;
   token: number;
@@ -94,10 +94,10 @@ class Run {
 
   async step(command: Command): Promise<void> {
     await this.act(command);
-    const told = (await this.subject.settled()).map((text) => this.heard(text));
+    const published = (await this.subject.settled()).map((text) => this.heard(text));
     if (this.replied > 0) this.grew(this.replied);
     this.replied = 0;
-    expect(told, JSON.stringify(command)).toEqual(this.model.told.splice(0));
+    expect(published, JSON.stringify(command)).toEqual(this.model.published.splice(0));
     const { leases, queue } = this.model;
     const seen = await this.lock.inspect(limits());
     const modes = seen.leases.map(({ mode }) => mode);
@@ -113,12 +113,12 @@ class Run {
   async finish(): Promise<void> {
     for (const actor of this.actors)
       for (const attempt of actor.attempts) {
-        await this.takeBack(actor, attempt, false);
+        await this.undoUpgrade(actor, attempt, false);
         // It may have served the queue, and the next one needs the token of the new lease.
         for (const text of await this.subject.settled()) this.heard(text);
       }
-    for (const { holder, mode, ear } of this.actors)
-      await this.lock.side(mode).release(holder, limits(), this.entry(holder, ear));
+    for (const { holder, mode, listener } of this.actors)
+      await this.lock.side(mode).release(holder, limits(), this.entry(holder, listener));
     await this.subject.settled();
     const last = { holderId: 'hf1-last.c', ttlMs: 1 };
     expect(await this.lock.side('write').acquire(last, limits(), () => {})).toMatchObject({
@@ -134,16 +134,16 @@ class Run {
     const { model, subject } = this;
     if (command.do === 'acquire') return this.acquire(this.newActor(command.mode, command.waits));
     if (command.do === 'deafen') {
-      const on = model.deaf.delete(command.ear);
-      if (!on) model.deaf.add(command.ear);
-      return subject.listen(command.ear, on);
+      const on = model.unsubscribed.delete(command.listener);
+      if (!on) model.unsubscribed.add(command.listener);
+      return subject.listen(command.listener, on);
     }
     const actor = this.actors[command.pick % Math.max(1, this.actors.length)];
     if (actor === undefined) return;
     const { holder } = actor;
     const value = `${holder}:${actor.token}`;
     const side = this.lock.side(actor.mode);
-    if (command.do === 'ask again') return actor.ear === undefined ? undefined : this.acquire(actor);
+    if (command.do === 'ask again') return actor.listener === undefined ? undefined : this.acquire(actor);
     if (command.do === 'end') {
       const lease = model.lease(holder);
       model.end(holder);
@@ -151,7 +151,7 @@ class Run {
     }
     if (command.do === 'give up') {
       model.release(holder);
-      return void (await side.release(holder, limits(), this.entry(holder, actor.ear)));
+      return void (await side.release(holder, limits(), this.entry(holder, actor.listener)));
     }
     if (command.do === 'renew')
       return expect(await this.lock.side('read').renew(value, TTL_MS, limits())).toBe(model.renew(holder));
@@ -166,13 +166,13 @@ class Run {
     const attempt = actor.attempts.at(-1 - command.back);
     if (attempt === undefined) return;
     if (command.do === 'upgrade again') return this.upgrade(actor, attempt);
-    return this.takeBack(actor, attempt, command.heard && attempt.token > 0);
+    return this.undoUpgrade(actor, attempt, command.heard && attempt.token > 0);
   }
 
   private async acquire(actor: Actor): Promise<void> {
-    const { holder, mode, ear, ticket } = actor;
-    const expected = this.model.acquire(holder, mode, ear);
-    const request = { holderId: holder, ttlMs: TTL_MS, entry: this.entry(holder, ear), ticket };
+    const { holder, mode, listener, ticket } = actor;
+    const expected = this.model.acquire(holder, mode, listener);
+    const request = { holderId: holder, ttlMs: TTL_MS, entry: this.entry(holder, listener), ticket };
     const reply = await this.lock.side(mode).acquire(request, limits(), () => {});
     if (reply.status === 'queued') actor.ticket = reply.ticket;
     if (isGrant(reply)) actor.token = reply.fencingToken;
@@ -181,9 +181,9 @@ class Run {
   }
 
   private async upgrade(actor: Actor, attempt: Attempt): Promise<void> {
-    const { id, number, ear } = attempt;
-    const expected = this.model.upgrade(id, actor.holder, number, ear);
-    const request = { holderId: id, ttlMs: TTL_MS, entry: this.entry(id, ear) };
+    const { id, number, listener } = attempt;
+    const expected = this.model.upgrade(id, actor.holder, number, listener);
+    const request = { holderId: id, ttlMs: TTL_MS, entry: this.entry(id, listener) };
     const asked = this.upgradeOf(actor, attempt).acquire(request, limits(), () => {});
     const reply = await asked.catch((error: unknown) => {
       expect(error).toBeInstanceOf(LeaseLostError);
@@ -195,22 +195,22 @@ class Run {
     expect(reply.status === 'queued' ? `queued ${reply.rank}` : reply.status).toBe(expected);
   }
 
-  private async takeBack(actor: Actor, attempt: Attempt, heard: boolean): Promise<void> {
-    const { id, number, ear, token, upgrades } = attempt;
-    const expected = this.model.takeBack(id, actor.holder, number, heard ? upgrades : undefined);
+  private async undoUpgrade(actor: Actor, attempt: Attempt, heard: boolean): Promise<void> {
+    const { id, number, listener, token, upgrades } = attempt;
+    const expected = this.model.undoUpgrade(id, actor.holder, number, heard ? upgrades : undefined);
     const given = heard ? `${id}:${token}` : id;
-    const reply = await this.upgradeOf(actor, attempt).release(given, limits(), this.entry(id, ear));
+    const reply = await this.upgradeOf(actor, attempt).release(given, limits(), this.entry(id, listener));
     expect(plain(reply)).toBe(expected);
   }
 
   /** The queued upgrade attempt of this lease, or else a new one. */
-  private attempt(actor: Actor, ear: number | undefined): Attempt {
+  private attempt(actor: Actor, listener: number | undefined): Attempt {
     const { attempts, holder } = actor;
     const waiting = attempts.find(({ id }) => this.model.queue.some((one) => one.id === id));
     if (waiting !== undefined) return waiting;
     const number = attempts.length + 1;
     const [mark, client] = holder.split('.');
-    const attempt = { id: `${mark}-${number}.${client}`, number, ear, token: 0, upgrades: 0 };
+    const attempt = { id: `${mark}-${number}.${client}`, number, listener, token: 0, upgrades: 0 };
     attempts.push(attempt);
     return attempt;
   }
@@ -242,15 +242,15 @@ class Run {
     this.lastToken = token;
   }
 
-  private newActor(mode: ReadWriteMode, ear: number | undefined): Actor {
+  private newActor(mode: ReadWriteMode, listener: number | undefined): Actor {
     const holder = `hf1-${this.actors.length}.c${runs}`;
-    const actor = { holder, mode, ear, attempts: [], ticket: undefined, token: 0 };
+    const actor = { holder, mode, listener, attempts: [], ticket: undefined, token: 0 };
     this.actors.push(actor);
     return actor;
   }
 
-  private entry(holderId: string, ear: number | undefined): QueueEntry | undefined {
-    return ear === undefined ? undefined : { holderId, leaseMs: TTL_MS, channel: channel(ear) };
+  private entry(holderId: string, listener: number | undefined): QueueEntry | undefined {
+    return listener === undefined ? undefined : { holderId, leaseMs: TTL_MS, channel: channel(listener) };
   }
 }
 
@@ -264,7 +264,7 @@ async function obeysTheModel(subject: Subject): Promise<void> {
     fc.asyncProperty(
       fc.array(command, { minLength: LENGTH / 2, maxLength: LENGTH, size: 'max' }),
       async (commands) => {
-        for (let ear = 0; ear < EARS; ear++) await subject.listen(ear, true);
+        for (let listener = 0; listener < LISTENERS; listener++) await subject.listen(listener, true);
         await subject.settled();
         const run = new Run(subject);
         for (const command of commands) await run.step(command);
@@ -278,18 +278,18 @@ async function obeysTheModel(subject: Subject): Promise<void> {
 describe('a read-write lock', { timeout: 120_000 }, () => {
   let server: RedisProcess;
   let redis: Redis;
-  let ears: Redis;
+  let subscriber: Redis;
   const messages: string[] = [];
 
   beforeAll(async () => {
     server = await startServer();
     redis = new Redis(server.port);
-    ears = new Redis(server.port);
-    ears.on('message', (_channel, text) => messages.push(text));
+    subscriber = new Redis(server.port);
+    subscriber.on('message', (_channel, text) => messages.push(text));
   });
   afterAll(async () => {
     redis.disconnect();
-    ears.disconnect();
+    subscriber.disconnect();
     await server.shutdown();
   });
 
@@ -297,12 +297,14 @@ describe('a read-write lock', { timeout: 120_000 }, () => {
     const options = { prefix: '', clientId: 'test', minReplicas: 0, commandTimeoutMs: 3_000 };
     await obeysTheModel({
       store: new CompleteStore({ client: fromIoredis(redis), clock, ...options }),
-      listen: async (ear, on) =>
-        void (await (on ? ears.subscribe(channel(ear)) : ears.unsubscribe(channel(ear)))),
+      listen: async (listener, on) =>
+        void (await (on
+          ? subscriber.subscribe(channel(listener))
+          : subscriber.unsubscribe(channel(listener)))),
       end: async (name, holder, mode) =>
         void (await redis.zadd(name, 'XX', 1_000_000_000_001, `${holder} ${mode[0]}`)),
       settled: async () => {
-        await ears.ping();
+        await subscriber.ping();
         return messages.splice(0);
       },
     });
@@ -313,9 +315,9 @@ describe('a read-write lock', { timeout: 120_000 }, () => {
     const heard: string[] = [];
     await obeysTheModel({
       store: new MemoryStore(memory, '', 'test'),
-      listen: async (ear, on) => {
-        if (on) memory.listeners.set(channel(ear), (text) => heard.push(text));
-        else memory.listeners.delete(channel(ear));
+      listen: async (listener, on) => {
+        if (on) memory.listeners.set(channel(listener), (text) => heard.push(text));
+        else memory.listeners.delete(channel(listener));
       },
       end: async (name, holder) => {
         const { leases } = memory.names.get(name) as unknown as {

@@ -17,7 +17,7 @@ import { isGrant, type Store } from '../../../src/store/store.ts';
 import { seed } from '../support/seed.ts';
 import { SemaphoreModel } from '../support/semaphore-model.ts';
 
-const EARS = 3;
+const LISTENERS = 3;
 const ASKED = 6;
 const TTL_MS = 3_600_000;
 const RUNS = 150;
@@ -26,7 +26,7 @@ const LENGTH = 60;
 /** A store under test, with hooks that bypass its interface. */
 interface Subject {
   readonly store: Store;
-  listen(ear: number, on: boolean): Promise<void>;
+  listen(listener: number, on: boolean): Promise<void>;
   /** Expires the lease now. */
   end(name: string, holder: string, permits: number): Promise<void>;
   /** Resolves with the new messages, once all that were published have arrived. */
@@ -34,7 +34,7 @@ interface Subject {
 }
 
 const clock = { now: () => performance.now() };
-const channel = (ear: number) => `ear:${ear}`;
+const channel = (listener: number) => `listener:${listener}`;
 const limits = () => ({ deadlineAt: clock.now() + 5_000 });
 
 const weight = fc.integer({ min: 1, max: 7 });
@@ -50,7 +50,7 @@ const command = fc.oneof(
       do: fc.constant('join' as const),
       permits: weight,
       slotted: fc.boolean(),
-      ear: fc.nat({ max: EARS - 1 }),
+      listener: fc.nat({ max: LISTENERS - 1 }),
     }),
   },
   { weight: 3, arbitrary: fc.record({ do: fc.constant('ask again' as const), pick }) },
@@ -62,7 +62,10 @@ const command = fc.oneof(
     weight: 1,
     arbitrary: fc.record({ do: fc.constant('limit' as const), limit: fc.integer({ min: 1, max: 9 }) }),
   },
-  { weight: 1, arbitrary: fc.record({ do: fc.constant('deafen' as const), ear: fc.nat({ max: EARS - 1 }) }) },
+  {
+    weight: 1,
+    arbitrary: fc.record({ do: fc.constant('deafen' as const), listener: fc.nat({ max: LISTENERS - 1 }) }),
+  },
 );
 type Command = typeof command extends fc.Arbitrary<infer T> ? T : never;
 
@@ -71,7 +74,7 @@ interface Actor {
   readonly holder: string;
   readonly permits: number;
   readonly slotted: boolean;
-  readonly ear: number | undefined;
+  readonly listener: number | undefined;
   ticket: string | undefined;
   token: number;
 }
@@ -87,8 +90,8 @@ class Run {
 
   async step(command: Command): Promise<void> {
     await this.act(command);
-    const told = (await this.subject.settled()).map((text) => this.heard(text));
-    expect(told, JSON.stringify(command)).toEqual(this.model.told.splice(0));
+    const published = (await this.subject.settled()).map((text) => this.heard(text));
+    expect(published, JSON.stringify(command)).toEqual(this.model.published.splice(0));
     const { limit, held, queue, leases } = this.model;
     const seen = await this.semaphore(false).inspect(limits());
     expect({ limit: seen.limit, held: seen.held, queueLength: seen.queueLength }).toEqual({
@@ -123,15 +126,15 @@ class Run {
       return this.semaphore(false).setLimit(command.limit, limits());
     }
     if (command.do === 'deafen') {
-      const on = model.deaf.delete(command.ear);
-      if (!on) model.deaf.add(command.ear);
-      return subject.listen(command.ear, on);
+      const on = model.unsubscribed.delete(command.listener);
+      if (!on) model.unsubscribed.add(command.listener);
+      return subject.listen(command.listener, on);
     }
     const actor = this.actors[command.pick % Math.max(1, this.actors.length)];
     if (actor === undefined) return;
     const { holder, permits } = actor;
     const acquirable = this.acquirable(holder);
-    if (command.do === 'ask again') return actor.ear === undefined ? undefined : this.acquire(actor);
+    if (command.do === 'ask again') return actor.listener === undefined ? undefined : this.acquire(actor);
     if (command.do === 'end') {
       model.end(holder);
       return subject.end(this.name, holder, permits);
@@ -150,8 +153,8 @@ class Run {
   }
 
   private async acquire(actor: Actor): Promise<void> {
-    const { holder, permits, slotted, ear, ticket } = actor;
-    const waits = ear === undefined ? undefined : { holder, permits, slotted, ear };
+    const { holder, permits, slotted, listener, ticket } = actor;
+    const waits = listener === undefined ? undefined : { holder, permits, slotted, listener };
     const expected = this.model.acquire(holder, permits, slotted, ASKED, waits);
     const entry = this.entryOf(holder);
     const asked = this.acquirable(holder).acquire(
@@ -184,9 +187,9 @@ class Run {
   }
 
   private newActor({ permits, slotted, ...command }: Command & { permits: number; slotted: boolean }): Actor {
-    const ear = 'ear' in command ? command.ear : undefined;
+    const listener = 'listener' in command ? command.listener : undefined;
     const holder = `hf1-${this.actors.length}.c${runs}`;
-    const actor = { holder, permits, slotted, ear, ticket: undefined, token: 0 };
+    const actor = { holder, permits, slotted, listener, ticket: undefined, token: 0 };
     this.actors.push(actor);
     return actor;
   }
@@ -196,8 +199,10 @@ class Run {
   }
 
   private entryOf(holder: string): QueueEntry | undefined {
-    const { ear } = this.actor(holder);
-    return ear === undefined ? undefined : { holderId: holder, leaseMs: TTL_MS, channel: channel(ear) };
+    const { listener } = this.actor(holder);
+    return listener === undefined
+      ? undefined
+      : { holderId: holder, leaseMs: TTL_MS, channel: channel(listener) };
   }
 
   private semaphore(slots: boolean) {
@@ -211,12 +216,12 @@ class Run {
 }
 
 async function obeysTheModel(subject: Subject): Promise<void> {
-  for (let ear = 0; ear < EARS; ear++) await subject.listen(ear, true);
+  for (let listener = 0; listener < LISTENERS; listener++) await subject.listen(listener, true);
   await fc.assert(
     fc.asyncProperty(
       fc.array(command, { minLength: LENGTH / 2, maxLength: LENGTH, size: 'max' }),
       async (commands) => {
-        for (let ear = 0; ear < EARS; ear++) await subject.listen(ear, true);
+        for (let listener = 0; listener < LISTENERS; listener++) await subject.listen(listener, true);
         await subject.settled();
         const run = new Run(subject);
         for (const command of commands) await run.step(command);
@@ -230,18 +235,18 @@ async function obeysTheModel(subject: Subject): Promise<void> {
 describe('a semaphore', { timeout: 120_000 }, () => {
   let server: RedisProcess;
   let redis: Redis;
-  let ears: Redis;
+  let subscriber: Redis;
   const messages: string[] = [];
 
   beforeAll(async () => {
     server = await startServer();
     redis = new Redis(server.port);
-    ears = new Redis(server.port);
-    ears.on('message', (_channel, text) => messages.push(text));
+    subscriber = new Redis(server.port);
+    subscriber.on('message', (_channel, text) => messages.push(text));
   });
   afterAll(async () => {
     redis.disconnect();
-    ears.disconnect();
+    subscriber.disconnect();
     await server.shutdown();
   });
 
@@ -257,12 +262,14 @@ describe('a semaphore', { timeout: 120_000 }, () => {
     });
     await obeysTheModel({
       store,
-      listen: async (ear, on) =>
-        void (await (on ? ears.subscribe(channel(ear)) : ears.unsubscribe(channel(ear)))),
+      listen: async (listener, on) =>
+        void (await (on
+          ? subscriber.subscribe(channel(listener))
+          : subscriber.unsubscribe(channel(listener)))),
       end: async (name, holder, permits) =>
         void (await redis.zadd(name, 'XX', 1_000_000_000_001, `${holder} ${permits}`)),
       settled: async () => {
-        await ears.ping();
+        await subscriber.ping();
         return messages.splice(0);
       },
     });
@@ -273,9 +280,9 @@ describe('a semaphore', { timeout: 120_000 }, () => {
     const heard: string[] = [];
     await obeysTheModel({
       store: new MemoryStore(memory, '', 'test'),
-      listen: async (ear, on) => {
-        if (on) memory.listeners.set(channel(ear), (text) => heard.push(text));
-        else memory.listeners.delete(channel(ear));
+      listen: async (listener, on) => {
+        if (on) memory.listeners.set(channel(listener), (text) => heard.push(text));
+        else memory.listeners.delete(channel(listener));
       },
       end: async (name, holder) => {
         const { leases } = memory.names.get(name) as unknown as {

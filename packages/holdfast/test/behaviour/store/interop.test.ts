@@ -16,7 +16,7 @@ import { took } from '../support/time.ts';
 /** What the other library can do. */
 interface Foreign {
   /** `acquired` or `busy`. Without a time to live the lock stays until its release. */
-  acquire(name: string, ttlMs?: number, patienceMs?: number): Promise<string>;
+  acquire(name: string, ttlMs?: number, timeoutMs?: number): Promise<string>;
   /** `released`, or anything else if it no longer owned the lock. */
   release(name: string): Promise<string>;
   end(): Promise<unknown>;
@@ -43,7 +43,7 @@ beforeEach(async () => {
 async function redisPy(): Promise<Foreign> {
   const python = await RedisPy.start(server.port);
   return {
-    acquire: (name, ttlMs = 0, patienceMs = 0) => python.acquire(name, ttlMs / 1000, patienceMs / 1000),
+    acquire: (name, ttlMs = 0, timeoutMs = 0) => python.acquire(name, ttlMs / 1000, timeoutMs / 1000),
     release: (name) => python.release(name),
     end: () => python[Symbol.asyncDispose](),
   };
@@ -65,8 +65,8 @@ async function byHand(): Promise<Foreign> {
     return set === 'OK';
   };
   return {
-    async acquire(name, ttlMs, patienceMs = 0) {
-      const until = performance.now() + patienceMs;
+    async acquire(name, ttlMs, timeoutMs = 0) {
+      const until = performance.now() + timeoutMs;
       for (;;) {
         if (await tryIt(name, ttlMs)) return 'acquired';
         if (performance.now() >= until) return 'busy';

@@ -120,10 +120,10 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
   test('never collide with a process info key', () => {
     fc.assert(
       fc.property(name, rules, fc.stringMatching(/^[\w-]{12}$/), (one, rule, clientId) => {
-        const card = processKey(clientId, rule.prefix);
-        const reaching = card.slice(rule.prefix.length);
+        const infoKey = processKey(clientId, rule.prefix);
+        const reaching = infoKey.slice(rule.prefix.length);
         for (const candidate of [one, reaching, `${reaching}:`])
-          expect(keysOf(candidate, rule)).not.toContain(card);
+          expect(keysOf(candidate, rule)).not.toContain(infoKey);
       }),
       MANY,
     );

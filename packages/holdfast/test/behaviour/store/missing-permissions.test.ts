@@ -79,12 +79,12 @@ describe('a user with a missing permission', () => {
   });
 
   test.each([
-    { user: 'noeval', right: /'?eval(sha)?'?/i },
-    { user: 'nozadd', right: /zadd|permission|can't run/i },
-    { user: 'narrow', right: /key/i },
+    { user: 'noeval', permission: /'?eval(sha)?'?/i },
+    { user: 'nozadd', permission: /zadd|permission|can't run/i },
+    { user: 'narrow', permission: /key/i },
   ])(
     '$user: fails immediately with a typed error that names the permission, and leaks nothing',
-    async ({ user, right }) => {
+    async ({ user, permission }) => {
       await using instance = as(user);
       const name = freshName();
       for (const call of ['acquire', 'tryAcquire'] as const) {
@@ -92,7 +92,7 @@ describe('a user with a missing permission', () => {
         expect(result).toMatchObject({
           reason: { name: 'ServerRefusedError', reply: 'NOPERM', lockName: name },
         });
-        expect(result).toMatchObject({ reason: { message: expect.stringMatching(right) } });
+        expect(result).toMatchObject({ reason: { message: expect.stringMatching(permission) } });
         expect(ms).toBeLessThan(2_000);
         expect(await holderOf(server, name)).toBeUndefined();
       }
@@ -193,16 +193,19 @@ describe.each(KINDS)('with %s', (kind) => {
     ['noevalsha', /evalsha/i],
     ['nozadd', /command/i],
     ['nokeys', /key/i],
-  ])('a missing essential permission (%s) is named immediately in a typed error', async (user, right) => {
-    await using instance = await openAs(user);
-    const lock = instance.holdfast.lock(freshName());
-    for (const call of [() => lock.acquire(), () => lock.tryAcquire(), () => lock.use(() => {})]) {
-      const { ms, value } = await took(call().catch((error: unknown) => error));
-      expect(value).toBeInstanceOf(ServerRefusedError);
-      expect(value).toMatchObject({ reply: 'NOPERM', lockName: lock.name });
-      expect(String(value)).toMatch(right);
-      expect(ms).toBeLessThan(500);
-    }
-    expect(await server.command('EXISTS', lock.name)).toBe(0);
-  });
+  ])(
+    'a missing essential permission (%s) is named immediately in a typed error',
+    async (user, permission) => {
+      await using instance = await openAs(user);
+      const lock = instance.holdfast.lock(freshName());
+      for (const call of [() => lock.acquire(), () => lock.tryAcquire(), () => lock.use(() => {})]) {
+        const { ms, value } = await took(call().catch((error: unknown) => error));
+        expect(value).toBeInstanceOf(ServerRefusedError);
+        expect(value).toMatchObject({ reply: 'NOPERM', lockName: lock.name });
+        expect(String(value)).toMatch(permission);
+        expect(ms).toBeLessThan(500);
+      }
+      expect(await server.command('EXISTS', lock.name)).toBe(0);
+    },
+  );
 });

@@ -33,11 +33,11 @@ const QUORUM = ['hget', 'hset', 'hdel', 'hmget', 'hgetall', 'hexists'];
  * names the type of a conflicting key.
  */
 const USEFUL = ['info', 'ping', 'type'];
-const rights = (commands: readonly string[]) => commands.map((command) => `+${command}`).join(' ');
+const permissions = (commands: readonly string[]) => commands.map((command) => `+${command}`).join(' ');
 
 const USERS = [
-  `user minimal on >secret ${KEYS} -@all ${rights([...COMMANDS, ...USEFUL])}`,
-  `user voter on >secret ${KEYS} -@all ${rights([...COMMANDS, ...QUORUM, ...USEFUL])}`,
+  `user minimal on >secret ${KEYS} -@all ${permissions([...COMMANDS, ...USEFUL])}`,
+  `user voter on >secret ${KEYS} -@all ${permissions([...COMMANDS, ...QUORUM, ...USEFUL])}`,
 ];
 
 let server: RedisProcess;
@@ -62,24 +62,24 @@ async function refused(one: RedisProcess = server): Promise<string[]> {
 describe.each(KINDS)('%s', (kind) => {
   async function as(username: string, prefix?: string) {
     const client = { username, password: 'secret' };
-    return heard(await open(server.port, { kind, client, ...(prefix && { prefix }) }));
+    return withWarnings(await open(server.port, { kind, client, ...(prefix && { prefix }) }));
   }
 
   async function asVoter(servers: readonly RedisProcess[]) {
     const options = { username: 'voter', password: 'secret' };
     const made = await Promise.all(servers.map(({ port }) => clients[kind]({ port }, options)));
     const end = async () => void (await Promise.all(made.map((one) => one.end())));
-    return heard(instanceOf({ client: made.map(({ client }) => client), end }, { prefix: 'app' }));
+    return withWarnings(instanceOf({ client: made.map(({ client }) => client), end }, { prefix: 'app' }));
   }
 
-  function heard(instance: Instance) {
+  function withWarnings(instance: Instance) {
     const warnings: string[] = [];
     instance.holdfast.on('warning', ({ code }) => warnings.push(code));
     return Object.assign(instance, { warnings });
   }
 
   /** Exercises a lock: uncontended and contended acquires, timeout, renewal, hand-off and inspect. */
-  async function everything(one: Holdfast, two: Holdfast): Promise<void> {
+  async function exerciseLock(one: Holdfast, two: Holdfast): Promise<void> {
     const name = freshName();
     const [lock, other] = [one.lock(name, { waitMs: 500 }), two.lock(name, { waitMs: 500 })];
     await lock.use(() => {});
@@ -97,7 +97,7 @@ describe.each(KINDS)('%s', (kind) => {
   }
 
   /** The same for a semaphore with slots, plus setLimit and a WrongTypeError. */
-  async function everySeat(one: Holdfast, two: Holdfast): Promise<void> {
+  async function exerciseSemaphore(one: Holdfast, two: Holdfast): Promise<void> {
     const name = freshName('seats');
     const seats = one.semaphore(name, { limit: 2, slots: true, waitMs: 500 });
     const lease = await seats.acquire(2);
@@ -118,7 +118,7 @@ describe.each(KINDS)('%s', (kind) => {
   }
 
   /** The same for a read-write lock, with a contended upgrade and downgrade, and a WrongTypeError. */
-  async function everySide(one: Holdfast, two: Holdfast): Promise<void> {
+  async function exerciseReadWrite(one: Holdfast, two: Holdfast): Promise<void> {
     const name = freshName('sides');
     const [lock, other] = [one.readWrite(name), two.readWrite(name)];
     const reader = await other.read.acquire();
@@ -141,9 +141,9 @@ describe.each(KINDS)('%s', (kind) => {
     await using one = await as('minimal', 'app');
     await using two = await as('minimal', 'app');
     await server.command('ACL', 'LOG', 'RESET');
-    for (let round = 0; round < 3; round++) await everything(one.holdfast, two.holdfast);
-    for (let round = 0; round < 3; round++) await everySeat(one.holdfast, two.holdfast);
-    for (let round = 0; round < 3; round++) await everySide(one.holdfast, two.holdfast);
+    for (let round = 0; round < 3; round++) await exerciseLock(one.holdfast, two.holdfast);
+    for (let round = 0; round < 3; round++) await exerciseSemaphore(one.holdfast, two.holdfast);
+    for (let round = 0; round < 3; round++) await exerciseReadWrite(one.holdfast, two.holdfast);
     // The permissions to unsubscribe, and to poll after a message was lost.
     const lease = await one.holdfast.lock('moved', { renew: false }).acquire();
     const waiting = two.holdfast.lock('moved').acquire();
@@ -170,8 +170,8 @@ describe.each(KINDS)('%s', (kind) => {
       await using one = await asVoter(servers);
       await using two = await asVoter(servers);
       for (const server of servers) await server.command('ACL', 'LOG', 'RESET');
-      for (let round = 0; round < 3; round++) await everything(one.holdfast, two.holdfast);
-      for (let round = 0; round < 3; round++) await everySeat(one.holdfast, two.holdfast);
+      for (let round = 0; round < 3; round++) await exerciseLock(one.holdfast, two.holdfast);
+      for (let round = 0; round < 3; round++) await exerciseSemaphore(one.holdfast, two.holdfast);
       // The permissions to restore a lease on a node that lost it.
       const lease = await one.holdfast.lock('kept').acquire();
       const seat = await one.holdfast.semaphore('kept seats', { limit: 2 }).acquire();
@@ -189,14 +189,14 @@ describe.each(KINDS)('%s', (kind) => {
       const missed: string[] = [];
       for (const command of QUORUM) {
         const others = [...COMMANDS, ...QUORUM, ...USEFUL].filter((one) => one !== command);
-        const rule = `reset on >secret ${KEYS} -@all ${rights(others)}`;
+        const rule = `reset on >secret ${KEYS} -@all ${permissions(others)}`;
         for (const server of servers) {
           await server.command('ACL', 'SETUSER', 'voter', ...rule.split(' '));
           await server.pipeline([['FLUSHALL'], ['ACL', 'LOG', 'RESET']]);
         }
         await using one = await asVoter(servers);
         await using two = await asVoter(servers);
-        await everySeat(one.holdfast, two.holdfast).catch(() => {});
+        await exerciseSemaphore(one.holdfast, two.holdfast).catch(() => {});
         await Promise.all([one.holdfast.close(), two.holdfast.close()]);
         if ((await refusals()).includes(command)) missed.push(command);
       }
@@ -209,13 +209,13 @@ describe.each(KINDS)('%s', (kind) => {
     const missed: string[] = [];
     for (const command of COMMANDS) {
       const others = COMMANDS.filter((one) => one !== command);
-      const rule = `reset on >secret ${KEYS} -@all ${rights([...others, ...USEFUL])}`;
+      const rule = `reset on >secret ${KEYS} -@all ${permissions([...others, ...USEFUL])}`;
       await server.command('ACL', 'SETUSER', 'less', ...rule.split(' '));
       await server.pipeline([['SCRIPT', 'FLUSH'], ['FLUSHALL'], ['ACL', 'LOG', 'RESET']]);
       await using one = await as('less', 'app');
       await using two = await as('less', 'app');
-      await everything(one.holdfast, two.holdfast).catch(() => {});
-      await everySeat(one.holdfast, two.holdfast).catch(() => {});
+      await exerciseLock(one.holdfast, two.holdfast).catch(() => {});
+      await exerciseSemaphore(one.holdfast, two.holdfast).catch(() => {});
       await Promise.all([one.holdfast.close(), two.holdfast.close()]);
       if ((await refused()).includes(command)) missed.push(command);
     }

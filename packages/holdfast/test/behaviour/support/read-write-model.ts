@@ -8,7 +8,7 @@ interface ModelTurn {
   readonly id: string;
   readonly wants: Wants;
   /** Which process's channel it listens on. */
-  readonly ear: number;
+  readonly listener: number;
 }
 
 interface ModelLease {
@@ -23,23 +23,23 @@ interface ModelLease {
 export class ReadWriteModel {
   leases: ModelLease[] = [];
   queue: ModelTurn[] = [];
-  readonly deaf = new Set<number>();
+  readonly unsubscribed = new Set<number>();
   /** The messages published since the last check: `id` or `id ask`. */
-  told: string[] = [];
+  published: string[] = [];
   /** A waiter that has received its ticket rejoins at the same position. */
   private readonly places = new Map<string, number>();
   private readonly current = new Map<string, number>();
   private lastPlace = 0;
   private upgrades = 0;
 
-  acquire(id: string, mode: ReadWriteMode, ear: number | undefined): string {
+  acquire(id: string, mode: ReadWriteMode, listener: number | undefined): string {
     if (this.lease(id) !== undefined) {
       this.leave(id);
       return 'yours';
     }
     const behind = this.queue.length > 0;
-    if (ear !== undefined && (behind || !this.fits(mode)))
-      this.join({ id, wants: mode, ear }, this.places.get(id) ?? this.lastPlace + 1);
+    if (listener !== undefined && (behind || !this.fits(mode)))
+      this.join({ id, wants: mode, listener }, this.places.get(id) ?? this.lastPlace + 1);
     if (behind) this.serve(id);
     const first = this.queue[0];
     if (this.fits(mode) && (first === undefined || first.id === id)) {
@@ -47,16 +47,16 @@ export class ReadWriteModel {
       this.take(id, mode);
       return 'granted';
     }
-    if (ear === undefined) return 'busy';
+    if (listener === undefined) return 'busy';
     this.places.set(id, this.current.get(id) ?? 0);
     return `queued ${this.queue.findIndex((one) => one.id === id)}`;
   }
 
-  upgrade(id: string, holder: string, number: number, ear: number | undefined): string {
+  upgrade(id: string, holder: string, number: number, listener: number | undefined): string {
     const lease = this.upgradeable(holder, number);
     if (lease === undefined) {
       this.leave(id);
-      if (ear !== undefined) this.serve();
+      if (listener !== undefined) this.serve();
       return 'gone';
     }
     if (this.possible({ holder, number })) {
@@ -65,13 +65,13 @@ export class ReadWriteModel {
       this.write(lease, number);
       return 'granted';
     }
-    if (ear === undefined) return 'busy';
-    this.join({ id, wants: { holder, number }, ear }, -1);
+    if (listener === undefined) return 'busy';
+    this.join({ id, wants: { holder, number }, listener }, -1);
     return 'queued 0';
   }
 
   /** @param upgrades which of the lease's upgrades; `undefined`: whichever, and that attempt is over */
-  takeBack(id: string, holder: string, number: number, upgrades: number | undefined): string {
+  undoUpgrade(id: string, holder: string, number: number, upgrades: number | undefined): string {
     this.leave(id);
     const lease = this.lease(holder);
     if (lease !== undefined) {
@@ -150,16 +150,16 @@ export class ReadWriteModel {
   }
 
   /** Strict FIFO. The requester is known to be alive, and takes its turn itself. */
-  private serve(asker?: string): void {
+  private serve(requester?: string): void {
     for (let first = this.queue[0]; first !== undefined; first = this.queue[0]) {
-      const { id, wants, ear } = first;
-      if (id === asker) return;
-      const hears = !this.deaf.has(ear);
+      const { id, wants, listener } = first;
+      if (id === requester) return;
+      const isSubscribed = !this.unsubscribed.has(listener);
       const possible = this.possible(wants);
-      if (hears && possible === false) return;
+      if (isSubscribed && possible === false) return;
       this.queue.shift();
-      if (!hears) continue;
-      this.told.push(possible ? id : `${id} ask`);
+      if (!isSubscribed) continue;
+      this.published.push(possible ? id : `${id} ask`);
       if (possible && typeof wants === 'string') this.take(id, wants);
       if (possible && typeof wants !== 'string')
         this.write(this.lease(wants.holder) as ModelLease, wants.number);

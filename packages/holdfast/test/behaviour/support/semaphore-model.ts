@@ -5,7 +5,7 @@ export interface ModelWaiter {
   readonly permits: number;
   readonly slotted: boolean;
   /** Which process's channel it listens on. */
-  readonly ear: number;
+  readonly listener: number;
 }
 
 export interface ModelLease {
@@ -18,13 +18,13 @@ export class SemaphoreModel {
   limit: number | undefined;
   leases: ModelLease[] = [];
   queue: ModelWaiter[] = [];
-  readonly deaf = new Set<number>();
+  readonly unsubscribed = new Set<number>();
   /** A waiter that has received its ticket rejoins at the same position. */
   private readonly places = new Map<string, number>();
   private readonly current = new Map<string, number>();
   private lastPlace = 0;
   /** The messages published since the last check: `holder slots` or `holder ask`. */
-  told: string[] = [];
+  published: string[] = [];
 
   get held(): number {
     return this.leases.reduce((sum, { permits }) => sum + permits, 0);
@@ -109,16 +109,17 @@ export class SemaphoreModel {
   }
 
   /** Strict FIFO. The requester is known to be alive, and takes its turn itself. */
-  private serve(asker?: string): void {
+  private serve(requester?: string): void {
     const limit = this.limit ?? 0;
     for (let first = this.queue[0]; first !== undefined; first = this.queue[0]) {
-      const { holder, permits, slotted, ear } = first;
-      if (holder === asker) return;
-      const hears = !this.deaf.has(ear);
-      if (hears && permits <= limit && this.held + permits > limit) return;
+      const { holder, permits, slotted, listener } = first;
+      if (holder === requester) return;
+      const isSubscribed = !this.unsubscribed.has(listener);
+      if (isSubscribed && permits <= limit && this.held + permits > limit) return;
       this.queue.shift();
-      if (hears && permits > limit) this.told.push(`${holder} ask`);
-      else if (hears) this.told.push(`${holder} ${this.take(holder, permits, slotted)}`.trimEnd());
+      if (isSubscribed && permits > limit) this.published.push(`${holder} ask`);
+      else if (isSubscribed)
+        this.published.push(`${holder} ${this.take(holder, permits, slotted)}`.trimEnd());
     }
   }
 }
