@@ -1,10 +1,11 @@
-/** The pure decisions, at their edges. */
+/** Edge cases of the pure functions. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextPollMs } from '../../src/acquire/poll-delay.ts';
 import { driftMs, handedOffAt, leaseToCover, validUntil } from '../../src/protocol/validity.ts';
 import { parseMessage } from '../../src/protocol/wire-format.ts';
 import { backoffBefore, backoffMs } from '../../src/util/backoff.ts';
+import { seed } from '../behaviour/support/seed.ts';
 
 describe('validity', () => {
   it('is shorter than the lease, counted from before the request, for any lease', () => {
@@ -18,6 +19,7 @@ describe('validity', () => {
           expect(until).toBeGreaterThan(at);
         },
       ),
+      { seed },
     );
   });
 
@@ -26,11 +28,12 @@ describe('validity', () => {
     expect(driftMs(1)).toBe(0.1);
   });
 
-  it('a lease made to cover a time covers it', () => {
+  it('of leaseToCover(ms) is at least ms', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 80_000_000 }), (ms) => {
         expect(validUntil(0, leaseToCover(ms))).toBeGreaterThanOrEqual(ms);
       }),
+      { seed },
     );
   });
 
@@ -51,10 +54,11 @@ describe('validity', () => {
         const at = handedOffAt({ ours: asked, serverUs: serverClock }, startedUs, began + toUsMs, asked);
         expect(at).toBeLessThanOrEqual(began + 0.001);
       }),
+      { seed },
     );
   });
 
-  it('does not believe a server clock that stepped forward by an hour', () => {
+  it('ignores a server clock that stepped forward by an hour', () => {
     const arrived = 1_000;
     expect(handedOffAt({ ours: 0, serverUs: 1e15 }, 1e15 + 3_600_000_000, arrived, 0)).toBe(arrived);
   });
@@ -74,6 +78,7 @@ describe('validity', () => {
         const at = handedOffAt({ ours, serverUs }, serverClock, ours + 1_000, 0);
         expect(at).toBeLessThanOrEqual(began + 0.001);
       }),
+      { seed },
     );
   });
 
@@ -130,7 +135,10 @@ describe('polling', () => {
 
 describe('grant messages', () => {
   it('rejects anything malformed', () => {
-    fc.assert(fc.property(fc.string({ unit: 'binary', maxLength: 400 }), (text) => void parseMessage(text)));
+    fc.assert(
+      fc.property(fc.string({ unit: 'binary', maxLength: 400 }), (text) => void parseMessage(text)),
+      { seed },
+    );
     for (const text of [
       '',
       'a b c d',

@@ -1,4 +1,4 @@
-/** `localTurns`: what a process gets is passed on to those of its callers who waited by then, once each, and then goes to the next process. */
+/** `localTurns`: a grant passes once through the local callers that were already waiting, and then goes to the next process. */
 import { once } from 'node:events';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
@@ -29,7 +29,7 @@ beforeEach(async () => {
   };
 });
 
-/** Notes who had it, with which token. */
+/** Records the order of the holders, and their tokens. */
 class Notes {
   readonly order: string[] = [];
   readonly tokens: number[] = [];
@@ -43,15 +43,15 @@ class Notes {
   }
 }
 
-/** A lease of `a` with `count` more callers behind it. They have come before it was granted. */
-async function crowded(name: string, count: number, options = {}) {
+/** A lease of `a`, and `count` more local callers that arrived before the grant. */
+async function contended(name: string, count: number, options = {}) {
   const lock = a.holdfast.lock(name, options);
   const before = await other.holdfast.lock(name).acquire();
   const first = lock.acquire();
   const others = Array.from({ length: count }, () => lock.acquire());
   await queued(server, name, 1);
   await before.release();
-  // What becomes of them is looked at by those tests that want it.
+  // Not every test awaits these.
   for (const one of others) one.catch(() => {});
   return { lock, first: await first, others };
 }
@@ -81,7 +81,7 @@ describe('a lock with local turns', () => {
   test('costs three commands for each round and a confirmation every 20 ms, however many have their turn', async () => {
     const name = freshName();
     const startedAt = performance.now();
-    const { first, others } = await crowded(name, 50);
+    const { first, others } = await contended(name, 50);
     const scripts = await callsDuring(server, ['evalsha', 'eval'], async () => {
       await first.release();
       for (const other of others) await (await other).release();
@@ -105,12 +105,12 @@ describe('a lock with local turns', () => {
 
   test('issues a higher token after a process dies mid-round', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 3);
+    const { first, others } = await contended(name, 3);
     await first.release();
     const second = (await others[0]) as Lease;
     await second.release();
     const third = (await others[1]) as Lease;
-    // Its clock stands still or goes back: the fence alone decides.
+    // If the server's clock stops or steps back, only the fence keeps tokens increasing.
     const fence = Number(
       ((await server.command('ZRANGE', fenceOf(name), '0', '0', 'WITHSCORES')) as string[])[1],
     );
@@ -124,11 +124,14 @@ describe('a lock with local turns', () => {
 
   test('reports a loss to the holder, and starts no turn until the server grants one', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 2, { ttlMs: 60_000, renewEveryMs: 130 });
+    const { first, others } = await contended(name, 2, { ttlMs: 60_000, renewEveryMs: 130 });
     await first.release();
     const second = (await others[0]) as Lease;
+    // Queue first, or `a` could notice the loss and retake the free lock.
+    const waiting = b.holdfast.lock(name).acquire();
+    await queued(server, name, 1);
     await b.holdfast.lock(name).forceRelease();
-    const next = await b.holdfast.lock(name).acquire();
+    const next = await waiting;
     await eventually(() => second.signal.aborted, { what: 'told' });
     let begun = false;
     void others[1]?.then(() => {
@@ -143,11 +146,13 @@ describe('a lock with local turns', () => {
 
   test('a caller can cancel without a round trip', async () => {
     const name = freshName();
-    const { lock, first } = await crowded(name, 0);
+    const { lock, first } = await contended(name, 0);
     // No renewal is in flight while commands are counted.
     await first.renew();
     const leaving = new AbortController();
     const waits = [lock.acquire({ signal: leaving.signal }), lock.acquire({ waitMs: 30 })];
+    // It may time out before the assertion below awaits it.
+    waits[1]?.catch(() => {});
     const calls = await callsDuring(server, ['evalsha', 'eval'], async () => {
       leaving.abort(new Error('enough'));
       await expect(waits[0]).rejects.toThrow('enough');
@@ -177,7 +182,7 @@ describe('a lock with local turns', () => {
 
   test('each turn has its own maxHoldMs', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 2, { maxHoldMs: 1_500 });
+    const { first, others } = await contended(name, 2, { maxHoldMs: 1_500 });
     await new Promise((resolve) => setTimeout(resolve, 120));
     const passedOnAt = performance.now();
     await first.release();
@@ -192,7 +197,7 @@ describe('a lock with local turns', () => {
 
   test('each turn has its own guarded writes', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 1);
+    const { first, others } = await contended(name, 1);
     expect(await first.guard([['INCR', `${name}:count`]])).toEqual([1]);
     expect(await first.guard([['INCR', `${name}:count`]])).toEqual([2]);
     await first.release();
@@ -218,7 +223,7 @@ describe('a lock with local turns', () => {
 
   test('inspect and forceRelease see the current turn locally, and the first turn remotely', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 2);
+    const { first, others } = await contended(name, 2);
     await first.release();
     const second = (await others[0]) as Lease;
     const tokenIn = async (holdfast: Holdfast) => (await holdfast.inspect(name)).fencingToken;
@@ -235,9 +240,9 @@ describe('a lock with local turns', () => {
     await ((await others[1]) as Lease).release();
   });
 
-  test('close() ends all, and leaves nothing behind', async () => {
+  test('close() ends all turns, and leaves nothing behind', async () => {
     const name = freshName();
-    const { first, others } = await crowded(name, 2);
+    const { first, others } = await contended(name, 2);
     const ended = Promise.allSettled(others);
     void first.release();
     await a.holdfast.close();
@@ -247,7 +252,7 @@ describe('a lock with local turns', () => {
 });
 
 describe('a semaphore with local turns', () => {
-  test('passes each permit on in the process, and never has more than the limit', async () => {
+  test('passes each permit on locally, and never exceeds the limit', async () => {
     const name = freshName('semaphore');
     const tokens: number[] = [];
     const order: string[] = [];
@@ -274,7 +279,7 @@ describe('a semaphore with local turns', () => {
   });
 });
 
-test('over several servers it is refused', async () => {
+test('localTurns is rejected over a quorum', async () => {
   const clients = [a, b, other].map(({ client }) => client);
   expect(() => new Holdfast(clients, { localTurns: true })).toThrow('localTurns');
 });

@@ -1,5 +1,5 @@
 /**
- * Waiters ask the server seldom, but never stop asking.
+ * Waiters poll rarely, but never stop polling.
  *
  * @module-tag extended
  */
@@ -22,7 +22,7 @@ afterAll(async () => {
   await server.shutdown();
 });
 
-/** How many commands clients and scripts have sent so far, without those by which the tests look at the server. */
+/** How many commands clients and scripts have sent so far, excluding the test's own probes. */
 async function commandsSent(): Promise<number> {
   const counts = await commandCounts(server);
   const names = ['evalsha', 'eval', 'publish', 'subscribe', 'set', 'get', 'info'];
@@ -87,7 +87,7 @@ describe('a queue', () => {
       const joined = await commandsSent();
       await pass(1_000);
       const waited = await commandsSent();
-      // Five renewals, and one look of each process.
+      // Five renewals, and one poll per process.
       expect(waited - joined).toBeLessThan(20 + 8 * processes);
       await lease.release();
       const tokens = await Promise.all(served);
@@ -122,12 +122,12 @@ describe('a queue', () => {
 
   test('of five thousand live waiters: a hand-off costs the server no more than with one', async () => {
     const [alone] = await firstHandOffs(1);
-    const crowded = await firstHandOffs(5_000);
-    expect(crowded).toHaveLength(20);
-    for (const { commands } of crowded)
+    const contended = await firstHandOffs(5_000);
+    expect(contended).toHaveLength(20);
+    for (const { commands } of contended)
       expect(commands.length).toBeLessThanOrEqual(alone?.commands.length ?? 0);
     // A command that walks the queue slows down every call, a pause of the machine only some.
-    expect(Math.min(...crowded.map(({ tookUs }) => tookUs))).toBeLessThan(1_000);
+    expect(Math.min(...contended.map(({ tookUs }) => tookUs))).toBeLessThan(1_000);
   });
 
   /** Up to twenty hand-offs at the head of a queue of that length. */

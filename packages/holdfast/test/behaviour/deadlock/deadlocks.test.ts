@@ -12,7 +12,7 @@ import { pass } from '../support/time.ts';
 
 const NESTED = new URL('../workers/nested.mjs', import.meta.url);
 const CLIENTS = ['ioredis', 'node-redis'];
-/** With which a test may be slower than the promise on a machine that does something else. */
+/** The allowance over the documented time, for a busy machine. */
 const SLACK_MS = 1_500;
 
 interface Ended {
@@ -28,19 +28,19 @@ interface Seen {
 }
 
 let server: RedisProcess;
-let crew: ReturnType<typeof startWorker>[];
+let workers: ReturnType<typeof startWorker>[];
 
 beforeAll(async () => {
   server = await startServer();
-  crew = Array.from({ length: 6 }, (_, i) =>
+  workers = Array.from({ length: 6 }, (_, i) =>
     startWorker(NESTED, { args: [CLIENTS[i % 2] ?? '', String(server.port), `worker ${i}`] }),
   );
-  await Promise.all(crew.map((worker) => worker.waitFor((message) => message === 'ready', 60_000)));
+  await Promise.all(workers.map((worker) => worker.waitFor((message) => message === 'ready', 60_000)));
 });
 
 afterAll(async () => {
-  for (const worker of crew) worker.send('end');
-  await Promise.all(crew.map((worker) => worker.exited));
+  for (const worker of workers) worker.send('end');
+  await Promise.all(workers.map((worker) => worker.exited));
   await server.shutdown();
 });
 
@@ -52,7 +52,7 @@ describe('a cycle', () => {
   /** Each of `size` processes holds its own and waits for the next one's. */
   async function ring(size: number): Promise<{ ends: readonly Ended[]; foundMs: number; names: string[] }> {
     const names = Array.from({ length: size }, () => freshName());
-    const these = crew.slice(0, size);
+    const these = workers.slice(0, size);
     for (const [i, worker] of these.entries())
       worker.send({ parts: locks([names[i] ?? '', names[(i + 1) % size] ?? '']) });
     await Promise.all(
@@ -89,14 +89,14 @@ describe('a cycle', () => {
     for (const name of names) expect(message).toContain(`"${name}"`);
     for (const { process, waitedMs } of cycle) {
       expect(process.label).toMatch(/^worker [01]$/);
-      expect(crew.map(({ pid }) => pid)).toContain(process.pid);
+      expect(workers.map(({ pid }) => pid)).toContain(process.pid);
       expect(waitedMs).toBeLessThan(performance.now() - from);
     }
   });
 
   test('is seen by inspect while it grows', async () => {
     const names = [freshName(), freshName(), freshName()];
-    const these = crew.slice(0, 2);
+    const these = workers.slice(0, 2);
     await using observer = await open(server.port);
     const lease = await observer.holdfast.lock(names[2] ?? '').acquire();
     for (const [i, worker] of these.entries())
@@ -126,8 +126,8 @@ describe('many at once', () => {
     rounds: (worker: number) => readonly (readonly number[])[],
     parts: readonly object[],
   ) {
-    for (const [i, worker] of crew.entries()) worker.send({ parts, rounds: rounds(i) });
-    const told = crew.map((worker) =>
+    for (const [i, worker] of workers.entries()) worker.send({ parts, rounds: rounds(i) });
+    const told = workers.map((worker) =>
       worker.waitFor<{ seen?: Seen }>(({ seen }) => seen !== undefined, 60_000),
     );
     return (await Promise.all(told)).map(({ seen }) => seen as Seen);
@@ -169,14 +169,14 @@ describe('many at once', () => {
     expect(seen.reduce((sum, { done }) => sum + done, 0)).toBe(90);
     const victims = seen.reduce((sum, { deadlocks }) => sum + deadlocks, 0);
     console.log(`deadlocks: ${victims} victims in 90 rounds`);
-    // Mostly 60 to 100. When the youngest wait gave up, whoever had nearly all was given up again and again: up to 2,000.
+    // Usually 60 to 100. Choosing the youngest wait as the victim would repeatedly abort callers that hold nearly all parts: up to 2,000.
     expect(victims).toBeLessThan(250);
     const waits = async () => (await allKeys(server)).every((key) => !key.startsWith('holdfast:waits:'));
     await eventually(waits, { withinMs: 5_000 });
   });
 });
 
-/** Two that hold the same at once, and whoever wants what the second of them gives back. */
+/** Two concurrent holders of one resource: `stuck` keeps its lease, and `free` releases what a waiter needs. */
 const SHARED = {
   'a permit': ({ holdfast }: Instance, name: string) => {
     const seats = holdfast.semaphore(name, { limit: 2 });
@@ -196,7 +196,7 @@ test.each(Object.entries(SHARED))(
       aclLines: ['user deaf on >secret ~* &* +@all -subscribe -ssubscribe'],
     });
     await using other = await open(server.port);
-    // It may not be told, so it asks, half a second later each time: meanwhile what it waits for may be free.
+    // It may not subscribe, so it polls every half second. Between polls, what it waits for may be free.
     await using asking = await open(server.port, { client: { username: 'deaf', password: 'secret' } });
     asking.holdfast.on('warning', () => {});
     for (let round = 0; round < 4; round++) {
@@ -219,6 +219,8 @@ test.each(Object.entries(SHARED))(
 );
 
 test('detection costs nothing for callers that hold nothing or do not wait', async () => {
+  // After a slow reply, the fast path falls back to a script, which would change the counts.
+  paceClock(server);
   await using one = await open(server.port);
   await using other = await open(server.port, { kind: 'node-redis 6' });
   const [outer, inner] = [freshName(), freshName()];

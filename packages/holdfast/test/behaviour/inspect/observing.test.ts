@@ -70,11 +70,13 @@ describe.each(KINDS)('%s', (kind) => {
     other.holdfast.on('waited', ({ outcome }) => outcomes.push(outcome));
     const lock = other.holdfast.lock(name);
     await expect(lock.acquire({ waitMs: 20 })).rejects.toThrow();
+    await queued(server, name, 0);
     const ending = new AbortController();
     const ended = lock.acquire({ signal: ending.signal });
     await queued(server, name, 1);
     ending.abort();
     await expect(ended).rejects.toThrow();
+    await queued(server, name, 0);
     const waiting = lock.acquire();
     await queued(server, name, 1);
     await lease.release();
@@ -98,7 +100,7 @@ describe.each(KINDS)('%s', (kind) => {
     for (const name of NAMES) expect(channel(`holdfast:${name}`).hasSubscribers).toBe(false);
   });
 
-  test('an event cannot be changed for the next listener', async () => {
+  test('a listener cannot mutate an event', async () => {
     const name = freshName();
     const seen: object[] = [];
     const spoil = (event: HoldfastEvents['acquired']) => {
@@ -182,7 +184,7 @@ test('process info from another writer is validated field by field', async () =>
   await using here = await open(server.port, { label: 'honest' });
   await using _lease = await here.holdfast.lock(name).acquire();
   const { holder } = await here.holdfast.inspect(name);
-  const card = `holdfast:process:${holder?.clientId}`;
+  const infoKey = `holdfast:process:${holder?.clientId}`;
   const forged = [
     '{"host":{"a":1},"pid":"1","label":["x"],"clientId":"other","__proto__":{"polluted":1}}',
     '[]',
@@ -194,7 +196,7 @@ test('process info from another writer is validated field by field', async () =>
     `{"label":"${'x'.repeat(2_000)}"}`,
   ];
   for (const text of forged) {
-    await server.command('SET', card, text, 'PX', 60_000);
+    await server.command('SET', infoKey, text, 'PX', 60_000);
     const seen = await here.holdfast.inspect(name);
     expect(seen.holder, text.slice(0, 80)).toEqual({
       clientId: holder?.clientId,
@@ -204,8 +206,8 @@ test('process info from another writer is validated field by field', async () =>
     });
     expect('polluted' in {}).toBe(false);
   }
-  await server.command('DEL', card);
-  await server.command('RPUSH', card, 'a list');
+  await server.command('DEL', infoKey);
+  await server.command('RPUSH', infoKey, 'a list');
   expect(await here.holdfast.inspect(name)).toMatchObject({ state: 'held', holder: { label: undefined } });
 });
 

@@ -1,6 +1,6 @@
 /**
- * Thousands of random commands, late ones and doubled ones among them: the scripts, and the store in memory, answer as the model
- * does, and leave what it leaves. At no moment does a writer hold with anybody else, or two that may upgrade.
+ * Model-based test with thousands of random commands, including late and duplicate ones: the scripts and the in-memory store match
+ * the model's replies and state. A writer is always the only holder, and there is at most one upgradeable lease.
  *
  * @module-tag extended
  */
@@ -16,30 +16,31 @@ import { MemoryServer } from '../../../src/store/memory/memory-server.ts';
 import { MemoryStore } from '../../../src/store/memory/memory-store.ts';
 import { type Acquirable, isGrant, type ReadWriteMode, type Store } from '../../../src/store/store.ts';
 import { ReadWriteModel } from '../support/read-write-model.ts';
+import { seed } from '../support/seed.ts';
 
-const EARS = 3;
+const LISTENERS = 3;
 const TTL_MS = 3_600_000;
 const RUNS = 150;
 const LENGTH = 60;
 
-/** A store under test, and what the test needs behind its back. */
+/** A store under test, with hooks that bypass its interface. */
 interface Subject {
   readonly store: Store;
-  listen(ear: number, on: boolean): Promise<void>;
-  /** Makes the lease end now. */
+  listen(listener: number, on: boolean): Promise<void>;
+  /** Expires the lease now. */
   end(name: string, holder: string, mode: ReadWriteMode): Promise<void>;
-  /** Every message sent so far has arrived afterwards. */
+  /** Resolves with the new messages, once all that were published have arrived. */
   settled(): Promise<string[]>;
 }
 
 const clock = { now: () => performance.now() };
-const channel = (ear: number) => `ear:${ear}`;
+const channel = (listener: number) => `listener:${listener}`;
 const limits = () => ({ deadlineAt: clock.now() + 5_000 });
 
 const mode = fc.constantFrom<ReadWriteMode>('read', 'read', 'upgradeable', 'upgradeable', 'write');
 const pick = fc.nat({ max: 40 });
-const ear = fc.nat({ max: EARS - 1 });
-const waits = fc.option(ear, { nil: undefined });
+const listener = fc.nat({ max: LISTENERS - 1 });
+const waits = fc.option(listener, { nil: undefined });
 /** Which attempt of a lease: the last one, or one before it. */
 const back = fc.nat({ max: 2 });
 const command = fc.oneof(
@@ -56,24 +57,24 @@ const command = fc.oneof(
     weight: 4,
     arbitrary: fc.record({ do: fc.constant('take back' as const), pick, back, heard: fc.boolean() }),
   },
-  { weight: 1, arbitrary: fc.record({ do: fc.constant('deafen' as const), ear }) },
+  { weight: 1, arbitrary: fc.record({ do: fc.constant('deafen' as const), listener }) },
 );
 type Command = typeof command extends fc.Arbitrary<infer T> ? T : never;
 
 interface Attempt {
   readonly id: string;
   readonly number: number;
-  readonly ear: number | undefined;
+  readonly listener: number | undefined;
   /** Of its last grant, and which of the lease's upgrades that was. */
   token: number;
   upgrades: number;
 }
 
-/** Somebody who acquired or tried to. */
+/** A caller that has attempted an acquire. */
 interface Actor {
   readonly holder: string;
   readonly mode: ReadWriteMode;
-  readonly ear: number | undefined;
+  readonly listener: number | undefined;
   readonly attempts: Attempt[];
   ticket: string | undefined;
   token: number;
@@ -93,10 +94,10 @@ class Run {
 
   async step(command: Command): Promise<void> {
     await this.act(command);
-    const told = (await this.subject.settled()).map((text) => this.heard(text));
+    const published = (await this.subject.settled()).map((text) => this.heard(text));
     if (this.replied > 0) this.grew(this.replied);
     this.replied = 0;
-    expect(told, JSON.stringify(command)).toEqual(this.model.told.splice(0));
+    expect(published, JSON.stringify(command)).toEqual(this.model.published.splice(0));
     const { leases, queue } = this.model;
     const seen = await this.lock.inspect(limits());
     const modes = seen.leases.map(({ mode }) => mode);
@@ -108,16 +109,16 @@ class Run {
     expect(modes.filter((one) => one === 'upgradeable').length).toBeLessThanOrEqual(1);
   }
 
-  /** Whatever happened: when all have gone, it can be written. */
+  /** After any history, a writer can acquire once all actors have released. */
   async finish(): Promise<void> {
     for (const actor of this.actors)
       for (const attempt of actor.attempts) {
-        await this.takeBack(actor, attempt, false);
+        await this.undoUpgrade(actor, attempt, false);
         // It may have served the queue, and the next one needs the token of the new lease.
         for (const text of await this.subject.settled()) this.heard(text);
       }
-    for (const { holder, mode, ear } of this.actors)
-      await this.lock.side(mode).release(holder, limits(), this.entry(holder, ear));
+    for (const { holder, mode, listener } of this.actors)
+      await this.lock.side(mode).release(holder, limits(), this.entry(holder, listener));
     await this.subject.settled();
     const last = { holderId: 'hf1-last.c', ttlMs: 1 };
     expect(await this.lock.side('write').acquire(last, limits(), () => {})).toMatchObject({
@@ -133,16 +134,16 @@ class Run {
     const { model, subject } = this;
     if (command.do === 'acquire') return this.acquire(this.newActor(command.mode, command.waits));
     if (command.do === 'deafen') {
-      const on = model.deaf.delete(command.ear);
-      if (!on) model.deaf.add(command.ear);
-      return subject.listen(command.ear, on);
+      const on = model.unsubscribed.delete(command.listener);
+      if (!on) model.unsubscribed.add(command.listener);
+      return subject.listen(command.listener, on);
     }
     const actor = this.actors[command.pick % Math.max(1, this.actors.length)];
     if (actor === undefined) return;
     const { holder } = actor;
     const value = `${holder}:${actor.token}`;
     const side = this.lock.side(actor.mode);
-    if (command.do === 'ask again') return actor.ear === undefined ? undefined : this.acquire(actor);
+    if (command.do === 'ask again') return actor.listener === undefined ? undefined : this.acquire(actor);
     if (command.do === 'end') {
       const lease = model.lease(holder);
       model.end(holder);
@@ -150,7 +151,7 @@ class Run {
     }
     if (command.do === 'give up') {
       model.release(holder);
-      return void (await side.release(holder, limits(), this.entry(holder, actor.ear)));
+      return void (await side.release(holder, limits(), this.entry(holder, actor.listener)));
     }
     if (command.do === 'renew')
       return expect(await this.lock.side('read').renew(value, TTL_MS, limits())).toBe(model.renew(holder));
@@ -165,13 +166,13 @@ class Run {
     const attempt = actor.attempts.at(-1 - command.back);
     if (attempt === undefined) return;
     if (command.do === 'upgrade again') return this.upgrade(actor, attempt);
-    return this.takeBack(actor, attempt, command.heard && attempt.token > 0);
+    return this.undoUpgrade(actor, attempt, command.heard && attempt.token > 0);
   }
 
   private async acquire(actor: Actor): Promise<void> {
-    const { holder, mode, ear, ticket } = actor;
-    const expected = this.model.acquire(holder, mode, ear);
-    const request = { holderId: holder, ttlMs: TTL_MS, entry: this.entry(holder, ear), ticket };
+    const { holder, mode, listener, ticket } = actor;
+    const expected = this.model.acquire(holder, mode, listener);
+    const request = { holderId: holder, ttlMs: TTL_MS, entry: this.entry(holder, listener), ticket };
     const reply = await this.lock.side(mode).acquire(request, limits(), () => {});
     if (reply.status === 'queued') actor.ticket = reply.ticket;
     if (isGrant(reply)) actor.token = reply.fencingToken;
@@ -180,9 +181,9 @@ class Run {
   }
 
   private async upgrade(actor: Actor, attempt: Attempt): Promise<void> {
-    const { id, number, ear } = attempt;
-    const expected = this.model.upgrade(id, actor.holder, number, ear);
-    const request = { holderId: id, ttlMs: TTL_MS, entry: this.entry(id, ear) };
+    const { id, number, listener } = attempt;
+    const expected = this.model.upgrade(id, actor.holder, number, listener);
+    const request = { holderId: id, ttlMs: TTL_MS, entry: this.entry(id, listener) };
     const asked = this.upgradeOf(actor, attempt).acquire(request, limits(), () => {});
     const reply = await asked.catch((error: unknown) => {
       expect(error).toBeInstanceOf(LeaseLostError);
@@ -194,22 +195,22 @@ class Run {
     expect(reply.status === 'queued' ? `queued ${reply.rank}` : reply.status).toBe(expected);
   }
 
-  private async takeBack(actor: Actor, attempt: Attempt, heard: boolean): Promise<void> {
-    const { id, number, ear, token, upgrades } = attempt;
-    const expected = this.model.takeBack(id, actor.holder, number, heard ? upgrades : undefined);
+  private async undoUpgrade(actor: Actor, attempt: Attempt, heard: boolean): Promise<void> {
+    const { id, number, listener, token, upgrades } = attempt;
+    const expected = this.model.undoUpgrade(id, actor.holder, number, heard ? upgrades : undefined);
     const given = heard ? `${id}:${token}` : id;
-    const reply = await this.upgradeOf(actor, attempt).release(given, limits(), this.entry(id, ear));
+    const reply = await this.upgradeOf(actor, attempt).release(given, limits(), this.entry(id, listener));
     expect(plain(reply)).toBe(expected);
   }
 
-  /** A waiter of this lease asks again, or a new one comes. */
-  private attempt(actor: Actor, ear: number | undefined): Attempt {
+  /** The queued upgrade attempt of this lease, or else a new one. */
+  private attempt(actor: Actor, listener: number | undefined): Attempt {
     const { attempts, holder } = actor;
     const waiting = attempts.find(({ id }) => this.model.queue.some((one) => one.id === id));
     if (waiting !== undefined) return waiting;
     const number = attempts.length + 1;
     const [mark, client] = holder.split('.');
-    const attempt = { id: `${mark}-${number}.${client}`, number, ear, token: 0, upgrades: 0 };
+    const attempt = { id: `${mark}-${number}.${client}`, number, listener, token: 0, upgrades: 0 };
     attempts.push(attempt);
     return attempt;
   }
@@ -241,19 +242,19 @@ class Run {
     this.lastToken = token;
   }
 
-  private newActor(mode: ReadWriteMode, ear: number | undefined): Actor {
+  private newActor(mode: ReadWriteMode, listener: number | undefined): Actor {
     const holder = `hf1-${this.actors.length}.c${runs}`;
-    const actor = { holder, mode, ear, attempts: [], ticket: undefined, token: 0 };
+    const actor = { holder, mode, listener, attempts: [], ticket: undefined, token: 0 };
     this.actors.push(actor);
     return actor;
   }
 
-  private entry(holderId: string, ear: number | undefined): QueueEntry | undefined {
-    return ear === undefined ? undefined : { holderId, leaseMs: TTL_MS, channel: channel(ear) };
+  private entry(holderId: string, listener: number | undefined): QueueEntry | undefined {
+    return listener === undefined ? undefined : { holderId, leaseMs: TTL_MS, channel: channel(listener) };
   }
 }
 
-/** That somebody else got it is told by the message. */
+/** Treats a hand-off as a release: the test checks it through its message. */
 function plain(reply: string): string {
   return reply.replace('given', 'released');
 }
@@ -263,32 +264,32 @@ async function obeysTheModel(subject: Subject): Promise<void> {
     fc.asyncProperty(
       fc.array(command, { minLength: LENGTH / 2, maxLength: LENGTH, size: 'max' }),
       async (commands) => {
-        for (let ear = 0; ear < EARS; ear++) await subject.listen(ear, true);
+        for (let listener = 0; listener < LISTENERS; listener++) await subject.listen(listener, true);
         await subject.settled();
         const run = new Run(subject);
         for (const command of commands) await run.step(command);
         await run.finish();
       },
     ),
-    { numRuns: RUNS },
+    { seed, numRuns: RUNS },
   );
 }
 
 describe('a read-write lock', { timeout: 120_000 }, () => {
   let server: RedisProcess;
   let redis: Redis;
-  let ears: Redis;
+  let subscriber: Redis;
   const messages: string[] = [];
 
   beforeAll(async () => {
     server = await startServer();
     redis = new Redis(server.port);
-    ears = new Redis(server.port);
-    ears.on('message', (_channel, text) => messages.push(text));
+    subscriber = new Redis(server.port);
+    subscriber.on('message', (_channel, text) => messages.push(text));
   });
   afterAll(async () => {
     redis.disconnect();
-    ears.disconnect();
+    subscriber.disconnect();
     await server.shutdown();
   });
 
@@ -296,12 +297,14 @@ describe('a read-write lock', { timeout: 120_000 }, () => {
     const options = { prefix: '', clientId: 'test', minReplicas: 0, commandTimeoutMs: 3_000 };
     await obeysTheModel({
       store: new CompleteStore({ client: fromIoredis(redis), clock, ...options }),
-      listen: async (ear, on) =>
-        void (await (on ? ears.subscribe(channel(ear)) : ears.unsubscribe(channel(ear)))),
+      listen: async (listener, on) =>
+        void (await (on
+          ? subscriber.subscribe(channel(listener))
+          : subscriber.unsubscribe(channel(listener)))),
       end: async (name, holder, mode) =>
         void (await redis.zadd(name, 'XX', 1_000_000_000_001, `${holder} ${mode[0]}`)),
       settled: async () => {
-        await ears.ping();
+        await subscriber.ping();
         return messages.splice(0);
       },
     });
@@ -312,9 +315,9 @@ describe('a read-write lock', { timeout: 120_000 }, () => {
     const heard: string[] = [];
     await obeysTheModel({
       store: new MemoryStore(memory, '', 'test'),
-      listen: async (ear, on) => {
-        if (on) memory.listeners.set(channel(ear), (text) => heard.push(text));
-        else memory.listeners.delete(channel(ear));
+      listen: async (listener, on) => {
+        if (on) memory.listeners.set(channel(listener), (text) => heard.push(text));
+        else memory.listeners.delete(channel(listener));
       },
       end: async (name, holder) => {
         const { leases } = memory.names.get(name) as unknown as {

@@ -16,8 +16,8 @@ import { took } from '../support/time.ts';
 /** What the other library can do. */
 interface Foreign {
   /** `acquired` or `busy`. Without a time to live the lock stays until its release. */
-  acquire(name: string, ttlMs?: number, patienceMs?: number): Promise<string>;
-  /** `released`, or anything else when it was not its own any more. */
+  acquire(name: string, ttlMs?: number, timeoutMs?: number): Promise<string>;
+  /** `released`, or anything else if it no longer owned the lock. */
   release(name: string): Promise<string>;
   end(): Promise<unknown>;
 }
@@ -43,7 +43,7 @@ beforeEach(async () => {
 async function redisPy(): Promise<Foreign> {
   const python = await RedisPy.start(server.port);
   return {
-    acquire: (name, ttlMs = 0, patienceMs = 0) => python.acquire(name, ttlMs / 1000, patienceMs / 1000),
+    acquire: (name, ttlMs = 0, timeoutMs = 0) => python.acquire(name, ttlMs / 1000, timeoutMs / 1000),
     release: (name) => python.release(name),
     end: () => python[Symbol.asyncDispose](),
   };
@@ -65,8 +65,8 @@ async function byHand(): Promise<Foreign> {
     return set === 'OK';
   };
   return {
-    async acquire(name, ttlMs, patienceMs = 0) {
-      const until = performance.now() + patienceMs;
+    async acquire(name, ttlMs, timeoutMs = 0) {
+      const until = performance.now() + timeoutMs;
       for (;;) {
         if (await tryIt(name, ttlMs)) return 'acquired';
         if (performance.now() >= until) return 'busy';
@@ -145,7 +145,7 @@ function testsWith(start: () => Promise<Foreign>, whyUnavailable?: () => Promise
     for (const { holdfast } of [here, there]) {
       expect(await foreign.acquire(name, 30_000)).toBe('acquired');
       const waiting = holdfast.lock(name).acquire();
-      // Long enough for the pauses between its looks to have grown to their longest.
+      // Long enough for the polling backoff to reach its cap.
       await new Promise((resolve) => setTimeout(resolve, 700));
       expect(await foreign.release(name)).toBe('released');
       const { ms, value } = await took(waiting);
@@ -181,7 +181,7 @@ function testsWith(start: () => Promise<Foreign>, whyUnavailable?: () => Promise
     expect(await foreign.release(name)).toBe('released');
   });
 
-  test("inspect calls the other's lock foreign and ours not", async () => {
+  test("inspect reports only the other library's lock as foreign", async () => {
     const name = freshName();
     await foreign.acquire(name, 5_000);
     const seen = await here.holdfast.inspect(name);

@@ -1,4 +1,4 @@
-/** Which keys belong to a name: properties, with names made to look like keys. Replay a failure with the seed that it prints. */
+/** Property tests of the key layout, with names that look like keys. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keySlot as kitSlot, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
@@ -13,8 +13,9 @@ import {
   readWriteKeys,
   semaphoreKeys,
 } from '../../../src/protocol/keys.ts';
+import { seed } from '../support/seed.ts';
 
-/** What keys are made of, so that names look like keys of other names, or nearly. */
+/** Key fragments, so that names resemble the keys of other names. */
 const PIECES = [
   'holdfast:',
   'holdfast',
@@ -89,7 +90,7 @@ const prefix = fc
     fc.tuple(word, word, word).map(([a, b, c]) => `${a}{${b}}${c}`),
   )
   .map((text) => checkPrefix(text));
-/** What a client may put in front, as `checkedPrefix` lets it through. */
+/** Client key prefixes that `checkedPrefix` accepts. */
 const clientPrefix = fc.constantFrom(...['', '', 'app:', '{app}:', 'a{b}c:{}', 'x}'].map(checkedPrefix));
 const rules: fc.Arbitrary<KeyRules> = fc.record({ prefix, clientPrefix });
 
@@ -102,7 +103,7 @@ const keysOf = (name: string, rule: KeyRules) => {
   return [lock, fence, queue, waiters, turns];
 };
 const shared = (one: readonly string[], other: readonly string[]) => one.filter((key) => other.includes(key));
-const MANY = { numRuns: 5_000 };
+const MANY = { seed, numRuns: 5_000 };
 
 describe('the keys of a name', { tags: ['extended'] }, () => {
   test('are five distinct keys, shared with no other name', () => {
@@ -119,10 +120,10 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
   test('never collide with a process info key', () => {
     fc.assert(
       fc.property(name, rules, fc.stringMatching(/^[\w-]{12}$/), (one, rule, clientId) => {
-        const card = processKey(clientId, rule.prefix);
-        const reaching = card.slice(rule.prefix.length);
+        const infoKey = processKey(clientId, rule.prefix);
+        const reaching = infoKey.slice(rule.prefix.length);
         for (const candidate of [one, reaching, `${reaching}:`])
-          expect(keysOf(candidate, rule)).not.toContain(card);
+          expect(keysOf(candidate, rule)).not.toContain(infoKey);
       }),
       MANY,
     );
@@ -142,7 +143,7 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
     );
   });
 
-  test('have the plain name as their lock key, behind the prefix, so that other libraries find it', () => {
+  test('use the prefix plus the plain name as the lock key, so that other libraries find it', () => {
     fc.assert(
       fc.property(name, rules, (one, rule) => {
         const { lock } = lockKeys(one, rule);
@@ -163,7 +164,7 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
     );
   });
 
-  test('have their grants in the same slot, on a channel that says so', () => {
+  test('share their slot with the sharded grant channel', () => {
     fc.assert(
       fc.property(name, rules, (one, rule) => {
         const keys = lockKeys(one, rule);
@@ -176,7 +177,7 @@ describe('the keys of a name', { tags: ['extended'] }, () => {
     );
   });
 
-  test('have exactly one hash tag before what they hold of the name, when there is no prefix with one', () => {
+  test('have exactly one hash tag before the embedded name, if the prefix has none', () => {
     fc.assert(
       fc.property(name, (one) => {
         const { lock, fence, queue } = lockKeys(one, { prefix: '', clientPrefix: '' });
@@ -236,6 +237,7 @@ describe('a name', () => {
       fc.property(pieces, surrogate, pieces, (before, half, after) => {
         expect(() => checkName(before + half + after)).toThrow(TypeError);
       }),
+      { seed },
     );
     expect(() => checkName('\ude00\ud83d')).toThrow(/lone surrogate/);
   });
@@ -259,7 +261,7 @@ describe('a name', () => {
 });
 
 describe('a prefix', () => {
-  test('ends where the name begins: none is the beginning of another one with its colon', () => {
+  test('is unambiguous: with its colon, none is a prefix of another', () => {
     fc.assert(
       fc.property(prefix, prefix, (one, other) => {
         if (one === '' || other === '' || one === other) return;
@@ -296,7 +298,7 @@ describe('a prefix', () => {
   });
 });
 
-test('a key prefix of the client that leaves no hash tag to the keys is refused', () => {
+test('a client key prefix that breaks hash tags is rejected', () => {
   for (const wrong of ['{', 'a{b', '{}', 'a{}b', '{}{a}', '}{'])
     expect(() => checkedPrefix(wrong), wrong).toThrow(/hash tag/);
 });

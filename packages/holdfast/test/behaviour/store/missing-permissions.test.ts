@@ -1,5 +1,5 @@
 /**
- * What users of the server who lack a right can still do.
+ * What an ACL user with a missing permission can still do.
  *
  * @module-tag extended
  */
@@ -79,12 +79,12 @@ describe('a user with a missing permission', () => {
   });
 
   test.each([
-    { user: 'noeval', right: /'?eval(sha)?'?/i },
-    { user: 'nozadd', right: /zadd|permission|can't run/i },
-    { user: 'narrow', right: /key/i },
+    { user: 'noeval', permission: /'?eval(sha)?'?/i },
+    { user: 'nozadd', permission: /zadd|permission|can't run/i },
+    { user: 'narrow', permission: /key/i },
   ])(
     '$user: fails immediately with a typed error that names the permission, and leaks nothing',
-    async ({ user, right }) => {
+    async ({ user, permission }) => {
       await using instance = as(user);
       const name = freshName();
       for (const call of ['acquire', 'tryAcquire'] as const) {
@@ -92,7 +92,7 @@ describe('a user with a missing permission', () => {
         expect(result).toMatchObject({
           reason: { name: 'ServerRefusedError', reply: 'NOPERM', lockName: name },
         });
-        expect(result).toMatchObject({ reason: { message: expect.stringMatching(right) } });
+        expect(result).toMatchObject({ reason: { message: expect.stringMatching(permission) } });
         expect(ms).toBeLessThan(2_000);
         expect(await holderOf(server, name)).toBeUndefined();
       }
@@ -103,7 +103,7 @@ describe('a user with a missing permission', () => {
 test('if the polling waiter is refused, the next waiter of its process takes over', async () => {
   await using waiter = as('changing');
   const name = freshName();
-  // Of a holder that died: nobody will tell of its end.
+  // The lease of a dead holder: no message will announce its end.
   await server.command('SET', name, 'hf1-dead.dead:1', 'PX', 60_000);
   const waits = [1, 2, 3].map(async (place) => {
     await queued(server, name, place - 1);
@@ -170,7 +170,7 @@ describe.each(KINDS)('with %s', (kind) => {
         await queued(server, name, 1);
         expect(await lease.release()).toBe('released');
         const { ms, value } = await took(waiting);
-        // The first waiter asks once a second.
+        // The first waiter polls once a second.
         expect(ms).toBeLessThan(1_500);
         expect(await value.release()).toBe('released');
       }
@@ -193,16 +193,19 @@ describe.each(KINDS)('with %s', (kind) => {
     ['noevalsha', /evalsha/i],
     ['nozadd', /command/i],
     ['nokeys', /key/i],
-  ])('a missing essential permission (%s) is named immediately in a typed error', async (user, right) => {
-    await using instance = await openAs(user);
-    const lock = instance.holdfast.lock(freshName());
-    for (const call of [() => lock.acquire(), () => lock.tryAcquire(), () => lock.use(() => {})]) {
-      const { ms, value } = await took(call().catch((error: unknown) => error));
-      expect(value).toBeInstanceOf(ServerRefusedError);
-      expect(value).toMatchObject({ reply: 'NOPERM', lockName: lock.name });
-      expect(String(value)).toMatch(right);
-      expect(ms).toBeLessThan(500);
-    }
-    expect(await server.command('EXISTS', lock.name)).toBe(0);
-  });
+  ])(
+    'a missing essential permission (%s) is named immediately in a typed error',
+    async (user, permission) => {
+      await using instance = await openAs(user);
+      const lock = instance.holdfast.lock(freshName());
+      for (const call of [() => lock.acquire(), () => lock.tryAcquire(), () => lock.use(() => {})]) {
+        const { ms, value } = await took(call().catch((error: unknown) => error));
+        expect(value).toBeInstanceOf(ServerRefusedError);
+        expect(value).toMatchObject({ reply: 'NOPERM', lockName: lock.name });
+        expect(String(value)).toMatch(permission);
+        expect(ms).toBeLessThan(500);
+      }
+      expect(await server.command('EXISTS', lock.name)).toBe(0);
+    },
+  );
 });

@@ -1,11 +1,11 @@
-/** What a semaphore is, in the simplest words: a list of leases and a list of waiters. No clock: leases end when told to. */
+/** A reference model of a semaphore: a list of leases and a list of waiters. It has no clock: the test expires leases. */
 
 export interface ModelWaiter {
   readonly holder: string;
   readonly permits: number;
   readonly slotted: boolean;
   /** Which process's channel it listens on. */
-  readonly ear: number;
+  readonly listener: number;
 }
 
 export interface ModelLease {
@@ -18,13 +18,13 @@ export class SemaphoreModel {
   limit: number | undefined;
   leases: ModelLease[] = [];
   queue: ModelWaiter[] = [];
-  readonly deaf = new Set<number>();
-  /** Whoever was told its place comes back to it. */
+  readonly unsubscribed = new Set<number>();
+  /** A waiter that has received its ticket rejoins at the same position. */
   private readonly places = new Map<string, number>();
   private readonly current = new Map<string, number>();
   private lastPlace = 0;
-  /** What processes were told since the last look: `holder slots` or `holder ask`. */
-  told: string[] = [];
+  /** The messages published since the last check: `holder slots` or `holder ask`. */
+  published: string[] = [];
 
   get held(): number {
     return this.leases.reduce((sum, { permits }) => sum + permits, 0);
@@ -108,17 +108,18 @@ export class SemaphoreModel {
     return slots;
   }
 
-  /** Strict order; the asker, who certainly listens, takes its turn itself. */
-  private serve(asker?: string): void {
+  /** Strict FIFO. The requester is known to be alive, and takes its turn itself. */
+  private serve(requester?: string): void {
     const limit = this.limit ?? 0;
     for (let first = this.queue[0]; first !== undefined; first = this.queue[0]) {
-      const { holder, permits, slotted, ear } = first;
-      if (holder === asker) return;
-      const hears = !this.deaf.has(ear);
-      if (hears && permits <= limit && this.held + permits > limit) return;
+      const { holder, permits, slotted, listener } = first;
+      if (holder === requester) return;
+      const isSubscribed = !this.unsubscribed.has(listener);
+      if (isSubscribed && permits <= limit && this.held + permits > limit) return;
       this.queue.shift();
-      if (hears && permits > limit) this.told.push(`${holder} ask`);
-      else if (hears) this.told.push(`${holder} ${this.take(holder, permits, slotted)}`.trimEnd());
+      if (isSubscribed && permits > limit) this.published.push(`${holder} ask`);
+      else if (isSubscribed)
+        this.published.push(`${holder} ${this.take(holder, permits, slotted)}`.trimEnd());
     }
   }
 }
