@@ -1,5 +1,5 @@
 /** Runs the same calls on each original library and on our entry. differences.test.ts has what may differ. */
-import { describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { observe, PROGRAMS, seeded, UNIT_MS } from './programs.ts';
 import {
@@ -17,9 +17,23 @@ const STEPS = 30;
 const EXTENDED = { tags: ['extended'] };
 const newWorld = useWorlds();
 
-async function locksIn({ redis, keys }: World): Promise<unknown[]> {
+// In both libraries, a plain acquire that is resent after NOSCRIPT can reach the slowest server after its own release.
+beforeAll(async () => {
+  await using world = await newWorld(3);
+  for (const { redlock } of [OURS, ORIGINALS])
+    for (const { value } of Object.values<Any>(new redlock.default(world.clients).scripts))
+      await Promise.all(world.clients.map((client) => client.script('LOAD', value)));
+});
+
+/** For how long a majority holds each lock. Any one server may have missed a grant, but a key left behind on one is still listed. */
+async function locksIn({ clients, keys }: World): Promise<unknown[]> {
+  const unitsLeft = async (key: string) => {
+    const ttls = await Promise.all(clients.map((client) => client.pttl(key)));
+    const medianMs = ttls.sort((a, b) => a - b)[clients.length >> 1] as number;
+    return medianMs === -2 ? 'on a minority' : Math.round(medianMs / UNIT_MS);
+  };
   const locks = (await keys()).filter((key) => !/^(holdfast|semaphore:)/.test(key));
-  return await Promise.all(locks.map(async (key) => [key, Math.round((await redis.pttl(key)) / UNIT_MS)]));
+  return await Promise.all(locks.map(async (key) => [key, await unitsLeft(key)]));
 }
 
 describe.each(Object.entries(PROGRAMS))('%s', (_, program) => {
@@ -34,9 +48,7 @@ describe.each(Object.entries(PROGRAMS))('%s', (_, program) => {
       const outcome = await (i % 15 === seed % 15
         ? duringStall(world, 70, () => observe(step), pick('up', 'down'))
         : observe(step));
-      // A call returns on a majority. The last server may still need a NOSCRIPT round trip and an undo.
-      for (let trip = 0; trip < serverCount; trip++)
-        await Promise.all(world.clients.map((client) => client.ping()));
+      await world.idle();
       seen.push({ step: i, ...outcome, events: [...events], locks: await locksIn(world) });
       events.clear();
     }

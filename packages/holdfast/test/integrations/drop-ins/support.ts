@@ -1,6 +1,6 @@
 /** The original libraries beside our entries, and an isolated key space for each side of a comparison. */
 import { createRequire } from 'node:module';
-import { setTimeout } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { Redis, type RedisOptions } from 'ioredis';
 import { afterAll, beforeAll } from 'vitest';
 import { type RedisProcess, startProxy, startServers } from '../../../../testkit/src/index.ts';
@@ -28,7 +28,9 @@ export interface World extends AsyncDisposable {
   /** Holds back requests or replies until the result is called. */
   stall(direction?: 'up' | 'down'): () => void;
   delayReplies(ms: number): void;
-  /** The keys on the first server, without the prefix. */
+  /** Resolves when no command is in flight. A call returns on a majority, while the last server may still need several round trips. */
+  idle(): Promise<void>;
+  /** The keys that exist on any server, without the prefix. */
   keys(): Promise<string[]>;
   /** The same key space for a new Redis user. Key patterns in the ACL `rules` get the prefix. */
   restrictedTo(rules: string): Promise<World>;
@@ -62,7 +64,16 @@ export function useWorlds(): (serverCount?: number, options?: RedisOptions) => P
       delayReplies(downMs) {
         for (const proxy of proxies) proxy.delay({ downMs });
       },
-      keys: async () => (await redis.keys(`${keyPrefix}*`)).map((key) => key.slice(keyPrefix.length)).sort(),
+      async idle() {
+        do {
+          await Promise.all(clients.map((client) => client.ping()));
+          await setImmediate();
+        } while (clients.some(({ commandQueue }) => commandQueue.length > 0));
+      },
+      async keys() {
+        const keys = await Promise.all(clients.map((client) => client.keys(`${keyPrefix}*`)));
+        return [...new Set(keys.flat())].map((key) => key.slice(keyPrefix.length)).sort();
+      },
       async restrictedTo(rules) {
         const username = `user${++worlds}`;
         const list = rules.replaceAll('~', `~${keyPrefix}`).split(' ');
