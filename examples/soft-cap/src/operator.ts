@@ -6,7 +6,7 @@ import type { SceneContext } from './context.ts';
 import type { Phase } from './phase.ts';
 import type { Change } from './result.ts';
 
-/** How long the workers go on under each limit. */
+/** The minimum time under each limit. */
 const PHASE_MS = 1_800;
 
 /** Generous enough for a very busy machine. */
@@ -23,7 +23,7 @@ export async function start(context: SceneContext, limit: number, work: () => vo
   context.monitor.setHolders([]);
   work();
   await begun(phase, limit);
-  await sleep(PHASE_MS);
+  await observe(phase, 0);
   return () => ({ ...figures(phase, 0), answeredAfterMs, servedAfterMs: null });
 }
 
@@ -37,7 +37,7 @@ export async function raise(context: SceneContext, from: number, to: number): Pr
   output.print(
     `   ${to - from} more queries began within ${good(ms(servedAfterMs))} of calling setLimit(${to}).`,
   );
-  await sleep(PHASE_MS);
+  await observe(phase, from);
   return () => ({ ...figures(phase, from), answeredAfterMs, servedAfterMs });
 }
 
@@ -54,8 +54,15 @@ export async function lower(context: SceneContext, from: number, to: number): Pr
   output.print(
     `   The next waiter was admitted after ${good(ms(admittedAfterMs ?? 0))}, when ${endedBefore} of the ${holders} had ended.`,
   );
-  await sleep(PHASE_MS);
+  await observe(phase, from);
   return () => ({ ...figures(phase, from), answeredAfterMs, servedAfterMs: null });
+}
+
+/** Lets the workers run until the database has seen the new limit take effect, which a stall can delay beyond `PHASE_MS`. */
+async function observe(phase: Phase, from: number): Promise<void> {
+  await sleep(PHASE_MS);
+  const isInEffect = () => phase.maxAfterReached > (phase.limit > from ? from : 0);
+  await eventually(isInEffect, { ...POLLING, what: `the limit of ${phase.limit} to take effect` });
 }
 
 /** @returns when that many queries had begun */
