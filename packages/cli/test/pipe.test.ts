@@ -51,14 +51,11 @@ test.each([
   expect(await shell(line)).toEqual({ stdout: `ended ${code}\n`, stderr: '' });
 });
 
-test.runIf(existsSync('reports a write error in one line'))(
-  'output that cannot be written is a failure of one line',
-  async () => {
-    const { stdout, stderr } = await shell('$HOLDFAST ls > /dev/full; echo "ended $?"');
-    expect(stdout).toBe('ended 74\n');
-    expect(stderr).toMatch(/^holdfast: cannot write to stdout: ENOSPC.*\n$/);
-  },
-);
+test.runIf(existsSync('/dev/full'))('reports a write error in one line', async () => {
+  const { stdout, stderr } = await shell('$HOLDFAST ls > /dev/full; echo "ended $?"');
+  expect(stdout).toBe('ended 74\n');
+  expect(stderr).toMatch(/^holdfast: cannot write to stdout: ENOSPC.*\n$/);
+});
 
 test('keeps the command running when stderr is closed', async () => {
   const command = `sh -c 'sleep 0.5; echo done'`;
