@@ -6,8 +6,14 @@
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
-import { listServers, startReplica, startServer } from '../../testkit/src/index.ts';
-import { type Backend, isInstalled, startHaproxy, startKvrocks, startTwemproxy } from './support/backends.ts';
+import {
+  hasTwemproxy,
+  listServers,
+  startReplica,
+  startServer,
+  startTwemproxy,
+} from '../../testkit/src/index.ts';
+import { isInstalled, startHaproxy, startKvrocks } from './support/backends.ts';
 import { run } from './support/cli.ts';
 import { doctor } from './support/doctor.ts';
 
@@ -20,7 +26,7 @@ const PRIMITIVES: Record<string, Guarded> = {
 };
 
 /** Three clients increment a counter non-atomically under each primitive. Then the CLI runs a command. */
-async function expectWorkingLocks({ url }: Backend): Promise<void> {
+async function expectWorkingLocks({ url }: { url: string }): Promise<void> {
   const worker = async (): Promise<number[]> => {
     const redis = new Redis(url, { enableReadyCheck: false, disableClientInfo: true });
     const holdfast = new Holdfast(redis, { waitMs: 60_000 });
@@ -108,13 +114,14 @@ describe.runIf(isInstalled('haproxy'))('HAProxy', () => {
   });
 });
 
-describe.runIf(isInstalled('nutcracker'))('twemproxy', () => {
+describe.runIf(hasTwemproxy())('twemproxy', () => {
   test('supports locks over two shards, and doctor warns about polling', async () => {
     await using a = await startServer();
     await using b = await startServer();
-    await using proxy = await startTwemproxy(a, b);
-    await expectWorkingLocks(proxy);
-    expect(await doctor(proxy.url)).toMatchObject({
+    await using proxy = await startTwemproxy([a, b]);
+    const url = `redis://127.0.0.1:${proxy.port}`;
+    await expectWorkingLocks({ url });
+    expect(await doctor(url)).toMatchObject({
       code: 0,
       checks: {
         server: { found: a.binary.label },
@@ -126,11 +133,12 @@ describe.runIf(isInstalled('nutcracker'))('twemproxy', () => {
 
   test('supports show and release, and explains why scanning is impossible', async () => {
     await using server = await startServer();
-    await using proxy = await startTwemproxy(server);
+    await using proxy = await startTwemproxy([server]);
+    const url = `redis://127.0.0.1:${proxy.port}`;
     await server.command('SET', 'stuck', 'another holder');
-    expect((await run(proxy.url, ['show', 'stuck'])).stdout).toContain('held by another library');
-    expect((await run(proxy.url, ['release', 'stuck', '--force'])).code).toBe(0);
+    expect((await run(url, ['show', 'stuck'])).stdout).toContain('held by another library');
+    expect((await run(url, ['release', 'stuck', '--force'])).code).toBe(0);
     for (const args of [['ls'], ['top', '--once'], ['audit'], ['ui', '--port', '0']])
-      expect(await run(proxy.url, args)).toMatchObject({ code: 69, stderr: expect.stringContaining('SCAN') });
+      expect(await run(url, args)).toMatchObject({ code: 69, stderr: expect.stringContaining('SCAN') });
   });
 });

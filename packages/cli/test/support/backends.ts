@@ -7,7 +7,7 @@ import { connectResp, eventually, freePort } from '../../../testkit/src/index.ts
 import { dyingWithParent, exitOf, removeFolder, track, trackFolder } from '../../../testkit/src/processes.ts';
 import { onPath } from '../../../testkit/src/server-binary.ts';
 
-export interface Backend extends AsyncDisposable {
+interface Backend extends AsyncDisposable {
   readonly url: string;
   readonly port: number;
 }
@@ -32,19 +32,6 @@ export function startHaproxy(...servers: Backend[]): Promise<Backend> {
     '  balance roundrobin',
     `  bind 127.0.0.1:${port}`,
     ...servers.map((server, i) => `  server s${i} 127.0.0.1:${server.port}`),
-  ]);
-}
-
-/** Shards keys over the servers. */
-export async function startTwemproxy(...servers: Backend[]): Promise<Backend> {
-  return launch('nutcracker', ['-a', '127.0.0.1', '-s', String(await freePort()), '-c'], (port) => [
-    'pool:',
-    `  listen: 127.0.0.1:${port}`,
-    '  redis: true',
-    '  hash: murmur',
-
-    '  servers:',
-    ...servers.map((server) => `   - 127.0.0.1:${server.port}:1`),
   ]);
 }
 
