@@ -38,7 +38,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** One instance, whose clock is that much ahead. */
+/** Starts an instance with a skewed clock. */
 async function instance(aheadMs: number, { skip }: { skip: (note: string) => void }) {
   const own = mkdtempSync(join(folder, 'clock-'));
   const clock = await makeClockShift(own);
@@ -94,7 +94,7 @@ test(`runs each tick once despite clock skew and a crash`, {
 
   const seconds = ran().sort();
   expect(new Set(seconds).size, 'no second runs twice').toBe(seconds.length);
-  // On a busy machine an instance may come too late for a second; then another runs it, unless all did.
+  // On a busy machine an instance may miss a tick. Another one then runs it, unless all have missed it.
   const missed = all().flatMap((one) => one.missed ?? []);
   const first = Date.parse(seconds[0] ?? '');
   const last = Date.parse(seconds.at(-1) ?? '');
@@ -102,7 +102,7 @@ test(`runs each tick once despite clock skew and a crash`, {
   const lost = expected
     .map((at) => at.toISOString())
     .filter((at) => !seconds.includes(at) && !missed.includes(at));
-  // The one that was killed may have taken a second with it.
+  // The killed instance may have claimed a tick without running it.
   expect(lost.length).toBeLessThanOrEqual(1);
 });
 

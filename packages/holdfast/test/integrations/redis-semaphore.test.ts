@@ -55,13 +55,13 @@ describe.each(Object.entries(KINDS))('%s', (_, make) => {
     const waiting = second.acquire();
     await first.release();
     await waiting;
-    await first.release(); // has nothing, and takes nothing from the other
+    await first.release(); // a repeated release must not affect the new holder
     expect([first.isAcquired, second.isAcquired]).toEqual([false, true]);
     expect(await make(key, ONCE).tryAcquire()).toBe(false);
     await second.release();
   });
 
-  test('another process takes over what was acquired', async () => {
+  test('another process takes over with acquiredExternally', async () => {
     const key = fresh();
     const scheduler = make(key, { refreshInterval: 0, lockTimeout: 60_000 });
     const { identifier } = scheduler;
@@ -80,7 +80,7 @@ describe.each(Object.entries(KINDS))('%s', (_, make) => {
   });
 });
 
-test('it is renewed, until stopRefresh lets it end', async () => {
+test('a mutex is renewed until stopRefresh, and then expires', async () => {
   const key = fresh();
   const mutex = new Mutex(redis, key, { lockTimeout: 2_000, refreshInterval: 30 });
   await mutex.acquire();
@@ -93,11 +93,11 @@ test('it is renewed, until stopRefresh lets it end', async () => {
   await eventually(rises, { what: 'a renewal', everyMs: 10 });
   expect(mutex.isAcquired).toBe(true);
   mutex.stopRefresh();
-  await eventually(() => !mutex.isAcquired, { what: 'its end' });
+  await eventually(() => !mutex.isAcquired, { what: 'the mutex to expire' });
   await new Mutex(redis, key).acquire();
 });
 
-test('onLockLost is called when it is gone', async () => {
+test('onLockLost is called when the key is deleted', async () => {
   const key = fresh();
   const lost = new Promise<[Mutex, LostLockError]>((resolve) => {
     const mutex = new Mutex(redis, key, {
@@ -113,7 +113,7 @@ test('onLockLost is called when it is gone', async () => {
   expect(mutex.isAcquired).toBe(false);
 });
 
-test('one mutex that several callers share lets one in at a time', async () => {
+test('a shared Mutex object admits one caller at a time', async () => {
   const mutex = new Mutex(redis, fresh());
   let inside = 0;
   const visit = async () => {
@@ -136,7 +136,7 @@ test('the most recent limit wins', async () => {
   await Promise.all([held.release(), more.release()]);
 });
 
-test('a signal ends the wait', async () => {
+test('a signal aborts the wait', async () => {
   const key = fresh();
   const mutex = new Mutex(redis, key);
   await mutex.acquire();
@@ -149,7 +149,7 @@ test('a signal ends the wait', async () => {
   await mutex.release();
 });
 
-test('a semaphore takes over what Holdfast has detached', async () => {
+test('a semaphore adopts a detached Holdfast lease', async () => {
   const holdfast = new Holdfast(redis);
   const key = fresh();
   const lease = await holdfast.semaphore(`holdfast-semaphore:${key}`, { limit: 1 }).acquire();

@@ -80,7 +80,7 @@ test('a closed client is retried, since it may be connected again', async () => 
   const client = connect(servers[0] as RedisProcess);
   const redlock = new Redlock([client], { retryCount: 3, retryDelay: 10, retryJitter: 0 });
   await client.quit();
-  await eventually(() => client.status === 'end', { what: 'the end' });
+  await eventually(() => client.status === 'end', { what: 'the client to close' });
   const { attempts } = await refusal(redlock.acquire([fresh()], 60_000));
   const votes = (await Promise.all(attempts)).map(({ votesAgainst }) => votesAgainst.get(client)?.message);
   expect(votes).toEqual(Array(4).fill('Connection is closed.'));
@@ -100,7 +100,7 @@ test('several resources are all locked, or none', async () => {
   await free.release();
 });
 
-test('an extension gives a new lock; either releases it, once', async () => {
+test('extend returns a new Lock, and either object can release it once', async () => {
   const resource = fresh();
   const lock = await one.acquire([resource], 60_000);
   const extended = await lock.extend(3 * 86_400_000);
@@ -114,7 +114,7 @@ test('an extension gives a new lock; either releases it, once', async () => {
 test('an expired lock can be neither extended nor released', async () => {
   const resource = fresh();
   const lock = await one.acquire([resource], 1_000);
-  await eventually(async () => (await clients[0]?.exists(resource)) === 0, { what: 'it runs out' });
+  await eventually(async () => (await clients[0]?.exists(resource)) === 0, { what: 'the lock to expire' });
   await refusal(lock.extend(60_000));
   await refusal(lock.release());
 });
@@ -145,7 +145,7 @@ test('using renews for as long as its routine runs, and releases', async () => {
   ).rejects.toThrow('mine');
 });
 
-test('using tells its routine that the lock is lost', async () => {
+test('using aborts the signal when the lock is lost', async () => {
   const resource = fresh();
   const work = one.using([resource], 2_000, async (signal) => {
     await clients[0]?.set(resource, 'somebody else', 'PX', 60_000);
@@ -179,7 +179,7 @@ test('tolerates one of three servers being down, and lists the failed ones other
   expect([...(stats?.votesAgainst.keys() ?? [])]).toEqual(clients.slice(1));
 });
 
-test('db names the database that has the locks', async () => {
+test('db selects the database for the locks', async () => {
   const resource = fresh();
   const elsewhere = new Redlock([connect(servers[0] as RedisProcess)], { db: 5 });
   const lock = await elsewhere.acquire([resource], 60_000);
@@ -205,7 +205,9 @@ test('quit closes the clients and releases nothing', async () => {
   const leaving = new Redlock([connect(servers[0] as RedisProcess)]);
   await leaving.acquire([resource], 60_000);
   await leaving.quit();
-  await eventually(() => [...leaving.clients].every(({ status }) => status === 'end'), { what: 'the end' });
+  await eventually(() => [...leaving.clients].every(({ status }) => status === 'end'), {
+    what: 'the client to close',
+  });
   await refusal(one.acquire([resource], 60_000, NO_RETRY));
 });
 
@@ -257,7 +259,7 @@ test('using calls the overridden methods of a subclass', async () => {
   expect([...calls]).toEqual(['extend app:a', 'release app:a']);
 });
 
-test.each([{}, { db: 3 }])('nothing grows with the number of objects, with %o', async (settings) => {
+test.each([{}, { db: 3 }])('new objects add no keys, connections or listeners, with %o', async (settings) => {
   await using server = await startServer();
   const client = connect(server);
   const emitWarning = vi.spyOn(process, 'emitWarning');
