@@ -27,8 +27,9 @@ if ARGV[5] and ARGV[5] ~= '' then
   --! wake-waiters
   local holder, token = string.match(value, '^([^:]+):(%d+)$')
   -- The order matters: a server that is out of memory refuses a SET, but not after another write of the same script.
+  -- The SET cannot use KEEPTTL, since a PEXPIRE of 1 ms may delete the key.
   redis.call('pexpire', KEYS[1], ARGV[5])
-  redis.call('set', KEYS[1], placeholderId(holder, token) .. ':' .. token, 'keepttl')
+  redis.call('set', KEYS[1], placeholderId(holder, token) .. ':' .. token, 'px', ARGV[5])
   wakeWaiters(KEYS[3])
   return 'released'
 end
@@ -45,7 +46,7 @@ end
 --! offers
 --! hand-off
 local time = redis.call('time')
-local served, message = handOff(first, time[1] .. string.sub('00000' .. time[2], -6), nil, ARGV[4], ARGV[2])
+local served, message = handOff(first, time[1] .. string.sub('00000' .. time[2], -6), nil, ARGV[4] ~= '' and ARGV[4], ARGV[2])
 -- After a pop, the script may write even if the server is out of memory. The DEL comes last, so that the lock stays held if the reply is 'more'.
 if served == 'empty' or served == 'mute' then redis.call('del', KEYS[1]) end
 return message or (served == 'empty' and 'released' or served)
