@@ -16,6 +16,7 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   private readonly limits: CallLimits;
   private readonly quorum: Quorum;
   private isExpired = false;
+  private hasWon = false;
 
   constructor(
     { quorum, pendingCalls }: QuorumParts,
@@ -26,7 +27,7 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   ) {
     const deadlineAt = quorum.nodeDeadline(limits, ballot.ttlMs);
     const call = pendingCalls.begin(ballot.value, quorum.nodes.length);
-    const unwanted = () => call.ended || this.isExpired || limits.unwanted?.() === true;
+    const unwanted = () => call.ended || this.isExpired || (!this.hasWon && limits.unwanted?.() === true);
     this.limits = { deadlineAt, untimed: true, unwanted };
     this.quorum = quorum;
     this.deadlineAt = deadlineAt;
@@ -61,6 +62,11 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
 
   expired(): void {
     this.isExpired = true;
+  }
+
+  /** The remaining votes stay wanted until the release, so that a slow node gets the lease too. */
+  won(): void {
+    this.hasWon = true;
   }
 
   /**

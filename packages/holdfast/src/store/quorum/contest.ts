@@ -72,6 +72,7 @@ export async function contest<B extends Ballot, V>(
     releaseReserved = undefined;
     const outcome = rules.outcome(replies, ballot);
     if (outcome.kind === 'won') {
+      if (!limits.unwanted?.()) attempt.won();
       // Otherwise the next acquire could win a majority of nodes that do not know the limit yet.
       await rules.corrected?.(ballot);
       return rules.won(ballot, replies, startedAt);
