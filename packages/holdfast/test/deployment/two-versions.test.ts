@@ -117,6 +117,25 @@ function sharingWith(commit: string): void {
     await waiter.does('release', its);
   });
 
+  test("singleFlight waits for and excludes the released version's lock of the same name", async () => {
+    const its = { use: 'lock', where: 'one server', name: freshName('flight') };
+    const [holder, waiter] = both.released;
+    const [runner] = both.new;
+    const first = await holder.does<{ token: number }>('acquire', its);
+    const starting = runner.does<{ token: number }>('start flight', its);
+    await queued(its.name);
+    expect(await holder.does('release', its)).toBe('released');
+    const flight = await starting;
+    expect(flight.token).toBeGreaterThan(first.token);
+
+    expect(await holder.does('is it taken', its)).toBe(true);
+    const waiting = waiter.does<{ token: number }>('acquire', its);
+    await queued(its.name);
+    expect(await runner.does('finish flight', { ...its, value: 42 })).toBe(42);
+    expect((await waiting).token).toBeGreaterThan(flight.token);
+    expect(await waiter.does('release', its)).toBe('released');
+  });
+
   test.each(MOVING)(
     'a $use on $where that is handed to another process stays taken for the released version',
     async (moving) => {

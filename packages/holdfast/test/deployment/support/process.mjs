@@ -14,6 +14,7 @@ const clients = connections.map((one) => one.client);
 const on = { 'one server': new Holdfast(clients[0]), 'a quorum': new Holdfast(clients) };
 const counter = await connect('ioredis', ports[0]);
 const leases = new Map();
+const flights = new Map();
 let permits = [];
 
 const ORDERS = {
@@ -36,6 +37,22 @@ const ORDERS = {
     const ends = await Promise.all([1, 2, 3].map(() => wait().catch((error) => error.name)));
     await within.release();
     return ends;
+  },
+  /** Resolves when the function of `singleFlight` starts. It runs until 'finish flight'. */
+  'start flight': ({ where, name }) =>
+    new Promise((started, failed) => {
+      const run = (lease) =>
+        new Promise((finish) => {
+          flights.set(name, { finish, result });
+          started({ token: lease.fencingToken });
+        });
+      const result = on[where].singleFlight(name, run, { ttlMs: 60_000, waitMs: 60_000 });
+      result.catch(failed);
+    }),
+  'finish flight'({ name, value }) {
+    const { finish, result } = flights.get(name);
+    finish(value);
+    return result;
   },
   detach: async ({ name }) => leases.get(name).detach(),
   /** Returns the token, or the code of the error. */
