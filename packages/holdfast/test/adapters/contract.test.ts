@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { closedPort, eventually, type RedisProcess, startServer } from '../../../testkit/src/index.ts';
+import { seededRandom } from '../../../testkit/src/random.ts';
 import type { Client } from '../../src/clients/client.ts';
 import { glide } from '../suites/glide.ts';
 import { tierOf } from '../suites/tiers.ts';
@@ -148,16 +149,17 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
   test('converges on the wanted channels under subscription churn and disconnects', async () => {
     await using one = await opened();
     const { log, subscriber } = await listening(one);
+    const random = seededRandom(1);
     const wanted = new Set<string>();
     for (let step = 0; step < 150; step++) {
-      const channel = `churn${Math.floor(Math.random() * 8)}`;
+      const channel = `churn${Math.floor(random() * 8)}`;
       if (wanted.delete(channel)) void subscriber.unsubscribe(channel);
       else {
         wanted.add(channel);
         subscriber.subscribe(channel).catch(() => {}); // it may be unsubscribed before it is confirmed
       }
       if (step % 25 === 10) await server.command('CLIENT', 'KILL', 'TYPE', 'pubsub');
-      if (step % 7 === 0) await new Promise((resolve) => setTimeout(resolve, Math.random() * 40));
+      if (step % 7 === 0) await new Promise((resolve) => setTimeout(resolve, random() * 40));
     }
     wanted.add('last');
     await Promise.all([...wanted].map((channel) => subscriber.subscribe(channel)));

@@ -6,6 +6,7 @@
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { eventually, type TcpProxy } from '../../../testkit/src/index.ts';
+import { seededRandom } from '../../../testkit/src/random.ts';
 import { AcquireTimeoutError } from '../../src/index.ts';
 import { scripts } from '../../src/lua/generated-all.ts';
 import { monotonicClock } from '../../src/util/clock.ts';
@@ -59,11 +60,10 @@ it('a node whose votes are late is sent one release for each lease, not two', as
   third.delay({ downMs: 30 });
   const before = await calls();
   for (let i = 0; i < 5; i++) await (await far.holdfast.lock(name).acquire()).release();
-  // After two round trips, the node has run every command that an earlier reply has triggered.
-  for (let i = 0; i < 2; i++) await far.holdfast.inspect(name);
   third.delay({});
-  const [votes, releases, inspections] = [5, 5, 2];
-  expect((await calls()) - before).toBe(votes + releases + inspections);
+  await far.drain();
+  const [votes, releases] = [5, 5];
+  expect((await calls()) - before).toBe(votes + releases);
   await nodes.nothingLeft(name);
 });
 
@@ -192,11 +192,11 @@ describe('a caller that gives up', () => {
     const unknown = async () =>
       /errorstat_NOSCRIPT:count=(\d+)/.exec(String(await nodes.server(1).command('INFO', 'errorstats')))?.[1];
     for (const i of [0, 2]) await nodes.server(i).command('SET', name, 'foreign');
-    third.delay({ upMs: 80 });
+    third.silence('up');
     const before = await unknown();
     const abort = new AbortController();
     const waiting = failureOf(far.holdfast.lock(name).acquire({ signal: abort.signal }));
-    // The second node has voted yes; the third will refuse shortly.
+    // The second node has voted yes; the third's refusal will trigger the retraction.
     await eventually(
       async () => (await nodes.queues(name))[0] === 1 && Boolean((await nodes.values(name))[1]),
       { everyMs: 1 },
@@ -205,11 +205,11 @@ describe('a caller that gives up', () => {
     const load = others.map(({ body }) => ['SCRIPT', 'LOAD', body]);
     await nodes.server(1).pipeline([['SCRIPT', 'FLUSH'], ...load]);
     second.delay({ downMs: 100 });
+    third.heal();
     await eventually(async () => (await unknown()) !== before, { everyMs: 1 });
     abort.abort();
     expect((await waiting).error.name).toBe('AbortError');
     second.delay({});
-    third.delay({});
     for (const i of [0, 2]) await nodes.server(i).command('DEL', name);
     // The NOSCRIPT reply, then the script.
     await far.drain();
@@ -272,7 +272,8 @@ it('a grant to a waiter that has already released is released immediately', asyn
 
 it('waits, timeouts, tries and aborts leave nothing behind under random delays and script flushes', async () => {
   const peers = await Promise.all(Array.from({ length: 4 }, () => nodes.openFar(OPTIONS)));
-  const below = (n: number) => Math.floor(Math.random() * n);
+  const random = seededRandom(1);
+  const below = (n: number) => Math.floor(random() * n);
   let grants = 0;
   const act = async ({ holdfast, proxies }: Peer, round: string) => {
     const lock = holdfast.lock(round);

@@ -12,14 +12,13 @@ import { fenceKey, freshName, Nodes, type Peer } from './support/nodes.ts';
 const LONG = { ttlMs: 120_000 } as const;
 
 /** Renews until every node has the lease and no command is in flight. */
-async function heldEverywhere(nodes: Nodes, { holdfast }: Peer, lease: Lease): Promise<void> {
+async function heldEverywhere(nodes: Nodes, peer: Peer, lease: Lease): Promise<void> {
   const everywhere = async () => {
     expect(await lease.renew()).toBe('renewed');
     return (await nodes.values(lease.name)).every((value) => value === lease.holderId);
   };
   await eventually(everywhere, { what: 'all nodes have the lease' });
-  // After two round trips, a node has run every command that an earlier reply has triggered.
-  for (let i = 0; i < 2; i++) await holdfast.inspect(lease.name);
+  await peer.drain();
 }
 
 describe('nodes that keep their data', () => {

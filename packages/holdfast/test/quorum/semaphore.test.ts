@@ -1,5 +1,6 @@
 /** A semaphore over a quorum never has more holders than its limit, whatever the order of messages. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../testkit/src/random.ts';
 import type { SemaphoreLease } from '../../src/index.ts';
 import { FOREVER_MS } from '../suites/backend.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
@@ -39,9 +40,10 @@ describe('a semaphore over three nodes', () => {
     await nodes[Symbol.asyncDispose]();
   });
 
-  function shake(): void {
+  function randomizeDelays(seed: number): void {
+    const random = seededRandom(seed);
     for (const proxy of peers.flatMap(({ proxies }) => proxies))
-      proxy.delay({ upMs: Math.random() * 4, downMs: Math.random() * 4 });
+      proxy.delay({ upMs: random() * 4, downMs: random() * 4 });
   }
 
   it(`${ROUNDS} rounds of random delays with limit ${LIMIT} never admit ${LIMIT + 1}`, {
@@ -52,7 +54,7 @@ describe('a semaphore over three nodes', () => {
     const last = new Map<number, number>();
     const name = freshName('rounds');
     for (let round = 0; round < ROUNDS; round++) {
-      shake();
+      randomizeDelays(round);
       const held = new Held();
       const tries = Array.from({ length: TRIERS }, async (_, i) => {
         const peer = peers[i % peers.length] as Peer;
@@ -130,7 +132,7 @@ describe('a semaphore over three nodes', () => {
     tags: ['extended'],
     timeout: 300_000,
   }, async () => {
-    shake();
+    randomizeDelays(1);
     const name = freshName('waiting');
     const held = new Held();
     const one = async (i: number) => {

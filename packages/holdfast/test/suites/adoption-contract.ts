@@ -84,7 +84,8 @@ export function adoptionContract(
       expect(again.fencingToken).toBeGreaterThan(first.fencingToken);
       expect([await first.renew(), first.lost?.reason]).toEqual(['lost', 'lost']);
       expect(await again.renew()).toBe('renewed');
-      expect((await here.inspect(name)).holder?.pid).toBe(process.pid);
+      // The process info is written in the background.
+      await eventually(async () => expect((await here.inspect(name)).holder?.pid).toBe(process.pid));
       expect(await again.release()).toBe('released');
     });
 

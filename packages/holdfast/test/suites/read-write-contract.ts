@@ -1,6 +1,7 @@
 /** What a read-write lock has to do on every backend and with every client. */
 import { describe, expect, it } from 'vitest';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
+import { seededRandom } from '../../../testkit/src/random.ts';
 import {
   AcquireTimeoutError,
   ClosedError,
@@ -701,7 +702,8 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
         expect(['AcquireTimeoutError', 'TimeoutError']).toContain(error.name);
         return undefined;
       };
-      const hold = () => pause(Math.random() * 4);
+      const random = seededRandom(1);
+      const hold = () => pause(random() * 4);
       const read = async (lock: ReadWrite, i: number) => {
         const lease = await lock.read.acquire(impatient(i)).catch(expected);
         if (lease === undefined) return;
