@@ -82,7 +82,7 @@ function viaGlide({ GlideClusterClient }: NonNullable<typeof glide>): ClusterKin
   };
 }
 
-/** Nodes are reached by another name than the one they are called by. */
+/** Maps the address that a node announces to another host name. */
 const toLocalhost = (address: string) => ({ host: 'localhost', port: Number(address.split(':')[1]) });
 
 const KINDS: ClusterKind[] = [
@@ -132,7 +132,7 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
     };
   }
   const CHANNELS = ['wake:{a}', 'wake:{b}', 'wake:{c}', 'other:{a}'];
-  /** Refused while the nodes still talk about a failover; once it succeeds, it has been sent once. */
+  /** Retries while a failover is in progress. The message is published exactly once. */
   const publish = (channel: string, text: string) =>
     eventually(
       async () => {
@@ -197,7 +197,7 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
   // With GLIDE a subscription took more than five seconds to come back in one of ten runs: docs/adapters.md says so.
   const inTime = test.skipIf(name === 'GLIDE');
   inTime(
-    'keeps sharded subscriptions through a migration, a planned fail-over and the end of a master',
+    'keeps sharded subscriptions through a slot migration, a manual failover and a master crash',
     async () => {
       await using one = await opened();
       await using listener = await listening(one.client);
@@ -229,7 +229,7 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
       if (!replica) throw new Error('no replica');
       await cluster.failover(replica);
       await eventually(async () => (await cluster.nodeForSlot(slot)) === replica);
-      await eventually(() => log.resubscribed > told); // within 5 s; it may be at the replica, which hears all
+      await eventually(() => log.resubscribed > told); // possibly on the replica, which also receives every message
 
       await expectEachOnce('failed over');
 

@@ -45,7 +45,7 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
   const pubsubConnections = async () =>
     String(await server.command('CLIENT', 'LIST', 'TYPE', 'pubsub')).split('\n').length - 1;
 
-  test('puts the keys where the client itself finds them, and returns strings', async () => {
+  test('uses the keyPrefix and database of the client, and returns strings', async () => {
     await server.command('FLUSHALL');
     const keyPrefix = prefixes ? 'app:' : '';
     await using one = await opened({ db: 3, ...(prefixes && { keyPrefix }) });
@@ -116,13 +116,13 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
     await subscriber.close();
   });
 
-  test('is subscribed again after two lost connections within half a second', async () => {
+  test('resubscribes after two disconnects in quick succession', async () => {
     await using one = await opened();
     const { log, subscriber } = await listening(one, 'a', 'b');
     await server.command('CLIENT', 'KILL', 'TYPE', 'pubsub');
     await eventually(async () => (await pubsubConnections()) > 0, { everyMs: 2 });
     await server.command('CLIENT', 'KILL', 'TYPE', 'pubsub');
-    // GLIDE's old connection may come back by itself and listen for a moment, before it is told to leave: then another one follows.
+    // GLIDE's old connection may reconnect and resubscribe briefly before it is closed and replaced.
     let told = 0;
     const inPlace = async () => {
       const before = told;
@@ -215,7 +215,7 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
     one.client.detach();
   });
 
-  test('comes back after the server was down, and counts the lost connection', async () => {
+  test('recovers after a server restart, and counts the disconnect', async () => {
     await using one = await opened();
     await one.client.send({ name: 'PING', keys: [] });
     const { log, subscriber } = await listening(one, 'c');

@@ -41,7 +41,7 @@ for (const [name, openTo] of Object.entries(LINKS))
     const pulse = { pingEveryMs: 100, timeoutMs: 1_000 };
     const subscriber = new Subscriptions({ open: openTo(proxy.port), pulse }, events);
     await subscriber.subscribe('c');
-    // Answered pings keep the connection for longer than one of them may take.
+    // Successful pings keep the connection open beyond the ping timeout.
     for (let pings = 0; pings <= pulse.timeoutMs / pulse.pingEveryMs; pings++) {
       const { downBytes } = proxy.stats;
       await eventually(() => proxy.stats.downBytes > downBytes, { what: 'a ping is answered' });

@@ -39,7 +39,7 @@ export interface Opened {
 export interface Kind {
   name: string;
   prefixes: boolean;
-  /** Without waiting for a connection, where the client can. */
+  /** Does not wait for a connection, if the client allows that. */
   open(wish: Wish): Opened | Promise<Opened>;
   connect?(raw: object): Promise<unknown>;
 }
@@ -165,7 +165,7 @@ export const KINDS: Kind[] = [
   ...(glide ? [viaGlide(glide)] : []),
 ];
 
-/** What a subscriber told, and promises for what it is going to tell. */
+/** Records a subscriber's events. */
 export function recorder() {
   const messages: string[] = [];
   const dropped: string[] = [];

@@ -41,7 +41,7 @@ describe('recogniseClient', () => {
     spiedOn.detach();
   });
 
-  test.runIf(glide)('GLIDE, alone and for a cluster', async () => {
+  test.runIf(glide)('GLIDE, standalone and cluster', async () => {
     const options = { addresses: [{ host: 'db.example' }], lazyConnect: true, useTLS: true };
     const alone = await glide?.GlideClient.createClient(options);
     const cluster = await glide?.GlideClusterClient.createClient(options);
@@ -59,7 +59,7 @@ describe('recogniseClient', () => {
     ['a URL', new URL('redis://:secret@localhost'), /it is a URL; create a client/],
     ['a forgotten await', Promise.resolve(), /it is a promise; await it first/],
     ['a number', 6379, /it is a number/],
-    ['a list, where one is wanted', [new Redis(lazy)], /it is a nested array; pass/],
+    ['an array instead of a client', [new Redis(lazy)], /it is a nested array; pass/],
     ['a class', Redis, /it is a class or function \(Redis\); create an instance first, then pass /],
     ['a library', redis6, /it is the library/],
     [
@@ -101,7 +101,7 @@ describe('recogniseClient', () => {
     client.detach();
   });
 
-  test('knows where a client connects', () => {
+  test('reports the endpoint of a client', () => {
     expect(fromIoredis(new Redis('rediss://db.example:6380', lazy)).endpoint).toEqual({
       host: 'db.example',
       port: 6380,

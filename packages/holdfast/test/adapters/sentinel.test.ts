@@ -43,7 +43,7 @@ function nodeRedis(library: unknown, RESP: 2 | 3, keyPrefix?: string) {
   };
 }
 
-// At the same time: they wait for the failover.
+// Concurrent, since they mostly wait for the failover.
 describe.concurrent.each([
   { name: 'ioredis 5', open: ioredis(Redis5), keyPrefix: 'app:' },
   { name: 'ioredis 6', open: ioredis(Redis6), keyPrefix: 'app:' },

@@ -1,6 +1,6 @@
 /**
- * A connection dies in the turn in which commands were sent. node-redis 5 then writes them to the dead socket, but waits for their replies on the
- * next connection, where all replies go to the command before their own.
+ * A connection dies in the tick in which commands were sent. node-redis 5 then writes them to the dead socket, but waits for their replies on the
+ * next connection, where each reply is matched to an earlier command.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
@@ -41,7 +41,7 @@ for (const [name, make] of CLIENTS)
       await server?.shutdown();
     });
 
-    it('mixes up no replies', async () => {
+    it('matches each reply to its command', async () => {
       const raw = make(server.port);
       raw.on('error', () => {});
       await raw.connect();
@@ -61,14 +61,14 @@ for (const [name, make] of CLIENTS)
     });
   });
 
-/** Its own reply, or none: the connection was lost. */
+/** Expects the command's own reply or a connection error. */
 async function echo(client: Client, text: string): Promise<void> {
   const reply = await client.send({ name: 'ECHO', head: [text], keys: [] }).catch((error: Error) => error);
   if (reply instanceof Error) expect(reply.message).toMatch(/abort|closed|ECONNRESET/i);
   else expect(reply).toBe(text);
 }
 
-/** Runs `what` where sockets are read, as when the news of the death arrives there. */
+/** Runs `what` in the event loop's poll phase, where a connection reset would be reported. */
 async function inATurn<T>(port: number, what: () => T): Promise<T> {
   const other = connect(port, '127.0.0.1');
   await once(other, 'connect');

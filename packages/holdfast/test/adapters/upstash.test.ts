@@ -87,7 +87,7 @@ test.each(PRIMITIVES)('a $kind is released if its cancellation overtakes the acq
   expect(await of(holdfast, name).tryAcquire()).toBeDefined();
 });
 
-test("an aborted client's made-up reply is not believed", async () => {
+test('the synthetic reply of an aborted client is not trusted', async () => {
   const controller = new AbortController();
   await using holdfast = open(bridge.client({ signal: controller.signal }));
   const name = fresh('aborted');

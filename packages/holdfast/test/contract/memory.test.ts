@@ -8,7 +8,7 @@ contract('in memory', async () => {
 });
 
 test('in memory a waiter that polls while its grant is in flight keeps the lock', async () => {
-  // A waiter asks as soon as it listens, which is a few microtasks after it has joined the queue.
+  // A waiter polls as soon as it has subscribed, a few microtasks after joining the queue.
   for (let microtasks = 0; microtasks < 30; microtasks++) {
     const server = new MemoryServer();
     await using holder = Holdfast.inMemory({ server });
@@ -18,7 +18,7 @@ test('in memory a waiter that polls while its grant is in flight keeps the lock'
     for (let i = 0; i < microtasks; i++) await null;
     await held.release();
     const lease = await waiting;
-    // By then the message of the grant has arrived, too.
+    // Lets the grant message arrive.
     await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
     expect(await holder.lock('a').tryAcquire(), `released after ${microtasks} microtasks`).toBeUndefined();
     expect(await lease.release()).toBe('released');

@@ -1,5 +1,5 @@
 /**
- * Each client as its users may have set it up.
+ * The contract with common client options.
  *
  * @module-tag extended
  */
@@ -26,7 +26,7 @@ const VARIANTS: readonly (readonly [ClientName, string, object])[] = [
 ];
 
 const server = sharedServer();
-// To a read-write lock only the keys' names can matter; all of its contract everywhere takes minutes.
+// Only key prefixes can affect a read-write lock, and running its contract for every variant takes minutes.
 for (const [name, what, options] of VARIANTS)
   contract(`${name}: ${what}`, () => serverBackend(name, server(), options), undefined, {
     readsAndWrites: 'keyPrefix' in options,

@@ -1,5 +1,5 @@
 /**
- * The contract on every server version that can be had here: the machine's own (in the other files), and those that
+ * The contract on every available server version: the installed one (in the other files), and those that
  * HOLDFAST_TEST_SERVERS names (`all` for Debian's newer suites).
  *
  * @module-tag extended
@@ -13,7 +13,7 @@ const { servers, missing } = await listServers();
 
 for (const { what, why } of missing) it.skip(`NOT RUN: ${what}: ${why}`, () => {});
 
-it('says which servers ran', () => {
+it('reports which servers were tested', () => {
   console.info(`\nServers: ${servers.map(({ label }) => label).join(', ')}; Node ${process.version}\n`);
   expect(servers.length).toBeGreaterThan(0);
 });

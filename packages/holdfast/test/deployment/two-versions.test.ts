@@ -22,7 +22,7 @@ const CASES = [
   ...ON_ONE_SERVER.map((use) => ({ use, where: 'one server' })),
   ...OVER_A_QUORUM.map((use) => ({ use, where: 'a quorum' })),
 ];
-/** What only the new version can do with them, the released one has to bear. */
+/** Cases in which the released version must tolerate features of the new one. */
 const MOVING = CASES.filter(({ use }) => ['lock', 'semaphore', 'read-write lock'].includes(use));
 
 let names = 0;
@@ -62,7 +62,7 @@ function sharingWith(commit: string): void {
       await waiter.does('release', its);
     });
 
-    test('and it is never given out twice', async () => {
+    test('contention never exceeds its capacity', async () => {
       const its = { ...shared, name: freshName('contended'), workers: 3, rounds: 12 };
       const faults = await Promise.all(both.all.map((program) => program.does<string[]>('contend', its)));
       expect(faults.flat()).toEqual([]);
@@ -154,7 +154,7 @@ function sharingWith(commit: string): void {
       await worker.does('release', its);
       const last = await waiting;
       expect([adopted.token > first.token, last.token > adopted.token]).toEqual([true, true]);
-      // The queue delivers once more, now that the released version has it.
+      // A job queue redelivers the text while the released version holds the lock.
       expect(await worker.does('adopt', { ...its, text })).toBe('HOLDFAST_NOT_ADOPTED');
       await isTaken();
       expect(await waiter.does('release', its)).toBe('released');
@@ -162,7 +162,7 @@ function sharingWith(commit: string): void {
   );
 
   test.each(['one server', 'a quorum'])(
-    'a limit with a version counts for the released version, too, on %s',
+    'a versioned limit also applies to the released version on %s',
     async (where) => {
       const its = { where, name: freshName('limited') };
       const [old, young] = [both.released[0], both.new[0]];
@@ -200,7 +200,7 @@ function sharingWith(commit: string): void {
     },
   );
 
-  test('and their programs end by themselves', async () => {
+  test('all processes exit cleanly after close', async () => {
     for (const { worker } of both.all) worker.send({ order: 'end' });
     for (const { worker } of both.all) expect(await worker.exited).toEqual({ code: 0, signal: null });
   });

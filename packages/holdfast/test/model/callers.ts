@@ -1,4 +1,4 @@
-/** Makes the calls of a scenario through the public API. It judges nothing. */
+/** Makes the calls of a scenario through the public API, without checking the results. */
 
 import type { AcquireOptions, Lease, LeaseSet, UpgradeableLease } from '../../src/index.ts';
 import type { Attempt, Hold } from './history.ts';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { Nodes } from './support/nodes.ts';
 
-it('does not call a lease gone while a silent node may have its majority', async () => {
+it('does not report a lease as gone while an unreachable node may complete its majority', async () => {
   await using nodes = await Nodes.start(3);
   await using one = await nodes.open({ ttlMs: 600_000 });
   const lease = await one.holdfast.lock('job').acquire();

@@ -23,10 +23,10 @@ describe('an invalid list of clients', () => {
   const closed = () => new Redis({ lazyConnect: true });
 
   it.each<[string, RegExp, () => unknown[]]>([
-    ['an empty one', /the list is empty; pass clients .*of 3 or 5/, () => []],
-    ['one with something else in it', /entry 2: it is a string/, () => [closed(), 'redis://x']],
-    ['one with a hole', /entry 3: it is undefined/, () => [closed(), closed(), undefined]],
-    ['a list in the list', /entry 2: it is a nested array/, () => [closed(), [closed()]]],
+    ['an empty list', /the list is empty; pass clients .*of 3 or 5/, () => []],
+    ['a list with a non-client', /entry 2: it is a string/, () => [closed(), 'redis://x']],
+    ['a list with a hole', /entry 3: it is undefined/, () => [closed(), closed(), undefined]],
+    ['a nested list', /entry 2: it is a nested array/, () => [closed(), [closed()]]],
   ])('%s is refused by the constructor', (_, message, list) => {
     expect(() => new Holdfast(list())).toThrow(message);
     expect(() => new Holdfast(list())).toThrow(TypeError);

@@ -12,9 +12,9 @@ interface Reply {
 }
 
 const DEADLINE_MS = 100;
-/** What had arrived by then is read first; a fake `setImmediate` takes a millisecond. */
+/** Pending replies are read before the timeout, and a fake `setImmediate` takes a millisecond. */
 const PAST_IT_MS = DEADLINE_MS + 1;
-/** More than any grace: twice what the others took, at least 5 ms. */
+/** Longer than any grace period, which is twice the other nodes' latency and at least 5 ms. */
 const LONG_MS = 50;
 
 let nodes: QuorumNode[];
@@ -72,7 +72,7 @@ describe('silent nodes', () => {
     expect(decision).toHaveLength(3);
   });
 
-  it('are waited for when they are needed for a majority, though they fell silent only meanwhile', async () => {
+  it('are waited for if a majority needs them, even if they fell silent during the broadcast', async () => {
     send();
     // Another call had no reply from these two; this one may well get its own.
     silent(1, 2);

@@ -1,6 +1,6 @@
 /**
- * The wall clock of one node of three is wrong: a minority, so nothing depends on it. (One that steps forward under a lease is another
- * matter: what expires at once there is a node that forgets, see restarting.test.ts.)
+ * Clock skew on one node of three is harmless, since it is a minority. (A clock that jumps forward during a lease expires
+ * its keys, which amounts to data loss: see restarting.test.ts.)
  *
  * @module-tag extended
  */

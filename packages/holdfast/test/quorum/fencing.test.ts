@@ -1,4 +1,4 @@
-/** Why a lease has a token: a holder that was stopped for too long writes after its successor, and the resource refuses it. */
+/** Fencing: a holder that was paused beyond its ttl writes after its successor, and the resource rejects the write. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { freshName, Nodes } from './support/nodes.ts';
 const TTL_MS = 500;
 type Message = Shown & { readonly n: number };
 
-it('the late write of a holder that was stopped is refused by its token', async () => {
+it('the stale write of a paused holder is rejected by its fencing token', async () => {
   await using nodes = await Nodes.start(3);
   await using other = await nodes.open();
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-fencing-'));
@@ -28,7 +28,7 @@ it('the late write of a holder that was stopped is refused by its token', async 
   const resource = new FencedResource();
   const entered = await holder.waitFor<Message>(({ what }) => what === 'enter');
   resource.take(entered);
-  // It holds, and is about to write: until the resource has answered it does nothing else.
+  // It holds the lock, and blocks on the resource's reply before its next write.
   holder.stop();
   const next = await other.holdfast.lock(name).acquire({ waitMs: 10_000 });
   resource.take({ id: 'next', name, what: 'enter', slots: [[0, next.fencingToken]] });

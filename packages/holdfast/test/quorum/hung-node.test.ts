@@ -61,7 +61,7 @@ for (const how of Object.keys(HOW))
       expect(median(times)).toBeLessThan(10 * before + 30);
     });
 
-    it('two contenders settle, and neither waits for the node again and again', async () => {
+    it('two contenders make progress without repeatedly waiting for the node', async () => {
       const name = freshName();
       HOW[how]?.(1);
       const both = await Promise.all([turns(one(), name), turns(two(), name)]);
@@ -108,7 +108,7 @@ for (const how of Object.keys(HOW))
     });
   });
 
-it('a process that starts meanwhile is not held up either', async () => {
+it('a process that starts while a node hangs is not delayed', async () => {
   nodes.server(1).stop();
   const name = freshName();
   await using late = await openQuorum(nodes.servers);

@@ -40,7 +40,7 @@ afterAll(async () => {
 });
 
 const forgetScripts = () => nodes.server(2).command('SCRIPT', 'FLUSH');
-/** Makes the third node forget all scripts but one. */
+/** Leaves every script but the vote in the third node's cache. */
 const forgetVotes = async () => {
   const others = Object.values(scripts).filter((script) => script !== scripts.vote);
   await nodes

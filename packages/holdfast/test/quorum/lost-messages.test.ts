@@ -34,8 +34,8 @@ afterAll(async () => {
 });
 
 describe.each([
-  ['for ever', 'drop'],
-  ['for a while', 'hold'],
+  ['permanently', 'drop'],
+  ['temporarily', 'hold'],
 ] as const)('lost %s', (_, how) => {
   for (const lost of COMBINATIONS)
     it.concurrent(`at the three nodes: ${lost.join(', ')}`, extendedUnless(isQuick(lost)), async () => {

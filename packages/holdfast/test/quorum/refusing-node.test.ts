@@ -49,7 +49,7 @@ describe.each(['OOM', 'WRONGTYPE'] as const)('with %s', (what) => {
     await nodes.nothingLeft(name);
   });
 
-  it('a waiter waits, and gets it from the release', async () => {
+  it('a waiter is queued, and the release hands the lock to it', async () => {
     const name = freshName();
     await refuse(what, name);
     const held = await near.holdfast.lock(name, { ttlMs: 60_000 }).acquire();
@@ -77,7 +77,7 @@ describe.each(['OOM', 'WRONGTYPE'] as const)('with %s', (what) => {
     await nodes.nothingLeft(name);
   });
 
-  it('the release of a lease that has ended says "expired"', async () => {
+  it('releasing an expired lease returns "expired"', async () => {
     const name = freshName();
     const lease = await far.holdfast.lock(name, { ttlMs: 50, renew: false }).acquire();
     await eventually(() => lease.lost?.reason === 'expired');

@@ -71,10 +71,10 @@ describe('nodes that keep their data', () => {
 
 describe('nodes that lose their data', () => {
   it.each([
-    ['name another limit', { limit: 5 }, true],
-    ['name another limit, and come after both', { limit: 5 }, false],
-    ['name none', undefined, true],
-    ['name none, and come after both', undefined, false],
+    ['pass another limit', { limit: 5 }, true],
+    ['pass another limit, and start after both restarts', { limit: 5 }, false],
+    ['pass no limit', undefined, true],
+    ['pass no limit, and start after both restarts', undefined, false],
   ])('take a semaphore’s limit from the others, even if programs %s', async (_, options, between) => {
     await using nodes = await Nodes.start(3);
     await using one = await nodes.open(LONG);

@@ -72,7 +72,7 @@ describe('a stress test on three nodes', () => {
     await using nodes = await Nodes.start(3);
     const wanted = [
       /storm:\w: 2 permits of 1 are held/,
-      /a later grant has a lower token|work of two leases is mixed/,
+      /a later grant has a lower token|writes of two leases are interleaved/,
     ];
     const seen = new Set<string>();
     const missing = () => wanted.filter((one) => !one.test([...seen].join('\n')));

@@ -45,7 +45,7 @@ for (const count of [2, 3, 4])
       expect(times.at(-1)).toBeLessThan(1_500);
     });
 
-    it(`${PEERS} that take it ${TURNS_EACH} times each are all served, one at a time`, async () => {
+    it(`${PEERS} callers that acquire ${TURNS_EACH} times each are all served, one at a time`, async () => {
       const name = freshName('turns');
       const tokens: number[] = [];
       let holders = 0;

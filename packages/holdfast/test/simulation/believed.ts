@@ -1,11 +1,11 @@
-/** Who holds what by its own belief: from the moment its acquire resolved until it calls release, is told that it is lost, or its validity ends. */
+/** Holds as their holders see them: from when acquire resolves until release is called, a loss is reported, or the validity ends. */
 import type { Owner, VirtualTime } from './virtual-time.ts';
 
-/** A part of a hold: so much of one thing. */
+/** Part of a hold: a weight on one resource. */
 export interface Claim {
   readonly of: string;
   readonly weight: number;
-  /** Increases with every grant of that thing; a part that has none of its own omits it. */
+  /** Increases with every grant of the resource. Omitted if the claim has no token of its own. */
   readonly fencingToken?: number;
 }
 
@@ -13,16 +13,16 @@ export interface Hold {
   readonly owner: Owner;
   claims: readonly Claim[];
   readonly remainingMs: () => number;
-  /** Of a process that is paused: it cannot be asked. */
+  /** Set while the process is paused and cannot be queried. */
   frozenUntil?: number;
   /** Released by an operator, which its holder may not know yet. */
   isForced?: boolean;
 }
 
-/** How things stood when somebody asked. */
+/** A snapshot from the start of a request. */
 export interface Asked {
   readonly at: number;
-  /** Of each thing the highest token that had been given. */
+  /** The highest token issued for each resource. */
   readonly tokens: ReadonlyMap<string, number>;
 }
 
@@ -30,7 +30,7 @@ interface Capacity {
   readonly of: string;
   readonly capacity: number;
   isSet: boolean;
-  /** Whoever asked later does not get anything by it. */
+  /** Does not apply to requests made after this time. */
   until: number;
 }
 
@@ -39,13 +39,13 @@ export class Believed {
   private readonly holds = new Set<Hold>();
   private readonly highest = new Map<string, number>();
   private readonly waiting = new Set<object>();
-  /** Somebody waits, and nobody holds. */
+  /** Since when there have been waiters but no holder. */
   private idleSince = 0;
   longestIdleMs = 0;
 
   private readonly capacities: Capacity[];
 
-  /** @param capacities how much there is of each thing; of all others 1 */
+  /** @param capacities the capacity of each resource; default 1 */
   constructor(
     private readonly time: VirtualTime,
     capacities: Readonly<Record<string, number>>,
@@ -55,12 +55,12 @@ export class Believed {
     }));
   }
 
-  /** Every token that is given to somebody who asks from now on has to be greater. */
+  /** Any request from now on must get a greater token than those in this snapshot. */
   asked(): Asked {
     return { at: this.time.now, tokens: new Map(this.highest) };
   }
 
-  /** There will be so much of it. Returns how that is done; until then it may be as before. */
+  /** Starts a capacity change. The old capacity may apply until the returned function is called. */
   limit(of: string, capacity: number): () => void {
     const before = this.capacities.filter((other) => other.of === of && other.isSet);
     const one = { of, capacity, isSet: false, until: Number.POSITIVE_INFINITY };
@@ -71,7 +71,7 @@ export class Believed {
     };
   }
 
-  /** Somebody's lease is taken away. */
+  /** Picks a lease to force-release. */
   force(random: () => number): Claim | undefined {
     const holds = [...this.holds];
     const hold = holds[Math.floor(random() * holds.length)];
@@ -81,7 +81,7 @@ export class Believed {
     return hold.claims.find(({ fencingToken }) => fencingToken !== undefined);
   }
 
-  /** Returns how that ends. */
+  /** Registers a waiter. Returns a function that removes it. */
   wait(): () => void {
     const one = {};
     if (this.waiting.size === 0) this.idleSince = Math.max(this.idleSince, this.time.now);
@@ -96,7 +96,7 @@ export class Believed {
     this.holds.add(hold);
   }
 
-  /** It has less from now on. */
+  /** Reduces the claims of a hold. */
   change(hold: Hold, claims: readonly Claim[]): void {
     hold.claims = claims;
     this.idleSince = this.time.now;
@@ -106,7 +106,7 @@ export class Believed {
     if (this.holds.delete(hold)) this.idleSince = this.time.now;
   }
 
-  /** What it believes then stays what it believed. */
+  /** Freezes the process's view of its holds. */
   pause(owner: Owner): void {
     for (const hold of this.holds)
       if (hold.owner === owner) hold.frozenUntil = this.time.now + hold.remainingMs();
@@ -121,7 +121,7 @@ export class Believed {
         `${held} of ${capacity} of ${of} held at ${this.time.now}: ${claims.map((one) => one.fencingToken)} and ${fencingToken}`,
       );
     if (fencingToken === undefined) return;
-    // What one has alone is given to one after the other, whoever asked first.
+    // Exclusive grants are sequential, so their tokens increase regardless of request order.
     const before = (capacity === weight ? this.highest : asked.tokens).get(of) ?? 0;
     if (fencingToken <= before) this.violations.push(`${of}: token ${fencingToken} after ${before}`);
     this.highest.set(of, Math.max(this.highest.get(of) ?? 0, fencingToken));

@@ -1,4 +1,4 @@
-/** A connection of one process to the model of a server, with a network between them: slow, silent and broken by turns. */
+/** A simulated connection from one process to the model server, with delays, partitions and disconnects. */
 import type { Client, Command, Subscriber, SubscriberEvents } from '../../src/index.ts';
 import { scripts } from '../../src/lua/generated-all.ts';
 import type { ModelServer, Reply } from './server/model-server.ts';
@@ -8,11 +8,11 @@ export interface Network {
   readonly time: VirtualTime;
   readonly server: ModelServer;
   readonly random: () => number;
-  /** For whoever looks at one run. */
+  /** For debugging a single run. */
   readonly log: (text: () => string) => void;
 }
 
-/** One direction and the other, in order; whatever was in flight when the line broke is lost, or has just got through. */
+/** Delivers in order in both directions. Data in flight at a disconnect may or may not arrive. */
 class Line {
   private epoch = 0;
   private up = 0;
@@ -45,7 +45,7 @@ class Line {
     this.silentUntil = this.network.time.now + ms;
   }
 
-  /** `after` runs when it is up again. */
+  /** `after` runs on reconnect. */
   cut(after: () => void, forMs = this.network.random() * 100): void {
     const { time } = this.network;
     this.epoch++;
@@ -78,7 +78,7 @@ export class Connection implements Client {
   private readonly unanswered = new Set<Sent>();
   private isUp = true;
 
-  /** @param resends as ioredis does what was in flight; otherwise it is rejected, as by node-redis */
+  /** @param resends whether in-flight commands are resent, as by ioredis, or rejected, as by node-redis */
   constructor(
     private readonly network: Network,
     private readonly owner: Owner,
@@ -112,7 +112,7 @@ export class Connection implements Client {
     this.line.silence(ms);
   }
 
-  /** For so long nobody can be told anything: there is no subscriber connection, and no new one. */
+  /** Drops the subscriber connection and blocks new ones for `ms`. */
   deafen(ms: number): void {
     this.deafUntil = this.network.time.now + ms;
     for (const ear of this.ears) ear.cut(ms);
@@ -164,14 +164,14 @@ const SCRIPTS = new Map<string | undefined, string>(
   ]),
 );
 
-/** For people: a script by its name. */
+/** Formats a command for the log, showing scripts by name. */
 function told(name: string, [first, ...rest]: readonly string[]): string {
   return `${SCRIPTS.get(first) ?? `${name} ${first}`} ${rest}`;
 }
 
 interface Channel {
   stop: () => void;
-  /** Who waits for the server's word that it listens. */
+  /** Callbacks waiting for the server to confirm the subscription. */
   readonly unconfirmed: (() => void)[];
 }
 
@@ -181,7 +181,7 @@ export class Ear implements Subscriber {
   private readonly channels = new Map<string, Channel>();
   private isClosed = false;
   private isUp = true;
-  /** How often it broke. */
+  /** The number of disconnects. */
   private cuts = 0;
 
   constructor(
@@ -212,7 +212,7 @@ export class Ear implements Subscriber {
     this.line.silence(ms);
   }
 
-  /** For a moment the server still counts it as listening: what it publishes then is lost. */
+  /** The server briefly still counts it as subscribed, and messages published meanwhile are lost. */
   cut(forMs?: number): void {
     if (!this.isUp) return;
     this.isUp = false;
@@ -230,7 +230,7 @@ export class Ear implements Subscriber {
     }, forMs);
   }
 
-  /** The process is gone: its sockets are closed by the system. */
+  /** Simulates the OS closing the sockets of a dead process. */
   hangUp(): void {
     for (const { stop } of this.channels.values()) stop();
   }

@@ -1,4 +1,4 @@
-/** What is contended for, and how. */
+/** The primitives under test, and their workloads. */
 import type {
   AcquireOptions,
   AllPart,
@@ -20,20 +20,20 @@ interface Contended<L> {
   tryAcquire(options: AcquireOptions): Promise<L | undefined>;
 }
 
-/** What a holder can do besides. */
+/** Actions available to a holder. */
 export interface Stage {
   readonly random: () => number;
-  /** For as long as its work takes. */
+  /** Simulates work. */
   rest(): Promise<void>;
-  /** From now on it has less. */
+  /** Reduces its claims. */
   becomes(claims: readonly Claim[]): void;
-  /** Asks for more, and believes to have that when it is told so. False when it did not get it. */
+  /** Requests more, and records the new claims once granted. Returns false if the request fails. */
   more(ask: (options: { waitMs: number }) => Promise<void>, claims: () => readonly Claim[]): Promise<boolean>;
-  /** Contends for something else meanwhile. */
+  /** Makes a nested acquire. */
   within(way: Way): Promise<void>;
 }
 
-/** How a contender asks, what it then believes to have, and what it does with it. */
+/** How a contender acquires, what it then claims, and what it does with the lease. */
 export interface Way<L = AnyLease> {
   open(holdfast: Holdfast, ttlMs: number): Contended<L>;
   claims(lease: L): readonly Claim[];
@@ -42,18 +42,18 @@ export interface Way<L = AnyLease> {
 
 export interface Contest {
   readonly servers?: number;
-  /** The server's clock stands still for so long, and then jumps: tokens may not grow by it alone. */
+  /** The resolution of the server's clock. Tokens must increase even between its ticks. */
   readonly clockStepMs?: number;
-  /** How much there is of each thing; of all others 1. */
+  /** The capacity of each resource; default 1. */
   readonly capacities?: Readonly<Record<string, number>>;
   readonly ways: readonly Way[];
   /** A semaphore whose limit is changed meanwhile. */
   readonly limited?: string;
-  /** Of whoever has that token. */
+  /** Force-releases the lease with that token. */
   forceRelease(holdfast: Holdfast, fencingToken: number, name: string): Promise<unknown>;
-  /** A script, a piece of it, and what stands there when it is wrong: the run has to find that. Other scripts with the same piece are wrong, too. */
+  /** A mutation that the run must detect: a script, a fragment and its replacement. It applies to all scripts with that fragment. */
   readonly control: readonly [script: keyof typeof scripts, right: string, wrong: string];
-  /** The errors with which a wait may end although it was meant to last. */
+  /** Errors that may end even a long wait. */
   readonly endings?: readonly string[];
 }
 
@@ -69,7 +69,7 @@ const LOCK = {
   forceRelease: (one, fencingToken) => one.lock(NAME).forceRelease(fencingToken),
 } satisfies Omit<Contest, 'control'>;
 
-/** Each write finds that of an older lease, or its own, and is done once. */
+/** Each write runs once, and follows a write of the same or an older lease. */
 const writes: Way<Lease> = {
   open: (one, ttlMs) => one.lock(NAME, { ttlMs }),
   claims: whole(),
@@ -91,7 +91,7 @@ const writes: Way<Lease> = {
   },
 };
 
-/** Each slot is a thing of its own, with its own tokens. */
+/** Each slot is a separate resource with its own tokens. */
 const slotsOf = ({ permits, slots }: SemaphoreLease): readonly Claim[] => [
   { of: NAME, weight: permits },
   ...slots.map(({ slot, fencingToken }) => ({ of: `slot ${slot}`, weight: 1, fencingToken })),
@@ -112,11 +112,11 @@ const SEMAPHORE = {
   capacities: { [NAME]: LIMIT },
   limited: NAME,
   forceRelease: (one: Holdfast, fencingToken: number) => one.semaphore(NAME).forceRelease(fencingToken),
-  // More was wanted than there may be now.
+  // A request may exceed a lowered limit.
   endings: ['RangeError'],
 };
 
-/** One upgradeable lease goes with readers, and not with another one; a writer with nobody. */
+/** An upgradeable lease is compatible with readers only; a writer is exclusive. */
 const [READ, UPGRADEABLE, WRITE] = [1, 100, 199];
 
 const reader: Way = { open: (one, ttlMs) => one.readWrite(NAME, { ttlMs }).read, claims: whole(READ) };
@@ -148,7 +148,7 @@ const upgrader: Way<UpgradeableLease> = {
   },
 };
 
-/** Enters twice, and leaves once: it still has it. */
+/** Acquires twice and releases once, so it still holds the lock. */
 const again: Way<Lease> = {
   open: (one, ttlMs) => {
     const lock = one.lock('a', { ttlMs, reentrant: true });
@@ -185,7 +185,7 @@ const single = (name: string, inner?: string): Way<Lease> => ({
   },
 });
 
-/** The same by callers who have it one after the other while their process does. */
+/** The same workload with `localTurns`: callers take turns under their process's lease. */
 const inTurns = (way: Way<Lease>): Way<Lease> => ({
   ...way,
   open: (one, ttlMs) => one.lock(NAME, { ttlMs, localTurns: true }),
@@ -201,9 +201,9 @@ export const CONTESTS = {
     ...LOCK,
     clockStepMs: 4,
     ways: [...[writes, ...LOCK.ways].map(inTurns), inTurns(writes), ...LOCK.ways],
-    // Who takes it from a process takes it from all of its callers.
+    // A forced release would evict all callers of the process.
     forceRelease: async () => {},
-    // No tokens are kept for the turns after the first.
+    // Reserves no tokens for the turns after the first.
     control: [
       'turnsRenew',
       "keepToken(string.format('%.0f', first + ARGV[3] - 1), member or 'queued', member)",
@@ -246,7 +246,7 @@ export const CONTESTS = {
       together((one) => ['b', 'c', { semaphore: one.semaphore('seats', { limit: 2 }), permits: 2 }]),
       together((one) => ['c', one.semaphore('seats', { limit: 2 })]),
       single('b'),
-      // Each alone is right; together they lock each other out.
+      // Each is safe alone; together they deadlock.
       single('a', 'c'),
       single('c', 'a'),
     ],

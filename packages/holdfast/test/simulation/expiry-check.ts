@@ -18,14 +18,14 @@ export interface Node {
 interface Expiry {
   /** In virtual time. */
   readonly at: number;
-  /** How far away it was when it was set. */
+  /** The ttl at the time it was set. */
   readonly ttlMs: number;
 }
 
 interface Watched {
   readonly lease: Lease | SemaphoreLease;
   readonly owner: Owner;
-  /** True once an operator has taken the lease away. */
+  /** True once an operator has force-released the lease. */
   readonly isForced: () => boolean;
 }
 

@@ -1,5 +1,5 @@
 /**
- * What takes hours, in virtual time.
+ * Holds that last hours, in virtual time.
  *
  * @module-tag extended
  */

@@ -1,7 +1,7 @@
 /**
- * Thousands of small scenarios in virtual time: the library as it is, with its own scripts, on a model of a server behind a network that is
- * slow, silent and broken, in processes that are stopped and killed. Each is drawn from a seed: `HOLDFAST_SEED=123` runs that one alone,
- * `HOLDFAST_SEEDS=5000` so many.
+ * Small scenarios in virtual time: the unmodified library and scripts run against a model server, with network delays, partitions
+ * and disconnects, in processes that are paused and killed. Each is generated from a seed: `HOLDFAST_SEED=123` runs only that one,
+ * and `HOLDFAST_SEEDS=5000` sets how many run.
  *
  * @module-tag extended
  */
@@ -53,14 +53,14 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
       if (HOLDFAST_SEED === undefined) expect(grants).toBeGreaterThan(5 * seeds);
     });
 
-    test.skipIf(HOLDFAST_SEED !== undefined)('with a wrong script does not', async () => {
+    test.skipIf(HOLDFAST_SEED !== undefined)('violates its guarantees with a mutated script', async () => {
       expect(await violationsWith(kind, CONTESTS[kind].control, (text) => !EXPIRY.test(text))).not.toEqual(
         [],
       );
     });
   });
 
-describe.skipIf(HOLDFAST_SEED !== undefined)('the check of expiries finds', () => {
+describe.skipIf(HOLDFAST_SEED !== undefined)('the expiry check detects', () => {
   const EXTENDS = "math.max(ARGV[2], redis.call('pttl', KEYS[1]))";
 
   test('a confirmation that does not extend its offer', async () => {
@@ -83,7 +83,7 @@ describe.skipIf(HOLDFAST_SEED !== undefined)('the check of expiries finds', () =
   });
 });
 
-/** Runs with a wrong script until there is a violation that `counts`. */
+/** Runs with a mutated script until there is a violation that `counts`. */
 async function violationsWith(
   kind: Kind,
   [script, right, wrong]: Contest['control'],

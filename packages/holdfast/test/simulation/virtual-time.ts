@@ -1,6 +1,6 @@
 /**
- * Time that passes only when nothing else is left to do: whatever is due next happens next. Timers belong to the process that made them, and
- * a process that is paused has its own later, in the order in which an event loop has them: timers, then what has arrived, then the rest.
+ * Virtual time, which jumps to the next due event when nothing else can run. Timers belong to the process that created them.
+ * A paused process handles its events on resuming, in event loop order: timers, then I/O, then the rest.
  */
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 
@@ -22,7 +22,7 @@ interface Due {
 
 type Callback = (...args: unknown[]) => void;
 
-/** One for all runs: Node asks each that there ever was at every promise. */
+/** Shared by all runs, because every instance ever created adds a cost to each promise. */
 const running = new AsyncLocalStorage<Owner>();
 
 const real = { setTimeout, clearTimeout, setImmediate, clearImmediate };
@@ -40,12 +40,12 @@ export class VirtualTime {
     return due;
   }
 
-  /** Runs as code of that process: its timers are its own. */
+  /** Runs code in that process, which then owns its timers. */
   as<T>(owner: Owner, run: () => T): T {
     return running.run(owner, run);
   }
 
-  /** Until `isOver`, or nothing is left to come. */
+  /** Runs until `isOver`, or until no events remain. */
   async run(isOver: () => boolean, afterStep?: () => void): Promise<void> {
     while (!isOver()) {
       const due = this.dues.pop();
@@ -64,19 +64,19 @@ export class VirtualTime {
       this.now = Math.max(this.now, due.at);
       if (owner === undefined) due.run();
       else this.as(owner, due.run);
-      // All microtasks and ticks that follow from it.
+      // Flushes the resulting microtasks and ticks.
       await new Promise((resolve) => real.setImmediate(resolve));
       afterStep?.();
     }
   }
 
-  /** Whoever was killed lives on from here, as if it had been stopped. */
+  /** Resumes killed processes as if they had only been paused. */
   revive(owners: readonly Owner[]): void {
     for (const owner of owners) owner.isDead = false;
     for (const due of this.ofTheDead.splice(0)) this.put(due);
   }
 
-  /** Puts virtual timers and clocks in the place of the real ones, for code of processes. Returns how that ends. */
+  /** Installs virtual timers and clocks for simulated processes. Returns a function that restores the real ones. */
   install(): () => void {
     const later = (phase: keyof typeof PHASES, run: Callback, ms: number, args: unknown[]) => {
       const owner = running.getStore();
@@ -105,7 +105,7 @@ export class VirtualTime {
     };
   }
 
-  /** The next one is the last of the list. */
+  /** The next event due is last in the list. */
   private put(due: Due): void {
     let low = 0;
     let high = this.dues.length;

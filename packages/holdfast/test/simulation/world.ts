@@ -1,4 +1,4 @@
-/** One run: some processes contend for one name, their network and they themselves are broken, and everybody is checked at every grant. */
+/** One run: processes contend for one name under network and process faults, and the invariants are checked at every grant. */
 
 import crypto from 'node:crypto';
 import { seededRandom } from '../../../testkit/src/random.ts';
@@ -14,12 +14,12 @@ import { type Owner, VirtualTime } from './virtual-time.ts';
 export type Library = { readonly Holdfast: typeof HoldfastClass };
 
 const EPOCH_MS = 1_797_000_000_000;
-/** As long things go wrong, and somebody always wants it. */
+/** The duration of fault injection and constant contention. */
 const BUSY_MS = 400;
-/** The lease of somebody who died or was stopped, or the second after which a waiter looks for itself, and an answer that takes its time. */
+/** Covers the lease of a dead or paused holder, or a waiter's one-second polling interval, plus a slow reply. */
 const IDLE_MS = 1_100;
 const CALM_IDLE_MS = 150;
-/** Whoever still waits then never gets it. */
+/** A caller that still waits after this long is stuck. */
 const STUCK_MS = 60_000;
 /** How long an offer lasts. */
 const OFFER_MS = 1_500;
@@ -32,14 +32,14 @@ export interface Run {
 }
 
 interface Process extends Owner {
-  /** To each server one. */
+  /** One per server. */
   readonly connections: readonly Connection[];
   readonly holdfast: HoldfastClass;
-  /** While its next release is in flight: by chance alone that hardly happens. */
+  /** Disconnects during its next release, which random faults would rarely hit. */
   cutsAtRelease?: () => void;
 }
 
-/** @param edit of the scripts: to see what a wrong one leads to */
+/** @param edit rewrites the scripts, for mutation tests */
 export async function simulate(
   seed: number,
   kind: Kind,
@@ -51,7 +51,7 @@ export async function simulate(
   const real = { random: Math.random, fill: crypto.randomFillSync };
   const uninstall = time.install();
   Math.random = random;
-  // Drawn apart: each copy of the library has a pool that outlives a run.
+  // A separate generator, because each copy of the library has a pool that outlives a run.
   const noise = seededRandom(~seed);
   crypto.randomFillSync = ((bytes: Buffer) => {
     for (let i = 0; i < bytes.length; i++) bytes[i] = noise() * 256;
@@ -76,12 +76,12 @@ class World {
   private readonly unfinished = new Set<Process>();
   /** Until when a lease may be trusted, by its name and token. */
   private readonly trustedUntil = new Map<string, number>();
-  /** Tokens of leases that were taken away. */
+  /** Tokens of force-released leases. */
   private readonly forced = new Set<number | undefined>();
   private grants = 0;
   /** For how long a process with long leases was stopped. It may have been granted one just before. */
   private stoppedMs = 0;
-  /** What happened, for whoever looks at one seed. */
+  /** The trace, for debugging one seed. */
   private readonly story: string[] = [];
 
   constructor(
@@ -98,7 +98,7 @@ class World {
     }));
     this.servers = nodes.map(({ server }) => server);
     this.expiries = new ExpiryCheck(time, nodes, contest.clockStepMs);
-    // With a long lease nothing comes right by its end. Then no process is killed, since it would keep the others waiting.
+    // With a long lease, expiry cannot mask a bug. No process is killed then, since it would block the others.
     // Above 30 s, every hand-off to another process is an offer.
     const longMs = random() < 0.4 ? 20_000 : 40_000;
     this.ttlMs = random() < 0.4 ? longMs : 60 + Math.floor(random() * 140);
@@ -131,14 +131,14 @@ class World {
     }
     for (let i = 0; i < this.faults; i++)
       time.at(random() * BUSY_MS, 'check', undefined, () => this.strike());
-    // A run that has broken a promise may never finish.
+    // A run that has violated a guarantee may never finish.
     await time.run(
       () => this.isOver || believed.violations.length > 0 || time.now > STUCK_MS,
       () => this.expiries.afterStep(),
     );
     if (this.isOver) await this.tidy();
     else if (time.now > STUCK_MS) believed.violations.push(`somebody still waits after ${STUCK_MS} ms`);
-    // Whoever has a part of what it wants keeps others waiting, until a deadlock is found.
+    // A caller that holds only some of its locks blocks others until the deadlock is detected.
     const isCalm = this.faults === 0 && this.contest.endings?.includes('DeadlockError') !== true;
     if (believed.longestIdleMs > (isCalm ? CALM_IDLE_MS : IDLE_MS + this.stoppedMs))
       believed.violations.push(`nobody had it for ${believed.longestIdleMs} ms, and somebody waited`);
@@ -148,7 +148,7 @@ class World {
     return run;
   }
 
-  /** What a copy of the library still waits for would come up in the next run. */
+  /** Drains the library's pending work, which would otherwise leak into the next run. */
   private async bury(): Promise<void> {
     const dead = this.processes.filter(({ isDead }) => isDead);
     const open = this.isOver ? dead : this.processes;
@@ -157,7 +157,7 @@ class World {
     await this.time.run(() => false);
   }
 
-  /** Everybody goes, and nothing is left: neither keys nor timers. */
+  /** Closes all instances, and checks that no keys or timers leak. */
   private async tidy(): Promise<void> {
     const { time, processes, servers, believed } = this;
     const alive = processes.filter(({ isDead }) => !isDead);
@@ -165,7 +165,7 @@ class World {
     const keys = servers
       .flatMap((server) => server.keys())
       .filter((key) => !/:process:|:fence:|:offers:|:guard:|^data/.test(key));
-    // The dead leave theirs to their expiry, a node that was silent gets its release later, and a semaphore's key holds its limit.
+    // Keys may remain: those of dead processes expire, a silent node gets its release later, and a semaphore's key holds its limit.
     const isLeft = alive.length === processes.length && this.contest === CONTESTS.lock && keys.length > 0;
     if (isLeft) believed.violations.push(`left behind: ${keys}`);
     await time.run(() => false);
@@ -259,7 +259,7 @@ class World {
       },
       more: async (ask, claims) => {
         const asked = believed.asked();
-        // Before all who wait already.
+        // Ahead of all current waiters.
         believed.change(hold, hold.claims);
         const done = await this.ask(async (options) => {
           await ask(options);
@@ -276,7 +276,7 @@ class World {
     };
   }
 
-  /** Whoever has lost its lease is told so whatever it tries. */
+  /** Any call on a lost lease is expected to report the loss. */
   private async unlessLost(lease: AnyLease, work: Promise<void>): Promise<void> {
     await work.catch((error: unknown) => {
       if (error !== lease.lost) throw error;
@@ -291,7 +291,7 @@ class World {
     this.trustedUntil.set(`${name} ${fencingToken}`, this.time.now + ms);
   }
 
-  /** A release that was in flight for longer than the lease finds another's; before that nobody else can have got it. */
+  /** A release that outlasts the lease may find another holder. Before the expiry, there cannot be one. */
   private lost({ name, fencingToken, reason }: Told & { readonly reason: string }): void {
     if (this.forced.has(fencingToken)) return;
     const until = this.trustedUntil.get(`${name} ${fencingToken}`) ?? 0;
@@ -299,13 +299,13 @@ class World {
       this.believed.violations.push(`${name} ${fencingToken} was lost ${until - this.time.now} ms too early`);
   }
 
-  /** For as long as its work takes; some outlast their lease. */
+  /** Simulates work, which sometimes outlasts the ttl. */
   private rest(): Promise<void> {
     const { random, ttlMs } = this;
     return pause(random() < 0.1 ? random() * 2.5 * Math.min(200, ttlMs) : random() * 8);
   }
 
-  /** Mostly for as long as it takes; some try once, or wait for a moment. */
+  /** Most callers wait until they are served; some try once or use a short timeout. */
   private async ask<T>(
     acquire: (options: { waitMs: number }) => Promise<T>,
     tryAcquire = () => acquire({ waitMs: 0 }),
@@ -327,7 +327,7 @@ class World {
   private mayEndWith(error: string, waitMs: number): boolean {
     if (error === 'AcquireTimeoutError') return waitMs < STUCK_MS;
     if (waitMs === 0 && this.isTimeoutOfStop(error)) return true;
-    // Whoever waits for a moment only may have had no answer.
+    // A short wait may time out before the first reply.
     if (error === 'ConnectionError' || error === 'QuorumError') return waitMs > 0 && waitMs < STUCK_MS;
     return this.contest.endings?.includes(error) === true;
   }
@@ -345,7 +345,7 @@ class World {
     if (process.env.HOLDFAST_SEED !== undefined) this.story.push(`${this.time.now.toFixed(3)} ${text()}`);
   };
 
-  /** Takes a lease from somebody, or changes how many there may be. */
+  /** Force-releases a lease, or changes the limit. */
   private operate(process: Process): void {
     const { random, believed, contest, time } = this;
     if (process.isDead || process.pausedUntil > time.now) return;
@@ -412,7 +412,7 @@ const partsOf = (lease: AnyLease): readonly Lease[] => ('leases' in lease ? leas
 
 const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
-/** Of a lease, in an event. */
+/** Identifies a lease in an event. */
 interface Told {
   readonly name: string;
   readonly fencingToken: number;

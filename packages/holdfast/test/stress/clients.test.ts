@@ -1,5 +1,5 @@
 /**
- * The semaphore's stress test, by each client on the machine's own server.
+ * The semaphore stress test with each client, on the installed server.
  *
  * @module-tag extended
  */

@@ -1,5 +1,5 @@
 /**
- * The semaphore's stress test in a Cluster, whose nodes each have some of the names.
+ * The semaphore stress test in a Cluster, with names spread across the nodes.
  *
  * @module-tag extended
  */

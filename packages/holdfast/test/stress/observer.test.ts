@@ -1,4 +1,4 @@
-/** The stress test's observer sees what it looks for: without this its silence would say nothing. */
+/** Negative controls: the stress test's observer must detect each kind of violation. */
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { HistoryEvent } from '../../../testkit/src/index.ts';
@@ -23,13 +23,13 @@ describe('a stress test detects violations', { tags: ['extended'] }, () => {
     return violations({ ...seen, limit: 7 }).join('\n');
   }
 
-  it('on a limit of 8, judged by 7', async () => {
+  it('with a limit of 8, checked against 7', async () => {
     const found = await judged({ limit: 8 });
     expect(found).toMatch(/: 8 permits of 7 are held/);
-    expect(found).toMatch(/these are no slots: .*slots \[[\d,]*7\]/s);
+    expect(found).toMatch(/invalid slots: .*slots \[[\d,]*7\]/s);
   }, 60_000);
 
-  it('with a semaphore that goes by the wall clocks of its clients', async () => {
+  it('with a semaphore that relies on client wall clocks', async () => {
     expect(await judged({ clientClock: true })).toMatch(/: \d+ permits of 7 are held/);
   }, 60_000);
 });
@@ -69,20 +69,23 @@ const at = (ms: number, type: string, fields: object) => ({
 
 describe('the observer accepts', () => {
   it.each<[string, HistoryEvent[], Operation[]?]>([
-    ['as many as there are', [...lease(), ...other({})]],
-    ['more that follow each other', [...lease(), ...other({ permits: 7, fromMs: 20, toMs: 30 })]],
+    ['exactly the limit', [...lease(), ...other({})]],
+    [
+      'consecutive leases that together exceed the limit',
+      [...lease(), ...other({ permits: 7, fromMs: 20, toMs: 30 })],
+    ],
     ['another name', [...lease(), ...other({ name: 'm', permits: 7 })]],
     [
-      'what a stopped process believes after its validity',
+      'a paused holder that releases after its lease has expired',
       [...lease({ toMs: 300 }), ...other({ permits: 7, fromMs: 101, toMs: 110 })],
     ],
     [
-      'what a stopped process does too late',
+      'a rejected stale write by a paused holder',
       [...lease({ toMs: 300, ...slot(0) }), ...other({ ...slot(0), fromMs: 101, toMs: 150 })],
       [work('a', 11, 1), work('b', 102, 2), work('a', 299, 1, false)],
     ],
     [
-      'a loss that it is told of too late',
+      'a loss reported after the lease has expired',
       [...lease(), at(120, 'lost', { reason: 'lost' }), at(121, 'released', { outcome: 'lost' })],
     ],
   ])('%s', (_, history, operations) => {
@@ -92,14 +95,18 @@ describe('the observer accepts', () => {
 
 describe('the observer rejects', () => {
   it.each<[string, RegExp, HistoryEvent[], Operation[]?]>([
-    ['one too many', /8 permits of 7 are held/, [...lease(), ...other({ permits: 4, fromMs: 19 })]],
     [
-      'one too many of a process that was killed',
+      'one permit over the limit',
+      /8 permits of 7 are held/,
+      [...lease(), ...other({ permits: 4, fromMs: 19 })],
+    ],
+    [
+      'one permit over the limit, counting a killed holder',
       /8 permits of 7 are held/,
       [...lease().slice(0, 2), ...other({ permits: 4, fromMs: 99, toMs: 110 })],
     ],
     [
-      'one too many after a renewal',
+      'one permit over the limit after a renewal',
       /8 permits of 7 are held/,
       [
         ...lease({ toMs: 150 }),
@@ -107,9 +114,9 @@ describe('the observer rejects', () => {
         ...other({ permits: 4, fromMs: 139, toMs: 145 }),
       ],
     ],
-    ['a slot that two have', /slot n 0: n: 2 permits of 1/, [...lease(slot(0)), ...other(slot(0))]],
-    ['a slot that there is not', /these are no slots/, lease(slot(7))],
-    ['one slot for two permits', /these are no slots/, lease({ ...slot(3), permits: 2 })],
+    ['a slot with two holders', /slot n 0: n: 2 permits of 1/, [...lease(slot(0)), ...other(slot(0))]],
+    ['a slot out of range', /invalid slots/, lease(slot(7))],
+    ['one slot for two permits', /invalid slots/, lease({ ...slot(3), permits: 2 })],
     ['one token for two leases', /two leases have one token/, [...lease(), ...other({ token: 1 })]],
     [
       'a later grant with a lower token',
@@ -117,25 +124,29 @@ describe('the observer rejects', () => {
       [...lease({ token: 5 }), ...other({ askedMs: 11, fromMs: 12, toMs: 13 })],
     ],
     [
-      'a holder who is refused',
+      'a rejected write by a valid holder',
       /the holder a of slot 0 was refused/,
       lease(slot(0)),
       [work('a', 15, 1, false)],
     ],
     [
-      'mixed work',
-      /work of two leases is mixed/,
+      'interleaved writes',
+      /writes of two leases are interleaved/,
       lease(slot(0)),
       [work('a', 11, 1), work('b', 12, 2), work('a', 13, 2)],
     ],
     [
-      'a lease that is taken away',
+      'a valid lease whose release returns "lost"',
       /a was gone, although valid/,
       [...lease(), at(21, 'released', { outcome: 'lost' })],
     ],
-    ['a loss', /a was gone, although valid/, [...lease(), at(15, 'lost', { reason: 'lost' })]],
-    ['somebody who waits for ever', /neither got nor was refused/, [at(1, 'stuck', { plan: {} })]],
-    ['whatever a process complains of', /^warning: x$/, [at(1, 'fault', { what: 'warning: x' })]],
+    [
+      'the loss of a valid lease',
+      /a was gone, although valid/,
+      [...lease(), at(15, 'lost', { reason: 'lost' })],
+    ],
+    ['a stuck waiter', /was neither granted nor refused/, [at(1, 'stuck', { plan: {} })]],
+    ['any fault that a worker reports', /^warning: x$/, [at(1, 'fault', { what: 'warning: x' })]],
   ])('%s', (_, text, history, operations) => {
     expect(judge(history, operations).join('\n')).toMatch(text);
   });

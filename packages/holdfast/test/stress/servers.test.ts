@@ -1,5 +1,5 @@
 /**
- * The semaphore's stress test, by four clients at a time, on every further server version that can be had here.
+ * The semaphore stress test with four different clients, on every additional server version available.
  *
  * @module-tag extended
  */

@@ -1,4 +1,4 @@
-/** A lease that moves: detached in one process, adopted once in another. */
+/** Lease transfer: detached in one process, adopted exactly once in another. */
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { type Holdfast, type Lease, NotAdoptedError } from '../../src/index.ts';
@@ -7,9 +7,9 @@ import { type Backend, fresh, withInstances } from './backend.ts';
 interface Kind {
   readonly what: string;
   acquire(holdfast: Holdfast, name: string): Promise<Lease>;
-  /** Somebody else wants what excludes it. */
+  /** Makes a conflicting request. */
   next(holdfast: Holdfast, name: string, waitMs: number): Promise<Lease>;
-  /** Of the lease, beside its name and token. */
+  /** Expected fields of the lease, besides its name and token. */
   readonly shown: object;
 }
 
@@ -21,13 +21,13 @@ const KINDS: readonly Kind[] = [
     shown: {},
   },
   {
-    what: 'permits with numbers',
+    what: 'permits with slots',
     acquire: (holdfast, name) => holdfast.semaphore(name, { limit: 2, slots: true }).acquire(2),
     next: (holdfast, name, waitMs) => holdfast.semaphore(name, { limit: 2, slots: true }).acquire({ waitMs }),
     shown: { permits: 2, slots: [0, 1] },
   },
   ...(['write', 'upgradeable', 'read'] as const).map((mode) => ({
-    what: `one that may ${mode}`,
+    what: `a lease in ${mode} mode`,
     acquire: (holdfast: Holdfast, name: string) => holdfast.readWrite(name)[mode].acquire(),
     next: (holdfast: Holdfast, name: string, waitMs: number) =>
       holdfast.readWrite(name).write.acquire({ waitMs }),
@@ -48,32 +48,35 @@ export function adoptionContract(
     });
     const kinds = KINDS.filter(({ shown }) => readsAndWrites || !('mode' in shown));
 
-    it.each(kinds)('$what: once, with a new holderId and token, and nobody gets in between', async (kind) => {
-      const name = fresh('moves');
-      const lease = await kind.acquire(here, name);
-      const text = lease.detach();
-      expect([lease.remainingMs(), lease.lost, lease.signal.aborted]).toEqual([0, undefined, false]);
-      expect(await lease.release()).toBe('handedOver');
-      const deliveries = await Promise.allSettled([here, there, there].map((one) => one.adopt(text)));
-      const [adopted, ...others] = deliveries.flatMap((one) =>
-        one.status === 'fulfilled' ? [one.value] : [],
-      );
-      expect(others).toEqual([]);
-      for (const one of deliveries)
-        if (one.status === 'rejected') expect(one.reason).toBeInstanceOf(NotAdoptedError);
-      expect(adopted?.fencingToken).toBeGreaterThan(lease.fencingToken);
-      expect(adopted?.holderId).not.toBe(lease.holderId);
-      expect(JSON.parse(JSON.stringify(adopted))).toMatchObject({ name, ...kind.shown });
-      await expect(kind.next(there, name, 0)).rejects.toThrow('others hold it');
-      expect(await adopted?.renew()).toBe('renewed');
-      const waiting = kind.next(here, name, 10_000);
-      await expect(there.adopt(text)).rejects.toBeInstanceOf(NotAdoptedError);
-      expect(await adopted?.release()).toBe('released');
-      const next = await waiting;
-      expect(next.fencingToken).toBeGreaterThan(adopted?.fencingToken ?? Number.NaN);
-      await next.release();
-      await expect(there.adopt(text)).rejects.toBeInstanceOf(NotAdoptedError);
-    });
+    it.each(kinds)(
+      '$what: is adopted once, with a new holderId and token, and stays held throughout',
+      async (kind) => {
+        const name = fresh('moves');
+        const lease = await kind.acquire(here, name);
+        const text = lease.detach();
+        expect([lease.remainingMs(), lease.lost, lease.signal.aborted]).toEqual([0, undefined, false]);
+        expect(await lease.release()).toBe('handedOver');
+        const deliveries = await Promise.allSettled([here, there, there].map((one) => one.adopt(text)));
+        const [adopted, ...others] = deliveries.flatMap((one) =>
+          one.status === 'fulfilled' ? [one.value] : [],
+        );
+        expect(others).toEqual([]);
+        for (const one of deliveries)
+          if (one.status === 'rejected') expect(one.reason).toBeInstanceOf(NotAdoptedError);
+        expect(adopted?.fencingToken).toBeGreaterThan(lease.fencingToken);
+        expect(adopted?.holderId).not.toBe(lease.holderId);
+        expect(JSON.parse(JSON.stringify(adopted))).toMatchObject({ name, ...kind.shown });
+        await expect(kind.next(there, name, 0)).rejects.toThrow('others hold it');
+        expect(await adopted?.renew()).toBe('renewed');
+        const waiting = kind.next(here, name, 10_000);
+        await expect(there.adopt(text)).rejects.toBeInstanceOf(NotAdoptedError);
+        expect(await adopted?.release()).toBe('released');
+        const next = await waiting;
+        expect(next.fencingToken).toBeGreaterThan(adopted?.fencingToken ?? Number.NaN);
+        await next.release();
+        await expect(there.adopt(text)).rejects.toBeInstanceOf(NotAdoptedError);
+      },
+    );
 
     it('a restarted worker takes over its own lock, and no other', async () => {
       const name = fresh('again');

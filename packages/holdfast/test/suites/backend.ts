@@ -55,13 +55,13 @@ export interface Opened {
   readonly there: Holdfast;
 }
 
-/** Two instances for all tests of a suite, given to `ready`. Returns how to open another one, for a single test. */
+/** Passes two shared instances to `ready`. Returns a function that opens another one for a single test. */
 export function withInstances(
   start: () => Promise<Backend>,
   ready: (opened: Opened) => void,
 ): (options?: HoldfastOptions) => Promise<Holdfast> {
   let backend: Backend;
-  // Its tests run at the same time, so that all instances stay open until the last test has ended.
+  // The tests run concurrently, so all instances stay open until the last one has ended.
   const opened: Holdfast[] = [];
 
   beforeAll(async () => {

@@ -5,7 +5,7 @@ import { Holdfast } from '../../src/index.ts';
 import type { Backend } from './backend.ts';
 import { type ClientName, clients, type Made } from './clients.ts';
 
-/** What the first suite that asks for it starts, and what ends after the last suite of the file. */
+/** Starts a resource on first use, and shuts it down after the last suite of the file. */
 export function shared<T extends { shutdown(): Promise<unknown> }>(
   start: () => Promise<T>,
 ): () => Promise<T> {
@@ -22,7 +22,7 @@ export function shared<T extends { shutdown(): Promise<unknown> }>(
 export const sharedServer = (options: ServerOptions = {}): (() => Promise<RedisProcess>) =>
   shared(() => startServer(options));
 
-/** Instances with a client each from `make`, all ended together. */
+/** Each instance gets its own client from `make`. All are closed together. */
 export function backendOf(make: () => Promise<Made>): Backend {
   const made: Made[] = [];
   return {

@@ -1,4 +1,4 @@
-/** Each supported client, made as its users make it, with an end that leaves nothing. */
+/** Factories for the supported clients, with typical options and complete cleanup. */
 import Redis5, { Cluster as Cluster5, type ClusterOptions } from 'ioredis';
 import Redis6 from 'ioredis6';
 import Valkey from 'iovalkey';
@@ -23,7 +23,7 @@ export interface Made {
 export interface Address {
   readonly port: number;
   readonly password?: string;
-  /** The certificate to trust; plain text without. */
+  /** The certificate to trust. Without it, TLS is off. */
   readonly ca?: string;
 }
 
@@ -75,7 +75,7 @@ const node3: Make = async ({ port, password, ca }, options) => {
   return { client, end: async () => client.end(true) };
 };
 
-/** A client of GLIDE's is made connected. */
+/** A GLIDE client connects on creation. */
 const viaGlide: Make = async ({ port, password, ca }, options) => {
   const client = await glide?.GlideClient.createClient({
     addresses: [{ host: ca === undefined ? '127.0.0.1' : 'localhost', port }],

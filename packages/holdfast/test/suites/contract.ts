@@ -1,4 +1,4 @@
-/** Everything that every backend and every client has to do. */
+/** The contract that every backend and client must satisfy. */
 import { adoptionContract } from './adoption-contract.ts';
 import type { Backend } from './backend.ts';
 import { cooldownContract } from './cooldown-contract.ts';
@@ -20,6 +20,6 @@ export function contract(
   adoptionContract(title, start, slots !== 'any' && readsAndWrites);
   cooldownContract(title, start);
   recipesContract(title, start, slots === 'any');
-  // Over a quorum there is none.
+  // A quorum has no read-write lock.
   if (slots !== 'any' && readsAndWrites) readWriteContract(title, start);
 }

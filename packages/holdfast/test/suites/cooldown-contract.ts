@@ -1,4 +1,4 @@
-/** Places that stay taken for a while although nobody holds them any more. Times are read from the tokens: the server's clock at the grant, in µs. */
+/** Locks and permits that stay taken after their lease ends. Times come from the tokens: the server's clock at the grant, in µs. */
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import type { Holdfast } from '../../src/index.ts';
@@ -30,14 +30,14 @@ export function cooldownContract(title: string, start: () => Promise<Backend>): 
       // The minimum hold may be over by now.
       if (seen.state !== 'free' && seen.holder === undefined)
         expect(seen.freeAgainInMs).toBeLessThanOrEqual(MIN_HOLD_MS + 1);
-      // It would not have asked again for five seconds.
+      // Its next poll would come after five seconds, beyond its waitMs.
       const next = await waiting;
       expect(between(lease, next)).toBeGreaterThanOrEqual(MIN_HOLD_MS);
       await next.release();
       expect((await here.inspect(name)).state).toBe('free');
     });
 
-    it('a lease that nobody releases keeps its place for minHoldMs, even if its ttl is shorter', async () => {
+    it('an unreleased lease keeps the lock taken for minHoldMs, even if its ttl is shorter', async () => {
       const name = fresh('crash');
       const options = { minHoldMs: MIN_HOLD_MS, ttlMs: 90, renew: false };
       const lease = await here.lock(name, options).acquire();
@@ -60,9 +60,9 @@ export function cooldownContract(title: string, start: () => Promise<Backend>): 
       starts.sort((a, b) => a - b);
       const windows = starts.slice(limit).map((at, i) => at - (starts[i] ?? 0));
       expect(Math.min(...windows)).toBeGreaterThanOrEqual(MIN_HOLD_MS);
-      // Whoever was told nothing would ask every five seconds.
+      // Without a notification, a waiter would poll only every five seconds.
       expect(Math.max(...windows)).toBeLessThan(3_000);
-      // Over a quorum the last ones may end at one node a moment before they do at the next.
+      // Over a quorum, the last leases may end at slightly different times on each node.
       const seen = await eventually(async () => {
         const now = await here.semaphore(name).inspect();
         return now.cooling.length === now.held ? now : undefined;

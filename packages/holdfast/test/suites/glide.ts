@@ -1,9 +1,9 @@
-/** GLIDE is a native program, and not every machine can have it: then its tests are left out, and this says so. */
+/** GLIDE is a native module that does not load on every platform. Its tests are then reported as skipped. */
 type Library = typeof import('@valkey/valkey-glide');
 
 export const glide: Library | undefined = await import('@valkey/valkey-glide').then(
   (library) => {
-    // It writes every refusal of a server to the terminal.
+    // It logs every error reply to the terminal.
     library.Logger.setLoggerConfig('off');
     return library;
   },

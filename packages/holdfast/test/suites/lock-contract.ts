@@ -1,4 +1,4 @@
-/** What every backend and every client has to do. One `Backend` per server; each `open()` stands for another process. */
+/** The lock contract for every backend and client. */
 import { describe, expect, it } from 'vitest';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
 import {
@@ -55,7 +55,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(served).toEqual([...served.keys()]);
     });
 
-    it('while somebody waits a newcomer does not overtake', async () => {
+    it('a new caller does not overtake a waiter', async () => {
       const name = fresh('overtake');
       const first = await here.lock(name).acquire();
       const waiting = there.lock(name).acquire();
@@ -164,7 +164,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(await next.release()).toBe('released');
     });
 
-    it('a lease that ended and that nobody took since is "expired"', async () => {
+    it('release returns "expired" if the lease expired and the lock is still free', async () => {
       const lease = await here.lock(fresh('expired'), { ttlMs: SHORT_TTL_MS, renew: false }).acquire();
       await aborted(lease.signal);
       await eventually(async () => expect((await here.inspect(lease.name)).state).toBe('free'));
@@ -173,7 +173,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
 
     it('maxHoldMs ends a lease that would be renewed forever', async () => {
       const name = fresh('max');
-      // A ttl that no busy machine misses: a lease that nobody could renew in time has expired before its maxHoldMs is over.
+      // A long ttl, so that a late renewal cannot expire the lease before maxHoldMs.
       const lease = await here.lock(name, { ttlMs: 10_000, maxHoldMs: 1_500 }).acquire();
       await lease.renew();
       await aborted(lease.signal);
@@ -219,7 +219,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await (await waiting).release();
     });
 
-    it('any name is a lock of its own', async () => {
+    it('names with special characters are distinct locks', async () => {
       const leases = await Promise.all(NAMES.map((name) => here.lock(name).acquire({ waitMs: 5_000 })));
       for (const name of NAMES) expect(await there.lock(name).tryAcquire(), name).toBeUndefined();
       const waits = NAMES.map((name) => there.lock(name).acquire());
@@ -240,7 +240,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await expect(a.lock(name).acquire({ waitMs: 0 })).rejects.toBeInstanceOf(AcquireTimeoutError);
     });
 
-    it('close ends waits, aborts and releases what is held, and refuses more', async () => {
+    it('close cancels waits, aborts and releases leases, and rejects further calls', async () => {
       const name = fresh('close');
       const one = await another();
       const lease = await one.lock(name).acquire();
@@ -269,7 +269,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       }
     });
 
-    it('close at once ends an acquire of a taken lock, whether or not its instance has waited before', async () => {
+    it('an immediate close cancels an acquire of a held lock, whether or not the instance has waited before', async () => {
       const name = fresh('close-taken');
       for (const hasWaited of [false, true]) {
         const one = await another();

@@ -1,3 +1,3 @@
-/** Clients from before they had types of their own. */
+/** Old client versions that ship no types. */
 declare module 'ioredis4';
 declare module 'redis3';

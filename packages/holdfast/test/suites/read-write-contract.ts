@@ -1,4 +1,4 @@
-/** What a read-write lock has to do on every backend and with every client. */
+/** The read-write lock contract for every backend and client. */
 import { describe, expect, it } from 'vitest';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
 import { seededRandom } from '../../../testkit/src/random.ts';
@@ -29,11 +29,11 @@ const caught = (promise: Promise<unknown>) =>
     () => undefined,
     (error: unknown) => error,
   );
-/** Of deadlock detection. */
+/** The interval of deadlock detection. */
 const LOOK_MS = 150;
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** A promise that tells whether it has settled. */
+/** Tracks whether a promise has settled. */
 function watched<T>(promise: Promise<T>) {
   const state = { settled: false, promise };
   const settle = () => {
@@ -43,7 +43,7 @@ function watched<T>(promise: Promise<T>) {
   return state;
 }
 
-/** Who holds at the moment, as the holders themselves know it. */
+/** The current holders, as they report themselves. */
 class Book {
   private readonly held = { read: 0, upgradeable: 0, write: 0 };
   readonly faults: string[] = [];
@@ -93,7 +93,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await last?.release();
     };
 
-    it('readers hold together, a writer alone', async () => {
+    it('readers share the lock, and a writer is exclusive', async () => {
       const [one, two] = both('together');
       const readers = [await one.read.acquire(), await two.read.acquire(), await one.read.tryAcquire()];
       expect(readers.map((lease) => lease?.mode)).toEqual(['read', 'read', 'read']);
@@ -138,7 +138,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       expect(await two.inspect()).toMatchObject({ leases: [{ ttlMs: 12_345 }] });
     });
 
-    it('newcomers overtake nobody: a reader does not pass a writer that waits', async () => {
+    it('a new reader does not overtake a waiting writer', async () => {
       const [one, two] = both('newcomers');
       const reader = await one.read.acquire();
       const writing = watched(two.write.acquire());
@@ -173,7 +173,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
         await eventually(() => served > 20);
         const before = served;
         const lease = await two[single].acquire({ waitMs: 5_000 });
-        // Those who held or waited before it, and those who came while it was on its way into the queue, and its grant back.
+        // Allows for earlier holders and waiters, and for callers that arrived while its request or grant was in flight.
         expect(served - before).toBeLessThan(100);
         over = true;
         await lease.release();
@@ -248,7 +248,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('a writer with minHoldMs keeps everybody out until then, even if it is released before; forceRelease opens it', async () => {
+    it('a writer with minHoldMs excludes others even after an early release, until forceRelease', async () => {
       const [one, two] = [here.readWrite(fresh('rw'), { minHoldMs: 60_000 }), there];
       const lease = await one.write.acquire();
       const waiting = two.readWrite(one.name).read.acquire();
@@ -301,7 +301,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(here.readWrite(name));
     });
 
-    it('a lease that was upgraded and downgraded has its token everywhere', async () => {
+    it('inspect and forceRelease use the current token after an upgrade and a downgrade', async () => {
       const [one, two] = both('downgraded-token');
       const lease = await one.upgradeable.acquire({ renew: false });
       await lease.upgrade();
@@ -332,7 +332,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('upgrade waits for the readers, keeps new ones out, and goes before all that wait', async () => {
+    it('upgrade waits for the readers, blocks new ones, and has priority over all waiters', async () => {
       const [one, two] = both('upgrade');
       const lease = await one.upgradeable.acquire();
       const { fencingToken, holderId, signal } = lease;
@@ -379,7 +379,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an upgrade that is aborted, or takes too long, leaves the lease what it was', async () => {
+    it('an upgrade that is aborted or times out leaves the lease unchanged', async () => {
       const [one, two] = both('given-up');
       const lease = await one.upgradeable.acquire();
       const { fencingToken } = lease;
@@ -429,7 +429,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an upgrade that ends with another lease is told so, and its own is not lost', async () => {
+    it('an upgrade aborted by the loss of another lease rejects with that error and keeps its own lease', async () => {
       const [one, two] = both('upgrade-within');
       const lease = await one.upgradeable.acquire();
       const reader = await two.read.acquire();
@@ -440,7 +440,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an abort that races with the grant of an upgrade ends either way, and the lease is what it says', async () => {
+    it('when an abort races with the grant of an upgrade, the mode of the lease matches the outcome', async () => {
       const [one, two] = both('crossing');
       const modes = new Set<string>();
       for (let i = 0; i < 40; i++) {
@@ -467,7 +467,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('a release ends the wait of an upgrade', async () => {
+    it('a release cancels a pending upgrade', async () => {
       const [one, two] = both('release');
       const lease = await one.upgradeable.acquire();
       const reader = await two.read.acquire();
@@ -482,7 +482,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an upgrade ends when its lease does', async () => {
+    it('a pending upgrade rejects when its lease expires', async () => {
       const [one, two] = both('upgrade-lost');
       const lease = await one.upgradeable.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
       const reader = await two.read.acquire();
@@ -494,7 +494,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('a reader that died costs one ttl', async () => {
+    it('a crashed reader blocks writers for only one ttl', async () => {
       const [one, two] = both('dead');
       await one.read.acquire({ ttlMs: 600, renew: false });
       const live = await two.read.acquire();
@@ -503,7 +503,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await live.release();
       const askedAt = performance.now();
       const writer = await writing;
-      // Without a look at the end of the dead reader's lease it would be served after 5 s.
+      // Without a poll when the dead reader's lease expires, it would be served after 5 s.
       expect(performance.now() - askedAt).toBeLessThan(4_000);
       await writer.release();
       const upgradeable = await one.upgradeable.acquire();
@@ -589,7 +589,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await (await first).release();
       await written.release();
 
-      // A lease that may upgrade, and a reader that waits for something that its holder has.
+      // An upgrade waits for a reader, which waits for a lock that the upgrader holds.
       const key = fresh('key');
       const reader = await two.read.acquire();
       let freed: Promise<Lease> | undefined;
@@ -605,7 +605,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await (await freed)?.release();
       await reader.release();
 
-      // A plain reader that would write waits for the upgrade, which waits for it.
+      // A reader that requests the write lock waits for the upgrade, which waits for that reader.
       const lease = await one.upgradeable.acquire();
       const newer = await two.read.acquire();
       const upgraded = lease.upgrade();
@@ -632,7 +632,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('wrong arguments are rejected immediately', async () => {
+    it('invalid arguments are rejected immediately', async () => {
       expect(() => here.readWrite('')).toThrow(TypeError);
       expect(() => here.readWrite('args', { limit: 3 } as object)).toThrow(/"limit" is not an option/);
       const lock = here.readWrite(fresh('args'));
@@ -675,7 +675,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(here.readWrite(name));
     });
 
-    it('any name is a read-write lock of its own, and prefixes keep instances apart', async () => {
+    it('names with special characters are distinct read-write locks, and prefixes isolate instances', async () => {
       const [a, b] = [await another({ prefix: 'read' }), await another({ prefix: 'write' })];
       for (const name of NAMES) {
         const [one, two] = await Promise.all([a, b].map((each) => each.readWrite(name).write.tryAcquire()));

@@ -1,4 +1,4 @@
-/** What a semaphore has to do on every backend and with every client. */
+/** The semaphore contract for every backend and client. */
 import { describe, expect, it } from 'vitest';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
 import {
@@ -23,7 +23,7 @@ import {
 const lostOf = ({ signal }: SemaphoreLease) => aborted(signal);
 const slotsOf = (lease: SemaphoreLease | undefined) => lease?.slots.map(({ slot }) => slot);
 
-/** A promise that tells whether it has settled. */
+/** Tracks whether a promise has settled. */
 function watched<T>(promise: Promise<T>) {
   const state = { settled: false, promise };
   const settle = () => {
@@ -34,7 +34,7 @@ function watched<T>(promise: Promise<T>) {
 }
 
 /**
- * @param slots on one server the lowest free ones, for those who want them; over a quorum each permit has one, any that is free
+ * @param slots `lowest`: one server assigns the lowest free slots on request; `any`: a quorum gives every permit an arbitrary free slot
  */
 export function semaphoreContract(
   title: string,
@@ -61,7 +61,7 @@ export function semaphoreContract(
       await all?.release();
     };
 
-    it('each acquire has an identity of its own: 20 at once on one object with limit 5 give 5', async () => {
+    it('each acquire is a separate holder: 5 of 20 concurrent calls on one object succeed with limit 5', async () => {
       const seats = here.semaphore(fresh('own'), { limit: 5 });
       const leases = await Promise.all(Array.from({ length: 20 }, () => seats.tryAcquire()));
       const got = leases.filter((lease) => lease !== undefined);
@@ -75,7 +75,7 @@ export function semaphoreContract(
       await nothingLeft(seats, 5);
     });
 
-    it('permits are taken all or none', async () => {
+    it('multiple permits are acquired atomically', async () => {
       const seats = here.semaphore(fresh('weights'), { limit: 7 });
       const four = await seats.acquire({ permits: 4 });
       expect(await there.semaphore(seats.name).tryAcquire(4)).toBeUndefined();
@@ -104,7 +104,7 @@ export function semaphoreContract(
       await expect(seats.inspect()).resolves.toMatchObject({ held: 4, free: 0, queueLength: 4 });
       for (const lease of first) await lease.release();
       await Promise.all((await Promise.all(waits)).map((lease) => lease.release()));
-      // Grants of one release to two processes arrive by two connections.
+      // The two processes get their grants over separate connections, in any order.
       expect([...served.slice(0, 4)].sort()).toEqual([0, 1, 2, 3]);
       expect([...served.slice(4)].sort()).toEqual([4, 5, 6, 7]);
       await nothingLeft(seats, 4);
@@ -240,10 +240,10 @@ export function semaphoreContract(
       await nothingLeft(seats, 5);
     });
 
-    it('lowering the limit takes nothing from anybody, and admits nobody until enough have left', async () => {
+    it('lowering the limit revokes no lease, and blocks waiters until enough permits are released', async () => {
       const seats = here.semaphore(fresh('lower'), { limit: 4 });
       const leases = await Promise.all(Array.from({ length: 4 }, () => seats.acquire()));
-      // Over a quorum those above the new limit have to leave.
+      // Over a quorum, the slots above the new limit must be released first.
       leases.sort((a, b) => (b.slots[0]?.slot ?? 0) - (a.slots[0]?.slot ?? 0));
       await there.semaphore(seats.name).setLimit(2);
       expect(await seats.inspect()).toMatchObject({ limit: 2, held: 4, free: 0 });
@@ -260,7 +260,7 @@ export function semaphoreContract(
       await nothingLeft(seats, 2);
     });
 
-    it('the limit of the latest version counts, from its first use on; setLimit changes it until the next version', async () => {
+    it('the highest limitVersion applies from its first use; setLimit overrides it until the next version', async () => {
       const name = fresh('version');
       const of = (holdfast: Holdfast, limit: number, limitVersion?: number) =>
         holdfast.semaphore(name, { limit, limitVersion });
@@ -320,7 +320,7 @@ export function semaphoreContract(
       expect(await one.semaphore(fresh('never-set')).inspect()).toMatchObject({ limit: undefined, held: 0 });
     });
 
-    it('more permits than the limit are rejected immediately, and so are wrong numbers', async () => {
+    it('more permits than the limit, and invalid numbers, are rejected immediately', async () => {
       const seats = here.semaphore(fresh('range'), { limit: 3 });
       for (const permits of [0, 4, -1, 1.5, Number.NaN, 1_000_001]) {
         await expect(seats.acquire({ permits }), String(permits)).rejects.toBeInstanceOf(RangeError);
@@ -362,7 +362,7 @@ export function semaphoreContract(
     });
 
     if (slots === 'lowest') {
-      it('slots: always the lowest free ones, each held by one lease, with a token that grows', async () => {
+      it('slots: the lowest free ones are assigned exclusively, with increasing tokens', async () => {
         const shards = here.semaphore(fresh('slots'), { limit: 5, slots: true });
         const [a, b, c] = [await shards.tryAcquire(), await shards.tryAcquire(2), await shards.tryAcquire()];
         expect([slotsOf(a), slotsOf(b), slotsOf(c)]).toEqual([[0], [1, 2], [3]]);
@@ -404,7 +404,7 @@ export function semaphoreContract(
         await nothingLeft(shards, 2);
       });
     } else {
-      it('slots: each permit has one that nobody else has, with a token that grows', async () => {
+      it('slots: each permit gets an exclusive slot, with an increasing token', async () => {
         const shards = here.semaphore(fresh('slots'), { limit: 5 });
         const [a, b] = [await shards.acquire(2), await there.semaphore(shards.name, { limit: 5 }).acquire(2)];
         const c = await shards.acquire();
@@ -420,7 +420,7 @@ export function semaphoreContract(
         await nothingLeft(shards, 5);
       });
 
-      it('a lease that expired gives its slot back', async () => {
+      it('an expired lease frees its slot', async () => {
         const shards = here.semaphore(fresh('slot-ends'), { limit: 2 });
         const kept = await shards.acquire();
         const short = await shards.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
@@ -465,7 +465,7 @@ export function semaphoreContract(
       await nothingLeft(seats, 2);
     });
 
-    it('close ends waits, aborts and releases what is held', async () => {
+    it('close cancels waits, and aborts and releases leases', async () => {
       const one = await another();
       const name = fresh('close');
       const lease = await one.semaphore(name, { limit: 2 }).acquire(2);
@@ -483,7 +483,7 @@ export function semaphoreContract(
       await nothingLeft(here.semaphore(name), 2);
     });
 
-    it('any name is a semaphore of its own, and prefixes keep instances apart', async () => {
+    it('names with special characters are distinct semaphores, and prefixes isolate instances', async () => {
       const [a, b] = [await another({ prefix: 'a' }), await another({ prefix: 'b' })];
       for (const name of NAMES) {
         const leases = [a, b].map((one) => one.semaphore(name, { limit: 2 }).tryAcquire(2));
@@ -501,7 +501,7 @@ export function semaphoreContract(
     it('under mixed weights with timeouts, the limit holds and nothing is lost', async () => {
       const limit = 7;
       const seats = here.semaphore(fresh('crowd'), { limit, ttlMs: FOREVER_MS });
-      // Held until some of the impatient have given up and others are about to: on a busy machine too they have their answer by then.
+      // Held until some waiters have timed out and others are about to. Even on a busy machine, their first reply has arrived by then.
       const patienceMs = SHORT_WAIT_MS;
       const all = await seats.acquire(limit);
       let held = 0;

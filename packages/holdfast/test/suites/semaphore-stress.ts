@@ -1,10 +1,10 @@
 /**
- * The central promise of the counting semaphore, put to the test: 200 rounds of 64 contenders from 4 processes on a limit of 7, while
- * holders are killed and stopped for longer than their leases last, and the wall clocks of two processes are an hour off.
- * Never are more permits certainly held than there are, no work of a former holder is let through, nobody waits for
- * longer than he wanted, and no permit is lost.
+ * Stress test of the counting semaphore: 200 rounds of 64 contenders from 4 processes with a limit of 7, while
+ * holders are killed or paused beyond their ttl, and the wall clocks of two processes are an hour off.
+ * Valid leases never exceed the limit, no stale write is accepted, no wait outlasts its
+ * timeout, and no permit leaks.
  *
- * HOLDFAST_STORM_ROUNDS sets the minimum number of rounds of every stress test, HOLDFAST_STORM_SEED repeats the dice of a run (not its timing).
+ * HOLDFAST_STORM_ROUNDS sets the minimum number of rounds of every stress test. HOLDFAST_STORM_SEED replays a run's workload (not its timing).
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,17 +19,17 @@ import { planRound } from './stress/plan.ts';
 import { FencedResource, type Operation } from './stress/resource.ts';
 
 const ALL_ROUNDS = 200;
-/** Where nothing but the client differs from a stress test of all rounds. */
+/** For runs that differ from a full one only in the client. */
 export const FEW_ROUNDS = 30;
 const SEED = Number(process.env.HOLDFAST_STORM_SEED ?? Math.floor(Math.random() * 1e6));
 const LIMIT = 7;
 const TTL_MS = 400;
 const WAIT_MS = 10_000;
 const CONTENDERS_EACH = 16;
-/** Rounds that run at the same time, on names of their own: where one has to wait for a dead holder's lease, others need not. */
+/** Concurrent rounds, on separate names, so that waiting for a dead holder's lease delays only one of them. */
 const LANES = 4;
 
-/** Where a stress test takes place. */
+/** The servers and clients of a stress test. */
 export interface Place {
   /** The titles of the four processes' clients in `clients.ts`. */
   readonly titles: readonly string[];
@@ -40,7 +40,7 @@ export interface Place {
 }
 
 interface StressRun {
-  /** Where the histories are, for its user to remove. */
+  /** Contains the histories. The caller removes it. */
   readonly folder: string;
   readonly history: readonly HistoryEvent[];
   readonly operations: readonly Operation[];
@@ -57,7 +57,7 @@ interface StressOptions {
   readonly clientClock?: boolean;
 }
 
-/** Runs the rounds, and gives what was seen. */
+/** Runs the rounds and returns the observations. */
 export async function runStress(place: Place, options: StressOptions): Promise<StressRun> {
   const { rounds, limit = LIMIT, faults = true, clientClock = false } = options;
   const { titles, ports } = place;
@@ -120,7 +120,7 @@ export function semaphoreStress(title: string, start: () => Promise<Place>, some
   });
 }
 
-/** When everything has ended nothing is held, and all permits, with all slots, can be had at once. */
+/** After a run, nothing is held, and one call can acquire all permits and slots. */
 async function expectAllFree(place: Place, names: readonly string[]): Promise<void> {
   const { client, end } = await place.open();
   const holdfast = new Holdfast(client);
@@ -137,7 +137,7 @@ async function expectAllFree(place: Place, names: readonly string[]): Promise<vo
       `${name}, seed ${SEED}`,
     ).toEqual([0, 1, 2, 3, 4, 5, 6]);
     expect(await lease?.release()).toBe('released');
-    // Those who died in the queue are dropped when somebody takes or gives back, not before.
+    // Dead waiters are removed only by the next acquire or release.
     expect(await semaphore.inspect()).toMatchObject({ limit: LIMIT, held: 0, leases: [], queueLength: 0 });
   }
   await holdfast.close();

@@ -1,4 +1,4 @@
-/** More than one lock: all or nothing, deadlocks, the same lock again, and the pause after a lease that expired. */
+/** Multiple locks: atomic acquisition, deadlocks, reentrancy, and the cooldown after an expiry. */
 import { describe, expect, it } from 'vitest';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
 import {
@@ -19,7 +19,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
     });
     const isFree = async (name: string) => (await here.inspect(name)).holder === undefined;
 
-    it('all are held, or none', async () => {
+    it('acquires all locks or none', async () => {
       const [a, b, c] = [fresh('a'), fresh('b'), fresh('c')];
       const all = here.all([c, a, b, a]);
       expect(all.names).toEqual([a, b, c]);
@@ -37,7 +37,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await one.release();
     });
 
-    it('waits for one that is held, and has all as soon as it is released', async () => {
+    it('waits for a held lock, and completes as soon as it is released', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       const held = await there.lock(b).acquire();
       const waiting = here.all([a, b]).acquire();
@@ -67,7 +67,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       expect(held.lost).toBeUndefined();
     });
 
-    it('the reason of an abort is untouched, even if it is what another acquire ended with', async () => {
+    it('an abort reason is rethrown unchanged, even if it is the error of another acquire', async () => {
       await using held = await there.lock(fresh('a')).acquire();
       const reason = await here
         .lock(held.name)
@@ -94,7 +94,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await Promise.all(orders.flatMap((order) => [...work(here, order), ...work(there, order)]));
     });
 
-    it('locks and permits of semaphores together', async () => {
+    it('combines locks and semaphore permits', async () => {
       const [name, seats] = [fresh('lock'), fresh('seats')];
       const semaphore = here.semaphore(seats, { limit: 3 });
       const both = [here.lock(name), { semaphore, permits: 2 }];
@@ -108,7 +108,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await here.all(both).use(() => {});
     });
 
-    it('one that is lost aborts the signal of all', async () => {
+    it('losing one lease aborts the signal of the set', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       const leases = await here.all([here.lock(a, { maxHoldMs: 2_000 }), b]).acquire();
       await aborted(leases.signal);
@@ -122,7 +122,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       ).rejects.toMatchObject({ name: 'LeaseLostError', reason: 'max-hold' });
     });
 
-    it('each lock keeps a bound of its own, even if all are free', async () => {
+    it('each lock keeps its own maxHoldMs, even if all are free', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       const leases = await here.all([a, here.lock(b, { maxHoldMs: 2_000 })]).acquire();
       expect((await here.inspect(a)).remainingMs).toBeGreaterThan(5_000);
@@ -250,7 +250,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await Promise.all(Array.from({ length: 15 }, (_, i) => chain(instances[i % 3] as Holdfast)));
     });
 
-    it('of locks that were taken together, only those that a wait is within are held by it', async () => {
+    it('a wait within one lease of a set does not count as holding the others', async () => {
       const [a, b, c] = [fresh('a'), fresh('b'), fresh('c')];
       const theirs = await there.lock(c).acquire();
       const [first, second] = (await here.all([a, b]).acquire()).leases as [Lease, Lease];
@@ -267,7 +267,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await first.release();
     });
 
-    it('a lock with a cooldown stays closed after a lease expired, not after a release', async () => {
+    it('cooldownMs applies after an expiry, but not after a release', async () => {
       const name = fresh('cooldown');
       const lock = here.lock(name, { ttlMs: 100, renew: false, cooldownMs: 400 });
       await (await lock.acquire()).release();

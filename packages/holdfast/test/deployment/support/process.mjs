@@ -1,6 +1,6 @@
 /**
- * A process of one version of the library. It acquires and releases when it is told to, or contends with others; whatever holds
- * adds its weight to a counter on the server, which shows when the room under a lock was given out twice.
+ * A worker that runs one version of the library. It acquires and releases on command, or contends with others. Each holder
+ * adds its weight to a counter on the server, which reveals any grant beyond the capacity.
  */
 import { pathToFileURL } from 'node:url';
 import { connect } from '../../behaviour/workers/connect.mjs';
@@ -18,7 +18,7 @@ const flights = new Map();
 let permits = [];
 
 const ORDERS = {
-  /** Acquires all of it without polling, and says with which token, and whether somebody's release handed it over. */
+  /** Acquires the full capacity without polling. Returns the token, and whether the grant was a hand-off. */
   async acquire({ where, use, name }) {
     let handedOff = false;
     on[where].on('acquired', (event) => {
@@ -80,7 +80,7 @@ const ORDERS = {
     permits = [];
   },
   'see the limit': async ({ where, name }) => (await on[where].semaphore(name).inspect()).limit,
-  /** So many workers acquire and release so many times each, in each way of this use. Returns what was wrong. */
+  /** Runs `workers` loops of `rounds` acquires each, cycling through the modes of this use. Returns the violations. */
   async contend({ where, use, name, workers, rounds }) {
     const faults = [];
     const ways = USES[use](on[where], name);

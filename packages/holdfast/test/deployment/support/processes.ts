@@ -17,7 +17,7 @@ interface Answer {
   readonly error?: string;
 }
 
-/** One process; it does what `ORDERS` of process.mjs say. */
+/** A worker process, which runs the `COMMANDS` of process.mjs. */
 export class Program {
   private orders = 0;
 
@@ -50,7 +50,7 @@ async function isQueuedAt(
   const keys = (await server.command('KEYS', `holdfast:{${name}*`)) as unknown[];
   const queue = keys.map(String).find((key) => /:(queue|waiters|turns):/.test(key));
   if (queue === undefined || !(await isWaitedIn(server, queue, count))) return false;
-  // A waiter of a quorum asks by itself until then, too, and may be granted what the release has just opened.
+  // Until then, a quorum waiter also polls, and could get the lock that way instead of by a hand-off.
   if (ofQuorum) await waitedForAWhile(server, queue);
   return true;
 }

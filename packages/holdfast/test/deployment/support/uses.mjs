@@ -1,6 +1,6 @@
 /**
- * What processes of two versions share, by what the tests call it: the ways to acquire it. Each says how much of the room its
- * lease takes (`weight`); the whole room is 1,000, and the first way of each use takes all of it.
+ * The primitives that two versions share, by their name in the tests, each with its modes of acquisition. `weight` is a
+ * lease's share of a capacity of 1,000. The first mode of each use takes all of it.
  */
 
 const options = { ttlMs: 60_000, waitMs: 30_000 };
@@ -41,7 +41,7 @@ function permitsOf(semaphore) {
   }));
 }
 
-/** The released version does not know it, and only waits. */
+/** A released version without `minHoldMs` only acts as a waiter. */
 function lockWithMinHold(holdfast, name) {
   try {
     return holdfast.lock(name, { ...options, minHoldMs: 300 });

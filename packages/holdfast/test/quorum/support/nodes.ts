@@ -37,7 +37,7 @@ const RECONNECT = { retryStrategy: () => 20 };
 /** The longest chain of background commands: a renewal, a top-up and its release, each sent again after NOSCRIPT. */
 const DRAIN_ROUND_TRIPS = 6;
 
-/** The library on these servers, in this order. */
+/** Opens an instance on these servers, in this order. */
 export async function openQuorum(
   addresses: readonly Address[],
   { kind = 'ioredis 5', ...options }: PeerOptions = {},

@@ -1,4 +1,4 @@
-/** How calls end, and when. */
+/** The outcomes and durations of calls. */
 import { inspect } from 'node:util';
 import { expect } from 'vitest';
 
@@ -19,7 +19,7 @@ export async function took<T>(work: Promise<T>): Promise<{ readonly value: T; re
   return { value, ms };
 }
 
-/** What it rejects with, and after how long. */
+/** Returns the rejection and the elapsed time. */
 export async function failureOf(
   work: Promise<unknown>,
 ): Promise<{ readonly error: Error; readonly ms: number }> {
@@ -33,7 +33,7 @@ export async function failureOf(
   return { error: value.error, ms };
 }
 
-/** Neither a holderId nor a password, however deep one looks. */
+/** Asserts that no holderId or password appears, even in nested or hidden properties. */
 export function expectNoSecrets(shown: unknown, ...secrets: readonly string[]): void {
   const text = inspect(shown, { depth: 12, showHidden: true });
   expect(text).not.toMatch(/hf1-/);

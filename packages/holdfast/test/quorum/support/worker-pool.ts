@@ -60,7 +60,7 @@ export class WorkerPool implements AsyncDisposable {
     return pool;
   }
 
-  /** Resolves when that many leases have been shown. */
+  /** Resolves when the resource has seen that many leases. */
   async until(grants: number, withinMs: number): Promise<void> {
     await eventually(() => this.#entered >= grants, { withinMs, what: `${grants} grants` });
   }

@@ -1,7 +1,7 @@
 import { wrongType } from './reply.ts';
 import { SortedSet } from './sorted-set.ts';
 
-/** In the order in which the fields came. */
+/** In insertion order. */
 export type Hash = Map<string, string>;
 type Value = string | SortedSet | Hash;
 
@@ -11,7 +11,7 @@ export interface Kept {
   endsMs: number;
 }
 
-/** The keys of a server. One that is over is dropped when somebody asks for it. */
+/** The keys of a server. Expired keys are deleted on access. */
 export class Keyspace {
   private readonly kept = new Map<string, Kept>();
 
@@ -42,7 +42,7 @@ export class Keyspace {
     return value;
   }
 
-  /** @param ttlMs without it the key stays forever */
+  /** @param ttlMs if omitted, the key never expires */
   put(key: string, value: Value, ttlMs = Infinity): void {
     this.kept.set(key, { value, endsMs: this.nowMs() + ttlMs });
   }

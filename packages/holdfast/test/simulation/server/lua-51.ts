@@ -1,6 +1,6 @@
 /**
- * Makes fengari's Lua 5.3 count as the 5.1 of the server: every number is a double, and prints as one, `5` and not `5.0`.
- * Its integers have 32 bits, too few for a time in µs, so none may come out of a text, a literal or a division.
+ * Gives fengari's Lua 5.3 the numbers of the server's 5.1: every number is a double, and prints as `5`, not `5.0`.
+ * fengari's 32-bit integers cannot hold a time in µs, so no string conversion, literal or division may produce one.
  */
 import fengari, { type State } from 'fengari';
 import lobject from 'fengari/src/lobject.js';
@@ -18,7 +18,7 @@ lobject.luaO_str2num = (text, into) => {
 lobject.luaO_tostring = (L, number) =>
   number.setsvalue(lstring.luaS_newliteral(L, printed(number.value, 14)));
 
-/** A new state with what 5.1 has and the scripts use. */
+/** A new state with the 5.1 features that the scripts use. */
 export function newState(): State {
   const L = lauxlib.luaL_newstate();
   lualib.luaL_openlibs(L);
@@ -39,7 +39,7 @@ export function setFunction(L: State, name: string, run: (L: State) => number): 
   lua.lua_setfield(L, -2, bytes(name));
 }
 
-/** Those of 5.1 take texts for numbers, and give doubles. */
+/** In 5.1, these coerce strings to numbers and return doubles. */
 function counting(count: (...numbers: number[]) => number) {
   return (L: State) => {
     const numbers = Array.from({ length: lua.lua_gettop(L) }, (_, i) => lauxlib.luaL_checknumber(L, i + 1));

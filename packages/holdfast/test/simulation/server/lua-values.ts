@@ -1,4 +1,4 @@
-/** What goes into a script and comes out of it, converted as Redis documents it. */
+/** Converts between Redis replies and Lua values, as Redis documents it. */
 import fengari, { type State } from 'fengari';
 import { type Answer, type Reply, ReplyError, Status } from './reply.ts';
 
@@ -32,7 +32,7 @@ function pushField(L: State, name: Uint8Array, text: string): void {
   lua.lua_setfield(L, -2, name);
 }
 
-/** Takes the value from the top of the stack. An error inside of a table stands there as a `ReplyError`, as clients have it. */
+/** Takes the value from the top of the stack. An error nested in a table becomes a `ReplyError`, as in clients. */
 export function pop(L: State): Reply | ReplyError {
   const value = top(L);
   lua.lua_pop(L, 1);

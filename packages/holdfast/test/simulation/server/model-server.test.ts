@@ -1,5 +1,5 @@
 /**
- * The simulation is worth what its server is worth: the model and a real server are asked the same, and say the same.
+ * Differential test: the model and a real server get the same commands and must give the same replies.
  *
  * @module-tag extended
  */
@@ -40,7 +40,7 @@ const choice = fc.record({
   count: fc.integer({ min: 1, max: 4 }),
 });
 
-/** What a call led to, with names for the times: the reply, the messages, and the order of all times so far. */
+/** The result of a call, with placeholders for timestamps: the reply, the messages, and the order of all timestamps so far. */
 async function outcome(side: Side, { body, keys, args }: ScriptCall) {
   const { times } = side;
   const reply = await side.call(
@@ -65,13 +65,13 @@ async function stamp(side: Side): Promise<string> {
   return side.times.hide(`${seconds}${us?.padStart(6, '0')}`);
 }
 
-/** The holders remember their tokens and tickets, whichever way they hear of them. */
+/** Records each holder's token and ticket, from replies and messages. */
 function learn(memory: Memory, { holder, args }: ScriptCall, reply: Said, heard: readonly string[]): void {
   const words = [reply].flat().map(String);
   const time = words.find((word) => /^<\d+>$/.test(word));
   if (time !== undefined && /^(granted|yours)$/.test(words[0] ?? '')) memory.tokens.set(holder, time);
   if (time !== undefined && words[0] === 'queued') memory.tickets.set(holder, time);
-  // The vote of a quorum's node, which names the slots that it accepted: the token is what was proposed.
+  // A quorum node's vote lists the accepted slots. The token is the proposed one.
   if (words[0] === 'voted' && words[3] !== '') memory.tokens.set(holder, args[2] ?? '');
   for (const text of [...words, ...heard]) {
     const [, who, token] = /^(hf1-\S+) (<\d+>) /.exec(text) ?? [];

@@ -1,5 +1,5 @@
 /**
- * A small Redis 7.0 within this process, for tests that move the clock themselves. It runs the library's own Lua scripts, and knows the
+ * A minimal in-process Redis 7.0, for tests that control the clock. It runs the library's own Lua scripts, and supports the
  * commands that the library sends, with the options that it uses; no sharded channels, no memory limits or ACLs.
  */
 import { Channels } from './channels.ts';
@@ -26,25 +26,25 @@ let servers = 0;
 export class ModelServer {
   private readonly keyspace = new Keyspace(() => Math.floor(this.nowUs / 1000));
   private readonly channels = new Channels();
-  /** By the SHA of what was sent, that of what runs. */
+  /** Maps the SHA of the script that was sent to the SHA of the one that runs. */
   private readonly scripts = new Map<string, string>();
-  /** The server's own name for itself. */
+  /** Identifies this server. */
   private readonly runId = `model-${++servers}`;
-  /** Stands still while a command or a script runs. */
+  /** Frozen while a command or a script runs. */
   private nowUs = 0;
 
   /**
    * @param nowMs the server's clock, ms since the epoch; fractions count as microseconds
-   * @param edit what becomes of a script before it runs: to see what a wrong one leads to
+   * @param edit rewrites a script before it runs, for mutation tests
    */
   constructor(
     private readonly nowMs: () => number,
     private readonly edit = (body: string) => body,
-    /** TIME stands still for so long, and then jumps. */
+    /** The resolution of TIME. */
     private readonly stepMs = 0.001,
   ) {}
 
-  /** Runs one command at once, as a server would. The name in any case. Throws a ReplyError. */
+  /** Runs one command synchronously. The name is case-insensitive. Throws a ReplyError. */
   call(name: string, ...args: string[]): Reply {
     this.readClock();
     const answer = this.run(name, args);
@@ -68,12 +68,12 @@ export class ModelServer {
     return this.keyspace.find(key);
   }
 
-  /** Forgets all scripts. */
+  /** Flushes the script cache. */
   flushScripts(): void {
     this.scripts.clear();
   }
 
-  /** Forgets all data (FLUSHALL). */
+  /** Deletes all data (FLUSHALL). */
   flushAll(): void {
     this.keyspace.clear();
   }

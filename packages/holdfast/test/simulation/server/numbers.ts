@@ -1,7 +1,7 @@
-/** Numbers as the server, written in C, reads and prints them. */
+/** Parses and formats numbers like the server's C code. */
 import { ReplyError } from './reply.ts';
 
-/** `%.17g` prints scores and numbers that a script passes to a command, `%.14g` those that a script makes a text of. */
+/** `%.17g` formats scores and numbers that a script passes to a command, `%.14g` those that it converts to strings. */
 export function printed(value: number, digits: 14 | 17): string {
   if (Object.is(value, -0)) return '-0';
   if (Number.isSafeInteger(value) && Math.abs(value) < 10 ** digits) return String(value);
@@ -20,7 +20,7 @@ export function integer(text: string): number {
   throw new ReplyError('ERR value is not an integer or out of range');
 }
 
-/** @param complaint what the server says about anything else */
+/** @param complaint the server's error message for invalid input */
 export function double(text: string, complaint = 'value is not a valid float'): number {
   if (/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)) return Number(text);
   if (/^[+-]?inf(inity)?$/i.test(text)) return text.startsWith('-') ? -Infinity : Infinity;

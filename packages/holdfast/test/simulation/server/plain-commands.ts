@@ -1,4 +1,4 @@
-/** Random commands on few keys, right and wrong ones. */
+/** Random valid and invalid commands on a few keys. */
 import fc from 'fast-check';
 
 const HOUR_MS = 3_600_000;
@@ -94,7 +94,7 @@ const plainCommand: fc.Arbitrary<string[]> = fc.oneof(
   command('NONSENSE', key),
 );
 
-/** No two ttls are alike: which of them ends later would depend on how fast the server was. */
+/** The ttls are distinct, or the order of expiry would depend on the server's speed. */
 const withOwnTtl = (parts: readonly string[], i: number) =>
   parts.map((part) => (LONG.includes(part) ? String(Number(part) + i * HOUR_MS) : part));
 

@@ -1,16 +1,16 @@
 export type Reply = null | string | number | readonly Reply[];
 
-/** What the server says instead of a reply; `message` begins with the server's own word: `NOSCRIPT …`, `WRONGTYPE …`, `ERR …`. */
+/** An error reply. `message` starts with the error code: `NOSCRIPT …`, `WRONGTYPE …`, `ERR …`. */
 export class ReplyError extends Error {
   override name = 'ReplyError';
 }
 
-/** `+OK` and its like: a client sees a string, but a script sees `{ ok = 'OK' }`. */
+/** A status reply such as `+OK`: a client sees a string, but a script sees `{ ok = 'OK' }`. */
 export class Status {
   constructor(readonly text: string) {}
 }
 
-/** What a command says inside the server. */
+/** The internal result of a command. */
 export type Answer = Reply | Status;
 
 export const OK = new Status('OK');

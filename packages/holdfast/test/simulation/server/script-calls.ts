@@ -1,8 +1,8 @@
-/** The library's script calls with the arguments that `src/store/` passes, made by a few holders who heard what the servers said. */
+/** The library's script calls with the arguments that `src/store/` passes, made by a few holders that remember earlier replies. */
 
 import { scripts } from '../../../src/lua/generated-all.ts';
 
-/** Nobody listens on the last one. */
+/** The last one has no subscriber. */
 export const CHANNELS = ['ears:0', 'ears:1', 'ears:2'] as const;
 const TTL_MS = '7200000';
 const QUEUE_TTL_MS = '3600000';
@@ -25,27 +25,27 @@ export interface ScriptCall {
   readonly args: readonly string[];
 }
 
-/** What holders have heard: the names of times, see `Times`. */
+/** The timestamps that holders have received, as placeholders (see `Times`). */
 export class Memory {
   readonly tokens = new Map<string, string>();
   readonly tickets = new Map<string, string>();
-  /** The time on the server just now. */
+  /** The current server time. */
   stamp = '';
 }
 
 type Make = (choice: Choice, memory: Memory) => ScriptCall;
 type Args = (me: Me, choice: Choice) => readonly string[];
 
-/** One who calls. */
+/** A simulated caller. */
 interface Me {
   readonly holder: string;
   readonly token: string;
   readonly ticket: string;
   readonly channel: string;
   readonly stamp: string;
-  /** Its entry in a queue, or `''` for nobody who waits. */
+  /** Its queue entry, or `''` if it does not wait. */
   member(waits: boolean, wants?: string, kind?: 'p' | 'q'): string;
-  /** Another one, by whose name it upgrades. */
+  /** The second identity, used for its upgrade. */
   upgrade(): Me;
 }
 

@@ -1,4 +1,4 @@
-/** Runs Lua scripts. All servers of the process share one Lua, so that each script is compiled once. */
+/** Runs Lua scripts. All servers of the process share one Lua state, so that each script is compiled once. */
 import { createHash } from 'node:crypto';
 import fengari, { type State } from 'fengari';
 import { newState, setFunction } from './lua-51.ts';
@@ -13,7 +13,7 @@ const { lua, lauxlib, to_luastring: bytes } = fengari;
 const L = newState();
 /** Where Lua keeps the function of each script, by the script's SHA. */
 const compiled = new Map<string, number>();
-/** Of the server whose script runs now. */
+/** Belongs to the server whose script is running. */
 let run: Run;
 
 /** The server's own `pcall` gives the text of an error that `redis.call` raised, not its table. */
@@ -28,10 +28,10 @@ function pcall(...) return outcome(inner(...)) end`;
 
 export const sha1 = (text: string) => createHash('sha1').update(text).digest('hex');
 
-/** Throws when it cannot be read. */
+/** Throws on a syntax error. */
 export function compile(sha: string, body: string): void {
   if (compiled.has(sha)) return;
-  // As locals they are found sooner, and a script that runs within another one's PUBLISH has its own.
+  // Locals are faster to look up, and a script that runs within another one's PUBLISH gets its own.
   const code = bytes(`local KEYS, ARGV = ... ${body}`);
   if (lauxlib.luaL_loadbuffer(L, code, code.length, bytes('@user_script')) !== lua.LUA_OK)
     throw new ReplyError(`ERR Error compiling script (new function): ${String(pop(L))}`);
@@ -47,7 +47,7 @@ export function runScript(sha: string, keys: readonly string[], args: readonly s
   push(L, args);
   const failed = lua.lua_pcall(L, 2, 1, 0) !== lua.LUA_OK;
   run = outer;
-  // A mistake in the model itself, and nothing that a server says.
+  // A bug in the model, not an error reply.
   if (lua.lua_type(L, -1) === lua.LUA_TLIGHTUSERDATA) throw lua.lua_touserdata(L, -1);
   const reply = pop(L);
   if (reply instanceof ReplyError) throw reply;
@@ -77,7 +77,7 @@ function argument(L: State, at: number): string {
   throw new ReplyError('ERR Lua redis lib command arguments must be strings or integers');
 }
 
-/** A function of one text. */
+/** Wraps a function that takes one string. */
 const ofText = (give: (L: State, text: string) => void) => (L: State) => {
   give(L, lua.lua_tojsstring(L, 1));
   return 1;

@@ -1,4 +1,4 @@
-/** The model and a real server, asked the same, for comparing what they say. */
+/** A common interface to the model and a real server, for comparing their replies. */
 import { Redis } from 'ioredis';
 import type { RedisProcess } from '../../../../testkit/src/index.ts';
 import { ModelServer, type Reply } from './model-server.ts';
@@ -6,13 +6,13 @@ import { Times } from './times.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** Errors by their first word; what is left of a ttl in whole hours. */
+/** Normalises errors to their code, and ttls to whole hours. */
 export type Said = null | string | number | readonly Said[];
 
 export interface Side {
   readonly times: Times;
   call(...command: string[]): Promise<Said>;
-  /** What came over its channels since it was last asked. */
+  /** The messages received since the last call. */
   heard(): Promise<string[]>;
 }
 
@@ -56,7 +56,7 @@ export async function realSides(server: RedisProcess, channels: readonly string[
       times: new Times(),
       call: async (...command) => said(command[0] ?? '', (await server.pipeline([command]))[0]),
       heard: async () => {
-        // Its answer comes behind every message that was sent before.
+        // Its reply arrives after all earlier messages.
         await ear.ping();
         return texts.splice(0);
       },

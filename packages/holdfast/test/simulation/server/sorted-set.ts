@@ -44,7 +44,7 @@ export class SortedSet {
     return this.inOrder.slice(from, to);
   }
 
-  /** How many entries stand in front of the first one for which `reached` is true; then it is for all others. */
+  /** The index of the first entry for which `reached` is true. It must also be true for all later entries. */
   countBefore(reached: (entry: Entry) => boolean): number {
     let low = 0;
     let high = this.inOrder.length;

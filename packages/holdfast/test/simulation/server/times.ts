@@ -1,6 +1,6 @@
 /**
- * Names for the times that one server has told, so that two servers with different clocks can be compared: `<3>` is the fourth that was
- * seen, and what is sent to a server may hold such names. What lasts is told in hours.
+ * Placeholders for a server's timestamps, so that two servers with different clocks can be compared: `<3>` is the fourth one
+ * seen. Commands may contain placeholders too. Durations are expressed in hours.
  */
 export class Times {
   private readonly seen: string[] = [];
@@ -14,7 +14,7 @@ export class Times {
     return text.replace(/<(\d+)>/g, (_, number) => this.seen[Number(number)] ?? '');
   }
 
-  /** The numbers of all times, the earliest first. */
+  /** The indexes of all timestamps, in chronological order. */
   inOrder(): number[] {
     return [...this.seen.keys()].sort((a, b) => Number(this.seen[a]) - Number(this.seen[b]));
   }

@@ -1,11 +1,11 @@
-/** ZRANGE, by place or by score. */
+/** ZRANGE, by rank or by score. */
 import type { Command } from './key-commands.ts';
 import { double, integer } from './numbers.ts';
 import { syntaxError } from './reply.ts';
 import { SortedSet } from './sorted-set.ts';
 import { withScores } from './sorted-set-commands.ts';
 
-/** Which entries of a set, as places: the first, and the one behind the last. */
+/** A range of ranks: start inclusive, end exclusive. */
 type Range = (set: SortedSet) => [from: number, to: number];
 
 export const zrange: Command = (keyspace, key = '', min = '', max = '', ...rest) => {
@@ -48,7 +48,7 @@ function byScore(min: string, max: string): Range {
   ];
 }
 
-/** `(5` is everything but 5. */
+/** `(5` is an exclusive bound. */
 function bound(text: string) {
   const open = text.startsWith('(');
   return { open, score: double(open ? text.slice(1) : text, 'min or max is not a float') };

@@ -1,13 +1,13 @@
-/** The processes of a stress test: they do several rounds at a time together, and are killed and stopped in the middle of them. */
+/** The worker processes of a stress test. They run several rounds concurrently, and are killed and paused mid-round. */
 import { join } from 'node:path';
 import { eventually, startWorker, type Worker } from '../../../../testkit/src/index.ts';
 import type { ContenderPlan, RoundPlan } from './plan.ts';
 import type { FencedResource, Shown } from './resource.ts';
 
 const SCRIPT = new URL('../../behaviour/workers/stress.mjs', import.meta.url);
-/** One process is an hour ahead, one as much behind. */
+/** One process is an hour ahead, and one an hour behind. */
 const CLOCKS_OFF_MS = [3_600_000, -3_600_000];
-/** No round lasts that long: whoever waits has given up by then, and said so. */
+/** Longer than any round: every waiter has timed out and reported by then. */
 const ROUND_MS = 30_000;
 const START_MS = 60_000;
 
@@ -20,7 +20,7 @@ export interface CrewOptions {
   readonly limit: number;
   readonly ttlMs: number;
   readonly waitMs: number;
-  /** Not the library's semaphore but one that goes by the clients' wall clocks. */
+  /** Uses the broken control semaphore, which relies on the clients' wall clocks. */
   readonly clientClock: boolean;
 }
 
@@ -47,7 +47,7 @@ interface Task {
 
 export class Crew implements AsyncDisposable {
   readonly files: string[] = [];
-  /** What its processes did that they had not been told to. */
+  /** Unexpected behaviour of the workers. */
   readonly faults: string[] = [];
   readonly inflicted = { kill: 0, stop: 0 };
   readonly #options: CrewOptions;
@@ -74,7 +74,7 @@ export class Crew implements AsyncDisposable {
     this.#rounds.delete(round);
   }
 
-  /** Lets its processes end by themselves. */
+  /** Stops the workers gracefully. */
   async end(): Promise<void> {
     await this.#allReady();
     for (const worker of this.#workers) if (worker.running) worker.send('end');
@@ -141,11 +141,11 @@ export class Crew implements AsyncDisposable {
     const round = this.#rounds.get(entry.round);
     if (entry.what === 'enter' && round !== undefined && ++round.entered >= round.plan.faultAt)
       this.#inflict(worker, index, round);
-    // Whoever is stopped reads it later, and then still believes that he holds.
+    // A paused worker reads this later, still believing that it holds its lease.
     if (worker.running) worker.send({ n: entry.n });
   }
 
-  /** It certainly holds: it waits for the resource's answer to what it has shown of its lease. */
+  /** The worker holds a lease, since it is waiting for the resource's reply. */
   #inflict(worker: Worker, index: number, round: Round): void {
     const { fault, stopMs } = round.plan;
     // Messages of a process may still arrive after it was killed or stopped.

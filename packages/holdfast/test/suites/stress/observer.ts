@@ -1,8 +1,8 @@
 /**
- * Judges a stress test by what its processes wrote down and by what the resource saw. A lease is certainly held from the moment
- * its `acquire` had resolved until its release was called, it was told lost, or its validity ended by its holder's monotonic clock,
- * whichever came first; and that of a process that was killed or stopped until its validity ended. CLOCK_MONOTONIC is one clock for all
- * processes of a machine, so the holds of all of them can be laid side by side.
+ * Checks a stress test against the workers' histories and the resource's log. A lease is certainly held from the moment
+ * its `acquire` resolved until release was called, a loss was reported, or its validity ended by its holder's monotonic clock,
+ * whichever came first. For a killed or paused process, it is held until its validity ended. CLOCK_MONOTONIC is shared by all
+ * processes of a machine, so their timestamps are comparable.
  */
 import type { HistoryEvent } from '../../../../testkit/src/index.ts';
 import type { Operation } from './resource.ts';
@@ -14,7 +14,7 @@ interface Hold {
   readonly token: number;
   readonly slots: readonly number[];
   readonly slotted: boolean;
-  /** When it was asked for, and from when until when it was certainly held; ns. */
+  /** The time of the request, and the interval in which it was certainly held, in ns. */
   readonly asked: bigint;
   readonly from: bigint;
   readonly to: bigint;
@@ -28,7 +28,7 @@ export interface Seen {
   readonly limit: number;
 }
 
-/** Everything that must not be, in words; empty when all is well. */
+/** Describes every violation; empty if there is none. */
 export function violations({ history, operations, limit }: Seen): string[] {
   const all = holds(history);
   const byName = grouped(all, ({ name }) => name).values();
@@ -65,16 +65,16 @@ function holds(history: readonly HistoryEvent[]): Hold[] {
 const FOR_EVER = 2n ** 63n;
 const least = (a: bigint, b: bigint) => (a < b ? a : b);
 
-/** What a process itself found wrong. */
+/** Faults that the workers reported themselves. */
 function fault(event: HistoryEvent): string[] {
   const { type, id, what, plan } = event;
   if (type === 'fault') return [String(what)];
   if (type === 'stuck')
-    return [`${id} neither got nor was refused: ${JSON.stringify(plan)} in ${event.name}`];
+    return [`${id} was neither granted nor refused: ${JSON.stringify(plan)} in ${event.name}`];
   return [];
 }
 
-/** Told while it is valid that it is gone: its permits may be somebody else's. */
+/** Leases reported lost while still valid: their permits may have been granted twice. */
 function takenAway(history: readonly HistoryEvent[], all: readonly Hold[]): string[] {
   const validUntil = new Map(all.map((hold) => [hold.id, hold.validUntil]));
   const told = history.filter(
@@ -101,7 +101,7 @@ interface Edge {
   readonly begins: boolean;
 }
 
-/** In their order; an end before a beginning at the same time. */
+/** In chronological order; on a tie, an end sorts before a start. */
 function edges(all: readonly Hold[]): Edge[] {
   const proper = all.filter(({ from, to }) => from < to);
   const both = proper.flatMap((hold) => [
@@ -124,7 +124,7 @@ function overLimit(ofName: readonly Hold[], limit: number): string[] {
   return [];
 }
 
-/** Tokens are unique, and whoever had got one before another was asked for has the lower one. */
+/** Tokens are unique, and a lease granted before another was requested has the lower one. */
 function tokensNotGrowing(ofName: readonly Hold[]): string[] {
   const unique = new Set(ofName.map(({ token }) => token)).size === ofName.length;
   const byGrant = [...ofName].sort((a, b) => Number(a.from - b.from));
@@ -148,7 +148,7 @@ function wrongSlots(all: readonly Hold[], limit: number): string[] {
     const distinct = new Set(slots.filter((slot) => slot >= 0 && slot < limit)).size;
     return distinct !== slots.length || distinct !== (slotted ? permits : 0);
   });
-  return wrong.map((hold) => `${hold.name}: these are no slots: ${shown(hold)}`);
+  return wrong.map((hold) => `${hold.name}: invalid slots: ${shown(hold)}`);
 }
 
 function sharedSlots(all: readonly Hold[]): string[] {
@@ -157,7 +157,7 @@ function sharedSlots(all: readonly Hold[]): string[] {
   return [...bySlot].flatMap(([slot, all]) => overLimit(all, 1).map((text) => `slot ${slot}: ${text}`));
 }
 
-/** Fencing turns away who holds no more, never who certainly holds. */
+/** Fencing may reject a stale holder, but never a valid one. */
 function refusedHolders(all: readonly Hold[], operations: readonly Operation[]): string[] {
   const byId = new Map(all.map((hold) => [hold.id, hold]));
   const wrong = operations.filter(({ accepted, id, t }) => {
@@ -167,7 +167,7 @@ function refusedHolders(all: readonly Hold[], operations: readonly Operation[]):
   return wrong.map(({ name, slot, id }) => `${name}: the holder ${id} of slot ${slot} was refused`);
 }
 
-/** Nobody works on a slot, then another, then the first again. */
+/** The writes of two leases to one slot never interleave. */
 function interleaved(operations: readonly Operation[]): string[] {
   const accepted = operations.filter((one) => one.accepted);
   const bySlot = grouped(accepted, ({ name, slot }) => `${name} ${slot}`);
@@ -175,7 +175,7 @@ function interleaved(operations: readonly Operation[]): string[] {
     const turns = ofSlot.filter(({ id }, i) => id !== ofSlot[i - 1]?.id);
     const again = new Set(turns.map(({ id }) => id)).size < turns.length;
     const back = turns.some(({ token }, i) => token < (turns[i - 1]?.token ?? 0));
-    return again || back ? [`slot ${slot}: work of two leases is mixed`] : [];
+    return again || back ? [`slot ${slot}: writes of two leases are interleaved`] : [];
   });
 }
 

@@ -1,9 +1,9 @@
-/** What the contenders of each round do: everything that is left to chance is drawn here, from one seed. */
+/** The workload of each round. All random choices are made here, from one seed. */
 import { seededRandom } from '../../../../testkit/src/random.ts';
 
 export interface ContenderPlan {
   readonly permits: number;
-  /** `short` waits `afterMs`, `abort` is called off after as long. */
+  /** `short` times out after `afterMs`, and `abort` is aborted after it. */
   readonly how: 'wait' | 'try' | 'short' | 'abort';
   readonly afterMs: number;
   readonly holdMs: number;
@@ -13,7 +13,7 @@ export interface ContenderPlan {
 
 export interface RoundPlan {
   readonly round: number;
-  /** A name that was never used, or the last one again, with what earlier rounds left there. */
+  /** Whether to use a new name, or reuse the last one with the state of earlier rounds. */
   readonly fresh: boolean;
   /** What happens to the process whose lease is the `faultAt`-th that the resource sees, or to the next one that is running. */
   readonly fault: 'kill' | 'stop' | undefined;
@@ -55,7 +55,7 @@ export function planRound(round: number, workload: Workload): RoundPlan {
   });
   const process = () => Array.from({ length: workload.contendersEach }, contender);
   const contenders = Array.from({ length: workload.processes }, process);
-  // While somebody is dead or stopped there is time for leases that are only there because they are renewed.
+  // A dead or paused holder leaves time for leases that outlive their ttl by renewal.
   const renewed = { permits: 1, how: 'wait', afterMs: 0, holdMs: workload.ttlMs * 1.3, renew: true } as const;
   if (fault !== undefined)
     for (const plans of contenders) plans[0] = { ...renewed, slots: plans[0]?.slots ?? false };

@@ -1,6 +1,6 @@
-/** What the leases are for: one process that everybody's work goes through, and that refuses a slot's older tokens. */
+/** The protected resource: it receives every write, and rejects stale tokens for each slot. */
 
-/** What a contender shows of its lease, when it begins with it and right before its release. */
+/** What a contender presents to the resource, after the grant and just before the release. */
 export interface Shown {
   readonly id: string;
   readonly name: string;
@@ -8,7 +8,7 @@ export interface Shown {
   readonly slots: readonly (readonly [slot: number, token: number])[];
 }
 
-/** One slot's part of that, in the order of the resource. */
+/** A write to one slot, in the order of arrival at the resource. */
 export interface Operation {
   /** Nanoseconds on the machine's monotonic clock. */
   readonly t: bigint;
