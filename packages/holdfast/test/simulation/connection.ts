@@ -72,7 +72,7 @@ export class Connection implements Client {
   readonly cluster = false;
   readonly state = 'usable';
   drops = 0;
-  readonly ears: Ear[] = [];
+  readonly subscribers: SubscriberConnection[] = [];
   private deafUntil = 0;
   private readonly line: Line;
   private readonly unanswered = new Set<Sent>();
@@ -101,9 +101,9 @@ export class Connection implements Client {
 
   async openSubscriber(events: SubscriberEvents): Promise<Subscriber> {
     if (this.network.time.now < this.deafUntil) throw new Error('ERR max number of clients reached');
-    const ear = new Ear(this.network, this.owner, events);
-    this.ears.push(ear);
-    return ear;
+    const subscriber = new SubscriberConnection(this.network, this.owner, events);
+    this.subscribers.push(subscriber);
+    return subscriber;
   }
 
   detach(): void {}
@@ -113,9 +113,9 @@ export class Connection implements Client {
   }
 
   /** Drops the subscriber connection and blocks new ones for `ms`. */
-  deafen(ms: number): void {
+  cutSubscribers(ms: number): void {
     this.deafUntil = this.network.time.now + ms;
-    for (const ear of this.ears) ear.cut(ms);
+    for (const subscriber of this.subscribers) subscriber.cut(ms);
   }
 
   cut(): void {
@@ -137,7 +137,9 @@ export class Connection implements Client {
     this.line.toServer(() => {
       const args = [...head, ...keys, ...tail];
       const answer = this.answer(name, args);
-      this.network.log(() => `${told(name, args)} -> ${'error' in answer ? answer.error : answer.reply}`);
+      this.network.log(
+        () => `${formatCommand(name, args)} -> ${'error' in answer ? answer.error : answer.reply}`,
+      );
       this.line.toClient(() =>
         this.settle(sent, () => ('error' in answer ? sent.reject(answer.error) : sent.resolve(answer.reply))),
       );
@@ -165,7 +167,7 @@ const SCRIPTS = new Map<string | undefined, string>(
 );
 
 /** Formats a command for the log, showing scripts by name. */
-function told(name: string, [first, ...rest]: readonly string[]): string {
+function formatCommand(name: string, [first, ...rest]: readonly string[]): string {
   return `${SCRIPTS.get(first) ?? `${name} ${first}`} ${rest}`;
 }
 
@@ -176,7 +178,7 @@ interface Channel {
 }
 
 /** A subscriber connection. */
-export class Ear implements Subscriber {
+export class SubscriberConnection implements Subscriber {
   private readonly line: Line;
   private readonly channels = new Map<string, Channel>();
   private isClosed = false;

@@ -82,7 +82,7 @@ class World {
   /** For how long a process with long leases was stopped. It may have been granted one just before. */
   private stoppedMs = 0;
   /** The trace, for debugging one seed. */
-  private readonly story: string[] = [];
+  private readonly trace: string[] = [];
 
   constructor(
     private readonly contest: Contest,
@@ -142,14 +142,14 @@ class World {
     const isCalm = this.faults === 0 && this.contest.endings?.includes('DeadlockError') !== true;
     if (believed.longestIdleMs > (isCalm ? CALM_IDLE_MS : IDLE_MS + this.stoppedMs))
       believed.violations.push(`nobody had it for ${believed.longestIdleMs} ms, and somebody waited`);
-    if (this.story.length > 0) console.log(this.story.join('\n'));
+    if (this.trace.length > 0) console.log(this.trace.join('\n'));
     const run = { grants: this.grants, violations: [...believed.violations, ...this.expiries.violations] };
-    await this.bury();
+    await this.drain();
     return run;
   }
 
   /** Drains the library's pending work, which would otherwise leak into the next run. */
-  private async bury(): Promise<void> {
+  private async drain(): Promise<void> {
     const dead = this.processes.filter(({ isDead }) => isDead);
     const open = this.isOver ? dead : this.processes;
     this.time.revive(dead);
@@ -211,17 +211,17 @@ class World {
       return this.expiries.watch({ lease: part, owner: process, isForced }, this.ttlMs);
     });
     this.log(
-      () => `  process ${this.processes.indexOf(process)} has ${told(hold)} for ${lease.remainingMs()}`,
+      () => `  process ${this.processes.indexOf(process)} has ${formatHold(hold)} for ${lease.remainingMs()}`,
     );
     lease.signal.addEventListener('abort', () => {
       believed.end(hold);
-      this.log(() => `  ${told(hold)} is over: ${lease.signal.reason}`);
+      this.log(() => `  ${formatHold(hold)} is over: ${lease.signal.reason}`);
     });
     if (this.random() < 0.25) for (const part of partsOf(lease)) await this.changeTtl(process, part);
     if (way.play === undefined) await this.rest();
     else await this.unlessLost(lease, way.play(lease, this.stage(process, lease, hold)));
     believed.end(hold);
-    this.log(() => `  ${told(hold)} is released`);
+    this.log(() => `  ${formatHold(hold)} is released`);
     for (const stop of unwatch) stop();
     const released = lease.release();
     const { cutsAtRelease } = process;
@@ -255,7 +255,7 @@ class World {
       within: (way) => this.turn(process, way, lease),
       becomes: (claims) => {
         believed.change(hold, claims);
-        this.log(() => `  ${told(hold)} becomes ${claims.map(({ weight }) => weight)}`);
+        this.log(() => `  ${formatHold(hold)} becomes ${claims.map(({ weight }) => weight)}`);
       },
       more: async (ask, claims) => {
         const asked = believed.asked();
@@ -270,7 +270,7 @@ class World {
         if (hold.isForced) for (const { fencingToken } of hold.claims) this.forced.add(fencingToken);
         believed.begin(hold, asked);
         this.trustAll(lease);
-        this.log(() => `  ${told(hold)} has more`);
+        this.log(() => `  ${formatHold(hold)} has more`);
         return true;
       },
     };
@@ -287,12 +287,12 @@ class World {
     for (const one of partsOf(lease)) this.trust(one, one.remainingMs());
   }
 
-  private trust({ name, fencingToken }: Told, ms: number): void {
+  private trust({ name, fencingToken }: LeaseEvent, ms: number): void {
     this.trustedUntil.set(`${name} ${fencingToken}`, this.time.now + ms);
   }
 
   /** A release that outlasts the lease may find another holder. Before the expiry, there cannot be one. */
-  private lost({ name, fencingToken, reason }: Told & { readonly reason: string }): void {
+  private lost({ name, fencingToken, reason }: LeaseEvent & { readonly reason: string }): void {
     if (this.forced.has(fencingToken)) return;
     const until = this.trustedUntil.get(`${name} ${fencingToken}`) ?? 0;
     if (reason === 'lost' && until > this.time.now)
@@ -342,7 +342,7 @@ class World {
   }
 
   private readonly log = (text: () => string): void => {
-    if (process.env.HOLDFAST_SEED !== undefined) this.story.push(`${this.time.now.toFixed(3)} ${text()}`);
+    if (process.env.HOLDFAST_SEED !== undefined) this.trace.push(`${this.time.now.toFixed(3)} ${text()}`);
   };
 
   /** Force-releases a lease, or changes the limit. */
@@ -379,10 +379,10 @@ class World {
       'cut at the next release': () => {
         process.cutsAtRelease = () => connection.cut();
       },
-      'cut messages': () => connection.ears.at(-1)?.cut(),
+      'cut messages': () => connection.subscribers.at(-1)?.cut(),
       silence: () => connection.silence(random() * 300),
-      'silence messages': () => connection.ears.at(-1)?.silence(random() * 300),
-      'no messages': () => connection.deafen(random() * 600),
+      'silence messages': () => connection.subscribers.at(-1)?.silence(random() * 300),
+      'no messages': () => connection.cutSubscribers(random() * 600),
       'lose the queue': () => {
         for (const server of this.servers)
           for (const key of server.keys()) if (/:(queue|waiters|turns):/.test(key)) server.call('DEL', key);
@@ -397,7 +397,7 @@ class World {
       kill: () => {
         if (ttlMs > IDLE_MS || processes.some(({ isDead }) => isDead)) return;
         process.isDead = true;
-        for (const { ears } of connections) for (const ear of ears) ear.hangUp();
+        for (const { subscribers } of connections) for (const subscriber of subscribers) subscriber.hangUp();
       },
       operate: () => this.operate(process),
     };
@@ -413,10 +413,10 @@ const partsOf = (lease: AnyLease): readonly Lease[] => ('leases' in lease ? leas
 const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
 /** Identifies a lease in an event. */
-interface Told {
+interface LeaseEvent {
   readonly name: string;
   readonly fencingToken: number;
 }
 
-const told = ({ claims }: Hold) =>
+const formatHold = ({ claims }: Hold) =>
   claims.map(({ of, fencingToken = '' }) => `${of} ${fencingToken}`).join(', ');

@@ -8,9 +8,9 @@ import { test } from 'vitest';
 import { type ClientName, clients } from '../suites/clients.ts';
 import { glide } from '../suites/glide.ts';
 import { FEW_ROUNDS, semaphoreStress } from '../suites/semaphore-stress.ts';
-import { serverPlace } from '../suites/stress/places.ts';
+import { serverTarget } from '../suites/stress/targets.ts';
 
 for (const [i, title] of (Object.keys(clients) as ClientName[]).entries())
-  semaphoreStress(title, () => serverPlace([title, title, title, title]), i === 0 ? undefined : FEW_ROUNDS);
+  semaphoreStress(title, () => serverTarget([title, title, title, title]), i === 0 ? undefined : FEW_ROUNDS);
 
 if (!glide) test.skip('NOT RUN: GLIDE does not load here', () => {});

@@ -5,9 +5,9 @@
  */
 import { clusters } from '../suites/clients.ts';
 import { FEW_ROUNDS, semaphoreStress } from '../suites/semaphore-stress.ts';
-import { clusterPlace } from '../suites/stress/places.ts';
+import { clusterTarget } from '../suites/stress/targets.ts';
 
 // GLIDE has its stress test on one server; another one here would take longer than it is worth.
 const titles = Object.keys(clusters).filter((one) => !one.startsWith('GLIDE'));
 for (const [i, title] of titles.entries())
-  semaphoreStress(title, () => clusterPlace(title), i === 0 ? undefined : FEW_ROUNDS);
+  semaphoreStress(title, () => clusterTarget(title), i === 0 ? undefined : FEW_ROUNDS);

@@ -2,22 +2,22 @@
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { HistoryEvent } from '../../../testkit/src/index.ts';
-import { type Place, runStress } from '../suites/semaphore-stress.ts';
+import { runStress, type Target } from '../suites/semaphore-stress.ts';
 import { violations } from '../suites/stress/observer.ts';
-import { serverPlace } from '../suites/stress/places.ts';
 import type { Operation } from '../suites/stress/resource.ts';
+import { serverTarget } from '../suites/stress/targets.ts';
 
 const ROUNDS = 8;
 
 describe('a stress test detects violations', { tags: ['extended'] }, () => {
-  let place: Place;
+  let target: Target;
   beforeAll(async () => {
-    place = await serverPlace(['ioredis 5', 'ioredis 5', 'ioredis 5', 'ioredis 5']);
+    target = await serverTarget(['ioredis 5', 'ioredis 5', 'ioredis 5', 'ioredis 5']);
   });
-  afterAll(() => place.end());
+  afterAll(() => target.end());
 
   async function judged(options: object): Promise<string> {
-    const { folder, ...seen } = await runStress(place, { rounds: ROUNDS, faults: false, ...options });
+    const { folder, ...seen } = await runStress(target, { rounds: ROUNDS, faults: false, ...options });
     rmSync(folder, { recursive: true });
     expect(seen.history.filter(({ type }) => type === 'got').length).toBeGreaterThan(100);
     return violations({ ...seen, limit: 7 }).join('\n');

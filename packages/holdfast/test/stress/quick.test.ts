@@ -1,8 +1,8 @@
 /** A short semaphore stress test with the two main clients and every kind of fault. */
 import { semaphoreStress } from '../suites/semaphore-stress.ts';
-import { serverPlace } from '../suites/stress/places.ts';
+import { serverTarget } from '../suites/stress/targets.ts';
 
 const ROUNDS = 12;
 const CLIENTS = ['ioredis 5', 'node-redis 6', 'ioredis 5', 'node-redis 6'] as const;
 
-semaphoreStress('ioredis 5 and node-redis 6', () => serverPlace(CLIENTS), ROUNDS);
+semaphoreStress('ioredis 5 and node-redis 6', () => serverTarget(CLIENTS), ROUNDS);

@@ -6,14 +6,14 @@
 import { it } from 'vitest';
 import { listServers } from '../../../testkit/src/index.ts';
 import { FEW_ROUNDS, semaphoreStress } from '../suites/semaphore-stress.ts';
-import { serverPlace } from '../suites/stress/places.ts';
+import { serverTarget } from '../suites/stress/targets.ts';
 
 const { servers, missing } = await listServers();
 const further = servers.slice(1);
 const titles = ['ioredis 6', 'node-redis 6', 'iovalkey', 'node-redis 5'] as const;
 
 for (const binary of further)
-  semaphoreStress(`four clients on ${binary.label}`, () => serverPlace(titles, { binary }), FEW_ROUNDS);
+  semaphoreStress(`four clients on ${binary.label}`, () => serverTarget(titles, { binary }), FEW_ROUNDS);
 
 for (const { what, why } of missing) it.skip(`NOT RUN: ${what}: ${why}`, () => {});
 if (further.length === 0) it.skip('NOT RUN: needs further servers: set HOLDFAST_TEST_SERVERS=all', () => {});

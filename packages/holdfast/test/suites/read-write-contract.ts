@@ -30,7 +30,7 @@ const caught = (promise: Promise<unknown>) =>
     (error: unknown) => error,
   );
 /** The interval of deadlock detection. */
-const LOOK_MS = 150;
+const DETECTION_MS = 150;
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Tracks whether a promise has settled. */
@@ -44,22 +44,22 @@ function watched<T>(promise: Promise<T>) {
 }
 
 /** The current holders, as they report themselves. */
-class Book {
+class Holders {
   private readonly held = { read: 0, upgradeable: 0, write: 0 };
   readonly faults: string[] = [];
   served = 0;
 
-  enter(mode: keyof Book['held']): void {
+  enter(mode: keyof Holders['held']): void {
     this.held[mode]++;
     this.served++;
     this.check();
   }
 
-  leave(mode: keyof Book['held']): void {
+  leave(mode: keyof Holders['held']): void {
     this.held[mode]--;
   }
 
-  become(from: keyof Book['held'], to: keyof Book['held']): void {
+  become(from: keyof Holders['held'], to: keyof Holders['held']): void {
     this.held[from]--;
     this.held[to]++;
     this.check();
@@ -623,7 +623,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await one.upgradeable.use(async (lease) => {
         const upgraded = watched(lease.upgrade());
         await queueOf(one, 1);
-        await pause(4 * LOOK_MS);
+        await pause(4 * DETECTION_MS);
         expect(upgraded.settled).toBe(false);
         await reader.release();
         await upgraded.promise;
@@ -691,12 +691,12 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
 
     it('under a mixed workload with timeouts, writers are exclusive and nothing is lost', async () => {
       const [one, two] = both('crowd', { ttlMs: FOREVER_MS, waitMs: FOREVER_MS });
-      const book = new Book();
-      const patienceMs = SHORT_WAIT_MS;
+      const holders = new Holders();
+      const timeoutMs = SHORT_WAIT_MS;
       const all = await one.write.acquire();
       const impatient = (i: number) => {
-        if (i % 9 === 0) return { waitMs: patienceMs + i };
-        return i % 11 === 0 ? { signal: AbortSignal.timeout(patienceMs + i) } : {};
+        if (i % 9 === 0) return { waitMs: timeoutMs + i };
+        return i % 11 === 0 ? { signal: AbortSignal.timeout(timeoutMs + i) } : {};
       };
       const expected = (error: Error) => {
         expect(['AcquireTimeoutError', 'TimeoutError']).toContain(error.name);
@@ -707,34 +707,34 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       const read = async (lock: ReadWrite, i: number) => {
         const lease = await lock.read.acquire(impatient(i)).catch(expected);
         if (lease === undefined) return;
-        book.enter('read');
+        holders.enter('read');
         await hold();
-        book.leave('read');
+        holders.leave('read');
         await lease.release();
       };
       const write = async (lock: ReadWrite, i: number) => {
         const lease = await lock.write.acquire(impatient(i)).catch(expected);
         if (lease === undefined) return;
-        book.enter('write');
+        holders.enter('write');
         await hold();
-        if (i % 2) book.become('write', 'read');
+        if (i % 2) holders.become('write', 'read');
         if (i % 2) await lease.downgrade();
         if (i % 2) await hold();
-        book.leave(i % 2 ? 'read' : 'write');
+        holders.leave(i % 2 ? 'read' : 'write');
         await lease.release();
       };
       const upgrade = async (lock: ReadWrite, i: number) => {
         const lease = await lock.upgradeable.acquire(impatient(i)).catch(expected);
         if (lease === undefined) return;
-        book.enter('upgradeable');
+        holders.enter('upgradeable');
         await hold();
         // A wait of 2 ms may end before the server's first reply.
         const gaveUp = (error: Error) =>
           i % 3 === 0 && error.name === 'ConnectionError' ? undefined : expected(error);
         const upgraded = await lease.upgrade(i % 3 ? {} : { waitMs: 2 }).then(() => true, gaveUp);
-        if (upgraded) book.become('upgradeable', 'write');
+        if (upgraded) holders.become('upgradeable', 'write');
         await hold();
-        book.leave(upgraded ? 'write' : 'upgradeable');
+        holders.leave(upgraded ? 'write' : 'upgradeable');
         await lease.release();
       };
       const everybody = Array.from({ length: 120 }, (_, i) => {
@@ -742,11 +742,11 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
         const kind = (i * 7) % 10;
         return kind < 5 ? read(lock, i) : kind < 7 ? upgrade(lock, i) : write(lock, i);
       });
-      await pause(patienceMs + 30);
+      await pause(timeoutMs + 30);
       await all.release();
       await Promise.all(everybody);
-      expect(book.faults).toEqual([]);
-      expect(book.served).toBeGreaterThan(80);
+      expect(holders.faults).toEqual([]);
+      expect(holders.served).toBeGreaterThan(80);
       await nothingLeft(one);
     });
 

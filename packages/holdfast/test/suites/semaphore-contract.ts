@@ -502,7 +502,7 @@ export function semaphoreContract(
       const limit = 7;
       const seats = here.semaphore(fresh('crowd'), { limit, ttlMs: FOREVER_MS });
       // Held until some waiters have timed out and others are about to. Even on a busy machine, their first reply has arrived by then.
-      const patienceMs = SHORT_WAIT_MS;
+      const timeoutMs = SHORT_WAIT_MS;
       const all = await seats.acquire(limit);
       let held = 0;
       let most = 0;
@@ -510,13 +510,13 @@ export function semaphoreContract(
       const one = async (i: number) => {
         const semaphore = (i % 2 ? here : there).semaphore(seats.name, { limit, ttlMs: FOREVER_MS });
         const permits = 1 + ((i * 5) % 7);
-        const patience =
+        const timeout =
           i % 5 === 0
-            ? { waitMs: patienceMs + i }
+            ? { waitMs: timeoutMs + i }
             : i % 7 === 0
-              ? { signal: AbortSignal.timeout(patienceMs + i) }
+              ? { signal: AbortSignal.timeout(timeoutMs + i) }
               : {};
-        const asked = semaphore.acquire({ permits, waitMs: FOREVER_MS, ...patience });
+        const asked = semaphore.acquire({ permits, waitMs: FOREVER_MS, ...timeout });
         const lease = await asked.catch((error: Error) => {
           expect(['AcquireTimeoutError', 'TimeoutError']).toContain(error.name);
         });
@@ -529,7 +529,7 @@ export function semaphoreContract(
         await lease.release();
       };
       const everybody = Promise.all(Array.from({ length: 80 }, (_, i) => one(i)));
-      await new Promise((resolve) => setTimeout(resolve, patienceMs + 30));
+      await new Promise((resolve) => setTimeout(resolve, timeoutMs + 30));
       await all.release();
       await everybody;
       expect(most).toBeLessThanOrEqual(limit);

@@ -13,10 +13,10 @@ import { describe, expect, it } from 'vitest';
 import { eventually, type HistoryEvent, readHistory } from '../../../testkit/src/index.ts';
 import { Holdfast } from '../../src/index.ts';
 import type { Made } from './clients.ts';
-import { Crew } from './stress/crew.ts';
 import { violations } from './stress/observer.ts';
 import { planRound } from './stress/plan.ts';
 import { FencedResource, type Operation } from './stress/resource.ts';
+import { WorkerPool } from './stress/worker-pool.ts';
 
 const ALL_ROUNDS = 200;
 /** For runs that differ from a full one only in the client. */
@@ -30,7 +30,7 @@ const CONTENDERS_EACH = 16;
 const LANES = 4;
 
 /** The servers and clients of a stress test. */
-export interface Place {
+export interface Target {
   /** The titles of the four processes' clients in `clients.ts`. */
   readonly titles: readonly string[];
   readonly ports: readonly number[];
@@ -58,9 +58,9 @@ interface StressOptions {
 }
 
 /** Runs the rounds and returns the observations. */
-export async function runStress(place: Place, options: StressOptions): Promise<StressRun> {
+export async function runStress(target: Target, options: StressOptions): Promise<StressRun> {
   const { rounds, limit = LIMIT, faults = true, clientClock = false } = options;
-  const { titles, ports } = place;
+  const { titles, ports } = target;
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-stress-'));
   const resource = new FencedResource();
   const settings = { titles, ports, folder, limit, ttlMs: TTL_MS, waitMs: WAIT_MS, clientClock };
@@ -72,57 +72,57 @@ export async function runStress(place: Place, options: StressOptions): Promise<S
     contendersEach: CONTENDERS_EACH,
     faults,
   };
-  const crew = new Crew(settings, resource);
+  const pool = new WorkerPool(settings, resource);
   const names = new Set<string>();
   let next = 0;
   // Whether a successor takes a stopped holder's slot in time is up to the scheduler, so a short stress test goes on until one has.
-  const lacksFault = () => crew.inflicted.stop === 0 || resource.operations.every(({ accepted }) => accepted);
+  const lacksFault = () => pool.inflicted.stop === 0 || resource.operations.every(({ accepted }) => accepted);
   const goesOn = () => next < rounds || (faults && next < ALL_ROUNDS && lacksFault());
   const lane = async (i: number) => {
     for (let name = `storm:${i}`; goesOn(); ) {
       const plan = planRound(next++, workload);
       if (plan.fresh) name = `storm:${i}:${plan.round}`;
       names.add(name);
-      await crew.run(name, plan);
+      await pool.run(name, plan);
     }
   };
   try {
     await Promise.all(Array.from({ length: LANES }, (_, i) => lane(i)));
-    await crew.end();
-    const { faults, inflicted } = crew;
+    await pool.end();
+    const { faults, inflicted } = pool;
     const { operations } = resource;
-    return { folder, history: readHistory(crew.files), operations, names: [...names], faults, inflicted };
+    return { folder, history: readHistory(pool.files), operations, names: [...names], faults, inflicted };
   } finally {
-    await crew[Symbol.asyncDispose]();
+    await pool[Symbol.asyncDispose]();
   }
 }
 
-export function semaphoreStress(title: string, start: () => Promise<Place>, some = ALL_ROUNDS): void {
+export function semaphoreStress(title: string, start: () => Promise<Target>, some = ALL_ROUNDS): void {
   const rounds = Number(process.env.HOLDFAST_STORM_ROUNDS ?? some);
   describe(`semaphore stress test: ${title}`, () => {
     it(`never more than the limit, and no permit lost, in ${rounds} rounds of ${4 * CONTENDERS_EACH} contenders`, async () => {
-      const place = await start();
+      const target = await start();
       const from = performance.now();
       try {
-        const seen = await runStress(place, { rounds });
-        tell(title, seen, performance.now() - from);
+        const seen = await runStress(target, { rounds });
+        report(title, seen, performance.now() - from);
         expect(
           [...seen.faults, ...violations({ ...seen, limit: LIMIT })],
           `seed ${SEED}, histories in ${seen.folder}`,
         ).toEqual([]);
-        await expectAllFree(place, seen.names);
+        await expectAllFree(target, seen.names);
         expectEnough(seen, rounds);
         rmSync(seen.folder, { recursive: true });
       } finally {
-        await place.end();
+        await target.end();
       }
     }, 240_000);
   });
 }
 
 /** After a run, nothing is held, and one call can acquire all permits and slots. */
-async function expectAllFree(place: Place, names: readonly string[]): Promise<void> {
-  const { client, end } = await place.open();
+async function expectAllFree(target: Target, names: readonly string[]): Promise<void> {
+  const { client, end } = await target.open();
   const holdfast = new Holdfast(client);
   for (const name of names) {
     const semaphore = holdfast.semaphore(name, { limit: LIMIT, slots: true });
@@ -155,7 +155,7 @@ function counts({ history, operations }: StressRun) {
   };
 }
 
-function tell(title: string, seen: StressRun, ms: number): void {
+function report(title: string, seen: StressRun, ms: number): void {
   const numbers = Object.entries({ ...counts(seen), ...seen.inflicted }).map(([what, n]) => `${what} ${n}`);
   console.info(`\nStress test: ${title}: ${numbers.join(', ')}; ${(ms / 1000).toFixed(1)} s, seed ${SEED}\n`);
 }

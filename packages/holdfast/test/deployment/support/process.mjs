@@ -17,7 +17,7 @@ const leases = new Map();
 const flights = new Map();
 let permits = [];
 
-const ORDERS = {
+const COMMANDS = {
   /** Acquires the full capacity without polling. Returns the token, and whether the grant was a hand-off. */
   async acquire({ where, use, name }) {
     let handedOff = false;
@@ -106,11 +106,11 @@ const ORDERS = {
   },
 };
 
-process.on('message', async ({ id, order, ...its }) => {
-  const answer = await ORDERS[order](its).then(
+process.on('message', async ({ id, command, ...args }) => {
+  const reply = await COMMANDS[command](args).then(
     (result) => ({ id, result }),
     (error) => ({ id, error: String(error?.stack) }),
   );
-  if (process.connected) process.send(answer);
+  if (process.connected) process.send(reply);
 });
 process.send('ready');

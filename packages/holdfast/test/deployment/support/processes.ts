@@ -11,7 +11,7 @@ import { isWaitedIn, waitedForAWhile } from '../../suites/listening.ts';
 const SCRIPT = new URL('./process.mjs', import.meta.url);
 const CLIENTS = ['ioredis', 'node-redis'] as const;
 
-interface Answer {
+interface Reply {
   readonly id: number;
   readonly result?: unknown;
   readonly error?: string;
@@ -19,16 +19,16 @@ interface Answer {
 
 /** A worker process, which runs the `COMMANDS` of process.mjs. */
 export class Program {
-  private orders = 0;
+  private lastId = 0;
 
   constructor(readonly worker: Worker) {}
 
-  async does<T>(order: string, its: object = {}): Promise<T> {
-    const id = ++this.orders;
-    this.worker.send({ id, order, ...its });
-    const answer = await this.worker.waitFor<Answer>((message) => message.id === id, 60_000);
-    if (answer.error !== undefined) throw new Error(`${order}: ${answer.error}`);
-    return answer.result as T;
+  async call<T>(command: string, args: object = {}): Promise<T> {
+    const id = ++this.lastId;
+    this.worker.send({ id, command, ...args });
+    const reply = await this.worker.waitFor<Reply>((message) => message.id === id, 60_000);
+    if (reply.error !== undefined) throw new Error(`${command}: ${reply.error}`);
+    return reply.result as T;
   }
 }
 

@@ -2,23 +2,23 @@ type Listener = (text: string) => void;
 
 export class Channels {
   /** One entry for each subscription: the same listener may have several. */
-  private readonly ears = new Map<string, Set<{ readonly hear: Listener }>>();
+  private readonly subscribers = new Map<string, Set<{ readonly hear: Listener }>>();
 
   subscribe(channel: string, hear: Listener): () => void {
-    const ears = this.ears.get(channel) ?? new Set();
-    const ear = { hear };
-    this.ears.set(channel, ears.add(ear));
-    return () => void ears.delete(ear);
+    const subscribers = this.subscribers.get(channel) ?? new Set();
+    const subscriber = { hear };
+    this.subscribers.set(channel, subscribers.add(subscriber));
+    return () => void subscribers.delete(subscriber);
   }
 
   count(channel: string): number {
-    return this.ears.get(channel)?.size ?? 0;
+    return this.subscribers.get(channel)?.size ?? 0;
   }
 
   /** Returns the number of receivers. */
   publish(channel: string, text: string): number {
-    const ears = [...(this.ears.get(channel) ?? [])];
-    for (const { hear } of ears) hear(text);
-    return ears.length;
+    const subscribers = [...(this.subscribers.get(channel) ?? [])];
+    for (const { hear } of subscribers) hear(text);
+    return subscribers.length;
   }
 }

@@ -46,10 +46,10 @@ export function modelSide(channels: readonly string[]): Side {
 
 /** Makes sides of one server, with one subscriber for all of them. */
 export async function realSides(server: RedisProcess, channels: readonly string[]) {
-  const ear = new Redis(server.port);
+  const subscriber = new Redis(server.port);
   const texts: string[] = [];
-  ear.on('message', (_, text) => texts.push(text));
-  await ear.subscribe(...channels);
+  subscriber.on('message', (_, text) => texts.push(text));
+  await subscriber.subscribe(...channels);
   const side = async (): Promise<Side> => {
     await server.command('FLUSHALL');
     return {
@@ -57,10 +57,10 @@ export async function realSides(server: RedisProcess, channels: readonly string[
       call: async (...command) => said(command[0] ?? '', (await server.pipeline([command]))[0]),
       heard: async () => {
         // Its reply arrives after all earlier messages.
-        await ear.ping();
+        await subscriber.ping();
         return texts.splice(0);
       },
     };
   };
-  return { side, close: () => ear.disconnect() };
+  return { side, close: () => subscriber.disconnect() };
 }

@@ -11,7 +11,7 @@ const CLOCKS_OFF_MS = [3_600_000, -3_600_000];
 const ROUND_MS = 30_000;
 const START_MS = 60_000;
 
-export interface CrewOptions {
+export interface WorkerPoolOptions {
   /** One process for each, by the title of its client in `clients.ts`. */
   readonly titles: readonly string[];
   readonly ports: readonly number[];
@@ -45,19 +45,19 @@ interface Task {
   readonly plans: readonly ContenderPlan[];
 }
 
-export class Crew implements AsyncDisposable {
+export class WorkerPool implements AsyncDisposable {
   readonly files: string[] = [];
   /** Unexpected behaviour of the workers. */
   readonly faults: string[] = [];
   readonly inflicted = { kill: 0, stop: 0 };
-  readonly #options: CrewOptions;
+  readonly #options: WorkerPoolOptions;
   readonly #resource: FencedResource;
   readonly #workers: Worker[] = [];
   readonly #ready: Promise<unknown>[] = [];
   readonly #rounds = new Map<number, Round>();
   readonly #stopped = new Set<Worker>();
 
-  constructor(options: CrewOptions, resource: FencedResource) {
+  constructor(options: WorkerPoolOptions, resource: FencedResource) {
     this.#options = options;
     this.#resource = resource;
     for (const index of options.titles.keys()) this.#start(index);
