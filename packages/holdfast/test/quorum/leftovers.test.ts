@@ -192,11 +192,11 @@ describe('a caller that gives up', () => {
     const unknown = async () =>
       /errorstat_NOSCRIPT:count=(\d+)/.exec(String(await nodes.server(1).command('INFO', 'errorstats')))?.[1];
     for (const i of [0, 2]) await nodes.server(i).command('SET', name, 'foreign');
-    third.silence('up');
+    third.delay({ upMs: 80 });
     const before = await unknown();
     const abort = new AbortController();
     const waiting = failureOf(far.holdfast.lock(name).acquire({ signal: abort.signal }));
-    // The second node has voted yes; the third's refusal will trigger the retraction.
+    // The second node has voted yes; the third will refuse shortly.
     await eventually(
       async () => (await nodes.queues(name))[0] === 1 && Boolean((await nodes.values(name))[1]),
       { everyMs: 1 },
@@ -205,11 +205,11 @@ describe('a caller that gives up', () => {
     const load = others.map(({ body }) => ['SCRIPT', 'LOAD', body]);
     await nodes.server(1).pipeline([['SCRIPT', 'FLUSH'], ...load]);
     second.delay({ downMs: 100 });
-    third.heal();
     await eventually(async () => (await unknown()) !== before, { everyMs: 1 });
     abort.abort();
     expect((await waiting).error.name).toBe('AbortError');
     second.delay({});
+    third.delay({});
     for (const i of [0, 2]) await nodes.server(i).command('DEL', name);
     // The NOSCRIPT reply, then the script.
     await far.drain();
