@@ -6,6 +6,7 @@
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { eventually, type TcpProxy } from '../../../testkit/src/index.ts';
+import { seededRandom } from '../../../testkit/src/random.ts';
 import { AcquireTimeoutError } from '../../src/index.ts';
 import { scripts } from '../../src/lua/generated-all.ts';
 import { monotonicClock } from '../../src/util/clock.ts';
@@ -39,7 +40,7 @@ afterAll(async () => {
 });
 
 const forgetScripts = () => nodes.server(2).command('SCRIPT', 'FLUSH');
-/** Makes the third node forget all scripts but one. */
+/** Leaves every script but the vote in the third node's cache. */
 const forgetVotes = async () => {
   const others = Object.values(scripts).filter((script) => script !== scripts.vote);
   await nodes
@@ -59,11 +60,10 @@ it('a node whose votes are late is sent one release for each lease, not two', as
   third.delay({ downMs: 30 });
   const before = await calls();
   for (let i = 0; i < 5; i++) await (await far.holdfast.lock(name).acquire()).release();
-  // After two round trips, the node has run every command that an earlier reply has triggered.
-  for (let i = 0; i < 2; i++) await far.holdfast.inspect(name);
   third.delay({});
-  const [votes, releases, inspections] = [5, 5, 2];
-  expect((await calls()) - before).toBe(votes + releases + inspections);
+  await far.drain();
+  const [votes, releases] = [5, 5];
+  expect((await calls()) - before).toBe(votes + releases);
   await nodes.nothingLeft(name);
 });
 
@@ -272,7 +272,8 @@ it('a grant to a waiter that has already released is released immediately', asyn
 
 it('waits, timeouts, tries and aborts leave nothing behind under random delays and script flushes', async () => {
   const peers = await Promise.all(Array.from({ length: 4 }, () => nodes.openFar(OPTIONS)));
-  const below = (n: number) => Math.floor(Math.random() * n);
+  const random = seededRandom(1);
+  const below = (n: number) => Math.floor(random() * n);
   let grants = 0;
   const act = async ({ holdfast, proxies }: Peer, round: string) => {
     const lock = holdfast.lock(round);

@@ -12,14 +12,13 @@ import { fenceKey, freshName, Nodes, type Peer } from './support/nodes.ts';
 const LONG = { ttlMs: 120_000 } as const;
 
 /** Renews until every node has the lease and no command is in flight. */
-async function heldEverywhere(nodes: Nodes, { holdfast }: Peer, lease: Lease): Promise<void> {
+async function heldEverywhere(nodes: Nodes, peer: Peer, lease: Lease): Promise<void> {
   const everywhere = async () => {
     expect(await lease.renew()).toBe('renewed');
     return (await nodes.values(lease.name)).every((value) => value === lease.holderId);
   };
   await eventually(everywhere, { what: 'all nodes have the lease' });
-  // After two round trips, a node has run every command that an earlier reply has triggered.
-  for (let i = 0; i < 2; i++) await holdfast.inspect(lease.name);
+  await peer.drain();
 }
 
 describe('nodes that keep their data', () => {
@@ -72,10 +71,10 @@ describe('nodes that keep their data', () => {
 
 describe('nodes that lose their data', () => {
   it.each([
-    ['name another limit', { limit: 5 }, true],
-    ['name another limit, and come after both', { limit: 5 }, false],
-    ['name none', undefined, true],
-    ['name none, and come after both', undefined, false],
+    ['pass another limit', { limit: 5 }, true],
+    ['pass another limit, and start after both restarts', { limit: 5 }, false],
+    ['pass no limit', undefined, true],
+    ['pass no limit, and start after both restarts', undefined, false],
   ])('take a semaphore’s limit from the others, even if programs %s', async (_, options, between) => {
     await using nodes = await Nodes.start(3);
     await using one = await nodes.open(LONG);

@@ -1,6 +1,7 @@
-/** What a read-write lock has to do on every backend and with every client. */
+/** The read-write lock contract for every backend and client. */
 import { describe, expect, it } from 'vitest';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
+import { seededRandom } from '../../../testkit/src/random.ts';
 import {
   AcquireTimeoutError,
   ClosedError,
@@ -28,11 +29,11 @@ const caught = (promise: Promise<unknown>) =>
     () => undefined,
     (error: unknown) => error,
   );
-/** Of deadlock detection. */
-const LOOK_MS = 150;
+/** The interval of deadlock detection. */
+const DETECTION_MS = 150;
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** A promise that tells whether it has settled. */
+/** Tracks whether a promise has settled. */
 function watched<T>(promise: Promise<T>) {
   const state = { settled: false, promise };
   const settle = () => {
@@ -42,23 +43,23 @@ function watched<T>(promise: Promise<T>) {
   return state;
 }
 
-/** Who holds at the moment, as the holders themselves know it. */
-class Book {
+/** The current holders, as they report themselves. */
+class Holders {
   private readonly held = { read: 0, upgradeable: 0, write: 0 };
   readonly faults: string[] = [];
   served = 0;
 
-  enter(mode: keyof Book['held']): void {
+  enter(mode: keyof Holders['held']): void {
     this.held[mode]++;
     this.served++;
     this.check();
   }
 
-  leave(mode: keyof Book['held']): void {
+  leave(mode: keyof Holders['held']): void {
     this.held[mode]--;
   }
 
-  become(from: keyof Book['held'], to: keyof Book['held']): void {
+  become(from: keyof Holders['held'], to: keyof Holders['held']): void {
     this.held[from]--;
     this.held[to]++;
     this.check();
@@ -92,7 +93,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await last?.release();
     };
 
-    it('readers hold together, a writer alone', async () => {
+    it('readers share the lock, and a writer is exclusive', async () => {
       const [one, two] = both('together');
       const readers = [await one.read.acquire(), await two.read.acquire(), await one.read.tryAcquire()];
       expect(readers.map((lease) => lease?.mode)).toEqual(['read', 'read', 'read']);
@@ -137,7 +138,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       expect(await two.inspect()).toMatchObject({ leases: [{ ttlMs: 12_345 }] });
     });
 
-    it('newcomers overtake nobody: a reader does not pass a writer that waits', async () => {
+    it('a new reader does not overtake a waiting writer', async () => {
       const [one, two] = both('newcomers');
       const reader = await one.read.acquire();
       const writing = watched(two.write.acquire());
@@ -172,7 +173,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
         await eventually(() => served > 20);
         const before = served;
         const lease = await two[single].acquire({ waitMs: 5_000 });
-        // Those who held or waited before it, and those who came while it was on its way into the queue, and its grant back.
+        // Allows for earlier holders and waiters, and for callers that arrived while its request or grant was in flight.
         expect(served - before).toBeLessThan(100);
         over = true;
         await lease.release();
@@ -247,7 +248,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('a writer with minHoldMs keeps everybody out until then, even if it is released before; forceRelease opens it', async () => {
+    it('a writer with minHoldMs excludes others even after an early release, until forceRelease', async () => {
       const [one, two] = [here.readWrite(fresh('rw'), { minHoldMs: 60_000 }), there];
       const lease = await one.write.acquire();
       const waiting = two.readWrite(one.name).read.acquire();
@@ -300,7 +301,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(here.readWrite(name));
     });
 
-    it('a lease that was upgraded and downgraded has its token everywhere', async () => {
+    it('inspect and forceRelease use the current token after an upgrade and a downgrade', async () => {
       const [one, two] = both('downgraded-token');
       const lease = await one.upgradeable.acquire({ renew: false });
       await lease.upgrade();
@@ -331,7 +332,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('upgrade waits for the readers, keeps new ones out, and goes before all that wait', async () => {
+    it('upgrade waits for the readers, blocks new ones, and has priority over all waiters', async () => {
       const [one, two] = both('upgrade');
       const lease = await one.upgradeable.acquire();
       const { fencingToken, holderId, signal } = lease;
@@ -378,7 +379,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an upgrade that is aborted, or takes too long, leaves the lease what it was', async () => {
+    it('an upgrade that is aborted or times out leaves the lease unchanged', async () => {
       const [one, two] = both('given-up');
       const lease = await one.upgradeable.acquire();
       const { fencingToken } = lease;
@@ -428,7 +429,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an upgrade that ends with another lease is told so, and its own is not lost', async () => {
+    it('an upgrade aborted by the loss of another lease rejects with that error and keeps its own lease', async () => {
       const [one, two] = both('upgrade-within');
       const lease = await one.upgradeable.acquire();
       const reader = await two.read.acquire();
@@ -439,7 +440,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an abort that races with the grant of an upgrade ends either way, and the lease is what it says', async () => {
+    it('when an abort races with the grant of an upgrade, the mode of the lease matches the outcome', async () => {
       const [one, two] = both('crossing');
       const modes = new Set<string>();
       for (let i = 0; i < 40; i++) {
@@ -466,7 +467,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('a release ends the wait of an upgrade', async () => {
+    it('a release cancels a pending upgrade', async () => {
       const [one, two] = both('release');
       const lease = await one.upgradeable.acquire();
       const reader = await two.read.acquire();
@@ -481,7 +482,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('an upgrade ends when its lease does', async () => {
+    it('a pending upgrade rejects when its lease expires', async () => {
       const [one, two] = both('upgrade-lost');
       const lease = await one.upgradeable.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
       const reader = await two.read.acquire();
@@ -493,7 +494,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('a reader that died costs one ttl', async () => {
+    it('a crashed reader blocks writers for only one ttl', async () => {
       const [one, two] = both('dead');
       await one.read.acquire({ ttlMs: 600, renew: false });
       const live = await two.read.acquire();
@@ -502,7 +503,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await live.release();
       const askedAt = performance.now();
       const writer = await writing;
-      // Without a look at the end of the dead reader's lease it would be served after 5 s.
+      // Without a poll when the dead reader's lease expires, it would be served after 5 s.
       expect(performance.now() - askedAt).toBeLessThan(4_000);
       await writer.release();
       const upgradeable = await one.upgradeable.acquire();
@@ -588,7 +589,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await (await first).release();
       await written.release();
 
-      // A lease that may upgrade, and a reader that waits for something that its holder has.
+      // An upgrade waits for a reader, which waits for a lock that the upgrader holds.
       const key = fresh('key');
       const reader = await two.read.acquire();
       let freed: Promise<Lease> | undefined;
@@ -604,7 +605,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await (await freed)?.release();
       await reader.release();
 
-      // A plain reader that would write waits for the upgrade, which waits for it.
+      // A reader that requests the write lock waits for the upgrade, which waits for that reader.
       const lease = await one.upgradeable.acquire();
       const newer = await two.read.acquire();
       const upgraded = lease.upgrade();
@@ -622,7 +623,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await one.upgradeable.use(async (lease) => {
         const upgraded = watched(lease.upgrade());
         await queueOf(one, 1);
-        await pause(4 * LOOK_MS);
+        await pause(4 * DETECTION_MS);
         expect(upgraded.settled).toBe(false);
         await reader.release();
         await upgraded.promise;
@@ -631,7 +632,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('wrong arguments are rejected immediately', async () => {
+    it('invalid arguments are rejected immediately', async () => {
       expect(() => here.readWrite('')).toThrow(TypeError);
       expect(() => here.readWrite('args', { limit: 3 } as object)).toThrow(/"limit" is not an option/);
       const lock = here.readWrite(fresh('args'));
@@ -674,7 +675,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(here.readWrite(name));
     });
 
-    it('any name is a read-write lock of its own, and prefixes keep instances apart', async () => {
+    it('names with special characters are distinct read-write locks, and prefixes isolate instances', async () => {
       const [a, b] = [await another({ prefix: 'read' }), await another({ prefix: 'write' })];
       for (const name of NAMES) {
         const [one, two] = await Promise.all([a, b].map((each) => each.readWrite(name).write.tryAcquire()));
@@ -690,49 +691,50 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
 
     it('under a mixed workload with timeouts, writers are exclusive and nothing is lost', async () => {
       const [one, two] = both('crowd', { ttlMs: FOREVER_MS, waitMs: FOREVER_MS });
-      const book = new Book();
-      const patienceMs = SHORT_WAIT_MS;
+      const holders = new Holders();
+      const timeoutMs = SHORT_WAIT_MS;
       const all = await one.write.acquire();
       const impatient = (i: number) => {
-        if (i % 9 === 0) return { waitMs: patienceMs + i };
-        return i % 11 === 0 ? { signal: AbortSignal.timeout(patienceMs + i) } : {};
+        if (i % 9 === 0) return { waitMs: timeoutMs + i };
+        return i % 11 === 0 ? { signal: AbortSignal.timeout(timeoutMs + i) } : {};
       };
       const expected = (error: Error) => {
         expect(['AcquireTimeoutError', 'TimeoutError']).toContain(error.name);
         return undefined;
       };
-      const hold = () => pause(Math.random() * 4);
+      const random = seededRandom(1);
+      const hold = () => pause(random() * 4);
       const read = async (lock: ReadWrite, i: number) => {
         const lease = await lock.read.acquire(impatient(i)).catch(expected);
         if (lease === undefined) return;
-        book.enter('read');
+        holders.enter('read');
         await hold();
-        book.leave('read');
+        holders.leave('read');
         await lease.release();
       };
       const write = async (lock: ReadWrite, i: number) => {
         const lease = await lock.write.acquire(impatient(i)).catch(expected);
         if (lease === undefined) return;
-        book.enter('write');
+        holders.enter('write');
         await hold();
-        if (i % 2) book.become('write', 'read');
+        if (i % 2) holders.become('write', 'read');
         if (i % 2) await lease.downgrade();
         if (i % 2) await hold();
-        book.leave(i % 2 ? 'read' : 'write');
+        holders.leave(i % 2 ? 'read' : 'write');
         await lease.release();
       };
       const upgrade = async (lock: ReadWrite, i: number) => {
         const lease = await lock.upgradeable.acquire(impatient(i)).catch(expected);
         if (lease === undefined) return;
-        book.enter('upgradeable');
+        holders.enter('upgradeable');
         await hold();
         // A wait of 2 ms may end before the server's first reply.
         const gaveUp = (error: Error) =>
           i % 3 === 0 && error.name === 'ConnectionError' ? undefined : expected(error);
         const upgraded = await lease.upgrade(i % 3 ? {} : { waitMs: 2 }).then(() => true, gaveUp);
-        if (upgraded) book.become('upgradeable', 'write');
+        if (upgraded) holders.become('upgradeable', 'write');
         await hold();
-        book.leave(upgraded ? 'write' : 'upgradeable');
+        holders.leave(upgraded ? 'write' : 'upgradeable');
         await lease.release();
       };
       const everybody = Array.from({ length: 120 }, (_, i) => {
@@ -740,11 +742,11 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
         const kind = (i * 7) % 10;
         return kind < 5 ? read(lock, i) : kind < 7 ? upgrade(lock, i) : write(lock, i);
       });
-      await pause(patienceMs + 30);
+      await pause(timeoutMs + 30);
       await all.release();
       await Promise.all(everybody);
-      expect(book.faults).toEqual([]);
-      expect(book.served).toBeGreaterThan(80);
+      expect(holders.faults).toEqual([]);
+      expect(holders.served).toBeGreaterThan(80);
       await nothingLeft(one);
     });
 

@@ -1,6 +1,6 @@
 /**
- * A process of one version of the library. It acquires and releases when it is told to, or contends with others; whatever holds
- * adds its weight to a counter on the server, which shows when the room under a lock was given out twice.
+ * A worker that runs one version of the library. It acquires and releases on command, or contends with others. Each holder
+ * adds its weight to a counter on the server, which reveals any grant beyond the capacity.
  */
 import { pathToFileURL } from 'node:url';
 import { connect } from '../../behaviour/workers/connect.mjs';
@@ -14,10 +14,11 @@ const clients = connections.map((one) => one.client);
 const on = { 'one server': new Holdfast(clients[0]), 'a quorum': new Holdfast(clients) };
 const counter = await connect('ioredis', ports[0]);
 const leases = new Map();
+const flights = new Map();
 let permits = [];
 
-const ORDERS = {
-  /** Acquires all of it without polling, and says with which token, and whether somebody's release handed it over. */
+const COMMANDS = {
+  /** Acquires the full capacity without polling. Returns the token, and whether the grant was a hand-off. */
   async acquire({ where, use, name }) {
     let handedOff = false;
     on[where].on('acquired', (event) => {
@@ -36,6 +37,22 @@ const ORDERS = {
     const ends = await Promise.all([1, 2, 3].map(() => wait().catch((error) => error.name)));
     await within.release();
     return ends;
+  },
+  /** Resolves when the function of `singleFlight` starts. It runs until 'finish flight'. */
+  'start flight': ({ where, name }) =>
+    new Promise((started, failed) => {
+      const run = (lease) =>
+        new Promise((finish) => {
+          flights.set(name, { finish, result });
+          started({ token: lease.fencingToken });
+        });
+      const result = on[where].singleFlight(name, run, { ttlMs: 60_000, waitMs: 60_000 });
+      result.catch(failed);
+    }),
+  'finish flight'({ name, value }) {
+    const { finish, result } = flights.get(name);
+    finish(value);
+    return result;
   },
   detach: async ({ name }) => leases.get(name).detach(),
   /** Returns the token, or the code of the error. */
@@ -63,7 +80,7 @@ const ORDERS = {
     permits = [];
   },
   'see the limit': async ({ where, name }) => (await on[where].semaphore(name).inspect()).limit,
-  /** So many workers acquire and release so many times each, in each way of this use. Returns what was wrong. */
+  /** Runs `workers` loops of `rounds` acquires each, cycling through the modes of this use. Returns the violations. */
   async contend({ where, use, name, workers, rounds }) {
     const faults = [];
     const ways = USES[use](on[where], name);
@@ -89,11 +106,11 @@ const ORDERS = {
   },
 };
 
-process.on('message', async ({ id, order, ...its }) => {
-  const answer = await ORDERS[order](its).then(
+process.on('message', async ({ id, command, ...args }) => {
+  const reply = await COMMANDS[command](args).then(
     (result) => ({ id, result }),
     (error) => ({ id, error: String(error?.stack) }),
   );
-  if (process.connected) process.send(answer);
+  if (process.connected) process.send(reply);
 });
 process.send('ready');

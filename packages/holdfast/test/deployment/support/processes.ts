@@ -11,24 +11,24 @@ import { isWaitedIn, waitedForAWhile } from '../../suites/listening.ts';
 const SCRIPT = new URL('./process.mjs', import.meta.url);
 const CLIENTS = ['ioredis', 'node-redis'] as const;
 
-interface Answer {
+interface Reply {
   readonly id: number;
   readonly result?: unknown;
   readonly error?: string;
 }
 
-/** One process; it does what `ORDERS` of process.mjs say. */
+/** A worker process, which runs the `COMMANDS` of process.mjs. */
 export class Program {
-  private orders = 0;
+  private lastId = 0;
 
   constructor(readonly worker: Worker) {}
 
-  async does<T>(order: string, its: object = {}): Promise<T> {
-    const id = ++this.orders;
-    this.worker.send({ id, order, ...its });
-    const answer = await this.worker.waitFor<Answer>((message) => message.id === id, 60_000);
-    if (answer.error !== undefined) throw new Error(`${order}: ${answer.error}`);
-    return answer.result as T;
+  async call<T>(command: string, args: object = {}): Promise<T> {
+    const id = ++this.lastId;
+    this.worker.send({ id, command, ...args });
+    const reply = await this.worker.waitFor<Reply>((message) => message.id === id, 60_000);
+    if (reply.error !== undefined) throw new Error(`${command}: ${reply.error}`);
+    return reply.result as T;
   }
 }
 
@@ -50,7 +50,7 @@ async function isQueuedAt(
   const keys = (await server.command('KEYS', `holdfast:{${name}*`)) as unknown[];
   const queue = keys.map(String).find((key) => /:(queue|waiters|turns):/.test(key));
   if (queue === undefined || !(await isWaitedIn(server, queue, count))) return false;
-  // A waiter of a quorum asks by itself until then, too, and may be granted what the release has just opened.
+  // Until then, a quorum waiter also polls, and could get the lock that way instead of by a hand-off.
   if (ofQuorum) await waitedForAWhile(server, queue);
   return true;
 }
