@@ -94,8 +94,12 @@ export class SubscriberConnection {
    */
   refresh(target: Acquirable, joinedAt: number): void {
     const known = this.channels.get(target.channel);
-    if (known?.state === 'subscribed' && joinedAt >= known.subscribedAt)
-      void inRootContext(() => this.leave(target.channel).then(() => this.open(target, known)));
+    if (known?.state !== 'subscribed' || joinedAt < known.subscribedAt) return;
+    void inRootContext(async () => {
+      await this.leave(target.channel);
+      // The connection may have been closed in the meantime.
+      if (this.channels.get(target.channel) === known) await this.open(target, known);
+    });
   }
 
   /** A wait begins. The connection stays open until `left` is called. */
