@@ -314,6 +314,8 @@ export class Waiter {
   }
 
   private enqueue(state: 'queued' | 'accepting' = 'queued'): void {
+    // A warning listener may have cancelled the acquire.
+    if (this.state === 'settled') return;
     if (this.host === undefined) {
       this.succeed(undefined);
       return;
