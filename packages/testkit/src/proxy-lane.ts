@@ -19,6 +19,15 @@ const LIMIT_BYTES = 4 << 20;
 
 type Item = { dueMs: number } & ({ bytes: Buffer } | { end: 'fin' | 'rst' });
 
+/**
+ * Closes by RST if possible. While an `end()` is pending, `resetAndDestroy` fails with EINVAL and leaks the handle, and Node 20 then spins
+ * forever at exit.
+ */
+export function resetSocket(socket: Socket): void {
+  if (socket.writableEnded && !socket.writableFinished) socket.destroy();
+  else socket.resetAndDestroy();
+}
+
 export class Lane {
   readonly #from: Socket;
   readonly #to: Socket;
@@ -78,7 +87,7 @@ export class Lane {
     if ('bytes' in item) this.#forwardBytes(item.bytes);
     else if (this.#drops()) this.#broken = true;
     else if (item.end === 'fin') this.#to.end();
-    else this.#to.resetAndDestroy();
+    else resetSocket(this.#to);
   }
 
   #forwardBytes(bytes: Buffer): void {

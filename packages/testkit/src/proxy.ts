@@ -3,7 +3,7 @@
  * It cannot ignore new connections, since the kernel accepts them before the proxy sees them.
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { type DirectionState, type Gate, Lane } from './proxy-lane.ts';
+import { type DirectionState, type Gate, Lane, resetSocket } from './proxy-lane.ts';
 import { freePort } from './wait.ts';
 
 /** `up` is towards the server: commands. `down` is towards the client: replies. */
@@ -89,8 +89,7 @@ class TcpProxy implements AsyncDisposable {
 
   /** Like `cut`, but by RST, so that both peers see ECONNRESET. */
   reset(): void {
-    for (const { client, server } of this.#links)
-      for (const socket of [client, server]) socket.resetAndDestroy();
+    for (const { client, server } of this.#links) for (const socket of [client, server]) resetSocket(socket);
   }
 
   /** Stops accepting (ECONNREFUSED), or accepts again. Open connections stay. */
