@@ -67,5 +67,3 @@ else {
     else for (const { text } of all) console.log(`WORSE: ${text}`);
 }
 process.exitCode = findings.some(({ tradeOff }) => tradeOff === undefined) ? 1 : 0;
-// A timer or connection of one of the compared libraries can outlive the long faults.
-process.stdout.write('', () => process.exit());
