@@ -63,6 +63,20 @@ describe('the comparison', () => {
     ]);
   });
 
+  it.each([
+    ['no-replies-4s', 4_000, false],
+    ['no-replies-4s', 5_000, true],
+    ['stall-4s', 1_000, true],
+    ['minority-stall-12s', 1_000, true],
+  ])('excuses idle time only while the victim alone is cut off: %s, %i ms', (fault, idleMs, expected) => {
+    expect(fails({ ...cell({ idleMs }, {}, 'queue behind the victim'), fault })).toBe(expected);
+  });
+
+  it('excuses a lost lease only if the victim held it without replies', () => {
+    const loses = (lock: string) => fails({ ...cell({ lost: 1 }, {}, lock), fault: 'no-replies-12s' });
+    expect(['hold through the fault', 'burst after the fault'].map(loses)).toEqual([false, true]);
+  });
+
   it('judges only overlaps after a process stall', () => {
     expect(fails({ ...cell({ lost: 1 }), lagMs: 1_000 })).toBe(false);
     expect(fails({ ...cell({ overlaps: 1 }), lagMs: 1_000 })).toBe(true);

@@ -1,7 +1,7 @@
 /** Finds where Holdfast did worse than a baseline. Each lock is judged separately, so a gain on one cannot hide a loss on another. */
+import { faults } from './faults.ts';
 import type { Metrics } from './measure.ts';
 import type { Cell, Measurement } from './run.ts';
-import { TTL_MS } from './workload.ts';
 
 /** The timetable keeps events this far apart. After a longer event loop delay, the libraries may have met different situations. */
 export const MAX_LAG_MS = 250;
@@ -11,9 +11,10 @@ const maxLagMs = ({ lock }: Measurement): number => (lock === 'short ttl' ? 100 
 const JITTER_MS = 500;
 /** A round trip through the proxy takes this many event loop turns. */
 const TURNS = 4;
-/** What a silent waiter may cost the queue, which is more if its requests still arrive: see docs/safety.md. */
-const silentWaiterMs = ({ fault }: Cell): number =>
-  /^(no-replies|large-reply)/.test(fault) ? 2 * TTL_MS : 3_000;
+/** What an unconfirmed offer may cost the queue: see docs/safety.md. */
+const UNCONFIRMED_OFFER_MS = 3_000;
+/** The locks that the victim holds throughout the fault. */
+const HELD_BY_VICTIM = ['hold through the fault', 'hand-off before the fault'];
 
 export interface Finding {
   readonly text: string;
@@ -34,16 +35,28 @@ function worseIn(cell: Cell, ours: Measurement, theirs: Measurement): keyof Metr
   return ours.idleMs - theirs.idleMs > idleToleranceMs(cell, ours) ? 'idleMs' : undefined;
 }
 
+/** What the victim may cost the waiter behind it. If its requests still arrive, they keep the lock taken until the fault ends. */
+function silentWaiterMs(cell: Cell): number {
+  const fault = faults.find(({ id }) => id === cell.fault);
+  if (!fault?.cutsOff.includes('victim') || fault.cutsOff.includes('peer')) return 0;
+  return /^(no-replies|large-reply)/.test(fault.id) ? fault.durationMs : UNCONFIRMED_OFFER_MS;
+}
+
 function tradeOffOf(
   cell: Cell,
   ours: Measurement,
   metric: keyof Metrics,
   excess: number,
 ): string | undefined {
-  const isSilentWaiter = metric === 'idleMs' && ours.lock.startsWith('queue behind') && cell.fault !== 'none';
+  const isSilentWaiter = metric === 'idleMs' && ours.lock.startsWith('queue behind');
   if (isSilentWaiter && excess <= silentWaiterMs(cell) + idleToleranceMs(cell, ours))
     return 'a fair queue waits for a silent waiter';
-  if (metric === 'lost' && cell.fault === 'no-replies-12s' && excess === 1)
+  if (
+    metric === 'lost' &&
+    cell.fault === 'no-replies-12s' &&
+    HELD_BY_VICTIM.includes(ours.lock) &&
+    excess === 1
+  )
     return 'a holder stops after a ttl without replies';
   return undefined;
 }
