@@ -21,9 +21,11 @@ export async function eventually<T>(
 ): Promise<NonNullable<T>> {
   const deadline = performance.now() + withinMs;
   for (;;) {
+    // The last attempt starts after the deadline, so that a stall cannot fail the wait on a stale reading.
+    const isLast = performance.now() >= deadline;
     const seen = await look(fn);
     if ('value' in seen && seen.value) return seen.value;
-    if (performance.now() >= deadline) throw timeoutError(what, withinMs, seen);
+    if (isLast) throw timeoutError(what, withinMs, seen);
     await sleep(everyMs);
   }
 }
