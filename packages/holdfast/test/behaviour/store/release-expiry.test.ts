@@ -22,13 +22,15 @@ test('a lock with 1 ms left of its minimum hold time still expires', async () =>
   // Redis 7.0 deletes the key if the millisecond ends during a PEXPIRE of 1 ms. That takes thousands of attempts.
   const loop = `local function release() ${scripts.release.body} end
     local permanent = 0
-    for _ = 1, 50000 do
+    for _ = 1, 500 do
       redis.call('set', KEYS[1], ARGV[1], 'px', 60000)
       assert(release() == 'released')
       if redis.call('pttl', KEYS[1]) == -1 then permanent = permanent + 1 end
     end
     return permanent`;
-  expect(await server.command('EVAL', loop, 4, ...newKeys(), VALUE, '', '', '', 1)).toBe(0);
+  // In batches, since a script that runs for 5 s makes the server reply BUSY.
+  for (let batch = 0; batch < 100; batch++)
+    expect(await server.command('EVAL', loop, 4, ...newKeys(), VALUE, '', '', '', 1)).toBe(0);
 });
 
 test('a hand-off to a named successor keeps the fence for 20 minutes', async () => {
