@@ -70,7 +70,9 @@ export class HoldTimes {
       this.rotateAt = now + PERIOD_MS;
     }
     const template = this.templates.of(name);
-    const group = this.groups.get(template) ?? new Group(template, 'lock');
+    const known = this.groups.get(template);
+    if (known !== undefined) return known;
+    const group = new Group(template, 'lock');
     this.groups.set(template, group);
     return group;
   }

@@ -10,21 +10,26 @@ import { looksRandom, maskLongIds, maskMixedCase, maskNumericIds } from './ids.t
  * grouped by their first word, as `user:*`; after another 100, all further names are in the group `*`.
  */
 const MAX_GROUPS = 100;
+const CACHE_SLOTS = 64;
 
 export class Templates {
   private readonly known = new Set<string>();
   /** The group and id length of names that had a random id. */
   private readonly randomShapes = new Set<string>();
-  /** A cache of one entry, since the same name mostly comes several times in a row. */
-  private last = { name: '', template: '' };
+  /** The last name of each length, so that a few patterns in turn all hit the cache. Lengths wrap around. */
+  private readonly cache = new Map<number, { readonly name: string; readonly template: string }>();
 
   /** @param own the user's function that groups names; it takes precedence */
   constructor(private readonly own?: ((name: string) => string) | undefined) {}
 
   of(name: string): string {
-    const isCached = name === this.last.name || (!this.own && differOnlyInDigits(name, this.last.name));
-    if (!isCached) this.last = { name, template: this.find(name) };
-    return this.last.template;
+    const slot = name.length % CACHE_SLOTS;
+    const last = this.cache.get(slot);
+    if (last && (name === last.name || (!this.own && differOnlyInDigits(name, last.name))))
+      return last.template;
+    const template = this.find(name);
+    this.cache.set(slot, { name, template });
+    return template;
   }
 
   private find(name: string): string {
