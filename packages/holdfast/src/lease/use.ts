@@ -1,4 +1,4 @@
-/** Runs a function under a lease. Every `use` does this after its acquire. */
+/** Runs a function under a lease: the body of every `use`. */
 import { argumentError, type LeaseLostError } from '../errors.ts';
 import type { HeldLease } from '../options.ts';
 import { runAsHolder, sessionOf } from './held-by-caller.ts';
@@ -14,13 +14,15 @@ export function checkFunction(fn: unknown, call = 'use(fn)'): void {
 }
 
 /**
- * Runs `fn` and releases the lease. Rejects with `fn`'s error if it has one, and otherwise with `LeaseLostError` if the lease was lost
+ * Acquires, runs `fn` and releases the lease. Rejects with `fn`'s error if it has one, and otherwise with `LeaseLostError` if the lease was lost
  * before `fn` settled.
  */
 export async function runUnder<L extends Usable, T>(
-  lease: L,
+  acquire: () => L | Promise<L>,
   fn: (lease: L) => T | PromiseLike<T>,
 ): Promise<T> {
+  checkFunction(fn);
+  const lease = await acquire();
   const { running } = sessionOf(lease);
   running.begin();
   try {

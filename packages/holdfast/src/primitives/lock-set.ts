@@ -21,7 +21,7 @@ import { heldByCaller } from '../lease/held-by-caller.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import { LeaseSet } from '../lease/lease-set.ts';
-import { checkFunction, runUnder } from '../lease/use.ts';
+import { runUnder } from '../lease/use.ts';
 import {
   type AcquireOptions,
   checkAcquireOptions,
@@ -100,9 +100,8 @@ export class LockSet {
    * Acquires all, runs `fn`, and releases all however `fn` ends. Rejects with `fn`'s error if it has one, and otherwise with a
    * `LeaseLostError` if one of the leases was lost before `fn` settled. Watch `leases.signal` in `fn`.
    */
-  async use<T>(fn: (leases: LeaseSet) => T | PromiseLike<T>, options?: AcquireOptions): Promise<T> {
-    checkFunction(fn);
-    return await runUnder(await this.acquire(options), fn);
+  use<T>(fn: (leases: LeaseSet) => T | PromiseLike<T>, options?: AcquireOptions): Promise<T> {
+    return runUnder(() => this.acquire(options), fn);
   }
 
   #defaultWaitMs(): number {

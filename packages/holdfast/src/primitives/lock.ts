@@ -6,7 +6,7 @@ import type { Mode, Request } from '../acquire/request.ts';
 import { takeFreeOrHeld } from '../acquire/take-over.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
-import { checkFunction, runUnder } from '../lease/use.ts';
+import { runUnder } from '../lease/use.ts';
 import {
   checkLockAcquireOptions,
   checkToken,
@@ -76,9 +76,8 @@ export class Lock {
    * Acquires, runs `fn`, and releases however `fn` ends. Rejects with `fn`'s error if it has one, and otherwise with `LeaseLostError` if
    * the lease was lost before `fn` settled, since somebody else may have worked at the same time. Watch `lease.signal` in `fn`.
    */
-  async use<T>(fn: (lease: Lease) => T | PromiseLike<T>, options?: LockAcquireOptions): Promise<T> {
-    checkFunction(fn);
-    return await runUnder(await this.acquire(options), fn);
+  use<T>(fn: (lease: Lease) => T | PromiseLike<T>, options?: LockAcquireOptions): Promise<T> {
+    return runUnder(() => this.acquire(options), fn);
   }
 
   /** @internal Waits like any other caller, even if the lock is held under the same identifier. */

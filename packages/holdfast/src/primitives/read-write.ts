@@ -7,7 +7,7 @@ import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import type { Mode, Request } from '../acquire/request.ts';
 import { inspectReadWrite, type ReadWriteInspection } from '../inspect/inspect-read-write.ts';
-import { checkFunction, runUnder } from '../lease/use.ts';
+import { runUnder } from '../lease/use.ts';
 import {
   type AcquireOptions,
   checkAcquireOptions,
@@ -109,9 +109,8 @@ export class ReadWriteSide<L extends ReadWriteLease> {
    * Acquires, runs `fn`, and releases however `fn` ends. Rejects with `fn`'s error if it has one, and otherwise with `LeaseLostError` if
    * the lease was lost before `fn` settled, since somebody else may have written at the same time. Watch `lease.signal` in `fn`.
    */
-  async use<T>(fn: (lease: L) => T | PromiseLike<T>, options?: AcquireOptions): Promise<T> {
-    checkFunction(fn);
-    return await runUnder(await this.acquire(options), fn);
+  use<T>(fn: (lease: L) => T | PromiseLike<T>, options?: AcquireOptions): Promise<T> {
+    return runUnder(() => this.acquire(options), fn);
   }
 
   async #acquire<T>(

@@ -7,7 +7,7 @@ import type { Mode, Request } from '../acquire/request.ts';
 import { inspectSemaphore, type SemaphoreInspection } from '../inspect/inspect-semaphore.ts';
 import { Hold } from '../lease/hold.ts';
 import { SemaphoreLease } from '../lease/semaphore-lease.ts';
-import { checkFunction, runUnder } from '../lease/use.ts';
+import { runUnder } from '../lease/use.ts';
 import {
   checkLimit,
   checkPermitOptions,
@@ -89,12 +89,11 @@ export class Semaphore {
    * Acquires, runs `fn`, and releases however `fn` ends. Rejects with `fn`'s error if it has one, and otherwise with `LeaseLostError` if
    * the lease was lost before `fn` settled. Watch `lease.signal` in `fn`.
    */
-  async use<T>(
+  use<T>(
     fn: (lease: SemaphoreLease) => T | PromiseLike<T>,
     options?: number | SemaphoreAcquireOptions,
   ): Promise<T> {
-    checkFunction(fn);
-    return await runUnder(await this.acquire(options), fn);
+    return runUnder(() => this.acquire(options), fn);
   }
 
   /**

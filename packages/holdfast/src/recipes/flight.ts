@@ -120,15 +120,18 @@ export class Flight {
     const forget = onAbort(lease.signal, () =>
       this.settle(this.outcome ?? { error: lease.lost, until: Infinity }),
     );
-    await runUnder(lease, async () => {
-      try {
-        const payload = await encode(this.lock, runner.codec, await runner.fn(lease));
-        lease.signal.throwIfAborted();
-        await this.publish(runner, lease, { payload, until: clock.now() + runner.keepMs });
-      } catch (error) {
-        this.outcome = { error, until: clock.now() };
-      }
-    });
+    await runUnder(
+      () => lease,
+      async () => {
+        try {
+          const payload = await encode(this.lock, runner.codec, await runner.fn(lease));
+          lease.signal.throwIfAborted();
+          await this.publish(runner, lease, { payload, until: clock.now() + runner.keepMs });
+        } catch (error) {
+          this.outcome = { error, until: clock.now() };
+        }
+      },
+    );
     forget();
     if (this.outcome !== undefined) this.settle(this.outcome);
   }

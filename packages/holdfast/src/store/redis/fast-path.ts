@@ -113,13 +113,17 @@ export class FastPath {
     };
     const args = offered({ value: `${holderId}:${stamp}`, ttlMs, stamp });
     const call = { script: scripts.take, keys: [keys.lock, keys.fence], args, asPair };
-    return this.read(this.batcher.send(call, new Deferred(limit)), holderId).then((found) => {
+    const replied = (found: string | undefined): AcquireReply | undefined => {
       this.recordReply(sentAt);
       const prompt = this.slowInARow === 0 && this.client.drops === drops;
       if (found === undefined || (found === TAKEN && !prompt)) return undefined;
       if (found === TAKEN) return granted;
       return { status: 'busy', remainingMs: -2, foreign: !found.startsWith(HOLDER_MARK) };
-    });
+    };
+    return this.batcher.send(call, new Deferred(limit)).then(
+      (both) => replied(parsePair(both as Both, holderId)),
+      (error: unknown) => replied(this.refused(error)),
+    );
   }
 
   /** Whether the two commands can take that lock, either as they are or batched in `take.lua`. */

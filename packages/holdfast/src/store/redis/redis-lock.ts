@@ -89,13 +89,13 @@ export class RedisLock implements StoredLock {
     return await this.acquireByScript({ ...request, contended: true }, limits, late);
   }
 
-  private async acquireByScript(
+  private acquireByScript(
     request: AcquireRequest,
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
     stamp?: number,
   ): Promise<AcquireReply> {
-    if (limits.unwanted?.()) throw new GivenUpError(this);
+    if (limits.unwanted?.()) return Promise.reject(new GivenUpError(this));
     const member = request.entry === undefined ? '' : this.member(request.entry);
     const args = [
       request.holderId,
@@ -106,7 +106,7 @@ export class RedisLock implements StoredLock {
     ];
     if (stamp !== undefined) args.push(String(stamp));
     const sentAt = this.fastPath.clock.now();
-    const raw = await this.runner.run({
+    const call = {
       script: scripts.acquire,
       keys: this.scriptKeys,
       args,
@@ -114,11 +114,13 @@ export class RedisLock implements StoredLock {
       subject: this,
       parse: acquireReply,
       lateGrant: late,
+    };
+    return this.runner.run(call, (raw) => {
+      this.fastPath.recordReply(sentAt);
+      const reply = acquireReply(raw);
+      this.learn(reply);
+      return reply;
     });
-    this.fastPath.recordReply(sentAt);
-    const reply = acquireReply(raw);
-    this.learn(reply);
-    return reply;
   }
 
   /** @param stamp the token that a waiter of a quorum gets */
@@ -138,18 +140,19 @@ export class RedisLock implements StoredLock {
     const isPlain = entry === undefined && stamp === undefined && takenMs === 0;
     const next = isPlain ? localDelivery.next(this.key) : undefined;
     if (next !== undefined) args.push('', '', this.member(next));
-    if (!localDelivery.wait) return this.handOver(args, { limits, subject: this });
+    if (!localDelivery.wait) return this.handOver(args, limits);
     const late = (reply: unknown) => void this.deliver(String(reply));
-    const handOver = (its: CallLimits) => this.handOver(args, { limits: its, subject: this, late });
+    const handOver = (its: CallLimits) => this.handOver(args, its, late);
     // Over a quorum, the other nodes reply even if this reply is lost.
     return stamp === undefined ? localDelivery.watchRelease(limits, handOver) : handOver(limits);
   }
 
-  private handOver(args: readonly string[], call: Call): Promise<ReleaseReply> {
-    return this.runner.script(scripts.release, this.scriptKeys, args, call).then((raw) => {
+  private handOver(args: readonly string[], limits: CallLimits, late?: Call['late']): Promise<ReleaseReply> {
+    const call = { script: scripts.release, keys: this.scriptKeys, args, limits, subject: this, late };
+    return this.runner.run(call, (raw) => {
       const reply = this.deliver(String(raw));
       // Each call that replies 'more' has dropped 500 dead waiters, so this ends.
-      return reply === 'more' ? this.handOver(args, call) : reply;
+      return reply === 'more' ? this.handOver(args, limits, late) : reply;
     });
   }
 

@@ -53,8 +53,11 @@ export class ScriptRunner {
     private readonly deadConnection: DeadConnectionWatch,
   ) {}
 
-  /** One round trip if the server knows the script. Otherwise two, or one for scripts with `once`. */
-  run(request: ScriptRequest): Promise<unknown> {
+  /**
+   * One round trip if the server knows the script. Otherwise two, or one for scripts with `once`.
+   * @param read maps the reply, without the additional promise of a `then`
+   */
+  run<T = unknown>(request: ScriptRequest, read?: (raw: unknown) => T | Promise<T>): Promise<T> {
     const { script, keys, args } = request;
     const known = script.once && this.loadedAt(keys[0] ?? '');
     const loads = known !== undefined && !known.has(script);
@@ -63,14 +66,15 @@ export class ScriptRunner {
     const first = loads ? byBody(script.body, keys, args) : request;
     const startedAt = this.clock.now();
     const late = (request.late ?? request.lateGrant) && new LateReplies(request);
-    const sent = this.batcher
+    const replied = (raw: unknown) => {
+      if (loads) known.add(script);
+      return read === undefined ? (raw as T) : read(raw);
+    };
+    return this.batcher
       .send(first, this.pendingReply(request, late, startedAt))
-      .catch((error: unknown) => this.retry(error, { first, call: request, startedAt, late }));
-    if (!loads) return sent;
-    return sent.then((reply) => {
-      known.add(script);
-      return reply;
-    });
+      .then(replied, (error: unknown) =>
+        this.retry(error, { first, call: request, startedAt, late }).then(replied),
+      );
   }
 
   /** Shorthand for `run`. */
