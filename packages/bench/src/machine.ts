@@ -40,9 +40,9 @@ export const loadNow = (): number => Number((loadavg()[0] ?? 0).toFixed(2));
 
 /** The share of all cores that is in use right now. The load average would still include a previous run. */
 export async function busyShare(): Promise<number> {
-  const read = () => ({
-    idle: sum(cpus().map(({ times }) => times.idle)),
-    total: sum(cpus().flatMap(({ times }) => Object.values(times))),
+  const read = (cores = cpus()) => ({
+    idle: sum(cores.map(({ times }) => times.idle)),
+    total: sum(cores.flatMap(({ times }) => Object.values(times))),
   });
   const before = read();
   await sleep(500);

@@ -61,6 +61,15 @@ export const holdfast: Contender = {
   },
 };
 
+/** Shows what `AsyncLocalStorage` costs. */
+export const holdfastWithoutContext: Contender = {
+  ...about,
+  ...withOptions({ asyncContext: false }),
+  id: 'holdfast-no-context',
+  label: 'Holdfast, asyncContext: false',
+  tuned: true,
+};
+
 export const holdfastTurns: Contender = {
   ...about,
   ...withOptions({ localTurns: true }),

@@ -12,16 +12,25 @@ const { port, index, contenders, limit, warmUps } = assignment<Assignment>();
 /** Requests that still wait this long after the last arrival are cut off. Some libraries sleep for a whole ttl after a missed message. */
 const DRAIN_MS = 1_500;
 const PING_EVERY_MS = 50;
+const WARM_UP_LANES = 8;
+const WARM_UP_NAMES = 64;
+/** From the start of the process. It stops the libraries that sleep for a ttl. */
+const WARM_UP_MAX_MS = 25_000;
 const probe = ioredisOf(await connect('ioredis5', port));
 // The libraries share this process, so one must not crash it.
 recordUnhandled();
 
-/** With contention, so that scripts are loaded and subscribers connected. */
+/** The lanes of all processes share their names, so that the code for waiting gets compiled too, and subscribers connect. */
 async function warmUp(contender: string): Promise<Use> {
   const use = await openUse(port, { contender, limit });
-  const call = (name: string) => use(`${name}:${contender}:${index}`, async () => {});
-  void Promise.allSettled(Array.from({ length: limit + 1 }, () => call('contended')));
-  for (let i = 0; i < warmUps; i++) await call('free');
+  const lane = async (first: number) => {
+    for (let i = 0; i < warmUps && performance.now() < WARM_UP_MAX_MS; i++)
+      await use(
+        `warm-up:${contender}:${(first + i) % Math.ceil(WARM_UP_NAMES / limit)}`,
+        async () => {},
+      ).catch(() => {});
+  };
+  await Promise.all(Array.from({ length: WARM_UP_LANES }, (_, i) => lane(index * WARM_UP_LANES + i)));
   return use;
 }
 

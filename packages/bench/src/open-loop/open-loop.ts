@@ -23,6 +23,7 @@ export interface Assignment {
   readonly index: number;
   readonly contenders: readonly string[];
   readonly limit: number;
+  /** Calls per lane. */
   readonly warmUps: number;
 }
 
@@ -76,7 +77,7 @@ export async function openLoopTables(
     port: link.ports[network],
     contenders: contenders.map(({ id }) => id),
     limit,
-    warmUps: quick ? 1 : 100,
+    warmUps: quick ? 1 : 150,
   };
   const assignments = Array.from({ length: processes }, (_, index) => ({ ...common, index }));
   await using pool = new Pool<Assignment, Job, Report>('open-loop/open-loop-worker.js', assignments);

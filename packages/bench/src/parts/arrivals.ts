@@ -29,8 +29,8 @@ const hotLock = (load: number, network: Network): Workload => ({
   names: 1,
   skew: 0,
   holdMs: HOLD_MS,
-  // With its round trips this lock is close to saturation, where queues are long and sensitive to other work.
-  ...(load === 70 && network === 'lan' ? { runMs: 12_000, atOnce: 4 } : { runMs: 5_000, atOnce: 7 }),
+  // With its round trips this lock is close to saturation. A library beside it would lengthen them, and multiply the waits.
+  ...(load === 70 && network === 'lan' ? { runMs: 12_000, atOnce: 1 } : { runMs: 5_000, atOnce: 7 }),
 });
 
 function withTargets(table: Table): Table {
@@ -91,7 +91,7 @@ const ACCOUNTS: Workload = {
   skew: 0,
   holdMs: 50,
   runMs: 4_000,
-  atOnce: 3,
+  atOnce: 1,
 };
 
 export const accounts: Part = {

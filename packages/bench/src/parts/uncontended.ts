@@ -1,6 +1,7 @@
 /** The cost of a free lock with each client, and of a free semaphore. */
 import { startServer } from '@holdfast/testkit';
 import { CLIENT_IDS, CLIENT_LABELS, type ClientId } from '../clients.ts';
+import { holdfastWithoutContext } from '../libraries/holdfast.ts';
 import { withDefaults } from '../libraries/index.ts';
 import { startLink } from '../link/link.ts';
 import {
@@ -28,7 +29,7 @@ interface Size {
   readonly warmUpCalls: number;
 }
 
-const FULL: Size = { rounds: 9, calls: 400, warmUpCalls: 2_000 };
+const FULL: Size = { rounds: 9, calls: 400, warmUpCalls: 5_000 };
 const QUICK: Size = { rounds: 1, calls: 20, warmUpCalls: 2 };
 
 const COLUMNS: readonly Column[] = [
@@ -46,9 +47,9 @@ const COLUMNS: readonly Column[] = [
 async function measure(client: ClientId, limit: number, size: Size): Promise<Row[]> {
   await using server = await startServer();
   await using link = await startLink(server.port);
-  const contenders = withDefaults.filter(
-    ({ on, semaphore }) => on.includes(client) && (limit === 1 || semaphore),
-  );
+  const contenders = withDefaults
+    .flatMap((one) => (one.id === 'holdfast' ? [one, holdfastWithoutContext] : one))
+    .filter(({ on, semaphore }) => on.includes(client) && (limit === 1 || semaphore));
   const runners = await inRounds(
     contenders,
     size.rounds,

@@ -2,6 +2,7 @@
 import { type RedisProcess, startServer } from '@holdfast/testkit';
 import { Redis } from 'ioredis';
 import type { Contender } from '../../libraries/contender.ts';
+import { holdfast, holdfastWithoutContext } from '../../libraries/holdfast.ts';
 import { bestConfigured } from '../../libraries/index.ts';
 import { type Link, NETWORK_LABELS, NETWORKS, type Network, startLink } from '../../link/link.ts';
 import { atLeast, type Part, type Row, ratioToBest, type Table } from '../../part.ts';
@@ -31,12 +32,15 @@ export interface Report {
   readonly cpuUs: number;
 }
 
-const FULL = { perRole: 5, warmUpMs: 8_000, rounds: 5, runMs: 400 };
-const QUICK = { perRole: 1, warmUpMs: 100, rounds: 1, runMs: 100 };
+/** V8 needs about 3,000 deals per process to compile the path. Until then, the compiler uses most of the CPU time. */
+const FULL = { perRole: 5, warmUpDeals: 30_000, rounds: 5, runMs: 600 };
+const QUICK = { perRole: 1, warmUpDeals: 10, rounds: 1, runMs: 100 };
 const TARGETS: Readonly<Record<Network, number>> = { loopback: 0.9, lan: 1 };
 
 /** The traders of one library. Their server is their own too, since the keys that a library leaves behind are part of its cost. */
 class Market implements AsyncDisposable {
+  /** How many deals its traders have made. */
+  deals = 0;
   private readonly redis: Redis;
   private readonly traders: Pool<Assignment, Job, Report>;
 
@@ -59,6 +63,7 @@ class Market implements AsyncDisposable {
     const server = usageBetween(before, await serverUsage([this.server]));
     if ((await totalFunds(this.redis)) !== funds) throw new Error('the total of all funds has changed');
     const took = reports.flatMap(({ tookMs }) => tookMs);
+    this.deals += took.length;
     const meanMs = mean(took);
     const clientUs = sum(reports.map(({ cpuUs }) => cpuUs)) / took.length;
     const serverUs = server.cpuUs / took.length;
@@ -103,12 +108,12 @@ export const market: Part = {
   id: 'market',
   what: 'the marketplace with a lock per item',
   async run({ quick, progress }) {
-    const { perRole, warmUpMs, rounds, runMs } = quick ? QUICK : FULL;
-    const contenders = bestConfigured.filter(
-      ({ id, role }) => id === 'holdfast' || (quick ? id === 'redlock5-best' : role === 'rival'),
+    const { perRole, warmUpDeals, rounds, runMs } = quick ? QUICK : FULL;
+    const others = bestConfigured.filter(({ id, role }) =>
+      quick ? id === 'redlock5-best' : role === 'rival',
     );
     const runners = await inRounds(
-      contenders,
+      [holdfast, holdfastWithoutContext, ...others],
       rounds,
       async (contender, own) => {
         progress(`warming up ${contender.label}`);
@@ -116,7 +121,7 @@ export const market: Part = {
         const market = own(new Market(server, own(await startLink(server.port)), contender, perRole));
         // The second connection first: V8 would discard code that it had compiled for only one.
         await market.trade({ network: 'lan', runMs });
-        await market.trade({ network: 'loopback', runMs: warmUpMs });
+        while (market.deals < warmUpDeals) await market.trade({ network: 'loopback', runMs });
         return async () => {
           progress(contender.label);
           return {
