@@ -125,3 +125,13 @@ it('if all nodes are silent at first use, acquire retries until a majority is ba
   setTimeout(() => [0, 2].forEach((node) => void nodes.server(node).cont()), NODE_MS + 300);
   expect(await (await asked).release()).toBe('released');
 });
+
+it('at first use, a short wait keeps its deadline beside a longer one', async () => {
+  for (const server of nodes.servers) server.stop();
+  await using early = await openQuorum(nodes.servers, { commandTimeoutMs: 600_000 });
+  const long = early.holdfast.lock(freshName()).acquire({ waitMs: Number.POSITIVE_INFINITY });
+  const short = early.holdfast.lock(freshName()).acquire({ waitMs: 100 });
+  await expect(short).rejects.toMatchObject({ code: 'HOLDFAST_QUORUM' });
+  for (const server of nodes.servers) server.cont();
+  expect(await (await long).release()).toBe('released');
+});

@@ -15,7 +15,7 @@ export class QuorumNode {
    * The server's `run_id`, which detects a server that was passed twice. `undefined` until it is known, or without permission to read it.
    */
   runId: string | undefined;
-  private identifying: Promise<void> | undefined;
+  private identifying: { readonly done: Promise<void>; readonly deadlineAt: number } | undefined;
   private known = false;
 
   constructor(
@@ -30,13 +30,18 @@ export class QuorumNode {
     return `node ${this.index + 1} (${this.store.where})`;
   }
 
-  /** Asks for the `run_id` once, and again if that failed. Returns `undefined` if it is already known. */
+  /** Requests the `run_id` once, and again if that failed. Returns `undefined` if it is already known. */
   identify(limits: CallLimits): Promise<void> | undefined {
     if (this.known) return undefined;
-    this.identifying ??= this.fetchIdentity(limits).finally(() => {
-      this.identifying = undefined;
+    const { deadlineAt } = limits;
+    // Callers share the request in flight, unless it would outlast their deadline.
+    if (this.identifying !== undefined && this.identifying.deadlineAt <= deadlineAt)
+      return this.identifying.done;
+    const done = this.fetchIdentity(limits).finally(() => {
+      if (this.identifying?.done === done) this.identifying = undefined;
     });
-    return this.identifying;
+    this.identifying = { done, deadlineAt };
+    return done;
   }
 
   private async fetchIdentity(limits: CallLimits): Promise<void> {
