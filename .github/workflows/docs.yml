@@ -18,11 +18,14 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - uses: actions/checkout@v4
+        with:
+          # The gauntlet builds released versions from the history.
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: 24
       - run: npm ci
-      # The lab draws what a real server answers.
+      # The lab needs a real server.
       - run: sudo apt-get update && sudo apt-get install -y redis-server
       # The results go to the job summary, and do not block publishing.
       - run: npm run gauntlet:full -- --page "$GITHUB_STEP_SUMMARY"
