@@ -11,7 +11,7 @@ import { scenarioReport } from '../packages/lab/dist/report/report.js';
 import { rowsOf } from '../packages/lab/dist/report/sequence.js';
 import { STYLE } from '../packages/lab/dist/report/style.js';
 import { steps } from '../packages/lab/dist/steps/index.js';
-import { EXPLAINED } from '../packages/review/dist/judge/explain.js';
+import { EXPLAINED } from '../packages/review/dist/rules/explain.js';
 
 const FILE = fileURLToPath(new URL('../packages/review/drawings.json', import.meta.url));
 

@@ -1,4 +1,4 @@
-/** The commands that measure the marketplace, with figures that are known. */
+/** The commands that measure the marketplace, with fixed results. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -47,7 +47,7 @@ test('market prints the table and the outcome of each expectation', async () => 
   expect(stderr).toMatch(/^1\/2 WATCH .*, 5\+5\n2\/2 Holdfast, item, 5\+5\n$/);
 });
 
-test('market --json prints one document, with the seconds that were asked for', async () => {
+test('market --json prints one document, with the requested duration', async () => {
   const { stdout } = await run('market', '--json', '--seconds', '0.5');
   expect(JSON.parse(stdout)).toMatchObject({
     seconds: 0.5,

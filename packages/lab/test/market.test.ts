@@ -77,10 +77,10 @@ test('a WATCH purchase retries after a concurrent change', async () => {
     if (retries === 0) await other.zadd(MARKET, 5, 'new.seller1');
     return watched;
   }) as Redis['watch'];
-  const way = watching({ redis, retried: () => retries++ });
-  expect(await way.buy('buyer1', 'seller1-0.seller1')).toEqual(listing('seller1', 0));
+  const strategy = watching({ redis, retried: () => retries++ });
+  expect(await strategy.buy('buyer1', 'seller1-0.seller1')).toEqual(listing('seller1', 0));
   expect(retries).toBe(1);
-  expect(await way.buy('buyer1', 'seller1-0.seller1')).toBe('gone');
+  expect(await strategy.buy('buyer1', 'seller1-0.seller1')).toBe('gone');
   redis.disconnect();
   other.disconnect();
 });
@@ -94,7 +94,7 @@ test('rejects a duration of zero', async () => {
 test(
   'detects a double sale without locking',
   async () => {
-    // Five buyers at a market that is almost empty: they meet all the time.
+    // Five buyers at a market that is almost empty: they collide constantly.
     const loads = [{ listers: 1, buyers: 5, opening: 5 }];
     const run = runMarket({ seconds: 2, loads, strategies: ['unprotected'] });
     await expect(run).rejects.toThrow(/^no protection at 1\+5: .*was sold twice, to buyer\d and to buyer\d/);

@@ -3,7 +3,7 @@ import { afterAll, beforeAll } from 'vitest';
 import { type RedisProcess, startServer } from '../../testkit/src/index.ts';
 import { connections, type OwnConnections } from '../src/explore/connections.ts';
 
-/** `own` is there as soon as tests run. */
+/** `own` is set before the tests run. */
 export function ownServer(): { readonly own: OwnConnections } {
   let server: RedisProcess | undefined;
   let own: OwnConnections | undefined;

@@ -79,7 +79,7 @@ describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
 
   test('row numbers do not overlap the activation labels', async () => {
     const { tab } = await open(1280, 'light');
-    const meetings = await tab.locator('svg.sequence').evaluateAll((drawings) =>
+    const overlaps = await tab.locator('svg.sequence').evaluateAll((drawings) =>
       drawings.map((drawing) => {
         const boxes = (kind: string) =>
           [...drawing.querySelectorAll(kind)].map((text) => text.getBoundingClientRect());
@@ -87,7 +87,7 @@ describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
         return { beside: boxes('.works').length, met: boxes('.works').some(({ left }) => left < numbers) };
       }),
     );
-    expect(meetings).toEqual([{ beside: 2, met: false }]);
+    expect(overlaps).toEqual([{ beside: 2, met: false }]);
     await tab.close();
   });
 

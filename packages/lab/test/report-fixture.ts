@@ -1,4 +1,4 @@
-/** A report with everything that a page can show, and with markup where texts belong. */
+/** A report with everything that a page can show, with markup in its text fields. */
 import type { MarketReport } from '../src/report/market-view.ts';
 import type { RunReport, ScenarioReport } from '../src/report/report.ts';
 

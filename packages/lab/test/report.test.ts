@@ -55,7 +55,7 @@ test('markup escapes plain values, including those in arrays', () => {
   expect(String(markup`${inner}${undefined}${0}`)).toBe('<b title="&#34;">&#60;<i></b>0');
 });
 
-test('counts say how many interleavings there are, or what share was seen', () => {
+test('counts show the number of interleavings, or the sampled fraction', () => {
   expect(countsOf(right)).toBe('924 interleavings, 0 failing');
   expect(countsOf({ ...right, orders: 1, bad: 1 })).toBe('1 interleaving, 1 failing');
   expect(countsOf(overlap)).toBe('12,000 of about 3 million interleavings (0.4 %), 31 failing');

@@ -19,8 +19,8 @@ test.each(holdfastStep.scenarios)('$name: no failing interleaving', async (scena
   expect(found.orders).toBeGreaterThan(5);
 });
 
-test('a free lock that was held before is taken by the two plain commands, each in a turn of its own', async () => {
-  const scenario = holdfastStep.scenarios.find(({ name }) => name.includes('two plain commands'));
+test('a free lock that was held before takes the fast path, one turn per command', async () => {
+  const scenario = holdfastStep.scenarios.find(({ name }) => name.includes('fast path'));
   if (scenario === undefined) throw new Error('there is no such scenario');
   const look = { ...scenario, verdict: () => 'look' };
   const { shortest } = await explore(look, lab.own, { maxOrders: 1, seed: 1 });

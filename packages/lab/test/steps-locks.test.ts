@@ -55,7 +55,7 @@ const SHORTEST: Record<string, readonly string[]> = {
     'B: SETNX lock b1 0',
     'B: TTL lock -1',
   ],
-  '2 the lease runs out while its holder works': [
+  '2 the lease expires during the work': [
     'A: SETNX lock a1 1',
     'A: EXPIRE lock 100 1',
     'A: GET stock 1',
@@ -77,7 +77,7 @@ const SHORTEST: Record<string, readonly string[]> = {
     'B: GET lock (nil)',
     'B: its lock is gone',
   ],
-  '3 the lease runs out while its holder works': [
+  '3 the lease expires during the work': [
     'A: SET lock a1 NX PX 100000 OK',
     'A: GET stock 1',
     'time: lock expires',
@@ -96,7 +96,7 @@ const SHORTEST: Record<string, readonly string[]> = {
     'A: SET y a2 NX PX 100000 (nil)',
     'A: SET y a2 NX PX 100000 (nil)',
   ],
-  '10 three in a circle': [
+  '10 a cycle of three clients': [
     'A: SET x a1 NX PX 100000 OK',
     'C: SET z c1 NX PX 100000 OK',
     'C: SET x c2 NX PX 100000 (nil)',
@@ -121,7 +121,7 @@ describe('every interleaving', () => {
   }
 
   test('the holders overlap after the lease expires', async () => {
-    const scenario = scenarioOf(oneCommand, 'the lease runs out while its holder works');
+    const scenario = scenarioOf(oneCommand, 'the lease expires during the work');
     const { shortest } = await explore(scenario, lab.own, bounds);
     expect(shortest?.lines.map(({ inside }) => inside)).toContainEqual(['A', 'B']);
   });
@@ -199,7 +199,7 @@ describe('scripts', () => {
     expect(lines[moment]).toMatchObject({ who: 'A', reply: 'accepted', keys: { resource: 'from A' } });
   });
 
-  test('of two leases after a fail-over the later one has the greater token', async () => {
+  test('after a failover, the later lease has the higher token', async () => {
     const { lines } = await playByName('Holdfast on one master, its replica is promoted');
     const keys = lines.at(-1)?.keys ?? {};
     expect(Number(keys['token of B'])).toBeGreaterThan(Number(keys['token of A']));
@@ -222,9 +222,9 @@ describe('scripts', () => {
     ['three', 2],
     ['five', 3],
   ] as const)(
-    'Holdfast over %s servers, of which one forgets: a majority for each, the later one with the greater token',
+    'Holdfast over %s servers, one loses its data: two holders, and the later token is higher',
     async ([count, majority]) => {
-      const { lines } = await playByName(`Holdfast over ${count} servers, one forgets`);
+      const { lines } = await playByName(`Holdfast over ${count} servers, one loses its data`);
       const leases = lines.filter(({ reply }) => reply.startsWith('lease'));
       expect(leases.map(({ who }) => who)).toEqual(['A', 'B']);
       const [a = 0, b = 0] = leases.map(({ reply }) => Number(/\d+$/.exec(reply)?.[0]));
@@ -235,7 +235,7 @@ describe('scripts', () => {
     },
   );
 
-  test('the resource refuses the paused client, who only then learns that its lease is over', async () => {
+  test('the resource rejects the paused client, which only then learns that its lease has expired', async () => {
     const { lines } = await playByName('a paused client, a fencing token');
     const said = lines.map(({ who, what, reply }) => `${who}: ${what.split(' ')[0]} ${reply.split(' ')[0]}`);
     expect(said.slice(-4)).toEqual(['B: releases ', 'pause: A ', 'A: writes refused', 'A: learns ']);

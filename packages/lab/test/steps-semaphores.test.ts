@@ -1,5 +1,5 @@
 /**
- * Steps 4 to 7: every interleaving of every scenario, and what the shortest bad one tells.
+ * Steps 4 to 7: every interleaving of every scenario, and its shortest failure.
  *
  * @module-tag extended
  */
@@ -31,7 +31,7 @@ function exploreAll(scenario: Scenario): Promise<Exploration> {
   return found;
 }
 
-/** The story of each bug: actor, command, reply, for the commands that matter. */
+/** The trace of each bug: actor, command, reply, for the commands that matter. */
 const stories: Readonly<Record<string, readonly string[]>> = {
   // A came first, and yet both of the others rank below the limit.
   '4: a clock 10 ms ahead': ['A ZRANK 0', 'B ZRANK 0', 'C ZRANK 1'],
@@ -39,9 +39,9 @@ const stories: Readonly<Record<string, readonly string[]>> = {
   '4: a clock 10 ms behind': ['A ZRANK 0', 'B ZRANK 1', 'C ZRANK 0'],
   '4: the same millisecond': ['B ZADD 1', 'B ZRANK 0', 'A ZADD 1', 'A ZRANK 0'],
   '4: read early, added late': ['A reads', 'B reads', 'B ZADD 1', 'B ZRANK 0', 'A ZADD 1', 'A ZRANK 0'],
-  '5: one seat left, commands one by one': ['A INCR 2', 'B INCR 3', 'B ZRANK 1', 'A ZRANK 1'],
-  '5: one seat left, each pipeline in MULTI/EXEC': ['A INCR 2', 'B INCR 3', 'B ZRANK 1', 'A ZRANK 1'],
-  '6: the lease of the guard runs out inside': [
+  '5: one permit left, commands one by one': ['A INCR 2', 'B INCR 3', 'B ZRANK 1', 'A ZRANK 1'],
+  '5: one permit left, each pipeline in MULTI/EXEC': ['A INCR 2', 'B INCR 3', 'B ZRANK 1', 'A ZRANK 1'],
+  '6: the guard expires between the pipelines': [
     ...['A SET OK', 'A INCR 1', 'time guard'],
     ...['B SET OK', 'B INCR 2', 'B ZRANK 0', 'B EVAL 1'],
     ...['A ZRANK 0', 'A EVAL 0'],
@@ -50,14 +50,9 @@ const stories: Readonly<Record<string, readonly string[]>> = {
     ...['A ZREMRANGEBYSCORE 0', 'A ZRANK 0'],
     ...['B ZREMRANGEBYSCORE 1', 'B ZRANK 0'],
   ],
-  '7: a refresh whose answer is ignored': ['B ZREMRANGEBYSCORE 1', 'B ZRANK 0', 'A continues'],
-  '7: not undone, and asked again': ['B ZREMRANGEBYSCORE 1', 'B ZRANK 0', 'A continues'],
-  '7: not undone: a ghost takes the seat': [
-    'B ZREMRANGEBYSCORE 1',
-    'A knows',
-    'B ZINTERSTORE 1',
-    'B ZRANK 1',
-  ],
+  '7: the refresh reply is ignored': ['B ZREMRANGEBYSCORE 1', 'B ZRANK 0', 'A continues'],
+  '7: no rollback, then a second refresh': ['B ZREMRANGEBYSCORE 1', 'B ZRANK 0', 'A continues'],
+  '7: no rollback: an orphaned permit': ['B ZREMRANGEBYSCORE 1', 'A knows', 'B ZINTERSTORE 1', 'B ZRANK 1'],
 };
 
 /** The lines about the same commands as `story`, in its form. */
@@ -90,7 +85,7 @@ describe('a correct semaphore has no failing interleaving', () => {
 
 describe('correct semaphores do not pass vacuously', () => {
   test.for(these('no bug'))('$title', async ({ scenario }) => {
-    // With one permit less, or without the one who has it, the same actors do too much.
+    // With one permit fewer, or without its holder, the same actors exceed the limit.
     const { limit = 1, verdict, setup = [] } = scenario;
     const harder = { ...scenario, limit: limit - 1, setup: verdict?.name === 'stolen' ? [] : setup };
     const found = await explore(harder, lab.own, { maxOrders: 100, seed: 1 });

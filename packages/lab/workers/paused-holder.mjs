@@ -1,6 +1,6 @@
 /**
- * Holds a lock, finds that its lease is good, and is paused before it writes: by itself, so that nothing comes in between.
- * A full garbage collection, a machine that swaps or a virtual machine that is moved do the same.
+ * Holds a lock, checks its lease, and pauses itself just before it writes.
+ * A full garbage collection, swapping or a VM migration has the same effect.
  */
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';

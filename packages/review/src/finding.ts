@@ -1,7 +1,7 @@
 /** What is reported: the fields of `--json`. */
 import type { Timeout } from './analysis/event.ts';
 import type { Context } from './files/context.ts';
-import type { Confidence, Fault } from './judge/fault.ts';
+import type { Confidence, Fault } from './rules/fault.ts';
 
 export interface Finding {
   /** The path as given, relative to the working directory. */

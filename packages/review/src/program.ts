@@ -46,7 +46,7 @@ export async function main(words: readonly string[]): Promise<number> {
     .argument('[path...]', 'files and directories (default: the current directory, respecting .gitignore)')
     .option('--json', 'print the findings, or the inventory, as a JSON array')
     .option('--sarif', 'print SARIF 2.1.0 for code scanning')
-    .option('--html <file>', 'write an HTML report with a sequence diagram for each fault')
+    .option('--html <file>', 'write an HTML report with a sequence diagram for each kind of bug')
     .option('--inventory', 'list every place that may take a lock, with its timeout or why it is not a lock')
     .option(
       '--exclude <glob>',

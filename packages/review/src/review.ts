@@ -6,7 +6,7 @@ import { type Project, SymbolTable } from './analysis/symbols.ts';
 import { isTestFunction } from './files/context.ts';
 import { type Candidate, candidatesIn, scriptCandidate } from './inventory/candidates.ts';
 import { withCandidates } from './inventory/inventory.ts';
-import { judge, type Verdict } from './judge/judge.ts';
+import { judge, type Verdict } from './rules/judge.ts';
 import type { Fn } from './syntax/code.ts';
 
 /** `textual`: the candidates that a search of the text found. `onUnit` is called before each file is analysed. */

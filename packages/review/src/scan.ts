@@ -5,13 +5,13 @@ import type { Skipped } from './files/read.ts';
 import { silenceOf } from './files/silence.ts';
 import type { DetailedFinding, InventoryEntry } from './finding.ts';
 import { textCandidates } from './inventory/candidates.ts';
-import { clientOf } from './judge/clients.ts';
-import { EXPLAINED } from './judge/explain.ts';
-import type { Confidence } from './judge/fault.ts';
-import type { Verdict } from './judge/judge.ts';
-import type { Violation } from './judge/rules.ts';
 import { groupBy } from './multimap.ts';
 import { review } from './review.ts';
+import { clientOf } from './rules/clients.ts';
+import { EXPLAINED } from './rules/explain.ts';
+import type { Confidence } from './rules/fault.ts';
+import type { Verdict } from './rules/judge.ts';
+import type { Violation } from './rules/rules.ts';
 import { REDIS } from './vocabulary.ts';
 
 export interface Scan {

@@ -1,4 +1,4 @@
-/** Files in nine languages whose faults were labelled by a language model before the reviewer saw them. */
+/** Files in nine languages whose bugs were labelled by a language model before the reviewer saw them. */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +8,7 @@ import { scan } from '../src/scan.ts';
 const at = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const NEAR = 5;
 
-/** True of the same lock, too, but harmless beside the fault on the left. */
+/** True of the same lock, too, but harmless beside the bug on the left. */
 const HARMLESS: Readonly<Record<string, readonly string[]>> = {
   'no-expiry': ['no-owner', 'blind-delete', 'compare-then-delete'],
   'no-owner': ['blind-delete', 'compare-then-delete'],
@@ -37,7 +37,7 @@ const same = (one: Label, other: Label) =>
   one.file === other.file && one.fault === other.fault && Math.abs(one.line - other.line) <= NEAR;
 const words = ({ file, line, fault }: Label) => `${file}:${line} ${fault}`;
 
-test('finds every labelled fault, and nothing in correct files', async () => {
+test('finds every labelled bug, and nothing in correct files', async () => {
   const { findings, broken, skipped } = await scan([at('cases')]);
   const found = findings.map(({ file, line, fault }): Label => ({ file: basename(file), line, fault }));
   const missed = labels.filter((label) => label.fault !== 'none' && !found.some((one) => same(one, label)));

@@ -38,12 +38,12 @@ def nightly(work):
         r.delete("nightly:lock")
 `;
 
-test('reports faults and totals, and fails only with --exit-code', async () => {
+test('reports bugs and totals, and fails only with --exit-code', async () => {
   writeFileSync(join(folder, 'nightly.py'), BLIND);
   const { code, stdout } = await review();
   expect(code).toBe(0);
   expect(stdout).toContain('nightly.py:10');
-  expect(stdout).toContain('1 lock reviewed, it has a timeout. 2 faults found');
+  expect(stdout).toContain('1 lock reviewed, it has a timeout. 2 bugs found');
   expect((await review('--exit-code')).code).toBe(1);
   const found = JSON.parse((await review('--json')).stdout);
   expect(found).toMatchObject([
@@ -91,7 +91,7 @@ test('a comment silences a finding if it gives a reason', async () => {
     silent.replace(release, `        # holdfast-ignore blind-delete\n${release}`),
   );
   const { stdout } = await review('silent.py');
-  expect(stdout).toContain('1 fault found, 1 silenced');
+  expect(stdout).toContain('1 bug found, 1 silenced');
   expect(stdout).toContain('only with a reason');
   const { runs } = JSON.parse((await review('--sarif', 'silent.py')).stdout);
   expect(runs[0].results).toMatchObject([
@@ -99,7 +99,7 @@ test('a comment silences a finding if it gives a reason', async () => {
   ]);
 });
 
-test('the HTML report has a diagram per fault and escapes source code', async () => {
+test('the HTML report has a diagram per kind of bug and escapes source code', async () => {
   writeFileSync(
     join(folder, 'page.py'),
     BLIND.replace('try:', 'try:  # <script>').replace('finally:', 'finally:  # <b>'),
@@ -121,12 +121,12 @@ function project(name: string, files: Readonly<Record<string, string>>): string 
 
 const ORPHAN = "return redis.call('set', KEYS[1], ARGV[1], 'NX')";
 
-test('"No faults found" does not stand alone while a possible lock is not understood', async () => {
+test('"No bugs found" does not stand alone while a possible lock is not understood', async () => {
   const path = project('unclear', { 'grab.lua': ORPHAN });
   const { code, stdout } = await review(path, '--exit-code');
   expect(code).toBe(0);
   expect(stdout).toContain('unclear/grab.lua:1  possible lock, not understood  grab.lua  timeout: no');
-  expect(stdout).toContain('No faults found in 1 file (1 line), but 1 possible lock not understood.');
+  expect(stdout).toContain('No bugs found in 1 file (1 line), but 1 possible lock not understood.');
   expect(await review(path, '--json', '--html', 'unclear.html')).toEqual({
     code: 0,
     stdout: '[]\n',
@@ -162,7 +162,7 @@ test('findings in tests and examples are reported separately, and count only on 
   const { code, stdout } = await review(path, '--exit-code');
   expect(code).toBe(0);
   expect(stdout).toContain('apart/examples/a.py:10  [example]  blind-delete');
-  expect(stdout).toContain('but 4 faults in tests and examples');
+  expect(stdout).toContain('but 4 bugs in tests and examples');
   const included = await review(path, '--exit-code', '--include-tests', '--json');
   expect(included.code).toBe(1);
   expect(JSON.parse(included.stdout)).toMatchObject(

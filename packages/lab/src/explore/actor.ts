@@ -13,13 +13,13 @@ export class ScheduledActor implements ExploredActor {
   outcome: Outcome | undefined;
   /** How many permits it believes to hold; 0 = it is not working. */
   weight = 0;
-  /** How many commands outside of the interleaving have not been answered yet. */
+  /** How many commands outside of the interleaving are in flight. */
   unscheduledInFlight = 0;
   private notes: string[] = [];
   private ids = 0;
   /**
-   * The commands that wait for their turn, in the order in which they were sent. A library may send the next command before the last one is
-   * answered.
+   * The commands that wait for their turn, in the order in which they were sent. A library may send the next command before the previous
+   * reply.
    */
   private readonly pending: { readonly operation: Operation; readonly settle: (reply: unknown) => void }[] =
     [];

@@ -30,7 +30,7 @@ export interface Connections {
   subscriberOf(name: string): Redis;
 }
 
-/** After so many turns of the event loop without a change, nothing more will happen by itself. */
+/** After this many turns of the event loop without a change, nothing more will happen by itself. */
 const QUIET_ROUNDS = 3;
 
 export class Scheduler {

@@ -41,7 +41,7 @@ export class Recorder {
     this.#look = look;
   }
 
-  /** Sends a command for an actor, and records it. Rejects if the server refuses it or does not answer. */
+  /** Sends a command for an actor, and records it. Rejects if the server refuses it or does not reply. */
   async send(who: string, to: NamedServer, args: readonly (string | number)[]): Promise<unknown> {
     const reply = await to.command(...args).catch((error: Error) => error);
     await this.say(who, `${args.join(' ')} → ${to.name}`, answerOf(reply));

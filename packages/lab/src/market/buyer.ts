@@ -13,7 +13,7 @@ const POLL_MS = 1;
 
 export async function buyer(
   redis: Redis,
-  way: Strategy,
+  strategy: Strategy,
   tally: Tally,
   { id }: { id: string },
 ): Promise<Journal> {
@@ -27,7 +27,7 @@ export async function buyer(
       continue;
     }
     startedAt ??= performance.now();
-    const outcome = await way.buy(id, member);
+    const outcome = await strategy.buy(id, member);
     if (typeof outcome === 'string') {
       tally.missed(outcome);
       continue;

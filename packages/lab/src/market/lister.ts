@@ -7,7 +7,7 @@ import type { Tally } from './tally.ts';
 
 export async function lister(
   redis: Redis,
-  way: Strategy,
+  strategy: Strategy,
   tally: Tally,
   { id, firstItem }: { id: string; firstItem: number },
 ): Promise<Journal> {
@@ -18,7 +18,7 @@ export async function lister(
     if (n === delivered) delivered = await deliver(redis, id, delivered);
     const one = listing(id, n);
     const startedAt = performance.now();
-    const outcome = await way.list(one);
+    const outcome = await strategy.list(one);
     if (outcome === 'listed') listed.push(one);
     if (outcome === 'listed') tally.completed(startedAt);
     else tally.missed(outcome);

@@ -11,7 +11,7 @@ export interface Waits {
   readonly maxMs: number;
 }
 
-/** The measurements of one way under one load. There is a cell only if no money and no items were lost. */
+/** The measurements of one strategy under one load. There is a cell only if no money and no items were lost. */
 export interface Cell {
   readonly way: StrategyName;
   readonly label: string;

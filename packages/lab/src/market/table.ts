@@ -1,4 +1,4 @@
-/** Prints the result as a table, with one block for each load. Below each way are the figures that the chapter reports for it. */
+/** Prints the result as a table, with one block for each load. Below each strategy are the figures that the chapter reports for it. */
 import Table from 'cli-table3';
 import type { ChapterFigures } from './chapter.ts';
 import { labelOf } from './data.ts';

@@ -1,4 +1,4 @@
-/** Formats figures for people. */
+/** Formats numbers for display. */
 
 /** For example 1234567.8 as "1,234,568", and 1.234 as "1.2". */
 export function number(value: number): string {

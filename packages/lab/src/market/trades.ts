@@ -1,5 +1,5 @@
 /**
- * The operations that every locking strategy has to protect: reads in one round trip, and a transaction in another. The ways differ only
+ * The operations that every locking strategy has to protect: reads in one round trip, and a transaction in another. The strategies differ only
  * in how they keep the two together.
  *
  * A lock on the single item is enough, although a purchase changes the market, two accounts and an inventory. In the market and the

@@ -23,13 +23,13 @@ function sendToParent(message: FromWorker): Promise<void> {
 
 async function run({ warmUpMs, runMs }: Go): Promise<void> {
   const tally = new Tally(warmUpMs, runMs);
-  const way = createStrategy(assignment.way, { redis, retried: tally.retried });
+  const strategy = createStrategy(assignment.way, { redis, retried: tally.retried });
   const startedAt = process.cpuUsage();
   commands = 0;
-  const journal = await (assignment.role === 'lister' ? lister : buyer)(redis, way, tally, assignment);
+  const journal = await (assignment.role === 'lister' ? lister : buyer)(redis, strategy, tally, assignment);
   const { user, system } = process.cpuUsage(startedAt);
   await sendToParent({ type: 'done', journal, measured: measured(tally, journal, (user + system) / 1_000) });
-  await way.close();
+  await strategy.close();
   process.disconnect();
 }
 

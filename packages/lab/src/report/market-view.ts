@@ -15,7 +15,7 @@ interface MarketCell {
   readonly operationsPerSecond: number;
   /** Scaled to 60 s, the time of the chapter's measurement. */
   readonly in60s: { readonly retries: number; readonly operations: number };
-  /** The chapter's own figures for this way. */
+  /** The chapter's own figures for this strategy. */
   readonly chapter: ChapterFigures | null;
 }
 

@@ -53,7 +53,7 @@ table { border-collapse: collapse; font-size: .875rem; font-variant-numeric: tab
 .figures th[scope="row"], .figures th[scope="rowgroup"] { text-align: left; } .figures th[scope="row"] { font-weight: 400; }
 .figures thead { color: var(--dim); } .load th { padding-top: .8rem !important; } .chapter { color: var(--dim); font-style: italic; }
 .figures .chapter th { padding-left: 1.6rem; }
-/* Which way it is stays in sight when the figures are scrolled. */
+/* Keeps the strategy's name visible when the table scrolls. */
 .figures td:first-child, .figures th[scope="row"], .load span { position: sticky; left: 0; background: var(--panel); }
 .load span { left: .6rem; }
 .charts { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 18rem), 1fr)); gap: 1.5rem; margin: 1rem 0; }

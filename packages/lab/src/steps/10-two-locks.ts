@@ -48,7 +48,7 @@ export const twoLocks: Step = {
       expects: 'bug',
     },
     {
-      name: 'three in a circle',
+      name: 'a cycle of three clients',
       about: 'A takes x and then y, B y and then z, C z and then x: the cycle needs all three.',
       shows: ['x', 'y', 'z'],
       actors: { A: inOrder(['x', 'y'], 1), B: inOrder(['y', 'z'], 1), C: inOrder(['z', 'x'], 1) },
@@ -56,7 +56,7 @@ export const twoLocks: Step = {
       expects: 'bug',
     },
     {
-      name: 'both sorted',
+      name: 'both in sorted order',
       about: 'A and B both take x and then y.',
       shows: ['x', 'y'],
       actors: { A: inOrder(['x', 'y']), B: inOrder(['x', 'y']) },
@@ -67,7 +67,7 @@ export const twoLocks: Step = {
   scripts: [
     {
       ...foundDeadlock,
-      name: 'Holdfast finds the circle',
+      name: 'Holdfast detects the deadlock',
       about:
         'A holds x and waits for y, B holds y and waits for x; one gets a DeadlockError and the other proceeds.',
       expects: 'no bug',
@@ -81,14 +81,14 @@ export const twoLocks: Step = {
     },
     {
       ...readersTogether,
-      name: 'Holdfast lets readers in together',
+      name: 'Holdfast admits concurrent readers',
       about:
         'A and B read concurrently. C writes once both have released, and excludes readers while it does.',
       expects: 'no bug',
     },
     {
       ...twiceAndLate,
-      name: 'Holdfast, one lock twice, and a write that comes too late',
+      name: 'Holdfast: reentrancy, a cooldown and a stale write',
       about:
         "A re-enters its lock and then stalls. B acquires it after the lease and the cooldown, and the server rejects A's stale write.",
       expects: 'no bug',

@@ -45,7 +45,7 @@ async function failOpen(actor: ExploredActor): Promise<void> {
   await work(actor);
 }
 
-/** Acquires a lock with the same value forevery caller. An additional key, which no real lock would have, shows who holds it. */
+/** Acquires a lock with the same value for every caller. An additional key, which no real lock would have, shows who holds it. */
 async function takeWithoutOwner(actor: ExploredActor): Promise<string> {
   const id = actor.id();
   if ((await actor.send('SET', LOCK, 'locked', 'NX', 'PX', LEASE_MS)) !== 'OK') return 'not acquired';
@@ -83,7 +83,7 @@ export const moreFaults: Step = {
     'Other common mistakes around SET NX PX that holdfast review finds. Each one defeats the guarantee of that command.',
   scenarios: [
     {
-      name: 'a blind DEL after the lease has run out',
+      name: 'a blind DEL after the lease has expired',
       about: "A's lease expires before A releases it, and B acquires the lock.",
       shows: [LOCK],
       actors: {
@@ -95,7 +95,7 @@ export const moreFaults: Step = {
       expects: 'bug',
     },
     {
-      name: 'all write the same value',
+      name: 'all clients write the same value',
       about:
         "A's lease expires and B acquires the lock. A's compare-and-delete succeeds, because both wrote the same value.",
       shows: [LOCK],
@@ -108,7 +108,7 @@ export const moreFaults: Step = {
       expects: 'bug',
     },
     {
-      name: 'the release also runs without the lock',
+      name: 'release after a failed acquire',
       about:
         'A holds the lock. B fails to acquire it, but its finally block deletes it anyway, and C acquires it.',
       shows: [LOCK],
@@ -116,21 +116,21 @@ export const moreFaults: Step = {
       expects: 'bug',
     },
     {
-      name: 'who does not get the lock deletes it',
+      name: 'a contender deletes the lock',
       about: 'A holds the lock. B assumes that it is stale, deletes it and acquires it.',
       shows: [LOCK],
       actors: { A: workUnderLock, B: forceAcquire },
       expects: 'bug',
     },
     {
-      name: 'an error counts as the lock',
+      name: 'an error is treated as success',
       about: 'A holds the lock. B cannot reach Redis and proceeds anyway.',
       shows: [LOCK],
       actors: { A: workUnderLock, B: failOpen },
       expects: 'bug',
     },
     {
-      name: 'a renewal that does not look whose lock it is',
+      name: 'a renewal without an ownership check',
       about: "A's lease expires, B acquires the lock, and A extends it.",
       shows: [LOCK],
       actors: { A: renewBlindly, B: workUnderLock },
@@ -142,7 +142,7 @@ export const moreFaults: Step = {
       expects: 'bug',
     },
     {
-      name: 'a counter as semaphore: a holder crashes',
+      name: 'a counter as a semaphore: a holder crashes',
       about: 'A crashes while holding the only permit, and B tries to acquire it.',
       shows: [PERMITS],
       actors: { A: workWithPermit, B: workWithPermit },

@@ -42,7 +42,7 @@ export const withTimeout: Step = {
       expects: 'no bug',
     },
     {
-      name: 'one at a time, in time',
+      name: 'one at a time, without expiry',
       about: 'A and B both want the last ticket, and no lease expires.',
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
@@ -51,7 +51,7 @@ export const withTimeout: Step = {
       expects: 'no bug',
     },
     {
-      name: 'the lease runs out while its holder works',
+      name: 'the lease expires during the work',
       about: 'A and B both want the last ticket, and the lock expires at an arbitrary point.',
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],

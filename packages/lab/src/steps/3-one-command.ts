@@ -56,7 +56,7 @@ export const oneCommand: Step = {
       expects: 'no bug',
     },
     {
-      name: 'one at a time, in time',
+      name: 'one at a time, without expiry',
       about: 'A and B both want the last ticket, and no lease expires.',
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
@@ -80,7 +80,7 @@ export const oneCommand: Step = {
       expects: 'no bug',
     },
     {
-      name: 'the lease runs out while its holder works',
+      name: 'the lease expires during the work',
       about:
         'A and B both want the last ticket, and the lock expires at an arbitrary point. No lock can prevent this on its own: renewal makes it rare, a fencing token makes it harmless (step 9).',
       setup: [['SET', 'stock', 1]],

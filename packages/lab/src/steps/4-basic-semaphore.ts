@@ -26,7 +26,7 @@ const anyMillisecond = oneSeat((actor) => actor.readClock());
 const scenarios: readonly Scenario[] = [
   {
     ...threeForTwoSeats,
-    name: 'perfect clocks, read in the moment of the adding',
+    name: 'perfect clocks, no delay before ZADD',
     about:
       'Three clients compete for two permits. Their clocks agree, timestamps are unique, and there is no delay between reading the clock and the commands. The semaphore relies on this, but no real client can guarantee it.',
     expects: 'no bug',
@@ -67,6 +67,6 @@ export const basicSemaphore: Step = {
   id: '4',
   name: 'basic semaphore',
   about:
-    "A sorted set has one entry per holder, scored by the client's clock. A client prunes expired entries, adds its own, and holds a permit (a seat) if it ranks below the limit. This is correct only if entries arrive in timestamp order. Clock skew, a tie, or a pause after reading the clock can each exceed the limit.",
+    "A sorted set has one entry per holder, scored by the client's clock. A client prunes expired entries, adds its own, and holds a permit if it ranks below the limit. This is correct only if entries arrive in timestamp order. Clock skew, a tie, or a pause after reading the clock can each exceed the limit.",
   scenarios,
 };

@@ -32,7 +32,7 @@ function stolen({ outcomes }: FinalState): string | undefined {
 
 const scenarios: readonly Scenario[] = [
   {
-    name: 'a taken seat, and clocks that disagree',
+    name: 'no permit left, with clock skew',
     about:
       'C acquired the only permit with a clock 10 ms ahead. A is 10 ms ahead and B 10 ms behind. This skew breaks step 4, but does not affect a counter.',
     shows,
@@ -44,7 +44,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     ...oneSeatLeft,
-    name: 'one seat left, commands one by one',
+    name: 'one permit left, commands one by one',
     about:
       'C holds one of two permits; A and B compete for the other. A increments the counter first, but B adds its entry first and is admitted. Then A ranks before B and is admitted too.',
     actors: { A: tries(oneByOne), B: tries(oneByOne), C: holdsPermit },
@@ -52,7 +52,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     ...oneSeatLeft,
-    name: 'one seat left, each pipeline in MULTI/EXEC',
+    name: 'one permit left, each pipeline in MULTI/EXEC',
     about:
       "As above, with each pipeline in a transaction, as in Redis in Action. B can still run between A's two transactions.",
     actors: { A: tries(inMulti), B: tries(inMulti), C: holdsPermit },

@@ -29,7 +29,7 @@ const carefulGuest = acquiresAndHolds((actor) =>
 
 const scenarios: readonly Scenario[] = [
   {
-    name: 'one seat, commands one by one',
+    name: 'one permit, commands one by one',
     about:
       "A and B compete for one permit. The guard's holder increments the counter and checks its rank before anyone else can.",
     shows,
@@ -37,9 +37,9 @@ const scenarios: readonly Scenario[] = [
     expects: 'no bug',
   },
   {
-    name: 'one seat left, and clocks that disagree',
+    name: 'one permit left, with clock skew',
     about:
-      'C holds one of two permits; A and B compete for the other. The clock of A is 10 ms ahead, that of B 10 ms behind.',
+      "C holds one of two permits; A and B compete for the other. A's clock is 10 ms ahead, and B's 10 ms behind.",
     shows,
     limit: 2,
     setup: existingHolder('c1', { agoMs: 5 }),
@@ -48,7 +48,7 @@ const scenarios: readonly Scenario[] = [
     expects: 'no bug',
   },
   {
-    name: 'a holder of the guard dies',
+    name: 'the guard holder crashes',
     about:
       'A may crash at any point. If it holds the guard, nobody gets a permit until the guard expires, but the limit is never exceeded.',
     shows,
@@ -57,7 +57,7 @@ const scenarios: readonly Scenario[] = [
     expects: 'no bug',
   },
   {
-    name: 'the lease of the guard runs out inside',
+    name: 'the guard expires between the pipelines',
     about:
       'A stalls between its two pipelines until the guard expires. B acquires the guard and a permit, then A ranks before it: the race of step 5 again.',
     shows,
@@ -66,7 +66,7 @@ const scenarios: readonly Scenario[] = [
     expects: 'bug',
   },
   {
-    name: 'the lease runs out, and the release of the guard says so',
+    name: 'the guard expires, and its release detects that',
     about:
       "An addition to the book's algorithm: a client that finds on release that it lost the guard gives up its permit.",
     shows,

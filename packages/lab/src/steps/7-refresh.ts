@@ -13,7 +13,7 @@ import {
 
 /**
  * An actor that has had its permit for the whole timeout. Before it goes on, it refreshes the permit, and tries that up to `times` times if the
- * answer is no.
+ * permit is reported lost.
  */
 const asks =
   (refresh: Refresh, { times }: { times: number }) =>
@@ -41,16 +41,16 @@ const expired = { shows: Object.values(KEYS), setup: existingHolder('a1', { agoM
  * After all actors have left, a permit that is still taken belongs to nobody. Only entries in both sets count, since the next acquire removes
  * the others.
  */
-async function tooManyOrGhost({ overlap, read }: FinalState): Promise<string | undefined> {
-  const ghosts = (await read('ZINTER', 2, KEYS.owner, KEYS.time)) as string[];
-  if (overlap !== undefined || ghosts.length === 0) return overlap;
-  return `all clients have finished, but ${ghosts.join(' and ')} occupies a permit until it times out`;
+async function tooManyOrOrphan({ overlap, read }: FinalState): Promise<string | undefined> {
+  const orphans = (await read('ZINTER', 2, KEYS.owner, KEYS.time)) as string[];
+  if (overlap !== undefined || orphans.length === 0) return overlap;
+  return `all clients have finished, but ${orphans.join(' and ')} occupies a permit until it times out`;
 }
 
 const scenarios: readonly Scenario[] = [
   {
     ...expired,
-    name: 'a refresh whose answer is ignored',
+    name: 'the refresh reply is ignored',
     about:
       "A's permit has expired. B prunes it and is admitted. A's refresh re-adds the entry, and A assumes that it succeeded.",
     actors: { A: asks(refreshIgnoringReply, { times: 1 }), B: nextOperation(inMulti) },
@@ -58,7 +58,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     ...expired,
-    name: 'not undone, and asked again',
+    name: 'no rollback, then a second refresh',
     about:
       'A detects the loss but leaves the re-added entry, so its next refresh (from another timer, or a retry) succeeds. A rollback does not help if the first reply is lost, because the client never learns that it needs one.',
     actors: { A: asks(refreshWithoutRollback, { times: 2 }), B: nextOperation(inMulti) },
@@ -66,38 +66,38 @@ const scenarios: readonly Scenario[] = [
   },
   {
     ...expired,
-    name: 'not undone: a ghost takes the seat',
+    name: 'no rollback: an orphaned permit',
     about:
       'The refresh lands between the pruning and ZINTERSTORE, so the entry stays in the owner set. A knows it lost the permit and B is rejected, so the permit is orphaned for a full timeout.',
     actors: { A: asks(refreshWithoutRollback, { times: 1 }), B: nextOperation(oneByOne) },
-    verdict: tooManyOrGhost,
+    verdict: tooManyOrOrphan,
     expects: 'bug',
   },
   {
     ...expired,
-    name: 'not undone, pipelines in MULTI/EXEC: no ghost',
+    name: 'no rollback, with MULTI/EXEC: no orphan',
     about:
       "As above, with transactions. A's leftover entry is only in the timestamp set, where it occupies no permit. It is harmless until A refreshes again.",
     actors: { A: asks(refreshWithoutRollback, { times: 1 }), B: nextOperation(inMulti) },
-    verdict: tooManyOrGhost,
+    verdict: tooManyOrOrphan,
     expects: 'no bug',
   },
   {
     ...expired,
-    name: 'undone',
+    name: 'with rollback',
     about:
       'A failed refresh is rolled back. Every retry fails while another client holds the permit, and nothing is left behind.',
     actors: { A: asks(refreshWithRollback, { times: 2 }), B: nextOperation(oneByOne) },
-    verdict: tooManyOrGhost,
+    verdict: tooManyOrOrphan,
     expects: 'no bug',
   },
   {
     ...expired,
-    name: 'ZADD XX: nothing to undo',
+    name: 'ZADD XX: nothing to roll back',
     about:
       'ZADD XX, which is newer than the book, never adds an entry. The refresh leaves nothing behind even if its reply is lost.',
     actors: { A: asks(refreshIfExists, { times: 2 }), B: nextOperation(oneByOne) },
-    verdict: tooManyOrGhost,
+    verdict: tooManyOrOrphan,
     expects: 'no bug',
   },
 ];

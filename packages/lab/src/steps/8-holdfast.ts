@@ -122,14 +122,14 @@ export const holdfastStep: Step = {
   scenarios: [
     {
       ...common,
-      name: 'two wait for one lock',
+      name: 'two clients wait for one lock',
       about: 'A and B acquire, work and release; whoever comes second waits in the queue.',
       actors: { A: waitAndWork, B: waitAndWork },
       shows: ['lock'],
     },
     {
       ...common,
-      name: 'three wait for one lock',
+      name: 'three clients wait for one lock',
       about: 'A, B and C acquire, work and release.',
       actors: { A: waitAndWork, B: waitAndWork, C: waitAndWork },
       maxOrders: 300,
@@ -137,7 +137,7 @@ export const holdfastStep: Step = {
     },
     {
       ...common,
-      name: 'the holder dies',
+      name: 'the holder crashes',
       about: 'A may crash at any point, leaving its lease to expire. B makes three attempts.',
       actors: { A: tryAgain, B: tryAgain },
       faults: [{ is: 'crash', actor: 'A' }],
@@ -146,7 +146,7 @@ export const holdfastStep: Step = {
     },
     {
       ...common,
-      name: 'the lease runs out, the resource looks at the token',
+      name: 'the lease expires, the resource checks the token',
       about: 'A and B try the lock and write with their fencing token, while either lease may expire.',
       actors: { A: tryAndWrite, B: tryAndWrite },
       faults: [{ is: 'expiry', key: 'lock' }],
@@ -155,7 +155,7 @@ export const holdfastStep: Step = {
     },
     {
       ...common,
-      name: 'a free lock is taken by two plain commands',
+      name: 'the two-command fast path',
       about:
         'A and B each acquire and release the lock twice. The other client may run between the two commands.',
       actors: { A: lockTwice, B: lockTwice },
@@ -164,7 +164,7 @@ export const holdfastStep: Step = {
     },
     {
       ...common,
-      name: 'the lease runs out between the two commands',
+      name: 'the lease expires between the two commands',
       about:
         'As above, but a lease may expire at any point. The later grant must have the higher fencing token.',
       actors: { A: lockTwice, B: tryAndWrite },
@@ -174,7 +174,7 @@ export const holdfastStep: Step = {
     },
     {
       ...common,
-      name: 'three try a semaphore of two, with clocks an hour off',
+      name: 'three clients, two permits, an hour of clock skew',
       about: 'A takes two permits, B and C one each.',
       actors: { A: tryPermit(2), B: tryPermit(1), C: tryPermit(1) },
       clockAheadMs: { B: 3_600_000, C: -3_600_000 },
@@ -182,7 +182,7 @@ export const holdfastStep: Step = {
     },
     {
       ...common,
-      name: 'two wait for a semaphore',
+      name: 'two clients wait for a semaphore',
       about: 'A wants both permits, B one.',
       actors: { A: waitForPermits(2), B: waitForPermits(1) },
       limit: 2,

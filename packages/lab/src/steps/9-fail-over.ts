@@ -1,6 +1,6 @@
 /**
  * Step 9: faults that no interleaving of commands on one server can show, because the server itself fails or a client stalls. It uses real
- * servers, a real connection and real processes. Locks at a majority of servers appear twice: hand-written, and as Holdfast's quorum.
+ * servers, a real connection and real processes. Quorum locks appear twice: hand-written, and as Holdfast's quorum.
  */
 import type { Step } from '../explore/scenario.ts';
 import { majorityFailOver, majorityForgets } from './fail-over/majority.ts';
@@ -43,13 +43,13 @@ export const failOver: Step = {
     },
     {
       ...majorityFailOver,
-      name: 'a majority of three by hand, one fails over',
+      name: 'a hand-written quorum of three, one fails over',
       about: 'A has the lock on three servers; one is replaced by a stale replica; B tries all three.',
       expects: 'no bug',
     },
     {
       ...majorityForgets,
-      name: 'a majority of three by hand, one forgets',
+      name: 'a hand-written quorum of three, one loses its data',
       about:
         'A has the lock on two of three servers, the third was down; one of the two restarts without its data; B tries all three.',
       expects: 'bug',
@@ -69,7 +69,7 @@ export const failOver: Step = {
     },
     {
       ...quorumForgets(3),
-      name: 'Holdfast over three servers, one forgets',
+      name: 'Holdfast over three servers, one loses its data',
       about:
         'A holds a lease on two of three servers and cannot reach the third; one of the two restarts without its data; B tries all three. Both hold a lease, but B has the higher token.',
       expects: 'bug',
@@ -89,7 +89,7 @@ export const failOver: Step = {
     },
     {
       ...quorumForgets(5),
-      name: 'Holdfast over five servers, one forgets',
+      name: 'Holdfast over five servers, one loses its data',
       about:
         'A holds a lease on three of five servers and cannot reach the others; one of the three restarts without its data; B tries all five. Both hold a lease, but B has the higher token.',
       expects: 'bug',

@@ -3,7 +3,7 @@ import { type Client, type Command, Holdfast } from 'holdfast';
 import type { ExploredActor } from '../explore/scenario.ts';
 
 /**
- * Background commands of Holdfast, which are not part of the interleaving: the process's card, the check of the server, and the test whether it may
+ * Background commands of Holdfast, which are not part of the interleaving: the process info, the check of the server, and the test whether it may
  * publish.
  */
 const ASIDE = new Set(['SET', 'INFO', 'PUBSUB', 'PUBLISH']);

@@ -318,7 +318,7 @@ export class Sender {
         state: { ...one.state, group: state.group },
       }),
     );
-    // Any script may be an acquire that gets no reply. The judge drops this event if no path acquires here.
+    // Any script may be an acquire that gets no reply. The rules drop this event if no path acquires here.
     if (!/set/i.test(source)) return mergePaths(ended);
     const failed = interpreter.note(state, scope, line, 'acquire', identity(keys[0] ?? NULL), {
       got: 'error',

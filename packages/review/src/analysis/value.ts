@@ -21,7 +21,7 @@ export type Value =
   /** Success or failure, in any client's representation: 1, "OK", true; 0, null, false. */
   | {
       readonly is: 'reply';
-      readonly yes: boolean /** SET says no with an empty reply, SETNX with 0. */;
+      readonly yes: boolean /** SET refuses with a nil reply, SETNX with 0. */;
       readonly empty?: boolean;
     }
   /** The value stored under this key. */

@@ -1,5 +1,5 @@
 /** Comments that silence a finding: `holdfast-ignore blind-delete: the job never outlasts its expiry`, on its line or above it. */
-import type { Fault } from '../judge/fault.ts';
+import type { Fault } from '../rules/fault.ts';
 
 export interface Silence {
   /** Empty if no reason was given, in which case the finding is still reported. */

@@ -1,9 +1,9 @@
 /** Joins the candidates with the verdicts, so that a candidate that the analysis did not reach is still listed. */
 
 import { basename } from 'node:path';
-import type { Classification } from '../judge/classify.ts';
-import type { Verdict } from '../judge/judge.ts';
 import { groupBy, push } from '../multimap.ts';
+import type { Classification } from '../rules/classify.ts';
+import type { Verdict } from '../rules/judge.ts';
 import { BUSY, LOCK, NOT_A_LOCK, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.ts';
 import type { Candidate } from './candidates.ts';
 

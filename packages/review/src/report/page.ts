@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import type { DetailedFinding } from '../finding.ts';
-import { EXTEND, RELEASE } from '../judge/explain.ts';
-import type { Fault } from '../judge/fault.ts';
+import { EXTEND, RELEASE } from '../rules/explain.ts';
+import type { Fault } from '../rules/fault.ts';
 import type { Scan } from '../scan.ts';
 import { caveatSections } from './inventory.ts';
 import { summary } from './summary.ts';

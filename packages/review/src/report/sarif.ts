@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import { relative, sep } from 'node:path';
 import type { DetailedFinding } from '../finding.ts';
-import { clientOf } from '../judge/clients.ts';
-import { EXPLAINED } from '../judge/explain.ts';
-import { FAULTS } from '../judge/fault.ts';
+import { clientOf } from '../rules/clients.ts';
+import { EXPLAINED } from '../rules/explain.ts';
+import { FAULTS } from '../rules/fault.ts';
 import type { Scan } from '../scan.ts';
 import { entries } from './summary.ts';
 

@@ -51,7 +51,7 @@ export function caveats(scan: Scan): string[] {
         ]
       : []),
     ...(noted > 0 ? [`${pluralise(noted, 'lock')} with a note`] : []),
-    ...(scan.inTests.length > 0 ? [`${pluralise(scan.inTests.length, 'fault')} in tests and examples`] : []),
+    ...(scan.inTests.length > 0 ? [`${pluralise(scan.inTests.length, 'bug')} in tests and examples`] : []),
   ];
 }
 
@@ -66,11 +66,11 @@ export function summary(scan: Scan): string[] {
     ...broken.map((file) => `${printable(file)}: only partially parsed; the rest was not reviewed`),
     ...missingReasons.map(
       (place) =>
-        `${printable(place)}: holdfast-ignore silences a finding only with a reason after the fault name`,
+        `${printable(place)}: holdfast-ignore silences a finding only with a reason after the rule name`,
     ),
   ];
   return [
-    `${reviewed(entries(scan, 'judged'))}. ${findings.length === 0 ? 'No faults found' : `${pluralise(findings.length, 'fault')} found`}${silenced.length > 0 ? `, ${silenced.length} silenced` : ''} in ${pluralise(files, 'file')} (${pluralise(lines, 'line')})${open && `${findings.length === 0 ? ', but' : ';'} ${open}`}.`,
+    `${reviewed(entries(scan, 'judged'))}. ${findings.length === 0 ? 'No bugs found' : `${pluralise(findings.length, 'bug')} found`}${silenced.length > 0 ? `, ${silenced.length} silenced` : ''} in ${pluralise(files, 'file')} (${pluralise(lines, 'line')})${open && `${findings.length === 0 ? ', but' : ';'} ${open}`}.`,
     ...rest,
   ];
 }

@@ -2,7 +2,7 @@
 
 import { styleText } from 'node:util';
 import type { DetailedFinding } from '../finding.ts';
-import { EXTEND, RELEASE } from '../judge/explain.ts';
+import { EXTEND, RELEASE } from '../rules/explain.ts';
 import type { Scan } from '../scan.ts';
 import { caveatSections, inventorySections, type Section } from './inventory.ts';
 import { caveats, printable, summary } from './summary.ts';

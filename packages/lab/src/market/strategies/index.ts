@@ -17,7 +17,7 @@ const STRATEGIES = {
 
 export type StrategyName = keyof typeof STRATEGIES;
 
-/** The ways in the table. */
+/** The strategies in the table. */
 export const PROTECTED: readonly StrategyName[] = [
   'watch',
   'chapter-market',

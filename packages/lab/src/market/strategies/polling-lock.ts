@@ -1,5 +1,5 @@
 /**
- * The hand-made lock of the chapter: set the key if it does not exist, try again every millisecond, and delete it if it still has the own
+ * The hand-made lock of the chapter: set the key if it does not exist, try again every millisecond, and delete it if it still has the caller's
  * value. Two newer features make it faster: one command sets value and expiry, and a script releases the lock instead of WATCH. The lock
  * goes to the caller that asks at the right moment, so waiters are not served in order.
  */

@@ -1,4 +1,4 @@
-/** A master and a replica whose connection is cut. Since replication is asynchronous, the master still answers OK. */
+/** A master and a replica whose connection is cut. Since replication is asynchronous, the master still replies OK. */
 import { eventually, type RedisProcess, startProxy, startReplica, startServer } from '@holdfast/testkit';
 import type { NamedServer, Recorder } from '../../explore/script.ts';
 
@@ -43,7 +43,7 @@ export const place = (name: string, server: RedisProcess): NamedServer => ({
   command: (...args) => server.command(...args),
 });
 
-/** The value of the key on each server, without servers that do not answer. */
+/** The value of the key on each server, without servers that do not reply. */
 export async function holders(places: readonly NamedServer[], key: string): Promise<Record<string, string>> {
   const values = await Promise.all(
     places.map(async (one) => [`${key} on ${one.name}`, await one.command('GET', key).catch(() => null)]),

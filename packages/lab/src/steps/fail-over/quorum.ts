@@ -67,7 +67,7 @@ class Members implements AsyncDisposable {
     await Promise.all(this.#all.map(({ leave }) => leave()));
   }
 
-  /** The holder of the lock at each node, without nodes that do not answer. */
+  /** The holder of the lock at each node, without nodes that do not reply. */
   async #shown(): Promise<Record<string, string>> {
     const found = await Promise.all(
       this.nodes.map(async (node) => {

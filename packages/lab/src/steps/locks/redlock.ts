@@ -20,7 +20,7 @@ export async function acquireOnMajority(quorum: Quorum, who: string, key: string
   const got: NamedServer[] = [];
   for (const one of places) {
     const command = ['SET', key, idOf(who), 'NX', 'PX', leaseMs];
-    // A server that does not answer counts as a refusal.
+    // A server that does not reply counts as a refusal.
     const reply = await recorder.send(who, one, command).catch(() => undefined);
     if (reply === 'OK') got.push(one);
   }

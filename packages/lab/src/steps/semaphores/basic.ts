@@ -1,6 +1,6 @@
 /**
  * The first semaphore: a sorted set with an entry for each holder, whose score is the client's clock. A client has a permit if its rank is
- * below the limit. The fault is that the rank depends on the written times, and not on the interleaving in which the entries arrived.
+ * below the limit. The fault is that the rank depends on the written times, and not on the order in which the entries arrived.
  */
 import type { ExploredActor } from '../../explore/scenario.ts';
 import { isBelow, KEYS, TIMEOUT_MS } from './permit.ts';
@@ -13,14 +13,14 @@ interface BasicOptions {
   readonly time: () => number;
 }
 
-export async function acquireBasic(actor: ExploredActor, way: BasicOptions): Promise<string | undefined> {
+export async function acquireBasic(actor: ExploredActor, options: BasicOptions): Promise<string | undefined> {
   const id = actor.id();
-  const [, , rank] = await way.pipeline(actor, () => [
-    ['ZREMRANGEBYSCORE', KEYS.time, '-inf', way.time() - TIMEOUT_MS],
-    ['ZADD', KEYS.time, way.time(), id],
+  const [, , rank] = await options.pipeline(actor, () => [
+    ['ZREMRANGEBYSCORE', KEYS.time, '-inf', options.time() - TIMEOUT_MS],
+    ['ZADD', KEYS.time, options.time(), id],
     ['ZRANK', KEYS.time, id],
   ]);
-  if (isBelow(rank, way.limit)) return id;
+  if (isBelow(rank, options.limit)) return id;
   await releaseBasic(actor, id);
   return undefined;
 }

@@ -10,8 +10,11 @@ const RELEASE =
   "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
 
 /** As in the chapter, it does not check whether it still held the lock at the end. */
-export async function acquireGuarded(actor: ExploredActor, way: FairOptions): Promise<string | undefined> {
-  return (await guarded(actor, () => acquireFair(actor, way)))?.value;
+export async function acquireGuarded(
+  actor: ExploredActor,
+  options: FairOptions,
+): Promise<string | undefined> {
+  return (await guarded(actor, () => acquireFair(actor, options)))?.value;
 }
 
 /**
@@ -20,9 +23,9 @@ export async function acquireGuarded(actor: ExploredActor, way: FairOptions): Pr
  */
 export async function acquireGuardedToTheEnd(
   actor: ExploredActor,
-  way: FairOptions,
+  options: FairOptions,
 ): Promise<string | undefined> {
-  const done = await guarded(actor, () => acquireFair(actor, way));
+  const done = await guarded(actor, () => acquireFair(actor, options));
   if (done?.value === undefined || done.kept) return done?.value;
   await releaseFair(actor, done.value);
   return undefined;

@@ -1,4 +1,4 @@
-/** The rules for locks: from the accesses to a key on all paths to its faults. */
+/** The rules for locks: from the accesses to a key on all paths to its bugs. */
 import { callStack, type Event, type Timeout } from '../analysis/event.ts';
 import { identity, plain, type Value } from '../analysis/value.ts';
 import { groupBy } from '../multimap.ts';
@@ -57,7 +57,7 @@ export function checkLock(lock: Lock): { readonly timeout: Timeout; readonly vio
 
 const expiries = (hold: Hold): Access[] => hold.expires.filter(({ ttl }) => ttl === undefined);
 
-/** If one wrapper sends both commands, the fault is the wrapper's and not that of each caller. */
+/** If one wrapper sends both commands, the bug is the wrapper's and not that of each caller. */
 function secondStep(hold: Hold): Violation {
   const { scope, line } = hold.acquire;
   const sendsBoth = expiries(hold).some(({ event }) =>

@@ -1,4 +1,4 @@
-/** The explanation, fix and lab scenario for each fault. */
+/** The explanation, fix and lab scenario for each kind of bug. */
 import type { Client } from './clients.ts';
 import type { Fault } from './fault.ts';
 
@@ -37,7 +37,7 @@ export const EXPLAINED: Readonly<Record<Fault, Explanation>> = {
     title: 'The lock is deleted without an ownership check',
     why: "If the work lasts longer than the expiry, this deletes the next holder's lock.",
     fix: release,
-    shown: { step: '11', scenario: 'a blind DEL after the lease has run out' },
+    shown: { step: '11', scenario: 'a blind DEL after the lease has expired' },
   },
   'compare-then-delete': {
     title: 'The compare-and-delete is not atomic',
@@ -49,19 +49,19 @@ export const EXPLAINED: Readonly<Record<Fault, Explanation>> = {
     title: 'All holders write the same value',
     why: 'Without a unique token, a release cannot verify that it owns the lock.',
     fix: (client) => `write a new random token each time: ${client.take}`,
-    shown: { step: '11', scenario: 'all write the same value' },
+    shown: { step: '11', scenario: 'all clients write the same value' },
   },
   'releases-others-lock': {
     title: 'The lock is released even if it was not acquired',
     why: 'A process that failed to acquire the lock deletes it, which admits a second holder.',
     fix: () => 'release only after a successful acquire: on failure, return before the try block',
-    shown: { step: '11', scenario: 'the release also runs without the lock' },
+    shown: { step: '11', scenario: 'release after a failed acquire' },
   },
   'fails-open': {
     title: 'The lock fails open on errors',
     why: 'While Redis is unreachable, every process proceeds as if it held the lock.',
     fix: () => 'propagate the error, or retry until a deadline; proceed only if Redis granted the lock',
-    shown: { step: '11', scenario: 'an error counts as the lock' },
+    shown: { step: '11', scenario: 'an error is treated as success' },
   },
   'client-clock': {
     title: "Expiry depends on the client's clock",
@@ -74,21 +74,21 @@ export const EXPLAINED: Readonly<Record<Fault, Explanation>> = {
     title: 'A contender force-deletes the lock',
     why: 'The holder may still be running, so two processes enter the critical section.',
     fix: (client) => `wait instead, and let the TTL free a crashed holder's lock: ${client.take}`,
-    shown: { step: '11', scenario: 'who does not get the lock deletes it' },
+    shown: { step: '11', scenario: 'a contender deletes the lock' },
   },
   'blind-renew': {
     title: 'The lock is extended without an ownership check',
     why: "Once the lock is lost, this extends the next holder's lock, and the loss goes unnoticed.",
     fix: (client) =>
       `compare the token and extend atomically, and abort the work on a mismatch: ${client.run('EXTEND')}`,
-    shown: { step: '11', scenario: 'a renewal that does not look whose lock it is' },
+    shown: { step: '11', scenario: 'a renewal without an ownership check' },
   },
   'semaphore-leak': {
     title: 'A crashed process leaks its permit',
     why: 'Permits do not expire individually, so every crash reduces the capacity.',
     fix: () =>
       'keep permits in a sorted set scored by expiry (server time), and prune expired ones in the acquire script',
-    shown: { step: '11', scenario: 'a counter as semaphore: a holder crashes' },
+    shown: { step: '11', scenario: 'a counter as a semaphore: a holder crashes' },
   },
 };
 
