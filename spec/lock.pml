@@ -8,23 +8,23 @@
 
    Properties: no two valid leases overlap; no write reaches the resource after one with a greater
    token; each grant's token is greater than that of every grant before it (with RESTARTS: than that of every grant that
-   was answered before this one was asked for); no invalid end state (nobody waits for ever).
+   completed before this one was requested); no invalid end state (nobody waits forever).
 
-   -DPAIR=1      a request may take the fast path: SET NX GET and ZADD XX GT CH, two steps, the script when not both said yes
+   -DPAIR=1      a request may take the fast path: SET NX GET and ZADD XX GT CH, two steps, then the script unless both succeed
    -DCRASH=1     a holder may die
    -DRESTARTS=n  the server restarts without its data (then two may hold: not asserted)
    Deliberately broken:
-   -DFENCED=0    the resource does not look at the token
+   -DFENCED=0    the resource does not check the token
    -DCOMPARE=0   release is a plain DEL
    -DEXPIRY=0    the key has no ttl
    -DFROMREPLY=1 validity counts from the reply instead of from before the request
    -DLATE=1      a grant that outlived its own lease is used
    -DBYHOLDER=1  … is released by holderId instead of by token
-   -DBLIND=1     the pair is accepted although its ZADD did not raise the fence
-   -DSWAPPED=1   the pair's two commands in the other order
+   -DBLIND=1     the fast path succeeds although its ZADD did not raise the fence
+   -DSWAPPED=1   the fast path's two commands in the other order
    -DCOUNTER=1   token = last + 1, without the clock
    -DBACK=1      the server's clock steps back in a restart that loses the data (documented as not covered)
-   Not modelled: the queue (queue), aborts of a try (like BYHOLDER, but nothing follows), drift, fail-over. */
+   Not modelled: the queue (queue), aborts of a try (like BYHOLDER, but nothing follows), drift, failover. */
 #ifndef ACQUIRES
 #define ACQUIRES 2
 #endif
@@ -179,7 +179,7 @@ answered:
   :: left[me] == 0 && !LATE && !FROMREPLY && undo[me] == 0 -> undo[me] = (BYHOLDER -> ANY : token); goto ask
   fi;
   do
-  :: left[me] > 0 ->                                   /* looks at its lease, then writes: a pause in between */
+  :: left[me] > 0 ->                                   /* checks its lease, then writes: a pause in between */
      if
      :: d_step { (!FENCED || token >= seen) -> assert(token >= seen); seen = max(token, seen) }
      :: (FENCED && token < seen)                       /* refused */
@@ -193,7 +193,7 @@ answered:
        :: set_ && left[me] > 0 ->
           left[me] = (FROMREPLY -> TTL : renewed[me]);
           oneHolder(c, n)
-       :: else -> left[me] = 0                         /* lost, or over before the answer came */
+       :: else -> left[me] = 0                         /* lost, or over before the reply came */
        fi;
        renewed[me] = 0; set_ = false
      }

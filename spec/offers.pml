@@ -99,7 +99,7 @@ inline handOff(self, own) {
      :: else ->
         if
         :: SKIP && unanswered[processOf(first)] ->
-           assert(expiredOffers[processOf(first)] > 0);      /* never a process that has answered since */
+           assert(expiredOffers[processOf(first)] > 0);      /* never a process that has replied since */
            if :: TELL -> message[first] = ASK :: else fi
         :: else -> owner = first; message[first] = OFFER
         fi

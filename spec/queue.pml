@@ -5,17 +5,17 @@
    token of the lease of c that is not over by c's own clock; the server's key expires only when that lease is over by
    its holder's clock, or its holder does not know of it, or is dead. It expires silently. Tokens only tell grants apart.
 
-   Properties: no two valid leases overlap; no invalid end state: nobody waits for ever (at a free
+   Properties: no two valid leases overlap; no invalid end state: nobody waits forever (at a free
    lock, behind a dead or departed waiter, for a message that does not come).
 
    -DTIMER=0     no fallback poll. Otherwise it polls when that can help: the lock is free, or mine, or my place is gone
    -DLOSS=n      n messages get lost
-   -DLATES=n     n leases end before their holder has heard of them (then it polls again) or has
+   -DLATES=n     n leases end before their holder has been notified of them (then it polls again) or has
                  released them. Else a lease ends by itself only when nothing about it is in flight
    -DGIVEUPS=n   n waiters give up, at any moment of the wait
    -DCRASH=n     n waiters or holders die
    -DDEAF=n      n subscriptions drop and are restored; messages in between are lost; then the waiter polls
-   -DUNHEARD=1   no message ever reaches anybody
+   -DNOPUBSUB=1   no message ever reaches anybody
    -DEARLY=n     n times a hand-off gives the lock to an unsubscribed waiter, as it may have only begun to wait
    -DLOST=n      n times the server loses the queue
    -DORDERED=1   releases do not overtake the request before them (one connection, the scripts known to the server)
@@ -50,8 +50,8 @@
 #ifndef DEAF
 #define DEAF 0
 #endif
-#ifndef UNHEARD
-#define UNHEARD 0
+#ifndef NOPUBSUB
+#define NOPUBSUB 0
 #endif
 #ifndef EARLY
 #define EARLY 0
@@ -92,9 +92,9 @@ byte ticket[WAITERS]; byte tail = 0;                /* the queue; 0 = not in it 
 bool deaf[WAITERS];                                 /* PUBSUB NUMSUB says nobody */
 int msgs[WAITERS];                                  /* grant messages in flight: a bit for each token */
 
-bool again[WAITERS];         /* will ask as soon as no request is in flight */
+bool again[WAITERS];         /* will poll as soon as no request is in flight */
 bool asks[WAITERS];          /* a request in flight to the server … */
-byte reply[WAITERS];         /* … and its answer on the way back: QUEUED or a token */
+byte reply[WAITERS];         /* … and its reply in flight: QUEUED or a token */
 byte back[WAITERS];          /* a release in flight: a token, or ANY */
 bool leaves[WAITERS];        /* the release of one that gives up, with its member */
 
@@ -224,7 +224,7 @@ end: do
 
 active [WAITERS] proctype waiter() {
   byte me = _pid - WAITERS; byte token; byte i; byte n;
-  atomic { waits[me] = true; deaf[me] = UNHEARD; asks[me] = true };
+  atomic { waits[me] = true; deaf[me] = NOPUBSUB; asks[me] = true };
   do
   :: d_step { reply[me] == QUEUED -> reply[me] = 0 }
   :: atomic {

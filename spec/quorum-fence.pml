@@ -2,7 +2,7 @@
 
    Each of CLIENTS retries indefinitely, with any stamp from 1 to STAMPS. A node takes a vote only if its key is free
    or the voter's own and the stamp is above its fence, which it then raises. A majority of votes = acquired, token = stamp. A key
-   expires at any time at any node. Votes that land after their attempt, and pairs that find the lock taken, do one
+   expires at any time at any node. Votes that land after their attempt, and fast paths that find the lock taken, do one
    thing of interest, they raise a fence: any node's fence may rise to anything at any time.
 
    Properties: an acquisition that starts after another was complete has a greater token; no two have the same.
@@ -74,8 +74,8 @@
 #define max(a, b) ((a) > (b) -> (a) : (b))
 #define majority(bits) ((bits) == 3 || (bits) > 4)
 #define SENT 1
-#define TAKEN 2                  /* the pair's SET has said yes */
-#define DECIDE 3                 /* … and its ZADD no: the script is in flight */
+#define TAKEN 2                  /* the fast path's SET succeeded */
+#define DECIDE 3                 /* … and its ZADD failed: the script is in flight */
 
 byte key[NODES]; byte fence[NODES];
 byte vote[CLIENTS * NODES];

@@ -57,7 +57,7 @@ active [WRITERS] proctype writer() {
   };
   if
   :: d_step { acks[w] >= MAJ -> assert(LAST || stamp[w] > floor); done = max(done, stamp[w]) }
-  :: skip                                   /* no answer in time: unknown */
+  :: skip                                   /* no reply in time: unknown */
   fi
 }
 

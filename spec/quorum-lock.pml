@@ -16,7 +16,7 @@
    -DBYHOLDER=1  a failed attempt is released by holderId instead of by its value
    -DSTRICT=0    a late vote of an earlier attempt overwrites that of the later one
    -DDUPLICATE=1 a duplicate of a vote deletes the key that the original has set
-   -DMAJ=n       so many votes are enough
+   -DMAJ=n       n votes are enough
    Not modelled: stamps and fences (quorum-fence), who is woken and when (quorum-wait), renewal, top-up (quorum-fence), drift. */
 #ifndef NODES
 #define NODES 3

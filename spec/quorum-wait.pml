@@ -6,7 +6,7 @@
    A reservation ends at any time. With HELD=1, K never releases.
 
    Properties: HELD=1: nobody makes more than MOST attempts (no retry storm).
-               HELD=0: no invalid end state (nobody waits for ever at a free lock).
+               HELD=0: no invalid end state (nobody waits forever at a free lock).
 
    -DWAITERS=n
    -DWAKE=n     wakes up when n nodes have sent `ask` (1: the first one is enough, after a few ms)
@@ -80,7 +80,7 @@ attempt:
       if
       :: key[n] == 0 ->
          queued[I(w, n)] = true;
-         serve(n, NOBODY, i);               /* reserves for whoever is first; that may be the one who asks */
+         serve(n, NOBODY, i);               /* reserves for whoever is first; that may be the caller */
          asked[I(w, n)] = (key[n] != w + 1 && asked[I(w, n)])
       :: else
       fi;

@@ -4,16 +4,16 @@
    the server keeps TURNS more tokens for the lease. The lock may become free between any two steps: by a release, or since the process has died
    and its lease has expired; whoever is alive knows that by then, so it begins no turn. `us` is the server's clock.
 
-   A turn may begin once the server has answered that it keeps the tokens; or before, where the lease came from the queue with the time as its token,
+   A turn may begin once the server has confirmed that it reserves the tokens; or before, where the lease came from the queue with the time as its token,
    and the token of the turn is less than the time now. While the fence is not `alone`, only scripts grant.
 
    Property: each turn's token is greater than those of all turns before it, in any process.
 
    Deliberately broken:
    -DKEPT=0   the server keeps no tokens, and nobody waits for that
-   -DEARLY=1  a lease that was found free begins its second turn before the answer, too
+   -DEARLY=1  a lease that was found free begins its second turn before the reply, too
    -DNOW=0    a turn that does not wait may have a token beyond the time
-   -DBACK=1   the server's clock steps back (with -DWAITS=1, where every second turn waits for the answer, that does no harm) */
+   -DBACK=1   the server's clock steps back (with -DWAITS=1, where every second turn waits for the reply, that does no harm) */
 #ifndef KEPT
 #define KEPT 1
 #endif

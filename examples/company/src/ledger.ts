@@ -39,13 +39,13 @@ const emptyCounters = (): Counters => ({
 
 export class Ledger {
   private page = emptyCounters();
-  private heard: { readonly at: number; enter(): void }[] = [];
+  private received: { readonly at: number; enter(): void }[] = [];
   private readonly working = new Map<string, Working>();
   private readonly idleSince = new Map<string, number>();
 
   /** Buffers the report: arrival order is arbitrary, so reports are applied by timestamp. */
   receive(report: Report): void {
-    this.heard.push({ at: report.at, enter: () => this.enter(report) });
+    this.received.push({ at: report.at, enter: () => this.enter(report) });
   }
 
   /** Ends the critical sections of a process that exited or was paused. */
@@ -53,13 +53,13 @@ export class Ledger {
     const enter = () => {
       for (const [id, { from }] of this.working) if (from === name) this.ended(id, at);
     };
-    this.heard.push({ at, enter });
+    this.received.push({ at, enter });
   }
 
   /** Applies the reports up to `until`, then returns and resets the counters. */
   flush(until = Number.POSITIVE_INFINITY): Counters {
-    const all = this.heard.sort((a, b) => a.at - b.at);
-    this.heard = all.filter(({ at }) => at > until);
+    const all = this.received.sort((a, b) => a.at - b.at);
+    this.received = all.filter(({ at }) => at > until);
     for (const { at, enter } of all) if (at <= until) enter();
     const { page } = this;
     this.page = emptyCounters();

@@ -21,7 +21,7 @@ const READER = { takes: 1, most: 100 };
 const WRITER = { takes: 100, most: 100 };
 
 export const ROUNDS: Readonly<Record<Exclude<Role, 'payments'>, (job: Job) => Promise<void>>> = {
-  /** Takes an order and answers its caller; the payment worker finishes under the same lease. */
+  /** Takes an order and replies to its caller; the payment worker finishes under the same lease. */
   api: async ({ holdfast }) => {
     const lease = await holdfast.lock(`order:${any(40)}`).acquire();
     sendReport<WorkerEvent>({ is: 'order', lease: lease.detach({ ttlMs: 10_000 }) });

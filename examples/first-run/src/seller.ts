@@ -13,7 +13,7 @@ export interface SellerContext {
   name: string;
   holdfast: Holdfast;
   shop: Shop;
-  /** Resolves when the report is on its way. */
+  /** Resolves once the report is sent. */
   sendReport(event: WorkerEvent): Promise<void>;
 }
 

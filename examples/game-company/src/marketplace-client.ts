@@ -6,14 +6,14 @@ export class MarketplaceClient {
 
   constructor(private readonly port: number) {}
 
-  /** One offer in the name of an account. Resolves with false on a 429. */
+  /** Posts one offer for an account. Resolves with false on a 429. */
   offer(account: number, signal?: AbortSignal): Promise<boolean> {
     const { agent, port } = this;
     const path = `/accounts/${account}/offers`;
     return new Promise((resolve, reject) => {
       const call = request({ host: '127.0.0.1', port, path, method: 'POST', agent, signal }, (response) => {
         const { statusCode } = response;
-        const strange = new Error(`the marketplace answered ${statusCode}`);
+        const strange = new Error(`the marketplace returned ${statusCode}`);
         const settle = () =>
           statusCode === 200 || statusCode === 429 ? resolve(statusCode === 200) : reject(strange);
         response.on('error', reject).on('end', settle).resume();

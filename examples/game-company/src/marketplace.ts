@@ -19,7 +19,7 @@ export class Marketplace {
   private readonly server = createServer((request, response) => void this.answer(request, response));
 
   private constructor() {
-    // Longer than any pause between two calls: a connection must not be closed while a call is on its way.
+    // Longer than any pause between two calls: a connection must not be closed while a call is in flight.
     this.server.keepAliveTimeout = 60_000;
   }
 

@@ -14,7 +14,7 @@ export const TASKS = PROCESSES.length * TASKS_EACH;
 
 /**
  * How long a permit is kept for a process that died with it. Far longer than a call: the marketplace goes on with a call
- * that was broken off, and until it is done that call counts.
+ * whose connection broke, and until it is done that call counts.
  */
 export const TTL_MS = 2_000;
 

@@ -44,8 +44,8 @@ async function setUp(backend: Backend, screen: Screen, cleanup: Cleanup): Promis
 }
 
 function introduce(screen: Screen, { label, where, data }: Backend, { port }: Marketplace): void {
-  const crew = `${PROCESSES.length} processes of ${TASKS_EACH}`;
-  screen.heading(`A game company: ${TASKS} workers (${crew}) sell in ${ACCOUNTS} accounts`);
+  const pool = `${PROCESSES.length} processes of ${TASKS_EACH}`;
+  screen.heading(`A game company: ${TASKS} workers (${pool}) sell in ${ACCOUNTS} accounts`);
   screen.print(
     `   of a marketplace. Its third-party API allows ${LIMIT} concurrent calls`,
     '   per account. The API does the counting; a few accounts get most of the calls.',

@@ -1,4 +1,4 @@
-/* Limit, held, free and waiting as Redis knows them, over time. */
+/* Samples the limit and the held, free and waiting counts in Redis. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dim, machineNow, number, paint } from '@holdfast/example-common';
 import type { Semaphore } from 'holdfast';
@@ -61,7 +61,7 @@ export function rowText({ atMs, limit, held, free, waiting, running }: Sample): 
   return `${time}${counts.join('')}${String(waiting).padStart(9)}   ${bar(running, limit ?? 0)}`;
 }
 
-/** What is above the limit in another colour. */
+/** Highlights permits above the limit. */
 export function bar(running: number, limit: number): string {
   const within = Math.min(running, limit);
   return `${paint('green', '▪'.repeat(within))}${paint('yellow', '▪'.repeat(running - within))} ${running}`;

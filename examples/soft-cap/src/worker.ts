@@ -1,4 +1,4 @@
-/* A worker process: opens its own connection, then runs tasks as it is told. */
+/* A worker process: opens its own connection, then runs tasks on command. */
 import { handleCommands, sendReport, workerName } from '@holdfast/example-common/worker';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';

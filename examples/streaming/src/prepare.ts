@@ -30,7 +30,7 @@ export const TTL_MS = 1_000;
 /** A slow startup indicates a busy machine, which gets a longer TTL. */
 const BUSY = { startMs: 2_500, ttlMs: 3_000 };
 
-/** @returns when every subscriber is ready, and none has asked for a slot */
+/** @returns when every subscriber is ready, and none has requested a slot */
 export async function prepare({ backend, board, server, output, cleanup }: Parts): Promise<SceneContext> {
   const { redis, prefix } = backend;
   const proxy = await proxyBefore(backend);

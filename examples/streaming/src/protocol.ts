@@ -4,7 +4,7 @@ import type { LeaseLostReason } from 'holdfast';
 
 /** The one semaphore of this example: how many may be connected to the stream at once. */
 export const SEATS = { name: 'stream:prices', limit: 4 };
-/** Subscriber processes, in the order in which they ask for a slot. */
+/** Subscriber processes, in the order in which they request a slot. */
 export const NAMES = ['A', 'B', 'C', 'D', 'E', 'F', 'G'];
 
 export type Command =
@@ -39,7 +39,7 @@ export type WorkerEvent =
   | { is: 'started' }
   | { is: 'ready' }
   | { is: 'seated'; seat: number; token: number; handedOff: boolean; waitedMs: number }
-  /** The server has answered, and pushes from now on. */
+  /** The server has accepted the connection. */
   | { is: 'listening' }
   /** `lease.signal` aborted. `endsAt`: when the validity ends, by what the lease said at its last renewal. */
   | { is: 'told'; reason: LeaseLostReason | undefined; endsAt: number }

@@ -16,7 +16,7 @@ export interface Kept {
 export interface HandedOver {
   left: string;
   next: string;
-  /** From just before the release until next waiter got the slot. */
+  /** From just before the release until the next waiter got the slot. */
   nextAfterMs: number;
 }
 
@@ -32,7 +32,7 @@ export interface CutOff {
   reason: string | undefined;
   /** Pushed to it after the cut: its connection to the stream was fine. */
   pushedMeanwhile: number;
-  /** It had not closed before the next one came, so the server ended it by its token. Takes a very busy machine. */
+  /** It had not closed before the next one came, so the server ended it by its token. This needs a very busy machine. */
   displaced: boolean;
 }
 
@@ -74,7 +74,7 @@ function brokenSeats({ connections, seats, seated, asked, cutOff, end }: Result)
   return [
     maxOpen > seats && `${maxOpen} were connected at once, with ${seats} slots`,
     wrong.length > 0 && `${wrong.join(', ')} held a slot that was given to somebody else`,
-    String(seated) !== String(asked) && `they asked in the order ${asked} but were admitted as ${seated}`,
+    String(seated) !== String(asked) && `they queued in the order ${asked} but were admitted as ${seated}`,
     end.held + end.waiting > 0 && `when all had left, ${end.held} slots were held and ${end.waiting} waited`,
     !end.allAtOnce && 'when all had left, the slots could not be acquired at once',
     end.oneMore && `there was one slot more than ${seats}`,

@@ -70,7 +70,7 @@ async function play(context: SceneContext) {
   return { handedOver, cutOff: cut, killed, kept, returned, end: await empty(context) };
 }
 
-/** Redis can be reached again. Its slot is somebody else's by now, so it waits behind the others. */
+/** Redis can be reached again. Its slot is somebody else's by now, so it rejoins the queue. */
 async function comeBack(context: SceneContext): Promise<Subscription> {
   context.proxy.heal();
   context.proxy.cut(); // force a reconnect, since the old connection has lost bytes

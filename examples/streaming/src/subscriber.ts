@@ -73,18 +73,18 @@ export class Subscriber {
 
   /** Handing `lease.signal` to the request is all it takes: a lost lease closes the connection. */
   private async listen(lease: SemaphoreLease): Promise<StreamStats> {
-    const heard = { token: lease.fencingToken, renewals: 0, events: 0, missed: 0 };
+    const received = { token: lease.fencingToken, renewals: 0, events: 0, missed: 0 };
     const signal = AbortSignal.any([lease.signal, this.leave.signal]);
     try {
       const response = await fetch(this.stream, { signal, headers: this.ticket(lease) });
-      if (!response.ok || !response.body) throw new Error(`the stream answered ${response.status}`);
+      if (!response.ok || !response.body) throw new Error(`the stream returned ${response.status}`);
       sendReport<WorkerEvent>({ is: 'listening' });
-      await count(eventIds(response.body), heard);
+      await count(eventIds(response.body), received);
       throw new Error('the server ended the stream');
     } catch (error) {
       if (!this.leave.signal.aborted && lease.lost === undefined) throw error;
     }
-    return { ...heard, renewals: this.renewals };
+    return { ...received, renewals: this.renewals };
   }
 
   /** The server refuses an older token for the same slot: the last resort against a subscriber that was stopped. */
@@ -99,11 +99,11 @@ function slotOf({ slots: [slot] }: SemaphoreLease): Slot {
   return slot;
 }
 
-async function count(ids: AsyncIterable<number>, heard: StreamStats): Promise<void> {
+async function count(ids: AsyncIterable<number>, received: StreamStats): Promise<void> {
   let last: number | undefined;
   for await (const id of ids) {
-    heard.events++;
-    heard.missed += last === undefined ? 0 : id - last - 1;
+    received.events++;
+    received.missed += last === undefined ? 0 : id - last - 1;
     last = id;
   }
 }

@@ -157,7 +157,7 @@ describe('keys', () => {
 });
 
 test('follows a wait chain to its end without repeating a process', () => {
-  const card = (id: string) => ({ clientId: id, host: id, pid: 1 });
+  const processInfo = (id: string) => ({ clientId: id, host: id, pid: 1 });
   const entry = (name: string, holder: string, waiter: string, sinceRenewalMs = 0): Entry => ({
     name,
     kind: 'lock',
@@ -165,7 +165,7 @@ test('follows a wait chain to its end without repeating a process', () => {
     held: 1,
     holders: [
       {
-        holder: card(holder),
+        holder: processInfo(holder),
         permits: 1,
         slots: [],
         fencingToken: 1,
@@ -175,7 +175,7 @@ test('follows a wait chain to its end without repeating a process', () => {
       },
     ],
     queueLength: 1,
-    queue: [{ waiter: card(waiter), permits: 1, waitedMs: 5_000 }],
+    queue: [{ waiter: processInfo(waiter), permits: 1, waitedMs: 5_000 }],
     waits: [],
     fencingToken: 1,
     note: undefined,

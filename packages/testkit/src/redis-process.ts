@@ -16,7 +16,7 @@ import type { Certificate } from './tls-cert.ts';
 const GRACE_MS = 3_000;
 
 export interface RestartOptions {
-  /** Resolve when the server answers PING (default), or at its first answer of any kind, which may come while it is still loading. */
+  /** Resolve when the server replies to PING (default), or at its first reply of any kind, which may come while it is still loading. */
   until?: Readiness;
 }
 
@@ -118,7 +118,7 @@ export class RedisProcess implements AsyncDisposable {
     }
   }
 
-  /** Runs the server until it answers. Called by `startServer`; by others only after `kill9`. */
+  /** Runs the server until it replies. Called by `startServer`; by others only after `kill9`. */
   async start({ until = 'pong' }: RestartOptions = {}): Promise<void> {
     if (this.running) throw new Error(`the server on port ${this.port} is already running`);
     this.#child = launch(this.binary, this.options, this.#location, this.#clock);
@@ -138,7 +138,7 @@ export class RedisProcess implements AsyncDisposable {
     await this.#waitForExit();
   }
 
-  /** Stops the process by SIGSTOP: connections stay open, but nothing is answered. */
+  /** Stops the process by SIGSTOP: connections stay open, but nothing gets a reply. */
   stop(): void {
     this.#signal('SIGSTOP');
   }

@@ -28,7 +28,7 @@ export class SentinelGroup implements AsyncDisposable {
     return this.sentinels.map(({ port }) => port);
   }
 
-  /** The master's port according to the first Sentinel that answers. That may still be a master that has just died. */
+  /** The master's port according to the first Sentinel that replies. That may still be a master that has just died. */
   async currentMasterPort(): Promise<number> {
     const address = await this.#query('GET-MASTER-ADDR-BY-NAME');
     return Array.isArray(address) ? Number(address[1]) : Number.NaN;

@@ -31,7 +31,7 @@ export async function tryServer(launch: {
     const { stdout } = await run(command, [...args, '--version'], { timeout: 10_000 });
     const [, name, version] = /^(Redis|Valkey) server v=(\S+)/.exec(stdout) ?? [];
     if (!name || !version)
-      return { why: `${basename(command)} --version said ${JSON.stringify(stdout.slice(0, 80))}` };
+      return { why: `${basename(command)} --version printed ${JSON.stringify(stdout.slice(0, 80))}` };
     const kind = name === 'Redis' ? 'redis' : 'valkey';
     return { server: { label: `${name} ${version}`, kind, version, command, args, loader } };
   } catch (error) {

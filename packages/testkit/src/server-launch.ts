@@ -11,7 +11,7 @@ import type { ServerLocation, ServerOptions } from './server-config.ts';
 const START_MS = 15_000;
 const POLL_MS = 10;
 
-/** Whether a server counts as ready when it answers PING, or at any answer. */
+/** Whether a server counts as ready when it replies to PING, or at any reply. */
 export type Readiness = 'pong' | 'answer';
 
 /** The server exited during startup because its port is in use. */
@@ -56,12 +56,12 @@ function withClock({ command, args, loader }: ServerBinary, own: string[], clock
   return { command, args: [...preload, ...args, ...own] };
 }
 
-/** Resolves when the server answers on its port, and is the process that was started. */
+/** Resolves when the server replies on its port, and is the process that was started. */
 export async function awaitAnswer(server: RedisProcess, until: Readiness): Promise<void> {
   const deadline = performance.now() + START_MS;
   for (;;) {
     if (!server.running) throw diedEarly(server);
-    const died = server.exited.then(() => false); // another program may have the port, and never answer
+    const died = server.exited.then(() => false); // another program may have the port, and never reply
     if (await Promise.race([answers(server, until), died])) return;
     if (performance.now() > deadline)
       throw new Error(`no reply within ${START_MS} ms; last log lines:\n${logTail(server)}`);

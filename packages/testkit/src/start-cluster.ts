@@ -22,7 +22,7 @@ export interface ClusterOptions {
   server?: GroupServerOptions;
 }
 
-/** Starts the nodes and resolves when all of them say that the cluster works. */
+/** Starts the nodes and resolves when all of them report a healthy cluster. */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const { masters = 3, replicasPerMaster = 1 } = options;
   const servers = await startServers(masters * (1 + replicasPerMaster), nodeOptions(options));

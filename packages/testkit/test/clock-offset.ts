@@ -6,7 +6,7 @@ export async function expectClockOffset(server: RedisProcess, offsetMs: number):
   const shiftedSeconds = (): number => Math.floor((Date.now() + offsetMs) / 1_000);
   const before = shiftedSeconds();
   const [seconds] = (await server.command('TIME')) as string[];
-  // The server may answer with a cached time from the end of the previous second.
+  // The server may reply with a cached time from the end of the previous second.
   expect(Number(seconds)).toBeGreaterThanOrEqual(before - 1);
   expect(Number(seconds)).toBeLessThanOrEqual(shiftedSeconds());
 }

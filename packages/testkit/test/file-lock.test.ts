@@ -30,7 +30,7 @@ test('the lock of a process that died is taken over', async () => {
 });
 
 test('runs the work anyway after the timeout', async () => {
-  const file = join(folder, 'patience.lock');
+  const file = join(folder, 'timeout.lock');
   writeFileSync(file, String(process.ppid));
   expect(await oneAtATime(file, 100, async () => 'done')).toBe('done');
 });

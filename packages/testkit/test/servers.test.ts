@@ -18,7 +18,7 @@ test('a program named in HOLDFAST_TEST_SERVERS is listed, or missing with a reas
   const { servers, missing } = await listServers();
   expect(servers).toEqual([own]);
   expect(missing).toEqual([
-    { what: process.execPath, why: expect.stringContaining('--version said') },
+    { what: process.execPath, why: expect.stringContaining('--version printed') },
     { what: 'no-such-program', why: expect.stringContaining('ENOENT') },
   ]);
 });

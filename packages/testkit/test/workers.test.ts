@@ -7,7 +7,7 @@ import { startWorker } from '../src/workers.ts';
 const SCRIPT = new URL('./fixtures/worker.mjs', import.meta.url);
 const ofType = (type: string) => (message: { type: string }) => message.type === type;
 
-test('a worker answers, with its arguments and environment', async () => {
+test('a worker replies, with its arguments and environment', async () => {
   await using worker = startWorker(SCRIPT, { args: ['--one'], env: { WORKER_NOTE: 'note' } });
   worker.send({ task: 'echo', text: 'hello' });
   const answer = await worker.waitFor(ofType('echoed'));

@@ -7,7 +7,7 @@ import { TTL_MS } from '../rules.ts';
 import { type SceneContext, semaphoreOf } from './context.ts';
 
 const POLL_MS = 30;
-/** Seats that have not come back by then will not, however slow the machine is. */
+/** Permits that are still held by then have leaked, however slow the machine is. */
 const GIVE_UP_MS = TTL_MS + 15_000;
 
 /** The permits of one account that one process holds. */

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Reads the process group ID, then replies to each line until EOF. */
 const SCRIPT = `read -r group || exit 0
-while read -r question; do echo here; done
+while read -r request; do echo here; done
 kill -TERM -"$group" 2>/dev/null || exit 0
 kill -CONT -"$group" 2>/dev/null
 left=$1

@@ -5,7 +5,7 @@ import type { Lockable } from '../worker/subject.ts';
 interface ControlSettings {
   readonly ttlMs: number;
   readonly limit: number;
-  /** True forevery second process, for faults that need a difference between processes. */
+  /** True for every second process, for faults that need a difference between processes. */
   readonly odd: boolean;
 }
 

@@ -28,7 +28,7 @@ export interface TrialPlan extends Partial<Workload> {
   readonly customPlanned?: Readonly<Record<string, number>>;
   readonly env?: (worker: number) => Record<string, string>;
   readonly libraryOf?: (worker: number) => string | undefined;
-  /** The tokens of a semaphore grow for each slot only, as over a quorum. */
+  /** A semaphore's tokens increase only per slot, as over a quorum. */
   readonly bySlot?: true | undefined;
   /** Whether the resource checks fencing tokens. Default true. */
   readonly fenced?: boolean;

@@ -36,7 +36,7 @@ async function fill(server: RedisProcess): Promise<void> {
   await server.pipeline(Array.from({ length: KEYS }, (_, i) => ['SET', `many:${i}`, 'x']));
 }
 
-/** While the server is loading its data, it answers every command with LOADING. */
+/** While the server is loading its data, it replies to every command with LOADING. */
 const load: Fault = {
   what: 'LOADING for seconds after a restart',
   graceMs: () => RECONNECT_MS,

@@ -1,5 +1,5 @@
 /**
- * One interface foreverything that a caller can acquire: the locks, semaphores and read-write locks of Holdfast, and the broken locks in
+ * One interface for everything that a caller can acquire: the locks, semaphores and read-write locks of Holdfast, and the broken locks in
  * `controls/`.
  */
 import type { Holdfast } from 'holdfast';

@@ -116,7 +116,7 @@ export class Broadcast<T> implements Timed {
       this.request.straggler?.(node.index, value);
     } else {
       this.replies[node.index] = { state: 'replied', value };
-      this.look();
+      this.checkDecided();
     }
   }
 
@@ -127,7 +127,7 @@ export class Broadcast<T> implements Timed {
     if (!(error instanceof ConnectionError)) node.unansweredSince = undefined;
     if (this.over) return;
     this.replies[node.index] = { state: 'failed', error };
-    this.look();
+    this.checkDecided();
   }
 
   /** Returns false if the node has timed out already. */
@@ -139,7 +139,7 @@ export class Broadcast<T> implements Timed {
     return true;
   }
 
-  private look(): void {
+  private checkDecided(): void {
     if (this.open.length === 0 || this.request.decided(this.replies)) this.end();
     else if (!this.request.waitsForSilent && majoritySettled(this.replies)) this.endWhenOverdue();
   }

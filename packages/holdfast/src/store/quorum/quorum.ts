@@ -53,7 +53,7 @@ export class Quorum {
     return { deadlineAt: this.nodeDeadline(NO_DEADLINE), untimed: true };
   }
 
-  /** Asks all nodes at once. Resolves as soon as the outcome is decided, or when no node can reply any more. Never rejects. */
+  /** Sends a request to all nodes at once. Resolves as soon as the outcome is decided, or when no node can reply any more. Never rejects. */
   broadcast<T>(request: BroadcastRequest<T>): Promise<readonly NodeReply<T>[]> {
     return new Broadcast(this.nodes, this.clock, request).decision;
   }
@@ -78,8 +78,8 @@ export class Quorum {
   }
 
   /**
-   * The error for a call without a majority: a `QuorumError` with the reason of each node. If so many nodes reject with a `WrongTypeError`,
-   * `TypeError` or `RangeError` that no majority is possible, that error is returned, as one server would give it.
+   * The error for a call without a majority: a `QuorumError` with the reason of each node. If enough nodes reject with a `WrongTypeError`,
+   * `TypeError` or `RangeError` to rule out a majority, that error is returned, as one server would give it.
    */
   error<T>(
     subject: Subject | undefined,

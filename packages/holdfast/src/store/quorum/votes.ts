@@ -98,8 +98,8 @@ export function heldVotes(votes: readonly Vote[]): HeldVote[] {
 }
 
 /**
- * Whether one other holder has a majority, and for how long: `remainingMs` ends when so many of its nodes have expired that it has no
- * majority any more.
+ * Whether one other holder has a majority, and for how long: `remainingMs` ends when enough of its keys have expired to leave it without a
+ * majority.
  */
 function heldByMajority(votes: readonly Vote[], majority: number) {
   const held = heldVotes(votes);
