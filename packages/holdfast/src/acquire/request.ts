@@ -43,6 +43,8 @@ export interface RequestDetails {
   readonly limit?: number | undefined;
   /** An adoption cannot start over, since an unanswered attempt may have replaced the detached lease. */
   readonly adopts?: true;
+  /** It waits on behalf of several callers, which watch for deadlocks themselves. */
+  readonly unwatched?: true;
 }
 
 export class Request implements Claim, PendingAcquire {
@@ -164,7 +166,9 @@ export class Request implements Claim, PendingAcquire {
     this.hasWaited = true;
     const leftMs = Math.min(this.settings.waitMs, Math.max(0, this.deadlineAt - session.clock.now()));
     const timer = leftMs < Infinity ? setTimeout(afterPendingIo, leftMs, () => this.timeOut()) : undefined;
-    const unwatch = watchForDeadlock(this, (error) => this.cancel(error));
+    const unwatch = this.details.unwatched
+      ? undefined
+      : watchForDeadlock(this, (error) => this.cancel(error));
     const observers = session.observers.map((observer) => observer.waitBegan?.(target));
     this.stopWaiting = (end) => {
       clearTimeout(timer);
