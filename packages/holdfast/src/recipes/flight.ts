@@ -2,8 +2,10 @@
 import type { AsyncResource } from 'node:async_hooks';
 import type { Context } from '../acquire/context.ts';
 import { explainShortWait } from '../acquire/failed-attempt.ts';
-import { AcquireTimeoutError } from '../errors.ts';
+import { watchForDeadlock } from '../deadlock/deadlock-watch.ts';
+import { AcquireTimeoutError, ClosedError } from '../errors.ts';
 import { isTemporary } from '../failure.ts';
+import type { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import { runUnder } from '../lease/use.ts';
 import { type AcquireOptions, type LeaseSettings, MAX_WAIT_MS } from '../options.ts';
@@ -15,6 +17,8 @@ import { ResultOrLease, type Shared } from './result-or-lease.ts';
 
 /** How long the server has a result for processes that are slow to fetch it. One that misses it runs the function again. */
 const MIN_RESULT_TTL_MS = 10_000;
+/** Each lease of a watched caller costs a few commands, which must not grow with the callers. */
+const MAX_WATCHED = 100;
 
 export interface Caller {
   readonly fn: (lease: Lease) => unknown;
@@ -22,11 +26,15 @@ export interface Caller {
   readonly keepMs: number;
   readonly settings: LeaseSettings;
   readonly within: AcquireOptions['within'];
+  /** The leases that it held when it called. */
+  readonly holds: readonly Hold[];
   readonly startedAt: number;
   readonly scope: AsyncResource;
   readonly payload: Resolvers<string>;
   flight?: Flight;
   timer?: NodeJS.Timeout;
+  /** Ends its deadlock watch. */
+  unwatch?: (() => void) | undefined;
 }
 
 type Outcome = Shared | { readonly error: unknown; readonly until: number };
@@ -35,6 +43,7 @@ export class Flight {
   private readonly callers = new Set<Caller>();
   private readonly waiting: ResultOrLease;
   private state: 'new' | 'requesting' | 'queued' | 'running' | 'ended' = 'new';
+  private watched = 0;
   /** Of the local run, while it is being published and released. */
   private outcome: Outcome | undefined;
 
@@ -54,12 +63,13 @@ export class Flight {
     caller.flight = this;
     this.callers.add(caller);
     if (this.state === 'new') void caller.scope.runInAsyncScope(() => this.start(caller));
-    else if (this.state !== 'requesting' && caller.settings.waitMs === 0) this.timeOut(caller);
+    else if (this.state !== 'requesting') this.waitForRun(caller);
   }
 
   /** A run goes on without callers, but none starts without one. */
   leave(caller: Caller, error: unknown): void {
     if (!this.callers.delete(caller)) return;
+    unwatch(caller);
     caller.payload.reject(error);
     if (this.callers.size > 0 || this.state === 'running') return;
     this.waiting.cancel();
@@ -83,7 +93,7 @@ export class Flight {
     this.leave(caller, isRunning ? new AcquireTimeoutError(this.lock, waitedMs, why) : error);
   }
 
-  private async start({ settings, within }: Caller): Promise<void> {
+  private async start({ settings, within, holds }: Caller): Promise<void> {
     this.state = 'requesting';
     // Each caller has its own deadline.
     const waitMs = Math.max(settings.waitMs, MAX_WAIT_MS);
@@ -94,7 +104,9 @@ export class Flight {
       else if (runner === undefined) await found[Symbol.asyncDispose]();
       else await runner.scope.runInAsyncScope(() => this.run(runner, found));
     } catch (error) {
-      this.end(({ settings: own, payload }) => {
+      this.end(({ settings: own, holds: ownHolds, payload }) => {
+        // A drain admits only callers that hold something.
+        if (error instanceof ClosedError && holds.length === 0 && ownHolds.length > 0) return false;
         const isMorePatient = own.waitMs > waitMs || own.maxOutageMs > settings.maxOutageMs;
         if (isMorePatient && isTemporary(error)) return false;
         payload.reject(error);
@@ -103,13 +115,25 @@ export class Flight {
     }
   }
 
-  /** Callers with a `waitMs` of 0 only wait for a run of their own. */
   private becomeBusy(state: 'queued' | 'running', runner?: Caller): void {
     this.state = state;
     for (const caller of this.callers) {
-      if (caller.settings.waitMs > 0) continue;
-      if (caller === runner) clearTimeout(caller.timer);
-      else this.timeOut(caller);
+      if (caller !== runner) this.waitForRun(caller);
+      else {
+        unwatch(caller);
+        if (caller.settings.waitMs === 0) clearTimeout(caller.timer);
+      }
+    }
+  }
+
+  /** Callers with a `waitMs` of 0 only wait for a run of their own. Each of the others can deadlock through its own leases. */
+  private waitForRun(caller: Caller): void {
+    if (caller.settings.waitMs === 0) this.timeOut(caller);
+    else if (caller.unwatch === undefined && this.watched < MAX_WATCHED) {
+      const within = caller.holds.filter((hold) => hold.isHeld);
+      const waiting = { session: this.context.session, target: this.lock, within, details: {} };
+      caller.unwatch = watchForDeadlock(waiting, (error) => this.leave(caller, error));
+      if (caller.unwatch !== undefined) this.watched++;
     }
   }
 
@@ -164,8 +188,14 @@ export class Flight {
   private end(settles: (caller: Caller) => boolean): void {
     if (this.state === 'ended') return;
     this.state = 'ended';
+    for (const caller of this.callers) unwatch(caller);
     const remaining = [...this.callers].filter((caller) => !settles(caller));
     this.callers.clear();
     this.ended(remaining);
   }
+}
+
+function unwatch(caller: Caller): void {
+  caller.unwatch?.();
+  caller.unwatch = undefined;
 }

@@ -43,7 +43,7 @@ export class ResultOrLease {
           this.target(),
           settings,
           { signal: this.abort.signal, within },
-          { mode: 'wait' },
+          { mode: 'wait', unwatched: true },
         );
         const hold = await acquire(
           context,

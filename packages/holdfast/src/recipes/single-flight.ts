@@ -66,7 +66,7 @@ export class SingleFlight {
   ): Promise<unknown> {
     const { session } = this.context;
     const caller = this.callerOf(fn, options);
-    const { signal, within } = options;
+    const { signal } = options;
     const lock = session.store.lock(name);
     const result = session.store.result?.(name);
     if (result === undefined)
@@ -74,7 +74,7 @@ export class SingleFlight {
         'singleFlight: not supported over a quorum; use an instance with one server, Sentinel or a Cluster',
       );
     signal?.throwIfAborted();
-    const holds = heldByCaller(session, within);
+    const { holds } = caller;
     session.assertOpen(lock, holds);
     // A recursive call would wait for its own flight. In a separate one, it gets the lock's `DeadlockError`.
     const isRecursive = holds.some(({ target }) => target.key === lock.key);
@@ -101,6 +101,7 @@ export class SingleFlight {
       keepMs: integer('keepMs', keepMs, 0, MAX_WAIT_MS),
       settings: recipeSettings(this.defaults, options),
       within,
+      holds: heldByCaller(this.context.session, within),
       startedAt: this.context.session.clock.now(),
       scope: new AsyncResource('HoldfastSingleFlight'),
       payload: withResolvers(),

@@ -240,3 +240,83 @@ it('rejects a recursive call and bad arguments', async () => {
       code: 'ERR_HOLDFAST_ARGUMENT',
     });
 });
+
+it('lets a lease holder wait during a drain although an outsider started the wait', async () => {
+  await using runner = await open(server.port, PATIENT);
+  await using follower = await open(server.port, PATIENT);
+  const { holdfast } = follower;
+  const { name, finish } = await running(runner.holdfast);
+  const call = () => holdfast.singleFlight(name, () => 'done').catch((error) => error);
+  const outsider = call();
+  await queued(holdfast, name);
+  const joined = withResolvers<void>();
+  const holder = holdfast.lock(fresh('held')).use(() => {
+    joined.resolve();
+    return call();
+  });
+  await joined.promise;
+  const closing = holdfast.close({ drainMs: FOREVER_MS });
+  expect(await outsider).toBeInstanceOf(ClosedError);
+  finish('done');
+  expect(await Promise.all([holder, closing])).toEqual(['done', undefined]);
+});
+
+it.each([
+  ['first', 'another'],
+  ['last', 'another'],
+  ['last', 'its own'],
+])('rejects only the deadlocked caller, if it came %s and %s instance runs', async (place, where) => {
+  await using runner = await open(server.port, PATIENT);
+  await using follower = await open(server.port, PATIENT);
+  const { holdfast } = where === 'another' ? follower : runner;
+  const [name, needed] = [fresh('flight'), fresh('needed')];
+  const [started, gate] = [withResolvers<void>(), withResolvers<void>()];
+  const outcome = runner.holdfast.singleFlight(name, async () => {
+    started.resolve();
+    await gate.promise;
+    return runner.holdfast.lock(needed).use(() => 'once');
+  });
+  await started.promise;
+  const held = await holdfast.lock(needed).acquire();
+  const call = (options = {}) => holdfast.singleFlight(name, () => 'again', options).catch((error) => error);
+  const earlier = place === 'last' ? call() : undefined;
+  const holder = call({ within: held });
+  const other = earlier ?? call();
+  gate.resolve();
+  expect(await holder).toBeInstanceOf(DeadlockError);
+  await held.release();
+  expect([await outcome, await other]).toEqual(['once', 'once']);
+});
+
+it('no longer counts a lease holder as waiting once it has left', async () => {
+  await using runner = await open(server.port, PATIENT);
+  await using follower = await open(server.port, PATIENT);
+  const { holdfast } = follower;
+  const { name, finish } = await running(runner.holdfast);
+  const held = await holdfast.lock(`${name}:held`).acquire();
+  const isWaiting = async () => (await holdfast.inspect(`${name}:held`)).waits.length > 0;
+  const abort = new AbortController();
+  const [holder, other] = [{ within: held, signal: abort.signal }, {}].map((options) =>
+    holdfast.singleFlight(name, () => 'again', options).catch((error) => error),
+  );
+  await eventually(isWaiting);
+  abort.abort();
+  await holder;
+  expect(await isWaiting()).toBe(false);
+  finish('once');
+  expect(await other).toBe('once');
+});
+
+it('watches at most 100 callers for deadlocks', async () => {
+  await using one = intercepted(server.port, PATIENT);
+  const { name, finish } = await running(one.holdfast);
+  const leases = await Promise.all(
+    Array.from({ length: 101 }, () => one.holdfast.lock(fresh('held')).acquire()),
+  );
+  const results = leases.map((within) => one.holdfast.singleFlight(name, () => 'again', { within }));
+  const waits = async (index: number) => (await one.holdfast.inspect(leases[index]?.name ?? '')).waits;
+  await eventually(async () => (await waits(99)).length > 0);
+  expect(await waits(100)).toEqual([]);
+  finish('once');
+  expect(new Set(await Promise.all(results))).toEqual(new Set(['once']));
+});
