@@ -13,6 +13,7 @@ const NEED_A_FAIR_QUEUE = [
   /^(raising|lowering) the limit|^a waiter for more than a lowered limit/,
   /^downgrade lets the readers|^upgrade waits for the readers|^an upgrade that is aborted/,
   /^close ends waits and upgrades/,
+  /^a lock that was released early stays taken/,
 ];
 beforeEach(({ task, skip }) =>
   skip(
