@@ -253,7 +253,7 @@ export class QuorumError extends HoldfastError {
   ) {
     const reached = votes.filter(({ vote, reason }) => reason === undefined && vote !== NO_REPLY).length;
     const each = votes.map(({ node, vote, reason }) => `${node}: ${reason?.message ?? vote}`).join('; ');
-    const what = `${reached} of ${votes.length} servers answered, ${majority} are needed; check those that did not (${each})`;
+    const what = `${reached} of ${votes.length} servers replied, ${majority} are needed; check those that did not (${each})`;
     super(prefixed(subject, what), subject, votes.find(({ reason }) => reason !== undefined)?.reason);
   }
 }

@@ -107,8 +107,8 @@ export class Flight {
       this.end(({ settings: own, holds: ownHolds, payload }) => {
         // A drain admits only callers that hold something.
         if (error instanceof ClosedError && holds.length === 0 && ownHolds.length > 0) return false;
-        const isMorePatient = own.waitMs > waitMs || own.maxOutageMs > settings.maxOutageMs;
-        if (isMorePatient && isTemporary(error)) return false;
+        const waitsLonger = own.waitMs > waitMs || own.maxOutageMs > settings.maxOutageMs;
+        if (waitsLonger && isTemporary(error)) return false;
         payload.reject(error);
         return true;
       });

@@ -1,7 +1,7 @@
 /** A NAT that forgets a connection drops its packets without closing it. New connections work. */
 import { describe, test } from 'vitest';
 import { eventually, startProxy } from '../../../testkit/src/index.ts';
-import { heard, recorded } from '../behaviour/support/events.ts';
+import { nextEvent, recorded } from '../behaviour/support/events.ts';
 import { open } from '../behaviour/support/instance.ts';
 import { fresh } from '../suites/backend.ts';
 import { sharedServer } from '../suites/backends.ts';
@@ -9,7 +9,7 @@ import type { ClientName } from '../suites/clients.ts';
 import { tierOf } from '../suites/tiers.ts';
 
 const server = sharedServer();
-const PATIENT = { waitMs: 45_000 };
+const LONG_TIMEOUTS = { waitMs: 45_000 };
 const EXTENDED = { tags: ['extended'] };
 
 interface Reconnectable {
@@ -37,10 +37,10 @@ describe.concurrent('a silently dropped connection', () => {
   for (const [kind, client, remedy, replace] of CASES)
     test(`${kind}: the warning names the remedy`, tierOf(kind), async ({ expect }) => {
       await using proxy = await startProxy(await server());
-      await using one = await open(proxy.port, { kind, client, ...PATIENT });
+      await using one = await open(proxy.port, { kind, client, ...LONG_TIMEOUTS });
       const lock = one.holdfast.lock(fresh('dead'));
       await lock.use(() => {});
-      const warning = heard(one.holdfast, 'warning');
+      const warning = nextEvent(one.holdfast, 'warning');
       proxy.silence('both', 'drop');
       await expect(one.holdfast.lock(fresh('lost')).acquire({ waitMs: 100 })).rejects.toThrow();
       expect(await warning).toEqual({
@@ -55,7 +55,7 @@ describe.concurrent('a silently dropped connection', () => {
   for (const kind of ['ioredis 5', 'ioredis 6', 'iovalkey'] as const)
     test(`${kind}: socketTimeout replaces it, without a warning`, EXTENDED, async ({ expect }) => {
       await using proxy = await startProxy(await server());
-      await using one = await open(proxy.port, { kind, client: { socketTimeout: 3_500 }, ...PATIENT });
+      await using one = await open(proxy.port, { kind, client: { socketTimeout: 3_500 }, ...LONG_TIMEOUTS });
       const warnings = recorded(one.holdfast, 'warning');
       const lease = await one.holdfast.lock(fresh('cured')).acquire({ ttlMs: 600_000 });
       const { accepted } = proxy.stats;

@@ -10,7 +10,7 @@ import {
 } from '../../../testkit/src/index.ts';
 import { recogniseClient } from '../../src/clients/index.ts';
 import { Holdfast } from '../../src/index.ts';
-import { heard } from '../behaviour/support/events.ts';
+import { nextEvent } from '../behaviour/support/events.ts';
 import { KINDS } from '../behaviour/support/instance.ts';
 import { PRIMITIVES } from '../behaviour/support/primitives.ts';
 import { fresh } from '../suites/backend.ts';
@@ -112,7 +112,7 @@ describe.skipIf(!hasTwemproxy())('twemproxy', () => {
       await setPolicy('allkeys-lru');
       onTestFinished(async () => void (await setPolicy('noeviction')));
       const holdfast = await open(nodes.slice(0, 1));
-      const warning = heard(holdfast, 'warning');
+      const warning = nextEvent(holdfast, 'warning');
       await holdfast.lock(fresh('evictable')).use(() => {});
       expect(await warning).toMatchObject({ code: 'HOLDFAST_EVICTION_POLICY' });
     });

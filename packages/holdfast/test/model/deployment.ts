@@ -17,7 +17,7 @@ export type Topology = 'memory' | 'server' | 'cluster' | 'quorum';
 
 const HOST = '127.0.0.1';
 /** For timeouts that are not under test. */
-export const PATIENCE_MS = 60_000;
+export const LONG_TIMEOUT_MS = 60_000;
 
 export class Deployment implements AsyncDisposable {
   readonly meter: StallMeter;
@@ -35,7 +35,7 @@ export class Deployment implements AsyncDisposable {
         topology,
         await startServers({ memory: 0, server: 1, quorum: 3 }[topology], {}),
       );
-    const { nodes } = await startCluster({ replicasPerMaster: 0, nodeTimeoutMs: PATIENCE_MS });
+    const { nodes } = await startCluster({ replicasPerMaster: 0, nodeTimeoutMs: LONG_TIMEOUT_MS });
     return new Deployment(
       library,
       topology,
@@ -111,7 +111,7 @@ export class Deployment implements AsyncDisposable {
     const natMap = Object.fromEntries(
       addresses.map((address, i) => [`${HOST}:${this.servers[i]?.port}`, address]),
     );
-    const options = { natMap, slotsRefreshTimeout: PATIENCE_MS, clusterRetryStrategy: () => 20 };
+    const options = { natMap, slotsRefreshTimeout: LONG_TIMEOUT_MS, clusterRetryStrategy: () => 20 };
     return [new Cluster(addresses, options).on('error', ignore)];
   }
 }

@@ -1,7 +1,7 @@
 /** Runs the scenarios of many seeds concurrently, collects the distinct violations, and shrinks them. */
 import fc from 'fast-check';
 import { Callers } from './callers.ts';
-import { type Deployment, PATIENCE_MS } from './deployment.ts';
+import { type Deployment, LONG_TIMEOUT_MS } from './deployment.ts';
 import type { History } from './history.ts';
 import { type Violation, violationsOf } from './invariants.ts';
 import { forQuorum, type Scenario, scenarios } from './scenario.ts';
@@ -37,7 +37,7 @@ async function run(
   const { history } = world;
   let timer: NodeJS.Timeout | undefined;
   const hung = new Promise((_, reject) => {
-    timer = setTimeout(() => reject(new Error('a call never settled')), 2 * PATIENCE_MS);
+    timer = setTimeout(() => reject(new Error('a call never settled')), 2 * LONG_TIMEOUT_MS);
   });
   try {
     await Promise.race([new Callers(world).play(), hung]);

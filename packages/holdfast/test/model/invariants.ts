@@ -178,7 +178,7 @@ function* outcomes(history: History): Violations {
 function isPossible(history: History, attempt: Attempt): boolean {
   const { to, names, continues } = attempt;
   const close = closeOf(history, attempt);
-  const rivals = history.attempts.filter(
+  const competitors = history.attempts.filter(
     (other) => other !== attempt && other.from < to && other.names.some((name) => names.includes(name)),
   );
   switch (attempt.outcome) {
@@ -192,18 +192,20 @@ function isPossible(history: History, attempt: Attempt): boolean {
       return true;
     case 'busy':
     case 'AcquireTimeoutError':
-      return rivals.length > 0 || history.limits.length > 0 || history.disturbedMs(history.from, to) > 0;
+      return competitors.length > 0 || history.limits.length > 0 || history.disturbedMs(history.from, to) > 0;
     case 'ConnectionError':
     case 'QuorumError':
       return close.from <= to || history.disturbedMs(history.from, to) > 0;
     case 'QueueFullError': {
-      const local = rivals.filter((other) => other.instance === attempt.instance && other.to >= attempt.from);
+      const local = competitors.filter(
+        (other) => other.instance === attempt.instance && other.to >= attempt.from,
+      );
       return local.length >= (attempt.options.maxWaiters ?? Infinity);
     }
     case 'ClosedError':
       return close.from <= to;
     case 'DeadlockError':
-      return attempt.nested || (names.length > 1 && rivals.some(({ nested }) => nested));
+      return attempt.nested || (names.length > 1 && competitors.some(({ nested }) => nested));
     case 'LeaseLostError':
       return attempt.nested || names.length > 1;
     case 'RangeError':
@@ -213,7 +215,7 @@ function isPossible(history: History, attempt: Attempt): boolean {
       return (
         to + CLOCK_MS >= continues.detached.validUntil ||
         mayBeEvicted(history, continues) ||
-        rivals.some((other) => other.continues === continues && other.method === 'adopt')
+        competitors.some((other) => other.continues === continues && other.method === 'adopt')
       );
     default:
       return false;

@@ -1,6 +1,6 @@
 /** The instances of one scenario, and everything that the network or an operator does to them. */
 import type { Holdfast } from '../../src/index.ts';
-import { type Deployment, type Link, PATIENCE_MS } from './deployment.ts';
+import { type Deployment, type Link, LONG_TIMEOUT_MS } from './deployment.ts';
 import { History } from './history.ts';
 import { type Disturbance, INSTANCES, type Scenario } from './scenario.ts';
 import { now } from './time.ts';
@@ -32,7 +32,7 @@ export class World {
     const { prefix } = this;
     const { commandTimeoutMs, withTurns } = scenario;
     this.history = new History(scenario, deployment.topology);
-    this.#operator = deployment.instance(deployment.direct, { prefix, commandTimeoutMs: PATIENCE_MS });
+    this.#operator = deployment.instance(deployment.direct, { prefix, commandTimeoutMs: LONG_TIMEOUT_MS });
     this.#members = links.map((link, i) => ({
       link,
       holdfast: deployment.instance(link.clients, { prefix, commandTimeoutMs, localTurns: i < withTurns }),

@@ -19,7 +19,7 @@ import { Nodes } from './support/nodes.ts';
 import { WorkerPool } from './support/worker-pool.ts';
 
 const GRANTS = Number(process.env.HOLDFAST_QUORUM_GRANTS ?? 1_000);
-const NAMES = ['storm:a', 'storm:b', 'storm:c'];
+const NAMES = ['stress:a', 'stress:b', 'stress:c'];
 const SETTINGS = { processes: 4, names: NAMES, ttlMs: 500, waitMs: 5_000 };
 
 async function runStress(nodes: Nodes, grants: number, { control = false, faults = true } = {}) {
@@ -71,7 +71,7 @@ describe('a stress test on three nodes', () => {
   it('detects a broken lock that settles for one node', async () => {
     await using nodes = await Nodes.start(3);
     const wanted = [
-      /storm:\w: 2 permits of 1 are held/,
+      /stress:\w: 2 permits of 1 are held/,
       /a later grant has a lower token|writes of two leases are interleaved/,
     ];
     const seen = new Set<string>();

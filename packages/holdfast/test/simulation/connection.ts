@@ -246,7 +246,7 @@ export class SubscriberConnection implements Subscriber {
       channel.stop = this.network.server.subscribe(name, (text) => {
         if (cuts !== this.cuts) return;
         this.line.toClient(() => {
-          this.network.log(() => `  ${name} hears ${text}`);
+          this.network.log(() => `  ${name} receives ${text}`);
           this.events.message(name, text);
         });
       });

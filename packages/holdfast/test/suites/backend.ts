@@ -37,7 +37,7 @@ export const FOREVER_MS = 600_000;
 /** For a lease that is meant to expire. A grant that takes longer than its ttl to arrive is declined. */
 export const SHORT_TTL_MS = 500;
 /** The contracts run on healthy servers, so only a slow machine could make the default timeouts expire. */
-const PATIENT = { waitMs: 45_000, commandTimeoutMs: 30_000 };
+const LONG_TIMEOUTS = { waitMs: 45_000, commandTimeoutMs: 30_000 };
 
 let names = 0;
 /** A name that no other test uses. */
@@ -66,7 +66,7 @@ export function withInstances(
 
   beforeAll(async () => {
     backend = await start();
-    const [here, there] = [await backend.open(PATIENT), await backend.open(PATIENT)];
+    const [here, there] = [await backend.open(LONG_TIMEOUTS), await backend.open(LONG_TIMEOUTS)];
     opened.push(here, there);
     ready({ here, there });
   }, 60_000);
@@ -76,7 +76,7 @@ export function withInstances(
   });
 
   return async (options) => {
-    const one = await backend.open({ ...PATIENT, ...options });
+    const one = await backend.open({ ...LONG_TIMEOUTS, ...options });
     opened.push(one);
     if (options?.label !== undefined) await introduced(one, options.label);
     return one;

@@ -4,7 +4,7 @@
  * Valid leases never exceed the limit, no stale write is accepted, no wait outlasts its
  * timeout, and no permit leaks.
  *
- * HOLDFAST_STORM_ROUNDS sets the minimum number of rounds of every stress test. HOLDFAST_STORM_SEED replays a run's workload (not its timing).
+ * HOLDFAST_STRESS_ROUNDS sets the minimum number of rounds of every stress test. HOLDFAST_STRESS_SEED replays a run's workload (not its timing).
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,7 +21,7 @@ import { WorkerPool } from './stress/worker-pool.ts';
 const ALL_ROUNDS = 200;
 /** For runs that differ from a full one only in the client. */
 export const FEW_ROUNDS = 30;
-const SEED = Number(process.env.HOLDFAST_STORM_SEED ?? Math.floor(Math.random() * 1e6));
+const SEED = Number(process.env.HOLDFAST_STRESS_SEED ?? Math.floor(Math.random() * 1e6));
 const LIMIT = 7;
 const TTL_MS = 400;
 const WAIT_MS = 10_000;
@@ -79,9 +79,9 @@ export async function runStress(target: Target, options: StressOptions): Promise
   const lacksFault = () => pool.inflicted.stop === 0 || resource.operations.every(({ accepted }) => accepted);
   const goesOn = () => next < rounds || (faults && next < ALL_ROUNDS && lacksFault());
   const lane = async (i: number) => {
-    for (let name = `storm:${i}`; goesOn(); ) {
+    for (let name = `stress:${i}`; goesOn(); ) {
       const plan = planRound(next++, workload);
-      if (plan.fresh) name = `storm:${i}:${plan.round}`;
+      if (plan.fresh) name = `stress:${i}:${plan.round}`;
       names.add(name);
       await pool.run(name, plan);
     }
@@ -98,7 +98,7 @@ export async function runStress(target: Target, options: StressOptions): Promise
 }
 
 export function semaphoreStress(title: string, start: () => Promise<Target>, some = ALL_ROUNDS): void {
-  const rounds = Number(process.env.HOLDFAST_STORM_ROUNDS ?? some);
+  const rounds = Number(process.env.HOLDFAST_STRESS_ROUNDS ?? some);
   describe(`semaphore stress test: ${title}`, () => {
     it(`never more than the limit, and no permit lost, in ${rounds} rounds of ${4 * CONTENDERS_EACH} contenders`, async () => {
       const target = await start();

@@ -147,13 +147,13 @@ describe.concurrent('waitMs: Infinity', () => {
 
 describe.concurrent('maxOutageMs', () => {
   // Without the option, each of these waits would outlast the test.
-  const PATIENT = { waitMs: 600_000, ttlMs: 600_000, commandTimeoutMs: 600_000 };
+  const LONG_TIMEOUTS = { waitMs: 600_000, ttlMs: 600_000, commandTimeoutMs: 600_000 };
 
   it.each([600_000, Infinity])(
     'ends every kind of call on a silent server, with waitMs %d',
     async (waitMs) => {
       await using server = await startServer();
-      await using one = await open(server.port, PATIENT);
+      await using one = await open(server.port, LONG_TIMEOUTS);
       one.holdfast.on('warning', () => {});
       server.stop();
       const calls = [...CALLS, ...CALLS].map((call) => call(one.holdfast, { waitMs, maxOutageMs: 100 }));
@@ -167,7 +167,7 @@ describe.concurrent('maxOutageMs', () => {
     'ends waiters that do not poll, and spares the others (localTurns: %s)',
     async (localTurns) => {
       await using server = await startServer();
-      await using one = await open(server.port, PATIENT);
+      await using one = await open(server.port, LONG_TIMEOUTS);
       const held = await one.holdfast.lock('job').acquire();
       const lock = one.holdfast.lock('job', { localTurns });
       const patient = lock.use(() => 'done');
@@ -196,7 +196,7 @@ describe.concurrent('maxOutageMs', () => {
     const nodes = servers.map(({ port }) => ioredis(port));
     const holdfast = new Holdfast(
       nodes.map(({ client }) => client),
-      PATIENT,
+      LONG_TIMEOUTS,
     );
     await holdfast.lock('job').use(() => {});
     for (const server of servers.slice(1)) server.stop();

@@ -2,7 +2,7 @@
 import { createSentinel } from 'redis';
 import { expect, test } from 'vitest';
 import { eventually, type SentinelGroup, startSentinel } from '../../../../testkit/src/index.ts';
-import { heard } from '../support/events.ts';
+import { nextEvent } from '../support/events.ts';
 import { type Instance, instanceOf, ioredis } from '../support/instance.ts';
 import { queueKey } from '../support/server.ts';
 import { pass } from '../support/time.ts';
@@ -52,7 +52,7 @@ test('after a failover the lease survives, and every waiter is served by the new
   });
   const old = group.master;
   await old.kill9();
-  const renewed = heard(holder.holdfast, 'renewed');
+  const renewed = nextEvent(holder.holdfast, 'renewed');
   await eventually(async () => (await group.currentMasterPort()) !== old.port, { withinMs: 10_000 });
   await eventually(async () => (await lease.renew()) === 'renewed', { withinMs: 10_000 });
   await renewed;

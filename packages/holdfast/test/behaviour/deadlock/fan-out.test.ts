@@ -6,7 +6,7 @@ import { MemoryWaits } from '../../../src/store/memory/memory-waits.ts';
 import { open } from '../support/instance.ts';
 import { allKeys, freshName } from '../support/server.ts';
 
-const PATIENT = { ttlMs: 600_000, waitMs: 600_000 };
+const LONG_TIMEOUTS = { ttlMs: 600_000, waitMs: 600_000 };
 const times = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
 
 let server: RedisProcess;
@@ -23,7 +23,7 @@ afterEach(() => {
 function measured() {
   vi.useFakeTimers();
   return {
-    holdfast: Holdfast.inMemory(PATIENT),
+    holdfast: Holdfast.inMemory(LONG_TIMEOUTS),
     writes: vi.spyOn(MemoryWaits.prototype, 'note').mock,
     checks: vi.spyOn(MemoryWaits.prototype, 'holders').mock,
   };
@@ -83,8 +83,8 @@ test.each([
   { waits: 200, targets: 1 },
   { waits: 8, targets: 8 },
 ])('finds a deadlock through $waits waits for $targets locks', async ({ waits, targets }) => {
-  await using one = await open(server, PATIENT);
-  await using other = await open(server, PATIENT);
+  await using one = await open(server, LONG_TIMEOUTS);
+  await using other = await open(server, LONG_TIMEOUTS);
   const [outer, inner] = [freshName(), freshName()];
   const held = await other.holdfast.all(times(targets, (i) => `${inner}:${i}`)).acquire();
   const item = (i: number) =>
@@ -101,7 +101,7 @@ test.each([
 });
 
 test('of items that deadlock among themselves, only one is the victim', async () => {
-  await using holdfast = Holdfast.inMemory(PATIENT);
+  await using holdfast = Holdfast.inMemory(LONG_TIMEOUTS);
   const pool = holdfast.semaphore('pool', { limit: 5 });
   const ends = await holdfast
     .lock('job')

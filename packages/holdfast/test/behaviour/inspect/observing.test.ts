@@ -88,15 +88,17 @@ describe.each(KINDS)('%s', (kind) => {
   });
 
   test('the same events are on diagnostics_channel, as long as somebody subscribes', async () => {
-    const heard: unknown[] = [];
-    const listener = (event: unknown) => void heard.push(event);
+    const received: unknown[] = [];
+    const listener = (event: unknown) => void received.push(event);
     subscribe('holdfast:acquired', listener);
     const lock = instance.holdfast.lock(freshName());
     const lease = await lock.acquire();
     await lease.release();
     unsubscribe('holdfast:acquired', listener);
     await (await lock.acquire()).release();
-    expect(heard).toEqual([expect.objectContaining({ name: lock.name, fencingToken: lease.fencingToken })]);
+    expect(received).toEqual([
+      expect.objectContaining({ name: lock.name, fencingToken: lease.fencingToken }),
+    ]);
     for (const name of NAMES) expect(channel(`holdfast:${name}`).hasSubscribers).toBe(false);
   });
 

@@ -110,7 +110,7 @@ test('a resent call is applied once, even if the lease was extended in between',
   await lease.guard([['INCR', counter]]);
   await lease.renew();
   proxy.silence('down', 'drop');
-  const unheard = lease.guard([['INCR', counter]]).catch((error: unknown) => error);
+  const unanswered = lease.guard([['INCR', counter]]).catch((error: unknown) => error);
   await eventually(async () => (await server.command('GET', counter)) === '2');
   // The server applies this renewal too, and the reply is lost.
   void lease.renew(60_000);
@@ -119,7 +119,7 @@ test('a resent call is applied once, even if the lease was extended in between',
   await pass(50);
   proxy.heal();
   proxy.cut();
-  expect(await unheard).toMatchObject({ message: expect.stringContaining('were applied') });
+  expect(await unanswered).toMatchObject({ message: expect.stringContaining('were applied') });
   expect(await server.command('GET', counter)).toBe('2');
 });
 

@@ -1,7 +1,7 @@
 /** A release during an outage: the lock must not stay held while its process is alive. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
-import { heard, recorded } from '../support/events.ts';
+import { nextEvent, recorded } from '../support/events.ts';
 import { ioredis } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isFree, isHeldBy } from '../support/server.ts';
@@ -34,7 +34,7 @@ describeUnconnected(({ open }) => {
     for (const one of outcomes) expect(one).toMatchObject({ reason: { name: 'ConnectionError' } });
     // As after a restart.
     await server.command('SCRIPT', 'FLUSH');
-    const told = heard(holder.holdfast, 'releasedLate');
+    const told = nextEvent(holder.holdfast, 'releasedLate');
     await proxy.refuse(false);
     await eventually(() => isFree(server, first.name), { withinMs: 10_000 });
     await eventually(() => second.release().then((outcome) => outcome === 'released'));

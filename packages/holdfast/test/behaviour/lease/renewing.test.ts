@@ -1,7 +1,7 @@
 /** Renewals that fail, and renewals that must not be sent. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startProxy, startServer } from '../../../../testkit/src/index.ts';
-import { heard, recorded } from '../support/events.ts';
+import { nextEvent, recorded } from '../support/events.ts';
 import { ioredis } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isFree, isHeldBy } from '../support/server.ts';
@@ -26,13 +26,13 @@ describeUnconnected(({ open }) => {
     const lost = recorded(holder.holdfast, 'lost');
     const { downBytes, upBytes } = proxy.stats;
     proxy.silence('down');
-    await eventually(() => proxy.stats.upBytes > upBytes, { what: 'a renewal is under way' });
+    await eventually(() => proxy.stats.upBytes > upBytes, { what: 'a renewal is in flight' });
     expect(proxy.stats.downBytes).toBe(downBytes);
-    const renewed = heard(holder.holdfast, 'renewed');
+    const renewed = nextEvent(holder.holdfast, 'renewed');
     proxy.cut();
     proxy.heal();
     expect(await renewed).toMatchObject({ fencingToken: lease.fencingToken });
-    await heard(holder.holdfast, 'renewed');
+    await nextEvent(holder.holdfast, 'renewed');
     expect(lost).toEqual([]);
     expect(lease.signal.aborted).toBe(false);
     expect(await isHeldBy(server, lease)).toBe(true);
@@ -45,13 +45,13 @@ describeUnconnected(({ open }) => {
     await using lease = await holder.holdfast
       .lock(freshName(), { ttlMs: 60_000, renewEveryMs: 500 })
       .acquire();
-    const unknown = heard(holder.holdfast, 'renewalUnknown');
+    const unknown = nextEvent(holder.holdfast, 'renewalUnknown');
     proxy.silence('both');
     const told = await unknown;
     expect(told.remainingMs).toBeGreaterThan(0);
     expect(told.error).toMatchObject({ name: 'ConnectionError', lockName: lease.name });
     proxy.heal();
-    await heard(holder.holdfast, 'renewed');
+    await nextEvent(holder.holdfast, 'renewed');
     expect(lease.remainingMs()).toBeGreaterThan(told.remainingMs);
     expect(lease.signal.aborted).toBe(false);
     expect(await lease.release()).toBe('released');
@@ -75,7 +75,7 @@ describe('renewal and release', () => {
   test('a released lease is never renewed again', async () => {
     await using holder = ioredis(server.port);
     const lease = await holder.holdfast.lock(freshName(), { renewEveryMs: 50 }).acquire();
-    await heard(holder.holdfast, 'renewed');
+    await nextEvent(holder.holdfast, 'renewed');
     await lease.release();
     await server.command('CONFIG', 'RESETSTAT');
     await pass(200);

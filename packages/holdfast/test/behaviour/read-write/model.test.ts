@@ -55,7 +55,7 @@ const command = fc.oneof(
   { weight: 3, arbitrary: fc.record({ do: fc.constant('upgrade again' as const), pick, back }) },
   {
     weight: 4,
-    arbitrary: fc.record({ do: fc.constant('take back' as const), pick, back, heard: fc.boolean() }),
+    arbitrary: fc.record({ do: fc.constant('take back' as const), pick, back, received: fc.boolean() }),
   },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('deafen' as const), listener }) },
 );
@@ -94,7 +94,7 @@ class Run {
 
   async step(command: Command): Promise<void> {
     await this.act(command);
-    const published = (await this.subject.settled()).map((text) => this.heard(text));
+    const published = (await this.subject.settled()).map((text) => this.received(text));
     if (this.replied > 0) this.grew(this.replied);
     this.replied = 0;
     expect(published, JSON.stringify(command)).toEqual(this.model.published.splice(0));
@@ -115,7 +115,7 @@ class Run {
       for (const attempt of actor.attempts) {
         await this.undoUpgrade(actor, attempt, false);
         // It may have served the queue, and the next one needs the token of the new lease.
-        for (const text of await this.subject.settled()) this.heard(text);
+        for (const text of await this.subject.settled()) this.received(text);
       }
     for (const { holder, mode, listener } of this.actors)
       await this.lock.side(mode).release(holder, limits(), this.entry(holder, listener));
@@ -166,7 +166,7 @@ class Run {
     const attempt = actor.attempts.at(-1 - command.back);
     if (attempt === undefined) return;
     if (command.do === 'upgrade again') return this.upgrade(actor, attempt);
-    return this.undoUpgrade(actor, attempt, command.heard && attempt.token > 0);
+    return this.undoUpgrade(actor, attempt, command.received && attempt.token > 0);
   }
 
   private async acquire(actor: Actor): Promise<void> {
@@ -195,10 +195,10 @@ class Run {
     expect(reply.status === 'queued' ? `queued ${reply.rank}` : reply.status).toBe(expected);
   }
 
-  private async undoUpgrade(actor: Actor, attempt: Attempt, heard: boolean): Promise<void> {
+  private async undoUpgrade(actor: Actor, attempt: Attempt, received: boolean): Promise<void> {
     const { id, number, listener, token, upgrades } = attempt;
-    const expected = this.model.undoUpgrade(id, actor.holder, number, heard ? upgrades : undefined);
-    const given = heard ? `${id}:${token}` : id;
+    const expected = this.model.undoUpgrade(id, actor.holder, number, received ? upgrades : undefined);
+    const given = received ? `${id}:${token}` : id;
     const reply = await this.upgradeOf(actor, attempt).release(given, limits(), this.entry(id, listener));
     expect(plain(reply)).toBe(expected);
   }
@@ -219,7 +219,7 @@ class Run {
     return this.lock.upgrade(`${holder}:${token}`, () => number);
   }
 
-  private heard(text: string): string {
+  private received(text: string): string {
     const message = parseMessage(text);
     if (message?.kind !== 'grant') return text;
     const { holderId, fencingToken } = message.grant;
@@ -312,11 +312,11 @@ describe('a read-write lock', { timeout: 120_000 }, () => {
 
   test('in memory obeys the model', async () => {
     const memory = new MemoryServer();
-    const heard: string[] = [];
+    const received: string[] = [];
     await obeysTheModel({
       store: new MemoryStore(memory, '', 'test'),
       listen: async (listener, on) => {
-        if (on) memory.listeners.set(channel(listener), (text) => heard.push(text));
+        if (on) memory.listeners.set(channel(listener), (text) => received.push(text));
         else memory.listeners.delete(channel(listener));
       },
       end: async (name, holder) => {
@@ -328,7 +328,7 @@ describe('a read-write lock', { timeout: 120_000 }, () => {
       },
       settled: async () => {
         await new Promise((resolve) => setImmediate(resolve));
-        return heard.splice(0);
+        return received.splice(0);
       },
     });
   });

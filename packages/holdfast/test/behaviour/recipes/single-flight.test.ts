@@ -19,7 +19,7 @@ import { FOREVER_MS, fresh } from '../../suites/backend.ts';
 import { open } from '../support/instance.ts';
 import { intercepted } from '../support/intercept.ts';
 
-const PATIENT = { ttlMs: FOREVER_MS, waitMs: FOREVER_MS, commandTimeoutMs: 30_000 };
+const LONG_TIMEOUTS = { ttlMs: FOREVER_MS, waitMs: FOREVER_MS, commandTimeoutMs: 30_000 };
 let server: RedisProcess;
 beforeAll(async () => {
   server = await startServer();
@@ -45,7 +45,7 @@ async function running(holdfast: Holdfast, options?: SingleFlightOptions) {
 }
 
 it('sends as many commands for 1,000 callers as for one, and one for a kept result', async () => {
-  await using one = intercepted(server.port, PATIENT);
+  await using one = intercepted(server.port, LONG_TIMEOUTS);
   const commands = async (name: string, callers: number) => {
     one.wire.sent.length = 0;
     await Promise.all(
@@ -59,8 +59,8 @@ it('sends as many commands for 1,000 callers as for one, and one for a kept resu
 });
 
 it('notifies every waiting process, without passing the lock along', async () => {
-  await using runner = await open(server.port, PATIENT);
-  await using follower = await open(server.port, PATIENT);
+  await using runner = await open(server.port, LONG_TIMEOUTS);
+  await using follower = await open(server.port, LONG_TIMEOUTS);
   await using spy = await open(server.port);
   const messages: string[] = [];
   const subscriber = spy.client as import('ioredis').Redis;
@@ -82,8 +82,8 @@ it('notifies every waiting process, without passing the lock along', async () =>
 });
 
 it('starts a new run for a caller that came after the end, although its process was still waiting', async () => {
-  await using runner = await open(server.port, PATIENT);
-  await using slow = intercepted(server.port, PATIENT);
+  await using runner = await open(server.port, LONG_TIMEOUTS);
+  await using slow = intercepted(server.port, LONG_TIMEOUTS);
   const { name, finish, outcome } = await running(runner.holdfast);
   const early = slow.holdfast.singleFlight(name, () => 'new');
   await queued(runner.holdfast, name);
@@ -106,8 +106,8 @@ it('starts a new run for a caller that came after the end, although its process 
 
 it('takes over from a runner that is cut off, whose callers do not wait for its function', async () => {
   await using proxy = await startProxy(server);
-  await using runner = await open(proxy.port, PATIENT);
-  await using follower = await open(server.port, PATIENT);
+  await using runner = await open(proxy.port, LONG_TIMEOUTS);
+  await using follower = await open(server.port, LONG_TIMEOUTS);
   const { name, outcome } = await running(runner.holdfast, { ttlMs: 1_000 });
   proxy.silence('both');
   expect(await follower.holdfast.singleFlight(name, () => 'taken over')).toBe('taken over');
@@ -189,7 +189,7 @@ it('returns a result that the server refuses to store, with a warning', async ()
 it.concurrent.each([{ maxOutageMs: 1_500 }, { waitMs: 1_500 }, { ttlMs: 1_500 }])(
   'returns a finished result although the server stalls before it is published (%j)',
   async (options) => {
-    await using one = intercepted(server.port, { ...PATIENT, commandTimeoutMs: FOREVER_MS });
+    await using one = intercepted(server.port, { ...LONG_TIMEOUTS, commandTimeoutMs: FOREVER_MS });
     one.holdfast.on('warning', () => {});
     let resume = () => {};
     const fn = () => {
@@ -206,7 +206,7 @@ it.concurrent.each([{ maxOutageMs: 1_500 }, { waitMs: 1_500 }, { ttlMs: 1_500 }]
 );
 
 it('reports an outage to the impatient callers only', async () => {
-  await using one = intercepted(server.port, PATIENT);
+  await using one = intercepted(server.port, LONG_TIMEOUTS);
   const resume = one.wire.pause();
   const name = fresh('flight');
   const [outage, timeout, patient] = [{ maxOutageMs: 100 }, { waitMs: 50 }, {}].map((options) =>
@@ -219,8 +219,8 @@ it('reports an outage to the impatient callers only', async () => {
 });
 
 it('finishes and publishes a run during a drain, and refuses new callers', async () => {
-  await using runner = await open(server.port, PATIENT);
-  await using follower = await open(server.port, PATIENT);
+  await using runner = await open(server.port, LONG_TIMEOUTS);
+  await using follower = await open(server.port, LONG_TIMEOUTS);
   const { name, outcome, finish } = await running(runner.holdfast);
   const result = follower.holdfast.singleFlight(name, () => 'again');
   await queued(follower.holdfast, name);
@@ -231,7 +231,7 @@ it('finishes and publishes a run during a drain, and refuses new callers', async
 });
 
 it('rejects a recursive call and bad arguments', async () => {
-  await using holdfast = Holdfast.inMemory(PATIENT);
+  await using holdfast = Holdfast.inMemory(LONG_TIMEOUTS);
   await expect(holdfast.singleFlight('job', () => holdfast.singleFlight('job', () => 1))).rejects.toThrow(
     DeadlockError,
   );
@@ -242,8 +242,8 @@ it('rejects a recursive call and bad arguments', async () => {
 });
 
 it('lets a lease holder wait during a drain although an outsider started the wait', async () => {
-  await using runner = await open(server.port, PATIENT);
-  await using follower = await open(server.port, PATIENT);
+  await using runner = await open(server.port, LONG_TIMEOUTS);
+  await using follower = await open(server.port, LONG_TIMEOUTS);
   const { holdfast } = follower;
   const { name, finish } = await running(runner.holdfast);
   const call = () => holdfast.singleFlight(name, () => 'done').catch((error) => error);
@@ -266,8 +266,8 @@ it.each([
   ['last', 'another'],
   ['last', 'its own'],
 ])('rejects only the deadlocked caller, if it came %s and %s instance runs', async (place, where) => {
-  await using runner = await open(server.port, PATIENT);
-  await using follower = await open(server.port, PATIENT);
+  await using runner = await open(server.port, LONG_TIMEOUTS);
+  await using follower = await open(server.port, LONG_TIMEOUTS);
   const { holdfast } = where === 'another' ? follower : runner;
   const [name, needed] = [fresh('flight'), fresh('needed')];
   const [started, gate] = [withResolvers<void>(), withResolvers<void>()];
@@ -289,8 +289,8 @@ it.each([
 });
 
 it('no longer counts a lease holder as waiting once it has left', async () => {
-  await using runner = await open(server.port, PATIENT);
-  await using follower = await open(server.port, PATIENT);
+  await using runner = await open(server.port, LONG_TIMEOUTS);
+  await using follower = await open(server.port, LONG_TIMEOUTS);
   const { holdfast } = follower;
   const { name, finish } = await running(runner.holdfast);
   const held = await holdfast.lock(`${name}:held`).acquire();
@@ -308,7 +308,7 @@ it('no longer counts a lease holder as waiting once it has left', async () => {
 });
 
 it('watches at most 100 callers for deadlocks', async () => {
-  await using one = intercepted(server.port, PATIENT);
+  await using one = intercepted(server.port, LONG_TIMEOUTS);
   const { name, finish } = await running(one.holdfast);
   const leases = await Promise.all(
     Array.from({ length: 101 }, () => one.holdfast.lock(fresh('held')).acquire()),

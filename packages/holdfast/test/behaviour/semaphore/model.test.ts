@@ -90,7 +90,7 @@ class Run {
 
   async step(command: Command): Promise<void> {
     await this.act(command);
-    const published = (await this.subject.settled()).map((text) => this.heard(text));
+    const published = (await this.subject.settled()).map((text) => this.received(text));
     expect(published, JSON.stringify(command)).toEqual(this.model.published.splice(0));
     const { limit, held, queue, leases } = this.model;
     const seen = await this.semaphore(false).inspect(limits());
@@ -177,7 +177,7 @@ class Run {
     expect(`${reply.status}${details}`).toBe(expected);
   }
 
-  private heard(text: string): string {
+  private received(text: string): string {
     const message = parseMessage(text);
     if (message?.kind !== 'grant') return text;
     const { holderId, fencingToken, slots } = message.grant;
@@ -277,11 +277,11 @@ describe('a semaphore', { timeout: 120_000 }, () => {
 
   test('in memory obeys the model', async () => {
     const memory = new MemoryServer();
-    const heard: string[] = [];
+    const received: string[] = [];
     await obeysTheModel({
       store: new MemoryStore(memory, '', 'test'),
       listen: async (listener, on) => {
-        if (on) memory.listeners.set(channel(listener), (text) => heard.push(text));
+        if (on) memory.listeners.set(channel(listener), (text) => received.push(text));
         else memory.listeners.delete(channel(listener));
       },
       end: async (name, holder) => {
@@ -293,7 +293,7 @@ describe('a semaphore', { timeout: 120_000 }, () => {
       },
       settled: async () => {
         await new Promise((resolve) => setImmediate(resolve));
-        return heard.splice(0);
+        return received.splice(0);
       },
     });
   });

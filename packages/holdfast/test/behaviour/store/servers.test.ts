@@ -5,7 +5,7 @@ import { suiteServer } from '../../../../testkit/src/debian-suite.ts';
 import { closedPort, type RedisProcess, startReplica, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
 import { scripts } from '../../../src/lua/generated-all.ts';
-import { heard } from '../support/events.ts';
+import { nextEvent } from '../support/events.ts';
 import { ioredis } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
 import { freshName, isFree, isHeldBy, queued } from '../support/server.ts';
@@ -116,11 +116,11 @@ describeUnconnected(({ open }) => {
       .acquire();
     try {
       await server.command('REPLICAOF', '127.0.0.1', await closedPort());
-      await heard(instance.holdfast, 'renewalUnknown');
+      await nextEvent(instance.holdfast, 'renewalUnknown');
     } finally {
       await server.command('REPLICAOF', 'NO', 'ONE');
     }
-    await heard(instance.holdfast, 'renewed');
+    await nextEvent(instance.holdfast, 'renewed');
     expect(lease.signal.aborted).toBe(false);
     expect(await isHeldBy(server, lease)).toBe(true);
   });
@@ -149,7 +149,8 @@ test('no script uses an option of PEXPIRE, which some compatible servers do not 
 const wantsAll = process.env.HOLDFAST_TEST_SERVERS?.includes('all') === true;
 test.skipIf(!wantsAll)(
   'Redis 6.0: the first call of each kind says which version is needed',
-  { tags: ['extended'] },
+  // The first run downloads the server.
+  { tags: ['extended'], timeout: 300_000 },
   async ({ skip }) => {
     const old = await suiteServer('bullseye', 'redis-server');
     if ('why' in old) return skip(old.why);

@@ -3,7 +3,10 @@ import { once } from 'node:events';
 import type { Holdfast, HoldfastEventName, HoldfastEvents } from '../../../src/index.ts';
 
 /** The next event of that name. */
-export function heard<K extends HoldfastEventName>(holdfast: Holdfast, name: K): Promise<HoldfastEvents[K]> {
+export function nextEvent<K extends HoldfastEventName>(
+  holdfast: Holdfast,
+  name: K,
+): Promise<HoldfastEvents[K]> {
   return new Promise((resolve) => {
     holdfast.on(name, function listener(event) {
       holdfast.off(name, listener);

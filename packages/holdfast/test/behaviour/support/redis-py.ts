@@ -47,9 +47,9 @@ export class RedisPy implements AsyncDisposable {
     this.#answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   }
 
-  /** @param timeoutS of the lock, 0 for none; @param patienceS how long to go on trying */
-  acquire(name: string, timeoutS: number, patienceS = 0): Promise<string> {
-    return this.#ask('acquire', name, timeoutS, patienceS);
+  /** @param timeoutS of the lock, 0 for none; @param waitS how long to go on trying */
+  acquire(name: string, timeoutS: number, waitS = 0): Promise<string> {
+    return this.#ask('acquire', name, timeoutS, waitS);
   }
 
   release(name: string): Promise<string> {

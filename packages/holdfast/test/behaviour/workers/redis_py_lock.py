@@ -9,8 +9,8 @@ client = redis.Redis(host="127.0.0.1", port=int(sys.argv[1]))
 locks = {}
 
 
-def acquire(name, timeout, patience):
-    lock = client.lock(name, timeout=float(timeout) or None, blocking_timeout=float(patience), sleep=0.01)
+def acquire(name, timeout, wait):
+    lock = client.lock(name, timeout=float(timeout) or None, blocking_timeout=float(wait), sleep=0.01)
     if not lock.acquire():
         return "busy"
     locks[name] = lock

@@ -2,11 +2,11 @@ type Listener = (text: string) => void;
 
 export class Channels {
   /** One entry for each subscription: the same listener may have several. */
-  private readonly subscribers = new Map<string, Set<{ readonly hear: Listener }>>();
+  private readonly subscribers = new Map<string, Set<{ readonly listener: Listener }>>();
 
-  subscribe(channel: string, hear: Listener): () => void {
+  subscribe(channel: string, listener: Listener): () => void {
     const subscribers = this.subscribers.get(channel) ?? new Set();
-    const subscriber = { hear };
+    const subscriber = { listener };
     this.subscribers.set(channel, subscribers.add(subscriber));
     return () => void subscribers.delete(subscriber);
   }
@@ -18,7 +18,7 @@ export class Channels {
   /** Returns the number of receivers. */
   publish(channel: string, text: string): number {
     const subscribers = [...(this.subscribers.get(channel) ?? [])];
-    for (const { hear } of subscribers) hear(text);
+    for (const { listener } of subscribers) listener(text);
     return subscribers.length;
   }
 }

@@ -19,13 +19,13 @@ import {
 } from './script-calls.ts';
 import { modelSide, realSides, type Said, type Side } from './sides.ts';
 
-const HEARD = CHANNELS.slice(0, 2);
+const SUBSCRIBED = CHANNELS.slice(0, 2);
 
 let server: RedisProcess;
 let real: Awaited<ReturnType<typeof realSides>>;
 beforeAll(async () => {
   server = await startServer();
-  real = await realSides(server, HEARD);
+  real = await realSides(server, SUBSCRIBED);
 });
 afterAll(async () => {
   real.close();
@@ -56,8 +56,8 @@ async function outcome(side: Side, { body, keys, args }: ScriptCall) {
       : said === null
         ? null
         : times.hide(String(said));
-  const heard = (await side.heard()).map((text) => times.hide(text));
-  return { reply: hide(reply), heard, order: times.inOrder() };
+  const received = (await side.received()).map((text) => times.hide(text));
+  return { reply: hide(reply), received, order: times.inOrder() };
 }
 
 async function stamp(side: Side): Promise<string> {
@@ -66,14 +66,14 @@ async function stamp(side: Side): Promise<string> {
 }
 
 /** Records each holder's token and ticket, from replies and messages. */
-function learn(memory: Memory, { holder, args }: ScriptCall, reply: Said, heard: readonly string[]): void {
+function learn(memory: Memory, { holder, args }: ScriptCall, reply: Said, received: readonly string[]): void {
   const words = [reply].flat().map(String);
   const time = words.find((word) => /^<\d+>$/.test(word));
   if (time !== undefined && /^(granted|yours)$/.test(words[0] ?? '')) memory.tokens.set(holder, time);
   if (time !== undefined && words[0] === 'queued') memory.tickets.set(holder, time);
   // A quorum node's vote lists the accepted slots. The token is the proposed one.
   if (words[0] === 'voted' && words[3] !== '') memory.tokens.set(holder, args[2] ?? '');
-  for (const text of [...words, ...heard]) {
+  for (const text of [...words, ...received]) {
     const [, who, token] = /^(hf1-\S+) (<\d+>) /.exec(text) ?? [];
     if (who !== undefined && token !== undefined) memory.tokens.set(who, token);
   }
@@ -98,7 +98,7 @@ describe('the model replies like a real server', { timeout: 300_000 }, () => {
   ])('to the scripts of %s', async (_, calls) => {
     const steps = fc.array(fc.tuple(fc.constantFrom(...calls), choice), { minLength: 20, maxLength: 60 });
     const property = fc.asyncProperty(steps, async (sequence) => {
-      const [model, server] = [modelSide(HEARD), await real.side()];
+      const [model, server] = [modelSide(SUBSCRIBED), await real.side()];
       const memory = new Memory();
       for (const [make, chosen] of sequence) {
         memory.stamp = await stamp(model);
@@ -106,7 +106,7 @@ describe('the model replies like a real server', { timeout: 300_000 }, () => {
         const call = make(chosen, memory);
         const expected = await outcome(server, call);
         expect(await outcome(model, call), call.args.join(', ')).toEqual(expected);
-        learn(memory, call, expected.reply, expected.heard);
+        learn(memory, call, expected.reply, expected.received);
       }
     });
     await fc.assert(property, { numRuns: 100 });

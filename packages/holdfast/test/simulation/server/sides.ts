@@ -13,7 +13,7 @@ export interface Side {
   readonly times: Times;
   call(...command: string[]): Promise<Said>;
   /** The messages received since the last call. */
-  heard(): Promise<string[]>;
+  received(): Promise<string[]>;
 }
 
 function said(name: string, reply: unknown): Said {
@@ -40,7 +40,7 @@ export function modelSide(channels: readonly string[]): Side {
   return {
     times: new Times(),
     call: async (...command) => said(command[0] ?? '', ask(...command)),
-    heard: async () => texts.splice(0),
+    received: async () => texts.splice(0),
   };
 }
 
@@ -55,7 +55,7 @@ export async function realSides(server: RedisProcess, channels: readonly string[
     return {
       times: new Times(),
       call: async (...command) => said(command[0] ?? '', (await server.pipeline([command]))[0]),
-      heard: async () => {
+      received: async () => {
         // Its reply arrives after all earlier messages.
         await subscriber.ping();
         return texts.splice(0);

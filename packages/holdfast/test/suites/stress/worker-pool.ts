@@ -111,7 +111,7 @@ export class WorkerPool implements AsyncDisposable {
     this.#workers[index] = worker;
     this.#ready[index] = worker
       .waitFor((message) => message === 'ready', START_MS)
-      .then(() => void this.#hear(worker, index));
+      .then(() => void this.#listen(worker, index));
   }
 
   #contend({ ended }: Round, index: number, task: Task): Promise<void> {
@@ -128,7 +128,7 @@ export class WorkerPool implements AsyncDisposable {
     });
   }
 
-  async #hear(worker: Worker, index: number): Promise<void> {
+  async #listen(worker: Worker, index: number): Promise<void> {
     for await (const message of worker.messages as AsyncIterable<Entry | { readonly done: number }>) {
       if (message.done === undefined) this.#shown(worker, index, message);
       else this.#rounds.get(message.done)?.ended[index]?.();
