@@ -89,7 +89,7 @@ function testsWith(start: () => Promise<Foreign>, whyUnavailable?: () => Promise
   beforeAll(async () => {
     unavailable = await whyUnavailable?.();
     if (unavailable === undefined) foreign = await start();
-  });
+  }, 300_000); // The first run may download Python.
   beforeEach(({ skip }) => skip(unavailable !== undefined, unavailable));
   afterAll(async () => {
     await foreign?.end();
