@@ -29,11 +29,14 @@ function explained({ settings, session, details, obstacles, signal }: Request, e
 /** Adds a hint to the error: to a short wait, a healthy server that is far away looks like a dead one. */
 export function explainShortWait(
   error: unknown,
-  { waitMs, maxOutageMs }: LeaseSettings,
+  { waitMs, ttlMs, maxOutageMs }: LeaseSettings,
   commandTimeoutMs: number,
 ): void {
   if (waitMs === 0 || waitMs >= Math.min(commandTimeoutMs, maxOutageMs) || !isUnanswered(error)) return;
-  const message = `${error.message} If the server is up, waitMs (${waitMs} ms) was shorter than one round trip: raise it, or use 0 to try once`;
+  // Grants that expire in transit end in the same error.
+  const ttl = ttlMs < waitMs ? `ttlMs (${ttlMs} ms) or ` : '';
+  const remedy = ttl === '' ? 'raise it, or use 0 to try once' : 'raise it';
+  const message = `${error.message} If the server is up, ${ttl}waitMs (${waitMs} ms) was shorter than one round trip: ${remedy}`;
   Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
 }
 
