@@ -27,6 +27,8 @@ function takeToken(): string {
 }
 
 const token = takeToken();
+// Opening a URL that differs only in its token, as after a restart of `holdfast ui`, does not load the page again.
+window.addEventListener('hashchange', () => location.hash.startsWith('#token=') && location.reload());
 const base = location.pathname.replace(/\/$/, '');
 const headers = { 'x-holdfast-token': token };
 

@@ -75,6 +75,19 @@ describe.skipIf(!hasBrowser('the mounted dashboard'))('in a browser', () => {
     expect((await setup.holdfast.inspect(name)).state).toBe('free');
   });
 
+  test('accepts a URL with a new token in a tab that is already open', async () => {
+    await using setup = await startRedis();
+    const ui = dashboard(setup.redis, { token: TOKEN, tokenFor: 'everything' });
+    onTestFinished(() => ui.close());
+    using site = await serve(ui.handler);
+    await using tab = await browser.newPage();
+    await tab.goto(`${site.url}/#token=outdated`);
+    await tab.getByText('missing or invalid token').waitFor();
+    await tab.goto(`${site.url}/#token=${TOKEN}`);
+    await tab.locator('[data-state=live]').waitFor();
+    expect(tab.url()).not.toContain('token');
+  });
+
   test('stops showing "live" when its connection goes silent, and recovers', async () => {
     await using setup = await startRedis();
     const ui = dashboard(setup.redis);
