@@ -214,8 +214,11 @@ describe.each([1, 3])('during a rollout on %i servers', (serverCount) => {
   ] as const)('extends and releases a redlock by its value (%#)', async ([from, to]) => {
     await using world = await newWorld(serverCount);
     const { value, expiration } = await new from.redlock.default(world.clients).acquire(['a'], UNIT_MS);
+    // The slowest server's vote could otherwise follow a release that the acquiring library knows nothing of.
+    await world.idle();
     const lock = new to.redlock.Lock(new to.redlock.default(world.clients), ['a'], value, [], expiration);
     await (await lock.extend(UNIT_MS)).release();
-    await eventually(async () => (await world.redis.exists('a')) === 0);
+    await world.idle();
+    expect(await world.keys()).not.toContain('a');
   });
 });
