@@ -17,6 +17,8 @@ import type { Servers } from './servers.ts';
 const ROUND_TRIPS_TO_UNDO = 3;
 /** If requests time out this often although the servers reply in between, every round trip takes longer than the core allows. */
 const MAX_TIMEOUTS = 5;
+/** A request that has used this share of the command timeout may have been cut short by it. */
+const NEAR_TIMEOUT = 0.9;
 const DEFAULT_RULES = checkLockOptions(undefined);
 
 /** Like `holdfast.lock(name)`, without the limits on the name. */
@@ -72,8 +74,11 @@ export class LeaseHandle implements Handle {
         // The core also reports contention when it discards a grant that expired in transit. A longer lease survives the trip.
         const wasSlow = queueMs === 0 && tookMs >= leaseMs / 2;
         if (wasSlow) leaseMs = ttlMs + Math.ceil(3 * tookMs);
+        // Over a quorum, it also does when the time runs out between two votes, such as before it has tried a free permit.
+        const wasCutShort = queueMs === 0 && tookMs >= this.session.commandTimeoutMs * NEAR_TIMEOUT;
         if (!(error instanceof AcquireTimeoutError || error instanceof LeaseLostError))
           await this.outlast(error, ++timeouts);
+        else if (wasCutShort && ++timeouts <= MAX_TIMEOUTS) await this.awaitServers(error);
         else if (queueMs === 0 && !wasSlow) throw new Refused(0, { cause: error });
         await Promise.all(this.targets.map((target) => this.session.pendingRelease(target)));
       }
@@ -177,13 +182,18 @@ export class LeaseHandle implements Handle {
       });
       throw new Unavailable(errors, holdfastErrorOf(error, this.targets[0]));
     }
+    await this.awaitServers(error);
+  }
+
+  /** Resolves when the servers reply again and have undone the last request. */
+  private async awaitServers(cause: unknown): Promise<void> {
     // A script with the lock's key reaches the same Cluster node, and waits for CLIENT PAUSE WRITE.
     const probe = { script: 'return 1', keys: this.targets.slice(0, 1).map(({ key }) => key), args: [] };
     for (let i = 0; i < ROUND_TRIPS_TO_UNDO; i++)
       await this.servers
         .onMajority((connection) => connection.run(probe))
         .catch(({ errors }: Unavailable) => {
-          throw new Unavailable(errors, error);
+          throw new Unavailable(errors, cause);
         });
   }
 }

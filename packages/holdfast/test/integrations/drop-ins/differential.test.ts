@@ -1,4 +1,5 @@
 /** Runs the same calls on each original library and on our entry. differences.test.ts has what may differ. */
+import { setTimeout } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { observe, PROGRAMS, seeded, UNIT_MS } from './programs.ts';
@@ -150,6 +151,21 @@ describe('a slow server', () => {
     const redlock = new OURS.redlock.default(world.clients, { retryCount: 0 });
     await duringStall(world, 15_000, () => redlock.acquire(['a'], 1_000));
     expect(await world.redis.pttl('a')).toBeLessThan(15_000);
+  });
+
+  // Over a quorum, a caller that has picked a taken permit needs a second round trip for a free one.
+  test.concurrent('a stall in the search for a free permit is not reported as taken', EXTENDED, async () => {
+    await using world = await newWorld(3);
+    const options = { lockTimeout: UNIT_MS, refreshInterval: 0, acquireAttemptsLimit: 1 };
+    const permits = (count: number) =>
+      new OURS.semaphore.RedlockMultiSemaphore(world.clients, 'a', 100, count, options);
+    await permits(99).acquire();
+    await world.idle();
+    world.delayReplies(2_000);
+    const recovered = setTimeout(3_000).then(() => world.delayReplies(0));
+    expect(await permits(1).tryAcquire()).toBe(true);
+    await recovered;
+    expect(await permits(1).tryAcquire()).toBe(false);
   });
 
   test('a grant that expires in transit is not reported as taken', async () => {
