@@ -63,9 +63,9 @@ describe.each(Object.entries(PROGRAMS))('%s', (_, program) => {
 
   const seeds = (first: number, length: number) => Array.from({ length }, (_, i) => first + i);
   const title = 'has the same results, errors, events and keys: seed %i';
-  test.concurrent.for(seeds(1, 2))(title, (seed) => compare(seed, 1));
-  test.concurrent.for(seeds(100, 20))(title, EXTENDED, (seed) => compare(seed, 1));
-  test.concurrent.for(seeds(200, 8))('on three servers: seed %i', EXTENDED, (seed) => compare(seed, 3));
+  test.for(seeds(1, 2))(title, (seed) => compare(seed, 1));
+  test.for(seeds(100, 20))(title, EXTENDED, (seed) => compare(seed, 1));
+  test.for(seeds(200, 8))('on three servers: seed %i', EXTENDED, (seed) => compare(seed, 3));
 });
 
 /** Sets up one call of every kind, each of which should succeed. */
