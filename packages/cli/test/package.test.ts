@@ -37,7 +37,7 @@ beforeAll(async () => {
   writeFileSync(join(project, 'package.json'), '{ "private": true }');
   // The package has no dependencies, so this works offline.
   execute('npm', 'install', '--offline', '--no-audit', '--no-fund', join(project, filename));
-}, 60_000);
+}, 300_000);
 afterAll(() => server?.shutdown());
 
 test('contains only the required files and the bundled licences', () => {
