@@ -24,13 +24,13 @@ The benchmark starts its own servers on free ports of 127.0.0.1.`;
 const collect = (value: string, all: readonly string[]): string[] => [...all, value];
 
 const program = new Command('bench')
-  .description('Compare Holdfast with other libraries and the bare commands. Takes about seven minutes.')
+  .description('Compare Holdfast with other libraries and the bare commands. Takes about 15 minutes.')
   .addOption(
     new Option('--only <part>', 'run only this part (repeatable; see --list)')
       .argParser(collect)
       .default([] as string[], 'the parts in docs/benchmarks.md'),
   )
-  .option('--all', 'also run the other parts (about half an hour)')
+  .option('--all', 'also run the other parts (over half an hour)')
   .option('--quick', 'run a smoke test; its figures are not meaningful')
   .option('--json', 'print the results as JSON')
   .option('--save', 'save the results in packages/bench/results and update docs/benchmarks.md')

@@ -16,22 +16,22 @@ const HERE = fileURLToPath(new URL('../../', import.meta.url));
 const CLIENTS = ['ioredis', 'redis', '@redis/client', 'iovalkey', '@valkey/valkey-glide'];
 const WITHIN_MS = 20_000;
 
-async function startMs(script: string): Promise<number> {
-  const startedAt = performance.now();
-  await run(process.execPath, ['--input-type=module', '-e', script], { cwd: HERE, timeout: WITHIN_MS });
-  return performance.now() - startedAt;
+/** Timed inside a new process, since its start-up varies by more than most imports take. */
+async function timeImport(name: string): Promise<number> {
+  const script = `const from = performance.now(); await import('${name}'); console.log(String(performance.now() - from)); process.exit()`;
+  const options = { cwd: HERE, timeout: WITHIN_MS };
+  return Number((await run(process.execPath, ['--input-type=module', '-e', script], options)).stdout);
 }
 
-/** Relative to an empty program, in interleaved rounds. A package that fails to load yields its error message. */
+/** The median of interleaved rounds. A package that fails to load yields its error message. */
 async function importMs(packages: readonly string[], rounds: number): Promise<(number | string)[]> {
   const measured = packages.map((): number[] => []);
   const failed: (string | undefined)[] = [];
   for (let round = 0; round < rounds; round++) {
-    const empty = await startMs('');
     for (const [i, name] of packages.entries()) {
       if (failed[i] !== undefined) continue;
-      const ms = await startMs(`await import('${name}'); process.exit()`).catch(messageOf);
-      if (typeof ms === 'number') measured[i]?.push(ms - empty);
+      const ms = await timeImport(name).catch(messageOf);
+      if (typeof ms === 'number') measured[i]?.push(ms);
       else failed[i] = ms.slice(0, 100);
     }
   }
@@ -94,7 +94,7 @@ const tableOf = (rows: Row[]): Table => ({
   id: 'weight',
   title: 'Import time and size',
   columns: [
-    { id: 'importMs', label: 'import, ms over an empty program', digits: 1, better: 'less' },
+    { id: 'importMs', label: 'import, ms', digits: 1, better: 'less' },
     { id: 'kb', label: 'kB, minified + gzip', digits: 1, better: 'less' },
   ],
   rows,

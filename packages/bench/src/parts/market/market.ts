@@ -32,7 +32,7 @@ export interface Report {
   readonly cpuUs: number;
 }
 
-/** V8 needs about 3,000 deals per process to compile the path. Until then, the compiler uses most of the CPU time. */
+/** V8 keeps optimising for thousands of deals per process, so every library warms up for the same number of deals. */
 const FULL = { perRole: 5, warmUpDeals: 30_000, rounds: 5, runMs: 600 };
 const QUICK = { perRole: 1, warmUpDeals: 10, rounds: 1, runMs: 100 };
 const TARGETS: Readonly<Record<Network, number>> = { loopback: 0.9, lan: 1 };
