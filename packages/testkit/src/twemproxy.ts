@@ -24,9 +24,11 @@ export async function startTwemproxy(servers: readonly { readonly port: number }
   const config = join(folder, 'pool.yml');
   const shards = servers.map((server, i) => `   - 127.0.0.1:${server.port}:1 shard${i}\n`).join('');
   writeFileSync(config, `pool:\n  listen: 127.0.0.1:${port}\n  redis: true\n  servers:\n${shards}`);
+  // Only root can write to Debian's default paths.
+  const files = ['-o', join(folder, 'log'), '-p', join(folder, 'pid')];
   const { command, args } = dyingWithParent({
     command: findBinary() ?? 'nutcracker',
-    args: ['-a', '127.0.0.1', '-s', String(statsPort), '-c', config],
+    args: ['-a', '127.0.0.1', '-s', String(statsPort), '-c', config, ...files],
   });
   const child = spawn(command, args, { stdio: 'ignore' });
   track(child);
