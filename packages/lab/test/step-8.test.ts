@@ -18,13 +18,3 @@ test.each(holdfastStep.scenarios)('$name: no failing interleaving', async (scena
   expect(found).toMatchObject({ bad: 0, complete: scenario.maxOrders === undefined });
   expect(found.orders).toBeGreaterThan(5);
 });
-
-test('a free lock that was held before takes the fast path, one turn per command', async () => {
-  const scenario = holdfastStep.scenarios.find(({ name }) => name.includes('fast path'));
-  if (scenario === undefined) throw new Error('there is no such scenario');
-  const look = { ...scenario, verdict: () => 'look' };
-  const { shortest } = await explore(look, lab.own, { maxOrders: 1, seed: 1 });
-  const said = shortest?.lines.map(({ what }) => what) ?? [];
-  expect(said).toContain('acquire: SET');
-  expect(said).toContain('acquire: ZADD');
-});

@@ -7,7 +7,7 @@ const common = {
   role: 'holdfast',
   package: 'holdfast',
   on: ['ioredis5'],
-  commands: { set: 1, zadd: 1, evalsha: 1 },
+  commands: { evalsha: 1 },
 } as const;
 
 /** For comparison with redlock, which renews only in `using`. */

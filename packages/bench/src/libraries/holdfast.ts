@@ -40,7 +40,7 @@ const about = {
   role: 'holdfast',
   package: 'holdfast',
   on: ['ioredis5', 'ioredis6', 'node-redis'],
-  commands: { set: 1, zadd: 1, evalsha: 1 },
+  commands: { evalsha: 1 },
 } as const;
 
 export const holdfast: Contender = {

@@ -139,7 +139,7 @@ function randomName(): string {
   return `holdfast-doctor:${randomBytes(8).toString('hex')}`;
 }
 
-/** A repeated acquire takes the fast path, which uses other commands. */
+/** A repeated acquire finds a fence, and uses other commands. */
 async function acquireTwice(participant: Participant): Promise<void> {
   for (let i = 0; i < 2; i++) {
     const lease = await acquireFree(participant.session.holdfast, participant.ownName);

@@ -33,8 +33,8 @@ export function arrival({ leases }: Evidence): Violation[] {
 const NEVER = Number.POSITIVE_INFINITY;
 
 /**
- * During a failover, two masters may grant leases for a while, and neither knows the tokens of the other. A token may be this much behind
- * the server's clock (`PROMPT_MS` in the library's fast path, plus drift). So tokens that are reversed by less than this can be
+ * During a failover, two masters may grant leases for a while, and neither knows the tokens of the other. A token of version 1.0 may be this
+ * much behind the server's clock. So tokens that are reversed by less than this can be
  * explained by a fault that loses data.
  */
 const TWO_MASTERS_MS = 55;

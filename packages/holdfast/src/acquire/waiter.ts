@@ -370,7 +370,7 @@ export class Waiter {
       serverUs: reply.serverUs,
       drops: session.store.drops,
     });
-    // Once may be chance, because the two commands of the fast path are not atomic.
+    // Once may be chance, because version 1.0 sets the lock and raises the fence in two steps.
     if (reply.keyCollision && this.seen?.position.keyCollision) session.warnOfKeyCollision(target);
     this.seen = { position: reply, at: sentAt, epoch };
     if (this.joined) this.offer = undefined;

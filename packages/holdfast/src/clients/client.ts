@@ -59,7 +59,7 @@ export interface Client {
   send(command: Command): Promise<unknown>;
   /**
    * Optional: sends two commands on one connection, the second right after the first. An adapter omits it if its client may change
-   * their order; Holdfast then acquires a free lock by a script.
+   * their order; `minReplicas` is then refused.
    */
   sendPair?(first: Command, second: Command): [Promise<unknown>, Promise<unknown>];
   /** Optional, in a cluster: the address of the node that has this key. Without it, the text of a script is sent once for each slot. */

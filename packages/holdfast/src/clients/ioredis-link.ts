@@ -10,7 +10,7 @@ export interface IoredisConnection extends Emitter {
   unsubscribe(...channels: string[]): Promise<unknown>;
   ssubscribe(...channels: string[]): Promise<unknown>;
   sunsubscribe(...channels: string[]): Promise<unknown>;
-  readonly stream?: { unref?(): unknown; cork?(): void; uncork?(): void } | undefined;
+  readonly stream?: { unref?(): unknown } | undefined;
   /** Version 4 has a timer for cached scripts, which would keep the process alive. This stops it. */
   clearAddedScriptHashesCleanInterval?(): void;
 }

@@ -1,4 +1,4 @@
-import type { Client } from './client.ts';
+import type { Client, Command } from './client.ts';
 import { wireArguments } from './client.ts';
 import { checkedPrefix } from './client-error.ts';
 import { type Emitter, watchDrops } from './drops.ts';
@@ -31,6 +31,8 @@ export interface IoredisOptions {
 export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
   const keyPrefix = checkedPrefix(client.options.keyPrefix); // may throw, so it comes before the listeners
   const drops = watchDrops(client);
+  const send = (command: Command) =>
+    callIoredis(client, client.options, command.name, wireArguments(command));
   return {
     kind,
     keyPrefix,
@@ -42,20 +44,8 @@ export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
     get drops() {
       return drops.count();
     },
-    send: (command) => callIoredis(client, client.options, command.name, wireArguments(command)),
-    sendPair(first, second) {
-      const { stream, options } = client;
-      // ioredis writes each command separately. Two writes would wake the server, and then this process, twice.
-      stream?.cork?.();
-      try {
-        return [
-          callIoredis(client, options, first.name, wireArguments(first)),
-          callIoredis(client, options, second.name, wireArguments(second)),
-        ];
-      } finally {
-        stream?.uncork?.();
-      }
-    },
+    send,
+    sendPair: (first, second) => [send(first), send(second)],
     deadConnectionRemedy: () => (client.status === 'ready' ? remedyFor(client) : undefined),
     async openSubscriber(events) {
       const open = openIoredisLink((override) => client.duplicate(override));

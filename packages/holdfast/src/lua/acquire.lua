@@ -9,8 +9,7 @@
 -- ARGV[3] member        the waiter's queue entry; '' = does not wait
 -- ARGV[4] ticket        its queue position; '' = the tail; 'new' = the tail, and the lock is probably free
 -- ARGV[5] queueTtlMs
--- ARGV[6] stamp         optional; the fast path may have set the lock with this token, which does not count
--- Returns {'granted' or 'yours', token, leaseMs} or {'busy', remainingMs, foreign}
+-- Returns the token if it has granted the lock; otherwise {'yours', token, leaseMs}, {'busy', remainingMs, foreign}
 -- or {'queued', remainingMs, foreign, ticket, rank, isNew, nowUs}; large numbers are strings. foreign: '1' if another library holds it, '2' if the
 -- holder uses another prefix, so that its release serves a different queue
 local time = redis.call('time')
@@ -18,13 +17,14 @@ local now = time[1] .. string.sub('00000' .. time[2], -6)
 local ticket = ARGV[4]
 if ticket == 'new' then
   -- Without a holder or a queue, the time is the token, provided that it creates or raises the fence.
-  local found = redis.call('exists', KEYS[1], KEYS[2], KEYS[3])
+  -- EXISTS counts a key as often as it is named, so 3 means that only the fence exists.
+  local found = redis.call('exists', KEYS[1], KEYS[3], KEYS[2], KEYS[2], KEYS[2])
   local raised = found == 0 and redis.call('zadd', KEYS[2], 'gt', now, 'alone')
-    or found == 1 and redis.call('exists', KEYS[2]) == 1 and redis.call('zadd', KEYS[2], 'xx', 'gt', 'ch', now, 'alone')
+    or found == 3 and redis.call('zadd', KEYS[2], 'xx', 'gt', 'ch', now, 'alone')
   if raised == 1 then
     redis.call('pexpire', KEYS[2], '1200000')
     redis.call('set', KEYS[1], ARGV[1] .. ':' .. now, 'px', ARGV[2])
-    return { 'granted', now, ARGV[2] }
+    return now
   end
   ticket = ''
 end
@@ -37,13 +37,14 @@ if waits then markAlive(KEYS[4], ARGV[3]) end
 
 -- The confirmation of an offer, a missed grant, or a duplicate request. A delayed duplicate may arrive while the caller holds the lock, so this
 -- neither replaces nor shortens the lease.
-if mine and string.sub(value, #ARGV[1] + 2) ~= ARGV[6] then
+if mine then
   if waits then redis.call('zrem', KEYS[3], ARGV[3]) end
   redis.call('pexpire', KEYS[1], string.format('%.0f', math.max(ARGV[2], redis.call('pttl', KEYS[1]))))
-  return { waits and 'yours' or 'granted', string.sub(value, #ARGV[1] + 2), ARGV[2] }
+  local token = string.sub(value, #ARGV[1] + 2)
+  return waits and { 'yours', token, ARGV[2] } or token
 end
 
-if not value or mine then
+if not value then
   --! fence
   local served = 'empty'
   if redis.call('exists', KEYS[3]) == 1 then
@@ -51,7 +52,6 @@ if not value or mine then
     --! hand-off
     if waits and ticket ~= '' then redis.call('zadd', KEYS[3], 'nx', ticket, ARGV[3]) end
     served = handOff(nil, now, ARGV[1])
-    if served == 'more' then redis.call('del', KEYS[1]) end
   end
   if served ~= 'given' and served ~= 'more' then
     if served == 'mute' and waits then redis.call('zrem', KEYS[3], ARGV[3]) end
@@ -60,7 +60,7 @@ if not value or mine then
     -- The lock is written last, so that a script that the server refuses half-way (memory, permissions) leaves nobody holding it.
     keepToken(token, served == 'empty' and 'alone' or 'queued', member)
     redis.call('set', KEYS[1], ARGV[1] .. ':' .. token, 'px', ARGV[2])
-    return { 'granted', token, ARGV[2] }
+    return token
   end
 end
 

@@ -1,4 +1,4 @@
--- The two plain commands that take a free lock (see store/redis/fast-path.ts), for calls that are batched with others.
+-- The short form of vote.lua for a free lock whose fence exists. Unless both commands succeed or another holder is found, vote.lua decides.
 -- KEYS[1] lock
 -- KEYS[2] fence
 -- ARGV[1] value   holderId:stamp

@@ -59,7 +59,7 @@ if not value or mine then
   end
   if waits then redis.call('zrem', KEYS[3], ARGV[4]) end
   keepToken(ARGV[3], redis.call('exists', KEYS[3]) == 1 and 'queued' or 'alone', member)
-  -- Two days: longer than any lease and the half day for which a client trusts that the fence is there (see fast-path.ts).
+  -- Two days: longer than any lease and the time for which a client trusts that the fence is there (see known-fences.ts).
   redis.call('pexpire', KEYS[2], '172800000')
   redis.call('set', KEYS[1], ARGV[1] .. ':' .. ARGV[3], 'px', ARGV[2])
   return { 'yes', now, value == ARGV[1] .. ':0' and '1' or '0' }

@@ -7,6 +7,7 @@ import { keySlot } from '../protocol/hash-slot.ts';
 import { readWriteKeys, semaphoreKeys } from '../protocol/keys.ts';
 import { entryKind } from '../protocol/wire-format.ts';
 import { Batchable } from './redis/batcher.ts';
+import { KnownFences } from './redis/known-fences.ts';
 import type { TableServer } from './redis/lease-table.ts';
 import { RedisLock } from './redis/redis-lock.ts';
 import { RedisLocks } from './redis/redis-locks.ts';
@@ -43,8 +44,11 @@ export class CompleteStore extends RedisStore {
     channelOf: this.channelOf,
   };
 
+  private readonly fences: KnownFences;
+
   constructor(options: RedisStoreOptions) {
     super(options, BATCHABLE);
+    this.fences = new KnownFences(options.clock, !options.client.cluster);
   }
 
   /** Not possible for locks in different slots of a Cluster, behind a sharding proxy, and with `minReplicas`, where each lock needs its own WAIT. */
@@ -60,7 +64,7 @@ export class CompleteStore extends RedisStore {
 
   /** This server as one node of a quorum. */
   voter(name: string): RedisVoter {
-    return new RedisVoter(this.lockOf(name, true));
+    return new RedisVoter(this.lockOf(name, true), this.fences);
   }
 
   slots(name: string): RedisSlots {

@@ -150,7 +150,8 @@ test('a grant whose reply was lost in an outage does not stay for its minHoldMs'
     throw new Error('Connection is closed.');
   };
   await expect(one.holdfast.lock(name).tryAcquire()).rejects.toMatchObject({ name: 'ConnectionError' });
-  expect(await delivered).toContain('granted');
+  const token = await delivered;
+  expect(await server.command('GET', name)).toContain(`:${token}`);
   // The outage outlasts the first attempt to undo it.
   await pass(200);
   one.wire.forward = one.wire.deliver;

@@ -36,12 +36,12 @@ describe.each(['voter', 'slots'] as const)('%s', (kind) => {
   });
 });
 
-it('a fast-path vote is not repaired once its lease has been renewed', async () => {
+it('a vote by take.lua is not repaired once its lease has been renewed', async () => {
   using opened = openStore(nodes.server(0).port);
   const name = freshName();
   const node = opened.store.voter(name);
   // The node has no fence, so take.lua sets the key but does not vote yes.
-  node.lock.fastPath.knows(name);
+  node.fences.add(name);
   const plain = { ...ballot('holder', 200), plain: true };
   // Loads the scripts.
   await node.lock.renew(plain.value, 1, limits());

@@ -44,7 +44,7 @@ async function tryAndWrite(actor: ExploredActor): Promise<string> {
   return String(written);
 }
 
-/** Locks the same name twice. The second time, Holdfast uses two plain commands instead of a script. */
+/** Locks the same name twice. The second time, its fence exists. */
 async function lockTwice(actor: ExploredActor): Promise<void> {
   const own = holdfastOf(actor);
   for (let round = 0; round < 2; round++) {
@@ -118,7 +118,7 @@ export const holdfastStep: Step = {
   id: '8',
   name: 'Holdfast',
   about:
-    'Holdfast itself, under every interleaving of its commands and messages. Each operation is one atomic script, and a release hands the lock to the next waiter. Only the fast path, for a free lock that was held before, uses two plain commands.',
+    'Holdfast itself, under every interleaving of its commands and messages. Each operation is one atomic script, and a release hands the lock to the next waiter.',
   scenarios: [
     {
       ...common,
@@ -155,16 +155,15 @@ export const holdfastStep: Step = {
     },
     {
       ...common,
-      name: 'the two-command fast path',
-      about:
-        'A and B each acquire and release the lock twice. The other client may run between the two commands.',
+      name: 'the same lock twice',
+      about: 'A and B each acquire and release the lock twice. The fencing tokens must increase.',
       actors: { A: lockTwice, B: lockTwice },
       shows: ['lock', 'granted'],
       verdict: async (end) => end.overlap ?? (await tokensGoBack(end)),
     },
     {
       ...common,
-      name: 'the lease expires between the two commands',
+      name: 'the same lock twice, and a lease expires',
       about:
         'As above, but a lease may expire at any point. The later grant must have the higher fencing token.',
       actors: { A: lockTwice, B: tryAndWrite },

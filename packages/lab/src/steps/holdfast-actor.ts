@@ -31,11 +31,6 @@ function clientOf(actor: ExploredActor, doing: () => string): Client {
       ASIDE.has(command.name)
         ? actor.sendUnscheduled(...wire(command))
         : actor.sendAs(`${doing()} script`, ...wire(command)),
-    // Use two turns, so that others can act in between. On a real connection, the two commands are one write, but not one atomic step.
-    sendPair: (first, second) => {
-      const taken = actor.sendAs(`${doing()}: ${first.name}`, ...wire(first));
-      return [taken, taken.then(() => actor.sendAs(`${doing()}: ${second.name}`, ...wire(second)))];
-    },
     openSubscriber: async (events) => ({
       subscribe: (channel) => actor.listen(channel, (text) => events.message(channel, text)),
       unsubscribe: async () => {},

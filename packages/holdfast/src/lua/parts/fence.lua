@@ -1,5 +1,5 @@
 -- The fencing token is max(last + 1, microseconds since the epoch). The fence key stores the last token as the score of its only member. If that
--- member is 'alone', nobody waits, and a plain ZADD may raise it (see store/redis/fast-path.ts). If it is 'queued', somebody may wait.
+-- member is 'alone', nobody waits, and a plain ZADD may raise it, as take.lua and version 1.0 do. If it is 'queued', somebody may wait.
 -- The key expires 20 minutes after the last grant by a script, so it does no harm if the clock is set back by less than that.
 local function lastToken()
   local fence = redis.call('zrange', KEYS[2], '0', '0', 'withscores')

@@ -78,8 +78,6 @@ export interface ScriptCall {
   readonly script: Script;
   readonly keys: readonly string[];
   readonly args: readonly string[];
-  /** Builds two plain commands that replace the script unless the call is batched. */
-  readonly asPair?: (call: ScriptCall) => [Command, Command];
 }
 
 interface Waiting {
@@ -113,7 +111,7 @@ export class Batcher {
     const resolve = (value: unknown) => {
       this.inFlight--;
       this.replies++;
-      if (isQueued(value)) reply.reject(openTransaction());
+      if (value === QUEUED) reply.reject(openTransaction());
       else reply.resolve(value);
     };
     const reject = (error: unknown) => {
@@ -123,10 +121,9 @@ export class Batcher {
     };
     const { client } = this;
     try {
-      if (!('script' in call)) client.send(call).then(resolve, reject);
-      else if (call.asPair && client.sendPair)
-        whenBoth(client.sendPair(...call.asPair(call)), resolve, reject);
-      else client.send(bySha(call.script.sha, call.keys, call.args)).then(resolve, reject);
+      client
+        .send('script' in call ? bySha(call.script.sha, call.keys, call.args) : call)
+        .then(resolve, reject);
     } catch (error) {
       reject(error);
     }
@@ -235,38 +232,7 @@ function haveOneName(calls: readonly Waiting[]): boolean {
  * The server replies to a command with QUEUED if the program has opened a MULTI on its client. The command then runs with the program's EXEC, together
  * with the command that takes it back.
  */
-function isQueued(reply: unknown): boolean {
-  return reply === 'QUEUED' || (Array.isArray(reply) && reply[0] === 'QUEUED');
-}
-
-/** Like `Promise.all` for two promises, but makes two promises fewer. It runs for each free lock. */
-function whenBoth(
-  [first, second]: [Promise<unknown>, Promise<unknown>],
-  resolve: (replies: unknown) => void,
-  reject: (error: unknown) => void,
-): void {
-  const replies: unknown[] = [undefined, undefined];
-  let left = 2;
-  let failure: unknown;
-  const settled = () => {
-    left--;
-    if (left > 0) return;
-    if (failure === undefined) resolve(replies);
-    else reject(failure);
-  };
-  const failed = (error: unknown) => {
-    failure ??= error;
-    settled();
-  };
-  first.then((before) => {
-    replies[0] = before;
-    settled();
-  }, failed);
-  second.then((raised) => {
-    replies[1] = raised;
-    settled();
-  }, failed);
-}
+const QUEUED = 'QUEUED';
 
 function openTransaction(): Error {
   return new Error('QUEUED by an open MULTI');

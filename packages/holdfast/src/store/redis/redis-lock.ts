@@ -1,4 +1,4 @@
-/** The lock on a real server. A free lock is taken by two plain commands if possible; every other operation is one script. */
+/** The lock on a real server. Every operation is one script. */
 
 import { GivenUpError } from '../../errors.ts';
 import { scripts } from '../../lua/generated.ts';
@@ -7,22 +7,20 @@ import type { Guarded } from '../../protocol/guard.ts';
 import { publicHolder, tokenIn } from '../../protocol/holder-id.ts';
 import type { LockKeys } from '../../protocol/keys.ts';
 import { type EntryKind, entryText } from '../../protocol/wire-format.ts';
-import {
-  type AcquireReply,
-  type AcquireRequest,
-  type CallLimits,
-  type GrantedReply,
-  type Guarding,
-  type GuardReply,
-  type HandedOver,
-  isGrant,
-  type LockState,
-  type ReleaseReply,
-  type Reserved,
-  type StoredLock,
+import type {
+  AcquireReply,
+  AcquireRequest,
+  CallLimits,
+  GrantedReply,
+  Guarding,
+  GuardReply,
+  HandedOver,
+  LockState,
+  ReleaseReply,
+  Reserved,
+  StoredLock,
 } from '../store.ts';
 import type { ScriptCall } from './batcher.ts';
-import type { FastPath } from './fast-path.ts';
 import type { LocalDelivery } from './local-delivery.ts';
 import type { RedisGuard } from './redis-guard.ts';
 import {
@@ -45,7 +43,6 @@ export class RedisLock implements StoredLock {
 
   constructor(
     readonly runner: ScriptRunner,
-    readonly fastPath: FastPath,
     readonly keys: LockKeys,
     private readonly channelOf: (mainKey: string) => string,
     private readonly kindInQueue: EntryKind,
@@ -61,66 +58,20 @@ export class RedisLock implements StoredLock {
     return this.channelOf(this.key);
   }
 
-  /** Tries the two plain commands if they are likely to succeed. Otherwise the script decides. */
   acquire(
-    request: AcquireRequest,
+    { holderId, ttlMs, entry, ticket, contended }: AcquireRequest,
     limits: CallLimits,
-    late: (grant: GrantedReply) => void,
-  ): Promise<AcquireReply> {
-    const taking = request.contended ? undefined : this.fastPath.take(this.keys, request, limits, late);
-    if (taking === undefined) return this.acquireByScript(request, limits, late);
-    const { lastStamp } = this.fastPath;
-    return taking.then((reply) =>
-      reply?.status === 'granted' ? reply : this.afterFastPath(reply, lastStamp, request, limits, late),
-    );
-  }
-
-  private async afterFastPath(
-    busy: AcquireReply | undefined,
-    stamp: number,
-    request: AcquireRequest,
-    limits: CallLimits,
-    late: (grant: GrantedReply) => void,
-  ): Promise<AcquireReply> {
-    // If only the first command succeeded, the lock is set with a token that does not count. The script corrects that.
-    const reply = busy ?? (await this.acquireByScript({ ...request, entry: undefined }, limits, late, stamp));
-    if (reply.status !== 'busy' || request.entry === undefined) return reply;
-    limits.refused?.();
-    return await this.acquireByScript({ ...request, contended: true }, limits, late);
-  }
-
-  private acquireByScript(
-    request: AcquireRequest,
-    limits: CallLimits,
-    late: (grant: GrantedReply) => void,
-    stamp?: number,
+    lateGrant: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
     if (limits.unwanted?.()) return Promise.reject(new GivenUpError(this));
-    const member = request.entry === undefined ? '' : this.member(request.entry);
-    const args = [
-      request.holderId,
-      String(request.ttlMs),
-      member,
-      request.ticket ?? (request.contended ? '' : 'new'),
-      String(QUEUE_TTL_MS),
-    ];
-    if (stamp !== undefined) args.push(String(stamp));
-    const sentAt = this.fastPath.clock.now();
-    const call = {
-      script: scripts.acquire,
-      keys: this.scriptKeys,
-      args,
-      limits,
-      subject: this,
-      parse: acquireReply,
-      lateGrant: late,
-    };
-    return this.runner.run(call, (raw) => {
-      this.fastPath.recordReply(sentAt);
-      const reply = acquireReply(raw);
-      this.learn(reply);
-      return reply;
-    });
+    const member = entry === undefined ? '' : this.member(entry);
+    const args = [holderId, String(ttlMs), member, ticket ?? (contended ? '' : 'new'), String(QUEUE_TTL_MS)];
+    const parse = (raw: unknown) => acquireReply(raw, ttlMs);
+    const keys = this.scriptKeys;
+    return this.runner.run(
+      { script: scripts.acquire, keys, args, limits, subject: this, parse, lateGrant },
+      parse,
+    );
   }
 
   /** @param stamp the token that a waiter of a quorum gets */
@@ -170,11 +121,10 @@ export class RedisLock implements StoredLock {
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
     const call = this.adoption(from, holderId, ttlMs);
-    const reply = adoptReply(
-      await this.runner.run({ ...call, limits, subject: this, parse: adoptReply, lateGrant: late }),
+    return await this.runner.run(
+      { ...call, limits, subject: this, parse: adoptReply, lateGrant: late },
+      adoptReply,
     );
-    this.learn(reply);
-    return reply;
   }
 
   /** @param stamp the token that a quorum proposes */
@@ -244,13 +194,6 @@ export class RedisLock implements StoredLock {
     if (fencingToken !== undefined && tokenIn(value) !== fencingToken) return 'lost';
     return await this.release(value, limits);
   }
-
-  /** Learns the server's clock from a token: a new token is the time of its grant, unless the clock has been set back. */
-  learn(reply: AcquireReply): void {
-    if (isGrant(reply)) this.fastPath.knows(this.key);
-    if (reply.status === 'granted') this.fastPath.learn(reply.fencingToken);
-    if (reply.status === 'queued') this.fastPath.learn(reply.serverUs);
-  }
 }
 
 function adoptReply(raw: unknown): AcquireReply {
@@ -259,7 +202,9 @@ function adoptReply(raw: unknown): AcquireReply {
   return { status: 'busy', remainingMs: -1, foreign: false };
 }
 
-export function acquireReply(reply: unknown): AcquireReply {
+export function acquireReply(reply: unknown, ttlMs: number): AcquireReply {
+  const token = Array.isArray(reply) ? 0 : Number(reply);
+  if (token > 0) return { status: 'granted', fencingToken: token, leaseMs: ttlMs, slots: undefined };
   const fields = texts(reply);
   const status = fields.shift();
   if (status === 'granted' || status === 'yours') return grantedReply(status, fields);

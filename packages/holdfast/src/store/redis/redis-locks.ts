@@ -45,19 +45,19 @@ export class RedisLocks implements StoredLocks {
     if (!this.isAllowed) await this.awaitProbe(limits);
     const keys = this.locks.flatMap(({ scriptKeys }) => scriptKeys);
     const args = [holderId, String(ttlMs)];
+    const parse = (raw: unknown) => acquireReply(raw, ttlMs);
     const raw = await this.runner.run({
       script: scripts.acquireAll,
       keys,
       args,
       limits,
       subject: this,
-      parse: acquireReply,
+      parse,
       lateGrant: late,
     });
-    const reply = acquireReply(raw);
-    if (isGrant(reply)) for (const lock of this.locks) lock.learn(reply);
+    const reply = parse(raw);
     // A lock that is free but has waiters is not held by anybody.
-    else if (reply.remainingMs !== FREE_MS) this.taken = this.names[Number(texts(raw)[3]) - 1];
+    if (!isGrant(reply) && reply.remainingMs !== FREE_MS) this.taken = this.names[Number(texts(raw)[3]) - 1];
     return reply;
   }
 

@@ -17,7 +17,6 @@ import type {
 } from '../store.ts';
 import { Batchable, Batcher, byBody } from './batcher.ts';
 import { DeadConnectionWatch } from './dead-connection.ts';
-import { FastPath } from './fast-path.ts';
 import { LocalDelivery } from './local-delivery.ts';
 import { RedisGuard } from './redis-guard.ts';
 import { RedisLock } from './redis-lock.ts';
@@ -29,7 +28,7 @@ import { Sharding } from './sharding.ts';
 /** The process info outlives its last lease by at most this. */
 const PROCESS_INFO_TTL_MS = 3_600_000;
 
-const BATCHABLE = new Batchable([scripts.renew], [scripts.take, scripts.acquire, scripts.release]);
+const BATCHABLE = new Batchable([scripts.renew], [scripts.acquire, scripts.release]);
 
 export interface RedisStoreOptions {
   readonly client: Client;
@@ -53,7 +52,6 @@ export class RedisStore implements Store {
   protected readonly runner: ScriptRunner;
   protected readonly sharding: Sharding;
   private readonly deadConnection: DeadConnectionWatch;
-  private readonly fastPath: FastPath;
   protected readonly rules: KeyRules;
   private readonly clientId: string;
 
@@ -82,7 +80,6 @@ export class RedisStore implements Store {
       ),
     );
     this.runner = new ScriptRunner(client, batcher, clock, commandTimeoutMs, this.deadConnection);
-    this.fastPath = new FastPath(client, batcher, clock, commandTimeoutMs);
     this.waits = new RedisWaits(this.runner, this.rules);
     this.guarded = new RedisGuard(this.runner, this.rules, client.cluster);
   }
@@ -191,7 +188,6 @@ export class RedisStore implements Store {
     const kind = entryKind(this.client.cluster, quorum);
     return new RedisLock(
       this.runner,
-      this.fastPath,
       lockKeys(name, this.rules),
       this.channelOf,
       kind,

@@ -6,7 +6,7 @@ import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import { HOLDER_MARK, valueParts } from '../../protocol/holder-id.ts';
 import { crypto } from '../../util/crypto.ts';
 import type { CallLimits, HandedOver, ReleaseReply } from '../store.ts';
-import { offered, TAKEN } from './fast-path.ts';
+import type { KnownFences } from './known-fences.ts';
 import type { RedisLock } from './redis-lock.ts';
 import { QUEUE_TTL_MS, texts } from './replies.ts';
 
@@ -52,13 +52,16 @@ const YES: Vote = { kind: 'yes', kept: false };
 export class RedisVoter {
   private lastRenewed: string | undefined;
 
-  constructor(readonly lock: RedisLock) {}
+  constructor(
+    readonly lock: RedisLock,
+    private readonly fences: KnownFences,
+  ) {}
 
   async vote(ballot: Ballot, limits: CallLimits): Promise<Vote> {
     const { lock } = this;
-    if (ballot.plain && ballot.entry === undefined && lock.fastPath.canTake(lock.keys)) {
-      const found = await lock.fastPath.read(this.take(ballot, limits), ballot.holderId);
-      if (found !== undefined) return found === TAKEN ? YES : heldBy(found);
+    if (ballot.plain && ballot.entry === undefined && this.fences.has(lock.key)) {
+      const vote = await this.take(ballot, limits);
+      if (vote !== undefined) return vote;
       // The other nodes may have granted the lease by now. If a renewal counts on this key, vote.lua must not replace it.
       if (limits.unwanted?.() || this.lastRenewed === ballot.value) throw new GivenUpError(lock);
     }
@@ -67,15 +70,23 @@ export class RedisVoter {
     const args = [holderId, String(ttlMs), String(stamp), member, ticket, String(QUEUE_TTL_MS)];
     const call = { limits, subject: lock };
     const vote = voteOf(texts(await lock.runner.script(scripts.vote, lock.scriptKeys, args, call)));
-    if (vote.kind === 'yes') lock.fastPath.knows(lock.key);
+    if (vote.kind === 'yes') this.fences.add(lock.key);
     return vote;
   }
 
-  /** Uses one script instead of two commands. With several nodes, the client has the most work, so one command less for each node is worth more than the node's time. */
-  private take(ballot: Ballot, limits: CallLimits): Promise<unknown> {
+  /** Resolves with `undefined` if `vote.lua` has to decide. */
+  private take({ holderId, value, ttlMs, stamp }: Ballot, limits: CallLimits): Promise<Vote | undefined> {
     const { lock } = this;
     const keys = [lock.keys.lock, lock.keys.fence];
-    return lock.runner.script(scripts.take, keys, offered(ballot), { limits, subject: lock });
+    const args = [value, String(ttlMs), String(stamp)];
+    return lock.runner.script(scripts.take, keys, args, { limits, subject: lock }).then(
+      (reply) => takeVote(reply as readonly unknown[], holderId),
+      (error: unknown) => {
+        // Redis before 7.0 does not support NX with GET.
+        if (error instanceof Error && /syntax error/i.test(error.message)) this.fences.isEnabled = false;
+        return undefined;
+      },
+    );
   }
 
   /** The node's vote on an adoption; `held` if it does not have the lease. */
@@ -149,8 +160,11 @@ function voteOf([kind, nowUs, ...rest]: readonly string[]): Vote {
   };
 }
 
-/** Makes the reply of `vote.lua` from what `take.lua` has found. How long the other lease lasts is not known. */
-function heldBy(value: string): Vote {
+/** Parses the reply of `take.lua`, which does not tell how long another lease lasts. */
+function takeVote([before, raised]: readonly unknown[], holderId: string): Vote | undefined {
+  if (before === null) return Number(raised) === 1 ? YES : undefined;
+  const value = String(before);
+  if (value.startsWith(holderId)) return undefined;
   const who = crypto().createHash('sha1').update(value).digest('hex').slice(0, 12);
   const foreign = !value.startsWith(HOLDER_MARK);
   return { kind: 'held', who, remainingMs: -2, foreign, rank: 0, isNew: false };

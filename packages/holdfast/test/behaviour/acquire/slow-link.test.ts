@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { eventually, startServer } from '../../../../testkit/src/index.ts';
+import { startServer } from '../../../../testkit/src/index.ts';
 import { intercepted } from '../support/intercept.ts';
 
-test('a free lock takes one round trip on a slow link, and the fast path returns once the link is fast', async () => {
+test('a free lock takes one round trip on a slow link, for a new name and for a recent one', async () => {
   await using server = await startServer();
   await using instance = intercepted(server.port);
   const { holdfast, wire } = instance;
@@ -13,10 +13,8 @@ test('a free lock takes one round trip on a slow link, and the fast path returns
     return wire.sent.filter(({ keys }) => keys?.includes(name)).map((command) => command.name);
   }
 
+  // Loads the scripts.
+  await commandsToAcquire('a');
   wire.forward = (command) => sleep(60).then(() => wire.deliver(command));
-  for (const name of ['a', 'b', 'c']) await commandsToAcquire(name);
-  expect(await commandsToAcquire('a')).toEqual(['EVALSHA']);
-
-  wire.forward = wire.deliver;
-  await eventually(async () => (await commandsToAcquire('a')).includes('SET'));
+  for (const name of ['a', 'b', 'b']) expect(await commandsToAcquire(name)).toEqual(['EVALSHA']);
 });

@@ -219,7 +219,6 @@ test.each(Object.entries(SHARED))(
 );
 
 test('detection costs nothing for callers that hold nothing or do not wait', async () => {
-  // After a slow reply, the fast path falls back to a script, which would change the counts.
   paceClock(server);
   await using one = await open(server.port);
   await using other = await open(server.port, { kind: 'node-redis 6' });

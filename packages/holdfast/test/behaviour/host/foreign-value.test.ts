@@ -39,7 +39,7 @@ test.each([
     message: expect.stringMatching(/Holdfast did not write.*no expiry.*prefix/),
   });
   expect((await onAll('GETDEL', name)).map(String)).toEqual(['cached', 'cached', 'cached']);
-  // This enables the fast path, which does not read the expiry.
+  // Over a quorum this enables take.lua, which does not read the expiry.
   await lock.use(() => {});
   await onAll('SET', name, 'the lock of another library', 'EX', '600');
   await expect(lock.acquire()).rejects.toThrow('others hold it');

@@ -55,11 +55,11 @@ describe('on one server', () => {
   }, async () => {
     const name = freshName();
     const tokens: number[] = [];
-    // An instance that has never waited takes the fast path. It only runs scripts to release, and for the first grant after a queue.
+    // An instance that has never waited takes the script's shortcut, which does not read the fence, except for the first grant after a queue.
     await using loner = await open(server.port);
     for (let round = 0; round < 5; round++) {
       const alone = () => inTurn(tokens, [loner.holdfast], name, 500);
-      expect(await callsDuring(server, ['evalsha', 'eval'], alone)).toBeLessThan(520);
+      expect(await callsDuring(server, ['zrange'], alone)).toBeLessThan(20);
       await inTurn(tokens, both, name, 500);
       // The script hands off: each grant takes somebody out of the queue.
       const together = () => contended(tokens, [...both, ...both], name, 1_000);
