@@ -5,7 +5,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 
 const folder = new URL('../packages/holdfast/src/lua/', import.meta.url);
 /** These are in generated-all.ts alone, so that `holdfast/lock` does not load them. */
-const NOT_FOR_LOCKS = /^(semaphore|slots|read-write|vote|top-up|retract|adopt-shared|acquire-all|result)/;
+const NOT_FOR_LOCKS =
+  /^(semaphore|slots|read-write|vote|take|top-up|retract|adopt-shared|acquire-all|result)/;
 
 function part(name) {
   return readFileSync(new URL(`parts/${name}.lua`, folder), 'utf8');

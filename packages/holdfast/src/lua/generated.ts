@@ -51,10 +51,6 @@ export const scripts = {
     sha: 'cc5c733e97b9d5b481c2da153e7cf5ad31c73db9',
     body: "for _, key in ipairs(KEYS) do redis.call('set', key, '', 'px', ARGV[1]) end\nreturn #KEYS",
   },
-  take: {
-    sha: 'd3fc408ccabdbb0ab4bcb25798c4e1a761733034',
-    body: "local before = redis.call('set', KEYS[1], ARGV[1], 'nx', 'px', ARGV[2], 'get')\nreturn { before, before and 0 or redis.call('zadd', KEYS[2], 'xx', 'gt', 'ch', ARGV[3], 'alone') }",
-  },
   turnsRenew: {
     sha: 'b9f80d898f248aa9eea8ee661e51455cc4a02b41',
     body: "local value = redis.call('get', KEYS[1])\nif value ~= ARGV[1] then return value and 'lost' or 'expired' end\nlocal function lastToken()\nlocal fence = redis.call('zrange', KEYS[2], '0', '0', 'withscores')\nreturn tonumber(fence[2]) or 0, fence[1]\nend\nlocal function keepToken(token, member, before)\nredis.call('zadd', KEYS[2], 'gt', token, member)\nif before and before ~= member then redis.call('zrem', KEYS[2], before) end\nredis.call('pexpire', KEYS[2], '1200000')\nend\nlocal function nextToken(now, last)\nreturn tonumber(now) > last and now or string.format('%.0f', last + 1)\nend\nredis.call('pexpire', KEYS[1], string.format('%.0f', math.max(ARGV[2], redis.call('pttl', KEYS[1]))))\nlocal last, member = lastToken()\nlocal first = math.max(last, tonumber(string.match(value, '%d+$'))) + 1\nkeepToken(string.format('%.0f', first + ARGV[3] - 1), member or 'queued', member)\nreturn string.format('%.0f', first)",

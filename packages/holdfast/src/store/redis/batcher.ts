@@ -80,9 +80,15 @@ export interface ScriptCall {
   readonly args: readonly string[];
 }
 
+/** Gets the outcome of a call. */
+export interface Recipient {
+  resolve(reply: unknown): void;
+  reject(error: unknown): void;
+}
+
 interface Waiting {
   readonly call: ScriptCall;
-  readonly reply: Deferred;
+  readonly reply: Recipient;
 }
 
 export class Batcher {
@@ -101,10 +107,10 @@ export class Batcher {
     private readonly sharding: Sharding,
   ) {}
 
-  /** Sends a command, or calls a script by its SHA. Settles `reply` with the outcome, and returns its promise. */
-  send(call: ScriptCall | Command, reply: Deferred, dequeued = false): Promise<unknown> {
+  /** Sends a command, or calls a script by its SHA. */
+  send(call: ScriptCall | Command, reply: Recipient, dequeued = false): void {
     if (!dequeued) {
-      if ('script' in call && this.enqueue(call, reply)) return reply.promise;
+      if ('script' in call && this.enqueue(call, reply)) return;
       this.flush();
     }
     this.inFlight++;
@@ -127,11 +133,10 @@ export class Batcher {
     } catch (error) {
       reject(error);
     }
-    return reply.promise;
   }
 
   /** Adds the call to the next batch. Returns false if it has to be sent on its own. */
-  private enqueue(call: ScriptCall, reply: Deferred): boolean {
+  private enqueue(call: ScriptCall, reply: Recipient): boolean {
     const most = this.inFlight === 0 || this.sharding.checksSlots ? 0 : this.batchable.most(call.script);
     if (most === 0) return false;
     if (this.waiting.length === 0) nextTick(this.endOfTurn, this.waiting);
@@ -183,7 +188,7 @@ export class Batcher {
   }
 
   private sendSeparately(calls: readonly Waiting[]): void {
-    for (const { call, reply } of calls) void this.send(call, reply, true);
+    for (const { call, reply } of calls) this.send(call, reply, true);
   }
 
   private sendBatch(calls: readonly Waiting[]): void {
@@ -197,7 +202,9 @@ export class Batcher {
     }
     args[0] = plan;
     const command = this.known ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
-    this.send(command, new Deferred(undefined), true)
+    const batch = new Deferred(undefined);
+    this.send(command, batch, true);
+    batch.promise
       .then((replies) => this.settleBatch(replies as readonly unknown[], calls))
       .catch((error) => this.failed(error, calls));
   }

@@ -22,6 +22,7 @@ import type {
 } from '../store.ts';
 import type { ScriptCall } from './batcher.ts';
 import type { LocalDelivery } from './local-delivery.ts';
+import type { Call } from './pending-call.ts';
 import type { RedisGuard } from './redis-guard.ts';
 import {
   grantedReply,
@@ -32,7 +33,7 @@ import {
   rows,
   texts,
 } from './replies.ts';
-import type { Call, ScriptRunner } from './script-runner.ts';
+import type { ScriptRunner } from './script-runner.ts';
 
 export class RedisLock implements StoredLock {
   readonly kind = 'lock';

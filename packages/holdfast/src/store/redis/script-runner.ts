@@ -8,35 +8,19 @@ import { keySlot } from '../../protocol/hash-slot.ts';
 import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';
 import { Deferred, pause } from '../../util/deadline.ts';
-import { type AcquireReply, type CallLimits, type GrantedReply, isGrant } from '../store.ts';
+import type { CallLimits } from '../store.ts';
 import { type Batcher, byBody, type Script, type ScriptCall } from './batcher.ts';
 import type { DeadConnectionWatch } from './dead-connection.ts';
+import { type Call, PendingCall, type Trial } from './pending-call.ts';
 
 /** Every command gets at least this long for its reply, even if the process was busy or the wait is nearly over. */
 const MIN_TIMEOUT_MS = 20;
 /** The backoff after a transient error. */
 const RETRY = { firstMs: 10, maxMs: 250 };
 
-export interface Call {
-  readonly limits: CallLimits;
-  readonly subject?: Subject | undefined;
-  /** Is called with a reply that came after the call had failed. */
-  readonly late?: ((reply: unknown) => void) | undefined;
-}
+export interface ScriptRequest extends ScriptCall, Call {}
 
-export interface ScriptRequest extends ScriptCall, Call {
-  /** For scripts that grant leases: parses a late reply, which goes to `lateGrant` if it is a grant. */
-  readonly parse?: (raw: unknown) => AcquireReply | undefined;
-  readonly lateGrant?: (grant: GrantedReply) => void;
-}
-
-/** One call whose first attempt has failed. */
-interface Trial {
-  readonly first: ScriptCall | Command;
-  readonly call: Call;
-  readonly startedAt: number;
-  readonly late: LateReplies | undefined;
-}
+const asIs = (raw: unknown): unknown => raw;
 
 export class ScriptRunner {
   /** The scripts that each node has loaded. */
@@ -57,24 +41,27 @@ export class ScriptRunner {
    * One round trip if the server knows the script. Otherwise two, or one for scripts with `once`.
    * @param read maps the reply, without the additional promise of a `then`
    */
-  run<T = unknown>(request: ScriptRequest, read?: (raw: unknown) => T | Promise<T>): Promise<T> {
+  run<T = unknown>(request: ScriptRequest, read = asIs as (raw: unknown) => T | Promise<T>): Promise<T> {
     const { script, keys, args } = request;
     const known = script.once && this.loadedAt(keys[0] ?? '');
-    const loads = known !== undefined && !known.has(script);
+    if (known === undefined || known.has(script)) return this.send(request, request, read);
     // If the client keeps the order, the next calls on this connection reach the server after this one.
-    if (loads && this.client.sendPair !== undefined) known.add(script);
-    const first = loads ? byBody(script.body, keys, args) : request;
-    const startedAt = this.clock.now();
-    const late = (request.late ?? request.lateGrant) && new LateReplies(request);
-    const replied = (raw: unknown) => {
-      if (loads) known.add(script);
-      return read === undefined ? (raw as T) : read(raw);
-    };
-    return this.batcher
-      .send(first, this.pendingReply(request, late, startedAt))
-      .then(replied, (error: unknown) =>
-        this.retry(error, { first, call: request, startedAt, late }).then(replied),
-      );
+    if (this.client.sendPair !== undefined) known.add(script);
+    return this.send(byBody(script.body, keys, args), request, (raw) => {
+      known.add(script);
+      return read(raw);
+    });
+  }
+
+  private send<T>(
+    first: ScriptCall | Command,
+    call: Call,
+    read: (raw: unknown) => T | Promise<T>,
+  ): Promise<T> {
+    const now = this.clock.now();
+    const pending = new PendingCall(first, call, now, this.deadlineOf(call, now), read, this.retry);
+    this.batcher.send(first, pending);
+    return pending.promise;
   }
 
   /** Shorthand for `run`. */
@@ -98,17 +85,14 @@ export class ScriptRunner {
     return loaded;
   }
 
-  command(command: Command, call: Omit<Call, 'late'>): Promise<unknown> {
-    const startedAt = this.clock.now();
-    return this.batcher
-      .send(command, this.pendingReply(call, undefined, startedAt))
-      .catch((error: unknown) => this.retry(error, { first: command, call, startedAt, late: undefined }));
+  command(command: Command, call: Pick<Call, 'limits' | 'subject'>): Promise<unknown> {
+    return this.send(command, call, asIs);
   }
 
   /** Waits for `work` as long as for the reply to a command. */
   async withTimeout(work: Promise<void> | undefined, call: Call): Promise<void> {
     const startedAt = this.clock.now();
-    const done = this.pendingReply(call, undefined, startedAt);
+    const done = this.deferred(call);
     void Promise.allSettled([work]).then(() => done.resolve(undefined));
     await done.promise.catch((error: unknown) => {
       throw failureError(error, call.subject, this.clock.now() - startedAt);
@@ -128,14 +112,18 @@ export class ScriptRunner {
     throw new ClosedError(`the ${kind} client is ${state}; ${advice}`, subject);
   }
 
-  /** The reply to an attempt that starts at `now`, with its deadline. */
-  private pendingReply({ limits }: Call, late: LateReplies | undefined, now: number): Deferred {
-    if (limits.untimed) return new Deferred(undefined);
-    const until = Math.max(now + MIN_TIMEOUT_MS, limits.deadlineAt);
-    return new Deferred({ deadlineAt: Math.min(now + this.commandTimeoutMs, until), late: late?.put });
+  /** When an attempt that starts at `now` times out. */
+  private deadlineOf({ limits }: Call, now: number): number | undefined {
+    if (limits.untimed) return undefined;
+    return Math.min(now + this.commandTimeoutMs, Math.max(now + MIN_TIMEOUT_MS, limits.deadlineAt));
   }
 
-  private async retry(failure: unknown, trial: Trial): Promise<unknown> {
+  private deferred(call: Call, late?: (reply: unknown) => void): Deferred {
+    const deadlineAt = this.deadlineOf(call, this.clock.now());
+    return new Deferred(deadlineAt === undefined ? undefined : { deadlineAt, late });
+  }
+
+  private readonly retry = async (failure: unknown, trial: Trial): Promise<unknown> => {
     const { first, call, late } = trial;
     const withBody = 'script' in first ? byBody(first.script.body, first.keys, first.args) : undefined;
     let error = failure;
@@ -146,21 +134,23 @@ export class ScriptRunner {
       // If the caller has given up, another attempt would arrive after what the caller has sent since.
       if (!unknown || call.limits.unwanted?.()) await this.pauseOrGiveUp(error, attempt++, trial);
       try {
-        const reply = await this.batcher.send(send, this.pendingReply(call, late, this.clock.now()));
-        late?.replied();
+        const attempt = this.deferred(call, late.put);
+        this.batcher.send(send, attempt);
+        const reply = await attempt.promise;
+        late.replied();
         return reply;
       } catch (next) {
         error = next;
       }
     }
-  }
+  };
 
   private async pauseOrGiveUp(error: unknown, attempt: number, trial: Trial): Promise<void> {
     const { call, startedAt, late, first } = trial;
     try {
       await this.pauseOrThrow(error, attempt, startedAt, call);
     } catch (final) {
-      late?.failed();
+      late.failed();
       throw final instanceof WrongTypeError ? await this.wrongType(final, call, first.keys[0]) : final;
     }
   }
@@ -191,37 +181,5 @@ export class ScriptRunner {
       limits: { deadlineAt: call.limits.deadlineAt },
     });
     return new WrongTypeError(call.subject, String(await query.catch(() => '')), error.cause);
-  }
-}
-
-/**
- * Collects replies to attempts that were given up. While a further attempt is in flight, they are ignored: that attempt finds what the earlier ones have
- * done, and undoing that would revoke a lease that its caller is about to receive.
- */
-class LateReplies {
-  private state: 'in flight' | 'replied' | 'failed' = 'in flight';
-  private readonly replies: unknown[] = [];
-
-  constructor(private readonly request: ScriptRequest) {}
-
-  readonly put = (reply: unknown): void => {
-    if (this.state === 'failed') this.deliver(reply);
-    else if (this.state === 'in flight') this.replies.push(reply);
-  };
-
-  replied(): void {
-    this.state = 'replied';
-  }
-
-  failed(): void {
-    this.state = 'failed';
-    for (const reply of this.replies) this.deliver(reply);
-  }
-
-  private deliver(raw: unknown): void {
-    const { late, parse, lateGrant } = this.request;
-    late?.(raw);
-    const reply = parse?.(raw);
-    if (reply !== undefined && isGrant(reply)) lateGrant?.(reply);
   }
 }
