@@ -35,15 +35,16 @@ export const obtainGrant: Obtain = ({ session, waiters, cohorts }, request) => {
 };
 
 /**
- * Resolves with the lease, or with `undefined` if others are in the way of a request that does not queue.
  * @param toLease gets the target through which the lease is renewed and released
+ * @param ifTaken decides the outcome if others are in the way of a request that does not queue
  */
-export async function acquire<L>(
+export async function acquire<L, T>(
   context: Context,
   request: Request,
   toLease: (grant: Granted, target: Acquirable, request: Request) => L,
+  ifTaken: (request: Request) => T,
   obtain = obtainGrant,
-): Promise<L | undefined> {
+): Promise<L | T> {
   const { session } = context;
   request.begin(context.backlogs);
   try {
@@ -51,7 +52,7 @@ export async function acquire<L>(
       let unused: CohortGrant | undefined;
       try {
         const grant = await obtain(context, request);
-        if (grant === undefined) return undefined;
+        if (grant === undefined) return ifTaken(request);
         unused = grant;
         request.endWait({ grant });
         if (needsConfirmation(session, grant)) await confirm(session, request, grant);
@@ -88,6 +89,9 @@ function giveBack({ session, target }: Request, grant: CohortGrant | undefined):
 export function timedOut({ target, waitedMs, obstacles }: Request): never {
   throw new AcquireTimeoutError(target, waitedMs, obstacles.why);
 }
+
+/** For `tryAcquire`. */
+export function noLease(): undefined {}
 
 function emitAcquired({ session }: Context, { target, settings: { ttlMs } }: Request, grant: Granted): void {
   const { fencingToken } = grant.turn ?? grant;

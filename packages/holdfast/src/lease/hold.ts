@@ -10,7 +10,7 @@ import type { Granted, QueueEntry, ReleaseOutcome } from '../protocol/grant.ts';
 import type { Guarded } from '../protocol/guard.ts';
 import type { HoldEnd, HoldEnded, ObservedHold } from '../session/observer.ts';
 import type { Endable, Session } from '../session/session.ts';
-import type { Acquirable, ReleaseReply } from '../store/store.ts';
+import type { Acquirable, ReleaseReply, TrackedLimits } from '../store/store.ts';
 import { looksFirst } from '../util/abort.ts';
 import { GuardQueue } from './guard-queue.ts';
 import { goneOutcome, type Released } from './release-outcome.ts';
@@ -21,6 +21,13 @@ import { type RenewOutcome, Watchdog, type Watched } from './watchdog.ts';
 export interface HoldReference {
   /** `undefined` once the hold is released or lost. */
   hold: Hold | undefined;
+}
+
+interface SentRelease {
+  readonly at: number;
+  /** The end of the lease's validity at that time. */
+  readonly validUntil: number;
+  readonly limits: TrackedLimits;
 }
 
 export class Hold implements Endable, ObservedHold {
@@ -267,45 +274,53 @@ export class Hold implements Endable, ObservedHold {
     return this.guards.finished().then(() => this.release(deadlineAt));
   }
 
-  private async release(deadlineAt: number): Promise<ReleaseOutcome> {
-    const { clock, events } = this.session;
-    const sentAt = clock.now();
-    const { validUntil } = this.watchdog;
-    const limits = this.session.trackResends(deadlineAt);
+  private release(deadlineAt: number): Promise<ReleaseOutcome> {
+    const { session } = this;
+    const limits = session.trackResends(deadlineAt);
+    const sent = { at: session.clock.now(), validUntil: this.watchdog.validUntil, limits };
     if (this.isProvisional) this.target.began?.(undefined);
     // Send the release before everything else: a waiter is waiting for it.
-    const replying = this.session.release(this.target, this.value, this.entry, limits);
+    const replying = session.release(this.target, this.value, this.entry, limits);
     this.ended();
-    const event = () => ({ ...this.nameAndToken(), heldMs: sentAt - this.startedAt });
-    const ended = (outcome: ReleaseOutcome | 'unknown') => {
-      events.emit('released', () => ({ ...event(), tookMs: clock.now() - sentAt, outcome }));
-      this.over('released', sentAt - this.startedAt, Math.max(0, validUntil - sentAt));
-    };
-    let reply: ReleaseReply;
-    try {
-      reply = await replying;
-    } catch (error) {
-      if (validUntil <= sentAt && this.whyLost === undefined) this.lose('expired');
-      ended('unknown');
-      if (isTransient(error) && !this.session.closed) this.tryFurther(sentAt, validUntil > sentAt);
-      throw error;
-    }
+    return replying.then(
+      (reply) => this.releaseReplied(reply, sent),
+      (error: unknown) => this.releaseFailed(error, sent),
+    );
+  }
+
+  private releaseReplied(reply: ReleaseReply, sent: SentRelease): Released {
+    const { clock, events } = this.session;
+    const wasValid = sent.validUntil > sent.at;
     let outcome: Released = 'released';
     // A renewal had found that the server no longer has the lease, although its time was not over.
     if (this.whyLost?.reason === 'lost') outcome = 'lost';
-    else if (reply === 'expired' || reply === 'lost')
-      outcome = goneOutcome(reply, {
-        wasValid: validUntil > sentAt,
-        stillValid: validUntil > clock.now(),
-        sentTwice: limits.wasResent(),
-      });
-    // A lease that expired while its release was in flight has protected all of the work.
-    const expiredSince = validUntil > sentAt && validUntil <= clock.now();
-    if (outcome !== 'released' && !expiredSince && this.whyLost === undefined) this.lose(outcome);
-    if (reply === 'given') events.emit('handedOff', event);
+    else if (reply === 'expired' || reply === 'lost') {
+      const stillValid = sent.validUntil > clock.now();
+      outcome = goneOutcome(reply, { wasValid, stillValid, sentTwice: sent.limits.wasResent() });
+      // A lease that expired while its release was in flight has protected all of the work.
+      const expiredSince = wasValid && !stillValid;
+      if (outcome !== 'released' && !expiredSince && this.whyLost === undefined) this.lose(outcome);
+    }
+    if (reply === 'given')
+      events.emit('handedOff', () => ({ ...this.nameAndToken(), heldMs: sent.at - this.startedAt }));
     if (reply === 'mute') events.warn('HOLDFAST_NO_PUBLISH', NO_PUBLISH);
-    ended(outcome);
+    this.reportRelease(outcome, sent);
     return outcome;
+  }
+
+  private releaseFailed(error: unknown, sent: SentRelease): never {
+    const wasValid = sent.validUntil > sent.at;
+    if (!wasValid && this.whyLost === undefined) this.lose('expired');
+    this.reportRelease('unknown', sent);
+    if (isTransient(error) && !this.session.closed) this.tryFurther(sent.at, wasValid);
+    throw error;
+  }
+
+  private reportRelease(outcome: ReleaseOutcome | 'unknown', { at, validUntil }: SentRelease): void {
+    const { clock, events } = this.session;
+    const heldMs = at - this.startedAt;
+    events.emit('released', () => ({ ...this.nameAndToken(), heldMs, tookMs: clock.now() - at, outcome }));
+    this.over('released', heldMs, Math.max(0, validUntil - at));
   }
 
   private tryFurther(since: number, wasValid: boolean): void {

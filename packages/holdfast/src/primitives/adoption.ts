@@ -1,5 +1,5 @@
 /** Adopts a lease that another process has detached: an acquire that replaces the lease's value on the server. */
-import { acquire, prepare } from '../acquire/acquire.ts';
+import { acquire, noLease, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import { replacing } from '../acquire/take-over.ts';
@@ -44,7 +44,7 @@ export async function adopt(
     mode,
     adopts: true,
   });
-  const lease = await acquire(context, request, (granted) => {
+  const adopt = (granted: Granted) => {
     const settings = withMinHold(own, detached, granted);
     if (own.minHoldMs > 0 && own.minHoldFrom !== settings.minHoldFrom)
       context.session.warnIgnored(
@@ -54,7 +54,8 @@ export async function adopt(
     const adopted = toLease(cooled(stored, settings), granted, settings);
     Lease.holdOf(adopted).isWork();
     return adopted;
-  }).catch(async (error: unknown) => {
+  };
+  const lease = await acquire(context, request, adopt, noLease).catch(async (error: unknown) => {
     // The server is reachable, so the text can work again by the time the caller learns of the refusal.
     if (error instanceof ServerRefusedError) await context.session.pendingRelease(stored);
     throw error;

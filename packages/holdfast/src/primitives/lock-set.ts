@@ -5,7 +5,7 @@
  * reverse order.
  */
 
-import { acquire, prepare } from '../acquire/acquire.ts';
+import { acquire, noLease, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { FOREIGN_VALUE } from '../acquire/obstacles.ts';
 import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
@@ -153,7 +153,7 @@ export class LockSet {
       new LeaseSet(
         plain.map((one, i) => new Lease(new Hold(session, one.stored, granted, each[i] ?? settings))),
       );
-    const leases = await acquire(this.#context, request, lease).catch((error: unknown) => {
+    const leases = await acquire(this.#context, request, lease, noLease).catch((error: unknown) => {
       if (error instanceof ServerRefusedError && error.reply === 'CROSSSLOT') return;
       // One of the keys is no lock. Acquiring them one by one finds out which, and rejects with its name.
       if (!(error instanceof WrongTypeError)) throw error;

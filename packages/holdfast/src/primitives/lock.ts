@@ -1,5 +1,5 @@
 /** The exclusive lock: a name and its options. It has no state, so one object may be shared and called concurrently. */
-import { acquire, type Obtain, prepare, timedOut } from '../acquire/acquire.ts';
+import { acquire, noLease, type Obtain, prepare, timedOut } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import type { Mode, Request } from '../acquire/request.ts';
@@ -54,22 +54,16 @@ export class Lock {
    * with `WrongTypeError`, `ServerRefusedError` (no memory, no permission, …), `ConnectionError` (no reply) or `ClosedError`.
    * Nothing is left on the server then: no key, and no place in the queue.
    */
-  async acquire(options?: LockAcquireOptions): Promise<Lease> {
-    const request = this.#prepare(options, 'wait');
-    return (
-      this.#reenter(request) ??
-      (await acquire(this.#context, request, toLease, this.#obtain(request))) ??
-      timedOut(request)
-    );
+  acquire(options?: LockAcquireOptions): Promise<Lease> {
+    return this.#acquire(options, 'wait', timedOut);
   }
 
   /**
    * Does not wait: resolves with the lease, or with `undefined` if somebody else holds the lock or waits for it. One round trip, or two with
    * an `identifier` if the lock is taken. Rejects as `acquire` does, but never for contention. `waitMs` has no effect.
    */
-  async tryAcquire(options?: LockAcquireOptions): Promise<Lease | undefined> {
-    const request = this.#prepare(options, 'try');
-    return this.#reenter(request) ?? (await acquire(this.#context, request, toLease, this.#obtain(request)));
+  tryAcquire(options?: LockAcquireOptions): Promise<Lease | undefined> {
+    return this.#acquire(options, 'try', noLease);
   }
 
   /**
@@ -83,7 +77,7 @@ export class Lock {
   /** @internal Waits like any other caller, even if the lock is held under the same identifier. */
   static async acquireAs(lock: Lock, options: LockAcquireOptions): Promise<Lease> {
     const request = lock.#prepare(options, 'wait', true);
-    return (await acquire(lock.#context, request, toLease)) ?? timedOut(request);
+    return await acquire(lock.#context, request, toLease, timedOut);
   }
 
   /** @internal What `holdfast.all()` needs to know. */
@@ -108,6 +102,22 @@ export class Lock {
   async forceRelease(fencingToken?: number): Promise<ForceReleaseOutcome> {
     if (fencingToken !== undefined) checkToken(fencingToken);
     return await forceRelease(this.#context, this.#stored, fencingToken);
+  }
+
+  /** Not `async`, which would add two promises to every free lock. */
+  #acquire<T>(
+    options: LockAcquireOptions | undefined,
+    mode: Mode,
+    ifTaken: (request: Request) => T,
+  ): Promise<Lease | T> {
+    try {
+      const request = this.#prepare(options, mode);
+      const inner = this.#reenter(request);
+      if (inner !== undefined) return Promise.resolve(inner);
+      return acquire(this.#context, request, toLease, ifTaken, this.#obtain(request));
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   #prepare(options: LockAcquireOptions | undefined, mode: Mode, ownLease = false): Request {

@@ -180,8 +180,7 @@ export class UpgradeableLease extends WriteLease {
         { signal: stop.signal, within: this },
         { mode: 'wait', upgrades: Lease.holdOf(this) },
       );
-      if ((await acquire(context, request, (granted) => this.#writes(granted))) === undefined)
-        timedOut(request);
+      await acquire(context, request, (granted) => this.#writes(granted), timedOut);
     } catch (error) {
       // A LeaseLostError that does not come from `stop` is the server's reply that it does not have this lease.
       throw error instanceof LeaseLostError && error !== stop.signal.reason ? await this.notKnown() : error;

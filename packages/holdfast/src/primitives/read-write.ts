@@ -2,7 +2,7 @@
  * The read-write lock: a name with three sides (`read`, `write`, `upgradeable`), each acquired like a lock. It has no state, so one object
  * may be shared and called concurrently.
  */
-import { acquire, prepare, timedOut } from '../acquire/acquire.ts';
+import { acquire, noLease, prepare, timedOut } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import type { Mode, Request } from '../acquire/request.ts';
@@ -102,7 +102,7 @@ export class ReadWriteSide<L extends ReadWriteLease> {
    * Rejects as `acquire` does, but never for contention. `waitMs` has no effect.
    */
   async tryAcquire(options?: AcquireOptions): Promise<L | undefined> {
-    return await this.#acquire(options, 'try', () => undefined);
+    return await this.#acquire(options, 'try', noLease);
   }
 
   /**
@@ -135,6 +135,6 @@ export class ReadWriteSide<L extends ReadWriteLease> {
         granted,
         settings: { ...settings, waitMs, maxWaiters: Infinity },
       });
-    return (await acquire(context, request, toLease)) ?? ifTaken(request);
+    return await acquire(context, request, toLease, ifTaken);
   }
 }

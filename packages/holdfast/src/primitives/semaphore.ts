@@ -1,5 +1,5 @@
 /** The counting semaphore: a name and its options. One object may be shared and called concurrently. */
-import { acquire, prepare, timedOut } from '../acquire/acquire.ts';
+import { acquire, noLease, prepare, timedOut } from '../acquire/acquire.ts';
 import { assertTurns } from '../acquire/cohort/cohorts.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
@@ -67,7 +67,7 @@ export class Semaphore {
    * round trip. Rejects as `acquire` does, but never for contention.
    */
   async tryAcquire(permits: number | SemaphoreAcquireOptions = 1): Promise<SemaphoreLease | undefined> {
-    return await acquire(this.#context, this.#prepare(permits, 'try'), toLease);
+    return await acquire(this.#context, this.#prepare(permits, 'try'), toLease, noLease);
   }
 
   /**
@@ -81,8 +81,7 @@ export class Semaphore {
    * `WrongTypeError`, `ServerRefusedError`, `ConnectionError` or `ClosedError`. Nothing is left on the server then.
    */
   async acquire(options?: number | SemaphoreAcquireOptions): Promise<SemaphoreLease> {
-    const request = this.#prepare(options, 'wait');
-    return (await acquire(this.#context, request, toLease)) ?? timedOut(request);
+    return await acquire(this.#context, this.#prepare(options, 'wait'), toLease, timedOut);
   }
 
   /**
@@ -127,7 +126,7 @@ export class Semaphore {
     options: SemaphoreAcquireOptions,
   ): Promise<SemaphoreLease> {
     const request = semaphore.#prepare(options, 'wait', identityOf(identifier));
-    return (await acquire(semaphore.#context, request, toLease)) ?? timedOut(request);
+    return await acquire(semaphore.#context, request, toLease, timedOut);
   }
 
   /** @internal What `holdfast.all()` needs to know. */

@@ -2,7 +2,7 @@
  * Waits until another process publishes a result, or this one gets the lock. It is an ordinary acquire that also reads the result with each
  * request. Publishing makes all waiters poll, so they get the result together, and a lost message only delays it.
  */
-import { acquire, prepare } from '../acquire/acquire.ts';
+import { acquire, noLease, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import type { Request } from '../acquire/request.ts';
 import { GivenUpError } from '../errors.ts';
@@ -49,6 +49,7 @@ export class ResultOrLease {
           context,
           this.request,
           (grant) => new Hold(context.session, lock, grant, settings),
+          noLease,
         );
         if (hold !== undefined && (await this.keep(hold))) return new Lease(hold);
       }
