@@ -107,7 +107,7 @@ export const semaphoreCalls: readonly Make[] = [
   ]),
   call(scripts.semaphoreRelease, semaphoreKeys, (me, choice) => [
     ...[me.holder, permitsOf(choice), choice.knows ? me.token : '', slotted(choice)],
-    ...[me.member(choice.waits, permitsWanted(choice)), ownOf(me, choice)],
+    ...[me.member(choice.waits, permitsWanted(choice)), '0', ownOf(me, choice)],
   ]),
   call(scripts.semaphoreRenew, [NAME], (me, choice) => [
     ...[me.holder, permitsOf(choice), me.token || '0', TTL_MS],
