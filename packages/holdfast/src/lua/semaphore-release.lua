@@ -19,10 +19,9 @@ if ARGV[5] ~= '' then
   redis.call('zrem', KEYS[2], ARGV[5])
   markAlive(KEYS[3], ARGV[5])
 end
-local meta = redis.call('zmscore', KEYS[1], '#held', ARGV[1] .. ' ' .. ARGV[2], '=' .. ARGV[1])
-local held = meta[1] and meta[1] + 0
-local mine = meta[2] and (ARGV[3] == '' or meta[3] == '-' .. ARGV[3] or tonumber(meta[3]) == -ARGV[3])
-local status = mine and meta[2] + 0 > nowUs and 'released' or 'expired'
+local lease = redis.call('zmscore', KEYS[1], ARGV[1] .. ' ' .. ARGV[2], '=' .. ARGV[1])
+local mine = lease[1] and (ARGV[3] == '' or lease[2] == '-' .. ARGV[3] or tonumber(lease[2]) == -ARGV[3])
+local status = mine and lease[1] + 0 > nowUs and 'released' or 'expired'
 if ARGV[6] ~= '0' and status == 'released' then
   local cooling = ARGV[1] .. ' 0' .. ARGV[2]
   redis.call('zrem', KEYS[1], ARGV[1] .. ' ' .. ARGV[2])
@@ -32,14 +31,16 @@ if ARGV[6] ~= '0' and status == 'released' then
   wakeOnCooldown()
   return { status }
 end
+local held
 --! leave
 if mine then leave(ARGV[1], ARGV[2], ARGV[4] == '1') end
 if redis.call('exists', KEYS[2]) == 0 then return { status } end
 
 -- From here on there are waiters. Without a limit (the key is gone), they have to poll.
-meta = redis.call('zmscore', KEYS[1], '#limit', '#token')
+local meta = redis.call('zmscore', KEYS[1], '#limit', '#token', '#held')
 local limit, lastToken, fresh = tonumber(meta[1]), -(tonumber(meta[2]) or 0), false
 if not limit then return { status } end
+held = tonumber(meta[3]) or 0
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 --! take
 --! wake-waiters

@@ -5,21 +5,16 @@
 --   ^holderId i        its i-th slot, plus 4,000,000
 --   f slot             a free slot, plus 2,000,000; every slot below #slots is either free or held
 --   #limit #held #slots (up to 1,000,000), #token (minus the last fencing token)
--- Every change to a lease updates #held atomically, so leases never have to be counted. Needs `held`.
-local function freeSlots(holder)
-  for i = 1, 1000 do
+-- Every change to a lease updates #held atomically, so leases never have to be counted. Sets `held`.
+local function leave(holder, permits, slotted)
+  -- Remove first: a server that is out of memory allows a removal, and then any later write of the same script.
+  redis.call('zrem', KEYS[1], holder .. ' ' .. permits, '=' .. holder)
+  held = redis.call('zadd', KEYS[1], 'incr', '-' .. permits, '#held') + 0
+  for i = 1, slotted and 1000 or 0 do
     local member = '^' .. holder .. ' ' .. i
     local score = redis.call('zscore', KEYS[1], member)
     if not score then return end
     redis.call('zrem', KEYS[1], member)
     redis.call('zadd', KEYS[1], score - 2000000, 'f' .. score - 4000000)
   end
-end
-
--- Remove first: a server that is out of memory allows a removal, and then any later write of the same script.
-local function leave(holder, permits, slotted)
-  redis.call('zrem', KEYS[1], holder .. ' ' .. permits, '=' .. holder)
-  held = held - permits
-  redis.call('zadd', KEYS[1], string.format('%d', held), '#held')
-  if slotted then freeSlots(holder) end
 end

@@ -1,18 +1,4 @@
 -- Writes a lease. Needs `now` (µs, as a string), `nowUs`, `limit`, `held`, `lastToken`, and `fresh` (the key did not exist).
--- The lowest free slots: if N permits are free, so are N slots below the limit.
-local function takeSlots(holder, permits)
-  local taken, slots = {}, tonumber(redis.call('zscore', KEYS[1], '#slots')) or 0
-  for i = 1, permits do
-    local free = redis.call('zrange', KEYS[1], 2000000, 2999999, 'byscore', 'limit', 0, 1)[1]
-    local slot = free and tonumber(string.sub(free, 2)) or slots
-    if free then redis.call('zrem', KEYS[1], free) else slots = slots + 1 end
-    redis.call('zadd', KEYS[1], 4000000 + slot, '^' .. holder .. ' ' .. i)
-    taken[i] = slot
-  end
-  redis.call('zadd', KEYS[1], slots, '#slots')
-  return table.concat(taken, ',')
-end
-
 -- Fencing token: max(last + 1, microseconds since the epoch). The key lives 26 hours from the first grant of each hour, so it
 -- outlives every lease, which lasts 24 at most. Returns the token and the slots.
 local function take(holder, permits, leaseMs, slotted)
@@ -31,5 +17,16 @@ local function take(holder, permits, leaseMs, slotted)
     redis.call('pexpire', KEYS[1], math.max(93600000, redis.call('pttl', KEYS[1])))
   end
   lastToken = nowUs > lastToken and nowUs or lastToken + 1
-  return token, slotted == '1' and takeSlots(holder, permits) or ''
+  if slotted ~= '1' then return token, '' end
+  -- The lowest free slots: if N permits are free, so are N slots below the limit.
+  local taken, slots = {}, tonumber(redis.call('zscore', KEYS[1], '#slots')) or 0
+  for i = 1, permits do
+    local free = redis.call('zrange', KEYS[1], 2000000, 2999999, 'byscore', 'limit', 0, 1)[1]
+    local slot = free and tonumber(string.sub(free, 2)) or slots
+    if free then redis.call('zrem', KEYS[1], free) else slots = slots + 1 end
+    redis.call('zadd', KEYS[1], 4000000 + slot, '^' .. holder .. ' ' .. i)
+    taken[i] = slot
+  end
+  redis.call('zadd', KEYS[1], slots, '#slots')
+  return token, table.concat(taken, ',')
 end

@@ -70,6 +70,7 @@ const plainCommand: fc.Arbitrary<string[]> = fc.oneof(
   command('ZADD', key, some('NX', 'XX', 'GT', 'CH'), score, member),
   command('ZADD', key, some('GT', 'CH'), score, member, score, member),
   command('ZADD', key, some('XX', 'ch'), score, member, score, member),
+  command('ZADD', key, fc.constant('incr'), score, member),
   command('ZREM', key, member, member),
   command('ZRANGE', key, place, place, some('WITHSCORES')),
   command('ZRANGE', key, bound, bound, fc.constant('BYSCORE'), some('withscores')),

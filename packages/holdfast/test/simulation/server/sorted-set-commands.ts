@@ -11,10 +11,11 @@ export const withScores = (entries: readonly Entry[]) =>
 
 const zadd: Command = (keyspace, key = '', ...args) => {
   const flags = new Set<string>();
-  while (/^(nx|xx|gt|ch)$/i.test(args[0] ?? '')) flags.add(args.shift()?.toUpperCase() ?? '');
+  while (/^(nx|xx|gt|ch|incr)$/i.test(args[0] ?? '')) flags.add(args.shift()?.toUpperCase() ?? '');
   if (args.length === 0 || args.length % 2 === 1) throw syntaxError();
   if (flags.has('NX') && (flags.has('XX') || flags.has('GT')))
     throw new ReplyError('ERR XX, GT and NX options at the same time are not compatible');
+  if (flags.has('INCR')) return increment(keyspace, key, args, flags);
   const entries = pairs(args);
   const found = keyspace.sortedSet(key);
   const set = found ?? new SortedSet();
@@ -22,6 +23,20 @@ const zadd: Command = (keyspace, key = '', ...args) => {
   if (found === undefined && set.size > 0) keyspace.put(key, set);
   return done.filter((what) => what === 'added' || (what === 'moved' && flags.has('CH'))).length;
 };
+
+/** Only the form that the scripts use: one member, and no other flag. */
+function increment(keyspace: Keyspace, key: string, args: readonly string[], flags: ReadonlySet<string>) {
+  const [entry, ...others] = pairs(args);
+  if (entry === undefined || others.length > 0 || flags.size > 1) throw syntaxError();
+  const found = keyspace.sortedSet(key);
+  const set = found ?? new SortedSet();
+  const before = set.score(entry.member);
+  const score = before === undefined ? entry.score : before + entry.score;
+  if (Number.isNaN(score)) throw new ReplyError('ERR resulting score is not a number (NaN)');
+  put(set, { member: entry.member, score }, flags);
+  if (found === undefined) keyspace.put(key, set);
+  return text(score);
+}
 
 function put(
   set: SortedSet,
