@@ -11,8 +11,9 @@
 -- ARGV[7] ticket     its queue position; '' = the tail
 -- ARGV[8] queueTtlMs
 -- ARGV[9] version    optional; of the caller's limit
--- Returns {'granted' or 'yours', limit, token, leaseMs, slots}, {'busy', limit, remainingMs}, {'no limit'}, {'too many', limit},
--- {'more'} (call again) or {'queued', limit, remainingMs, ticket, rank, isNew, nowUs}; large numbers are strings
+-- Returns the text 'granted limit token leaseMs [slots]', which is cheaper than a list; or {'yours', limit, token, leaseMs, slots},
+-- {'busy', limit, remainingMs}, {'no limit'}, {'too many', limit}, {'more'} (call again) or
+-- {'queued', limit, remainingMs, ticket, rank, isNew, nowUs}; large numbers are strings
 -- `+ 0` parses a string once, and `tonumber` twice.
 local holder, permits = ARGV[1], ARGV[2] + 0
 local time = redis.call('time')
@@ -32,7 +33,7 @@ end
 local queued = redis.call('exists', KEYS[2]) == 1
 local simple = not queued and not endsUs and ARGV[5] == '0' and held + permits <= limit
 if simple and nowUs - nowUs % 1000000 == lastToken - lastToken % 1000000 then
-  return { 'granted', limit, take(holder, ARGV[2], ARGV[3]), ARGV[3], '' }
+  return 'granted ' .. meta[1] .. ' ' .. take(holder, ARGV[2], ARGV[3]) .. ' ' .. ARGV[3]
 end
 
 --! leave
@@ -75,7 +76,7 @@ if free and served ~= 'full' then
   if ticket then redis.call('zrem', KEYS[2], ARGV[6]) end
   local token, taken = take(holder, permits, ARGV[3], ARGV[5])
   if queued then wakeOnCooldown() end
-  return { 'granted', limit, token, ARGV[3], taken }
+  return table.concat({ 'granted', limit, token, ARGV[3], taken ~= '' and taken or nil }, ' ')
 end
 if more then return { 'more' } end
 if not waits then return { 'busy', limit, '-1' } end

@@ -10,8 +10,8 @@
 -- ARGV[5] member     '' = was not in the queue
 -- ARGV[6] takenMs    the permits stay reserved for this long, without a holder; '0' = no reservation
 -- ARGV[7] own        the caller's channel, if waiters there are notified through the reply; '' = none
--- Returns {'released' or 'expired'} if the queue is empty; otherwise also the status of `serve`, the number of grants, and the
--- messages for the caller's own channel
+-- Returns 'released' or 'expired'. If it has served the queue: {that, the status of `serve`, the number of grants, the messages for
+-- the caller's own channel…}
 local time = redis.call('time')
 local nowUs = time[1] * 1000000 + time[2]
 if ARGV[5] ~= '' then
@@ -29,17 +29,17 @@ if ARGV[6] ~= '0' and status == 'released' then
   --! wake-waiters
   --! wake-on-cooldown
   wakeOnCooldown()
-  return { status }
+  return status
 end
 local held
 --! leave
 if mine then leave(ARGV[1], ARGV[2], ARGV[4] == '1') end
-if redis.call('exists', KEYS[2]) == 0 then return { status } end
+if redis.call('exists', KEYS[2]) == 0 then return status end
 
 -- From here on there are waiters. Without a limit (the key is gone), they have to poll.
 local meta = redis.call('zmscore', KEYS[1], '#limit', '#token', '#held')
 local limit, lastToken, fresh = tonumber(meta[1]), -(tonumber(meta[2]) or 0), false
-if not limit then return { status } end
+if not limit then return status end
 held = tonumber(meta[3]) or 0
 local now = time[1] .. string.sub('00000' .. time[2], -6)
 --! take

@@ -60,13 +60,8 @@ export class LeaseTable implements Subject {
     return entry === undefined ? '' : entryText(entry, this.server.kindInQueue, `${wants} `);
   }
 
-  run(
-    script: Script,
-    args: readonly string[],
-    limits: CallLimits,
-    late?: (raw: unknown) => void,
-  ): Promise<unknown> {
-    return this.server.runner.run({ script, keys: this.keys, args, limits, subject: this, late });
+  run(script: Script, args: readonly string[], limits: CallLimits): Promise<unknown> {
+    return this.server.runner.run({ script, keys: this.keys, args, limits, subject: this });
   }
 
   /** Runs a script that needs only the key of the leases. */
@@ -80,7 +75,7 @@ export class LeaseTable implements Subject {
     args: readonly string[],
     limits: CallLimits,
     lateGrant: (grant: GrantedReply) => void,
-  ): Promise<readonly unknown[]> {
+  ): Promise<unknown> {
     const request = {
       script,
       keys: this.keys,
@@ -91,8 +86,8 @@ export class LeaseTable implements Subject {
       lateGrant,
     };
     for (;;) {
-      const raw = (await this.server.runner.run(request)) as unknown[];
-      if (String(raw[0]) !== 'more') return raw;
+      const raw = await this.server.runner.run(request);
+      if (fieldsOf(raw)[0] !== 'more') return raw;
     }
   }
 
@@ -105,7 +100,11 @@ export class LeaseTable implements Subject {
     const { status, isAll, handed } = await this.server.localDelivery.served(
       this.channel,
       limits,
-      (own, its, late) => this.run(script, [...args, own], its, late),
+      (own, its, deliver) => {
+        const late = deliver && ((raw: unknown) => deliver(fieldsOf(raw)));
+        const request = { script, keys: this.keys, args: [...args, own], limits: its, subject: this, late };
+        return this.server.runner.run(request, fieldsOf);
+      },
     );
     if (!isAll) await this.serve(limits);
     return status === 'expired' || status === 'gone' ? 'expired' : handed;
@@ -115,7 +114,7 @@ export class LeaseTable implements Subject {
   async serve(limits: CallLimits): Promise<void> {
     const args = [...this.driver.serveArgs, NO_CHANNEL];
     for (;;) {
-      const [, served] = texts(await this.run(this.driver.scripts.release, args, limits));
+      const [, served] = fieldsOf(await this.run(this.driver.scripts.release, args, limits));
       if (served !== 'more') return;
     }
   }
@@ -204,6 +203,11 @@ export abstract class TablePart<T extends LeaseTable = LeaseTable> {
   get channel(): string {
     return this.table.channel;
   }
+}
+
+/** The fields of a reply that is a list, or one text with spaces between them. */
+export function fieldsOf(raw: unknown): string[] {
+  return Array.isArray(raw) ? texts(raw) : String(raw).split(' ');
 }
 
 export function parseReply(raw: unknown): AcquireReply | undefined {

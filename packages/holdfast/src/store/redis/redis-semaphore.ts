@@ -21,8 +21,8 @@ import type {
   SemaphoreState,
   StoredSemaphore,
 } from '../store.ts';
-import { LeaseTable, type TableDriver, TablePart, type TableServer } from './lease-table.ts';
-import { QUEUE_TTL_MS, renewalText, reservedReply, rows, sharedReply, texts } from './replies.ts';
+import { fieldsOf, LeaseTable, type TableDriver, TablePart, type TableServer } from './lease-table.ts';
+import { QUEUE_TTL_MS, renewalText, reservedReply, rows, sharedReply } from './replies.ts';
 
 /** The arguments of `semaphore-release.lua`. */
 function releaseArgs({
@@ -48,7 +48,7 @@ const DRIVER: TableDriver = {
   forceArgs: ([holderId = '', permits = ''], token) =>
     releaseArgs({ holderId, permits, token, slotted: true }),
   parse(raw) {
-    const [status = '', , ...rest] = texts(raw);
+    const [status = '', , ...rest] = fieldsOf(raw);
     return sharedReply(status, rest);
   },
 };
@@ -112,10 +112,11 @@ class Permits extends TablePart<RedisSemaphore> implements Acquirable {
     ];
     if (limitVersion !== undefined) args.push(String(limitVersion));
     const raw = await this.table.acquire(scripts.semaphoreAcquire, args, limits, late);
-    if (String(raw[0]) === 'no limit') throw argumentError(prefixed(this, noLimitText()));
-    const stored = Number(raw[1]);
+    const [status = '', storedText, ...rest] = fieldsOf(raw);
+    if (status === 'no limit') throw argumentError(prefixed(this, noLimitText()));
+    const stored = Number(storedText);
     if (limit !== undefined && stored !== limit) limitDiffers(stored);
-    const reply = DRIVER.parse(raw);
+    const reply = sharedReply(status, rest);
     if (reply === undefined) throw tooManyPermits(this.permits, stored);
     return reply;
   }

@@ -67,7 +67,7 @@ async function stamp(side: Side): Promise<string> {
 
 /** Records each holder's token and ticket, from replies and messages. */
 function learn(memory: Memory, { holder, args }: ScriptCall, reply: Said, received: readonly string[]): void {
-  const words = [reply].flat().map(String);
+  const words = Array.isArray(reply) ? reply.map(String) : String(reply).split(' ');
   const time = words.find((word) => /^<\d+>$/.test(word));
   if (time !== undefined && /^(granted|yours)$/.test(words[0] ?? '')) memory.tokens.set(holder, time);
   if (time !== undefined && words[0] === 'queued') memory.tickets.set(holder, time);
