@@ -69,13 +69,18 @@ export class LeaseTable implements Subject {
     return this.server.runner.script(script, [this.key], args, { limits, subject: this });
   }
 
-  /** Returns the raw reply. Each call that replies 'more' has dropped 500 expired leases or served 500 waiters, so the loop ends. */
-  async acquire(
+  /**
+   * Each call that replies 'more' has dropped 500 expired leases or served 500 waiters, so the repetition ends.
+   * @param read maps the fields of the last reply
+   */
+  acquire<T = readonly string[]>(
     script: Script,
     args: readonly string[],
     limits: CallLimits,
     lateGrant: (grant: GrantedReply) => void,
-  ): Promise<unknown> {
+    read?: (fields: readonly string[]) => T,
+  ): Promise<T> {
+    const { runner } = this.server;
     const request = {
       script,
       keys: this.keys,
@@ -85,29 +90,30 @@ export class LeaseTable implements Subject {
       parse: this.driver.parse,
       lateGrant,
     };
-    for (;;) {
-      const raw = await this.server.runner.run(request);
-      if (fieldsOf(raw)[0] !== 'more') return raw;
-    }
+    const replied = (raw: unknown): T | Promise<T> => {
+      const fields = fieldsOf(raw);
+      if (fields[0] === 'more') return runner.run(request, replied);
+      return read === undefined ? (fields as T) : read(fields);
+    };
+    return runner.run(request, replied);
   }
 
   /** Runs a script that frees capacity, and serves the queue. Appends the script's last argument, the caller's own channel. */
-  async release(
+  release(
     args: readonly string[],
     limits: CallLimits,
     script = this.driver.scripts.release,
   ): Promise<ReleaseReply> {
-    const { status, isAll, handed } = await this.server.localDelivery.served(
-      this.channel,
-      limits,
-      (own, its, deliver) => {
-        const late = deliver && ((raw: unknown) => deliver(fieldsOf(raw)));
-        const request = { script, keys: this.keys, args: [...args, own], limits: its, subject: this, late };
-        return this.server.runner.run(request, fieldsOf);
-      },
-    );
-    if (!isAll) await this.serve(limits);
-    return status === 'expired' || status === 'gone' ? 'expired' : handed;
+    const { runner, localDelivery } = this.server;
+    const served = localDelivery.served(this.channel, limits, (own, its, deliver) => {
+      const late = deliver && ((raw: unknown) => deliver(fieldsOf(raw)));
+      const request = { script, keys: this.keys, args: [...args, own], limits: its, subject: this, late };
+      return runner.run(request, fieldsOf);
+    });
+    return served.then(({ status, isAll, handed }) => {
+      const reply = status === 'expired' || status === 'gone' ? 'expired' : handed;
+      return isAll ? reply : this.serve(limits).then(() => reply);
+    });
   }
 
   /** Serves the rest of a queue that was too long for one call. Each call serves 500 waiters, so the loop ends. */

@@ -94,12 +94,12 @@ class Permits extends TablePart<RedisSemaphore> implements Acquirable {
     super(table);
   }
 
-  async acquire(
+  acquire(
     request: AcquireRequest,
     limits: CallLimits,
     late: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
-    const { limit, limitVersion, limitDiffers, slots } = this.table.rules;
+    const { limit, limitVersion, slots } = this.table.rules;
     const args = [
       request.holderId,
       String(this.permits),
@@ -111,14 +111,7 @@ class Permits extends TablePart<RedisSemaphore> implements Acquirable {
       String(QUEUE_TTL_MS),
     ];
     if (limitVersion !== undefined) args.push(String(limitVersion));
-    const raw = await this.table.acquire(scripts.semaphoreAcquire, args, limits, late);
-    const [status = '', storedText, ...rest] = fieldsOf(raw);
-    if (status === 'no limit') throw argumentError(prefixed(this, noLimitText()));
-    const stored = Number(storedText);
-    if (limit !== undefined && stored !== limit) limitDiffers(stored);
-    const reply = sharedReply(status, rest);
-    if (reply === undefined) throw tooManyPermits(this.permits, stored);
-    return reply;
+    return this.table.acquire(scripts.semaphoreAcquire, args, limits, late, (fields) => this.read(fields));
   }
 
   release(value: string, limits: CallLimits, entry?: QueueEntry, takenMs = 0): Promise<ReleaseReply> {
@@ -152,6 +145,17 @@ class Permits extends TablePart<RedisSemaphore> implements Acquirable {
 
   unadopt(from: HandedOver, value: string, limits: CallLimits): Promise<ReleaseReply> {
     return this.table.unadopt(String(this.permits), from, value, limits);
+  }
+
+  private read(fields: readonly string[]): AcquireReply {
+    const { limit, limitDiffers } = this.table.rules;
+    const [status = ''] = fields;
+    if (status === 'no limit') throw argumentError(prefixed(this, noLimitText()));
+    const stored = Number(fields[1]);
+    if (limit !== undefined && stored !== limit) limitDiffers(stored);
+    const reply = sharedReply(status, fields.slice(2));
+    if (reply === undefined) throw tooManyPermits(this.permits, stored);
+    return reply;
   }
 
   private member(entry: QueueEntry | undefined): string {
