@@ -130,7 +130,7 @@ export class Waiter {
    * @param yields lets a waiter of this process go first that is granted the lock in this tick
    */
   start(yields = this.contended): Promise<Granted | undefined> {
-    const { holderId, claim, contended, startedAt, outcome } = this;
+    const { holderId, claim, startedAt, outcome } = this;
     if (this.state !== 'new') return outcome.promise;
     if (yields) {
       claim.countAsWait();
@@ -141,7 +141,7 @@ export class Waiter {
       return outcome.promise;
     }
     this.state = 'requesting';
-    const request = { holderId, ttlMs: claim.ttlMs, entry: this.firstEntry, contended };
+    const request = { holderId, ttlMs: claim.ttlMs, entry: this.firstEntry };
     this.inFlight = this.send(request, Math.min(claim.callTimeoutMs, this.maxSilenceMs)).then(
       (reply) => this.firstReply(reply),
       (error: unknown) => this.firstFailure(error),
@@ -154,14 +154,7 @@ export class Waiter {
     if (this.state !== 'queued' || this.inFlight !== undefined) return false;
     const { holderId, claim, entry, offer, epoch, session } = this;
     const sentAt = session.clock.now();
-    const request = {
-      holderId,
-      ttlMs: claim.ttlMs,
-      entry,
-      ticket: this.seen?.position.ticket,
-      offer,
-      contended: true,
-    };
+    const request = { holderId, ttlMs: claim.ttlMs, entry, ticket: this.seen?.position.ticket, offer };
     const handled = this.send(request, Math.min(session.commandTimeoutMs, claim.callTimeoutMs)).then(
       async (reply) => {
         // The reply to a local release may have come in the same read, and its caller goes first.
@@ -246,14 +239,19 @@ export class Waiter {
 
   private send(request: AcquireRequest, timeoutMs: number): Promise<AcquireReply> {
     const { claim, session, silence } = this;
-    const acquire = () => this.target.acquire(request, this.limits(timeoutMs), this.lateGrant);
     const isPaused = silence !== undefined && session.clock.now() - silence.since >= this.maxSilenceMs;
-    const reply = isPaused ? this.probe(timeoutMs, silence.error).then(acquire) : acquire();
+    const reply = isPaused
+      ? this.probe(timeoutMs, silence.error).then(() => this.sendNow(request, timeoutMs))
+      : this.sendNow(request, timeoutMs);
     claim.outage?.track(
       reply,
       () => this.state !== 'settled' && claim.deadlineAt - session.clock.now() > REPLY_GRACE_MS,
     );
     return reply;
+  }
+
+  private sendNow(request: AcquireRequest, timeoutMs: number): Promise<AcquireReply> {
+    return this.target.acquire(request, this.limits(timeoutMs), this.lateGrant);
   }
 
   private limits(timeoutMs: number): CallLimits {

@@ -7,15 +7,14 @@
 -- ARGV[1] holderId      the lock's value is holderId:token
 -- ARGV[2] ttlMs
 -- ARGV[3] member        the waiter's queue entry; '' = does not wait
--- ARGV[4] ticket        its queue position; '' = the tail; 'new' = the tail, and the lock is probably free
--- ARGV[5] queueTtlMs
+-- ARGV[4] ticket        optional; its queue position, from an earlier reply
 -- Returns the token if it has granted the lock; otherwise {'yours', token, leaseMs}, {'busy', remainingMs, foreign}
 -- or {'queued', remainingMs, foreign, ticket, rank, isNew, nowUs}; large numbers are strings. foreign: '1' if another library holds it, '2' if the
 -- holder uses another prefix, so that its release serves a different queue
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
-local ticket = ARGV[4]
-if ticket == 'new' then
+local ticket = ARGV[4] or ''
+if ticket == '' then
   -- Without a holder or a queue, the time is the token, provided that it creates or raises the fence.
   -- EXISTS counts a key as often as it is named, so 3 means that only the fence exists.
   local found = redis.call('exists', KEYS[1], KEYS[3], KEYS[2], KEYS[2], KEYS[2])
@@ -26,7 +25,6 @@ if ticket == 'new' then
     redis.call('set', KEYS[1], ARGV[1] .. ':' .. now, 'px', ARGV[2])
     return now
   end
-  ticket = ''
 end
 local waits = ARGV[3] ~= ''
 local value = redis.call('get', KEYS[1])
@@ -69,7 +67,7 @@ local foreign = (value and string.sub(value, 1, 4) ~= 'hf1-') and '1' or '0'
 if not waits then return { 'busy', remainingMs, foreign } end
 
 --! join
-local place, isNew, rank = join(KEYS[3], ARGV[3], ticket, now, ARGV[5])
+local place, isNew, rank = join(KEYS[3], ARGV[3], ticket, now, '300000')
 -- If others wait already, the fence is marked.
 if rank == 0 then
   --! mark-queued

@@ -16,8 +16,6 @@ export interface AcquireRequest {
   readonly ttlMs: number;
   /** Join the queue when the lock is taken. */
   readonly entry?: QueueEntry | undefined;
-  /** The lock is probably taken, so the shortcut for a free lock would only cost time. */
-  readonly contended?: boolean | undefined;
   /** The place in the queue that an earlier reply reported. The waiter gets it again if the queue was lost meanwhile. */
   readonly ticket?: string | undefined;
   /** The offer that this request confirms. */

@@ -70,19 +70,19 @@ export class LocalDelivery {
    * The same for a semaphore or read-write lock. After the first three fields of the reply come the messages to waiters of this process.
    * @param release gets the channel that it has to name
    */
-  async served(
+  served(
     channel: string,
     limits: CallLimits,
     release: (own: string, limits: CallLimits, late?: (raw: unknown) => void) => Promise<unknown>,
   ): Promise<Served> {
     // Usually this process has no waiters.
-    if (!this.wait) return servedAs(texts(await release('', limits)));
+    if (!this.wait) return release('', limits).then((raw) => servedAs(texts(raw)));
     const deliver = (raw: unknown): Served => {
       const fields = texts(raw);
       this.tell(channel, fields.slice(3));
       return servedAs(fields);
     };
-    return await this.watchRelease(limits, async (its) => deliver(await release(channel, its, deliver)));
+    return this.watchRelease(limits, (its) => release(channel, its, deliver).then(deliver));
   }
 }
 

@@ -24,15 +24,7 @@ import type { ScriptCall } from './batcher.ts';
 import type { LocalDelivery } from './local-delivery.ts';
 import type { Call } from './pending-call.ts';
 import type { RedisGuard } from './redis-guard.ts';
-import {
-  grantedReply,
-  QUEUE_TTL_MS,
-  queuedReply,
-  renewalText,
-  reservedReply,
-  rows,
-  texts,
-} from './replies.ts';
+import { grantedReply, queuedReply, renewalText, reservedReply, rows, texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';
 
 export class RedisLock implements StoredLock {
@@ -60,13 +52,14 @@ export class RedisLock implements StoredLock {
   }
 
   acquire(
-    { holderId, ttlMs, entry, ticket, contended }: AcquireRequest,
+    { holderId, ttlMs, entry, ticket }: AcquireRequest,
     limits: CallLimits,
     lateGrant: (grant: GrantedReply) => void,
   ): Promise<AcquireReply> {
     if (limits.unwanted?.()) return Promise.reject(new GivenUpError(this));
     const member = entry === undefined ? '' : this.member(entry);
-    const args = [holderId, String(ttlMs), member, ticket ?? (contended ? '' : 'new'), String(QUEUE_TTL_MS)];
+    const args = [holderId, String(ttlMs), member];
+    if (ticket !== undefined) args.push(ticket);
     const parse = (raw: unknown) => acquireReply(raw, ttlMs);
     const keys = this.scriptKeys;
     return this.runner.run(

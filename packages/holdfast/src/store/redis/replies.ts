@@ -3,7 +3,7 @@
 import { parseSlots } from '../../protocol/wire-format.ts';
 import type { AcquireReply, CallLimits, GrantedReply, Reserved } from '../store.ts';
 
-/** A queue expires after this time without a poll. Waiters poll far more often. */
+/** A queue expires after this time without a poll. Waiters poll far more often. `acquire.lua` has the same number. */
 export const QUEUE_TTL_MS = 300_000;
 
 export function texts(reply: unknown): string[] {

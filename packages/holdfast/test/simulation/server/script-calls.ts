@@ -81,15 +81,9 @@ const ownOf = (me: Me, { own }: Choice) => (own ? me.channel : '');
 const lockKeys = [NAME, 'fence', 'queue', 'offers'];
 export const lockCalls: readonly Make[] = [
   call(scripts.acquire, lockKeys, (me, { waits }) => [
-    ...[me.holder, TTL_MS, me.member(waits), waits ? me.ticket : '', QUEUE_TTL_MS],
+    ...[me.holder, TTL_MS, me.member(waits), waits ? me.ticket : ''],
   ]),
-  call(scripts.acquire, lockKeys, (me, { waits }) => [
-    me.holder,
-    TTL_MS,
-    me.member(waits),
-    'new',
-    QUEUE_TTL_MS,
-  ]),
+  call(scripts.acquire, lockKeys, (me, { waits }) => [me.holder, TTL_MS, me.member(waits)]),
   call(scripts.take, lockKeys.slice(0, 2), (me) => [`${me.holder}:${me.stamp}`, TTL_MS, me.stamp]),
   call(scripts.release, lockKeys, (me, { knows }) => [value(me, knows)]),
   call(scripts.release, lockKeys, (me, choice) => [
@@ -156,6 +150,7 @@ export const readWriteCalls: readonly Make[] = [
       me.holder,
       choice.knows ? me.token : '',
       me.member(choice.waits, `${modeOf(choice)} `),
+      '0',
       ownOf(me, choice),
     ],
   ]),
