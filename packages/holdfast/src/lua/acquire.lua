@@ -16,10 +16,11 @@ local now = time[1] .. string.sub('00000' .. time[2], -6)
 local ticket = ARGV[4] or ''
 if ticket == '' then
   -- Without a holder or a queue, the time is the token, provided that it creates or raises the fence.
-  -- EXISTS counts a key as often as it is named, so 3 means that only the fence exists.
-  local found = redis.call('exists', KEYS[1], KEYS[3], KEYS[2], KEYS[2], KEYS[2])
+  -- EXISTS counts a key as often as it is named, so 4 means that only the fence exists. A server that counted each key
+  -- once could not reply 4, and would merely miss this shortcut.
+  local found = redis.call('exists', KEYS[1], KEYS[3], KEYS[2], KEYS[2], KEYS[2], KEYS[2])
   local raised = found == 0 and redis.call('zadd', KEYS[2], 'gt', now, 'alone')
-    or found == 3 and redis.call('zadd', KEYS[2], 'xx', 'gt', 'ch', now, 'alone')
+    or found == 4 and redis.call('zadd', KEYS[2], 'xx', 'gt', 'ch', now, 'alone')
   if raised == 1 then
     redis.call('pexpire', KEYS[2], '1200000')
     redis.call('set', KEYS[1], ARGV[1] .. ':' .. now, 'px', ARGV[2])
