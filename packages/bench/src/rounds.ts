@@ -4,7 +4,7 @@ import { type Contender, messageOf } from './libraries/contender.ts';
 import { type Row, rowOf } from './part.ts';
 import { median } from './stats.ts';
 
-const ROUND_TIMEOUT_MS = 120_000;
+const ROUND_TIMEOUT_MS = 300_000;
 
 export interface Runner<T> {
   readonly contender: Contender;

@@ -29,7 +29,7 @@ interface Size {
   readonly warmUpCalls: number;
 }
 
-const FULL: Size = { rounds: 9, calls: 400, warmUpCalls: 5_000 };
+const FULL: Size = { rounds: 21, calls: 400, warmUpCalls: 5_000 };
 const QUICK: Size = { rounds: 1, calls: 20, warmUpCalls: 2 };
 
 const COLUMNS: readonly Column[] = [

@@ -32,8 +32,11 @@ export interface Report {
   readonly cpuUs: number;
 }
 
-/** V8 keeps optimising for thousands of deals per process, so every library warms up for the same number of deals. */
-const FULL = { perRole: 5, warmUpDeals: 30_000, rounds: 5, runMs: 600 };
+/**
+ * V8 keeps optimising for about 7,000 deals per process, so every library warms up for that many. The rounds are short, because the machine's
+ * speed drifts within seconds.
+ */
+const FULL = { perRole: 5, warmUpDeals: 70_000, rounds: 15, runMs: 400 };
 const QUICK = { perRole: 1, warmUpDeals: 10, rounds: 1, runMs: 100 };
 const TARGETS: Readonly<Record<Network, number>> = { loopback: 0.9, lan: 1 };
 
