@@ -1,6 +1,7 @@
 /** The one path from a call to its lease, for every primitive: prepare the request, obtain a grant, confirm it, make the lease. */
 import { AcquireTimeoutError, ClosedError } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
+import { undo } from '../lease/undo.ts';
 import type { AcquireOptions, LeaseSettings } from '../options.ts';
 import type { Granted } from '../protocol/grant.ts';
 import type { Acquirable } from '../store/store.ts';
@@ -80,9 +81,10 @@ function assertAdmitted({ session, within, target }: Request): void {
     throw new ClosedError('this Holdfast instance was closed during the acquire', target);
 }
 
-function giveBack({ session, target }: Request, grant: CohortGrant | undefined): void {
-  if (grant !== undefined)
-    void session.undo(grant.shared ?? target, `${grant.holderId}:${grant.fencingToken}`, grant.entry);
+function giveBack({ session, target, ttlMs, minHoldMs }: Request, grant: CohortGrant | undefined): void {
+  if (grant === undefined) return;
+  const value = `${grant.holderId}:${grant.fencingToken}`;
+  void undo(session, grant.shared ?? target, value, Math.max(minHoldMs, ttlMs), grant.entry);
 }
 
 /** For an `acquire` with a `waitMs` of 0 that found others in the way. */

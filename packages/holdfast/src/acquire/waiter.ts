@@ -8,7 +8,7 @@
  */
 import { AcquireTimeoutError, ServerRefusedError } from '../errors.ts';
 import { failureOfAll, isTemporary, isTransient } from '../failure.ts';
-import { StuckRelease } from '../lease/stuck-release.ts';
+import { undo } from '../lease/undo.ts';
 import type { Granted, QueueEntry } from '../protocol/grant.ts';
 import { handedOffAt, validUntil } from '../protocol/validity.ts';
 import type { GrantMessage } from '../protocol/wire-format.ts';
@@ -100,6 +100,8 @@ export class Waiter {
   private epoch = 0;
   /** Since when its requests have gone unanswered, and the latest error. */
   private silence: { readonly since: number; readonly error: unknown } | undefined;
+  /** Whether a reply or a message has shown that it got a lease, which may still exist. */
+  private sawGrant = false;
   private readonly contended: boolean;
   private readonly outcome = withResolvers<Granted | undefined>();
 
@@ -177,6 +179,7 @@ export class Waiter {
   /** Handles a grant or an offer that came as a message. */
   receive(message: GrantMessage): void {
     if (this.state !== 'queued') return;
+    this.sawGrant = true;
     const { holderId, fencingToken, slots, startedUs } = message;
     const now = this.session.clock.now();
     const startedAt = handedOffAt(this.host?.clocks.of(this.target.channel), startedUs, now, this.startedAt);
@@ -376,6 +379,7 @@ export class Waiter {
 
   /** A grant whose request had timed out. A later request may have replaced it, so only the server can say whether it counts. */
   private readonly lateGrant = (reply: GrantedReply): void => {
+    this.sawGrant = true;
     if (this.state === 'settled') this.discard(reply);
     else if (this.state === 'queued') this.host?.pollAgain(this);
   };
@@ -390,6 +394,7 @@ export class Waiter {
   /** @param entry set if the queue of some server may still contain it */
   private grantOf(reply: GrantedReply, sentAt: number, entry: QueueEntry | undefined): Granted {
     const { status, fencingToken, slots, startedAt = sentAt } = reply;
+    this.sawGrant = true;
     const handedOff = status === 'yours' || this.offer !== undefined;
     return {
       holderId: this.holderId,
@@ -462,17 +467,10 @@ export class Waiter {
     const { holderId, session, target } = this;
     const { minHoldMs = 0, ttlMs } = this.claim;
     const value = token === undefined ? holderId : `${holderId}:${token}`;
-    const undone = session.release(target, value, entry).catch((error: unknown) => {
-      // An unused lease may expire like that of a crashed holder, but must not block a job that never ran for its minimum hold time.
-      if (minHoldMs <= ttlMs || !isTransient(error) || session.closed) return;
-      const send = (limits: CallLimits) => target.release(value, limits, entry);
-      new StuckRelease(session, {
-        send,
-        wasValid: false,
-        endsAt: session.clock.now() + minHoldMs,
-        released: () => {},
-      });
-    });
-    return session.inBackground(undone);
+    const isGranted = token === undefined ? this.sawGrant : token !== NO_TOKEN;
+    // Most failed requests have won nothing, and retrying them all would add load to an outage. But a lease that may exist must not block
+    // a job that never ran for its minimum hold time.
+    const retryMs = isGranted || minHoldMs > ttlMs ? Math.max(minHoldMs, ttlMs) : 0;
+    return undo(session, target, value, retryMs, entry);
   }
 }

@@ -5,6 +5,7 @@
 
 import { ServerRefusedError, withoutSecrets } from '../errors.ts';
 import { classify } from '../failure.ts';
+import { undo } from '../lease/undo.ts';
 import type { QueueEntry } from '../protocol/grant.ts';
 import { type GrantMessage, type Message, parseMessage } from '../protocol/wire-format.ts';
 import type { Session } from '../session/session.ts';
@@ -154,8 +155,8 @@ export class Waiters implements WaiterHost {
   }
 
   /** Gives back a grant whose wait is over, unless it is the grant that ended the wait. */
-  private giveBack({ target, token }: PastWait, { holderId, fencingToken }: GrantMessage): void {
-    if (token !== fencingToken) void this.session.undo(target, `${holderId}:${fencingToken}`);
+  private giveBack({ target, token }: PastWait, { holderId, fencingToken, leaseMs }: GrantMessage): void {
+    if (token !== fencingToken) void undo(this.session, target, `${holderId}:${fencingToken}`, leaseMs);
   }
 
   private pollersOn(channel: string): Poller[] {

@@ -180,11 +180,6 @@ export class Session {
     );
   }
 
-  /** Gives back what a cancelled acquire may have on the server: its place in the queue, the lease, or both. Never rejects. */
-  undo(target: Acquirable, holderId: string, entry?: QueueEntry): Promise<void> {
-    return this.inBackground(this.release(target, holderId, entry));
-  }
-
   /** Makes `close()` wait for `work`. Its errors are ignored, since a lease that is not released expires. */
   inBackground(work: Promise<unknown>): Promise<void> {
     const settled = work.then(

@@ -3,6 +3,7 @@
  * grant, like every further turn, goes to whoever is first at that moment. So a caller that gives up costs the server nothing.
  */
 import { AcquireTimeoutError } from '../../errors.ts';
+import { undo } from '../../lease/undo.ts';
 import type { Granted } from '../../protocol/grant.ts';
 import type { Session } from '../../session/session.ts';
 import type { Acquirable } from '../../store/store.ts';
@@ -161,7 +162,7 @@ export class CohortQueue implements Cohort, Claim {
   private granted(waiter: Waiter, grant: Granted): void {
     const { session, head } = this;
     if (this.pending?.waiter !== waiter) {
-      void session.undo(waiter.target, `${grant.holderId}:${grant.fencingToken}`);
+      void undo(session, waiter.target, `${grant.holderId}:${grant.fencingToken}`, this.ttlMs);
       return;
     }
     this.pending = undefined;

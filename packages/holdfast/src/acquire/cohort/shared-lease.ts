@@ -9,6 +9,7 @@
  */
 
 import { isWaiting } from '../../deadlock/lease-note.ts';
+import { undo } from '../../lease/undo.ts';
 import type { Granted, QueueEntry, RenewReply, Turn } from '../../protocol/grant.ts';
 import type { Session } from '../../session/session.ts';
 import type { Acquirable, CallLimits, Guarding, ReleaseReply } from '../../store/store.ts';
@@ -192,7 +193,7 @@ export class SharedLease implements Acquirable, Round {
     await new Promise<void>((resolve) => realImmediate(resolve));
     const next = this.isConfirmed || (await this.confirm()) ? this.next : undefined;
     if (next === undefined || reserved === undefined) {
-      void this.session.undo(this, this.value);
+      void undo(this.session, this, this.value, this.cohort.ttlMs);
       return;
     }
     // All turns use one range. If the reservation was sent twice, its reply is about the second range.
