@@ -55,10 +55,10 @@ test.each([
 
 test('the previous name never changes the group of a name with a UUID', () => {
   for (const seed of seeds) {
-    const first = `a${seed[16] % 2 ? ':' : ''}${ids.uuid(seed)}:bead`;
+    const first = `a${seed.readUInt8(16) % 2 ? ':' : ''}${ids.uuid?.(seed)}:bead`;
     // One character changes, inside the UUID or outside.
-    const at = seed[17] % first.length;
-    const second = first.slice(0, at) + '7cFx-'[seed[18] % 5] + first.slice(at + 1);
+    const at = seed.readUInt8(17) % first.length;
+    const second = first.slice(0, at) + '7cFx-'[seed.readUInt8(18) % 5] + first.slice(at + 1);
     const templates = new Templates();
     templates.of(first);
     expect(templates.of(second), second).toBe(new Templates().of(second));

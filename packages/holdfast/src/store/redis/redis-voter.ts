@@ -54,7 +54,7 @@ export class RedisVoter {
 
   constructor(
     readonly lock: RedisLock,
-    private readonly fences: KnownFences,
+    readonly fences: KnownFences,
   ) {}
 
   async vote(ballot: Ballot, limits: CallLimits): Promise<Vote> {

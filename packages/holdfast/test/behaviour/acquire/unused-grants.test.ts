@@ -36,10 +36,10 @@ test.each(Object.entries(kinds))(
       return new Promise((resolve) => replies.push({ sent, arrive: () => resolve(sent) }));
     };
     await expect(of(holdfast, name).tryAcquire()).rejects.toMatchObject({ name: 'ConnectionError' });
-    await replies[0].sent;
+    await replies[0]?.sent;
     expect(await server.command('EXISTS', name)).toBe(1);
     const before = replies.length;
-    replies[0].arrive();
+    replies[0]?.arrive();
     await eventually(() => replies.length > before);
     wire.forward = wire.deliver;
 
@@ -60,7 +60,7 @@ test('a waiter whose poll was granted late releases the lock, although its first
   await eventually(() => wire.sent.filter(({ keys }) => keys.includes(queueKey(name))).length > 3);
 
   // One poll finds the lock free, and its reply is held back. All later commands are lost.
-  const polls: { readonly sent?: Promise<unknown>; arrive(): void }[] = [];
+  const polls: { readonly sent: Promise<unknown> | undefined; arrive(): void }[] = [];
   wire.forward = (command) => {
     if (!command.keys.includes(queueKey(name))) return wire.deliver(command);
     const isFirst = polls.length === 0;
@@ -69,8 +69,8 @@ test('a waiter whose poll was granted late releases the lock, although its first
     return new Promise((resolve) => polls.push({ sent, arrive: () => resolve(sent) }));
   };
   await eventually(() => polls.length > 1);
-  expect(await polls[0].sent).toMatch(/^\d+$/);
-  polls[0].arrive();
+  expect(await polls[0]?.sent).toMatch(/^\d+$/);
+  polls[0]?.arrive();
   const before = polls.length;
   await eventually(() => polls.length > before);
   giveUp.abort(new Error('gave up'));
