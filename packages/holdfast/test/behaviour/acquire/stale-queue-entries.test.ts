@@ -3,7 +3,7 @@
  * restarts with older data restores its old waiters. A process that is handed the lock by mistake releases it immediately.
  */
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast, type Lease } from '../../../src/index.ts';
 import { scripts } from '../../../src/lua/generated.ts';
@@ -137,8 +137,11 @@ test('a late poll from a waiter that was already served leaves no queue entry', 
       everyMs: 2,
     });
   const first = await open().lock(name).acquire();
+  const sent = vi.spyOn(redis, 'call');
   const waiting = late.lock(name).acquire();
   await inQueue(1);
+  // Wait for the reply to the pub/sub probe. A subscription that is killed before it is repeated only after a poll, which this test holds back.
+  await eventually(() => sent.mock.settledResults.some(({ value }) => value === 'heard'), { everyMs: 2 });
   const asked = held.next();
   await server.command('CLIENT', 'KILL', 'TYPE', 'pubsub');
   await asked;
