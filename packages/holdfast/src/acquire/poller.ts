@@ -30,6 +30,8 @@ export interface Messages {
  * second.
  */
 const KEPT_MS = 1_000;
+/** A waiter's last request has served the queue like a poll. Under overload, there are thousands a second. */
+const AFTER_LAST_REQUEST_MS = 100;
 
 export class Poller {
   private readonly waiters = new Set<Waiter>();
@@ -62,7 +64,7 @@ export class Poller {
     if (this.waiters.size === 0) this.stop();
     else if (waiter.grant !== undefined) this.progressed(waiter.grant.leaseMs);
     // It gave up while it was polling, and the reply would have set the next timer.
-    else if (polledForAll) this.schedule(0);
+    else if (polledForAll) this.schedule(waiter.leaving === 'done' ? AFTER_LAST_REQUEST_MS : 0);
   }
 
   /** Polls for this waiter now, or as soon as its current poll gets a reply. */
@@ -82,9 +84,9 @@ export class Poller {
    * if so, all poll.
    */
   pollFront(): void {
-    const [, second] = this.waiters;
+    const [first, second] = this.waiters;
     for (const waiter of this.waiters)
-      if ((waiter === second || this.isInFront(waiter)) && !waiter.inFlight) void this.poll(waiter);
+      if ((waiter === second || isInFront(waiter, first)) && !waiter.inFlight) void this.poll(waiter);
   }
 
   /** Polls now if the next poll is due within `ms` and no message can reach this process. */
@@ -100,10 +102,6 @@ export class Poller {
 
   get first(): Waiter | undefined {
     return this.waiters.values().next().value;
-  }
-
-  private isInFront(waiter: Waiter): boolean {
-    return waiter === this.first || waiter.target.goesFirst;
   }
 
   private async poll(waiter: Waiter): Promise<void> {
@@ -128,12 +126,12 @@ export class Poller {
    * The waiter got its lease by polling, not by a message. The queue may have been lost together with those
    * behind it, which would then wait in vain. So the next waiter polls.
    */
-  private served({ grant, offer }: Waiter): void {
+  private served({ grant, offer, leaving }: Waiter): void {
     const { first } = this;
     if (grant === undefined || first === undefined) return;
     this.round = 0;
-    // An offer shows that the queue is intact.
-    if (offer !== undefined)
+    // An offer shows that the queue is intact, and so does a grant that crossed a last request.
+    if (offer !== undefined || leaving !== undefined)
       this.schedule(nextPollMs({ remainingMs: grant.leaseMs, foreign: false, rank: 0 }, 0, 0));
     else if (!first.inFlight) void this.poll(first);
   }
@@ -210,9 +208,14 @@ export class Poller {
   private pollNow(): void {
     this.stop();
     this.urgent = false;
-    for (const waiter of this.waiters) if (this.isInFront(waiter) || !waiter.joined) void this.poll(waiter);
+    const { first } = this;
+    for (const waiter of this.waiters) if (isInFront(waiter, first) || !waiter.joined) void this.poll(waiter);
     this.schedule(GUARD_MS);
   }
+}
+
+function isInFront(waiter: Waiter, first: Waiter | undefined): boolean {
+  return waiter === first || waiter.target.goesFirst;
 }
 
 /**

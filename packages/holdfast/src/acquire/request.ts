@@ -9,7 +9,7 @@ import type { HoldfastEvents } from '../events.ts';
 import { withTotalElapsed } from '../failure.ts';
 import type { Hold } from '../lease/hold.ts';
 import type { LeaseSettings } from '../options/settings.ts';
-import { MAX_WAITERS } from '../options/values.ts';
+import { MAX_WAIT_MS, MAX_WAITERS } from '../options/values.ts';
 import { newHolderId } from '../protocol/holder-id.ts';
 import { leaseToCover } from '../protocol/validity.ts';
 import type { WaitEnd } from '../session/observer.ts';
@@ -74,6 +74,7 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
   private cancelStage: ((error: unknown) => void) | undefined;
   /** Set while it waits. */
   private stopWaiting: ((end: WaitEnd) => void) | undefined;
+  private timer: NodeJS.Timeout | undefined;
   private forgetSignal: (() => void) | undefined;
   private backlog: Backlog | undefined;
   private stopOutageWatch: (() => void) | undefined;
@@ -115,6 +116,11 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
 
   get isCancelled(): boolean {
     return this.cancelled !== undefined;
+  }
+
+  /** Whether a timer of its own enforces its deadline. */
+  get isWaiting(): boolean {
+    return this.stopWaiting !== undefined;
   }
 
   get outage(): Outage | undefined {
@@ -195,17 +201,29 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
     if (this.stopWaiting !== undefined) return;
     const { session, target } = this;
     this.hasWaited = true;
-    const leftMs = Math.min(this.settings.waitMs, Math.max(0, this.deadlineAt - session.clock.now()));
-    const timer = leftMs < Infinity ? setTimeout(afterPendingIo, leftMs, () => this.timeOut()) : undefined;
+    this.setTimer(0);
     const unwatch = this.details.unwatched
       ? undefined
       : watchForDeadlock(this, (error) => this.cancel(error));
     const observers = session.observers.map((observer) => observer.waitBegan?.(target));
     this.stopWaiting = (end) => {
-      clearTimeout(timer);
+      clearTimeout(this.timer);
       unwatch?.();
       for (const ended of observers) ended?.(end);
     };
+  }
+
+  allowGrace(ms: number): void {
+    if (this.stopWaiting !== undefined) this.setTimer(ms);
+  }
+
+  private setTimer(graceMs: number): void {
+    clearTimeout(this.timer);
+    const leftMs = Math.min(this.settings.waitMs, this.deadlineAt - this.session.clock.now()) + graceMs;
+    if (leftMs < Infinity)
+      this.timer = setTimeout(afterPendingIo, Math.min(MAX_WAIT_MS, Math.max(0, leftMs)), () =>
+        this.timeOut(),
+      );
   }
 
   /** Only the first call counts. */

@@ -22,6 +22,8 @@
  *     queued      a poll is refused, or fails and is outlasted     queued
  *     queued      an offer, or the late reply of a request         queued, and polls at once
  *     queued      a grant, as a message or in a poll's reply       accepting
+ *     queued      in a long queue, its deadline is near            queued, and polls for the last time
+ *     queued      that poll is refused, and has left the queue     settled; the claim's timeout rejects it
  *     queued      a poll fails for good                            settled, with the error
  *     accepting   the release has settled, the grant is fresh      settled, with the grant
  *     accepting   the release has settled, the grant is stale      queued, and confirms it like an offer
@@ -55,6 +57,7 @@ import {
 } from '../store/target.ts';
 import { nextTick } from '../util/real-timers.ts';
 import { withResolvers } from '../util/resolvers.ts';
+import { givingUp, LONG_QUEUE, lastRequestAt } from './long-queue.ts';
 import { FOREIGN_VALUE, type Obstacles } from './obstacles.ts';
 import type { Outage } from './outage.ts';
 import type { ServerClocks } from './server-clocks.ts';
@@ -93,6 +96,8 @@ export interface Claim {
   beforePoll?(): void;
   /** The first request has not got the lease. From now on, the claim enforces its own deadline. */
   beginWait(isBlocked: boolean): void;
+  /** Sets how long after its deadline it times out. Without this, a waiter sends no last request. */
+  allowGrace?(ms: number): void;
 }
 
 /** What a waiter that queues needs from `Waiters`. */
@@ -135,6 +140,10 @@ export class Waiter {
   offer: Granted | undefined;
   /** The grant with which it has settled. */
   grant: Granted | undefined;
+  /** In a long queue: whether its next request is the last, or that request has left the queue. */
+  leaving: 'due' | 'done' | undefined;
+  private isInLongQueue = false;
+  private lastRequestTimer: NodeJS.Timeout | undefined;
   /** Grows whenever it may have lost its place, which outdates the reply to a request in flight. */
   private epoch = 0;
   /** Since when its requests have gone unanswered, and the latest error. */
@@ -199,12 +208,16 @@ export class Waiter {
     const { holderId, claim, entry, offer, epoch, session } = this;
     claim.beforePoll?.();
     const sentAt = session.clock.now();
-    const request = { holderId, ttlMs: claim.ttlMs, entry, ticket: this.seen?.position.ticket, offer };
+    const ticket = this.seen?.position.ticket;
+    const isLast = this.leaving !== undefined;
+    const request = { holderId, ttlMs: claim.ttlMs, entry, ticket, offer, isLast };
     const handled = this.sendOrPause(request, Math.min(session.commandTimeoutMs, claim.callTimeoutMs)).then(
       async (reply) => {
         // The reply to a local release may have come in the same read, and its caller goes first.
         if (isGrant(reply)) await afterMicrotasks();
-        return this.onPollReply(reply, sentAt, epoch);
+        const hasPosition = this.onPollReply(reply, sentAt, epoch);
+        if (isLast && !isGrant(reply)) this.onLastRefusal(reply);
+        return hasPosition;
       },
       (error: unknown) => this.onPollFailure(error, sentAt),
     );
@@ -237,9 +250,10 @@ export class Waiter {
   /** Settles with an error, and takes back whatever it may have on the server. */
   cancel(error: unknown): void {
     const { state, inFlight } = this;
+    const reject = () => this.outcome.reject(error);
+    if (this.leaving === 'done') reject();
     if (state === 'settled') return;
     this.settle();
-    const reject = () => this.outcome.reject(error);
     // `close()` waits for the reply, since it may bring a grant that has to be released.
     if (inFlight !== undefined) void this.session.inBackground(inFlight);
     if (state === 'new' || state === 'requesting') {
@@ -247,11 +261,38 @@ export class Waiter {
       reject();
       return;
     }
-    const grace = setTimeout(reject, REPLY_GRACE_MS);
-    void this.undo(undefined, this.entry).then(() => {
+    const { claim, entry, seen } = this;
+    const leaves = this.isInLongQueue && seen ? givingUp(entry, seen.position.ticket, claim.waitedMs) : entry;
+    // The last request has used up the grace.
+    const grace = setTimeout(reject, this.leaving === undefined ? REPLY_GRACE_MS : 0);
+    void this.undo(undefined, leaves).then(() => {
       clearTimeout(grace);
       reject();
     });
+  }
+
+  /** See `long-queue.ts`. Over a quorum, a request is a new attempt, which would invalidate a grant. */
+  private planLastRequest(host: WaiterHost): void {
+    const { claim, session, target } = this;
+    if (claim.deadlineAt === Infinity || claim.allowGrace === undefined || this.hasManyQueues) return;
+    claim.allowGrace(REPLY_GRACE_MS);
+    const dueAt = lastRequestAt(claim.deadlineAt, host.clocks.roundTripMs(target.channel));
+    this.lastRequestTimer = setTimeout(
+      () => {
+        this.leaving = 'due';
+        if (this.state === 'queued') host.pollAgain(this);
+      },
+      Math.max(0, Math.ceil(dueAt - session.clock.now())),
+    );
+  }
+
+  private onLastRefusal({ status }: AcquireReply): void {
+    if (this.state !== 'queued') return;
+    if (status === 'busy') {
+      this.leaving = 'done';
+      this.settle();
+    }
+    this.claim.allowGrace?.(0);
   }
 
   /** Over a quorum, joining every queue costs more than first finding out whether the lock is free. */
@@ -306,7 +347,8 @@ export class Waiter {
 
   private limitsFor(timeoutMs: number): CallLimits {
     const { claim, session } = this;
-    const atLeast = this.startedAt + Math.min(REPLY_GRACE_MS, session.commandTimeoutMs);
+    const graceFrom = this.lastRequestTimer === undefined ? this.startedAt : claim.deadlineAt;
+    const atLeast = graceFrom + Math.min(REPLY_GRACE_MS, session.commandTimeoutMs);
     return {
       deadlineAt: Math.min(Math.max(claim.deadlineAt, atLeast), session.clock.now() + timeoutMs),
       isCancelled: () => this.state === 'settled',
@@ -377,7 +419,10 @@ export class Waiter {
     this.state = state;
     this.claim.beginWait(state === 'queued');
     // A caller that only wanted to know whether it would have to wait has cancelled by now.
-    if (this.state === state) this.host.add(this);
+    if (this.state !== state) return;
+    this.isInLongQueue = !this.target.goesFirst && (this.seen?.position.rank ?? 0) >= LONG_QUEUE;
+    if (this.isInLongQueue) this.planLastRequest(this.host);
+    this.host.add(this);
   }
 
   private onPollReply(reply: AcquireReply, sentAt: number, epoch: number): boolean {
@@ -385,8 +430,11 @@ export class Waiter {
     if (this.state === 'settled') this.undoLateReply(reply);
     else if (isGrant(reply)) {
       if (reply.status === 'granted' && this.offer === undefined) this.onFoundFree();
-      this.claim.obstacles.overcome();
-      this.acceptAfterRelease(this.grantOf(reply, sentAt, this.entry));
+      const grant = this.grantOf(reply, sentAt, this.entry);
+      // If the wait ends before a valid grant is accepted, the server is not to blame.
+      if (this.isStale(grant)) this.claim.obstacles.overcome();
+      else this.claim.obstacles.othersHoldIt(this.session.clock.now());
+      this.acceptAfterRelease(grant);
     } else this.recordRefusal(reply, sentAt, epoch);
     return reply.status === 'queued';
   }
@@ -436,6 +484,7 @@ export class Waiter {
       ours: sentAt,
       serverUs: reply.serverUs,
       drops: session.store.drops,
+      tookMs: session.clock.now() - sentAt,
     });
     // Once may be chance, because version 1.0 sets the lock and raises the fence in two steps.
     if (reply.keyCollision && this.seen?.position.keyCollision) session.warnOfKeyCollision(target);
@@ -541,6 +590,7 @@ export class Waiter {
   private settle(): void {
     const wasQueued = this.state === 'queued' || this.state === 'accepting';
     this.state = 'settled';
+    clearTimeout(this.lastRequestTimer);
     this.host?.remove(this, wasQueued);
   }
 

@@ -168,7 +168,8 @@ export class Waiters implements WaiterHost {
 
   /** Gives back a grant whose wait is over, unless it is the grant that ended the wait. */
   private giveBack({ target, token }: PastWait, { holderId, fencingToken, leaseMs }: GrantMessage): void {
-    if (token !== fencingToken) void undo(this.session, target, leaseValue(holderId, fencingToken), leaseMs);
+    if (token === fencingToken) return;
+    void undo(this.session, target, leaseValue(holderId, fencingToken), leaseMs, undefined, true);
   }
 
   private pollersOn(channel: string): Poller[] {

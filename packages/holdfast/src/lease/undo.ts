@@ -10,6 +10,7 @@ import { StuckRelease } from './stuck-release.ts';
 /**
  * Resolves after the first attempt, and never rejects.
  * @param retryMs for how long it is retried in the background if that attempt fails
+ * @param isUnawaited see `ReleaseOptions`
  */
 export function undo(
   session: Session,
@@ -17,9 +18,11 @@ export function undo(
   value: string,
   retryMs: number,
   entry?: QueueEntry,
+  isUnawaited = entry?.passOver !== undefined,
 ): Promise<void> {
   const endsAt = session.clock.now() + retryMs;
-  const undone = session.release(target, value, entry).catch((error: unknown) => {
+  const first = { deadlineAt: session.limits().deadlineAt, isUnawaited };
+  const undone = session.release(target, value, entry, first).catch((error: unknown) => {
     if (retryMs === 0 || !isRecoverable(error) || session.closed) return;
     const send = (limits: CallLimits) => target.release(value, limits, entry);
     new StuckRelease(session, { send, wasValid: false, endsAt, released: () => {} });

@@ -8,6 +8,7 @@
 -- ARGV[3] member     '' = was not in the queue
 -- ARGV[4] takenMs    the lease stays reserved for this long, without a holder; '0' = no reservation
 -- ARGV[5] own        the caller's channel, if waiters there are notified through the reply; '' = none
+-- ARGV[6] tickets    optional; as for release.lua
 -- Returns {'released' or 'expired'} if the queue is empty; otherwise also the status of `serve`, the number
 -- of grants, and the messages for the caller's own channel
 --! now-us
@@ -45,6 +46,14 @@ end
 --! read-write-drop
 --! offers
 --! read-write-serve
+if mine and ARGV[5] ~= '' then
+  --! mark-active
+  markActive(KEYS[2], KEYS[3], ARGV[5], nowUs)
+end
+if mine and ARGV[6] then
+  --! pass-over
+  passOver(KEYS[2], ARGV[6])
+end
 local more = dropExpired()
 local own = { channel = ARGV[5] }
 local served, given = serve(nil, own)

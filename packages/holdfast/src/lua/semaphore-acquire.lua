@@ -9,13 +9,14 @@
 -- ARGV[4] limit      the caller's limit; a stored one takes precedence; '' = unknown
 -- ARGV[5] slotted    '1' = each permit gets a slot
 -- ARGV[6] member     the waiter's queue entry; '' = does not wait
--- ARGV[7] ticket     its queue position; '' = the tail
+-- ARGV[7] ticket     its queue position; '' = the tail; 'last' = see acquire.lua
 -- ARGV[8] queueTtlMs
 -- ARGV[9] version    optional; of the caller's limit
 -- Returns the text 'granted limit token leaseMs [slots]', which is cheaper than a list; or {'yours', limit,
 -- token, leaseMs, slots}, {'busy', limit, remainingMs}, {'no limit'}, {'too many', limit}, {'more'} (call
--- again) or {'queued', limit, remainingMs, ticket, rank, isNew, nowUs}; large numbers are strings `+ 0`
--- parses a string once, and `tonumber` twice.
+-- again) or {'queued', limit, remainingMs, ticket, rank, isNew, nowUs}; large numbers are strings
+
+-- `+ 0` parses a string once, and `tonumber` twice.
 local holder, permits = ARGV[1], ARGV[2] + 0
 --! now-text
 local nowUs = now + 0
@@ -59,6 +60,10 @@ if endsUs and endsUs > nowUs then
   return { 'yours', limit, token, ARGV[3], table.concat(taken, ',') }
 end
 if endsUs then leave(holder, permits, ARGV[5] == '1') end
+if ARGV[7] == 'last' then
+  redis.call('zrem', KEYS[2], ARGV[6])
+  waits = false
+end
 
 local more = dropExpired()
 if permits > limit then
@@ -88,4 +93,8 @@ local remainingMs = first[2] and math.ceil((first[2] - nowUs) / 1000) or -1
 -- The first waiter needs more permits than are free, and may die unnoticed.
 if free then remainingMs = math.min(remainingMs, 1000) end
 if served then rank = redis.call('zrank', KEYS[2], ARGV[6]) end
+if isNew == 1 and (rank or 0) >= LONG_QUEUE then
+  --! mark-active
+  markActive(KEYS[2], KEYS[3], string.match(ARGV[6], ' (%S+)$'), nowUs)
+end
 return { 'queued', limit, remainingMs, ticket, rank, isNew, now }

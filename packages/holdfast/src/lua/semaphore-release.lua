@@ -10,6 +10,7 @@
 -- ARGV[5] member     '' = was not in the queue
 -- ARGV[6] takenMs    the permits stay reserved for this long, without a holder; '0' = no reservation
 -- ARGV[7] own        the caller's channel, if waiters there are notified through the reply; '' = none
+-- ARGV[8] tickets    optional; as for release.lua
 -- Returns 'released' or 'expired'. If it has served the queue: {that, the status of `serve`, the number of
 -- grants, the messages for the caller's own channel…}
 --! now-us
@@ -46,6 +47,14 @@ local now = time[1] .. string.sub('00000' .. time[2], -6)
 --! wake-on-cooldown
 --! offers
 --! serve
+if mine and ARGV[7] ~= '' then
+  --! mark-active
+  markActive(KEYS[2], KEYS[3], ARGV[7], nowUs)
+end
+if mine and ARGV[8] then
+  --! pass-over
+  passOver(KEYS[2], ARGV[8])
+end
 local more = dropExpired()
 local own = { channel = ARGV[7] }
 local served, given = serve(nil, own)

@@ -7,7 +7,8 @@
 -- ARGV[3] member      the queue entry to remove; '' = none
 -- ARGV[4] ticket      requeues the entry at this position instead; '' = do not
 -- ARGV[5] queueTtlMs
--- ARGV[6] takenMs     optional; the slots stay reserved for this long, without a holder
+-- ARGV[6] takenMs     optional; the slots stay reserved for this long, without a holder; '' = they do not
+-- ARGV[7] tickets     optional; as for release.lua
 -- Returns 'released', 'given', 'mute' or 'expired'
 --! now-us
 local limit = tonumber(string.match(redis.call('hget', KEYS[1], 'limit') or '', '^%d+')) or 0
@@ -23,20 +24,24 @@ if ARGV[3] ~= '' then
   markAlive(KEYS[3], ARGV[3])
 end
 local holder, token = string.match(ARGV[1], '^([^:]+):?(%d*)$')
-local outcome = 'expired'
+local outcome, takenMs = 'expired', ARGV[6] ~= '' and ARGV[6]
 for slot in slotsOf(holder) do
   local _, slotToken = slotAt(slot)
   if token == '' or slotToken == token then
-    if ARGV[6] then take(slot, placeholderId(holder, slotToken), slotToken, ARGV[6]) else drop(slot, holder) end
+    if takenMs then take(slot, placeholderId(holder, slotToken), slotToken, takenMs) else drop(slot, holder) end
     outcome = 'released'
   end
+end
+if outcome == 'released' and ARGV[7] then
+  --! pass-over
+  passOver(KEYS[2], ARGV[7])
 end
 if ARGV[2] ~= '' and limit > 0 then
   local served, given = serve('', tonumber(ARGV[2]))
   if outcome == 'released' and given > 0 then outcome = 'given' end
   if outcome == 'released' and served == 'mute' then outcome = 'mute' end
 end
-if ARGV[6] then wakeWaiters(KEYS[2]) end
+if takenMs then wakeWaiters(KEYS[2]) end
 if ARGV[4] ~= '' then
 --! join
   join(KEYS[2], ARGV[3], ARGV[4], '', ARGV[5])

@@ -106,5 +106,9 @@ reply[8] = tostring(remainingMs)
 if not waits then return reply end
 --! join
 local _, isNew, rank = join(KEYS[2], ARGV[7], ARGV[8], nowText, ARGV[9])
+if isNew == 1 and rank >= LONG_QUEUE then
+  --! mark-active
+  markActive(KEYS[2], KEYS[3], string.match(ARGV[7], ' (%S+)$'), nowUs)
+end
 reply[9], reply[10] = rank, isNew
 return reply

@@ -9,6 +9,11 @@ export interface QueueEntry {
   readonly channel: string;
   /** True if no message could reach its process when it joined. */
   readonly unsubscribed?: boolean;
+  /**
+   * Set when the waiter gives up in a long queue. If a grant to it is in flight, the lock goes to the first
+   * waiter that joined at `laterUs` or after. See `lua/parts/pass-over.lua`.
+   */
+  readonly passOver?: { readonly ticket: string; readonly laterUs: number } | undefined;
 }
 
 /** One of several holds that use the same lease on the server, one after the other (`localTurns`). */

@@ -200,8 +200,8 @@ export class Session {
   ): Promise<ReleaseReply> {
     if (entry === undefined) limits.successor = this.successorOf?.(target.key);
     const reply = target.release(value, limits, entry);
-    // There, a caller that waited for the release of another request might wait forever.
-    if (IS_REQUEST_SCOPED) {
+    // On Cloudflare Workers, a caller that waited for the release of another request might wait forever.
+    if (IS_REQUEST_SCOPED || limits.isUnawaited) {
       void this.inBackground(reply);
       return reply;
     }

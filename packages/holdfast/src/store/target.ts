@@ -16,6 +16,11 @@ export interface AcquireRequest {
    * meanwhile.
    */
   readonly ticket?: string | undefined;
+  /**
+   * Unless the reply is a grant, the waiter leaves the queue, and the reply is `busy`. A store whose grants
+   * are never in flight may ignore this.
+   */
+  readonly isLast?: boolean | undefined;
   /** The offer that this request confirms. */
   readonly offer?: Pick<GrantedReply, 'fencingToken' | 'slots'> | undefined;
 }
@@ -94,6 +99,8 @@ export function postpone(limits: CallLimits, fromDeadlineAt: number, blockedMs: 
 export interface ReleaseOptions extends CallLimits {
   /** A waiter of this process that gets a lock instead of the first one in the queue (`localTurns`). */
   successor?: QueueEntry | undefined;
+  /** It only cleans up after a wait, so a waiter of this process need not let its reply go first. */
+  readonly isUnawaited?: boolean | undefined;
 }
 
 export interface TrackedLimits extends CallLimits {

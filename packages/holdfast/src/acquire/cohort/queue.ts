@@ -56,8 +56,14 @@ export class CohortQueue implements Cohort, Claim {
     return this.head.target;
   }
 
+  /**
+   * Under overload, the first caller is always about to give up. A request must not end with it while others
+   * need the reply.
+   */
   get deadlineAt(): number {
-    return this.head.deadlineAt;
+    const { head, session, callers } = this;
+    if (callers.size < 2 || !head.isWaiting) return head.deadlineAt;
+    return Math.max(head.deadlineAt, session.clock.now() + session.commandTimeoutMs);
   }
 
   get waitedMs(): number {

@@ -36,6 +36,11 @@ local SUBSCRIBE_GRACE_LEASE_MS = 500
 -- A waiter is granted its full lease without an offer if it has just joined, and its ttl is moderate.
 local JUST_JOINED_US = 1000000
 local MAX_UNCONFIRMED_LEASE_MS = 30001
+-- So is any waiter of a process that has just joined or released, if more than this many are in the queue.
+-- acquire/long-queue.ts has the same number.
+local LONG_QUEUE = 8
+local ACTIVE_MS = 500
+local ACTIVE_US = 500000
 local OFFER_MS = 1500
 local SLOW_OFFER_MS = 2800
 -- How long a node reserves a free lock for the next attempt of a caller whose stamp was stale.

@@ -1,16 +1,23 @@
--- A waiter that has just joined is alive, so a hand-off grants it its full lease. Any other may have fallen
--- silent, and gets an offer: a short reservation, announced as a grant of 0 ms, which the waiter confirms by
--- calling the acquire script again. Only a process whose channel ends with ':c' confirms offers; earlier
--- versions put the length of a short first lease into their entry instead. `offers` is a sorted set: for each
--- channel, the time in µs from which its oldest unconfirmed offer counts as unanswered. The score 0 means
--- that the process answered too late. Its next offer is longer, or a distant process would miss them all.
+-- A waiter is granted its full lease if it has just joined, or if its process has just been active in a long
+-- queue. Any other may have fallen silent, and gets an offer: a short reservation, announced as a grant of
+-- 0 ms, which the waiter confirms by calling the acquire script again. Only a process whose channel ends with
+-- ':c' confirms offers; earlier versions put the length of a short first lease into their entry instead.
+--
+-- `offers` is a sorted set with two kinds of members:
+--   channel          the time in µs from which its oldest unconfirmed offer counts as unanswered, or 0 if the
+--                    process answered too late. Its next offer is then longer, or a distant process would
+--                    miss them all.
+--   active channel   minus the time in µs at which it last joined or released: see mark-active.lua
 
 -- Returns 'grant', 'offer', or 'skip' if the waiter's process has left an offer unanswered. A skipped waiter
 -- is dropped, and told to rejoin.
 local function termsFor(offers, channel, ticket, leaseMs, nowUs)
-  if (math.abs(nowUs - ticket) < JUST_JOINED_US and tonumber(leaseMs) <= MAX_UNCONFIRMED_LEASE_MS) or string.sub(channel, -2) ~= ':c' then return 'grant' end
+  local isModerate = tonumber(leaseMs) <= MAX_UNCONFIRMED_LEASE_MS
+  if (isModerate and math.abs(nowUs - ticket) < JUST_JOINED_US) or string.sub(channel, -2) ~= ':c' then return 'grant' end
   local dueUs = redis.call('zscore', offers, channel)
-  return dueUs and tonumber(dueUs) > 0 and nowUs - dueUs >= 0 and 'skip' or 'offer'
+  if dueUs and tonumber(dueUs) > 0 and nowUs - dueUs >= 0 then return 'skip' end
+  local active = isModerate and redis.call('zscore', offers, 'active ' .. channel)
+  return active and math.abs(nowUs + active) < ACTIVE_US and 'grant' or 'offer'
 end
 
 -- Records an offer, and returns its length. It is due slightly before it expires, since keys expire by whole

@@ -7,7 +7,7 @@ import type { Subject } from '../../errors.ts';
 import { scripts } from '../../lua/generated-all.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
 import { valueParts } from '../../protocol/holder-id.ts';
-import { type EntryKind, entryText } from '../../protocol/wire-format.ts';
+import { type EntryKind, entryText, passOverText } from '../../protocol/wire-format.ts';
 import type {
   AcquireReply,
   AcquireRequest,
@@ -104,18 +104,21 @@ export class LeaseTable implements Subject {
   }
 
   /**
-   * Runs a script that frees capacity, and serves the queue. Appends the script's last argument, the caller's
-   * own channel.
+   * Runs a script that frees capacity, and serves the queue. Appends the script's last arguments: the
+   * caller's own channel, and the tickets of an `entry` that gives up in a long queue.
    */
   release(
     args: readonly string[],
     limits: CallLimits,
+    entry?: QueueEntry,
     script = this.driver.scripts.release,
   ): Promise<ReleaseReply> {
+    const tickets = passOverText(entry);
     const { runner, localDelivery } = this.server;
     const served = localDelivery.served(this.channel, limits, (own, its, deliver) => {
       const late = deliver && ((raw: unknown) => deliver(fieldsOf(raw)));
-      const request = { script, keys: this.keys, args: [...args, own], limits: its, subject: this, late };
+      const all = tickets === '' ? [...args, own] : [...args, own, tickets];
+      const request = { script, keys: this.keys, args: all, limits: its, subject: this, late };
       return runner.run(request, fieldsOf);
     });
     return served.then(({ status, isAll, reply: ifHeld }) => {

@@ -5,7 +5,7 @@ import { scripts } from '../../lua/generated.ts';
 import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import { publicHolder, tokenIn } from '../../protocol/holder-id.ts';
 import type { LockKeys } from '../../protocol/keys.ts';
-import { type EntryKind, entryText } from '../../protocol/wire-format.ts';
+import { type EntryKind, entryText, passOverText, ticketText } from '../../protocol/wire-format.ts';
 import type { Snapshot } from '../guard.ts';
 import type { LockState, StoredLock } from '../stored.ts';
 import type {
@@ -63,22 +63,20 @@ export class RedisLock extends BaseTarget implements StoredLock, Passable {
     );
   }
 
-  acquire(
-    { holderId, ttlMs, entry, ticket }: AcquireRequest,
-    limits: CallLimits,
-    lateGrant: OnLateGrant,
-  ): Promise<AcquireReply> {
+  acquire(request: AcquireRequest, limits: CallLimits, lateGrant: OnLateGrant): Promise<AcquireReply> {
+    const { holderId, ttlMs, entry } = request;
+    const ticket = ticketText(request);
     if (limits.isCancelled?.()) return Promise.reject(new GivenUpError(this));
     const member = entry === undefined ? '' : this.member(entry);
     const args = [holderId, String(ttlMs), member];
     const parse = (raw: unknown) => acquireReply(raw, ttlMs);
     const keys = this.scriptKeys;
     if (this.snapshot !== undefined) {
-      args.push(ticket ?? '');
+      args.push(ticket);
       const call = { script: scripts.acquireRead, keys: [...keys], args, limits, subject: this, lateGrant };
       return acquireAndRead(this.runner, call, this.snapshot, parse);
     }
-    if (ticket !== undefined) args.push(ticket);
+    if (ticket !== '') args.push(ticket);
     return this.runner.run(
       { script: scripts.acquire, keys, args, limits, subject: this, parse, lateGrant },
       parse,
@@ -103,6 +101,7 @@ export class RedisLock extends BaseTarget implements StoredLock, Passable {
       stamp ?? '',
       takenMs > 0 ? String(takenMs) : '',
       next === undefined ? '' : this.member(next),
+      passOverText(entry),
     ]);
     if (!localDelivery.wait) return this.sendRelease(args, limits);
     const late = (reply: unknown) => void this.deliver(String(reply));

@@ -6,7 +6,7 @@ import { tooManyPermits } from '../../options/checks.ts';
 import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import { NOBODY, publicHolder, valueParts } from '../../protocol/holder-id.ts';
 import type { SemaphoreKeys } from '../../protocol/keys.ts';
-import { parseSlots } from '../../protocol/wire-format.ts';
+import { parseSlots, ticketText } from '../../protocol/wire-format.ts';
 import type { SemaphoreLeaseState, SemaphoreRules, SemaphoreState, StoredSemaphore } from '../stored.ts';
 import type {
   AcquireReply,
@@ -94,7 +94,7 @@ class Permits extends TablePart<RedisSemaphore> implements Adoptable, Passable {
       String(limit ?? ''),
       slots ? '1' : '0',
       this.member(request.entry),
-      request.ticket ?? '',
+      ticketText(request),
       String(QUEUE_TTL_MS),
     ];
     if (limitVersion !== undefined) args.push(String(limitVersion));
@@ -106,7 +106,7 @@ class Permits extends TablePart<RedisSemaphore> implements Adoptable, Passable {
     const permits = String(this.permits);
     const slotted = this.table.rules.slots;
     const args = releaseArgs({ holderId, permits, token, slotted, member: this.member(entry), takenMs });
-    return this.table.release(args, limits);
+    return this.table.release(args, limits, entry);
   }
 
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {

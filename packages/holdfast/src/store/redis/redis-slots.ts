@@ -5,7 +5,7 @@ import { scripts } from '../../lua/generated-all.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
 import { type PublicHolder, publicHolder, valueParts } from '../../protocol/holder-id.ts';
 import type { SemaphoreKeys } from '../../protocol/keys.ts';
-import { type EntryKind, entryText, parseSlots } from '../../protocol/wire-format.ts';
+import { type EntryKind, entryText, parseSlots, passOverText } from '../../protocol/wire-format.ts';
 import type { CallLimits, ReleaseReply, ReplacedLease } from '../target.ts';
 import type { Script } from './batcher.ts';
 import { type Ballot, notThere, type Vote } from './redis-voter.ts';
@@ -125,7 +125,9 @@ export class RedisSlots implements Subject {
     takenMs = 0,
   ): Promise<ReleaseReply> {
     const args = releaseArgs(value, { stamp: String(stamp), member: this.member(entry, permits) });
+    const tickets = passOverText(entry);
     if (takenMs > 0) args.push(String(takenMs));
+    else if (tickets !== '') args.push('', tickets);
     return String(await this.run(scripts.slotsRelease, args, limits)) as ReleaseReply;
   }
 
