@@ -8,6 +8,8 @@ export interface Network {
   readonly time: VirtualTime;
   readonly server: ModelServer;
   readonly random: () => number;
+  /** The one-way delay of each packet. By default it is short, with rare long ones. */
+  readonly delayMs?: () => number;
   /** For debugging a single run. */
   readonly log: (text: () => string) => void;
 }
@@ -55,7 +57,8 @@ class Line {
   }
 
   private delay(): number {
-    const { random } = this.network;
+    const { random, delayMs } = this.network;
+    if (delayMs !== undefined) return delayMs();
     return random() < 0.02 ? random() * 40 : 0.05 + random() * 0.3;
   }
 }

@@ -16,7 +16,7 @@ import { type Owner, VirtualTime } from './virtual-time.ts';
 /** A copy of the library for each process: some of its timers are the process's, not the instance's. */
 export type Library = { readonly Holdfast: typeof HoldfastClass };
 
-const EPOCH_MS = 1_797_000_000_000;
+export const EPOCH_MS = 1_797_000_000_000;
 /** The duration of fault injection and constant contention. */
 const BUSY_MS = 400;
 /**
@@ -45,12 +45,20 @@ interface Process extends Owner {
 }
 
 /** @param edit rewrites the scripts, for mutation tests */
-export async function simulate(
+export function simulate(
   seed: number,
   kind: Kind,
   libraries: readonly Library[],
   edit?: (body: string) => string,
 ): Promise<Run> {
+  return seeded(seed, (time, random) => new World(CONTESTS[kind], libraries, time, random, edit).run());
+}
+
+/** Runs a simulation in virtual time, with all random numbers taken from the seed. */
+export async function seeded<T>(
+  seed: number,
+  run: (time: VirtualTime, random: () => number) => Promise<T>,
+): Promise<T> {
   const random = seededRandom(seed);
   const time = new VirtualTime();
   const real = { random: Math.random, fill: crypto.randomFillSync };
@@ -63,7 +71,7 @@ export async function simulate(
     return bytes;
   }) as typeof real.fill;
   try {
-    return await new World(CONTESTS[kind], libraries, time, random, edit).run();
+    return await run(time, random);
   } finally {
     Math.random = real.random;
     crypto.randomFillSync = real.fill;

@@ -1,0 +1,185 @@
+/** More callers than one name can serve, in virtual time. `HOLDFAST_SEED` sets another seed. */
+import { beforeAll, describe, expect, test, vi } from 'vitest';
+import { type Call, type Caller, pause, type Setup, Spike } from './spike.ts';
+import type { Library } from './world.ts';
+
+// The library bypasses fake timers through this module. Here it has to get the virtual ones.
+vi.mock('node:timers', () => ({
+  default: {
+    setImmediate: (run: () => void) => setImmediate(run),
+    setTimeout: (run: () => void, ms: number) => setTimeout(run, ms),
+  },
+}));
+
+const SEED = Number(process.env.HOLDFAST_SEED ?? 1);
+const EXTENDED = { tags: ['extended'], timeout: 300_000 };
+
+const libraries: Library[] = [];
+beforeAll(async () => {
+  for (let i = 0; i < 3; i++) {
+    vi.resetModules();
+    libraries.push(await import('../../src/index.ts'));
+  }
+});
+
+let others = 0;
+const CALLS = {
+  lock: (holdfast, work, patience) => holdfast.lock('tickets').use(work, patience),
+  semaphore: (holdfast, work, patience) => holdfast.semaphore('tickets', { limit: 1 }).use(work, patience),
+  'read-write lock': (holdfast, work, patience) => holdfast.readWrite('tickets').write.use(work, patience),
+  transaction: (holdfast, work, patience) =>
+    holdfast.lock('tickets').transact(
+      [['GET', 'stock']],
+      async (_, tx) => {
+        await work();
+        tx.write(['SET', 'stock', '1']);
+      },
+      patience,
+    ),
+  'set of locks': (holdfast, work, patience) =>
+    holdfast.all(['tickets', `user:${others++}`]).use(work, patience),
+  'lock with local turns': (holdfast, work, patience) =>
+    holdfast.lock('tickets', { localTurns: true }).use(work, patience),
+  'lock with local turns and no renewal': (holdfast, work, patience) =>
+    holdfast.lock('tickets', { localTurns: true, renew: false }).use(work, patience),
+  'lock whose every hand-off is an offer': (holdfast, work, patience) =>
+    holdfast.lock('tickets', { ttlMs: 60_000 }).use(work, patience),
+} satisfies Record<string, Call>;
+
+const USUAL: Setup = { call: CALLS.lock, roundTripMs: 20, holdMs: 5 };
+
+interface Load {
+  /** As a multiple of the capacity. */
+  readonly times: number;
+  readonly waitMs: number;
+  readonly by: 'waitMs' | 'signal';
+}
+
+/** Returns the share of the capacity that is served once callers give up, and checks all else. */
+function shareServed(setup: Setup, { times, waitMs, by }: Load): Promise<number> {
+  return Spike.play(SEED, libraries, setup, async (spike) => {
+    const { time } = spike;
+    const capacity = await spike.closedLoop(50 * (setup.roundTripMs + setup.holdMs));
+    const cycleMs = 1000 / capacity;
+    const from = time.now + (waitMs * times) / (times - 1) + 10 * cycleMs;
+    const until = from + 60 * cycleMs;
+    const patience = () => (by === 'signal' ? spike.abortsAfter(waitMs) : { waitMs });
+    const callers = await spike.openLoop(times * capacity, until - time.now, patience);
+
+    expect(spike.mostHolders).toBe(1);
+    const rejected = callers.filter(({ error }) => error !== undefined);
+    const errors = new Set(rejected.map(({ error }) => error?.name));
+    expect([...errors]).toEqual([by === 'signal' ? 'AbortError' : 'AcquireTimeoutError']);
+    const waits = rejected.map(({ calledAt, settledAt = 0 }) => settledAt - calledAt);
+    expect(Math.min(...waits), 'the earliest rejection').toBeGreaterThan(waitMs - 0.001);
+    const allWaits = callers.map(({ calledAt, settledAt = 0, servedAt = settledAt }) => servedAt - calledAt);
+    expect(Math.max(...allWaits), 'the longest wait').toBeLessThan(waitMs + 50 + 2 * setup.roundTripMs);
+
+    await pause(1_000);
+    expect(spike.queueKeys).toEqual([]);
+    const { calledAt, servedAt = Infinity } = await spike.call();
+    expect(servedAt - calledAt, 'a wait after the spike').toBeLessThan(3 * setup.roundTripMs);
+    const share = spike.servedPerSecond(from, until) / capacity;
+    if (process.env.HOLDFAST_SEED !== undefined)
+      console.log(expect.getState().currentTestName, capacity, share);
+    return share;
+  });
+}
+
+/** Pairs of callers that were served in the wrong order, although one had joined before the other called. */
+function overtakings(callers: readonly Caller[], roundTripMs: number): [Caller, Caller][] {
+  const served = callers.filter(({ servedAt }) => servedAt !== undefined);
+  return served.flatMap((early) =>
+    served
+      .filter((late) => late.calledAt > early.calledAt + roundTripMs)
+      .filter((late) => (late.servedAt as number) < (early.servedAt as number))
+      .map((late): [Caller, Caller] => [early, late]),
+  );
+}
+
+const LEAST_SHARE = { waitMs: 0.85, signal: 0.5 };
+
+for (const by of ['waitMs', 'signal'] as const)
+  describe(`callers that give up by ${by}`, () => {
+    const keepsServing = (setup: Setup, times: number, waitMs: number) => async () =>
+      expect(await shareServed(setup, { times, waitMs, by })).toBeGreaterThan(LEAST_SHARE[by]);
+
+    for (const [name, call] of Object.entries(CALLS))
+      test(
+        `leave an overloaded ${name} serving`,
+        name === 'lock' ? {} : EXTENDED,
+        keepsServing({ ...USUAL, call }, 4, 500),
+      );
+
+    for (const [roundTripMs, holdMs, times, waitMs] of [
+      [2, 5, 10, 500],
+      [20, 0, 2, 500],
+      [20, 5, 10, 2_000],
+      [10, 20, 2, 10_000],
+      [80, 5, 3, 2_000],
+    ] as const)
+      test(
+        `leave a lock serving at ${times} times its capacity, ${roundTripMs} ms away, with ${holdMs} ms of work and waits of ${waitMs} ms`,
+        EXTENDED,
+        keepsServing({ ...USUAL, roundTripMs, holdMs }, times, waitMs),
+      );
+
+    for (const name of ['lock', 'semaphore'] as const)
+      test(`leave a ${name} over a quorum serving`, EXTENDED, async () => {
+        const setup = { ...USUAL, call: CALLS[name], servers: 3 };
+        expect(await shareServed(setup, { times: 4, waitMs: 500, by })).toBeGreaterThan(0.5);
+      });
+
+    test('do not keep a patient waiter from its turn', () =>
+      Spike.play(SEED, libraries, USUAL, async (spike) => {
+        const patience = () => (by === 'signal' ? spike.abortsAfter(500) : { waitMs: 500 });
+        const crowd = spike.openLoop(160, 2_000, patience);
+        await pause(800);
+        const patient = await spike.call();
+        const callers = await crowd;
+        expect((patient.servedAt as number) - patient.calledAt).toBeLessThan(600);
+        if (by === 'waitMs') expect(overtakings([...callers, patient], USUAL.roundTripMs)).toEqual([]);
+      }));
+  });
+
+for (const name of ['lock', 'semaphore', 'read-write lock'] as const)
+  describe(`a long queue of a ${name}`, () => {
+    const setup = { ...USUAL, call: CALLS[name] };
+
+    test(
+      'is as fast as a short one, also after the last caller has joined',
+      name === 'lock' ? {} : EXTENDED,
+      () =>
+        Spike.play(SEED, libraries, setup, async (spike) => {
+          const capacity = await spike.closedLoop(1_000);
+          const start = spike.time.now;
+          const callers = await spike.openLoop(2 * capacity, 3_500, () => ({ waitMs: 60_000 }));
+          expect(spike.servedPerSecond(start + 2_200, start + 3_500) / capacity).toBeGreaterThan(0.95);
+          expect(spike.servedPerSecond(start + 4_200, start + 5_500) / capacity).toBeGreaterThan(0.95);
+          expect(overtakings(callers, setup.roundTripMs)).toEqual([]);
+        }),
+    );
+
+    test.for([
+      { stopsAt: 1_500, costsMs: 10_000 + 3_000 + 1_000, when: 'while it is active' },
+      { stopsAt: 0, costsMs: 3_000, when: 'that has only waited' },
+    ])('loses a bounded time to a hung process $when', EXTENDED, ({ stopsAt, costsMs }) =>
+      Spike.play(SEED, libraries, setup, async (spike) => {
+        const [healthy, , hung] = spike.processes as [Caller['process'], unknown, Caller['process']];
+        const start = spike.time.now;
+        const calls: Promise<Caller>[] = [];
+        for (let i = 0; i < 200; i++) {
+          const isOfHung = i % 4 === 0 && (stopsAt > 0 || i > 100);
+          calls.push(spike.call(undefined, isOfHung ? hung : healthy));
+          await pause(1);
+        }
+        await pause(stopsAt + 50);
+        hung.pausedUntil = start + 60_000;
+        const times = (await Promise.all(calls))
+          .filter(({ process }) => process === healthy)
+          .map(({ servedAt }) => servedAt as number);
+        const gaps = times.map((at, i) => at - (times[i - 1] ?? at));
+        expect(gaps.filter((ms) => ms > 200).reduce((a, b) => a + b, 0)).toBeLessThan(costsMs);
+      }),
+    );
+  });

@@ -1,0 +1,159 @@
+/** Processes that offer one name more callers than it can serve, over a link with a steady delay. */
+import type { Holdfast } from '../../src/index.ts';
+import { Connection } from './connection.ts';
+import { ModelServer } from './server/model-server.ts';
+import type { Owner, VirtualTime } from './virtual-time.ts';
+import { EPOCH_MS, type Library, seeded } from './world.ts';
+
+type Patience = { readonly waitMs: number; readonly signal?: AbortSignal };
+export type Call = (holdfast: Holdfast, work: () => Promise<void>, patience: Patience) => Promise<unknown>;
+
+export interface Setup {
+  readonly call: Call;
+  readonly roundTripMs: number;
+  readonly holdMs: number;
+  readonly servers?: number;
+}
+
+export interface Caller {
+  readonly calledAt: number;
+  readonly process: Process;
+  servedAt?: number;
+  settledAt?: number;
+  error?: Error;
+}
+
+interface Process extends Owner {
+  readonly holdfast: Holdfast;
+}
+
+export const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
+const FOREVER = { waitMs: 600_000 };
+
+export class Spike {
+  readonly callers: Caller[] = [];
+  readonly servers: readonly ModelServer[];
+  readonly processes: readonly Process[];
+  mostHolders = 0;
+  private holders = 0;
+
+  private constructor(
+    readonly time: VirtualTime,
+    private readonly random: () => number,
+    libraries: readonly Library[],
+    private readonly setup: Setup,
+  ) {
+    this.servers = Array.from(
+      { length: setup.servers ?? 1 },
+      () => new ModelServer(() => EPOCH_MS + time.now),
+    );
+    const delayMs = () => (setup.roundTripMs / 2) * (0.9 + 0.2 * random());
+    this.processes = libraries.map(({ Holdfast }) => {
+      const owner = { pausedUntil: 0, isDead: false };
+      const clients = this.servers.map(
+        (server) => new Connection({ time, server, random, delayMs, log: () => {} }, owner, true),
+      );
+      const client = clients.length === 1 ? clients[0] : clients;
+      return Object.assign(owner, { holdfast: time.as(owner, () => new Holdfast(client as object)) });
+    });
+  }
+
+  /** Plays a scenario with connected processes, and closes them afterwards. */
+  static play<T>(
+    seed: number,
+    libraries: readonly Library[],
+    setup: Setup,
+    scenario: (spike: Spike) => Promise<T>,
+  ): Promise<T> {
+    return seeded(seed, async (time, random) => {
+      const spike = new Spike(time, random, libraries, setup);
+      let isOver = false;
+      const result = time.as({ pausedUntil: 0, isDead: false }, async () => {
+        try {
+          await spike.closedLoop(300);
+          return await scenario(spike);
+        } finally {
+          await Promise.all(spike.processes.map((one) => time.as(one, () => one.holdfast.close())));
+          isOver = true;
+        }
+      });
+      result.catch(() => {});
+      await time.run(() => isOver);
+      await time.run(() => false);
+      return result;
+    });
+  }
+
+  /** Resolves when the call has settled. */
+  async call(patience: Patience = FOREVER, process = this.anyProcess()): Promise<Caller> {
+    const { time, setup } = this;
+    const caller: Caller = { calledAt: time.now, process };
+    this.callers.push(caller);
+    const work = async () => {
+      caller.servedAt = time.now;
+      this.mostHolders = Math.max(this.mostHolders, ++this.holders);
+      if (setup.holdMs > 0) await pause(setup.holdMs);
+      this.holders--;
+    };
+    await time
+      .as(process, () => setup.call(process.holdfast, work, patience))
+      .catch((error: Error) => {
+        caller.error = error;
+      });
+    caller.settledAt = time.now;
+    return caller;
+  }
+
+  /** The capacity: calls a second that two workers in each process get. */
+  async closedLoop(ms: number): Promise<number> {
+    // It begins with the first grant, since a quorum may take a while to decide between the first callers.
+    let from = Infinity;
+    const worker = async (process: Process) => {
+      while (this.time.now < from + ms) {
+        const { servedAt = Infinity } = await this.call(FOREVER, process);
+        from = Math.min(from, servedAt);
+      }
+    };
+    await Promise.all([...this.processes, ...this.processes].map(worker));
+    return this.servedPerSecond(from + ms / 5, from + ms);
+  }
+
+  /** Callers arrive at random, whatever happens to the earlier ones. Resolves when all have settled. */
+  async openLoop(perSecond: number, ms: number, patience: () => Patience): Promise<Caller[]> {
+    const { time } = this;
+    const calls: Promise<Caller>[] = [];
+    const until = time.now + ms;
+    for (let at = time.now; at < until; at += (-Math.log(1 - this.random()) * 1000) / perSecond)
+      calls.push(
+        new Promise((resolve) => time.at(at, 'check', undefined, () => resolve(this.call(patience())))),
+      );
+    return await Promise.all(calls);
+  }
+
+  /** A caller that gives up by a signal, whose time the library cannot know. */
+  abortsAfter(ms: number): Patience {
+    const controller = new AbortController();
+    this.time.at(this.time.now + ms, 'timer', undefined, () =>
+      this.time.as(OUTSIDE, () => controller.abort()),
+    );
+    return { ...FOREVER, signal: controller.signal };
+  }
+
+  servedPerSecond(from: number, until: number): number {
+    const served = this.callers.filter(({ servedAt = -1 }) => servedAt >= from && servedAt < until);
+    return (served.length * 1000) / (until - from);
+  }
+
+  /** The keys of queues and offers. */
+  get queueKeys(): string[] {
+    return this.servers
+      .flatMap((one) => one.keys())
+      .filter((key) => /:(queue|waiters|turns|offers):/.test(key));
+  }
+
+  private anyProcess(): Process {
+    return this.processes[Math.floor(this.random() * this.processes.length)] as Process;
+  }
+}
+
+const OUTSIDE: Owner = { pausedUntil: 0, isDead: false };
