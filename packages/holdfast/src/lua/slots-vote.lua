@@ -56,7 +56,10 @@ if waits then markAlive(KEYS[3], ARGV[7]) end
 local served = 'empty'
 -- A caller that already had all of its slots is ahead of the queue.
 if kept < permits and redis.call('exists', KEYS[2]) == 1 then
-  if waits then redis.call('zadd', KEYS[2], 'nx', ARGV[8], ARGV[7]) end
+  if waits and redis.call('zadd', KEYS[2], 'nx', ARGV[8], ARGV[7]) == 1 then
+    --! mark-active
+    markActive(KEYS[2], KEYS[3], string.match(ARGV[7], ' (%S+)$'), nowUs)
+  end
   served = serve(ARGV[1], ARGV[3] + 1)
 end
 
@@ -106,9 +109,5 @@ reply[8] = tostring(remainingMs)
 if not waits then return reply end
 --! join
 local _, isNew, rank = join(KEYS[2], ARGV[7], ARGV[8], nowText, ARGV[9])
-if isNew == 1 and rank >= LONG_QUEUE then
-  --! mark-active
-  markActive(KEYS[2], KEYS[3], string.match(ARGV[7], ' (%S+)$'), nowUs)
-end
 reply[9], reply[10] = rank, isNew
 return reply
