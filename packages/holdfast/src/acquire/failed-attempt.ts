@@ -44,7 +44,7 @@ export function explainShortWait(
 }
 
 /** Whether our own deadline ended the request, rather than an error of the client. */
-function isUnanswered(error: unknown): error is Error {
+export function isUnanswered(error: unknown): error is Error {
   if (error instanceof QuorumError)
     return error.votes.every(({ reason }) => reason === undefined || isUnanswered(reason));
   return (

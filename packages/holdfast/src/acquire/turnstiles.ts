@@ -5,12 +5,14 @@ import { withResolvers } from '../util/resolvers.ts';
 interface Turnstile {
   /** What a caller inside last had to wait for, for the timeout of one outside. */
   obstacle?: Subject;
+  /** When the server last replied to a caller that has left. */
+  repliedAt: number;
   inside: number;
   readonly waiting: Set<() => void>;
 }
 
 export interface Passage {
-  readonly shared: Pick<Turnstile, 'obstacle'>;
+  readonly shared: Pick<Turnstile, 'obstacle' | 'repliedAt'>;
   /** Set unless the caller may go on at once. */
   readonly opens: Promise<void> | undefined;
   /** Makes room for the next caller, or gives up the wait. To be called once. */
@@ -21,7 +23,11 @@ export class Turnstiles {
   private readonly byKey = new Map<string, Turnstile>();
 
   enter(key: string, capacity: number): Passage {
-    const turnstile: Turnstile = this.byKey.get(key) ?? { inside: 0, waiting: new Set() };
+    const turnstile: Turnstile = this.byKey.get(key) ?? {
+      repliedAt: -Infinity,
+      inside: 0,
+      waiting: new Set(),
+    };
     this.byKey.set(key, turnstile);
     const { promise, resolve } = withResolvers<void>();
     const isFull = turnstile.inside >= Math.max(1, capacity);
