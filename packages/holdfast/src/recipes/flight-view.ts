@@ -7,6 +7,7 @@ import { MAX_DRIFT } from '../protocol/validity.ts';
 import type { FlightState, StoredResult } from '../store/results.ts';
 import type { CallLimits } from '../store/target.ts';
 import type { Clock } from '../util/clock.ts';
+import { LastReply } from '../util/last-reply.ts';
 import { decodeError } from './codec.ts';
 
 /** How a run ended. It is for the callers that had come by `until`, on the monotonic clock. */
@@ -30,6 +31,7 @@ export class FlightView {
   sawFailure = false;
   /** When the lock was last seen to pass from one holder to another. */
   takenOverAt = -Infinity;
+  readonly lastReply = new LastReply();
   private first: (Omit<FlightState, 'result'> & { readonly sentAt: number }) | undefined;
   private holder: { token: number; expiresAt: number; longestMs: number; seenAt: number } | undefined;
   /** A lower bound of our clock minus the server's, and when it was measured. */
@@ -43,6 +45,8 @@ export class FlightView {
   async read(limits: CallLimits): Promise<FlightState> {
     const sentAt = this.clock.now();
     const state = await this.stored.read(this.first?.lastRun, limits);
+    this.lastReply.record(this.clock.now());
+    this.lastReply.measure(this.clock.now() - sentAt);
     const { result, ...rest } = state;
     this.first ??= { ...rest, sentAt };
     const { first } = this;

@@ -1,7 +1,7 @@
 /** The callers of one instance that share one result. They cost the server as much as a single caller. */
 import type { AsyncResource } from 'node:async_hooks';
 import type { Context } from '../acquire/context.ts';
-import { explainShortWait } from '../acquire/failed-attempt.ts';
+import { explainShortWait, isUnanswered } from '../acquire/failed-attempt.ts';
 import { watchForDeadlock } from '../deadlock/deadlock-watch.ts';
 import { AcquireTimeoutError, ClosedError, DeadlockError, prefixed } from '../errors.ts';
 import { isRecoverable } from '../failure.ts';
@@ -25,6 +25,7 @@ import { Run, type RunHost, type Runner } from './run.ts';
 const MAX_WATCHED = 100;
 /** How often a caller whose time is up checks whether an overdue runner has renewed after all. */
 const RECHECK_MS = 250;
+const NO_RESULT_YET = 'the wait ended before there was a result; raise waitMs, or retry later';
 const OWN_NAME = 'give the flight a name of its own, and do not call it recursively';
 
 export interface Caller extends Runner {
@@ -40,6 +41,8 @@ export interface Caller extends Runner {
   timer?: NodeJS.Timeout;
   /** Its timer has been restarted after a blocked event loop. */
   isExcused?: true;
+  /** Set if it has waited in an earlier flight: until then, a silent server is no sign of an outage. */
+  healthyUntil?: number;
   /** Ends its deadlock watch. */
   unwatch?: (() => void) | undefined;
 }
@@ -111,7 +114,7 @@ export class Flight implements RunHost {
     if (outcome !== undefined && caller.startedAt <= outcome.until) this.settle(outcome, caller.startedAt);
     else if (graceMs > 0) startTimer(caller, graceMs);
     // No holder is known yet, so this wait is for the server, which has not had its time.
-    else if (wasBlocked && this.state === 'requesting' && !caller.isExcused) {
+    else if (wasBlocked && this.state === 'requesting' && !caller.isExcused && !hasJustWaited(caller, now)) {
       caller.isExcused = true;
       startTimer(caller, caller.settings.waitMs || this.session.commandTimeoutMs);
     } else this.leave(caller, this.timeoutError(caller, now));
@@ -127,7 +130,10 @@ export class Flight implements RunHost {
         outcome.payload,
         served.map(({ payload }) => payload.resolve),
       );
-    this.close(all.filter(({ startedAt }) => startedAt > outcome.until));
+    const later = all.filter(({ startedAt }) => startedAt > outcome.until);
+    for (const caller of later)
+      caller.healthyUntil = this.view.lastReply.healthyAfter(this.session.clock.now());
+    this.close(later);
   }
 
   private async start({ settings, within, holds }: Caller): Promise<void> {
@@ -199,6 +205,9 @@ export class Flight implements RunHost {
     const error = obstacles?.timeoutError(this.lock, now, waitedMs, this.state !== 'requesting');
     const blocked = this.state === 'running' ? undefined : obstacles?.why;
     const why = blocked ?? 'the run is still in progress; raise waitMs, or retry later';
+    const isHealthy = now <= this.view.lastReply.healthyUntil || hasJustWaited(caller, now);
+    if (isHealthy && this.state !== 'running' && isUnanswered(error))
+      return new AcquireTimeoutError(this.lock, waitedMs, NO_RESULT_YET);
     if (this.state === 'requesting') explainShortWait(error, caller.settings, this.session.commandTimeoutMs);
     const isRunning = this.state === 'running' || error instanceof AcquireTimeoutError;
     return isRunning ? new AcquireTimeoutError(this.lock, waitedMs, why) : error;
@@ -237,6 +246,10 @@ export class Flight implements RunHost {
     for (const caller of remaining) this.remove(caller);
     this.host.closed(this, remaining, view);
   }
+}
+
+function hasJustWaited({ healthyUntil = -Infinity }: Caller, now: number): boolean {
+  return now <= healthyUntil;
 }
 
 function unwatch(caller: Caller): void {

@@ -1,0 +1,58 @@
+/** Instances in virtual time, each at a fixed distance from one model server. */
+import { type Command, Holdfast, type HoldfastOptions } from '../../src/index.ts';
+import { Connection } from './connection.ts';
+import { ModelServer } from './server/model-server.ts';
+import { VirtualTime } from './virtual-time.ts';
+
+export interface Distant {
+  readonly holdfast: Holdfast;
+  readonly sent: Command[];
+  /** From now on, no command reaches the server. */
+  cut(): void;
+}
+
+/** With `sharded`, the shard probe finds several servers, so no script spans two names, as in a Cluster. */
+export type OpenDistant = (
+  options?: HoldfastOptions & { roundTripMs?: number; sharded?: boolean },
+) => Distant;
+
+export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Runs `scenario`, and closes its instances. Time is `performance.now()`. */
+export async function inVirtualTime<T>(scenario: (open: OpenDistant) => Promise<T>): Promise<T> {
+  const time = new VirtualTime();
+  const owner = { pausedUntil: 0, isDead: false };
+  const server = new ModelServer(() => 1_797_000_000_000 + time.now);
+  const instances: Holdfast[] = [];
+  const open: OpenDistant = ({ roundTripMs = 0, sharded = false, ...options } = {}) => {
+    const connection = new Connection({ time, server, random: () => 0.1, log: () => {} }, owner, true);
+    const sent: Command[] = [];
+    let isCut = false;
+    const halfWay = () =>
+      new Promise<void>((resolve) => time.at(time.now + roundTripMs / 2, 'arrival', owner, resolve));
+    const send = async (command: Command) => {
+      sent.push(command);
+      await (isCut ? new Promise(() => {}) : halfWay());
+      const reply = await connection.send(command).finally(halfWay);
+      return sharded && command.name === 'DEL' && command.keys.length > 1 ? 1 : reply;
+    };
+    const client = Object.create(connection, { send: { value: send } });
+    const holdfast = new Holdfast(client, options);
+    holdfast.on('warning', () => {});
+    instances.push(holdfast);
+    return { holdfast, sent, cut: () => (isCut = true) };
+  };
+  const uninstall = time.install();
+  try {
+    let isOver = false;
+    const outcome = time.as(owner, () =>
+      scenario(open).finally(() => Promise.all(instances.map((one) => one.close()))),
+    );
+    void Promise.allSettled([outcome]).then(() => (isOver = true));
+    await time.run(() => isOver);
+    await time.run(() => false);
+    return await outcome;
+  } finally {
+    uninstall();
+  }
+}
