@@ -50,7 +50,7 @@ interface MergedWait {
 
 export interface Waiting {
   readonly session: Session;
-  readonly target: Target;
+  readonly target: Pick<Target, 'kind' | 'name' | 'permits'>;
   /** The leases that the caller holds. */
   readonly within: readonly Hold[];
   readonly details: {

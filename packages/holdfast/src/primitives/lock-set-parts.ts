@@ -21,12 +21,15 @@ export interface Part extends Subject {
   /** Its main key on the server. Unique, and what the parts are sorted by. */
   readonly key: string;
   readonly lock: LockPart | undefined;
+  readonly permits: number;
   /** @throws RangeError if it wants more permits than the semaphore has */
   assertPossible?(): void;
   /** How many callers like this one can hold it at once, as far as this process knows. */
   readonly capacity: number;
   acquire(options: AcquireOptions, hooks?: WaitHooks): Promise<Lease>;
   tryAcquire(options: AcquireOptions): Promise<Lease | undefined>;
+  /** Joins no queue, but outlasts an outage for `waitMs`. */
+  acquireIfFree(options: AcquireOptions): Promise<Lease | undefined>;
 }
 
 export function inOrder(parts: readonly Part[]): Part[] {
@@ -78,9 +81,11 @@ function lockPart(lock: Lock, context: Context): Part {
     settings: part.settings,
     key: part.stored.key,
     lock: part,
+    permits: 1,
     capacity: 1,
     acquire: part.acquire,
     tryAcquire: (options) => lock.tryAcquire(options),
+    acquireIfFree: part.acquireIfFree,
   };
 }
 
@@ -93,11 +98,13 @@ function semaphorePart(semaphore: Semaphore, permits: number, context: Context):
     settings: part.settings,
     key: part.key,
     lock: undefined,
+    permits,
     assertPossible: part.assertPossible,
     // A limit that only the server knows is usually a global one, which an operator has set.
     capacity: Math.floor((part.limit ?? MAX_LIMIT) / permits),
     acquire: part.acquire,
     tryAcquire: (options) => semaphore.tryAcquire({ ...options, permits }),
+    acquireIfFree: part.acquireIfFree,
   };
 }
 

@@ -1,27 +1,16 @@
 /**
  * Several locks and semaphores, all or none. One script acquires free plain locks on one server (in a
- * Cluster: in one slot). Otherwise the parts are acquired one after the other, each with a wait in its own
- * queue. Locks alone are acquired in key order, so two callers cannot block each other; `permit-sharing.ts`
- * has the rules for sets with semaphores. If one part cannot be acquired, the others are released.
+ * Cluster: in one slot). Otherwise a `Gathering` acquires the parts in order, and waits in the queue of each
+ * busy one. Locks alone are acquired in key order, so two callers cannot block each other;
+ * `permit-sharing.ts` has the rules for sets with semaphores. If one part cannot be acquired, the others are
+ * released.
  */
 
-import { acquire, noLease, prepare, warnIfWaiting } from '../acquire/acquire.ts';
+import { warnIfWaiting } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
-import { FOREIGN_VALUE } from '../acquire/obstacles.ts';
-import type { WaitHooks } from '../acquire/request.ts';
 import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
-import {
-  AcquireTimeoutError,
-  DeadlockError,
-  LeaseLostError,
-  longScriptText,
-  rangeError,
-  WrongTypeError,
-} from '../errors.ts';
-import { isAcrossShards } from '../failure.ts';
+import { AcquireTimeoutError, DeadlockError, LeaseLostError, rangeError } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
-import { Hold } from '../lease/hold.ts';
-import { Lease } from '../lease/lease.ts';
 import { LeaseSet } from '../lease/lease-set.ts';
 import { transact } from '../lease/transact.ts';
 import type { ReadReplies, Transaction } from '../lease/transaction.ts';
@@ -29,19 +18,16 @@ import { runUnder, type TryUseResult, tryRunUnder } from '../lease/use.ts';
 import { checkAcquireOptions } from '../options/checks.ts';
 import { type LeaseSettings, withLeaseOptions } from '../options/settings.ts';
 import type { AcquireOptions, LeaseOptions } from '../options/types.ts';
-import type { Granted } from '../protocol/grant.ts';
 import type { TransactionCommand } from '../protocol/guard.ts';
 import { unsupported } from '../store/capabilities.ts';
 import type { Snapshot } from '../store/guard.ts';
+import { LastReply } from '../util/last-reply.ts';
+import { Gathering, type SetCall } from './gathering.ts';
 import type { Lock } from './lock.ts';
 import { type AllPart, inOrder, narrowestFirst, type Part, partOf } from './lock-set-parts.ts';
-import { type NextPartOptions, PartialSet } from './partial-set.ts';
+import { PartialSet } from './partial-set.ts';
 import { PermitSharing } from './permit-sharing.ts';
-
-/** The name of a lock that somebody else holds. */
-interface Taken {
-  readonly taken: string;
-}
+import { together } from './together.ts';
 
 export class LockSet {
   /** Sorted by their keys. */
@@ -76,9 +62,9 @@ export class LockSet {
   /**
    * Waits up to `waitMs` (default 10,000) for all of them together, in arrival order for each. A set with
    * semaphores releases its other parts while it waits for one, so that no permits sit idle. One round trip
-   * for free plain locks (in a Cluster only if they share a slot), else one for each. Rejects as
-   * `Lock.acquire` does, and with `LeaseLostError` if one of them was lost while it waited for another. After
-   * a rejection it holds none.
+   * for free plain locks (in a Cluster only if they share a slot), and up to three more for each wait. Other
+   * parts take one for each thousand, or one each if they are few. Rejects as `Lock.acquire` does, and with
+   * `LeaseLostError` if one of them was lost while it waited for another. After a rejection it holds none.
    * @example
    * const leases = await holdfast.all(['wallet:3', 'wallet:7']).acquire();
    * try {
@@ -96,23 +82,50 @@ export class LockSet {
     const { clock } = this.#context.session;
     const startedAt = clock.now();
     const waitMs = all.waitMs ?? this.#defaultWaitMs();
-    const atOnce = await this.#atOnce(all, waitMs, this.#parts, snapshot);
-    if (atOnce instanceof LeaseSet) return atOnce;
-    if (atOnce === undefined || clock.now() < startedAt + waitMs)
-      return await this.#oneByOne(all, startedAt, waitMs);
-    throw new AcquireTimeoutError({ kind: 'lock', name: atOnce.taken }, clock.now() - startedAt);
+    const script = together(this.#context, this.#parts, all, snapshot);
+    const atOnce = script && (await script(waitMs));
+    if (Array.isArray(atOnce)) return new LeaseSet(atOnce);
+    const lastReply = new LastReply();
+    if (atOnce !== undefined) {
+      const tookMs = clock.now() - startedAt;
+      if (tookMs >= waitMs) throw new AcquireTimeoutError({ kind: 'lock', name: atOnce.taken.name }, tookMs);
+      lastReply.record(clock.now());
+      lastReply.measure(tookMs);
+    }
+    const call = { context: this.#context, parts: this.#parts, options: all, startedAt, waitMs, lastReply };
+    return await this.#gather(call, this.#kind === 'lock', atOnce?.taken);
   }
 
   /**
-   * Does not wait: resolves with all of them, or with `undefined` if one is taken; then it holds none. Round
-   * trips as for `acquire`.
+   * Does not wait: resolves with all of them, or with `undefined` if one is taken; then it holds none. One
+   * round trip for plain locks (in a Cluster only if they share a slot), else one for each.
    */
   async tryAcquire(options?: AcquireOptions): Promise<LeaseSet | undefined> {
     const all = this.#with(options);
-    warnIfWaiting(this.#context.session, this.#parts[0] as Part, options);
-    const atOnce = await this.#atOnce(all, 0);
-    if (atOnce instanceof LeaseSet) return atOnce;
-    return atOnce === undefined ? await this.#tryEach(all) : undefined;
+    const { session } = this.#context;
+    warnIfWaiting(session, this.#parts[0] as Part, options);
+    // Nobody waits here, so the common order is not needed, and all plain locks can go first.
+    const plain = this.#parts.filter(({ lock }) => lock?.plain);
+    const script = together(this.#context, plain, all);
+    const first = (script && (await script(0))) ?? [];
+    if (!Array.isArray(first)) return undefined;
+    if (first.length === this.#parts.length) return new LeaseSet(first);
+    // A caller that its own limit refuses must not take a permit of a wider one, even for a moment.
+    const held = new PartialSet(session, narrowestFirst(this.#parts), all);
+    for (const lease of first) held.add(lease);
+    const abandon = () => held.abandon(() => REPLY_GRACE_MS);
+    try {
+      for (;;) {
+        const [part] = held.missing(1);
+        if (part === undefined) return held.complete(this.names);
+        const lease = await part.tryAcquire({ ...all, signal: held.signal, waitMs: undefined });
+        if (lease === undefined) return void (await abandon());
+        held.add(lease);
+      }
+    } catch (error) {
+      await abandon();
+      throw error;
+    }
   }
 
   /**
@@ -189,53 +202,8 @@ export class LockSet {
     return { ...this.#options, ...Object.fromEntries(said) };
   }
 
-  /**
-   * Tries to acquire all with one script. Resolves with the leases, or with one lock that is taken;
-   * `undefined` if they have to be acquired one by one.
-   */
-  async #atOnce(
-    options: AcquireOptions,
-    waitMs: number,
-    parts = this.#parts,
-    snapshot?: Snapshot,
-  ): Promise<LeaseSet | Taken | undefined> {
-    const { session } = this.#context;
-    const plain = parts.flatMap(({ lock }) => lock ?? []);
-    const stored = plain.flatMap((one) => (one.plain ? one.stored : []));
-    const each = plain.map(({ settings }) => withLeaseOptions(settings, options, 'lock'));
-    const [settings] = each;
-    if (settings === undefined || stored.length < parts.length || stored.length === 1) return undefined;
-    const alike = each.every(
-      ({ ttlMs, maxHoldMs, minHoldMs }) =>
-        ttlMs === settings.ttlMs && maxHoldMs === settings.maxHoldMs && minHoldMs === 0,
-    );
-    const target = alike ? session.store.capabilities.together?.(stored, snapshot) : undefined;
-    if (target === undefined) return undefined;
-    const request = prepare(this.#context, target, { ...settings, waitMs }, options, {
-      mode: 'retry',
-      names: stored.map(({ name }) => name),
-    });
-    if (stored.length > MANY_PARTS)
-      session.events.warn('HOLDFAST_LONG_SCRIPT', longScriptText(`all() of ${stored.length} locks`));
-    const lease = (granted: Granted) =>
-      new LeaseSet(
-        plain.map((one, i) => new Lease(new Hold(session, one.stored, granted, each[i] ?? settings))),
-      );
-    const leases = await acquire(this.#context, request, lease, noLease).catch((error: unknown) => {
-      if (isAcrossShards(error)) return;
-      // One of the keys is no lock. Acquiring them one by one finds out which, and rejects with its name.
-      if (!(error instanceof WrongTypeError)) throw error;
-    });
-    return leases ?? (target.taken === undefined ? undefined : { taken: target.taken });
-  }
-
-  async #oneByOne(
-    options: AcquireOptions,
-    startedAt: number,
-    waitMs: number,
-    inKeyOrder = this.#kind === 'lock',
-  ): Promise<LeaseSet> {
-    const { clock } = this.#context.session;
+  async #gather(call: SetCall, inKeyOrder: boolean, busy?: Part): Promise<LeaseSet> {
+    const { options, startedAt, waitMs, lastReply } = call;
     const sharing = inKeyOrder
       ? undefined
       : new PermitSharing(
@@ -243,33 +211,18 @@ export class LockSet {
           this.#parts,
           startedAt + waitMs,
           this.#mayWaitLocally(options, waitMs),
+          lastReply,
         );
-    // Not 0 for a call that waits, since that would give the server all of `commandTimeoutMs`.
-    const left = () => Math.max(Math.min(1, waitMs), Math.ceil(startedAt + waitMs - clock.now()));
-    const next: NextPart = (part, more, held) => {
-      const acquire = (hooks?: WaitHooks) => part.acquire({ ...options, ...more, waitMs: left() }, hooks);
-      return sharing?.acquire(part, held, options.signal, acquire) ?? acquire();
-    };
-    const endsAt = startedAt + waitMs + REPLY_GRACE_MS;
-    const acquiring = this.#allOrNone(options, sharing?.order ?? this.#parts, next, endsAt);
-    return acquiring
-      .finally(() => sharing?.end())
-      .catch((error: unknown) => {
-        if (error === options.signal?.reason) throw error;
-        if (error instanceof DeadlockError && sharing?.isOutOfOrder)
-          return this.#oneByOne(options, startedAt, waitMs, true);
-        // An outage ends the leases of the earlier parts, and an infinite wait has to survive it.
-        if (waitMs === Infinity && error instanceof LeaseLostError && error.reason !== 'closed')
-          return this.#oneByOne(options, startedAt, waitMs, inKeyOrder);
-        if (!(error instanceof AcquireTimeoutError)) throw error;
-        const busy = this.#parts.find(({ name }) => name === error.lockName);
-        const kind = busy?.lock === undefined ? 'semaphore' : 'lock';
-        throw new AcquireTimeoutError(
-          { kind, name: busy?.name ?? '' },
-          clock.now() - startedAt,
-          error.message.endsWith(FOREIGN_VALUE) ? FOREIGN_VALUE : undefined,
-        );
-      }) as Promise<LeaseSet>;
+    try {
+      return await new Gathering(call, sharing, busy).run();
+    } catch (error) {
+      if (error === options.signal?.reason) throw error;
+      if (error instanceof DeadlockError && sharing?.isOutOfOrder) return this.#gather(call, true);
+      // An outage ends the leases of the earlier parts, and an infinite wait has to survive it.
+      if (waitMs === Infinity && error instanceof LeaseLostError && error.reason !== 'closed')
+        return this.#gather(call, inKeyOrder);
+      throw error;
+    }
   }
 
   /**
@@ -282,50 +235,7 @@ export class LockSet {
       waitMs > 0 && this.#parts.every(isUnbounded) && heldByCaller(this.#context.session, within).length === 0
     );
   }
-
-  /**
-   * First tries all plain locks in one step, then the other parts. Nobody waits here, so the common order is
-   * not needed.
-   */
-  async #tryEach(options: AcquireOptions): Promise<LeaseSet | undefined> {
-    const plain = this.#parts.filter(({ lock }) => lock?.plain);
-    const first = plain.length < this.#parts.length ? await this.#atOnce(options, 0, plain) : undefined;
-    if (first !== undefined && !(first instanceof LeaseSet)) return undefined;
-    const next: NextPart = (part, more) => part.tryAcquire({ ...options, ...more, waitMs: undefined });
-    // A caller that its own limit refuses must not take a permit of a wider one, even for a moment.
-    return await this.#allOrNone(options, narrowestFirst(this.#parts), next, Infinity, first?.leases);
-  }
-
-  async #allOrNone(
-    options: AcquireOptions,
-    order: readonly Part[],
-    next: NextPart,
-    endsAt: number,
-    first: readonly Lease[] = [],
-  ): Promise<LeaseSet | undefined> {
-    const { session } = this.#context;
-    const held = new PartialSet(session, options);
-    for (const lease of first) held.add(lease);
-    const abandon = () => held.abandon(Math.min(REPLY_GRACE_MS, endsAt - session.clock.now()));
-    try {
-      for (;;) {
-        // `next` may have released earlier parts.
-        const part = order.find(({ name }) => !held.has(name));
-        if (part === undefined) return held.complete(this.names);
-        const lease = await held.acquireNext((more) => next(part, more, held));
-        if (lease === undefined) return void (await abandon());
-        held.add(lease);
-      }
-    } catch (error) {
-      await abandon();
-      throw error;
-    }
-  }
 }
-
-type NextPart = (part: Part, more: NextPartOptions, held: PartialSet) => Promise<Lease | undefined>;
 
 /** One script acquires them all, and the server does nothing else in the meantime. */
 const MOST_PARTS = 60_000;
-/** Acquiring this many takes the server about 20 ms. */
-const MANY_PARTS = 10_000;

@@ -31,6 +31,7 @@ export interface LockPart {
   readonly rules: LockRules;
   readonly settings: LeaseSettings;
   acquire(options: LockAcquireOptions, hooks: WaitHooks | undefined): Promise<Lease>;
+  acquireIfFree(options: LockAcquireOptions): Promise<Lease | undefined>;
   readonly self: Lock;
 }
 
@@ -155,6 +156,7 @@ export class Lock {
       rules: lock.#rules,
       settings: lock.#settings,
       acquire: (options, hooks) => lock.#acquire(options, 'wait', timedOut, hooks),
+      acquireIfFree: (options) => lock.#acquire(options, 'retry', noLease),
       self: lock,
     };
   }

@@ -1,70 +1,132 @@
 /**
  * The leases that an `all()` call has acquired so far. They are provisional: nobody has worked under them.
  */
+import type { WaitHooks } from '../acquire/request.ts';
+import { watchForDeadlock } from '../deadlock/deadlock-watch.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import type { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import { LeaseSet } from '../lease/lease-set.ts';
 import type { AcquireOptions } from '../options/types.ts';
 import type { Session } from '../session/session.ts';
-import { firstOf } from '../util/abort.ts';
+import { onAbort } from '../util/abort.ts';
 import { atMost } from '../util/deadline.ts';
+import type { Part } from './lock-set-parts.ts';
 
-/** Tell the acquire of the next part which leases are held already, and end its wait when one is lost. */
-export type NextPartOptions = Pick<AcquireOptions, 'within' | 'signal'>;
+/**
+ * Deadlock detection writes a note for each held part. It starts later by 1 ms for this many parts, or else
+ * a large set with many short waits would write a quadratic number of them.
+ */
+const NOTES_PER_MS = 5;
 
 export class PartialSet {
-  private readonly byName = new Map<string, Lease>();
+  private readonly byName = new Map<string, { readonly lease: Lease; unwatch(): void }>();
+  private readonly places: ReadonlyMap<string, number>;
+  /** All parts before this place in `order` are held. */
+  private cursor = 0;
+  private readonly releasing = new Set<Promise<void>>();
+  private readonly ended = new AbortController();
+  private readonly forgetSignal: () => void;
   /** A reentrant part may share one of these holds of the work around the call. */
   private readonly outer: readonly Hold[];
 
   constructor(
-    session: Session,
-    private readonly options: AcquireOptions,
+    private readonly session: Session,
+    private readonly order: readonly Part[],
+    { signal, within }: AcquireOptions,
   ) {
-    this.outer = heldByCaller(session, options.within);
+    this.outer = heldByCaller(session, within);
+    this.places = new Map(order.map(({ name }, place) => [name, place]));
+    this.forgetSignal = onAbort(signal, () => this.cancel(signal?.reason));
+  }
+
+  /** For the requests of the missing parts. Aborts with the caller's signal, and when a held part is lost. */
+  get signal(): AbortSignal {
+    return this.ended.signal;
+  }
+
+  get size(): number {
+    return this.byName.size;
+  }
+
+  cancel(error: unknown): void {
+    this.ended.abort(error);
   }
 
   has(name: string): boolean {
     return this.byName.has(name);
   }
 
-  add(lease: Lease): void {
-    this.mark(lease, true);
-    this.byName.set(lease.name, lease);
+  /** The first `count` parts that are not held, in order, but none from `before` on. */
+  missing(count: number, before?: Part): Part[] {
+    const found: Part[] = [];
+    for (let place = this.cursor; found.length < count; place++) {
+      const part = this.order[place];
+      if (part === undefined || part === before) break;
+      if (!this.has(part.name)) found.push(part);
+      else if (found.length === 0) this.cursor = place + 1;
+    }
+    return found;
   }
 
-  /** The next part is acquired within these leases, for deadlock detection. */
-  async acquireNext<T>(acquire: (more: NextPartOptions) => Promise<T>): Promise<T> {
-    const { signal, within = [] } = this.options;
-    const held = [...this.byName.values()];
-    if (held.length === 0) return await acquire({ signal, within });
-    const first = firstOf([signal, ...held.map((lease) => lease.signal)]);
-    try {
-      return await acquire({ within: [...[within].flat(), ...held], signal: first.signal });
-    } finally {
-      first.forget();
-    }
+  add(lease: Lease): void {
+    const { signal } = lease;
+    this.mark(lease, true);
+    this.byName.set(lease.name, { lease, unwatch: onAbort(signal, () => this.cancel(signal.reason)) });
+  }
+
+  /**
+   * Cancels the call if its wait for `part` is the victim of a deadlock through the held parts. Returns a
+   * function to call when that wait ends.
+   */
+  watchWaitFor(part: Part, hooks: WaitHooks | undefined): () => void {
+    if (this.size === 0) return () => {};
+    let unwatch: (() => void) | undefined;
+    const watch = () => {
+      const within = new Set([...this.outer, ...this.leases.map(Lease.holdOf)]);
+      const waiting = { session: this.session, target: part, within: [...within], details: { hooks } };
+      unwatch = watchForDeadlock(waiting, (error) => this.cancel(error));
+    };
+    const delayMs = Math.floor(this.size / NOTES_PER_MS);
+    const timer = delayMs === 0 ? void watch() : setTimeout(watch, delayMs);
+    return () => {
+      clearTimeout(timer);
+      unwatch?.();
+    };
   }
 
   /** Releases these parts in the background, if they are held. */
   release(parts: readonly { readonly name: string }[]): void {
     for (const { name } of parts) {
-      void this.byName.get(name)?.[Symbol.asyncDispose]();
+      const held = this.byName.get(name);
+      if (held === undefined) continue;
       this.byName.delete(name);
+      this.cursor = Math.min(this.cursor, this.places.get(name) ?? 0);
+      held.unwatch();
+      const released = held.lease[Symbol.asyncDispose]();
+      this.releasing.add(released);
+      void released.then(() => this.releasing.delete(released));
     }
   }
 
-  /** Releases all in one turn of the event loop, in reverse order, and waits `timeoutMs` for the replies. */
-  async abandon(timeoutMs: number): Promise<void> {
-    const releases = [...this.byName.values()].reverse().map((lease) => lease[Symbol.asyncDispose]());
-    await atMost(timeoutMs, Promise.all(releases));
+  /** Releases all in one turn of the event loop, in reverse order, and waits for the replies. */
+  async abandon(timeoutMs: () => number): Promise<void> {
+    this.forgetSignal();
+    this.release(this.order.toReversed());
+    await atMost(timeoutMs(), Promise.all(this.releasing));
   }
 
   complete(names: readonly string[]): LeaseSet {
-    const leases = names.flatMap((name) => this.byName.get(name) ?? []);
-    for (const lease of leases) this.mark(lease, false);
-    return new LeaseSet(leases);
+    this.forgetSignal();
+    for (const { lease, unwatch } of this.byName.values()) {
+      unwatch();
+      this.mark(lease, false);
+    }
+    return new LeaseSet(names.flatMap((name) => this.byName.get(name)?.lease ?? []));
+  }
+
+  private get leases(): Lease[] {
+    return [...this.byName.values()].map(({ lease }) => lease);
   }
 
   private mark(lease: Lease, isProvisional: boolean): void {

@@ -23,6 +23,7 @@ import { AcquireTimeoutError } from '../errors.ts';
 import type { Lease } from '../lease/lease.ts';
 import { MAX_WAIT_MS } from '../options/values.ts';
 import { firstOf, onAbort } from '../util/abort.ts';
+import type { LastReply } from '../util/last-reply.ts';
 import { narrowestFirst, type Part } from './lock-set-parts.ts';
 import type { PartialSet } from './partial-set.ts';
 
@@ -47,27 +48,26 @@ export class PermitSharing {
     parts: readonly Part[],
     private readonly deadlineAt: number,
     private readonly mayWaitLocally: boolean,
+    private readonly lastReply: LastReply,
   ) {
     this.order = narrowestFirst(parts);
   }
 
   /** Called when the call has all its parts, or has failed. */
   end(): void {
-    this.passage?.leave();
+    const { passage, lastReply } = this;
+    if (passage === undefined) return;
+    passage.shared.repliedAt = Math.max(passage.shared.repliedAt, lastReply.at);
+    passage.leave();
   }
 
-  async acquire(
-    part: Part,
-    held: PartialSet,
-    signal: AbortSignal | undefined,
-    acquire: (hooks: WaitHooks) => Promise<Lease>,
-  ): Promise<Lease> {
+  async acquire(part: Part, held: PartialSet, acquire: (hooks: WaitHooks) => Promise<Lease>): Promise<Lease> {
     const { order } = this;
     const { clock } = this.context.session;
     if (this.passage === undefined && this.mayWaitLocally) {
       const set = JSON.stringify(order.map(({ key }) => key));
       this.passage = this.context.turnstiles.enter(set, part.capacity);
-      if (this.passage.opens !== undefined) await this.waitLocally(part, this.passage, signal);
+      if (this.passage.opens !== undefined) await this.waitLocally(part, this.passage, held.signal);
     }
     let blockedAt: number | undefined;
     let timer: NodeJS.Timeout | undefined;
@@ -109,5 +109,7 @@ export class PermitSharing {
       clearTimeout(timer);
       ended.forget();
     });
+    // Little of the wait may be left, and the calls ahead have shown whether the server is up.
+    this.lastReply.record(shared.repliedAt);
   }
 }

@@ -26,6 +26,7 @@ export interface SemaphorePart {
   /** The `limit` option, if it was given. */
   readonly limit: number | undefined;
   acquire(options: SemaphoreAcquireOptions, hooks: WaitHooks | undefined): Promise<SemaphoreLease>;
+  acquireIfFree(options: SemaphoreAcquireOptions): Promise<SemaphoreLease | undefined>;
   /** @throws RangeError for more permits than there are */
   assertPossible(): void;
 }
@@ -175,6 +176,10 @@ export class Semaphore {
       acquire: async (options, hooks) => {
         const request = semaphore.#prepare({ ...options, permits }, 'wait', undefined, hooks);
         return await acquire(semaphore.#context, request, toLease, timedOut);
+      },
+      acquireIfFree: async (options) => {
+        const request = semaphore.#prepare({ ...options, permits }, 'retry');
+        return await acquire(semaphore.#context, request, toLease, noLease);
       },
       assertPossible,
     };

@@ -1,0 +1,225 @@
+/**
+ * Acquires the parts of an `all()` that one script could not take. It repeats two kinds of step:
+ *
+ * - A *wait* acquires the first missing part through its queue.
+ * - A *sweep* requests many missing parts in one round trip, without joining a queue, so it overtakes nobody.
+ *   It keeps those before the first busy one, and releases the others.
+ *
+ * A sweep never waits for a holder, so a call still waits only while it holds the earlier parts of its order.
+ * That is what rules out deadlocks, also with versions that take every part by a wait.
+ *
+ * The first step is a wait, unless a script has named the busy lock. Callers of the same set thus line up at
+ * its first part, and do not take the later ones from whoever has just won it.
+ *
+ * No wait begins after the deadline. Sweeps may go on for `REPLY_GRACE_MS`: under overload, every call wins
+ * its busy lock at the last moment, and if it gave up then, nobody would be served.
+ */
+import type { Context } from '../acquire/context.ts';
+import { isUnanswered } from '../acquire/failed-attempt.ts';
+import { FOREIGN_VALUE } from '../acquire/obstacles.ts';
+import type { WaitHooks } from '../acquire/request.ts';
+import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
+import { AcquireTimeoutError } from '../errors.ts';
+import type { Lease } from '../lease/lease.ts';
+import type { LeaseSet } from '../lease/lease-set.ts';
+import type { AcquireOptions } from '../options/types.ts';
+import type { Clock } from '../util/clock.ts';
+import { afterPendingIo } from '../util/deadline.ts';
+import type { LastReply } from '../util/last-reply.ts';
+import { SilenceTimer } from '../util/silence-timer.ts';
+import type { Part } from './lock-set-parts.ts';
+import { PartialSet } from './partial-set.ts';
+import type { PermitSharing } from './permit-sharing.ts';
+import { type Together, together } from './together.ts';
+
+/** Up to this many parts are acquired by waits while there is time, since a wait takes nothing in vain. */
+const FEW_PARTS = 4;
+/** The separate requests of one sweep. The process can do nothing else while it sends them. */
+const MAX_REQUESTS = 1_000;
+/**
+ * Sweeps may request the whole set this many times, and `CREDIT_PER_PART` more parts for each that the call
+ * keeps. So the work is linear even if they keep running into busy locks.
+ */
+const FREE_SWEEPS = 4;
+const CREDIT_PER_PART = 8;
+
+const OUT_OF_TIME = 'the wait ended before all() had every part; raise waitMs or retry later';
+
+/** One call of `acquire`. */
+export interface SetCall {
+  readonly context: Context;
+  /** In key order. */
+  readonly parts: readonly Part[];
+  readonly options: AcquireOptions;
+  readonly startedAt: number;
+  readonly waitMs: number;
+  readonly lastReply: LastReply;
+}
+
+export class Gathering {
+  private readonly clock: Clock;
+  private readonly deadlineAt: number;
+  private readonly held: PartialSet;
+  private readonly options: AcquireOptions;
+  /** How many parts the sweeps may still request. */
+  private credit: number;
+  private mayUseScript = true;
+  private deadlineTimer: NodeJS.Timeout | undefined;
+  private graceTimer: SilenceTimer | undefined;
+
+  /** @param busy the part that was last found to be taken, until the call has waited for it */
+  constructor(
+    private readonly call: SetCall,
+    private readonly sharing: PermitSharing | undefined,
+    private busy?: Part,
+  ) {
+    const { context, parts, options, startedAt, waitMs } = call;
+    this.clock = context.session.clock;
+    this.deadlineAt = startedAt + waitMs;
+    this.held = new PartialSet(context.session, sharing?.order ?? parts, options);
+    this.options = { ...options, signal: this.held.signal };
+    this.credit = FREE_SWEEPS * parts.length;
+  }
+
+  async run(): Promise<LeaseSet> {
+    const { held, call, clock } = this;
+    try {
+      for (let isFirst = true; ; isFirst = false) {
+        const [next] = held.missing(1);
+        if (next === undefined) return held.complete(call.parts.map(({ name }) => name));
+        await (isFirst && this.busy === undefined ? this.waitFor(next) : this.step(next));
+      }
+    } catch (error) {
+      const explained = this.explained(error);
+      await held.abandon(() => Math.min(0, this.deadlineAt - clock.now()) + REPLY_GRACE_MS);
+      throw explained;
+    } finally {
+      clearTimeout(this.deadlineTimer);
+      this.graceTimer?.clear();
+      this.sharing?.end();
+    }
+  }
+
+  private step(next: Part): Promise<void> {
+    const { held, busy, call } = this;
+    held.signal.throwIfAborted();
+    this.enforceDeadline();
+    const leftMs = this.deadlineAt - this.clock.now();
+    if (busy !== undefined && leftMs <= 0) throw this.timeoutError(busy);
+    // A call that tries only once has no deadline to meet, and key order lets one of two such calls win.
+    if (next === busy || call.waitMs === 0) return this.waitFor(next);
+    const wanted = held.missing(this.mayUseScript ? this.credit : Math.min(this.credit, MAX_REQUESTS), busy);
+    const plain = wanted.filter(({ lock }) => lock?.plain);
+    const script = this.mayUseScript ? together(call.context, plain, this.options) : undefined;
+    if (script === undefined && plain.length > 1) this.mayUseScript = false;
+    const separate = script === undefined ? wanted : wanted.filter(({ lock }) => !lock?.plain);
+    const hasTime = leftMs > REPLY_GRACE_MS + 2 * wanted.length * call.lastReply.roundTripMs;
+    if (separate.length > 0 && wanted.length <= FEW_PARTS && hasTime) return this.waitFor(next);
+    if (separate.length <= MAX_REQUESTS) return this.sweep(wanted, separate, script);
+    const first = wanted.slice(0, MAX_REQUESTS);
+    return this.sweep(first, first);
+  }
+
+  private async waitFor(part: Part): Promise<void> {
+    const { held, sharing } = this;
+    const acquire = (hooks?: WaitHooks) => this.queueFor(part, hooks);
+    held.add(await (sharing?.acquire(part, held, acquire) ?? acquire()));
+    if (part === this.busy) this.busy = undefined;
+    this.credit += CREDIT_PER_PART;
+  }
+
+  private async queueFor(part: Part, hooks: WaitHooks | undefined): Promise<Lease> {
+    const { clock } = this;
+    const { lastReply } = this.call;
+    const sentAt = clock.now();
+    let unwatch: (() => void) | undefined;
+    const onBlocked = () => {
+      if (unwatch !== undefined) return;
+      lastReply.measure(clock.now() - sentAt);
+      hooks?.onBlocked();
+      unwatch = this.held.watchWaitFor(part, hooks);
+    };
+    try {
+      const lease = await part.acquire({ ...this.options, waitMs: this.waitMs }, { ...hooks, onBlocked });
+      if (unwatch === undefined) lastReply.measure(clock.now() - sentAt);
+      lastReply.record(clock.now());
+      return lease;
+    } catch (error) {
+      if (error instanceof AcquireTimeoutError) lastReply.record(clock.now());
+      throw error;
+    } finally {
+      unwatch?.();
+    }
+  }
+
+  /** @param script acquires the parts of `wanted` that are not in `separate` */
+  private async sweep(wanted: readonly Part[], separate: readonly Part[], script?: Together): Promise<void> {
+    const { held, waitMs, clock } = this;
+    const options = { ...this.options, waitMs };
+    const taken = new Set<Part>();
+    const byScript = script?.(waitMs).then((outcome) => {
+      if (outcome === undefined) this.mayUseScript = false;
+      else if ('taken' in outcome) taken.add(outcome.taken);
+      else for (const lease of outcome) held.add(lease);
+    });
+    const requests = separate.map(async (part) => {
+      const lease = await part.acquireIfFree(options);
+      if (lease === undefined) taken.add(part);
+      else held.add(lease);
+    });
+    if (byScript !== undefined) requests.push(byScript);
+    const answered = () => this.call.lastReply.record(clock.now());
+    // The first failure ends the other requests.
+    await Promise.all(requests.map((one) => one.then(answered, (error: unknown) => held.cancel(error))));
+    const gap = wanted.findIndex(({ name }) => !held.has(name));
+    this.credit += CREDIT_PER_PART * (gap < 0 ? wanted.length : gap) - wanted.length;
+    this.credit = Math.max(1, this.credit);
+    if (gap < 0) return;
+    this.busy = wanted.find((part) => taken.has(part)) ?? this.busy;
+    held.release(wanted.slice(gap).reverse());
+  }
+
+  /** For the next request. Not 0 for a call that waits, since the server would get all of its timeout. */
+  private get waitMs(): number {
+    return Math.max(Math.min(1, this.call.waitMs), Math.ceil(this.deadlineAt - this.clock.now()));
+  }
+
+  /** Each request gives the server `REPLY_GRACE_MS`, but all of them together must not take longer. */
+  private enforceDeadline(): void {
+    const { waitMs } = this.call;
+    if ((this.deadlineTimer ?? this.graceTimer) !== undefined || waitMs === 0 || waitMs === Infinity) return;
+    const timeUp = () => afterPendingIo(() => this.held.cancel(this.outOfTime()));
+    const startGrace = (ms = REPLY_GRACE_MS) => {
+      this.graceTimer = new SilenceTimer({ timeUp }, ms);
+    };
+    const leftMs = this.deadlineAt - this.clock.now();
+    if (leftMs > 0) this.deadlineTimer = setTimeout(startGrace, leftMs);
+    // A step ends after the grace only if the process was blocked, and then the server has not had its time.
+    else startGrace(-leftMs < REPLY_GRACE_MS ? REPLY_GRACE_MS + leftMs : REPLY_GRACE_MS);
+  }
+
+  /** A timeout is about the whole call, and does not blame a server that had no time to reply. */
+  private explained(error: unknown): unknown {
+    const { call, deadlineAt } = this;
+    if (error === call.options.signal?.reason) return error;
+    const isCutOff =
+      isUnanswered(error) &&
+      call.waitMs > 0 &&
+      this.clock.now() >= deadlineAt - REPLY_GRACE_MS &&
+      call.lastReply.healthyUntil >= deadlineAt;
+    if (isCutOff) return this.outOfTime();
+    if (!(error instanceof AcquireTimeoutError)) return error;
+    const part = call.parts.find(({ name }) => name === error.lockName);
+    const why = [FOREIGN_VALUE, OUT_OF_TIME].find((text) => error.message.endsWith(text));
+    return part === undefined ? this.outOfTime() : this.timeoutError(part, why);
+  }
+
+  private outOfTime(): AcquireTimeoutError {
+    if (this.busy !== undefined) return this.timeoutError(this.busy);
+    return this.timeoutError(this.held.missing(1)[0] ?? (this.call.parts[0] as Part), OUT_OF_TIME);
+  }
+
+  private timeoutError({ kind, name }: Part, why?: string): AcquireTimeoutError {
+    return new AcquireTimeoutError({ kind, name }, this.clock.now() - this.call.startedAt, why);
+  }
+}

@@ -1,0 +1,64 @@
+/** Acquires several locks with one script, all or none. The request joins no queue. */
+import { acquire, noLease, prepare } from '../acquire/acquire.ts';
+import type { Context } from '../acquire/context.ts';
+import { longScriptText, WrongTypeError } from '../errors.ts';
+import { isAcrossShards } from '../failure.ts';
+import { Hold } from '../lease/hold.ts';
+import { Lease } from '../lease/lease.ts';
+import { withLeaseOptions } from '../options/settings.ts';
+import type { AcquireOptions } from '../options/types.ts';
+import type { Granted } from '../protocol/grant.ts';
+import type { Snapshot } from '../store/guard.ts';
+import type { Part } from './lock-set-parts.ts';
+
+/** Acquiring this many takes the server about 20 ms. */
+const MANY_PARTS = 10_000;
+
+/**
+ * The leases, or the first lock that somebody else holds; `undefined` if the locks have to be acquired
+ * separately after all.
+ */
+export type TogetherOutcome = Lease[] | { readonly taken: Part } | undefined;
+
+/** @param waitMs for how long it outlasts an outage */
+export type Together = (waitMs: number) => Promise<TogetherOutcome>;
+
+/** Returns `undefined` if no script can acquire these parts. Sends nothing by itself. */
+export function together(
+  context: Context,
+  parts: readonly Part[],
+  options: AcquireOptions,
+  snapshot?: Snapshot,
+): Together | undefined {
+  const { session } = context;
+  const plain = parts.flatMap(({ lock }) => (lock?.plain ? lock : []));
+  if (plain.length < Math.max(2, parts.length)) return undefined;
+  const each = plain.map(({ settings }) => withLeaseOptions(settings, options, 'lock'));
+  const [settings] = each;
+  if (settings === undefined) return undefined;
+  const alike = each.every(
+    ({ ttlMs, maxHoldMs, minHoldMs }) =>
+      ttlMs === settings.ttlMs && maxHoldMs === settings.maxHoldMs && minHoldMs === 0,
+  );
+  const stored = plain.map((one) => one.stored);
+  const target = alike ? session.store.capabilities.together?.(stored, snapshot) : undefined;
+  if (target === undefined) return undefined;
+  const toLeases = (granted: Granted) =>
+    plain.map((one, i) => new Lease(new Hold(session, one.stored, granted, each[i] ?? settings)));
+  return async (waitMs) => {
+    const request = prepare(context, target, { ...settings, waitMs }, options, {
+      mode: 'retry',
+      names: stored.map(({ name }) => name),
+    });
+    if (stored.length > MANY_PARTS)
+      session.events.warn('HOLDFAST_LONG_SCRIPT', longScriptText(`all() of ${stored.length} locks`));
+    const leases = await acquire(context, request, toLeases, noLease).catch((error: unknown) => {
+      if (isAcrossShards(error)) return;
+      // One of the keys is no lock. Acquiring them separately finds out which, and rejects with its name.
+      if (!(error instanceof WrongTypeError)) throw error;
+    });
+    if (leases) return leases;
+    const taken = parts.find(({ name }) => name === target.taken);
+    return taken && { taken };
+  };
+}
