@@ -11,8 +11,9 @@
  * The first step is a wait, unless a script has named the busy lock. Callers of the same set thus line up at
  * its first part, and do not take the later ones from whoever has just won it.
  *
- * No wait begins after the deadline. Sweeps may go on for `REPLY_GRACE_MS`: under overload, every call wins
- * its busy lock at the last moment, and if it gave up then, nobody would be served.
+ * After the deadline, only a sweep that could complete the set begins, and has until `REPLY_GRACE_MS` after
+ * it. Under overload, every call wins its busy lock at the last moment; if it gave up then, none would be
+ * served.
  */
 import type { Context } from '../acquire/context.ts';
 import { isUnanswered } from '../acquire/failed-attempt.ts';
@@ -64,7 +65,6 @@ export class Gathering {
   /** How many parts the sweeps may still request. */
   private credit: number;
   private mayUseScript = true;
-  private deadlineTimer: NodeJS.Timeout | undefined;
   private graceTimer: SilenceTimer | undefined;
 
   /** @param busy the part that was last found to be taken, until the call has waited for it */
@@ -91,10 +91,9 @@ export class Gathering {
       }
     } catch (error) {
       const explained = this.explained(error);
-      await held.abandon(() => Math.min(0, this.deadlineAt - clock.now()) + REPLY_GRACE_MS);
+      await held.abandon(Math.min(0, this.deadlineAt - clock.now()) + REPLY_GRACE_MS);
       throw explained;
     } finally {
-      clearTimeout(this.deadlineTimer);
       this.graceTimer?.clear();
       this.sharing?.end();
     }
@@ -103,21 +102,26 @@ export class Gathering {
   private step(next: Part): Promise<void> {
     const { held, busy, call } = this;
     held.signal.throwIfAborted();
-    this.enforceDeadline();
     const leftMs = this.deadlineAt - this.clock.now();
-    if (busy !== undefined && leftMs <= 0) throw this.timeoutError(busy);
+    const isLate = leftMs <= 0;
+    if (busy !== undefined && isLate) throw this.timeoutError(busy);
     // A call that tries only once has no deadline to meet, and key order lets one of two such calls win.
     if (next === busy || call.waitMs === 0) return this.waitFor(next);
-    const wanted = held.missing(this.mayUseScript ? this.credit : Math.min(this.credit, MAX_REQUESTS), busy);
+    const most = this.mayUseScript ? this.credit : Math.min(this.credit, MAX_REQUESTS);
+    const wanted = held.missing(isLate ? Infinity : most, busy);
     const plain = wanted.filter(({ lock }) => lock?.plain);
     const script = this.mayUseScript ? together(call.context, plain, this.options) : undefined;
     if (script === undefined && plain.length > 1) this.mayUseScript = false;
     const separate = script === undefined ? wanted : wanted.filter(({ lock }) => !lock?.plain);
+    if (separate.length > MAX_REQUESTS) {
+      if (isLate) throw this.outOfTime();
+      const first = wanted.slice(0, MAX_REQUESTS);
+      return this.sweep(first, first);
+    }
     const hasTime = leftMs > REPLY_GRACE_MS + 2 * wanted.length * call.lastReply.roundTripMs;
     if (separate.length > 0 && wanted.length <= FEW_PARTS && hasTime) return this.waitFor(next);
-    if (separate.length <= MAX_REQUESTS) return this.sweep(wanted, separate, script);
-    const first = wanted.slice(0, MAX_REQUESTS);
-    return this.sweep(first, first);
+    if (isLate) this.graceTimer ??= this.startGrace(-leftMs);
+    return this.sweep(wanted, separate, script);
   }
 
   private async waitFor(part: Part): Promise<void> {
@@ -184,18 +188,10 @@ export class Gathering {
     return Math.max(Math.min(1, this.call.waitMs), Math.ceil(this.deadlineAt - this.clock.now()));
   }
 
-  /** Each request gives the server `REPLY_GRACE_MS`, but all of them together must not take longer. */
-  private enforceDeadline(): void {
-    const { waitMs } = this.call;
-    if ((this.deadlineTimer ?? this.graceTimer) !== undefined || waitMs === 0 || waitMs === Infinity) return;
-    const timeUp = () => afterPendingIo(() => this.held.cancel(this.outOfTime()));
-    const startGrace = (ms = REPLY_GRACE_MS) => {
-      this.graceTimer = new SilenceTimer({ timeUp }, ms);
-    };
-    const leftMs = this.deadlineAt - this.clock.now();
-    if (leftMs > 0) this.deadlineTimer = setTimeout(startGrace, leftMs);
-    // A step ends after the grace only if the process was blocked, and then the server has not had its time.
-    else startGrace(-leftMs < REPLY_GRACE_MS ? REPLY_GRACE_MS + leftMs : REPLY_GRACE_MS);
+  private startGrace(lateMs: number): SilenceTimer {
+    // Only a blocked process is later than the grace, and then the server has not had its time.
+    const ms = lateMs < REPLY_GRACE_MS ? REPLY_GRACE_MS - lateMs : REPLY_GRACE_MS;
+    return new SilenceTimer({ timeUp: () => afterPendingIo(() => this.held.cancel(this.outOfTime())) }, ms);
   }
 
   /** A timeout is about the whole call, and does not blame a server that had no time to reply. */

@@ -113,17 +113,16 @@ export class LockSet {
     // A caller that its own limit refuses must not take a permit of a wider one, even for a moment.
     const held = new PartialSet(session, narrowestFirst(this.#parts), all);
     for (const lease of first) held.add(lease);
-    const abandon = () => held.abandon(() => REPLY_GRACE_MS);
     try {
       for (;;) {
         const [part] = held.missing(1);
         if (part === undefined) return held.complete(this.names);
         const lease = await part.tryAcquire({ ...all, signal: held.signal, waitMs: undefined });
-        if (lease === undefined) return void (await abandon());
+        if (lease === undefined) return void (await held.abandon(REPLY_GRACE_MS));
         held.add(lease);
       }
     } catch (error) {
-      await abandon();
+      await held.abandon(REPLY_GRACE_MS);
       throw error;
     }
   }

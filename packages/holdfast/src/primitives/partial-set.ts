@@ -10,7 +10,7 @@ import { LeaseSet } from '../lease/lease-set.ts';
 import type { AcquireOptions } from '../options/types.ts';
 import type { Session } from '../session/session.ts';
 import { onAbort } from '../util/abort.ts';
-import { atMost } from '../util/deadline.ts';
+import { afterPendingIo, atMost } from '../util/deadline.ts';
 import type { Part } from './lock-set-parts.ts';
 
 /**
@@ -18,6 +18,8 @@ import type { Part } from './lock-set-parts.ts';
  * a large set with many short waits would write a quadratic number of them.
  */
 const NOTES_PER_MS = 5;
+/** Sending thousands of releases in one turn of the event loop would delay a timeout far beyond `waitMs`. */
+const RELEASES_PER_TURN = 250;
 
 export class PartialSet {
   private readonly byName = new Map<string, { readonly lease: Lease; unwatch(): void }>();
@@ -109,11 +111,10 @@ export class PartialSet {
     }
   }
 
-  /** Releases all in one turn of the event loop, in reverse order, and waits for the replies. */
-  async abandon(timeoutMs: () => number): Promise<void> {
+  /** Releases all in reverse order, and waits `timeoutMs` for that. The rest goes on in the background. */
+  async abandon(timeoutMs: number): Promise<void> {
     this.forgetSignal();
-    this.release(this.order.toReversed());
-    await atMost(timeoutMs(), Promise.all(this.releasing));
+    await atMost(timeoutMs, this.session.inBackground(this.releaseAll()));
   }
 
   complete(names: readonly string[]): LeaseSet {
@@ -123,6 +124,15 @@ export class PartialSet {
       this.mark(lease, false);
     }
     return new LeaseSet(names.flatMap((name) => this.byName.get(name)?.lease ?? []));
+  }
+
+  private async releaseAll(): Promise<void> {
+    const leases = this.order.filter(({ name }) => this.has(name)).reverse();
+    for (let from = 0; from < leases.length; from += RELEASES_PER_TURN) {
+      if (from > 0) await new Promise<void>(afterPendingIo);
+      this.release(leases.slice(from, from + RELEASES_PER_TURN));
+    }
+    await Promise.all(this.releasing);
   }
 
   private get leases(): Lease[] {

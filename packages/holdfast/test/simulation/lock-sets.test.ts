@@ -99,6 +99,18 @@ describe.each([
     }),
   );
 
+  test.each([2, 4, 12])('takes the rest of %d locks in one round trip, even after its deadline', (count) =>
+    inVirtualTime(async (open) => {
+      const { holdfast } = open({ sharded, roundTripMs: 20 });
+      // Its own ttl keeps the first lock out of the script, so that its grant arrives 5 ms too late.
+      const set = holdfast.all([holdfast.lock('first', { ttlMs: 20_000 }), ...namesOf(count - 1)]);
+      await set.use(() => {});
+      const startedAt = performance.now();
+      await set.acquire({ waitMs: 15 });
+      expect(performance.now() - startedAt).toBeLessThan(3 * 20);
+    }),
+  );
+
   test.each([20, 40, 120])('ends in time and never blames a healthy server %d ms away', (roundTripMs) =>
     inVirtualTime(async (open) => {
       const [{ holdfast }, other] = [open({ sharded, roundTripMs }), open().holdfast];
@@ -132,6 +144,15 @@ describe.each([
       expect(await call).toBe('ConnectionError');
     }));
 });
+
+test('a call that fails with hundreds of locks releases all of them', () =>
+  inVirtualTime(async (open) => {
+    const [{ holdfast }, other] = [open(), open().holdfast];
+    const names = namesOf(300);
+    await other.lock(names.at(-1) as string).acquire();
+    expect(await outcomeOf(holdfast.all(names).acquire({ waitMs: 20 }))).toBe('AcquireTimeoutError');
+    expect(await other.all(names.slice(0, -1)).tryAcquire()).toBeDefined();
+  }));
 
 describe('callers that have waited in the process for a set with a semaphore', () => {
   const outcomesIf = (isUp: boolean) =>
