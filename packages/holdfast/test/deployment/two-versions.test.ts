@@ -13,6 +13,7 @@ const ON_ONE_SERVER = [
   'lock without renewal',
   'lock with a cooldown',
   'set of locks',
+  'set of many locks',
   'semaphore',
   'semaphore with slots',
   'read-write lock',

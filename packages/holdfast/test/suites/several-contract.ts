@@ -117,6 +117,19 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await Promise.all(orders.flatMap((order) => [...work(here, order), ...work(there, order)]));
     });
 
+    it('large sets that overlap exclude each other, and all of them are served', async () => {
+      const names = Array.from({ length: 16 }, () => fresh('row'));
+      const inUse = new Set<string>();
+      const alone = async ({ leases }: LeaseSet) => {
+        expect(leases.filter(({ name }) => inUse.has(name))).toEqual([]);
+        for (const { name } of leases) inUse.add(name);
+        await leases[0]?.renew();
+        for (const { name } of leases) inUse.delete(name);
+      };
+      const sets = [names, names.slice(8), names.filter((_, i) => i % 2), names.slice(5, 6)];
+      await Promise.all(sets.flatMap((set) => [here, there].map((one) => one.all(set).use(alone))));
+    });
+
     it('combines locks and semaphore permits', async () => {
       const [name, seats] = [fresh('lock'), fresh('seats')];
       const semaphore = here.semaphore(seats, { limit: 3 });

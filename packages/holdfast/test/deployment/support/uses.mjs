@@ -15,6 +15,12 @@ export const USES = {
   'lock with a cooldown': (holdfast, name) => exclusive(holdfast.lock(name, { ...options, cooldownMs: 100 })),
   'lock with a minimum hold': (holdfast, name) => exclusive(lockWithMinHold(holdfast, name)),
   'set of locks': (holdfast, name) => exclusive(holdfast.all([`${name}:a`, `${name}:b`], options)),
+  'set of many locks': (holdfast, name) => {
+    // One script cannot take locks with different ttls.
+    const ttlOf = (i) => ({ ...options, ttlMs: 60_000 + i });
+    const locks = Array.from({ length: 7 }, (_, i) => holdfast.lock(`${name}:${i}`, ttlOf(i)));
+    return exclusive(holdfast.all(locks, { waitMs: options.waitMs }));
+  },
   semaphore: (holdfast, name) => permitsOf(holdfast.semaphore(name, { ...options, limit: 4 })),
   'semaphore with slots': (holdfast, name) =>
     permitsOf(holdfast.semaphore(name, { ...options, limit: 4, slots: true })),
