@@ -18,7 +18,7 @@ const MANY_PARTS = 10_000;
  * The leases, or the first lock that somebody else holds; `undefined` if the locks have to be acquired
  * separately after all.
  */
-export type TogetherOutcome = Lease[] | { readonly taken: Part } | undefined;
+type TogetherOutcome = Lease[] | { readonly taken: Part } | undefined;
 
 /** @param waitMs for how long it outlasts an outage */
 export type Together = (waitMs: number) => Promise<TogetherOutcome>;
