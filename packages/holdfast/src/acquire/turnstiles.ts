@@ -7,15 +7,17 @@ interface Turnstile {
   obstacle?: Subject;
   /** When the server last replied to a caller that has left. */
   repliedAt: number;
+  /** When the wait of a caller last ran out. */
+  timedOutAt: number;
   inside: number;
   readonly waiting: Set<() => void>;
 }
 
 export interface Passage {
-  readonly shared: Pick<Turnstile, 'obstacle' | 'repliedAt'>;
+  readonly shared: Omit<Turnstile, 'inside'>;
   /** Set unless the caller may go on at once. */
   readonly opens: Promise<void> | undefined;
-  /** Makes room for the next caller, or gives up the wait. To be called once. */
+  /** Makes room for the next caller, or gives up the wait. Only the first call counts. */
   leave(): void;
 }
 
@@ -25,6 +27,7 @@ export class Turnstiles {
   enter(key: string, capacity: number): Passage {
     const turnstile: Turnstile = this.byKey.get(key) ?? {
       repliedAt: -Infinity,
+      timedOutAt: -Infinity,
       inside: 0,
       waiting: new Set(),
     };
@@ -33,7 +36,10 @@ export class Turnstiles {
     const isFull = turnstile.inside >= Math.max(1, capacity);
     if (isFull) turnstile.waiting.add(resolve);
     else turnstile.inside++;
+    let hasLeft = false;
     const leave = () => {
+      if (hasLeft) return;
+      hasLeft = true;
       if (turnstile.waiting.delete(resolve)) return;
       const [next] = turnstile.waiting;
       if (next === undefined) turnstile.inside--;
