@@ -9,7 +9,8 @@
  *
  * A tenant's whole backlog must not end up in the queue of the total, ahead of all other tenants. So only as
  * many calls of a process acquire the same set at once as its narrowest part has room for. The others wait
- * locally.
+ * locally. Under overload, the first of them is always about to time out, and would only make the server
+ * grant permits in vain. So while calls are timing out, one in its last moments lets the next go instead.
  *
  * Step 3 can deadlock with callers that use key order, as versions up to 1.1 do. Such a wait therefore
  * volunteers as the victim, and the call starts over in key order. The time limit of step 3 resolves the
@@ -29,6 +30,9 @@ import type { PartialSet } from './partial-set.ts';
 
 const MAX_SETBACKS = 2;
 const MIN_KEEP_MS = 1_000;
+const LAST_MOMENTS_MS = 250;
+/** For this long after a timeout, the set counts as overloaded. */
+const OVERLOAD_MS = 1_000;
 
 export class PermitSharing {
   readonly order: readonly Part[];
@@ -58,6 +62,8 @@ export class PermitSharing {
     const { passage, lastReply } = this;
     if (passage === undefined) return;
     passage.shared.repliedAt = Math.max(passage.shared.repliedAt, lastReply.at);
+    const now = this.context.session.clock.now();
+    if (now >= this.deadlineAt) passage.shared.timedOutAt = now;
     passage.leave();
   }
 
@@ -93,7 +99,7 @@ export class PermitSharing {
   /** After an abort or a `close()`, the acquire that follows rejects. */
   private async waitLocally(
     part: Part,
-    { opens, shared }: Passage,
+    { opens, shared, leave }: Passage,
     signal: AbortSignal | undefined,
   ): Promise<void> {
     const { clock, closing } = this.context.session;
@@ -104,7 +110,12 @@ export class PermitSharing {
       if (leftMs < Infinity)
         timer = setTimeout(() => reject(new AcquireTimeoutError(shared.obstacle ?? part, leftMs)), leftMs);
       onAbort(ended.signal, resolve);
-      void opens?.then(resolve);
+      void opens?.then(() => {
+        const now = clock.now();
+        const isEnding = this.deadlineAt - now < Math.min(LAST_MOMENTS_MS, leftMs / 2);
+        if (isEnding && now - shared.timedOutAt < OVERLOAD_MS && shared.waiting.size > 0) leave();
+        else resolve();
+      });
     }).finally(() => {
       clearTimeout(timer);
       ended.forget();

@@ -38,6 +38,12 @@ const CALLS = {
     ),
   'set of locks': (holdfast, work, patience) =>
     holdfast.all(['tickets', `user:${others++}`]).use(work, patience),
+  'set of two semaphores': (holdfast, work, patience) =>
+    holdfast
+      .all([holdfast.semaphore('tickets', { limit: 1 }), holdfast.semaphore('total', { limit: 9 })])
+      .use(work, patience),
+  'set of two busy locks': (holdfast, work, patience) =>
+    holdfast.all(['tickets', holdfast.lock('till', { ttlMs: 9_000 })]).use(work, patience),
   'lock with local turns': (holdfast, work, patience) =>
     holdfast.lock('tickets', { localTurns: true }).use(work, patience),
   'lock with local turns and no renewal': (holdfast, work, patience) =>
