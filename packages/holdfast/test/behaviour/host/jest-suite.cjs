@@ -19,6 +19,22 @@ const stores = {
   },
 };
 
+(legacy ? test.skip : test).each([false, true])(
+  'an in-memory hand-off takes no time (localTurns: %s)',
+  async (localTurns) => {
+    timers.useFakeTimers();
+    const [holdfast, startedAt, starts] = [Holdfast.inMemory(), Date.now(), []];
+    const work = () => {
+      starts.push(Date.now() - startedAt);
+      return new Promise((resolve) => setTimeout(resolve, 10));
+    };
+    const calls = [1, 2, 3, 4].map(() => holdfast.lock('a', { localTurns }).use(work));
+    await timers.advanceTimersByTimeAsync(5_000);
+    await Promise.all([...calls, holdfast.close()]);
+    expect(starts).toEqual([0, 10, 20, 30]);
+  },
+);
+
 describe.each(Object.keys(stores))('%s', (store) => {
   let holdfast;
   let end;
