@@ -24,6 +24,7 @@ import { featureOf } from './store/capabilities.ts';
 import { CompleteStore } from './store/complete-store.ts';
 import { MemoryServer } from './store/memory/memory-server.ts';
 import { MemoryStore } from './store/memory/memory-store.ts';
+import { MockData } from './store/memory/mock-data.ts';
 import { QuorumStore } from './store/quorum/quorum-store.ts';
 import { notWithReplicas } from './store/redis/redis-store.ts';
 import type { Store } from './store/store.ts';
@@ -34,6 +35,19 @@ export interface InMemoryOptions extends HoldfastOptions {
    * new one.
    */
   readonly server?: MemoryServer | undefined;
+  /**
+   * An instance of ioredis-mock, on which the commands of `transact()` and `guard()` run. Locks are not
+   * stored in it. Without it, those two calls reject with a `TypeError`.
+   */
+  readonly data?: object | undefined;
+}
+
+/** What `inMemory` passes to the constructor in place of a client. */
+class ServerWithData {
+  constructor(
+    readonly server: MemoryServer,
+    readonly data: MockData,
+  ) {}
 }
 
 export class Holdfast extends HoldfastLocks {
@@ -63,11 +77,14 @@ export class Holdfast extends HoldfastLocks {
 
   /**
    * Locks within this process, without a server: for your unit tests. Each instance has its own locks, unless
-   * you pass the same `server`.
+   * you pass the same `server`. `transact()` and `guard()` also need `data`.
+   * @throws TypeError or RangeError that names the wrong option
    */
   static inMemory(options: InMemoryOptions = {}): Holdfast {
-    const { server = new MemoryServer(), ...rest } = options;
-    return new Holdfast(server, rest);
+    const { server = new MemoryServer(), data, ...rest } = options;
+    if (data === undefined) return new Holdfast(server, rest);
+    if (!(server instanceof MemoryServer)) throw argumentError('server: expected a MemoryServer');
+    return new Holdfast(new ServerWithData(server, new MockData(data)) as never, rest);
   }
 
   /**
@@ -225,9 +242,10 @@ export class Holdfast extends HoldfastLocks {
 
 function storeOf(client: unknown, settings: StoreSettings): Store {
   const { clock, prefix, clientId, commandTimeoutMs, minReplicas } = settings;
-  const several = client instanceof MemoryServer || (Array.isArray(client) && client.length > 1);
+  const { server, data } = client instanceof ServerWithData ? client : { server: client, data: undefined };
+  const several = server instanceof MemoryServer || (Array.isArray(client) && client.length > 1);
   if (minReplicas > 0 && several) throw notWithReplicas();
-  if (client instanceof MemoryServer) return new MemoryStore(client, prefix, clientId);
+  if (server instanceof MemoryServer) return new MemoryStore(server, prefix, clientId, data);
   const onRedis = (one: Client) => new CompleteStore({ client: one, ...settings });
   const stores = recogniseClients(client).map(onRedis);
   const [only, ...others] = stores;

@@ -120,7 +120,7 @@ export class Lease implements AsyncDisposable {
    * `GuardedWriteError` if the server refused one of the commands, and with a `ConnectionError` if no reply
    * came; then they may have run or not. Rejects with a `TypeError` for bad commands and a released lease,
    * and since only plain locks on one server have this call, also for the lease of a semaphore, of several
-   * servers, or in memory.
+   * servers, or in memory without `data`.
    * @example
    * await holdfast.lock('wallet:7').use(async (lease) => {
    *   const balance = Number(await redis.get('balance:7'));

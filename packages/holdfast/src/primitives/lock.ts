@@ -115,7 +115,8 @@ export class Lock {
    * Rejects with a `ConnectionError` if no reply came; then the writes may have been applied or not. Rejects
    * with a `GuardedWriteError` if the server refused one of the writes; as in MULTI, the others were applied.
    * After any other rejection, nothing was written: the errors of `acquire` and `fn`, a `LeaseLostError`, a
-   * `ServerRefusedError` if a read failed, and a `TypeError` for bad commands, over a quorum, or in memory.
+   * `ServerRefusedError` if a read failed, and a `TypeError` for bad commands, over a quorum, or in memory
+   * without `data`.
    * @example
    * const paid = await holdfast.lock('wallet:7').transact([['GET', 'balance:7']], ([balance], tx) => {
    *   if (Number(balance) < 100) return false;

@@ -33,9 +33,9 @@ const UNSUPPORTED = {
   readWrite: `needs one server (standalone, Sentinel or Cluster) and ${NOT_OVER_A_QUORUM}; use lock() or semaphore(), or create an instance with one client`,
   singleFlight: 'not supported over a quorum; use an instance with one server, Sentinel or a Cluster',
   guard:
-    'expected the lease of a lock on one server; with a semaphore, a quorum or an in-memory lock, pass the fencing token to the resource instead',
+    'expected the lease of a lock on one server; with a semaphore or a quorum, pass the fencing token to the resource instead. In a unit test, pass an ioredis-mock instance: Holdfast.inMemory({ data })',
   transact:
-    'expected locks on one server, which also has the data; with a semaphore or a quorum, call use() and pass the fencing token to the resource. Holdfast.inMemory() holds no data: `docs/testing.md` shows how to test a transaction',
+    'expected locks on one server, which also has the data; with a semaphore or a quorum, call use() and pass the fencing token to the resource. In a unit test, pass an ioredis-mock instance: Holdfast.inMemory({ data })',
   localTurns: `expected one server; it ${NOT_OVER_A_QUORUM}, so omit it`,
 };
 

@@ -8,22 +8,17 @@ import type { Capabilities } from '../capabilities.ts';
 import type { Advice, Store } from '../store.ts';
 import type { StoredLock } from '../stored.ts';
 import type { MemoryName } from './memory-acquirable.ts';
+import { MemoryGuard } from './memory-guard.ts';
 import { MemoryLock } from './memory-lock.ts';
 import { memoryReadWrite } from './memory-read-write.ts';
 import { memoryResult } from './memory-result.ts';
 import { memorySemaphore } from './memory-semaphore.ts';
 import type { MemoryServer } from './memory-server.ts';
 import { MemoryWaits } from './memory-waits.ts';
+import type { MockData } from './mock-data.ts';
 
 export class MemoryStore implements Store {
-  readonly capabilities: Capabilities = {
-    hasManyQueues: false,
-    isLocal: true,
-    localTurns: true,
-    semaphore: (name, rules) => memorySemaphore(this.server, this.named({ kind: 'semaphore', name }), rules),
-    readWrite: (name) => memoryReadWrite(this.server, this.named({ kind: 'read-write lock', name })),
-    singleFlight: (name) => memoryResult(this.server, this.named({ kind: 'lock', name })),
-  };
+  readonly capabilities: Capabilities;
   readonly topologyCheck = undefined;
   readonly drops = 0;
   readonly minReplicas = 0;
@@ -34,9 +29,20 @@ export class MemoryStore implements Store {
     private readonly server: MemoryServer,
     prefix: string,
     private readonly clientId: string,
+    data?: MockData,
   ) {
     this.rules = { prefix, clientPrefix: '' };
     this.waits = new MemoryWaits(server, (subject) => this.named(subject).key, prefix);
+    this.capabilities = {
+      hasManyQueues: false,
+      isLocal: true,
+      localTurns: true,
+      semaphore: (name, rules) =>
+        memorySemaphore(this.server, this.named({ kind: 'semaphore', name }), rules),
+      readWrite: (name) => memoryReadWrite(this.server, this.named({ kind: 'read-write lock', name })),
+      singleFlight: (name) => memoryResult(this.server, this.named({ kind: 'lock', name })),
+      ...(data && { guard: new MemoryGuard(server, data, this.rules) }),
+    };
   }
 
   lock(name: string): StoredLock {

@@ -128,7 +128,7 @@ export class RedisGuard implements StoredGuard {
   }
 }
 
-function assertNoLockAmong(commands: readonly Guarded[], locks: readonly string[]): void {
+export function assertNoLockAmong(commands: readonly Guarded[], locks: readonly string[]): void {
   // A set has to hash each key, which does not pay for one lock.
   const many = locks.length > 1 ? new Set(locks) : undefined;
   for (const command of commands)

@@ -1,0 +1,104 @@
+/**
+ * Runs the user's commands on an ioredis-mock instance. The mock implements them. This file only asks it
+ * which commands a server would refuse, and gives its replies the shapes that a server sends.
+ */
+import { argumentError } from '../../errors.ts';
+import type { Guarded } from '../../protocol/guard.ts';
+
+type Mock = Readonly<Record<string, ((...words: string[]) => Promise<unknown>) | undefined>>;
+/** An entry of the reply to `COMMAND`. The arity includes the name, and is negative if it is a minimum. */
+type CommandInfo = readonly [name: string, arity: number, flags: readonly string[]];
+
+/** Says why a server would not start this command; `undefined` if it would. */
+export type CommandCheck = (command: Guarded) => string | undefined;
+
+/** A server replies to these with text. The mock returns numbers for scores and for its initial data. */
+const TEXT = new Set(
+  `get getdel getex getset mget set hget hgetall hmget hrandfield hscan hvals lindex lmove lpop lrange rpop
+  rpoplpush sdiff sinter smembers spop srandmember sunion zpopmax zpopmin`.split(/\s+/),
+);
+/** With a count, a server always replies to these with a list. */
+const COUNTED = new Set(['spop', 'srandmember']);
+
+export class MockData {
+  private readonly mock: Mock;
+  private check: Promise<CommandCheck> | undefined;
+
+  /** @throws TypeError for anything but an ioredis-mock instance */
+  constructor(data: unknown) {
+    this.mock = Object(data);
+    if (!['get', 'zadd', 'command'].every((name) => this.supports(name)))
+      throw argumentError(
+        'data: expected an instance of ioredis-mock 8, as in Holdfast.inMemory({ data: new RedisMock() }); for a real client, use new Holdfast(client)',
+      );
+  }
+
+  /** Always the same promise, so that calls which await it keep their order. */
+  commandCheck(): Promise<CommandCheck> {
+    this.check ??= this.call('command', []).then(
+      (reply) => {
+        const infos = new Map((reply as CommandInfo[]).map((info) => [info[0], info]));
+        return (command) => this.refusalOf(command, infos.get(command.command.toLowerCase()));
+      },
+      (error: unknown) => {
+        this.check = undefined;
+        throw error;
+      },
+    );
+    return this.check;
+  }
+
+  /**
+   * Runs all commands before it returns, since the mock executes a command within the call. Resolves with
+   * `ok` or `error` and the reply for each.
+   */
+  async run(commands: readonly Guarded[]): Promise<unknown[]> {
+    const results = commands.map(async ({ command, keys, args }) => {
+      const [name, words] = [command.toLowerCase(), [...keys, ...args]];
+      try {
+        return ['ok', serverReply(name, words, await this.call(name, words))];
+      } catch (error) {
+        const text = (error as Error | undefined)?.message ?? String(error);
+        return ['error', /^[A-Z]{3,} /.test(text) ? text : `ERR ${text}`];
+      }
+    });
+    return (await Promise.all(results)).flat();
+  }
+
+  private async call(name: string, words: readonly string[]): Promise<unknown> {
+    return await this.mock[name]?.(...words);
+  }
+
+  /** A command that the mock lacks is a hidden property that throws. A real client inherits its commands. */
+  private supports(name: string): boolean {
+    return (
+      Object.prototype.propertyIsEnumerable.call(this.mock, name) && typeof this.mock[name] === 'function'
+    );
+  }
+
+  private refusalOf({ keys, args }: Guarded, info: CommandInfo | undefined): string | undefined {
+    if (info === undefined) return 'is unknown to ioredis-mock';
+    const [name, arity, flags] = info;
+    const length = 1 + keys.length + args.length;
+    if (arity < 0 ? length < -arity : length !== arity) return 'has the wrong number of arguments';
+    if (flags.includes('noscript')) return 'is not allowed in a script';
+    return this.supports(name) ? undefined : 'is not implemented by ioredis-mock';
+  }
+}
+
+/** @throws Error if no server could have sent the reply, which is how the mock misses some errors */
+function serverReply(name: string, words: readonly string[], reply: unknown): unknown {
+  if (name === 'hgetall') return shaped(Object.entries(reply as object).flat(), true);
+  const hasCount = COUNTED.has(name) && words.length > 1;
+  return shaped(hasCount ? [reply ?? []].flat() : reply, TEXT.has(name));
+}
+
+function shaped(reply: unknown, isText: boolean): unknown {
+  if (reply === undefined || reply === null) return null;
+  if (Array.isArray(reply)) return reply.map((one) => shaped(one, isText));
+  if (Number.isNaN(reply)) throw new Error('ERR value is not an integer or out of range');
+  if (typeof reply === 'number' && !isText) return reply;
+  if (typeof reply === 'object' && !ArrayBuffer.isView(reply))
+    throw new Error('WRONGTYPE Operation against a key holding the wrong kind of value');
+  return String(reply);
+}
