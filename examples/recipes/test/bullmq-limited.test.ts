@@ -70,6 +70,22 @@ describe.concurrent('limits per tenant in a BullMQ worker', () => {
     expect(Math.max(...['busy', 'a', 'b', 'c'].map((tenant) => journal.peak(tenant)))).toBe(2);
   });
 
+  it('spends a rate limit only on jobs that start', async () => {
+    await using app = await start({ constants: { 'job-rate': { JOBS_PER_SECOND: 4 } } });
+    const { journal } = app;
+    await app.add('busy', 2, { until: 'finish', hasRateLimit: true });
+    await journal.started(2);
+    await app.add('busy', 100, { hasRateLimit: true });
+    await eventually(async () => (await app.counts()).delayed > 0);
+    await app.add('quiet', 10, { hasRateLimit: true });
+    expect(await app.settled(10)).toEqual({ completed: 10, failed: 0 });
+    const grants = journal.events('acquired').filter(({ name }) => name === 'job-starts');
+    expect(grants).toHaveLength(12);
+    // Twelve starts at four a second need two full windows.
+    const [first, last] = [journal.events('added')[0], grants.at(-1)];
+    expect(Number(last?.t) - Number(first?.t)).toBeGreaterThan(1.99e9);
+  });
+
   it('fails a job that throws or hangs, but not one that succeeds after losing its permits', async () => {
     await using app = await start({ constants: { 'tenant-limits': { MAX_HOLD_MS: 2_000 } } });
     await app.add('throws', 1, { throws: 'no such file' });
@@ -106,6 +122,21 @@ describe.concurrent('limits per tenant in a BullMQ worker', () => {
       expect(await app.settled(5 * (i + 1))).toEqual({ completed: 5 * (i + 1), failed: 0 });
     }
     expect(app.ids()).toHaveLength(10);
+  });
+
+  it('postpones a job that an outage has aborted', async () => {
+    await using app = await start({ options: SHORT_TTL });
+    const { fleet, journal } = app;
+    await app.add('shop', 1, { until: 'finish' });
+    await journal.started();
+    const heal = await fleet.fault('an outage');
+    await eventually(() => journal.outcomes()[0] === 'aborted');
+    await heal();
+    const finish = () => {
+      for (const replica of fleet.replicas) replica.open('finish');
+    };
+    expect(await app.settled(1, finish)).toEqual({ completed: 1, failed: 0 });
+    expect(journal.outcomes()).toEqual(['aborted', 'done']);
   });
 
   it('runs every job once during a rolling restart', async () => {

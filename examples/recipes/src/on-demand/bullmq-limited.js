@@ -17,7 +17,10 @@ export const limited = (limiterOfJob, work) => async (job, token) => {
   try {
     await limit((signal) => {
       run = Promise.resolve().then(() => work(job, signal));
-      return run;
+      return run.catch((error) => {
+        if (signal.aborted && signal.reason.reason !== 'max-hold') run = undefined; // it lost its permits
+        throw error;
+      });
     }, 0);
   } catch (error) {
     if (!run && !(error instanceof AcquireTimeoutError)) console.error(error); // not the job's fault
