@@ -1,7 +1,7 @@
 import { ClosedError } from 'holdfast';
 
 const MAX_PENDING = 20; // running or waiting in this process; at least the semaphore's limit
-const MAX_HOLD_MS = 30_000;
+const MAX_HOLD_MS = 30_000; // well above your slowest call
 
 /**
  * Calls `call` for each item under the semaphore's limit. Settles only when no call is running any more.
@@ -18,8 +18,15 @@ export async function runBatch(semaphore, items, call, stop) {
 
   /** @param {T} item */
   async function run(item) {
+    /** @type {Promise<void> | undefined} */
+    let made;
+    const start = () => {
+      made = call(item, AbortSignal.timeout(MAX_HOLD_MS));
+      return made;
+    };
     try {
-      await semaphore.use(({ signal }) => call(item, signal), options);
+      // A lost permit neither aborts a call nor makes it count as failed.
+      await semaphore.use(start, options).catch((error) => made ?? Promise.reject(error));
       result.done++;
     } catch (error) {
       if (error instanceof ClosedError || (stop.aborted && error === stop.reason)) {

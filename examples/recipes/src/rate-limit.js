@@ -1,5 +1,5 @@
 const WINDOW_MS = 1_000;
-const MAX_HOLD_MS = 30_000;
+const MAX_HOLD_MS = 30_000; // well above your slowest call
 
 /**
  * Waits until the API allows another call: at most five in any second, across all processes.

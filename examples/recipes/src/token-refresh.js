@@ -1,9 +1,12 @@
-const MAX_HOLD_MS = 5_000; // below waitMs, so that a waiting process has time to take over
+const TIMEOUT_MS = 60_000; // well above your provider's slowest reply
+const TTL_MS = 30_000; // a replica that loses Redis keeps the lock for 20 to 30 s
+const MAX_HOLD_MS = TIMEOUT_MS + 10_000; // the lock has to outlast the request
 
 /**
  * @param {import('holdfast').Holdfast} holdfast
  * @param {import('ioredis').Redis} redis
- * @param {(signal: AbortSignal) => Promise<string>} refresh your OAuth request
+ * @param {(signal: AbortSignal) => Promise<string>} refresh loads the refresh token, makes your OAuth
+ *   request, stores the new refresh token, and resolves with the access token
  * @returns {Promise<string>}
  */
 export async function accessToken(holdfast, redis, refresh) {
@@ -14,9 +17,12 @@ export async function accessToken(holdfast, redis, refresh) {
       'crm:refresh',
       async ({ signal }) => {
         if (await redis.exists('crm:token')) return;
-        await redis.set('crm:token', await refresh(signal), 'EX', 3_000);
+        signal.throwIfAborted();
+        // The request spends the refresh token, so a lost lease must not abort it.
+        const token = await refresh(AbortSignal.timeout(TIMEOUT_MS));
+        await redis.set('crm:token', token, 'EX', 3_000);
       },
-      { maxHoldMs: MAX_HOLD_MS },
+      { ttlMs: TTL_MS, maxHoldMs: MAX_HOLD_MS, waitMs: MAX_HOLD_MS },
     );
   }
 }

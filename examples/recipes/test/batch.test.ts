@@ -91,6 +91,21 @@ describe.concurrent('a batch under a limit', () => {
     expectEachDoneOnce(fleet, 200);
   });
 
+  it('finishes the calls that lose their permits in an outage, and counts them as done', async () => {
+    await using fleet = await startFleet('batch', {
+      options: SHORT_TTL,
+      constants: { batch: { MAX_HOLD_MS: 600_000 } },
+    });
+    const results = threeBatches(fleet, 3, { limit, plan: { until: 'finish' } });
+    await fleet.journal.started(9);
+    const heal = await fleet.fault('an outage');
+    await eventually(() => fleet.journal.events('lost').length === 9);
+    await heal();
+    for (const replica of fleet.replicas) replica.open('finish');
+    expect(await results).toMatchObject(Array(3).fill({ value: { done: 3, failed: 0 } }));
+    expectEachDoneOnce(fleet, 9);
+  });
+
   it('waits for the calls in flight if reading the items fails', async () => {
     await using fleet = await startFleet('batch');
     const reply = await fleet.replicas[0].call('batch', {

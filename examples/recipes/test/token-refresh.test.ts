@@ -1,5 +1,6 @@
 /** @module-tag extended */
 import { describe, expect, it } from 'vitest';
+import { eventually } from '../../../packages/testkit/src/index.ts';
 import { SHORT_TTL, startFleet } from './harness/fleet.ts';
 import { burst, tally } from './harness/traffic.ts';
 
@@ -28,10 +29,41 @@ describe.concurrent('token refresh', () => {
     expect(fleet.journal.outcomes()).toEqual(['done']);
   });
 
+  it('gives every caller the token of a refresh that takes longer than the default wait', async () => {
+    await using fleet = await startFleet('token-refresh');
+    const replies = await burst(fleet, 2, (replica) => replica.call('token', { ms: 11_000 }));
+    const { replica } = await fleet.journal.started();
+    expect(replies).toEqual(Array(6).fill({ value: `token of ${replica}` }));
+    expect(fleet.journal.outcomes()).toEqual(['done']);
+  });
+
+  it('finishes a refresh whose lease is lost in an outage', async () => {
+    await using fleet = await startFleet('token-refresh', {
+      constants: { 'token-refresh': { TTL_MS: SHORT_TTL.ttlMs } },
+    });
+    const [first, second] = fleet.replicas;
+    void first.call('token', { until: 'finish' });
+    await fleet.journal.started();
+    const heal = await fleet.fault('an outage');
+    await eventually(() => fleet.journal.events('lost').length > 0);
+    first.open('finish');
+    await heal();
+    await eventually(() => fleet.server.command('EXISTS', 'crm:token'));
+    expect(await second.call('token')).toEqual({ value: `token of ${first.name}` });
+    expect(fleet.journal.outcomes()).toEqual(['done']);
+  });
+
   it.for(['killed', 'failed', 'aborted'] as const)(
     'refreshes once more after a refresh that ends as "%s"',
     async (outcome) => {
-      await using fleet = await startFleet('token-refresh', { options: { ...SHORT_TTL, waitMs: 60_000 } });
+      const short = {
+        killed: { TTL_MS: SHORT_TTL.ttlMs },
+        failed: {},
+        aborted: { TIMEOUT_MS: 3_000, MAX_HOLD_MS: 70_000 },
+      };
+      await using fleet = await startFleet('token-refresh', {
+        constants: { 'token-refresh': short[outcome] },
+      });
       const [first, ...rest] = fleet.replicas;
       const own = first.call('token', { until: 'fail', throws: 'invalid_grant' });
       await fleet.journal.started();
@@ -46,7 +78,9 @@ describe.concurrent('token refresh', () => {
   );
 
   it.for(['READONLY', 'OOM'] as const)('does not spend the refresh token during %s', async (fault) => {
-    await using fleet = await startFleet('token-refresh', { options: { waitMs: 3_000 } });
+    await using fleet = await startFleet('token-refresh', {
+      constants: { 'token-refresh': { MAX_HOLD_MS: 3_000 } },
+    });
     const heal = await fleet.fault(fault);
     const replies = await burst(fleet, 10, (replica) => replica.call('token'));
     expect(replies.filter(({ error }) => !error)).toEqual([]);

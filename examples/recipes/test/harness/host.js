@@ -14,6 +14,7 @@ const record = (type, fields) => history.record({ ...fields, type, replica });
 const redis = new Redis(url).on('error', () => {});
 const holdfast = new Holdfast(redis, { prefix: 'lock', ...options });
 holdfast.on('warning', ({ code, message }) => record('warning', { code, message }));
+holdfast.on('lost', ({ name }) => record('lost', { name }));
 const stopping = shutDownGracefully(holdfast, redis, async () => functions.finishRequests?.());
 stopping.addEventListener('abort', () => {
   record('stopping');
