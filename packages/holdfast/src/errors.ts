@@ -424,3 +424,8 @@ function redacted(cause: unknown): unknown {
   copy.stack = `${copy.name}: ${copy.message}`;
   return copy;
 }
+
+/** Changes the message of an error that only one caller gets. */
+export function withMessage<E extends Error>(error: E, message: string): E {
+  return Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
+}

@@ -48,6 +48,7 @@ const PERMANENT = new Set([
   'NOPROTO',
   'CROSSSLOT',
   'ERR',
+  'EXECABORT',
   'QUEUED',
 ]);
 /**
@@ -156,7 +157,9 @@ const ADVICE: Record<string, string> = {
   LOADING: 'the server is still loading its data; try again later',
   CLUSTERDOWN:
     'the cluster is down, or this node does not serve the slot; try again later. If a node was removed from the cluster, shut it down: node-redis keeps sending it commands until then',
-  CROSSSLOT: 'the keys do not share a slot; is this a proxy or a client that rewrites keys?',
+  CROSSSLOT:
+    "the keys do not share a slot, which a sharded server requires even behind one address; for transact() and guard(), put the same hash tag, like {user:7}, into the lock's name and each key. Otherwise, is this a proxy or a client that rewrites keys?",
+  EXECABORT: 'the server refused the transaction as a whole',
 };
 
 const TOO_OLD =

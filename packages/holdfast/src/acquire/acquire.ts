@@ -86,6 +86,8 @@ export async function acquire<R extends Requestable, L, T>(
         request.endWait({ grant });
         if (needsConfirmation(session, grant)) await confirm(session, request, grant);
         assertAdmitted(request);
+        const { cache } = session.store;
+        if (cache?.followsReplies === false) cache.invalidate();
         unused = undefined;
         grant.waitedMs = request.waitedMs;
         const lease = toLease(grant, grant.shared ?? request.target, request);

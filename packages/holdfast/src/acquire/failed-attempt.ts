@@ -1,5 +1,5 @@
 /** What follows when a stage of an acquire has failed: another attempt, or the caller's error. */
-import { ConnectionError, QuorumError } from '../errors.ts';
+import { ConnectionError, QuorumError, withMessage } from '../errors.ts';
 import { isRecoverable } from '../failure.ts';
 import type { LeaseSettings } from '../options/settings.ts';
 import { pollAfterFailureMs } from './poll-delay.ts';
@@ -40,7 +40,7 @@ export function explainShortWait(
   const ttl = ttlMs < waitMs ? `ttlMs (${ttlMs} ms) or ` : '';
   const remedy = ttl === '' ? 'raise it, or use 0 to try once' : 'raise it';
   const message = `${error.message} If the server is up, ${ttl}waitMs (${waitMs} ms) was shorter than one round trip: ${remedy}`;
-  Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
+  withMessage(error, message);
 }
 
 /** Whether our own deadline ended the request, rather than an error of the client. */

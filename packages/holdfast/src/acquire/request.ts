@@ -38,6 +38,8 @@ export interface WaitHooks {
   /** Called before each further request. */
   onPoll?(): void;
   readonly prefersToBeVictim?: boolean;
+  /** See `RequestDetails`. */
+  readonly ownLease?: boolean | undefined;
 }
 
 export interface RequestDetails {

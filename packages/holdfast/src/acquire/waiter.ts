@@ -543,8 +543,10 @@ export class Waiter {
   /** Only a message can be an offer, never a reply. So a slow link costs one more round trip at most. */
   private isOffer({ startedAt, leaseMs }: Granted, now: number): boolean {
     const { ttlMs } = this.claim;
-    // WAIT only covers what our own connection has written.
-    if (this.session.store.minReplicas > 0) return true;
+    const { minReplicas, cache } = this.session.store;
+    // WAIT only covers what our own connection has written, and only a reply comes after the invalidations of
+    // the last holder's writes.
+    if (minReplicas > 0 || cache?.followsReplies) return true;
     // An upgrade lasts as long as its lease.
     return !this.target.goesFirst && (leaseMs < ttlMs || now - startedAt > ttlMs * MAX_GRANT_AGE);
   }

@@ -4,6 +4,8 @@
  * the smallest adapter.
  */
 
+import type { ClientCache } from './client-cache.ts';
+
 /**
  * One command. Its keys are separate, so that an adapter can route it and add the client's own key prefix.
  */
@@ -95,6 +97,8 @@ export interface Client {
    * Optional: the TLS error that keeps the client from connecting. It replaces the timeout in error messages.
    */
   readonly tlsError?: (() => Error | undefined) | undefined;
+  /** @internal */
+  readonly cache?: ClientCache | undefined;
   /** @deprecated Has no effect. */
   readonly writesLate?: true;
   /** Opens a separate subscriber connection, with the client's own address, TLS options and credentials. */

@@ -20,6 +20,7 @@ interface Configuration {
   readonly addresses: readonly { readonly host: string; readonly port?: number }[];
   readonly useTLS?: boolean;
   readonly readFrom?: string;
+  readonly clientSideCache?: { readonly serverAssisted?: boolean };
 }
 
 /**
@@ -28,8 +29,16 @@ interface Configuration {
  */
 const HEARTBEAT = { pingEveryMs: 1_000, timeoutMs: 5_000 };
 
-/** GLIDE's `Decoder.String`: replies as strings, also from a client whose own default is Buffers. */
-const AS_STRINGS = { decoder: 1 };
+/**
+ * GLIDE's `Decoder.Bytes`. With its own decoder for strings, one value that is not UTF-8 fails the whole
+ * reply, and nobody would learn what the script has done.
+ */
+const AS_BYTES = { decoder: 0 };
+
+function asText(reply: unknown): unknown {
+  if (Array.isArray(reply)) return reply.map(asText);
+  return Buffer.isBuffer(reply) ? reply.toString() : reply;
+}
 
 export function fromGlide(client: GlideLike): Client {
   return adapterOf(client, { kind: 'GLIDE', cluster: false });
@@ -48,9 +57,9 @@ function adapterOf(client: GlideLike, { kind, cluster }: Pick<Client, 'kind' | '
   const [address] = config.addresses;
   const readsFromReplicas = (config.readFrom ?? 'primary') !== 'primary';
   async function send(command: Command): Promise<unknown> {
-    const options = cluster ? { ...AS_STRINGS, route: routeOf(command) } : AS_STRINGS;
+    const options = cluster ? { ...AS_BYTES, route: routeOf(command) } : AS_BYTES;
     try {
-      return await client.customCommand([command.name, ...wireArguments(command)], options);
+      return asText(await client.customCommand([command.name, ...wireArguments(command)], options));
     } catch (error) {
       throw restoreServerMessage(error);
     }
@@ -63,6 +72,8 @@ function adapterOf(client: GlideLike, { kind, cluster }: Pick<Client, 'kind' | '
     get state() {
       return (client as { isClosed?: boolean }).isClosed ? 'closed' : 'usable';
     },
+    // GLIDE has no call that clears its cache. One that the server does not assist stays stale by design.
+    cache: config.clientSideCache?.serverAssisted ? { followsReplies: true, invalidate() {} } : undefined,
     drops: 0, // GLIDE never sends a command twice, and has no event for lost connections
     // No `sendPair`: with more than about fifty commands in flight, GLIDE changes their order.
     send: cluster && readsFromReplicas ? followingNewMaster(send) : send,

@@ -1,5 +1,6 @@
 import { keySlot, tagOfSlot } from '../protocol/hash-slot.ts';
 import type { Client } from './client.ts';
+import { nodeRedisCache } from './client-cache.ts';
 import type { Emitter } from './drops.ts';
 import { hostAndPort } from './link.ts';
 import { endpointOf, prefixOf, wireCommand } from './node-redis.ts';
@@ -40,6 +41,7 @@ export function fromNodeRedisCluster<Node extends ClusterNode>(client: NodeRedis
     kind: 'node-redis cluster',
     keyPrefix,
     cluster: true,
+    cache: nodeRedisCache(client, false),
     get endpoint() {
       const template = client.masters.find((node) => node.client)?.client;
       return template && endpointOf(template);

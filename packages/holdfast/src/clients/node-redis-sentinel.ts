@@ -1,4 +1,5 @@
 import type { Client } from './client.ts';
+import { nodeRedisCache } from './client-cache.ts';
 import type { Emitter } from './drops.ts';
 import { prefixOf, wireCommand } from './node-redis.ts';
 import { type NodeRedisTemplate, oneShot, openNodeRedisLink } from './node-redis-link.ts';
@@ -26,6 +27,7 @@ export function fromNodeRedisSentinel(client: NodeRedisSentinelLike): Client {
     kind: 'node-redis sentinel',
     keyPrefix,
     cluster: false,
+    cache: nodeRedisCache(client, false),
     get state() {
       if (client.isOpen) wasOpen = true;
       return client.isOpen ? 'usable' : wasOpen ? 'closed' : 'not connected';

@@ -1,4 +1,5 @@
 import { type Client, type Command, wireArguments } from './client.ts';
+import { nodeRedisCache } from './client-cache.ts';
 import { checkedPrefix } from './client-error.ts';
 import type { Emitter } from './drops.ts';
 import { type NodeRedisTemplate, oneShot, openNodeRedisLink } from './node-redis-link.ts';
@@ -30,6 +31,7 @@ export function fromNodeRedis(client: NodeRedisLike): Client {
     keyPrefix,
     cluster: false,
     endpoint: endpointOf(client),
+    cache: nodeRedisCache(client, true),
     get state() {
       if (client.isOpen) return 'usable';
       return client.socketEpoch > 0 ? 'closed' : 'not connected';
@@ -59,6 +61,7 @@ export function fromNodeRedisPool(pool: NodeRedisPoolLike): Client {
     kind: 'node-redis pool',
     keyPrefix,
     cluster: false,
+    cache: nodeRedisCache(pool, false),
     get state() {
       if (pool.isOpen) wasOpen = true;
       return pool.isOpen ? 'usable' : wasOpen ? 'closed' : 'not connected';

@@ -5,7 +5,14 @@
 import { ConnectionError, GuardedWriteError } from '../errors.ts';
 import { isTransient } from '../failure.ts';
 import { type Guarded, repliesOf } from '../protocol/guard.ts';
-import { COMMIT_TTL_MS, type Committed, isRefusal, type Refusal, type StoredGuard } from '../store/guard.ts';
+import {
+  COMMIT_TTL_MS,
+  type Committed,
+  isRefusal,
+  type Refusal,
+  type Role,
+  type StoredGuard,
+} from '../store/guard.ts';
 import type { Releasable, ReleaseReply } from '../store/target.ts';
 import { guardedLeases, isCertainRefusal } from './guard-queue.ts';
 import type { Hold } from './hold.ts';
@@ -22,11 +29,12 @@ export async function commit(
   guard: StoredGuard,
   holds: readonly Hold[],
   writes: readonly Guarded[],
+  role: Role,
 ): Promise<void> {
   const { session, target } = holds[0] as Hold;
   const sentAt = session.clock.now();
   const limits = session.trackResends(sentAt + session.commandTimeoutMs);
-  const replying = guard.commit(guardedLeases(holds), writes, limits);
+  const replying = guard.commit(guardedLeases(holds), writes, limits, role);
   const releases = holds.map((hold, i) => hold.quietly(hold.leave(releaseIn(replying, hold, i))));
   await (releases.length === 1 ? releases[0] : Promise.all(releases));
   let reply: Committed | Refusal;

@@ -3,6 +3,7 @@ import {
   ConnectionError,
   type LeaseLostError,
   longScriptText,
+  quote,
   ServerRefusedError,
   type Subject,
   WrongTypeError,
@@ -11,7 +12,7 @@ import type { Gone } from '../protocol/grant.ts';
 import { type Guarded, MANY_COMMANDS, repliesOf } from '../protocol/guard.ts';
 import type { Session } from '../session/session.ts';
 import { featureOf, unsupported } from '../store/capabilities.ts';
-import { type Applied, type GuardedLease, type GuardedLeases, isRefusal } from '../store/guard.ts';
+import { type Applied, type GuardedLease, type GuardedLeases, isRefusal, type Role } from '../store/guard.ts';
 import type { Target, TrackedLimits } from '../store/target.ts';
 import { cooldownOf, takenMsOf } from './wrapper.ts';
 
@@ -48,10 +49,10 @@ export class GuardQueue {
    * Runs the commands if the lease is still held, after the commands of earlier calls.
    * @param others the queues of further leases that have to be held; it takes its turn in each
    */
-  run(commands: readonly Guarded[], others: readonly GuardQueue[]): Promise<Applied> {
+  run(commands: readonly Guarded[], others: readonly GuardQueue[], role: Role): Promise<Applied> {
     const queues = [this, ...others];
     const earlier = others.length === 0 ? this.last : Promise.all(queues.map(({ last }) => last));
-    const turn = earlier.then(() => this.runNow(commands, queues));
+    const turn = earlier.then(() => this.runNow(commands, queues, role));
     const last = turn.then(
       () => undefined,
       () => undefined,
@@ -74,7 +75,11 @@ export class GuardQueue {
     await featureOf(hold.session.store, 'guard').end(guardedLease(hold), recorded, hold.session.limits());
   }
 
-  private async runNow(commands: readonly Guarded[], queues: readonly GuardQueue[]): Promise<Applied> {
+  private async runNow(
+    commands: readonly Guarded[],
+    queues: readonly GuardQueue[],
+    role: Role,
+  ): Promise<Applied> {
     const holds = queues.map(({ hold }) => hold);
     const { target, session } = this.hold;
     const guard = featureOf(session.store, 'guard');
@@ -84,11 +89,13 @@ export class GuardQueue {
     session.store.assertUsable(target);
     const number = ++lastNumber;
     const limits = session.trackResends(session.limits().deadlineAt);
-    const reply = await guard.run(guardedLeases(holds), number, commands, limits).catch((error: unknown) => {
-      if (isCertainRefusal(error, limits)) throw error;
-      for (const hold of holds) withStrayCalls.add(hold.target);
-      throw error instanceof ConnectionError ? error : new ConnectionError(INTERRUPTED, target, error);
-    });
+    const reply = await guard
+      .run(guardedLeases(holds), number, commands, limits, role)
+      .catch((error: unknown) => {
+        if (isCertainRefusal(error, limits)) throw error;
+        for (const hold of holds) withStrayCalls.add(hold.target);
+        throw error instanceof ConnectionError ? error : new ConnectionError(INTERRUPTED, target, error);
+      });
     if (limits.wasResent() || reply.status === 'again')
       for (const hold of holds) withStrayCalls.add(hold.target);
     if (isRefusal(reply)) {
@@ -130,6 +137,16 @@ export function guardedLeases(holds: readonly GuardingHold[]): GuardedLeases {
 export function warnIfMany({ events }: Session, call: string, { length }: readonly Guarded[]): void {
   if (length > MANY_COMMANDS)
     events.warn('HOLDFAST_LONG_SCRIPT', longScriptText(`${call} with ${length} commands`));
+}
+
+/** `guard()` stays compatible: it takes the words of a command as they are given. */
+export function warnIfUnprefixed({ events, store }: Session, commands: readonly Guarded[]): void {
+  const key = store.capabilities.guard?.unprefixedKey?.(commands);
+  if (key !== undefined)
+    events.warn(
+      'HOLDFAST_KEY_NOT_PREFIXED',
+      `guard() sends the key ${quote(key)} without the client's keyPrefix, because it is not a command's first argument; list it in { command, keys }, add the prefix yourself, or use transact()`,
+    );
 }
 
 const INTERRUPTED = 'the connection was lost, so the guarded commands may or may not have been applied';

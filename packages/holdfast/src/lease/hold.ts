@@ -13,7 +13,7 @@ import type { Guarded } from '../protocol/guard.ts';
 import { leaseValue } from '../protocol/holder-id.ts';
 import type { HoldEnd, HoldEnded, ObservedHold } from '../session/observer.ts';
 import type { Endable, Session } from '../session/session.ts';
-import type { Applied } from '../store/guard.ts';
+import type { Applied, Role } from '../store/guard.ts';
 import type { Held, Releasable, ReleaseReply, TrackedLimits } from '../store/target.ts';
 import { withCheckOnRead } from '../util/abort.ts';
 import { GuardQueue } from './guard-queue.ts';
@@ -141,9 +141,9 @@ export class Hold implements Endable, ObservedHold {
   }
 
   /** Runs the commands if this lock and `others` are still held, after the commands of earlier calls. */
-  guard(commands: readonly Guarded[], others: readonly Hold[] = []): Promise<Applied> {
+  guard(commands: readonly Guarded[], role: Role, others: readonly Hold[] = []): Promise<Applied> {
     const queues = others.map((other) => other.guardQueue);
-    return this.guardQueue.run(commands, queues);
+    return this.guardQueue.run(commands, queues, role);
   }
 
   private get guardQueue(): GuardQueue {

@@ -3,12 +3,21 @@
  * the acquire, and the writes with the release. `docs/decisions/0011-transact.md` lists what each step does
  * when something fails.
  */
-import { argumentError, ServerRefusedError, type Subject } from '../errors.ts';
+import {
+  argumentError,
+  ConnectionError,
+  prefixed,
+  quote,
+  ServerRefusedError,
+  type Subject,
+  withMessage,
+} from '../errors.ts';
 import { classify } from '../failure.ts';
-import { checkCommands, type Guarded, type TransactionCommand } from '../protocol/guard.ts';
+import { expiringWrites } from '../protocol/expiring-keys.ts';
+import { assertContained, checkCommands, type Guarded, type TransactionCommand } from '../protocol/guard.ts';
 import type { Session } from '../session/session.ts';
 import { unsupported } from '../store/capabilities.ts';
-import { isRefusal, type Snapshot, type StoredGuard } from '../store/guard.ts';
+import { isRefusal, type Results, type Snapshot, type StoredGuard, UNDECODABLE } from '../store/guard.ts';
 import { commit } from './commit.ts';
 import { guardedLeases, guardedReplies, warnIfMany } from './guard-queue.ts';
 import { holdsOf, runAsHolder } from './held-by-caller.ts';
@@ -33,14 +42,26 @@ export async function transact<Reads extends readonly TransactionCommand[], T>(
   checkFunction(fn, 'transact(reads, fn)');
   const { guard } = session.store.capabilities;
   if (guard === undefined) throw unsupported('transact');
+  const [name = ''] = names;
   const sendable = (commands: readonly Guarded[]): readonly Guarded[] => {
     const sent = guard.forTransaction(names, commands);
     warnIfMany(session, 'transact()', sent);
     return sent;
   };
-  const snapshot: Snapshot = { reads: sendable(checkedReads), taken: undefined };
+  // Reads whose keys only the server can tell follow the acquire, so that `waitMs` and the signal apply.
+  const askAboutReads = guard.questionAbout?.(name, checkedReads);
+  let sentReads = sendable(askAboutReads === undefined ? checkedReads : []);
+  const snapshot: Snapshot = { reads: sentReads, taken: undefined };
+  let lease: Lease | LeaseSet;
+  let taken: Snapshot['taken'];
+  try {
+    lease = await acquire(sentReads.length > 0 ? snapshot : undefined);
+    taken = snapshot.taken;
+  } finally {
+    snapshot.reads = [];
+    snapshot.taken = undefined;
+  }
 
-  const lease = await acquire(reads.length > 0 ? snapshot : undefined);
   const holds = holdsOf(lease);
   const first = holds[0] as Hold;
   const tx = new OpenTransaction(lease, holds, checkedReads);
@@ -49,28 +70,60 @@ export async function transact<Reads extends readonly TransactionCommand[], T>(
   try {
     // A sharding proxy may have been detected by the acquire.
     if (names.length > 1) guard.forTransaction(names, []);
-    const results = takenUnder(holds, snapshot) ?? (await read(guard, holds, snapshot.reads));
-    const replies = readReplies(first.target, snapshot.reads, results) as ReadReplies<Reads>;
+    if (askAboutReads !== undefined) {
+      await askAboutReads(session.limits());
+      sentReads = sendable(checkedReads);
+    }
+    const { results, expiring = [] } =
+      reads.length === 0 ? NOTHING_READ : (takenUnder(holds, taken) ?? (await read(guard, holds, sentReads)));
+    const replies = readReplies(first.target, sentReads, results) as ReadReplies<Reads>;
     const result = await runAsHolder(lease, () => fn(replies, tx));
-    const writes = OpenTransaction.takeWrites(tx);
+    const writes = OpenTransaction.seal(tx);
     if (writes.length === 0) {
       isLeft = true;
+      OpenTransaction.close(tx);
       await lease[Symbol.asyncDispose]();
       if (lease.lost !== undefined) throw lease.lost;
       return result;
     }
-    const sent = sendable(writes);
-    for (const hold of holds) hold.assertNotLost();
-    session.store.assertUsable(first.target);
-    isLeft = areOwn(holds);
-    if (isLeft) await commit(guard, holds, sent);
-    else guardedReplies(first.target, sent, await first.guard(sent, holds.slice(1)));
+    let isSent = false;
+    try {
+      assertContained(writes, 'transact');
+      const askAboutWrites = guard.questionAbout?.(name, writes);
+      if (askAboutWrites !== undefined) await askAboutWrites(session.limits());
+      guard.assertAccepted?.(name, writes);
+      const sent = sendable(writes);
+      OpenTransaction.closeForWriting(tx);
+      for (const hold of holds) hold.assertNotLost();
+      session.store.assertUsable(first.target);
+      const role = { of: 'writes', expiring: expiringWrites(expiring, sent) } as const;
+      isLeft = areOwn(holds);
+      isSent = true;
+      if (isLeft) await commit(guard, holds, sent, role);
+      else guardedReplies(first.target, sent, await first.guard(sent, role, holds.slice(1)));
+    } catch (error) {
+      throw withOutcome(error, isSent);
+    }
     return result;
   } finally {
     OpenTransaction.close(tx);
     if (!isLeft) await lease[Symbol.asyncDispose]();
     session.running.end();
   }
+}
+
+const NOTHING_READ: Results = { results: [] };
+const NOTHING_WRITTEN = 'nothing was written';
+
+/** Adds to the message that nothing was written, if that is certain and the error is this call's own. */
+function withOutcome(error: unknown, isSent: boolean): unknown {
+  const isRefused = error instanceof ServerRefusedError || error instanceof TypeError;
+  if (
+    !(isRefused || (!isSent && error instanceof ConnectionError)) ||
+    error.message.includes(NOTHING_WRITTEN)
+  )
+    return error;
+  return withMessage(error, `${error.message}; ${NOTHING_WRITTEN}`);
 }
 
 /** False if a lease outlives this call on the server: a reentrant one, or one that is passed on locally. */
@@ -81,38 +134,37 @@ function areOwn(holds: readonly Hold[]): boolean {
 function checkReads(reads: readonly TransactionCommand[]): Guarded[] {
   if (!Array.isArray(reads) || typeof reads[0] === 'string')
     throw argumentError("transact(reads, fn): expected a list of reads like [['GET', key]], or []");
-  return checkCommands(reads, 'transact');
+  const checked = checkCommands(reads, 'transact');
+  assertContained(checked, 'transact');
+  return checked;
 }
 
 /** What the acquire has read, if it has granted these very leases. A hand-off by message reads nothing. */
-function takenUnder(holds: readonly Hold[], snapshot: Snapshot): readonly unknown[] | undefined {
-  const { reads, taken } = snapshot;
-  snapshot.taken = undefined;
-  if (reads.length === 0) return [];
-  return holds.every(({ value }) => value === taken?.value) ? taken?.results : undefined;
+function takenUnder(holds: readonly Hold[], taken: Snapshot['taken']): Results | undefined {
+  return holds.every(({ value }) => value === taken?.value) ? taken?.read : undefined;
 }
 
-async function read(
-  guard: StoredGuard,
-  holds: readonly Hold[],
-  reads: readonly Guarded[],
-): Promise<readonly unknown[]> {
+async function read(guard: StoredGuard, holds: readonly Hold[], reads: readonly Guarded[]): Promise<Results> {
   const [first, ...others] = holds as [Hold, ...Hold[]];
   // Under a lease that others have used, the call is numbered, which makes the server refuse their late
   // writes.
   const reply = await (areOwn(holds)
-    ? guard.run(guardedLeases(holds), undefined, reads, first.session.limits())
-    : first.guard(reads, others));
+    ? guard.run(guardedLeases(holds), undefined, reads, first.session.limits(), { of: 'reads' })
+    : first.guard(reads, { of: 'reads' }, others));
   if (isRefusal(reply)) throw (holds[reply.index] as Hold).refused(reply.status);
   if (reply.status === 'again') return await read(guard, holds, reads);
   // The reply may have taken longer than the lease.
   for (const hold of holds) hold.assertNotLost();
-  return reply.results;
+  return reply;
 }
 
 function readReplies(subject: Subject, reads: readonly Guarded[], results: readonly unknown[]): unknown[] {
-  return reads.map(({ command }, i) => {
+  return reads.map(({ command, keys }, i) => {
     const reply = results[2 * i + 1];
+    if (results[2 * i] === UNDECODABLE) {
+      const what = `read ${i + 1} of ${reads.length} (${command} ${quote(keys[0] ?? '')}) has a value that is not UTF-8 text, so the function of transact() has not run; store binary or compressed data as base64`;
+      throw argumentError(prefixed(subject, what));
+    }
     if (results[2 * i] !== 'error') return reply;
     const what = `read ${i + 1} of ${reads.length} (${command}) failed, so the function of transact() has not run: ${reply}`;
     throw new ServerRefusedError(what, subject, classify(reply).word || 'ERR');

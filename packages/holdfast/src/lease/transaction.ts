@@ -44,6 +44,7 @@ export class OpenTransaction implements Transaction {
   readonly #holds: readonly TransactingHold[];
   readonly #reads: readonly Guarded[];
   #writes: Guarded[] | undefined = [];
+  #isSealed = false;
   /** A key of the reads that another transaction under the same lease has written since. */
   #outdated: string | undefined;
 
@@ -68,12 +69,18 @@ export class OpenTransaction implements Transaction {
 
   readonly write = (...commands: readonly TransactionCommand[]): void => {
     const writes = this.#writes;
-    if (writes === undefined)
+    if (writes === undefined || this.#isSealed)
       throw argumentError('tx.write: the function of transact() has already settled; await all of its work');
     if (writes.length + commands.length > MOST_COMMANDS)
       throw rangeError(`tx.write: expected at most ${MOST_COMMANDS} commands in one transaction`);
     for (const command of checkCommands(commands, 'tx.write')) writes.push(command);
   };
+
+  /** Accepts no further writes, and returns those that it has. Other transactions can still outdate it. */
+  static seal(tx: OpenTransaction): readonly Guarded[] {
+    tx.#isSealed = true;
+    return tx.#writes ?? [];
+  }
 
   /** Accepts no further writes. */
   static close(tx: OpenTransaction): void {
@@ -83,13 +90,13 @@ export class OpenTransaction implements Transaction {
   }
 
   /**
-   * Closes it, and returns the writes to send.
+   * Closes it, directly before its writes are sent.
    * @throws TypeError if they would overwrite those of another transaction under a reentrant lock
    */
-  static takeWrites(tx: OpenTransaction): readonly Guarded[] {
+  static closeForWriting(tx: OpenTransaction): void {
     const writes = tx.#writes ?? [];
     OpenTransaction.close(tx);
-    if (writes.length > 0 && tx.#outdated !== undefined) {
+    if (tx.#outdated !== undefined) {
       const what = `another transact() under this reentrant lock has written ${quote(tx.#outdated)} since this one read it, so nothing was written; run them one after the other, not nested or in parallel`;
       throw argumentError(prefixed(tx.#holds[0]?.target, what));
     }
@@ -99,6 +106,5 @@ export class OpenTransaction implements Transaction {
         written ??= new Set(writes.flatMap(keysOf));
         other.#outdated ??= other.#reads.flatMap(keysOf).find((key) => written?.has(key));
       }
-    return writes;
   }
 }

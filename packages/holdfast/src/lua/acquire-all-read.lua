@@ -3,12 +3,14 @@
 -- ARGV[1] holderId
 -- ARGV[2] ttlMs
 -- ARGV[3] keyCount  how many keys belong to the locks
--- ARGV[4…]  the reads: see parts/run-commands.lua
--- Returns {the reply of acquire-all.lua}, after a grant with 'ok' or 'error' and the reply for each read
+-- ARGV[4…]  the reads: see parts/read-commands.lua
+-- Returns {the reply of acquire-all.lua}, after a grant with the results of parts/run-reads.lua
 --! script acquire-all
 local lockKeys = {}
 for i = 1, tonumber(ARGV[3]) do lockKeys[i] = KEYS[i] end
 local reply = acquireAll(lockKeys, { ARGV[1], ARGV[2] })
 if reply[1] == 'busy' then return { reply } end
+--! read-commands
 --! run-commands
-return (runCommands(#lockKeys + 1, 4, { reply }))
+--! run-reads
+return runReads(readCommands(#lockKeys + 1, 4), #lockKeys + 1, { reply })

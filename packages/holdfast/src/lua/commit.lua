@@ -3,20 +3,30 @@
 -- KEYS[1…]        the four keys of release.lua for each lock; then the record; then the keys of the writes
 -- ARGV[1] leases  see parts/check-leases.lua
 -- ARGV[2] own     as for release.lua
--- ARGV[3…]        the writes: see parts/run-commands.lua
+-- ARGV[3…]        the writes: see parts/read-commands.lua
 -- Returns {'done', the replies of release.lua, 'ok' or 'error', reply, …} with one pair for each write. For a
 -- duplicate, {'again' or 'failed', the replies of release.lua}, where 'failed' means that a write had failed.
--- {'lost' or 'expired', the lock's number} if it has neither written nor released anything
+-- {'lost' or 'expired', the lock's number} if it has neither written nor released anything. The same holds
+-- for the error of parts/admit-writes.lua
 --! check-leases
+--! read-commands
 --! run-commands
+--! expired-keys
+--! admit-writes
 --! script release
 local count, gone = checkLeases(ARGV[1], 4)
 local record, released = KEYS[4 * count + 1], {}
-local replies, anyFailed = { 'done', released }, false
+local replies = { 'done', released }
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
 if not gone and redis.call('set', record, 'again', 'px', tostring(COMMIT_TTL_MS), 'nx') then
-  replies, anyFailed = runCommands(4 * count + 2, 3, replies)
-  if anyFailed then redis.call('set', record, 'failed', 'px', tostring(COMMIT_TTL_MS)) end
+  local commands = readCommands(4 * count + 2, 3)
+  local refusal, afterWrites = admitWrites(commands, 4 * count + 2)
+  if refusal then
+    redis.call('del', record)
+    return refusal
+  end
+  if runCommands(commands, replies) then redis.call('set', record, 'failed', 'px', tostring(COMMIT_TTL_MS)) end
+  afterWrites()
 else
   replies[1] = redis.call('get', record)
   if not replies[1] then return gone end

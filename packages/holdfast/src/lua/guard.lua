@@ -4,13 +4,18 @@
 --                    call is sent again. guard-end.lua shortens that
 -- ARGV[1] leases     see parts/check-leases.lua
 -- ARGV[2] number     of this call, from 1; '' for reads, which may run twice and need no guard keys
--- ARGV[3…]           the commands: see parts/run-commands.lua
+-- ARGV[3…]           the commands: see parts/read-commands.lua
 -- Returns {'done', 'ok' or 'error', reply, …} with one pair for each command; {'lost' or 'expired', the
--- lock's number}; or {'again'}
+-- lock's number}; {'again'}; or the error of parts/admit-writes.lua. The reads of a transaction add a field:
+-- see parts/run-reads.lua
 --! check-leases
+--! read-commands
 --! run-commands
+--! run-reads
+--! expired-keys
+--! admit-writes
 local count, gone = checkLeases(ARGV[1], 1)
-if ARGV[2] == '' then return gone or runCommands(count + 1, 3, { 'done' }) end
+if ARGV[2] == '' then return gone or runReads(readCommands(count + 1, 3), count + 1, { 'done' }) end
 local values = {}
 for value in string.gmatch(ARGV[1], '(%S+) %d+ %d+ ') do
   values[#values + 1] = value
@@ -18,6 +23,13 @@ for value in string.gmatch(ARGV[1], '(%S+) %d+ %d+ ') do
   if lastValue == value and tonumber(last) >= tonumber(ARGV[2]) then return { 'again' } end
 end
 if gone then return gone end
+local commands, replies = readCommands(2 * count + 1, 3), { 'done' }
+local refusal, afterWrites
+if commands.role == 'writes' then refusal, afterWrites = admitWrites(commands, 2 * count + 1) end
+if refusal then return refusal end
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
 for i, value in ipairs(values) do redis.call('set', KEYS[count + i], value .. ' ' .. ARGV[2], 'px', tostring(DAY_MS)) end
-return (runCommands(2 * count + 1, 3, { 'done' }))
+if commands.role == 'reads' then return runReads(commands, 2 * count + 1, replies) end
+runCommands(commands, replies)
+if afterWrites then afterWrites() end
+return replies

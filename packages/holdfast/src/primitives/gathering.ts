@@ -54,6 +54,11 @@ export interface SetCall {
   readonly options: AcquireOptions;
   readonly startedAt: number;
   readonly waitMs: number;
+  /**
+   * True for a transaction, whose token is the greatest of its locks. The token of a local turn was reserved
+   * earlier, so it may be below the greatest one of the lock's last holder.
+   */
+  readonly ownLeases: boolean;
   readonly lastReply: LastReply;
 }
 
@@ -144,7 +149,10 @@ export class Gathering {
       unwatch = this.held.watchWaitFor(part, hooks);
     };
     try {
-      const lease = await part.acquire({ ...this.options, waitMs: this.waitMs }, { ...hooks, onBlocked });
+      const lease = await part.acquire(
+        { ...this.options, waitMs: this.waitMs },
+        { ...hooks, onBlocked, ownLease: this.call.ownLeases },
+      );
       if (unwatch === undefined) lastReply.measure(clock.now() - sentAt);
       lastReply.record(clock.now());
       return lease;

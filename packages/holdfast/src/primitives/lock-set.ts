@@ -77,7 +77,11 @@ export class LockSet {
     return this.#acquire(options);
   }
 
-  async #acquire(options: AcquireOptions | undefined, snapshot?: Snapshot): Promise<LeaseSet> {
+  async #acquire(
+    options: AcquireOptions | undefined,
+    snapshot?: Snapshot,
+    ownLeases = false,
+  ): Promise<LeaseSet> {
     const all = this.#with(options);
     const { clock } = this.#context.session;
     const startedAt = clock.now();
@@ -92,7 +96,15 @@ export class LockSet {
       lastReply.record(clock.now());
       lastReply.measure(tookMs);
     }
-    const call = { context: this.#context, parts: this.#parts, options: all, startedAt, waitMs, lastReply };
+    const call = {
+      context: this.#context,
+      parts: this.#parts,
+      options: all,
+      startedAt,
+      waitMs,
+      lastReply,
+      ownLeases,
+    };
     return await this.#gather(call, this.#kind === 'lock', atOnce?.taken);
   }
 
@@ -176,7 +188,7 @@ export class LockSet {
       const all = this.#with(options);
       return await only.self.transact(reads, fn, { ...all, waitMs: all.waitMs ?? this.#defaultWaitMs() });
     }
-    const acquire = (snapshot: Snapshot | undefined) => this.#acquire(options, snapshot);
+    const acquire = (snapshot: Snapshot | undefined) => this.#acquire(options, snapshot, true);
     return await transact(this.#context.session, this.names, reads, fn, acquire);
   }
 

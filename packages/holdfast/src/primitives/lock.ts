@@ -183,7 +183,7 @@ export class Lock {
     stored?: StoredLock,
   ): Promise<Lease | T> {
     try {
-      const request = this.#prepare(options, mode, false, hooks, stored);
+      const request = this.#prepare(options, mode, hooks?.ownLease, hooks, stored);
       const inner = this.#reenter(request);
       if (inner !== undefined) return Promise.resolve(inner);
       return acquire(this.#context, request, toLease, ifTaken, this.#obtain(request));

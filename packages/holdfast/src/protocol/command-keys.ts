@@ -5,6 +5,8 @@ export interface Guarded {
   readonly command: string;
   readonly keys: readonly string[];
   readonly args: readonly string[];
+  /** Set if the keys are not all in front: `k` for each of the `keys` and `a` for each of the `args`. */
+  readonly layout?: string;
 }
 
 type IsKey = (index: number) => boolean;
@@ -32,7 +34,7 @@ function streams(from: number): KeyFinder {
 
 /** The built-in commands that have several keys, or whose first word is not a key. */
 const KEY_POSITIONS: readonly (readonly [names: string, KeyFinder])[] = [
-  ['PUBLISH ECHO PING', () => () => false],
+  ['PUBLISH SPUBLISH ECHO PING', () => () => false],
   ['MGET DEL UNLINK EXISTS TOUCH PFCOUNT PFMERGE', () => () => true],
   ['SINTER SUNION SDIFF SINTERSTORE SUNIONSTORE SDIFFSTORE', () => () => true],
   ['RENAME RENAMENX COPY LCS ZRANGESTORE GEOSEARCHSTORE', () => (index) => index < 2],
@@ -72,10 +74,21 @@ export function keysOf(command: Guarded): readonly string[] {
   return isKey ? [...keys, ...args.filter((_, i) => isKey(keys.length + i))] : keys;
 }
 
-/** Adds the client's prefix to the keys among the arguments. The client itself adds it to the `keys`. */
-export function withKeyPrefix(command: Guarded, prefix: string): Guarded {
-  const { keys, args } = command;
+/** For a command in the table: `k` for each word after its name that is a key, and `a` for any other. */
+export function knownLayout(command: Guarded): string | undefined {
   const isKey = keyTestOf(command);
-  if (isKey === undefined) return command;
-  return { ...command, args: args.map((word, i) => (isKey(keys.length + i) ? prefix + word : word)) };
+  if (isKey === undefined) return undefined;
+  const length = command.keys.length + command.args.length;
+  return Array.from({ length }, (_, i) => (isKey(i) ? 'k' : 'a')).join('');
+}
+
+/** Moves every key to `keys`, so that it is declared to the server and gets the client's prefix. */
+export function withLayout({ command, keys, args }: Guarded, layout: string): Guarded {
+  const words = [...keys, ...args];
+  const parts = {
+    command,
+    keys: words.filter((_, i) => layout[i] === 'k'),
+    args: words.filter((_, i) => layout[i] !== 'k'),
+  };
+  return layout.includes('ak') ? { ...parts, layout } : parts;
 }

@@ -20,7 +20,7 @@ export type GuardedCommand =
 
 /**
  * A `GuardedCommand`, or a command with several keys as a list, such as `['MSET', 'a', 1, 'b', 2]`. Your
- * client's key prefix is added to each key of a built-in command.
+ * client's key prefix is added to each key.
  */
 export type TransactionCommand = GuardedCommand | readonly (string | number)[];
 
@@ -32,7 +32,26 @@ const MAX_ARGUMENTS = 5_000;
 export function checkGuarded(commands: readonly GuardedCommand[]): Guarded[] {
   if (!Array.isArray(commands) || commands.length === 0)
     throw argumentError("guard: expected a list of commands like [['SET', key, value]], got none");
-  return checkCommands(commands, 'guard');
+  const checked = checkCommands(commands, 'guard');
+  assertContained(checked, 'guard');
+  return checked;
+}
+
+/** One script runs the calls of many callers, and these would change its state, or remove their locks. */
+const AFFECTS_OTHERS =
+  /^(SELECT|SWAPDB|FLUSH(ALL|DB)|READ(ONLY|WRITE)|ASKING|HELLO|AUTH|RESET|QUIT|CLIENT|MONITOR|MULTI|EXEC|DISCARD|(UN)?WATCH|[PS]?(UN)?SUBSCRIBE)$/i;
+
+/** @throws TypeError for a command that could affect another call */
+export function assertContained(commands: readonly Guarded[], call: 'guard' | 'transact'): void {
+  const found = commands.find(({ command }) => AFFECTS_OTHERS.test(command))?.command.toUpperCase();
+  if (found === undefined) return;
+  const remedy =
+    found === 'SELECT'
+      ? "keep the data in the locks' database, or give Holdfast a client that has selected the other one"
+      : 'leave it out, or send it with your own client';
+  throw argumentError(
+    `${call}: ${found} would affect other calls on the same connection or server; ${remedy}`,
+  );
 }
 
 /** @param call begins the message of an error */

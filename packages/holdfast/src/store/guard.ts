@@ -1,4 +1,5 @@
 /** The user's own commands, which a server runs only under a lock: for `guard()` and `transact()`. */
+import type { ExpiringKey, ExpiringWrite } from '../protocol/expiring-keys.ts';
 import type { Gone } from '../protocol/grant.ts';
 import type { Guarded } from '../protocol/guard.ts';
 import type { StoredLock } from './stored.ts';
@@ -22,11 +23,24 @@ export interface Refusal {
   readonly index: number;
 }
 
-/** `again`: an earlier copy of the call has run the commands, and their replies are lost. */
-export interface Applied {
-  readonly status: 'done' | 'again';
+/** What the commands of one call are. */
+export type Role =
+  | { readonly of: 'guard' | 'reads' }
+  | { readonly of: 'writes'; readonly expiring: readonly ExpiringWrite[] };
+
+/** In place of `ok`, for a read whose reply is not UTF-8 text. */
+export const UNDECODABLE = 'undecodable';
+
+export interface Results {
   /** For each command `ok` or `error`, and its reply. */
   readonly results: readonly unknown[];
+  /** For the reads of a transaction: their keys that have an expiry. */
+  readonly expiring?: readonly ExpiringKey[];
+}
+
+/** `again`: an earlier copy of the call has run the commands, and their replies are lost. */
+export interface Applied extends Results {
+  readonly status: 'done' | 'again';
 }
 
 export interface Committed extends Applied {
@@ -38,9 +52,10 @@ export interface Committed extends Applied {
 
 /** Reads that are sent with each request for a lease, and that run if the reply is a grant. */
 export interface Snapshot {
-  readonly reads: readonly Guarded[];
+  /** Emptied when the acquire has ended, because its target is remembered for a while. */
+  reads: readonly Guarded[];
   /** What the latest request has read, and under which lease. */
-  taken: { readonly value: string; readonly results: readonly unknown[] } | undefined;
+  taken: { readonly value: string; readonly read: Results } | undefined;
 }
 
 /** For how long a server remembers that it has applied a commit. `commit.lua` has the same number. */
@@ -49,8 +64,17 @@ export const COMMIT_TTL_MS = 30_000;
 export interface StoredGuard {
   /** @throws TypeError if one script cannot reach this lock and the commands' keys */
   assertReachable(name: string, commands: readonly Guarded[]): void;
+  /** A key among the arguments that lacks the client's prefix, which `guard()` does not add. */
+  unprefixedKey?(commands: readonly Guarded[]): string | undefined;
+  /** Returns a function that asks the server, if it has to before the next two calls can be exact. */
+  questionAbout?(
+    name: string,
+    commands: readonly Guarded[],
+  ): ((limits: CallLimits) => Promise<void>) | undefined;
+  /** @throws ServerRefusedError if MULTI would refuse one of the writes, or a script could not run it */
+  assertAccepted?(name: string, writes: readonly Guarded[]): void;
   /**
-   * The commands of a transaction as they are sent: the keys among their arguments get the client's prefix.
+   * The commands of a transaction as they are sent: all of their keys are in `keys`.
    * @throws TypeError if one script cannot reach these locks and all of the keys, or if a key is a lock's own
    */
   forTransaction(names: readonly string[], commands: readonly Guarded[]): readonly Guarded[];
@@ -63,6 +87,7 @@ export interface StoredGuard {
     number: number | undefined,
     commands: readonly Guarded[],
     limits: CallLimits,
+    role: Role,
   ): Promise<Applied | Refusal>;
   /** Says that the call with this number was the lease's last, and that no copy of a call is in flight. */
   end(lease: GuardedLease, number: number, limits: CallLimits): Promise<unknown>;
@@ -73,6 +98,7 @@ export interface StoredGuard {
     leases: GuardedLeases,
     commands: readonly Guarded[],
     limits: CallLimits,
+    role: Role,
   ): Promise<Committed | Refusal>;
 }
 

@@ -2,7 +2,9 @@
  * The contract of a store. `RedisStore` runs scripts on a server, `QuorumStore` asks several servers, and
  * `MemoryStore` does the same in this process. Where they differ, `capabilities` says so.
  */
+
 import type { Subscriber, SubscriberEvents } from '../clients/client.ts';
+import type { ClientCache } from '../clients/client-cache.ts';
 import type { Subject } from '../errors.ts';
 import type { Capabilities } from './capabilities.ts';
 import type { StoredLock } from './stored.ts';
@@ -57,6 +59,8 @@ export interface Store {
   readonly topologyCheck: Promise<void> | undefined;
   /** How many replicas have to confirm each grant. */
   readonly minReplicas: number;
+  /** Set if a client has a client-side cache. */
+  readonly cache?: ClientCache | undefined;
   /** How many have all that was written so far; resolves after `ms` at the latest. */
   replicas(ms: number, limits: CallLimits): Promise<number>;
   detach(): void;

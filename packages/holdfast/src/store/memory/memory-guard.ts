@@ -1,5 +1,6 @@
 /** `guard()` and `transact()` in memory. It mirrors `lua/guard.lua`, and no call is ever repeated. */
 import { quote, ServerRefusedError } from '../../errors.ts';
+import { keysOf } from '../../protocol/command-keys.ts';
 import type { Guarded } from '../../protocol/guard.ts';
 import { type KeyRules, mainKey } from '../../protocol/keys.ts';
 import { monotonicClock } from '../../util/clock.ts';
@@ -28,7 +29,7 @@ export class MemoryGuard implements StoredGuard {
   /** The mock adds its own `keyPrefix`. A lock's key is refused here too, so that a unit test notices it. */
   forTransaction(names: readonly string[], commands: readonly Guarded[]): readonly Guarded[] {
     const locks = names.map((name) => mainKey(name, this.rules));
-    assertNoLockAmong(commands, locks);
+    assertNoLockAmong(commands.flatMap(keysOf), locks);
     return commands;
   }
 

@@ -1,5 +1,7 @@
 /** The store on several independent servers. The rest of Holdfast uses it like a single server. */
+
 import type { Subscriber, SubscriberEvents } from '../../clients/client.ts';
+import type { ClientCache } from '../../clients/client-cache.ts';
 import type { Subject } from '../../errors.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { Capabilities } from '../capabilities.ts';
@@ -42,6 +44,16 @@ export class QuorumStore implements Store {
     this.quorum = new Quorum(stores, clock, commandTimeoutMs);
     this.waits = new QuorumWaits(this.quorum, stores);
     this.parts = { quorum: this.quorum, openBroadcasts: new OpenBroadcasts(), proposals: new Proposals() };
+  }
+
+  /** A grant needs no reply from the node that has the data. */
+  get cache(): ClientCache | undefined {
+    const { stores } = this;
+    if (stores.every(({ cache }) => cache === undefined)) return undefined;
+    const invalidate = (): void => {
+      for (const { cache } of stores) cache?.invalidate();
+    };
+    return { followsReplies: false, invalidate };
   }
 
   get drops(): number {

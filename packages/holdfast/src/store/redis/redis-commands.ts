@@ -1,17 +1,63 @@
-/** Passes the user's commands to a script. See `lua/parts/run-commands.lua`. */
+/** Passes the user's commands to a script, and reads their results. See `lua/parts/read-commands.lua`. */
+import type { ExpiringKey } from '../../protocol/expiring-keys.ts';
 import type { Guarded } from '../../protocol/guard.ts';
 import { leaseValue } from '../../protocol/holder-id.ts';
-import type { Snapshot } from '../guard.ts';
+import { type Results, type Role, type Snapshot, UNDECODABLE } from '../guard.ts';
 import { type AcquireReply, isGrant } from '../target.ts';
+import { rows } from './replies.ts';
 import type { ScriptRequest, ScriptRunner } from './script-runner.ts';
 
 /** Appends the commands to the script's own keys and arguments. */
-export function appendCommands(keys: string[], args: string[], commands: readonly Guarded[]): void {
+export function appendCommands(
+  keys: string[],
+  args: string[],
+  commands: readonly Guarded[],
+  role: Role,
+): void {
+  if (role.of !== 'guard') args.push(role.of);
+  if (role.of === 'writes')
+    for (const { index, atMs, mayDrop, copy } of role.expiring)
+      args.push('expiring', String(index), atMs, mayDrop ? '1' : '0', copy);
   for (const one of commands) {
     keys.push(...one.keys);
-    args.push(`${one.keys.length} ${one.args.length} ${one.command}`, ...one.args);
+    args.push(`${one.keys.length} ${one.args.length}${one.layout ?? ''} ${one.command}`, ...one.args);
   }
 }
+
+/** @param fields what `runCommands` or `runReads` has appended to the script's reply */
+export function resultsOf(fields: readonly unknown[], commands: readonly Guarded[], { of }: Role): Results {
+  const results = fields.slice(0, 2 * commands.length);
+  for (let i = 0; i < results.length; i += 2) {
+    results[i] = String(results[i]);
+    if (of === 'guard' || results[i] === 'error') continue;
+    const found = { hasReplacement: false };
+    results[i + 1] = untyped(results[i + 1], found);
+    if (of === 'reads' && found.hasReplacement) results[i] = UNDECODABLE;
+  }
+  return { results, expiring: of === 'reads' ? expiringKeys(fields[results.length], commands) : [] };
+}
+
+/** The reverse of `typed` in `lua/parts/run-commands.lua`. */
+function untyped(reply: unknown, found: { hasReplacement: boolean }): unknown {
+  if (Array.isArray(reply)) return reply.map((one) => untyped(one, found));
+  const text = String(reply);
+  if (text === '_') return null;
+  if (text[0] === ':') return Number(text.slice(1));
+  if (text[0] === '$' && text.includes('\ufffd')) found.hasReplacement = true;
+  return text.slice(1);
+}
+
+function expiringKeys(fields: unknown, reads: readonly Guarded[]): ExpiringKey[] {
+  if (!Array.isArray(fields) || fields.length === 0) return [];
+  const keys = reads.flatMap((read) => read.keys);
+  return rows(fields, 3).map(([index, atMs = '', copy = '']) => ({
+    key: keys[Number(index)] ?? '',
+    atMs,
+    copy,
+  }));
+}
+
+const READS: Role = { of: 'reads' };
 
 /** The call of an acquire script that also reads. Its first argument is the holderId. */
 interface ReadingRequest extends Pick<ScriptRequest, 'script' | 'limits' | 'subject'> {
@@ -30,14 +76,16 @@ export function acquireAndRead(
   snapshot: Snapshot,
   parseAcquire: (raw: unknown) => AcquireReply,
 ): Promise<AcquireReply> {
+  const { reads } = snapshot;
   snapshot.taken = undefined;
-  appendCommands(keys, args, snapshot.reads);
+  appendCommands(keys, args, reads, READS);
   const parse = (raw: unknown) => parseAcquire((raw as unknown[])[0]);
   return runner.run({ script, keys, args, limits, subject, parse, lateGrant }, (raw) => {
     const reply = parse(raw);
-    if (isGrant(reply)) {
+    // The transaction may have ended in the meantime.
+    if (isGrant(reply) && snapshot.reads === reads) {
       const value = leaseValue(args[0] as string, reply.fencingToken);
-      snapshot.taken = { value, results: (raw as unknown[]).slice(1) };
+      snapshot.taken = { value, read: resultsOf((raw as unknown[]).slice(1), reads, READS) };
     }
     return reply;
   });

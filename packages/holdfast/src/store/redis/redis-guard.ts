@@ -1,7 +1,7 @@
 /** Runs the user's commands on a real server. See `lua/guard.lua` and `lua/commit.lua`. */
 import { argumentError, quote } from '../../errors.ts';
 import { scripts } from '../../lua/generated.ts';
-import { keysOf, withKeyPrefix } from '../../protocol/command-keys.ts';
+import { keysOf } from '../../protocol/command-keys.ts';
 import { isGone } from '../../protocol/grant.ts';
 import type { Guarded } from '../../protocol/guard.ts';
 import { keySlot } from '../../protocol/hash-slot.ts';
@@ -12,19 +12,23 @@ import type {
   GuardedLease,
   GuardedLeases,
   Refusal,
+  Role,
   Snapshot,
   StoredGuard,
 } from '../guard.ts';
 import type { StoredLock } from '../stored.ts';
 import type { CallLimits } from '../target.ts';
+import { CommandCatalog } from './command-catalog.ts';
 import type { LocalDelivery } from './local-delivery.ts';
-import { appendCommands } from './redis-commands.ts';
+import { appendCommands, resultsOf } from './redis-commands.ts';
 import type { RedisLock } from './redis-lock.ts';
 import { texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';
 import type { Sharding } from './sharding.ts';
 
 export class RedisGuard implements StoredGuard {
+  private readonly catalog: CommandCatalog;
+
   constructor(
     private readonly runner: ScriptRunner,
     private readonly rules: KeyRules,
@@ -32,27 +36,58 @@ export class RedisGuard implements StoredGuard {
     private readonly sharding: Sharding,
     private readonly channelOf: (mainKey: string) => string,
     private readonly localDelivery: LocalDelivery,
-  ) {}
+  ) {
+    this.catalog = new CommandCatalog(runner, rules.clientPrefix);
+  }
 
   assertReachable(name: string, commands: readonly Guarded[]): void {
     if (!this.cluster) return;
     this.assertOneSlot('guard', [mainKey(name, this.rules), ...commands.flatMap(({ keys }) => keys)]);
   }
 
-  forTransaction(names: readonly string[], commands: readonly Guarded[]): readonly Guarded[] {
-    const locks = names.map((name) => mainKey(name, this.rules));
-    assertNoLockAmong(commands, locks);
-    // A proxy has its own way to place keys, so it is left to the user to put theirs beside the lock.
-    if (this.sharding.state === 'sharded')
-      this.assertOneSlot('transact', this.cluster ? [...locks, ...commands.flatMap(keysOf)] : locks);
+  unprefixedKey(commands: readonly Guarded[]): string | undefined {
     const { clientPrefix } = this.rules;
-    return clientPrefix === '' ? commands : commands.map((command) => withKeyPrefix(command, clientPrefix));
+    if (clientPrefix === '') return undefined;
+    const laterKeys = commands.flatMap((command) => keysOf(command).slice(command.keys.length));
+    return laterKeys.find((key) => !key.startsWith(clientPrefix));
   }
 
-  private assertOneSlot(call: string, [lock = '', ...keys]: readonly string[]): void {
+  questionAbout(
+    name: string,
+    commands: readonly Guarded[],
+  ): ((limits: CallLimits) => Promise<void>) | undefined {
+    const { catalog, rules } = this;
+    if (commands.every((command) => catalog.knows(command))) return undefined;
+    return (limits) => catalog.ask(mainKey(name, rules), commands, limits, { kind: 'lock', name });
+  }
+
+  assertAccepted(name: string, writes: readonly Guarded[]): void {
+    this.catalog.assertAccepted(writes, { kind: 'lock', name });
+  }
+
+  forTransaction(names: readonly string[], commands: readonly Guarded[]): readonly Guarded[] {
+    const locks = names.map((name) => mainKey(name, this.rules));
+    const sent = commands.map((command) => this.catalog.withKeys(command));
+    const keys = sent.flatMap((command) => command.keys);
+    assertNoLockAmong(keys, locks);
+    // A proxy has its own way to place keys, so it is left to the user to put theirs beside the lock.
+    if (this.sharding.state === 'sharded')
+      this.assertOneSlot(
+        'transact',
+        this.cluster ? [...locks, ...keys] : locks,
+        this.cluster ? shardChannels(sent) : [],
+      );
+    return sent;
+  }
+
+  private assertOneSlot(
+    call: string,
+    [lock = '', ...keys]: readonly string[],
+    channels: readonly string[] = [],
+  ): void {
     const slotOf = (key: string) => keySlot(this.rules.clientPrefix + key);
     const slot = slotOf(lock);
-    const other = keys.find((key) => slotOf(key) !== slot);
+    const other = keys.find((key) => slotOf(key) !== slot) ?? channels.find((one) => keySlot(one) !== slot);
     if (other === undefined) return;
     const where = this.cluster ? 'in a Cluster' : 'behind a sharding proxy';
     throw argumentError(
@@ -65,16 +100,22 @@ export class RedisGuard implements StoredGuard {
     number: number | undefined,
     commands: readonly Guarded[],
     limits: CallLimits,
+    role: Role,
   ): Promise<Applied | Refusal> {
     const [{ name }] = leases;
     const keys = leases.map((lease) => mainKey(lease.name, this.rules));
     if (number !== undefined) for (const lease of leases) keys.push(guardKey(lease.name, this.rules));
     const args = [leasesText(leases), String(number ?? '')];
-    appendCommands(keys, args, commands);
+    appendCommands(keys, args, commands, role);
     const call = { script: scripts.guard, keys, args, limits, subject: { kind: 'lock', name } } as const;
     return this.runner.run(call, (raw) => {
-      const [status, ...results] = raw as unknown[];
-      return refusalIn(raw) ?? { status: String(status) as Applied['status'], results };
+      const [status, ...fields] = raw as unknown[];
+      return (
+        refusalIn(raw) ?? {
+          status: String(status) as Applied['status'],
+          ...resultsOf(fields, commands, role),
+        }
+      );
     });
   }
 
@@ -91,6 +132,7 @@ export class RedisGuard implements StoredGuard {
     leases: GuardedLeases,
     commands: readonly Guarded[],
     limits: CallLimits,
+    role: Role,
   ): Promise<Committed | Refusal> {
     const { localDelivery, rules } = this;
     const [{ name, value }] = leases;
@@ -103,16 +145,16 @@ export class RedisGuard implements StoredGuard {
     // All locks are in one slot, so they have the same channel.
     const own = localDelivery.wait ? this.channelOf(keys[0] as string) : '';
     const args = [leasesText(leases), own];
-    appendCommands(keys, args, commands);
+    appendCommands(keys, args, commands, role);
     const subject = { kind: 'lock', name } as const;
-    const read = (raw: unknown) => refusalIn(raw) ?? this.committed(raw, own);
+    const read = (raw: unknown) => refusalIn(raw) ?? this.committed(raw, own, commands, role);
     const send = (its: CallLimits) =>
       this.runner.run({ script: scripts.commit, keys, args, limits: its, subject, late: read }, read);
     return own === '' ? send(limits) : localDelivery.watchRelease(limits, send);
   }
 
-  private committed(raw: unknown, own: string): Committed {
-    const [word, releases, ...results] = raw as unknown[];
+  private committed(raw: unknown, own: string, commands: readonly Guarded[], role: Role): Committed {
+    const [word, releases, ...fields] = raw as unknown[];
     const status = String(word);
     const released = texts(releases).map((text) => {
       const reply = this.localDelivery.released(own, text);
@@ -122,21 +164,27 @@ export class RedisGuard implements StoredGuard {
     return {
       status: status === 'done' ? status : 'again',
       hadFailed: status === 'failed',
-      results,
+      results: resultsOf(fields, commands, role).results,
       released,
     };
   }
 }
 
-export function assertNoLockAmong(commands: readonly Guarded[], locks: readonly string[]): void {
+/** A sharded channel belongs to a slot, like a key. */
+function shardChannels(commands: readonly Guarded[]): string[] {
+  return commands.flatMap(({ command, args }) =>
+    command.toUpperCase() === 'SPUBLISH' ? args.slice(0, 1) : [],
+  );
+}
+
+export function assertNoLockAmong(keys: readonly string[], locks: readonly string[]): void {
   // A set has to hash each key, which does not pay for one lock.
   const many = locks.length > 1 ? new Set(locks) : undefined;
-  for (const command of commands)
-    for (const key of keysOf(command))
-      if (many?.has(key) ?? key === locks[0])
-        throw argumentError(
-          `transact: ${quote(key)} is the key of the lock itself, so it cannot hold data; create the instance with a prefix, as in new Holdfast(redis, { prefix: 'lock' }), or give the lock another name`,
-        );
+  for (const key of keys)
+    if (many?.has(key) ?? key === locks[0])
+      throw argumentError(
+        `transact: ${quote(key)} is the key of the lock itself, so it cannot hold data; create the instance with a prefix, as in new Holdfast(redis, { prefix: 'lock' }), or give the lock another name`,
+      );
 }
 
 function leasesText(leases: GuardedLeases): string {

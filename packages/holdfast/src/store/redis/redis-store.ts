@@ -2,7 +2,9 @@
  * The store on a real server, with locks and with what belongs to the process as a whole. That is all of the
  * store that `holdfast/lock` loads; complete-store.ts adds the rest.
  */
+
 import type { Client, Subscriber, SubscriberEvents } from '../../clients/client.ts';
+import type { ClientCache } from '../../clients/client-cache.ts';
 import { argumentError, type Subject } from '../../errors.ts';
 import { ClusterNeededError } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
@@ -58,6 +60,7 @@ export class RedisStore implements Store {
   private readonly clientId: string;
 
   readonly minReplicas: number;
+  readonly cache: ClientCache | undefined;
   topologyCheck: Promise<void> | undefined;
   readonly waits: RedisWaits;
   readonly capabilities: Capabilities;
@@ -70,6 +73,7 @@ export class RedisStore implements Store {
     if (minReplicas > 0 && (client.cluster || client.sendPair === undefined)) throw notWithReplicas();
     this.minReplicas = minReplicas;
     this.client = client;
+    this.cache = client.cache;
     this.clientId = clientId;
     this.rules = { prefix, clientPrefix: client.keyPrefix };
     this.sharding = new Sharding(client, clock, (index) => probeKey(index, clientId, prefix));

@@ -1,0 +1,64 @@
+-- Asks the server about commands of a transaction, without running them. The caller passes one key, only for
+-- routing.
+-- ARGV[1…]  for each command the number of its words, including its name; then these words
+-- Returns a text for each command: 'unknown', 'arity' (wrong number of arguments), 'noscript', or 'scope
+-- layout'. The layout has 'k' for each word after the name that is a key, and 'a' for any other. The scope
+-- says what else has that layout: every call with as many words ('fixed', or 'module' for a module's command),
+-- those with the same 'subcommand', or 'none'. The text is '' if the server does not tell
+local function info(name)
+  local reply = redis.pcall('command', 'info', name)
+  return type(reply) == 'table' and type(reply[1]) == 'table' and reply[1]
+end
+
+local function keysOf(words)
+  local reply = redis.pcall('command', 'getkeys', unpack(words))
+  if not reply.err then return reply end
+  return (string.find(reply.err, 'no key') or string.find(reply.err, 'Invalid arg')) and {} or nil
+end
+
+-- The server names the keys, but not their positions, and a value may have the same text as a key. So each
+-- word in question is replaced with a marker, to see whether that comes back as a key.
+local function layoutOf(words)
+  local keys, isNamed, isMarked = keysOf(words), {}, {}
+  if not keys then return nil end
+  for _, key in ipairs(keys) do isNamed[key] = true end
+  local function mark(from, to)
+    local marked, count = { unpack(words) }, 0
+    for i = from, to do if isNamed[words[i]] then marked[i] = '\1' .. i end end
+    for _, key in ipairs(keysOf(marked) or {}) do
+      if string.byte(key) == 1 then isMarked[key], count = true, count + 1 end
+    end
+    return count
+  end
+  -- A key may also have the same text as a number or an option that the server needs to find the keys.
+  if mark(2, #words) < #keys then
+    isMarked = {}
+    for i = 2, #words do if isNamed[words[i]] then mark(i, i) end end
+  end
+  local layout = {}
+  for i = 2, #words do layout[i - 1] = isMarked['\1' .. i] and 'k' or 'a' end
+  return table.concat(layout)
+end
+
+local function describe(words)
+  local found, scope = info(words[1]), 'fixed'
+  if found and words[2] and type(found[10]) == 'table' and found[10][1] then
+    found, scope = info(words[1] .. '|' .. words[2]), 'subcommand'
+  end
+  if not found then return 'unknown' end
+  local arity, flags = found[2], {}
+  if #words < -arity or arity > 0 and #words ~= arity then return 'arity' end
+  for _, flag in ipairs(found[3]) do flags[type(flag) == 'table' and flag.ok or flag] = true end
+  if flags.noscript then return 'noscript' end
+  local layout = layoutOf(words)
+  return layout and (flags.movablekeys and 'none' or flags.module and 'module' or scope) .. ' ' .. layout or ''
+end
+
+-- A server that does not know GET answers for no command.
+local tells, replies, at = info('get'), {}, 1
+while at <= #ARGV do
+  local last = at + ARGV[at]
+  replies[#replies + 1] = tells and describe({ unpack(ARGV, at + 1, last) }) or ''
+  at = last + 1
+end
+return replies

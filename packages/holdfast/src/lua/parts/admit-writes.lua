@@ -1,0 +1,22 @@
+-- Needs `reviveExpired`.
+
+-- Makes the checks that only the server can make, before the first write of a transaction: whether it knows
+-- each command, and allows it for this user (Redis 7.0 or later), and whether a key has expired. The caller
+-- has checked the number of arguments. Returns an error reply, or nil and the function to call after the
+-- writes.
+local function admitWrites(commands, firstKey)
+  for i, command in ipairs(redis.acl_check_cmd and commands or {}) do
+    local isKnown, reply = pcall(redis.acl_check_cmd, unpack(command))
+    if reply ~= true then
+      local which = 'command ' .. i .. ' of ' .. #commands .. ' (' .. string.sub(command[1], 1, 40) .. ')'
+      local why = not isKnown and tostring(type(reply) == 'table' and reply.err or reply) or ''
+      if isKnown and not reply then return redis.error_reply('NOPERM this user lacks the permission for ' .. which .. ', or for one of its keys or channels') end
+      if string.find(why, 'Invalid command', 1, true) then return redis.error_reply('EXECABORT ' .. which .. ' is unknown') end
+      if string.find(why, 'number of arg', 1, true) then return redis.error_reply('EXECABORT ' .. which .. ' has the wrong number of arguments') end
+    end
+  end
+  local expireAgain, expired = reviveExpired(commands.expiring, firstKey)
+  if not expired then return nil, expireAgain end
+  expireAgain()
+  return redis.error_reply('EXECABORT the key "' .. string.sub(expired, 1, 100) .. '" has expired since it was read; run the transaction again')
+end

@@ -1,0 +1,130 @@
+/**
+ * Finds out whether the server would accept a command of a transaction, and which of its words are keys. The
+ * usual commands are known in advance. For any other, it asks the server once (`lua/command-info.lua`).
+ */
+import { ServerRefusedError, type Subject } from '../../errors.ts';
+import { scripts } from '../../lua/generated.ts';
+import { ARITIES, arityVerdict } from '../../protocol/command-arity.ts';
+import { type Guarded, knownLayout, withLayout } from '../../protocol/command-keys.ts';
+import type { CallLimits } from '../target.ts';
+import { texts } from './replies.ts';
+import type { ScriptRunner } from './script-runner.ts';
+
+const MAX_REMEMBERED = 1_000;
+
+const REFUSALS: Readonly<Record<string, string>> = {
+  unknown: 'is unknown to the server',
+  arity: 'has the wrong number of arguments',
+  noscript: 'is not allowed in a script',
+};
+
+/** No server runs these in a script. For a user who may not run COMMAND. */
+const NEVER_IN_SCRIPTS = /^(EVAL|EVALSHA|FCALL)(_RO)?$|^(SCRIPT|FUNCTION|CONFIG|ACL|SAVE|BGSAVE|SHUTDOWN)$/i;
+
+export class CommandCatalog {
+  /** Answers that hold for every command of the same shape. A refusal is not kept: the server may change. */
+  private readonly byShape = new Map<string, string>();
+  private readonly byCommand = new WeakMap<Guarded, string>();
+
+  constructor(
+    private readonly runner: ScriptRunner,
+    private readonly clientPrefix: string,
+  ) {}
+
+  knows(command: Guarded): boolean {
+    return arityVerdict(command) !== 'unknown' || this.answerFor(command) !== undefined;
+  }
+
+  /** One round trip, or two if the same unusual command has its keys in several places. */
+  async ask(lock: string, commands: readonly Guarded[], limits: CallLimits, subject: Subject): Promise<void> {
+    const unknown = () => commands.filter((command) => !this.knows(command));
+    const oneOfEachShape = new Map(unknown().map((command) => [shapeOf(command), command]));
+    await this.askFor([...oneOfEachShape.values()], lock, limits, subject);
+    await this.askFor(unknown(), lock, limits, subject);
+  }
+
+  /** @throws ServerRefusedError if MULTI would refuse one of them, or a script could not run it */
+  assertAccepted(commands: readonly Guarded[], subject: Subject): void {
+    commands.forEach((command, i) => {
+      const why = this.refusalOf(command);
+      if (why === undefined) return;
+      const which = `command ${i + 1} of ${commands.length} (${command.command.slice(0, 40)})`;
+      throw new ServerRefusedError(`${which} ${why}`, subject, 'EXECABORT');
+    });
+  }
+
+  /** The same command, with all of its keys in `keys`. */
+  withKeys(command: Guarded): Guarded {
+    const known = knownLayout(command);
+    if (known !== undefined) return withLayout(command, known);
+    const [scope, layout] = (
+      ARITIES.has(command.command.toUpperCase()) ? '' : (this.answerFor(command) ?? '')
+    ).split(' ');
+    if (layout === undefined) return command;
+    return scope === 'module' || command.command.includes('.')
+      ? this.ofModule(command, layout)
+      : withLayout(command, layout);
+  }
+
+  /**
+   * Up to 1.2.0, a module's command got the client's prefix on its `keys`, and its user had to add it to any
+   * further keys. Those programs keep working.
+   */
+  private ofModule(command: Guarded, layout: string): Guarded {
+    const { clientPrefix } = this;
+    const given = command.keys.length;
+    const args = command.args.map((word, i) =>
+      layout[given + i] === 'k' && word.startsWith(clientPrefix) ? word.slice(clientPrefix.length) : word,
+    );
+    return withLayout({ ...command, args }, 'k'.repeat(given) + layout.slice(given));
+  }
+
+  private refusalOf(command: Guarded): string | undefined {
+    const verdict = arityVerdict(command);
+    if (verdict !== 'unknown') return verdict === 'invalid' ? REFUSALS.arity : undefined;
+    const answer = this.answerFor(command) || (NEVER_IN_SCRIPTS.test(command.command) ? 'noscript' : '');
+    return REFUSALS[answer];
+  }
+
+  private answerFor(command: Guarded): string | undefined {
+    const { byCommand, byShape } = this;
+    const answer =
+      byCommand.get(command) ?? byShape.get(shapeOf(command)) ?? byShape.get(subShapeOf(command));
+    // The answer has to last as long as the command, even if other shapes displace it.
+    if (answer !== undefined) byCommand.set(command, answer);
+    return answer;
+  }
+
+  private async askFor(
+    commands: readonly Guarded[],
+    lock: string,
+    limits: CallLimits,
+    subject: Subject,
+  ): Promise<void> {
+    if (commands.length === 0) return;
+    const words = commands.flatMap(({ command, keys, args }) => [
+      String(1 + keys.length + args.length),
+      command,
+      ...keys,
+      ...args,
+    ]);
+    const answers = texts(await this.runner.script(scripts.commandInfo, [lock], words, { limits, subject }));
+    for (const [i, command] of commands.entries()) this.remember(command, answers[i] ?? '');
+  }
+
+  private remember(command: Guarded, answer: string): void {
+    const [scope = ''] = answer.split(' ');
+    this.byCommand.set(command, answer);
+    if (scope in REFUSALS || (scope === 'none' && knownLayout(command) === undefined)) return;
+    if (this.byShape.size >= MAX_REMEMBERED) this.byShape.clear();
+    this.byShape.set(scope === 'subcommand' ? subShapeOf(command) : shapeOf(command), answer);
+  }
+}
+
+function shapeOf({ command, keys, args }: Guarded): string {
+  return `${keys.length + args.length} ${command.toUpperCase()}`;
+}
+
+function subShapeOf(command: Guarded): string {
+  return `${shapeOf(command)}|${(command.keys[0] ?? command.args[0] ?? '').slice(0, 40).toUpperCase()}`;
+}
