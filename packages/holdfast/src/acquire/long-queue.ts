@@ -12,7 +12,7 @@
  */
 import type { QueueEntry } from '../protocol/grant.ts';
 
-/** A queue is long for a waiter that joins behind this many. `lua/parts/constants.lua` has the same number. */
+/** A queue is long for a waiter that joins behind this many. `lua/parts/constants.lua` has it too. */
 export const LONG_QUEUE = 8;
 /** The last request is sent no earlier than this before the deadline, in case the round trip is overrated. */
 const MAX_LEAD_MS = 50;
