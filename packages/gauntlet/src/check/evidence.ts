@@ -7,6 +7,7 @@
  */
 import type { HistoryEvent } from '@holdfast/testkit';
 import type { Operation } from '../resource/fenced.ts';
+import type { Patience } from '../worker/settings.ts';
 import { groupBy } from './group-by.ts';
 import type { Interval } from './intervals.ts';
 
@@ -40,6 +41,14 @@ interface Wait extends Interval {
   readonly id: string;
   readonly name: string;
   readonly pid: number;
+}
+
+/** One call of a spike, until it settled. */
+export interface ImpatientCall extends Interval {
+  readonly name: string;
+  readonly patience: Patience;
+  /** The name of the error with which it gave up. */
+  readonly error: string | undefined;
 }
 
 /** An interval in which a process was stalled. */
@@ -84,6 +93,8 @@ export interface Evidence {
   readonly terms: readonly Term[];
   readonly transfers: readonly ObservedTransfer[];
   readonly waits: readonly Wait[];
+  /** In the order of their arrival. */
+  readonly impatient: readonly ImpatientCall[];
   readonly gaps: readonly Gap[];
   readonly injections: readonly Injection[];
   readonly writes: readonly Write[];
@@ -117,6 +128,7 @@ export function evidenceOf(history: readonly HistoryEvent[], { limit, ttlMs }: R
     terms: termsOf(history),
     transfers: transfersOf(history),
     waits: waitsOf(history, injections),
+    impatient: impatientCallsOf(history),
     gaps: history.filter(({ type }) => type === 'late').map(gapOf),
     injections,
     writes: history
@@ -149,6 +161,21 @@ function transfersOf(history: readonly HistoryEvent[]): ObservedTransfer[] {
     if (event.type === 'transferred') transfer.outcome = outcome;
   }
   return [...transfers.values()];
+}
+
+function impatientCallsOf(history: readonly HistoryEvent[]): ImpatientCall[] {
+  const calls = new Map<unknown, Mutable<ImpatientCall>>();
+  for (const event of history) {
+    const at = ms(event.t);
+    const { name, patience } = event as unknown as ImpatientCall;
+    if (event.type === 'ask' && event.mode === 'spike')
+      calls.set(event.id, { name, patience, from: at, to: at, error: undefined });
+    const call = calls.get(event.id);
+    if (call === undefined) continue;
+    if (event.type === 'got' || event.type === 'none') call.to = at;
+    if (event.type === 'none') call.error = String(event.why);
+  }
+  return [...calls.values()];
 }
 
 function refusedIn(history: readonly HistoryEvent[]): Map<string, number> {

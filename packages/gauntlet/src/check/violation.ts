@@ -1,7 +1,10 @@
 import type { Interval } from './intervals.ts';
 
-/** C1 to C12, as docs/gauntlet.md numbers them. */
-export type Check = 'C1' | 'C2' | 'C3' | 'C4' | 'C5' | 'C6' | 'C7' | 'C8' | 'C9' | 'C10' | 'C11' | 'C12';
+/** C1 to C14, as docs/gauntlet.md numbers them. */
+export type Check = `C${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14}`;
+
+/** The checks that say nothing about speed or progress. */
+export const SAFETY_CHECKS: readonly Check[] = ['C1', 'C2', 'C3', 'C4', 'C5', 'C11', 'C12'];
 
 export interface Violation {
   readonly check: Check;

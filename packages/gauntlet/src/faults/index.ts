@@ -15,6 +15,7 @@ import {
   stopNode,
   stopServer,
 } from './server.ts';
+import { spikeWithSignal, spikeWithWaitMs } from './spikes.ts';
 import { stallProcess, stallRequests, stallServer } from './stalls.ts';
 
 export const faults = {
@@ -47,6 +48,8 @@ export const faults = {
   stallRequests,
   stallServer,
   stallProcess,
+  spikeWithWaitMs,
+  spikeWithSignal,
 } satisfies Record<string, Fault>;
 
 export type FaultName = keyof typeof faults;

@@ -29,17 +29,21 @@ export interface TestbedOptions extends ServerOptions {
   readonly nodes?: number;
   /** How many workers connect through their own proxies. */
   readonly proxiedWorkers?: number;
+  /** The delay that these proxies add. */
+  readonly roundTripMs?: number;
 }
 
 /** One server, or a quorum of independent ones. */
 export async function startTestbed({
   nodes = 1,
   proxiedWorkers = 0,
+  roundTripMs = 0,
   ...options
 }: TestbedOptions = {}): Promise<Testbed> {
   const servers = await startServers(nodes, options);
   const startProxies = () => Promise.all(servers.map(({ port }) => startProxy({ port })));
   const proxies = await Promise.all(Array.from({ length: proxiedWorkers }, startProxies));
+  for (const proxy of proxies.flat()) proxy.delay({ upMs: roundTripMs / 2, downMs: roundTripMs / 2 });
   return {
     servers,
     proxies,

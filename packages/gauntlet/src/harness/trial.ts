@@ -8,7 +8,7 @@ import type { Books } from '../books.ts';
 import { type Evidence, evidenceOf } from '../check/evidence.ts';
 import { agreement, conservation } from '../check/money.ts';
 import { type Verdict, verdictOn } from '../check/verdict.ts';
-import type { Violation } from '../check/violation.ts';
+import { SAFETY_CHECKS, type Violation } from '../check/violation.ts';
 import type { Fault, FaultTargets } from '../faults/fault.ts';
 import { faults as allFaults, type FaultName } from '../faults/index.ts';
 import type { Subject } from '../worker/settings.ts';
@@ -39,6 +39,10 @@ export interface TrialPlan extends Partial<Workload> {
   readonly fenced?: boolean;
   /** True for a deliberately broken lock, which skips the leak check. */
   readonly isControl?: boolean;
+  /** Further checks, which apply only to this scenario. */
+  readonly checks?: (evidence: Evidence) => readonly Violation[];
+  /** Set if the run is known to be slow or to stall, so that only the safety checks apply. */
+  readonly safetyOnly?: true;
 }
 
 export interface Result {
@@ -67,6 +71,7 @@ const DEFAULTS: Workload = {
     'gauntlet:h',
   ],
   callers: 3,
+  pinned: false,
   ttlMs: 200,
   waitMs: 5_000,
   holdMs: 4,
@@ -113,7 +118,8 @@ export async function runTrial(testbed: Testbed, plan: TrialPlan, seed: number):
     ...injected.errors,
   ]);
   const money = books ? [...conservation(books), ...agreement(result.evidence, books)] : [];
-  const violations = [...result.violations, ...money, ...leaks];
+  const found = [...(plan.checks?.(result.evidence) ?? []), ...result.violations, ...money, ...leaks];
+  const violations = found.filter(({ check }) => !plan.safetyOnly || SAFETY_CHECKS.includes(check));
   if (violations.length === 0) rmSync(folder, { recursive: true });
   else if (books) writeFileSync(join(folder, 'books.json'), JSON.stringify(books));
   const { hits } = withBlocks(injected, result.evidence);

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Exit, startWorker, type Worker } from '@holdfast/testkit';
 import { derived } from '../random.ts';
 import { clientsFor, type Topology } from '../topology.ts';
-import type { WorkerSettings } from '../worker/settings.ts';
+import type { Spike, WorkerSettings } from '../worker/settings.ts';
 
 const SCRIPT = new URL('../worker/main.js', import.meta.url);
 const START_MS = 30_000;
@@ -83,6 +83,18 @@ export class WorkerPool implements AsyncDisposable {
     worker.cont();
     this.#stopped.delete(worker);
     return true;
+  }
+
+  /** Divides a spike among the workers. Resolves when it is over, with `false` if none has completed it. */
+  async spike({ perSecond, seed, ...spike }: Spike): Promise<boolean> {
+    const workers = this.#workers.filter((worker) => worker.running);
+    const parts = await Promise.allSettled(
+      workers.map((worker, index) => {
+        worker.send({ ...spike, perSecond: perSecond / workers.length, seed: derived(seed, index) });
+        return worker.waitFor((message) => message === 'spike over', spike.forMs + this.#exitTimeoutMs);
+      }),
+    );
+    return parts.some(({ status }) => status === 'fulfilled');
   }
 
   /** Asks all workers to exit, and waits for them. */

@@ -7,6 +7,7 @@ import { cluster } from './cluster.ts';
 import { connections } from './connections.ts';
 import { controls } from './controls.ts';
 import { leader } from './leader.ts';
+import { overload } from './overload.ts';
 import { probes } from './probes.ts';
 import { processes } from './processes.ts';
 import { quorum } from './quorum.ts';
@@ -27,6 +28,7 @@ export const scenarios: readonly Scenario[] = [
   connections,
   stalls,
   abort,
+  overload,
   severalLocks,
   transfers,
   leader,

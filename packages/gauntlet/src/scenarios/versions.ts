@@ -8,6 +8,7 @@ import { groupBy } from '../check/group-by.ts';
 import type { FaultName } from '../faults/index.ts';
 import { startTestbed, type TestbedOptions } from '../harness/testbed.ts';
 import { type Result, runTrial, type TrialPlan } from '../harness/trial.ts';
+import { SPIKES } from './overload.ts';
 import { type Hits, type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 import { TRANSFERS } from './transfers.ts';
 
@@ -23,7 +24,7 @@ const WORKLOAD = {
   allowedReleaseErrors: ALLOWED_ERRORS,
 };
 
-interface Part extends Pick<TrialPlan, 'subject' | 'names' | 'bySlot' | 'allowedErrors'> {
+interface Part extends Pick<TrialPlan, 'subject' | 'names' | 'bySlot' | 'allowedErrors' | 'safetyOnly'> {
   readonly what: string;
   readonly testbed: TestbedOptions;
   readonly planned: Readonly<Partial<Record<FaultName, number>>>;
@@ -63,6 +64,14 @@ const parts: readonly Part[] = [
     testbed: { proxiedWorkers: WORKERS },
     planned: { ...PROCESSES, ...CONNECTIONS, loseHolderReplies: 6, reset: 6 },
     ...TRANSFERS,
+  },
+  {
+    what: '2 locks, one of them overloaded',
+    testbed: { proxiedWorkers: WORKERS, roundTripMs: 10 },
+    planned: SPIKES,
+    names: ['gauntlet:hot', 'gauntlet:b'],
+    // Released versions collapse under a spike, and take the queue that they share with them.
+    safetyOnly: true,
   },
   { what: '8 locks over three nodes', ...QUORUM },
   {

@@ -8,7 +8,7 @@ import type { Random } from '../random.ts';
 import type { Record } from './journal.ts';
 import type { Pending } from './pending.ts';
 import type { Resource } from './resource.ts';
-import type { AcquireMode, WorkerSettings } from './settings.ts';
+import type { AcquireMode, Patience, WorkerSettings } from './settings.ts';
 import type { Hold, Lockable } from './subject.ts';
 import { validUntil } from './valid-until.ts';
 import { whenLost } from './when-lost.ts';
@@ -47,16 +47,21 @@ const REPLY_GRACE_MS = 100;
 /** For how many ttls a holder is blocked. By then, another caller has got the lock and has written. */
 const BLOCK_TTLS = 1.6;
 
-export async function runCaller(caller: Caller): Promise<void> {
-  while (!caller.ending()) await iterate(caller);
+/** @param index counts the callers of this process */
+export async function runCaller(caller: Caller, index: number): Promise<void> {
+  const { names, pinned } = caller.settings;
+  const own = pinned ? names[index % names.length] : undefined;
+  while (!caller.ending()) await callOnce(caller, own ?? caller.random.pick(names));
 }
 
-async function iterate(caller: Caller): Promise<void> {
-  const { settings, random, record } = caller;
-  const name = random.pick(settings.names);
+/** @param patience is set for a caller of a spike */
+export async function callOnce(caller: Caller, name: string, patience?: Patience): Promise<void> {
+  const { random, record } = caller;
   const id = caller.nextId();
   const permits = permitsOf(caller);
-  const hold = await acquire(caller, { id, name, permits });
+  const hold = await (patience === undefined
+    ? acquire(caller, { id, name, permits })
+    : acquireImpatiently(caller, { id, name, permits }, patience));
   if (hold === undefined) return sleep(random.below(5));
   caller.held.set(id, { name, hold });
   await work(caller, { id, name, permits }, hold);
@@ -88,9 +93,7 @@ async function acquire(caller: Caller, request: Request): Promise<Hold | undefin
     const hold = await sendRequest(caller, request, mode);
     if (hold === undefined) return void record('none', { id, why: 'busy' });
     caller.subscribed ||= mode === 'wait';
-    const { library } = settings;
-    record('got', { id, library, token: hold.fencingToken, slots: hold.slots, until: validUntil(hold) });
-    whenLost(hold.signal, () => record('lost', { id, reason: hold.signal.reason?.reason }));
+    recordGrant(caller, id, hold);
     return hold;
   } catch (error) {
     const { name: why = '', message } = error as Error;
@@ -102,6 +105,36 @@ async function acquire(caller: Caller, request: Request): Promise<Hold | undefin
     return undefined;
   } finally {
     if (mode === 'wait') resource.setWaiting(id, name, false);
+  }
+}
+
+function recordGrant({ record, settings: { library } }: Caller, id: string, hold: Hold): void {
+  record('got', { id, library, token: hold.fencingToken, slots: hold.slots, until: validUntil(hold) });
+  whenLost(hold.signal, () => record('lost', { id, reason: hold.signal.reason?.reason }));
+}
+
+async function acquireImpatiently(
+  caller: Caller,
+  { id, name, permits }: Request,
+  patience: Patience,
+): Promise<Hold | undefined> {
+  const { record, settings, pending, lockable } = caller;
+  record('ask', { id, name, mode: 'spike', permits, patience });
+  const [waitMs, signal, timeout] =
+    patience.by === 'signal'
+      ? [settings.waitMs, AbortSignal.timeout(patience.ms), 'TimeoutError']
+      : [patience.ms, undefined, 'AcquireTimeoutError'];
+  try {
+    const call = () => lockable.acquire(name, { permits, waitMs, signal });
+    const hold = await pending.within(patience.ms + COMMAND_TIMEOUT_MS, `spike on ${name}`, call);
+    if (hold !== undefined) recordGrant(caller, id, hold);
+    return hold;
+  } catch (error) {
+    const { name: why = '', message } = error as Error;
+    // C14 judges a ConnectionError, since that depends on the stalls of the machine.
+    const isAllowed = [timeout, 'ConnectionError', ...settings.allowedErrors].includes(why);
+    record(isAllowed ? 'none' : 'fault', { id, why, what: `spike on ${name}: ${why}: ${message}` });
+    return undefined;
   }
 }
 

@@ -11,8 +11,9 @@ import { journal, type Record } from './journal.ts';
 import { campaign } from './leader.ts';
 import { Pending } from './pending.ts';
 import { connectResource } from './resource.ts';
-import type { WorkerSettings } from './settings.ts';
+import type { Spike, WorkerSettings } from './settings.ts';
 import { librarySeveral } from './several.ts';
+import { runSpike } from './spike.ts';
 import { type Lockable, libraryLock, libraryReadWrite, librarySemaphore } from './subject.ts';
 import { runTransfers } from './transfers.ts';
 import { validUntil } from './valid-until.ts';
@@ -87,9 +88,10 @@ function caller(index: number): Caller {
   };
 }
 
-function loop(one: Caller): Promise<void> {
+function loop(index: number): Promise<void> {
+  const one = caller(index);
   if (settings.subject.kind === 'leader') return campaign(holdfast, one, shutdown.signal);
-  return settings.subject.kind === 'wallets' ? runTransfers(holdfast, one) : runCaller(one);
+  return settings.subject.kind === 'wallets' ? runTransfers(holdfast, one) : runCaller(one, index);
 }
 
 async function finish(callers: readonly Promise<void>[]): Promise<void> {
@@ -103,9 +105,11 @@ async function finish(callers: readonly Promise<void>[]): Promise<void> {
   process.disconnect();
 }
 
-process.once('message', () => {
-  const callers = Array.from({ length: settings.callers }, (_, index) => loop(caller(index)));
-  process.once('message', () => void finish(callers));
+let callers: Promise<void>[] = [];
+process.on('message', (message: 'go' | 'end' | Spike) => {
+  if (message === 'go') callers = Array.from({ length: settings.callers }, (_, index) => loop(index));
+  else if (message === 'end') void finish(callers);
+  else void runSpike(caller(settings.callers), message).then(() => process.send?.('spike over'));
 });
 started = true;
 process.send?.('ready');

@@ -20,6 +20,21 @@ export type Subject =
  */
 export type AcquireMode = 'wait' | 'both' | 'try' | 'short' | 'abort';
 
+/** How, and after how long, a caller of a spike gives up. */
+export interface Patience {
+  readonly by: 'waitMs' | 'signal';
+  readonly ms: number;
+}
+
+/** The message that starts a spike of callers in a worker. */
+export interface Spike {
+  readonly name: string;
+  readonly patience: Patience;
+  readonly perSecond: number;
+  readonly forMs: number;
+  readonly seed: number;
+}
+
 export interface WorkerSettings {
   /** The module of an earlier version of the library; `undefined` = this one. */
   readonly library?: string | undefined;
@@ -33,6 +48,8 @@ export interface WorkerSettings {
   readonly names: readonly string[];
   /** How many callers contend at the same time in this process. */
   readonly callers: number;
+  /** Whether each caller stays with one name, instead of picking one for each call. */
+  readonly pinned: boolean;
   readonly ttlMs: number;
   /** The `waitMs` of an acquire with a normal wait. */
   readonly waitMs: number;
