@@ -1,5 +1,6 @@
 /** Runs parts in sequence. A failed part does not stop the others. */
 import { unhandled } from './bounded.ts';
+import { currentCommit } from './commit.ts';
 import { messageOf } from './libraries/contender.ts';
 import { busyShare, loadNow, type Machine, machine } from './machine.ts';
 import type { Part, Settings, Table } from './part.ts';
@@ -7,6 +8,8 @@ import type { Part, Settings, Table } from './part.ts';
 export interface Result {
   /** For example 2026-12-02. */
   readonly date: string;
+  /** The commit that was measured, if known. */
+  readonly commit?: string | undefined;
   readonly quick: boolean;
   readonly machine: Machine;
   /** The load average at the start. */
@@ -35,7 +38,8 @@ export async function runParts(
 ): Promise<Result> {
   const { quick, progress } = settings;
   const date = new Date().toISOString().slice(0, 10);
-  const run = { date, quick, machine: await machine(), load: loadNow(), busy: await busyShare() };
+  const commit = currentCommit();
+  const run = { date, commit, quick, machine: await machine(), load: loadNow(), busy: await busyShare() };
   const ran: PartResult[] = [];
   for (const part of parts) {
     progress(part.what);

@@ -51,7 +51,7 @@ test('a quick run covers every part, library and target', {
     'script',
   ])
     expect(measured).toContain(id);
-  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(11);
+  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(12);
   expect(stderr).toContain('uncontended: lock …');
 });
 

@@ -14,7 +14,7 @@ declare module 'redlock' {
 
   export default class Redlock {
     constructor(clients: Iterable<Redis>, settings?: Partial<Settings>);
-    acquire(resources: string[], durationMs: number): Promise<Lock>;
+    acquire(resources: string[], durationMs: number, settings?: Partial<Settings>): Promise<Lock>;
   }
 }
 

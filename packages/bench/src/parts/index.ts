@@ -5,6 +5,7 @@ import { growth } from './growth.ts';
 import { handOff } from './hand-off.ts';
 import { hotLock, tightLoop } from './hot-lock.ts';
 import { market } from './market/market.ts';
+import { overload } from './overload/overload.ts';
 import { quorum } from './quorum.ts';
 import { recovery } from './recovery.ts';
 import { semaphore } from './semaphore.ts';
@@ -18,6 +19,7 @@ export const defaultParts: readonly Part[] = [
   arrivals,
   zipf,
   accounts,
+  overload,
   market,
   singleFlight,
   tightLoop,

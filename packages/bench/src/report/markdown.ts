@@ -11,6 +11,8 @@ export function markdownTable(head: readonly string[], rows: readonly (readonly 
 
 export const labelOf = ({ role, label }: Row): string => (role === 'holdfast' ? `**${label}**` : label);
 
+export const atCommit = (commit: string | undefined): string => (commit ? ` at commit ${commit}` : '');
+
 export function figureTable(rows: readonly Row[], columns: readonly Column[]): string {
   return markdownTable(
     ['library', ...columns.map(({ label }) => label)],
@@ -20,10 +22,10 @@ export function figureTable(rows: readonly Row[], columns: readonly Column[]): s
 
 /** Every table of every part. */
 export function fullReport(results: readonly Result[]): string {
-  const sections = results.flatMap(({ date, busy, machine, parts }) =>
+  const sections = results.flatMap(({ date, commit, busy, machine, parts }) =>
     parts.flatMap(({ id, what, tables, unhandled }) => [
       `## ${id}: ${what}`,
-      `Measured ${date} with Node ${machine.node} on ${machine.cores} cores, ${Math.round(busy * 100)} % busy at the start. Hardware and versions: [${id}.json](${id}.json).`,
+      `Measured ${date}${atCommit(commit)} with Node ${machine.node} on ${machine.cores} cores, ${Math.round(busy * 100)} % busy at the start. Hardware and versions: [${id}.json](${id}.json).`,
       ...tables.flatMap(tableSection),
       ...unhandled
         .slice(0, 1)

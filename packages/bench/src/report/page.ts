@@ -3,9 +3,10 @@
  * left alone.
  */
 import { bestOther, type Row, type Table } from '../part.ts';
+import { OVERLOADS } from '../parts/overload/overload.ts';
 import type { Result } from '../run.ts';
 import { figureText, targetCells } from './figures.ts';
-import { figureTable, labelOf, markdownTable } from './markdown.ts';
+import { atCommit, figureTable, labelOf, markdownTable } from './markdown.ts';
 
 export function tableIn(results: readonly Result[], id: string): Table | undefined {
   return results
@@ -16,6 +17,7 @@ export function tableIn(results: readonly Result[], id: string): Table | undefin
 const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = {
   'hot-lock': (results) => excerpt(tableIn(results, 'arrivals-70-lan'), ['mean', 'p50', 'p99']),
   workloads,
+  overload,
   market,
   'market-one-lock': (results) => {
     const table = tableIn(results, 'market-one-lock');
@@ -84,6 +86,32 @@ function workloads(results: readonly Result[]): string {
   );
 }
 
+const OVERLOAD_CHART = `<picture>
+  <source media="(prefers-color-scheme: dark)" srcset="benchmarks/overload-dark.svg">
+  <img alt="Calls served per second and p99 wait at 0.3 to 10 times the capacity, for Holdfast, other libraries and WATCH" src="benchmarks/overload-light.svg">
+</picture>`;
+
+function overload(results: readonly Result[]): string {
+  const capacity = tableIn(results, 'overload-capacity');
+  if (capacity === undefined) return 'Not measured.';
+  const loads = OVERLOADS.filter((load) => load > 1);
+  const tables = loads.map((load) => tableIn(results, `overload-${load}`));
+  const table = markdownTable(
+    [
+      'calls served per second',
+      'closed loop',
+      ...loads.map((load) => `${load} × load`),
+      `runs of the work per call served, ${loads.at(-1)} ×`,
+    ],
+    capacity.rows.map((row) => [
+      labelOf(row),
+      ...[capacity, ...tables].map((one) => cell(one, row.id, 'perSecond')),
+      cell(tables.at(-1), row.id, 'runs'),
+    ]),
+  );
+  return `${OVERLOAD_CHART}\n\n${table}`;
+}
+
 function market(results: readonly Result[]): string {
   const [lan, loopback] = [tableIn(results, 'market-lan'), tableIn(results, 'market')];
   return markdownTable(
@@ -137,6 +165,7 @@ const TOPICS: Readonly<Record<string, string>> = {
   arrivals: 'waiting',
   zipf: 'waiting',
   accounts: 'waiting',
+  overload: 'overload',
   market: 'the marketplace',
   'single-flight': 'computing once',
   'tight-loop': 'the tight loop',
@@ -146,12 +175,12 @@ const TOPICS: Readonly<Record<string, string>> = {
 /** One line for each setup, with the figures that come from it. */
 function machine(results: readonly Result[]): string {
   const topics = new Map<string, string[]>();
-  for (const { date, machine, parts } of results) {
+  for (const { date, commit, machine, parts } of results) {
     const { cores, cpu, os, server, node, versions } = machine;
     const packages = Object.entries(versions)
       .filter(([name]) => !['holdfast', 'ioredis6'].includes(name))
       .map(([name, version]) => `${name.replace(/\d$/, '')} ${version}`);
-    const setup = `Measured ${date} on ${cores} cores (${cpu}), shared by the server and all clients: ${[`Node ${node}`, os, server, ...packages].join(', ')}.`;
+    const setup = `Measured ${date}${atCommit(commit)} on ${cores} cores (${cpu}), shared by the server and all clients: ${[`Node ${node}`, os, server, ...packages].join(', ')}.`;
     topics.set(setup, [...(topics.get(setup) ?? []), ...parts.map(({ id }) => TOPICS[id] ?? id)]);
   }
   const lines = [...topics].map(([setup, all]) => `**For ${[...new Set(all)].join(', ')}.** ${setup}`);

@@ -1,8 +1,9 @@
 /** Saves the results, one file per part, and regenerates the docs from them. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { LOADS } from '../parts/arrivals.ts';
+import { OVERLOADS } from '../parts/overload/overload.ts';
 import type { Result } from '../run.ts';
-import { waitChart } from './chart.ts';
+import { type LoadPoint, overloadChart, type Theme, waitChart } from './chart.ts';
 import { fullReport } from './markdown.ts';
 import { fillPage, tableIn } from './page.ts';
 
@@ -25,12 +26,21 @@ export function savedResults(order: readonly string[]): Result[] {
   return files.map((file) => JSON.parse(readFileSync(file, 'utf8')) as Result);
 }
 
+/** None if nothing has been measured. */
+function chartFiles(name: string, draw: typeof waitChart, points: readonly LoadPoint[]): [URL, string][] {
+  const themes: Theme[] = points.some(({ rows }) => rows.length > 0) ? ['light', 'dark'] : [];
+  return themes.map((theme) => [new URL(`benchmarks/${name}-${theme}.svg`, PAGE), draw(points, theme)]);
+}
+
 export function generatedFiles(results: readonly Result[]): [file: URL, text: string][] {
-  const points = LOADS.map((load) => ({ load, rows: tableIn(results, `arrivals-${load}-lan`)?.rows ?? [] }));
+  const pointsOf = (loads: readonly number[], idOf: (load: number) => string): LoadPoint[] =>
+    loads.map((load) => ({ load, rows: tableIn(results, idOf(load))?.rows ?? [] }));
+  const waits = pointsOf(LOADS, (load) => `arrivals-${load}-lan`);
+  const overloads = pointsOf(OVERLOADS, (load) => `overload-${load}`);
   return [
     [PAGE, fillPage(readFileSync(PAGE, 'utf8'), results)],
-    [new URL('benchmarks/wait-light.svg', PAGE), waitChart(points, 'light')],
-    [new URL('benchmarks/wait-dark.svg', PAGE), waitChart(points, 'dark')],
+    ...chartFiles('wait', waitChart, waits),
+    ...chartFiles('overload', overloadChart, overloads),
     [new URL('README.md', RESULTS), fullReport(results)],
   ];
 }
