@@ -56,7 +56,7 @@ test('saving the part adds its charts and its table, and changes no other figure
     (id): Table => ({ id: `overload-${id}`, title: '', columns: COLUMNS, rows, aims: [], notes: [] }),
   );
   const part = { id: 'overload', what: '', tookMs: 1, tables, unhandled: [] };
-  const result = { ...(others[0] as Result), commit: 'abc1234', parts: [part] };
+  const result = { ...(others[0] as Result), commit: 'abc1234', busy: 0, parts: [part] };
   const filesOf = (results: readonly Result[]) =>
     new Map(generatedFiles(results).map(([file, text]) => [file.pathname.split('/').at(-1), text]));
   const [before, after] = [filesOf(others), filesOf([...others, result])];
