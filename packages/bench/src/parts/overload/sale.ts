@@ -1,5 +1,5 @@
 /// <reference path="../../libraries/untyped.d.ts" />
-/** The ways to make one sale: read a counter, work, and write the counter back, unless the wait is too long. */
+/** The ways to make one sale: read a counter, work, and write it back, unless the wait is too long. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { connect, ioredisOf } from '../../clients.ts';
