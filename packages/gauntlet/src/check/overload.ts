@@ -21,7 +21,7 @@ const RAMP_UP_WAITS = 1.5;
 /** A timer may fire this early. */
 const TIMER_SLACK_MS = 2;
 
-export interface Service {
+interface Service {
   /** The grants of the name that the spike hit. */
   readonly served: number;
   /** The grants of the other name in the same time. */

@@ -8,7 +8,7 @@ import { TTL_MS } from '../../libraries/contender.ts';
 
 export const WORK_MS = 5;
 
-export interface Order {
+interface Order {
   /** The key of the counter. Its lock is named after it. */
   readonly key: string;
   readonly waitMs: number;
