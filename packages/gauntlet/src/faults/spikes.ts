@@ -5,8 +5,8 @@ import type { Fault } from './fault.ts';
 /** Above a second, after which a waiter may get an offer instead of a grant. */
 const PATIENCE_MS = 1_200;
 const SPIKE_MS = 4_800;
-/** About six times what a lock serves over a round trip of 20 ms. */
-const PER_SECOND = 200;
+/** About five times what a lock serves over a round trip of 40 ms. */
+const PER_SECOND = 100;
 
 /** How long a name may take to return to normal after the last caller of a spike has left. */
 export const RECOVERY_MS = 1_000;

@@ -9,12 +9,15 @@ import { runTrial, type TrialPlan } from '../harness/trial.ts';
 import { runControl } from './controls.ts';
 import { type Context, type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
-const [WORKERS, CALLERS] = [3, 4];
+const [WORKERS, CALLERS] = [3, 2];
 const VERSION_1_2_0 = '4d5cd64';
-/** Long beside the scheduling delays of a busy machine. */
-const ROUND_TRIP_MS = 20;
+/**
+ * A collapse needs several arrivals per round trip. A long one gets there with few callers, so that they do
+ * not exhaust the CPU of a busy machine.
+ */
+const ROUND_TRIP_MS = 40;
 /** With a smaller capacity than this many grants, a share means nothing. */
-const MIN_CAPACITY = 10;
+const MIN_CAPACITY = 5;
 
 export const SPIKES = { spikeWithWaitMs: 1, spikeWithSignal: 1 };
 

@@ -67,7 +67,7 @@ const parts: readonly Part[] = [
   },
   {
     what: '2 locks, one of them overloaded',
-    testbed: { proxiedWorkers: WORKERS, roundTripMs: 10 },
+    testbed: { proxiedWorkers: WORKERS, roundTripMs: 20 },
     planned: SPIKES,
     names: ['gauntlet:hot', 'gauntlet:b'],
     // Released versions collapse under a spike, and take the queue that they share with them.
