@@ -9,7 +9,8 @@
  *
  * A tenant's whole backlog must not end up in the queue of the total, ahead of all other tenants. So only as
  * many calls of a process acquire the same set at once as its narrowest part has room for. The others wait
- * locally.
+ * locally. Under overload, the first of them is always about to time out, and would only make the server
+ * grant permits in vain. So while calls are timing out, one in its last moments lets the next go instead.
  *
  * Step 3 can deadlock with callers that use key order, as versions up to 1.1 do. Such a wait therefore
  * volunteers as the victim, and the call starts over in key order. The time limit of step 3 resolves the
@@ -23,11 +24,15 @@ import { AcquireTimeoutError } from '../errors.ts';
 import type { Lease } from '../lease/lease.ts';
 import { MAX_WAIT_MS } from '../options/values.ts';
 import { firstOf, onAbort } from '../util/abort.ts';
+import type { LastReply } from '../util/last-reply.ts';
 import { narrowestFirst, type Part } from './lock-set-parts.ts';
 import type { PartialSet } from './partial-set.ts';
 
 const MAX_SETBACKS = 2;
 const MIN_KEEP_MS = 1_000;
+const LAST_MOMENTS_MS = 250;
+/** For this long after a timeout, the set counts as overloaded. */
+const OVERLOAD_MS = 1_000;
 
 export class PermitSharing {
   readonly order: readonly Part[];
@@ -47,27 +52,28 @@ export class PermitSharing {
     parts: readonly Part[],
     private readonly deadlineAt: number,
     private readonly mayWaitLocally: boolean,
+    private readonly lastReply: LastReply,
   ) {
     this.order = narrowestFirst(parts);
   }
 
   /** Called when the call has all its parts, or has failed. */
   end(): void {
-    this.passage?.leave();
+    const { passage, lastReply } = this;
+    if (passage === undefined) return;
+    passage.shared.repliedAt = Math.max(passage.shared.repliedAt, lastReply.at);
+    const now = this.context.session.clock.now();
+    if (now >= this.deadlineAt) passage.shared.timedOutAt = now;
+    passage.leave();
   }
 
-  async acquire(
-    part: Part,
-    held: PartialSet,
-    signal: AbortSignal | undefined,
-    acquire: (hooks: WaitHooks) => Promise<Lease>,
-  ): Promise<Lease> {
+  async acquire(part: Part, held: PartialSet, acquire: (hooks: WaitHooks) => Promise<Lease>): Promise<Lease> {
     const { order } = this;
     const { clock } = this.context.session;
     if (this.passage === undefined && this.mayWaitLocally) {
       const set = JSON.stringify(order.map(({ key }) => key));
       this.passage = this.context.turnstiles.enter(set, part.capacity);
-      if (this.passage.opens !== undefined) await this.waitLocally(part, this.passage, signal);
+      if (this.passage.opens !== undefined) await this.waitLocally(part, this.passage, held.signal);
     }
     let blockedAt: number | undefined;
     let timer: NodeJS.Timeout | undefined;
@@ -93,7 +99,7 @@ export class PermitSharing {
   /** After an abort or a `close()`, the acquire that follows rejects. */
   private async waitLocally(
     part: Part,
-    { opens, shared }: Passage,
+    { opens, shared, leave }: Passage,
     signal: AbortSignal | undefined,
   ): Promise<void> {
     const { clock, closing } = this.context.session;
@@ -104,10 +110,17 @@ export class PermitSharing {
       if (leftMs < Infinity)
         timer = setTimeout(() => reject(new AcquireTimeoutError(shared.obstacle ?? part, leftMs)), leftMs);
       onAbort(ended.signal, resolve);
-      void opens?.then(resolve);
+      void opens?.then(() => {
+        const now = clock.now();
+        const isEnding = this.deadlineAt - now < Math.min(LAST_MOMENTS_MS, leftMs / 2);
+        if (isEnding && now - shared.timedOutAt < OVERLOAD_MS && shared.waiting.size > 0) leave();
+        else resolve();
+      });
     }).finally(() => {
       clearTimeout(timer);
       ended.forget();
     });
+    // Little of the wait may be left, and the calls ahead have shown whether the server is up.
+    this.lastReply.record(shared.repliedAt);
   }
 }
