@@ -1,6 +1,6 @@
-// Copies the grammars that the reviewer loads into packages/review/grammars/. Their packages are 80 MB,
+// Copies the grammars that the reviewer loads into packages/review/grammars/. Their packages are 170 MB,
 // mostly for other languages and platforms.
-import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,7 +20,8 @@ const FILES = {
   go: join(vscode, 'tree-sitter-go.wasm'),
   php: join(vscode, 'tree-sitter-php.wasm'),
   ruby: join(vscode, 'tree-sitter-ruby.wasm'),
-  csharp: join(vscode, 'tree-sitter-c-sharp.wasm'),
+  // The copy in VS Code's package predates C# 12.
+  csharp: join(from('tree-sitter-c-sharp'), 'tree-sitter-c_sharp.wasm'),
   kotlin: join(standalone('kotlin'), 'tree-sitter-kotlin.wasm'),
   lua: join(standalone('lua'), 'tree-sitter-lua.wasm'),
 };
@@ -28,12 +29,13 @@ const FILES = {
 mkdirSync(join(folder, 'grammars'), { recursive: true });
 for (const [language, file] of Object.entries(FILES)) {
   const to = join(folder, 'grammars', `${language}.wasm`);
-  if (!existsSync(to)) copyFileSync(file, to);
+  if (!existsSync(to) || !readFileSync(to).equals(readFileSync(file))) copyFileSync(file, to);
 }
 
 // The grammars are published with the reviewer, so their licences go with them.
 const LICENCES = {
   'tree-sitter-wasm': join(vscode, '../LICENSE'),
+  csharp: join(from('tree-sitter-c-sharp'), 'LICENSE'),
   kotlin: join(standalone('kotlin'), 'LICENSE'),
   lua: join(standalone('lua'), 'LICENSE.md'),
 };
