@@ -8,6 +8,7 @@ import { page } from './report/page.ts';
 import { sarif } from './report/sarif.ts';
 import { caveats, printable, summary } from './report/summary.ts';
 import { terminal, terminalInventory } from './report/terminal.ts';
+import { columnsOf, wrapped } from './report/wrap.ts';
 import { type Progress, type Scan, scan } from './scan.ts';
 
 interface Options {
@@ -25,12 +26,13 @@ Examples:
   holdfast review
   holdfast review src --exit-code
   holdfast review --inventory --exclude legacy --exclude '*.gen.ts'
-  holdfast review --json | jq -r '.[] | .file + ":" + (.line | tostring) + " " + .fault'
+  holdfast review --json | jq -r '.[] | "\\(.file):\\(.line) \\(.fault)"'
   holdfast review --sarif > locks.sarif
   holdfast review --html locks.html
 
-To silence a finding or a possible lock, add a comment with a reason on or above its line:
-  # holdfast-ignore no-owner: one process runs this, and never longer than the expiry
+To silence a finding or a possible lock, add a comment with a reason on or above
+its line:
+  # holdfast-ignore no-owner: only one process ever runs this
   # holdfast-ignore possible-lock: it deduplicates webhooks
 
 Exit codes: 0 success, 1 findings (with --exit-code), 64 usage error.`;
@@ -42,7 +44,7 @@ export async function main(words: readonly string[]): Promise<number> {
   let code = 0;
   const program = new Command('holdfast review')
     .description(
-      'Find bugs in hand-written Redis locks in source code: JavaScript, TypeScript, Python, Java,\nKotlin, Go, PHP, Ruby and C#',
+      'Find bugs in hand-written Redis locks in source code: JavaScript, TypeScript, Python, Java, Kotlin, Go, PHP, Ruby and C#',
     )
     .argument('[path...]', 'files and directories (default: the current directory, respecting .gitignore)')
     .option('--json', 'print the findings, or the inventory, as a JSON array')
@@ -71,9 +73,8 @@ export async function main(words: readonly string[]): Promise<number> {
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : USAGE;
     const known = error instanceof UsageError;
-    process.stderr.write(
-      `holdfast: ${known ? error.message : String(error instanceof Error ? error.stack : error)}\n`,
-    );
+    if (known) warn(error.message);
+    else process.stderr.write(`holdfast: ${String(error instanceof Error ? error.stack : error)}\n`);
     return known ? USAGE : SOFTWARE;
   }
 }
@@ -91,7 +92,7 @@ async function run(paths: readonly string[], options: Options): Promise<number> 
   else if (options.sarif) process.stdout.write(sarif(done));
   else if (options.inventory) process.stdout.write(terminalInventory(done));
   else if (options.html === undefined) process.stdout.write(terminal(done));
-  else process.stdout.write(`${summary(done).join('\n')}\nWrote ${printable(options.html)}\n`);
+  else print(process.stdout, [...summary(done), `Wrote ${printable(options.html)}`]);
   if (options.json || options.sarif) printCaveats(done);
   return options.exitCode && done.findings.length > 0 ? 1 : 0;
 }
@@ -102,10 +103,19 @@ function plain({ file, line, fault, sure, key, title, why, fix, shown, context }
 
 /** Prints to stderr the caveats that machine-readable output omits. */
 function printCaveats(done: Scan): void {
-  const { skipped, broken } = done;
-  for (const caveat of caveats(done)) process.stderr.write(`holdfast: ${caveat}; see --inventory\n`);
-  for (const [why, files] of skipped) process.stderr.write(`holdfast: skipped ${files.length}, ${why}\n`);
-  for (const file of broken) process.stderr.write(`holdfast: ${file} was only partially parsed\n`);
+  const { skipped, vendored, broken } = done;
+  for (const caveat of caveats(done)) warn(`${caveat}; see --inventory`);
+  for (const [why, files] of skipped) warn(`skipped ${files.length}, ${why}`);
+  for (const folder of vendored) warn(`skipped the vendored folder ${folder}`);
+  for (const file of broken) warn(`${file} was only partially parsed`);
+}
+
+function warn(message: string): void {
+  print(process.stderr, [`holdfast: ${printable(message)}`]);
+}
+
+function print(stream: NodeJS.WriteStream, lines: readonly string[]): void {
+  stream.write(`${lines.flatMap((line) => wrapped(line, columnsOf(stream), '  ')).join('\n')}\n`);
 }
 
 /** Shows progress on a TTY after the first second. */

@@ -27,8 +27,10 @@ export interface Scan {
   readonly files: number;
   readonly lines: number;
   readonly skipped: ReadonlyMap<Skipped, readonly string[]>;
-  /** Files with syntax errors, of which only a part was read. */
+  /** Files with a syntax error in code that may concern a lock. */
   readonly broken: readonly string[];
+  /** The folders of third-party code that were skipped. */
+  readonly vendored: readonly string[];
   /** Comments that would silence a finding if they gave a reason. */
   readonly missingReasons: readonly string[];
 }
@@ -45,7 +47,7 @@ export async function scan(
   paths: readonly string[],
   { exclude = [], includeTests = false, progress }: ScanOptions = {},
 ): Promise<Scan> {
-  const { files, unsupported } = await findFiles(paths, exclude);
+  const { files, unsupported, vendored } = await findFiles(paths, exclude);
   const { sources, lines, skipped } = await load(files, unsupported, (done) =>
     progress?.('reading', done, files.length),
   );
@@ -93,6 +95,7 @@ export async function scan(
     lines,
     skipped,
     broken,
+    vendored,
     missingReasons,
   };
 }
@@ -191,7 +194,7 @@ function explained(
     title,
     why,
     fix: fix(
-      verdict.client ?? clientOf(source, project),
+      verdict.client ?? clientOf(source, line, project),
       ttlOf(verdict.expiry, verdict.client ? 'yes' : verdict.timeout, language),
     ),
     shown,

@@ -35,6 +35,9 @@ export const LOCKOUT = /log ?in|sign ?in|attempt|password|\botp\b|brute|\bfail/;
 /** Keys and functions that keep data. */
 export const DATA =
   /\b(cursor|offset|checkpoint|watermark|secret|timestamp|sequence|seq|version|metrics?|stats?|usage|visited|queues?|changelog|attempts?|retry|retries|fail(ures?)?|errors?|quota|budgets?|generation|hits|likes?|views?|votes?)\b/;
+/** Counters that go up and down like a semaphore's, but count money. */
+export const MONEY =
+  /\b(balances?|wallets?|credits?|funds|money|coins|cents|price|deposit|withdraw\w*|refund)\b/;
 /** Commands and methods that delete a key, decrement it, or remove a member. */
 export const REMOVE =
   /\b(h?del|getdel|delete|unlink|remove|[zsl]rem|decr?(by)?|decrement|decrease|forget|clear|drop|evict|unset|destroy|erase|discard|release|un ?lock|free|leave)\b/;

@@ -21,8 +21,12 @@ interface ProcessResult {
 
 function review(...args: readonly string[]): Promise<ProcessResult> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [PROGRAM, ...args], { cwd: folder }, (error, stdout, stderr) =>
-      resolve({ code: typeof error?.code === 'number' ? error.code : 0, stdout, stderr }),
+    execFile(
+      process.execPath,
+      [PROGRAM, ...args],
+      { cwd: folder, env: { ...process.env, COLUMNS: '200' } },
+      (error, stdout, stderr) =>
+        resolve({ code: typeof error?.code === 'number' ? error.code : 0, stdout, stderr }),
     );
   });
 }
@@ -128,9 +132,7 @@ test('there is no all-clear while a possible lock is not understood', async () =
   const path = project('unclear', { 'grab.lua': ORPHAN });
   const { code, stdout } = await review(path, '--exit-code');
   expect(code).toBe(0);
-  expect(stdout).toContain(
-    'unclear/grab.lua:1  possible lock, not understood  priority: low  grab.lua  timeout: no',
-  );
+  expect(stdout).toContain('1 possible lock of medium or low priority; --inventory lists it');
   expect(stdout).toContain('The review of 1 file (1 line) is inconclusive: 1 possible lock not understood.');
   expect(stdout).not.toContain('No bugs found');
   expect(await review(path, '--json', '--html', 'unclear.html')).toEqual({
@@ -138,7 +140,7 @@ test('there is no all-clear while a possible lock is not understood', async () =
     stdout: '[]\n',
     stderr: 'holdfast: 1 possible lock not understood; see --inventory\n',
   });
-  expect(readFileSync(join(folder, 'unclear.html'), 'utf8')).toContain('unclear/grab.lua:1');
+  expect(readFileSync(join(folder, 'unclear.html'), 'utf8')).toContain('1 possible lock of medium or low');
 });
 
 test('the inventory gives each place a status and a timeout, also without a caller or a release', async () => {
@@ -206,8 +208,8 @@ test('SARIF has help, regions, escaped paths, and fingerprints that survive an e
 });
 
 test('the closing hint works when it is pasted into a shell', async () => {
-  const { stdout } = await review(project("it's here", { 'a.py': BLIND }));
-  const [, command = ''] = /run: (.*)\n$/.exec(stdout) ?? [];
+  const { stdout } = await review(project(`it's here/${"it's far away/".repeat(30)}`, { 'a.py': BLIND }));
+  const [, command = ''] = /run:\n(.*)\n$/s.exec(stdout) ?? [];
   await promisify(exec)(command, { cwd: folder });
   expect(readFileSync(join(folder, 'holdfast-review.html'), 'utf8')).toContain('<svg class="sequence"');
 });

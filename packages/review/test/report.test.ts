@@ -2,9 +2,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { afterAll, expect, test, vi } from 'vitest';
 import { readableKey } from '../src/inventory/keys.ts';
-import { terminal } from '../src/report/terminal.ts';
+import { terminal, terminalInventory } from '../src/report/terminal.ts';
 import { type Scan, scan } from '../src/scan.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -90,7 +91,7 @@ test('a constant value and the releases that cannot check it are shown as one bu
   );
   const done = await review({ 'a.js': text });
   expect(done.findings.map(({ fault }) => fault)).toEqual(['no-owner', 'blind-delete', 'blind-delete']);
-  const report = terminal(done);
+  const report = terminal(done, 200);
   expect(report.match(/why:/g)).toHaveLength(1);
   expect(report).toContain('1 bug found (3 findings)');
   for (const line of [3, 4, 5]) expect(report).toContain(`a.js:${line}`);
@@ -100,6 +101,9 @@ test.for([
   ['sale:{options.event.data.invoice.id}', 'sale:{invoice.id}'],
   ['lock:{self.load()[each item].id}', 'lock:{load.id}'],
   ['{self.getKey(namespace,id)}', '{getKey()}'],
+  ['lock:{user.email.trim().toLowerCase()}', 'lock:{email}'],
+  ['lock:{strings.ToLower(host)}', 'lock:{host}'],
+  ['lock:{hashlib.md5(url).hexdigest()}', 'lock:{url}'],
   ['lock:{{projectId}}', 'lock:{{projectId}}'],
 ])('the key %s is shown as %s', ([key = '', shown]) => {
   expect(readableKey(key)).toBe(shown);
@@ -114,7 +118,7 @@ async function b(id) {
 
 test('possible locks are ranked, the likeliest first', async () => {
   const done = await review({ 'a.js': possible('') });
-  expect(terminal(done).match(/a\.js:\d/g)).toEqual(['a.js:4', 'a.js:1']);
+  expect(terminalInventory(done).match(/a\.js:\d/g)).toEqual(['a.js:4', 'a.js:1']);
   expect(done.inventory[1]).toMatchObject({ line: 4, priority: 'high' });
 });
 
@@ -123,7 +127,7 @@ test.for(['possible-lock: it was checked', 'not-understood: it was checked', ': 
   async (rest) => {
     const done = await review({ 'a.js': possible(`// holdfast-ignore ${rest}`) });
     expect(terminal(done)).not.toContain('a.js:4');
-    expect(terminal(done)).toContain('1 possible lock not understood, 1 silenced');
+    expect(terminal(done, 200)).toContain('1 possible lock not understood, 1 silenced');
     expect(done.inventory[1]).toMatchObject({ status: 'not-understood', silenced: 'it was checked' });
   },
 );
@@ -131,7 +135,7 @@ test.for(['possible-lock: it was checked', 'not-understood: it was checked', ': 
 test.for(['possible-lock', 'no-owner: another rule'])(
   '"holdfast-ignore %s" silences no possible lock',
   async (rest) => {
-    expect(terminal(await review({ 'a.js': possible(`// holdfast-ignore ${rest}`) }))).toContain(
+    expect(terminal(await review({ 'a.js': possible(`// holdfast-ignore ${rest}`) }), 200)).toContain(
       '2 possible locks',
     );
   },
@@ -144,10 +148,114 @@ test.for<[string, string]>([
   ['a lock whose release was not found', 'def acquire(me): return redis.set("lock:a", me, nx=True, ex=9)'],
   ['an unknown timeout', 'def acquire(me, t=None): return redis.set("lock:a", me, nx=True, ex=t)'],
   ['a syntax error', 'def lock(redis:\n  )))'],
-  ['a file that is too large', '#'.repeat(1_000_001)],
 ])('%s prevents the all-clear', async ([, text]) => {
   expect(terminal(await review({ 'a.py': SOUND }))).toContain('No bugs found');
-  const report = terminal(await review({ 'a.py': SOUND, 'b.py': text }));
+  const report = terminal(await review({ 'a.py': SOUND, 'b.py': text }), 200);
   expect(report).toContain('is inconclusive');
   expect(report).not.toContain('No bugs found');
+});
+
+test('only possible locks of high priority are printed, and the others are counted', async () => {
+  const report = terminal(await review({ 'a.js': possible('') }), 200);
+  expect(report.match(/a\.js:\d/g)).toEqual(['a.js:4']);
+  expect(report).toContain('1 more possible lock of medium or low priority; --inventory lists it');
+});
+
+test.for([
+  ['a.js', "store.acquire('lock:' + user.email.toLowerCase())", 'lock:{email}'],
+  ['a.js', "store.acquire(['lock', String(shop)].join(':'))", 'lock:{shop}'],
+  ['a.js', "redis.set('lock:' + city.toUpperCase(), 1, 'NX')", 'lock:{city}'],
+  ['a.go', 'package a\nfunc f() { store.Acquire(context.TODO(), "lock:"+strings.ToLower(id)) }', 'lock:{id}'],
+])('a key names the value and not its conversion: %s %s', async ([file = '', code = '', key]) => {
+  expect((await review({ [file]: code })).inventory).toMatchObject([{ key }]);
+});
+
+test.for([40, 80, 120])('no line is wider than %i columns', async (columns) => {
+  const done = await review({
+    [`${'deep/'.repeat(30)}${'a'.repeat(130)}.js`]: job(
+      `set('lock:job', 1, 'EX', 9, 'NX') /* ${'锁'.repeat(90)} */`,
+    ),
+    'b.js': possible(''),
+    'c.py': 'def lock(redis:\n  )))',
+  });
+  const text = stripVTControlCharacters(terminal(done, columns) + terminalInventory(done, columns));
+  expect(text).toContain('blind-delete');
+  expect(text.split('\n').filter((line) => line.replaceAll('锁', '..').length > columns)).toEqual([]);
+});
+
+const php = (use: string, take: string, release: string): string => `<?php
+use ${use};
+function run() {
+  if (!${take}) return;
+  work();
+  ${release}('lock:a');
+}`;
+
+test.for<[string, string, string, RegExp, RegExp]>([
+  [
+    "Django's cache",
+    'a.py',
+    'from django.core.cache import cache\ndef run():\n    if cache.add("lock:a", 1, 60):\n        work()\n        cache.delete("lock:a")',
+    /cache\.add\(key, token, timeout=60\).*EVAL RELEASE/s,
+    /\br\./,
+  ],
+  [
+    "Rails' cache",
+    'a.rb',
+    "def run\n  return unless Rails.cache.write('lock:a', 1, unless_exist: true, expires_in: 60)\n  work\n  Rails.cache.delete('lock:a')\nend",
+    /Rails\.cache\.write.*EVAL RELEASE/s,
+    /redis\./,
+  ],
+  [
+    "Laravel's cache",
+    'a.php',
+    php('Illuminate\\Support\\Facades\\Cache', "Cache::add('lock:a', 1, 60)", 'Cache::forget'),
+    /Cache::lock\(\$name, 60\)/,
+    /eval/i,
+  ],
+  [
+    "Laravel's Redis",
+    'a.php',
+    php('Illuminate\\Support\\Facades\\Redis', "Redis::set('lock:a', 1, 'EX', 60, 'NX')", 'Redis::del'),
+    /Redis::set.*Redis::eval/s,
+    /\$lock/,
+  ],
+  [
+    'a cache that only looks like that of Laravel',
+    'a.php',
+    php('think\\facade\\Cache', "Cache::add('lock:a', 1, 60)", 'Cache::delete'),
+    /SET key token NX EX 60/,
+    /Cache::|->/,
+  ],
+  [
+    'CSRedis',
+    'A.cs',
+    'using CSRedis;\nclass A { void Run() { if (!RedisHelper.SetNx("lock:a", id)) return; Work(); RedisHelper.Del("lock:a"); } }',
+    /send SET key token NX/,
+    /LockTake/,
+  ],
+  [
+    'Spring in Kotlin',
+    'A.kt',
+    'fun run() {\n  if (!redis.opsForValue().setIfAbsent("lock:a", id, ttl)) return\n  work()\n  redis.delete("lock:a")\n}',
+    /DefaultRedisScript\(RELEASE, Long::class\.java\), listOf\(key\)/,
+    /\bnew /,
+  ],
+])('a fix names only methods that exist: %s', async ([, file, text, wanted, unwanted]) => {
+  const fixes = (await review({ [file]: text })).findings.map(({ fix }) => fix).join('\n');
+  expect(fixes).toMatch(wanted);
+  expect(fixes).not.toMatch(unwanted);
+});
+
+test.for([
+  TWO_STEPS,
+  `export async function acquireSlot() {
+    const used = await redis.incr('slots');
+    await redis.expire('slots', 60);
+    return used <= 3;
+  }`,
+])('a key that a crash can keep for ever is not said to have a timeout, or to have none', async (text) => {
+  const report = terminalInventory(await review({ 'a.js': text }), 200);
+  expect(report).toContain('reviewed, 1 may never expire.');
+  expect(report).toContain('timeout: not always');
 });

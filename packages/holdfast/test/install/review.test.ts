@@ -41,14 +41,14 @@ test('the installed reviewer finds what the one in the repository finds, and wri
   ]);
   expect(readFileSync(join(project, 'locks.html'), 'utf8')).toContain('<svg');
 
-  const [, hint = ''] = /run: (.*)\n$/.exec(await review()) ?? [];
+  const [, hint = ''] = /run:\n(.*)\n$/s.exec(await review()) ?? [];
   await execute(project, ['sh', '-c', hint]);
   expect(readFileSync(join(project, 'holdfast-review.html'), 'utf8')).toContain('<svg');
 
   // Files in all nine languages, so that a missing grammar shows.
   const cases = join(ROOT, 'packages/review/test/cases');
   const built = [process.execPath, join(ROOT, 'packages/review/dist/main.js'), cases];
-  // The last line names the program by its path.
-  const withoutHint = (report: string): string => report.replace(/run: .*\n$/, '');
+  // The closing command names the program by its path.
+  const withoutHint = (report: string): string => report.replace(/run:\n.*\n$/s, '');
   expect(withoutHint(await review(cases))).toBe(withoutHint(await execute(project, built)));
 });

@@ -8,6 +8,24 @@ import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { truth, unknown } from './value.ts';
 
+const EXITS = [
+  '__exit__',
+  '__aexit__',
+  '[Symbol.asyncDispose]',
+  '[Symbol.dispose]',
+  'close',
+  'Dispose',
+  'DisposeAsync',
+];
+
+/** A resource that only runs a function at the end: `defer(() => …)`, or a lambda as an `AutoCloseable`. */
+function cleanupOf(resource: Code): Code | undefined {
+  const [only, other] = resource.is === 'call' ? resource.args.map(({ value }) => value) : [resource];
+  const isCleanup =
+    resource.is !== 'call' || !/acquire|lock|retry|run/i.test(resource.name.replace(/unlock/i, ''));
+  return isCleanup && only?.is === 'function' && other === undefined ? only : undefined;
+}
+
 /** `with lock(…):`, `using (…)`, `try (…)` */
 export function using(
   interpreter: Interpreter,
@@ -31,6 +49,15 @@ export function using(
       return interpreter.run(call, state, scope);
     }
   }
+  const finallyCalling = (cleanup: Code): Code => ({
+    is: 'try',
+    body,
+    catches: [],
+    finally: { is: 'call', of: cleanup, name: '()', args: [], line },
+    line,
+  });
+  const cleanup = cleanupOf(resource.value);
+  if (cleanup !== undefined) return interpreter.run(finallyCalling(cleanup), state, scope);
   return interpreter.after(resource.value, state, scope, (value, next) => {
     const named = resource.name ? interpreter.names.assign(resource.name, value, next, scope, true) : next;
     if (value.is === 'made' && value.name === 'a lock')
@@ -59,13 +86,19 @@ export function using(
                 ).map((last) => ({ ...end, state: last.state })),
               ),
       );
+    const dispose = value.is === 'object' && value.entries.find(([name]) => /Symbol\.\w*dispose/i.test(name));
+    if (dispose) {
+      const slot: Code = { is: 'name', name: `dispose ${line}`, line };
+      const bound = interpreter.names.assign(slot, dispose[1], named, scope, true);
+      return interpreter.run(finallyCalling(slot), bound, scope);
+    }
     if (value.is === 'instance') {
       const enter =
         methodOf(interpreter.symbols, value.class, '__enter__', scope) ??
         methodOf(interpreter.symbols, value.class, '__aenter__', scope);
-      const exit = ['__exit__', '__aexit__', 'close', 'Dispose', 'DisposeAsync']
-        .map((name) => methodOf(interpreter.symbols, value.class, name, scope))
-        .find((fn) => fn);
+      const exit = EXITS.map((name) => methodOf(interpreter.symbols, value.class, name, scope)).find(
+        (fn) => fn,
+      );
       const entered = enter
         ? invoke(interpreter, enter, [], named, scope, line, value)
         : [{ how: 'on', value, state: named } as Outcome];

@@ -5,6 +5,7 @@
  */
 
 import type { Call, Code } from '../syntax/code.ts';
+import { callOf } from '../syntax/common.ts';
 import { keyNameOf } from '../syntax/walk.ts';
 import { resolveCallee } from './callee.ts';
 import { commandOf } from './command.ts';
@@ -31,6 +32,9 @@ export function call(interpreter: Interpreter, call: Call, state: State, scope: 
     return runCatches(interpreter, call, state, scope);
   if (call.name === 'runCatching' || (call.name === 'finally' && call.of))
     return runWrapped(interpreter, call, state, scope);
+  const deferred = deferredBy(call);
+  if (deferred !== undefined)
+    return interpreter.run({ is: 'defer', call: deferred, line: call.line }, state, scope);
   const of = call.of ? [call.of] : [];
   return interpreter.all([...of, ...call.args.map(({ value }) => value)], state, scope, (values, next) => {
     const receiver = call.of ? values[0] : undefined;
@@ -322,6 +326,14 @@ function runWrapped(interpreter: Interpreter, call: Call, state: State, scope: S
     state,
     scope,
   );
+}
+
+/** The call that JavaScript's `DisposableStack` or Python's `ExitStack` is asked to make at the end. */
+function deferredBy({ of, name, args: [fn, ...args], line }: Call): Code | undefined {
+  const defers =
+    name === 'defer' ||
+    (/^(push_async_)?callback$/.test(name) && of?.is === 'name' && /stack|exit|cleanup/i.test(of.name));
+  return defers && of?.is === 'name' && fn ? callOf(fn.value, args, line) : undefined;
 }
 
 /** The start of a chain of calls, which a builder's methods change. */

@@ -3,6 +3,7 @@
 import type { Code } from '../syntax/code.ts';
 import { type Branch, compare, decide } from './branches.ts';
 import type { Interpreter } from './interpreter.ts';
+import { withMissingClient } from './missing-client.ts';
 import { computed } from './operators.ts';
 import type { Outcome } from './outcome.ts';
 import { answered, type Scope, type State, set } from './scope.ts';
@@ -13,8 +14,19 @@ export function test(interpreter: Interpreter, code: Code, state: State, scope: 
   if (code.is === 'binary' && (code.op === '&&' || code.op === '||'))
     return both(interpreter, code, state, scope, true);
   return interpreter.after(code, state, scope, (value, next) =>
-    decided(interpreter, decide(value), code.line, next, scope),
+    tested(interpreter, code, value, next, scope),
   );
+}
+
+function tested(
+  interpreter: Interpreter,
+  subject: Code,
+  value: Value,
+  state: State,
+  scope: Scope,
+): Outcome[] {
+  const outcomes = decided(interpreter, decide(value), subject.line, state, scope);
+  return withMissingClient(interpreter, outcomes, { subject, missing: false }, scope);
 }
 
 export function decided(
@@ -51,7 +63,7 @@ function both(
       return [{ how: 'on', value, state: next }];
     if (!asTest && code.op === '||' && value.is === 'unknown' && isFallback(code.right))
       return [{ how: 'on', value: withFallback(value, code.right), state: next }];
-    return decided(interpreter, decide(value), code.line, next, scope).flatMap((one) => {
+    return tested(interpreter, code.left, value, next, scope).flatMap((one) => {
       const decides = (truth(one.value) === true) === (code.op === '||');
       if (decides) return [{ ...one, value: asTest ? one.value : value }];
       return asTest
@@ -86,10 +98,14 @@ export function binary(
         ? unknown('token')
         : value;
     const choices = compare(op, operand(a, left, b), operand(b, right, a));
-    if (choices !== undefined) return decided(interpreter, choices, line, next, scope);
-    return [{ how: 'on', value: computed(op, a, b), state: next }];
+    if (choices === undefined) return [{ how: 'on', value: computed(op, a, b), state: next }];
+    const subject = isNull(right) ? left : isNull(left) ? right : undefined;
+    const outcomes = decided(interpreter, choices, line, next, scope);
+    return withMissingClient(interpreter, outcomes, { subject, missing: op === '==' }, scope);
   });
 }
+
+const isNull = (code: Code): boolean => code.is === 'constant' && code.value === null;
 
 /** `ttl || 30` stays one unknown value. Forking on each default would multiply the paths. */
 const isFallback = ({ is }: Code): boolean =>

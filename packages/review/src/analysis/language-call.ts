@@ -6,6 +6,7 @@ import { compared, known, presence } from './builtins.ts';
 import { decided } from './conditions.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
+import { withMissingClient } from './missing-client.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { events, get } from './scope.ts';
@@ -55,13 +56,15 @@ export function languageCall(
   const is = presence(name, of, args);
   if (is !== undefined) {
     const choices = decide(is.of);
-    return decided(
+    const outcomes = decided(
       interpreter,
       is.when ? choices : choices.map((one) => ({ ...one, yes: !one.yes })),
       line,
       state,
       scope,
     );
+    const subject = call.args[0]?.value ?? call.of;
+    return withMissingClient(interpreter, outcomes, { subject, missing: !is.when }, scope);
   }
   const reads =
     /^(string|int|int64|bool|values|bytes|uint64)$/i.test(name) &&

@@ -1,6 +1,7 @@
 /** `try` and `catch`: what may throw, which handler gets it, and what the code returns after an error. */
 import type { Catch, Code } from '../syntax/code.ts';
 import type { Interpreter } from './interpreter.ts';
+import { connects } from './missing-client.ts';
 import { mergePaths, type Outcome } from './outcome.ts';
 import { type Scope, type State, set } from './scope.ts';
 import { truth, unknown, type Value } from './value.ts';
@@ -69,7 +70,8 @@ export class Tries {
     const interpreter = this.#interpreter;
     const handler = code.catches.find((one) => catches(one, thrown.value));
     if (handler === undefined) return [thrown];
-    const noted = interpreter.note({ ...thrown.state, failed: true }, scope, handler.line, 'caught', '');
+    const caught = interpreter.note({ ...thrown.state, failed: true }, scope, handler.line, 'caught', '');
+    const noted = connects(code.body) ? interpreter.note(caught, scope, handler.line, 'offline', '') : caught;
     const state = handler.name ? set(noted, `${scope.id}.${handler.name}`, { is: 'error' }) : noted;
     return interpreter.run(handler.body, state, scope).map((one) => {
       // The value of a `rescue`, or of `try` as an expression.

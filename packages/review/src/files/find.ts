@@ -2,11 +2,12 @@
 
 import { execFile } from 'node:child_process';
 import { lstat, readdir, realpath, stat } from 'node:fs/promises';
-import { basename, extname, join, relative, sep } from 'node:path';
+import { basename, extname, join, normalize, relative, sep } from 'node:path';
 import { promisify } from 'node:util';
 import type { Language } from '../syntax/code.ts';
 import { type Context, contextOf } from './context.ts';
 import { globToRegExp } from './exclude.ts';
+import { vendoredFolderOf } from './foreign.ts';
 
 const run = promisify(execFile);
 
@@ -38,7 +39,6 @@ const UNSUPPORTED =
 /** Dependencies and build output, skipped outside a git repository. */
 const IGNORED_DIRECTORIES = new Set([
   'node_modules',
-  'vendor',
   'dist',
   'build',
   'target',
@@ -58,13 +58,16 @@ export interface SourceFile {
   readonly path: string;
   readonly language: Language;
   readonly context: Context | undefined;
+  /** It was named on the command line, so it is reviewed even if it is generated or large. */
+  readonly named: boolean;
 }
 
 /** Sorted and deduplicated, even with overlapping paths or symlink cycles. */
 export async function findFiles(
   paths: readonly string[],
   exclude: readonly string[],
-): Promise<{ files: SourceFile[]; unsupported: string[] }> {
+): Promise<{ files: SourceFile[]; unsupported: string[]; vendored: string[] }> {
+  const vendored = new Map<string, string>();
   const unsupported = new Set<string>();
   const found = new Map<string, SourceFile>();
   const excluded = exclude.map(globToRegExp);
@@ -78,7 +81,8 @@ export async function findFiles(
     });
     if (!stats.isDirectory() && languageOf(path) === undefined)
       throw new UsageError(`${path}: unsupported file type (supported: ${Object.keys(LANGUAGES).join(' ')})`);
-    const files = stats.isDirectory() ? ((await listWithGit(path)) ?? (await walkDirectory(path))) : [path];
+    const named = !stats.isDirectory();
+    const files = named ? [path] : ((await listWithGit(path)) ?? (await walkDirectory(path)));
     for (const file of files) {
       const language = languageOf(file);
       if (language === undefined && !UNSUPPORTED.test(file)) continue;
@@ -91,17 +95,30 @@ export async function findFiles(
         )
       )
         continue;
+      const folder = vendoredFolderOf(spellings[0] ?? file);
+      if (folder !== undefined) {
+        vendored.set(file, join(path, folder));
+        continue;
+      }
       if (language === undefined) {
         unsupported.add(file);
         continue;
       }
       const real = await realpath(file).catch(() => undefined);
-      if (real !== undefined && !found.has(real))
-        found.set(real, { path: file, language, context: contextOf(spellings[0] ?? file) });
+      if (real === undefined) continue;
+      const first = found.get(real) ?? {
+        path: file,
+        language,
+        context: contextOf(spellings[0] ?? file),
+        named,
+      };
+      found.set(real, { ...first, named: named || first.named });
     }
   }
   const files = [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
-  return { files, unsupported: [...unsupported].sort() };
+  // Another of the paths may have named a vendored folder or file.
+  for (const { path } of files) vendored.delete(normalize(path));
+  return { files, unsupported: [...unsupported].sort(), vendored: [...new Set(vendored.values())].sort() };
 }
 
 async function listWithGit(folder: string): Promise<string[] | undefined> {

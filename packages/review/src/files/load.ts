@@ -4,15 +4,16 @@ import { LUA } from '../analysis/script.ts';
 import { push } from '../multimap.ts';
 import type { Unit } from '../syntax/code.ts';
 import { parse, prepare } from '../syntax/parse.ts';
-import { REDIS } from '../vocabulary.ts';
+import { LOCK_KEY, REDIS, words } from '../vocabulary.ts';
 import type { SourceFile } from './find.ts';
+import { isGenerated, isMinified } from './foreign.ts';
 import { readSource, type Skipped } from './read.ts';
 
 export interface Source extends SourceFile {
   readonly text: string;
   /** Absent for Lua, which is parsed where it is sent. */
   readonly unit?: Unit;
-  /** It has syntax errors, so only a part was read. */
+  /** It has a syntax error in code that may concern a lock. */
   readonly broken: boolean;
 }
 
@@ -37,6 +38,20 @@ function mayLock(text: string): boolean {
   );
 }
 
+const LOCK_COMMAND =
+  /[.>:](set|del|unlink|p?expire|eval|script|(in|de)cr|[zs](add|rem)|key(del|exp)|string(set|incr|decr))\w*\(/i;
+
+/** A call of a lock's helper, or of a storage wrapper with a lock's key. */
+const LOCK_CALL =
+  /(acquire|release|try|with)_?(lock|mutex)\w*\(|(cache|store|storage|db)\w*\W{1,2}\w+\(.{0,80}((?<![bc])lock|mutex|semaphore)/i;
+
+/** Whether a part of a file may take, extend or release a lock. */
+function concernsLock(part: string, file: string): boolean {
+  if (mayLock(part) || LUA.test(part) || LOCK_CALL.test(part)) return true;
+  const sends = /(redis|jedis|client|conn|cache|db|\br)\w*\W/i.test(part) && LOCK_COMMAND.test(part);
+  return REDIS.test(file) && (sends || LOCK_KEY.test(words(part)) || /acquire|unlock/i.test(part));
+}
+
 export async function load(
   files: readonly SourceFile[],
   unsupported: readonly string[],
@@ -48,12 +63,22 @@ export async function load(
   await prepare('lua');
   for (const [i, file] of files.entries()) {
     onFile(i);
-    const read = await readSource(file.path);
+    const read = await readSource(file.path, file.named);
     if ('skipped' in read) {
       push(skipped, read.skipped, file.path);
       continue;
     }
     const { text } = read;
+    if (!file.named && isGenerated(file.path, text)) {
+      push(skipped, 'generated', file.path);
+      continue;
+    }
+    if (!file.named && file.language === 'javascript' && isMinified(text)) {
+      // Short words such as `nx` also occur as minified names.
+      if (/\b(io)?redis|valkey|upstash|\bsetnx/i.test(text) && mayLock(text))
+        push(skipped, 'minified', file.path);
+      continue;
+    }
     lines += text.split('\n').length;
     if (file.language === 'lua') {
       if (LUA.test(text)) sources.push({ ...file, text, broken: false });
@@ -65,7 +90,8 @@ export async function load(
   }
   for (const path of unsupported) {
     const read = await readSource(path);
-    if ('text' in read && mayLock(read.text)) push(skipped, 'unsupported language', path);
+    if ('text' in read && !isGenerated(path, read.text) && mayLock(read.text))
+      push(skipped, 'unsupported language', path);
   }
   return { sources, lines, skipped };
 }
@@ -73,10 +99,11 @@ export async function load(
 async function parsed(file: SourceFile, text: string): Promise<Source> {
   await prepare(file.language);
   try {
-    return { ...file, text, ...parse(file.path, file.language, text) };
+    const { unit, unparsed } = parse(file.path, file.language, text);
+    return { ...file, text, unit, broken: [...new Set(unparsed)].some((part) => concernsLock(part, text)) };
   } catch (error) {
     // Nested deeper than the stack allows.
-    if (error instanceof RangeError) return { ...file, text, broken: true };
+    if (error instanceof RangeError) return { ...file, text, broken: concernsLock(text, text) };
     throw error;
   }
 }

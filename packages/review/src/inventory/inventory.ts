@@ -50,8 +50,14 @@ export function withCandidates(
     for (const owner of owners) if (idOf(owner) !== id && pattern !== 'wrapped') push(via, owner, id);
     if (owners.size > 0 || (pattern === 'wrapped' && lockFunctions.has(call?.name ?? ''))) continue;
     const site = sites.of(call);
+    // A lock that was judged explains the name of its function, which then says nothing about other keys.
+    const isExplained =
+      pattern === 'check-then-set' &&
+      site?.siblings.some((one) =>
+        covering.get(`${file}:${one.call.line}`)?.some(({ status }) => status === 'judged'),
+      );
     const evidence = evidenceOf(
-      candidate,
+      isExplained ? { ...candidate, function: '' } : candidate,
       sites,
       senders.map(([, name]) => name),
       scripts,

@@ -56,6 +56,8 @@ export function patternOf(call: Call, name: string, around: Surroundings): Patte
     return undefined;
   const receiver = namesIn(call.of).join(' ');
   const isStore = REDIS.test(receiver) || /cache/i.test(receiver);
+  // `new Set([…])` is not a command.
+  if (call.makes && verb !== undefined) return undefined;
   if (name === 'putIfAbsent' && !REDIS.test(receiver)) return undefined;
   if (verb === 'setnx' || verb === 'hsetnx' || /set_?nx/i.test(name)) return 'set-nx';
   if (/^a?add$/.test(name) && /cache/i.test(receiver) && call.args.length > 1) return 'set-nx';

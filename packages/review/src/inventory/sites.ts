@@ -102,11 +102,21 @@ function sitesIn(fn: Fn, symbols: SymbolTable): Site[] {
   const assignments = nodes.filter((code) => code.is === 'assign');
   const tested = flowingInto(nodes.flatMap(conditionsOf), assignments);
   const limited = flowingInto(nodes.filter(isLimitCheck), assignments);
+  const isParameter = (name: string): boolean => fn.parameters.some((one) => one.name === name);
+  // A reply also leaves the function in a field or an output parameter.
+  const escapes = (target: Code): boolean =>
+    target.is === 'list'
+      ? target.items.some(escapes)
+      : target.is === 'member' ||
+        (target.is === 'name' && (isParameter(target.name) || fn.owner?.types.has(target.name) === true));
   const returned = flowingInto(
-    [...nodes.flatMap((code) => (code.is === 'return' ? (code.value ?? []) : [])), ...resultOf(fn)],
+    [
+      ...nodes.flatMap((code) => (code.is === 'return' ? (code.value ?? []) : [])),
+      ...assignments.flatMap(({ target, value }) => (escapes(target) ? value : [])),
+      ...resultOf(fn),
+    ],
     assignments,
   );
-  const isParameter = (name: string): boolean => fn.parameters.some((one) => one.name === name);
   const resolver =
     (line: number): Resolve =>
     (name, isCall) => {
@@ -153,7 +163,7 @@ function sitesIn(fn: Fn, symbols: SymbolTable): Site[] {
       field: field ? keyText(field, resolve) : '',
       keyIsParameter: key.is === 'name' && isParameter(key.name),
       isLocal:
-        /^(local|session)Storage$/.test(receiver) ||
+        /^((local|session)Storage|Interlocked|atomic)$/.test(receiver) ||
         /Local$/.test(call.name) ||
         isCollection(receiver ? resolve(receiver, false) : undefined),
       reply: batch && command === 'sadd' ? 'ignored' : replyOf(batch ?? call),
@@ -171,7 +181,7 @@ function operandsOf({ args }: Call, isRaw: boolean): Code[] {
     code !== undefined &&
     code.is !== 'constant' &&
     code.is !== 'text' &&
-    /^(ctx|context|conn|redis|client)$|^context Background$|Context$/.test(namesIn(code).join(' '));
+    /^(ctx|context|conn|redis|client)$|^context (Background|TODO)$|Context$/.test(namesIn(code).join(' '));
   return values.slice(Number(isPrefix(values[0])) + Number(isRaw));
 }
 

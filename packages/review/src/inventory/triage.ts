@@ -13,6 +13,7 @@ import {
   LOCK,
   LOCK_KEY,
   LOCKOUT,
+  MONEY,
   NOT_A_LOCK,
   RELEASE,
   RENEW,
@@ -127,6 +128,8 @@ function otherUse(
   if (/wrapped|check-then-set/.test(pattern) && LOCKOUT.test(names) && site?.reply !== 'tested')
     return 'it locks an account after failed attempts';
   if (LOCK_KEY.test(key) || (SEMAPHORE.test(key) && !isOtherUse(key))) return undefined;
+  if (pattern === 'counter' && !functions.some(isNamed) && MONEY.test(words(names, source)))
+    return 'it counts money';
   // A function such as `retryUpload` may well take a lock, and a release gives that away.
   const isReleased =
     site?.reply === 'tested' &&
@@ -217,7 +220,9 @@ export function priorityOf({ key, functions, context, reply, undone }: Evidence,
   const verb = site?.verb ?? '';
   const isBlindWrite =
     /^(set|p?setex|[sz]add|hset)$/.test(verb) &&
-    !site?.siblings.some((one) => one.key === site.key && /get|exists|card|member/.test(one.verb));
+    !site?.siblings.some(
+      (one) => one.key === site.key && /get|exists|card|member|^has\b|^read$/.test(one.verb),
+    );
   const weights: readonly (readonly [boolean, number])[] = [
     [ACQUIRE.test(verb) || /^with\b.*\b(lock|lease)\b/.test(verb), 3],
     [isBlindWrite, -3],

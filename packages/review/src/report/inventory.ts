@@ -1,7 +1,7 @@
 /** The inventory and the findings in tests, as titled lists for the terminal and the page. */
 import type { InventoryEntry } from '../finding.ts';
 import type { Scan } from '../scan.ts';
-import { entries, printable, ranked } from './summary.ts';
+import { entries, mayNeverExpire, pluralise, printable, ranked } from './summary.ts';
 
 export interface Section {
   readonly title: string;
@@ -14,21 +14,9 @@ const TITLES: Readonly<Record<InventoryEntry['status'], string>> = {
   'not-a-lock': 'Not a lock',
 };
 
-function row({
-  file,
-  line,
-  status,
-  kind,
-  key,
-  timeout,
-  faults,
-  reason,
-  note,
-  priority,
-  silenced,
-  via,
-  context,
-}: InventoryEntry): string {
+function row(entry: InventoryEntry): string {
+  const { file, line, status, kind, key, timeout, faults, reason, note, priority, silenced, via, context } =
+    entry;
   const what =
     status === 'judged' ? kind : status === 'not-a-lock' ? 'not a lock' : 'possible lock, not understood';
   const cells = [
@@ -37,7 +25,7 @@ function row({
     what,
     priority && `priority: ${priority}`,
     key.length > 60 ? `${key.slice(0, 59)}…` : key,
-    status !== 'not-a-lock' && `timeout: ${timeout}`,
+    status !== 'not-a-lock' && `timeout: ${mayNeverExpire(entry) ? 'not always' : timeout}`,
     faults.join(', '),
     via && `via ${via.join(', ')}`,
     (reason ?? note) && `(${reason ?? note})`,
@@ -59,6 +47,10 @@ export function inventorySections({ inventory }: Scan): Section[] {
 
 /** What follows the findings in every report. */
 export function caveatSections(scan: Scan): Section[] {
+  const possible = entries(scan, 'not-understood');
+  const high = possible.filter(({ priority }) => priority === 'high');
+  const rest = possible.length - high.length;
+  const counted = `${pluralise(rest, high.length > 0 ? 'more possible lock' : 'possible lock')} of medium or low priority; --inventory lists ${rest === 1 ? 'it' : 'them'}`;
   return filled([
     {
       title: 'In tests and examples (--include-tests reports them in full)',
@@ -70,12 +62,11 @@ export function caveatSections(scan: Scan): Section[] {
       title: 'Notes',
       rows: entries(scan, 'judged')
         .filter(({ note }) => note)
-        // Its bugs have been shown above.
-        .map((entry) => row({ ...entry, faults: [] })),
+        .map(row),
     },
     {
-      title: `${TITLES['not-understood']} (likeliest first; silence one with the comment "holdfast-ignore possible-lock: REASON")`,
-      rows: entries(scan, 'not-understood').map(row),
+      title: `${TITLES['not-understood']}${high.length > 0 ? ' (silence one with the comment "holdfast-ignore possible-lock: REASON")' : ''}`,
+      rows: [...high.map(row), ...(rest > 0 ? [counted] : [])],
     },
   ]);
 }

@@ -10,7 +10,7 @@ export function printable(text: string): string {
   return text.replace(/\t/g, '  ').replace(CONTROL_CHARACTERS, '\ufffd');
 }
 
-const pluralise = (count: number, one: string, plural = `${one}s`) =>
+export const pluralise = (count: number, one: string, plural = `${one}s`) =>
   `${count.toLocaleString('en')} ${count === 1 ? one : plural}`;
 
 /** The entries that count: not the silenced ones, and those in tests and examples only on request. */
@@ -31,6 +31,16 @@ export function ranked(all: readonly InventoryEntry[]): InventoryEntry[] {
   return all.toSorted((a, b) => rank(a) - rank(b));
 }
 
+/** The key is given an expiry, but a crash can get around it. */
+export function mayNeverExpire({ timeout, faults }: InventoryEntry): boolean {
+  return (
+    timeout === 'yes' &&
+    faults.some((fault) =>
+      /^(no-expiry|expiry-in-second-step|ttl-check-never-true|semaphore-leak)$/.test(fault),
+    )
+  );
+}
+
 function reviewed(judged: readonly InventoryEntry[]): string {
   const locks = judged.filter(({ kind }) => kind === 'lock').length;
   const semaphores = judged.length - locks;
@@ -41,8 +51,10 @@ function reviewed(judged: readonly InventoryEntry[]): string {
   const [endless = 0, unknown = 0] = ['no', 'unknown'].map(
     (wanted) => judged.filter(({ timeout }) => timeout === wanted).length,
   );
+  const unsafe = judged.filter(mayNeverExpire).length;
   const timeouts = [
     ...(endless > 0 ? [`${pluralise(endless, 'has', 'have')} no timeout`] : []),
+    ...(unsafe > 0 ? [`${unsafe.toLocaleString('en')} may never expire`] : []),
     ...(unknown > 0 ? [`${pluralise(unknown, 'has', 'have')} an unknown timeout`] : []),
   ];
   if (timeouts.length === 0 && judged.length > 0)
@@ -73,13 +85,18 @@ export function caveats(scan: Scan): string[] {
 }
 
 export function summary(scan: Scan): string[] {
-  const { skipped, broken, missingReasons } = scan;
+  const { skipped, vendored, broken, missingReasons } = scan;
   const rest = [
     ...[...skipped].map(
       ([why, all]) =>
         `${pluralise(all.length, 'file')} skipped: ${why}${all.length <= 3 ? ` (${all.map(printable).join(', ')})` : ''}`,
     ),
-    ...broken.map((file) => `${printable(file)}: only partially parsed; the rest was not reviewed`),
+    ...(vendored.length > 0
+      ? [
+          `${pluralise(vendored.length, 'vendored folder')} skipped (${vendored.map(printable).join(', ')}); name one to review it`,
+        ]
+      : []),
+    ...broken.map((file) => `${printable(file)}: only partially parsed, in code that may concern a lock`),
     ...missingReasons.map(
       (place) => `${printable(place)}: holdfast-ignore takes effect only with a reason after the rule name`,
     ),
@@ -92,6 +109,7 @@ export function doubts(scan: Scan): string[] {
   const unread = [
     scan.broken,
     scan.skipped.get('too large') ?? [],
+    scan.skipped.get('minified') ?? [],
     scan.skipped.get('not readable') ?? [],
     scan.skipped.get('unsupported language') ?? [],
   ].flat().length;

@@ -7,68 +7,104 @@ import type { Scan } from '../scan.ts';
 import { type Bug, bugsOf, fixesOf } from './bugs.ts';
 import { caveatSections, inventorySections, type Section } from './inventory.ts';
 import { doubts, printable, summary } from './summary.ts';
+import { columnsOf, fits, truncated, wrapped, wrappedCommand } from './wrap.ts';
 
 type Format = Extract<Parameters<typeof styleText>[0], string>;
 const paint = (format: Format, text: string) => styleText(format, text, { stream: process.stdout });
 
-export function terminal(scan: Scan): string {
+/** Text is painted after it is wrapped, since escape sequences have no width. */
+const painted = (format: Format, lines: readonly string[]): string[] =>
+  lines.map((line) => paint(format, line));
+
+export function terminal(scan: Scan, columns = columnsOf(process.stdout)): string {
   const { findings } = scan;
-  const scripts = [
-    ...(findings.some(({ fix }) => fix.includes('RELEASE')) ? [`RELEASE = "${RELEASE}"`] : []),
-    ...(findings.some(({ fix }) => fix.includes('EXTEND')) ? [`EXTEND = "${EXTEND}"`] : []),
-  ];
-  const legend = scripts.length > 0 ? ['Lua scripts:', ...scripts.map((one) => `  ${one}`), ''] : [];
+  const scripts = Object.entries({ RELEASE, EXTEND })
+    .filter(([name]) => findings.some(({ fix }) => fix.includes(name)))
+    .flatMap(([name, lua]) => [`${name} is this Lua script:`, ...wrapped(`  ${lua}`, columns, '  '), '']);
   return [
-    ...bugsOf(findings).flatMap(block),
-    ...legend,
-    ...caveatSections(scan).flatMap(list),
-    ...coloured(scan),
-    ...findings
-      .slice(0, 1)
-      .map(({ shown }) => `To see in a diagram how each bug fails, run: ${printable(shown)}`),
+    ...bugsOf(findings).flatMap((bug) => block(bug, columns)),
+    ...scripts,
+    ...caveatSections(scan).flatMap((section) => list(section, columns)),
+    ...coloured(scan, columns),
+    ...findings.slice(0, 1).flatMap(({ shown }) => hint(printable(shown), columns)),
     '',
   ].join('\n');
 }
 
-export function terminalInventory(scan: Scan): string {
-  return [...inventorySections(scan).flatMap(list), ...coloured(scan), ''].join('\n');
+export function terminalInventory(scan: Scan, columns = columnsOf(process.stdout)): string {
+  const sections = inventorySections(scan).flatMap((section) => list(section, columns));
+  return [...sections, ...coloured(scan, columns), ''].join('\n');
 }
 
-function list({ title, rows }: Section): string[] {
-  return [paint('bold', `${title}:`), ...rows.map((row) => `  ${row}`), ''];
-}
-
-function block(bug: Bug): string[] {
-  const [{ why, key }] = bug;
+function hint(command: string, columns: number): string[] {
   return [
-    ...bug.flatMap(excerpt),
-    `  key: ${printable(key)}`,
-    `  why: ${why}`,
-    ...fixesOf(bug).map((fix) => `  fix: ${printable(fix)}`),
+    ...wrapped('To see in a diagram how each bug fails, run:', columns),
+    // The shells of Windows do not agree on a line continuation.
+    ...(process.platform === 'win32' ? [`  ${command}`] : wrappedCommand(command, columns)),
+  ];
+}
+
+function list({ title, rows }: Section, columns: number): string[] {
+  return [
+    ...painted('bold', wrapped(`${title}:`, columns)),
+    ...rows.flatMap((row) => wrapped(`  ${row}`, columns, '      ')),
     '',
   ];
 }
 
-/** The other findings of a bug show only their own line. */
-function excerpt({ file, line, fault, sure, title, code, context }: DetailedFinding, i: number): string[] {
-  const width = String(code.at(-1)?.line ?? line).length;
-  const place = `${printable(file)}:${line}`;
-  const tags = paint('dim', `(${fault}, ${sure}${context ? `, ${context}` : ''})`);
+function block(bug: Bug, columns: number): string[] {
+  const [{ why, key }] = bug;
+  const texts = [`key: ${key}`, `why: ${why}`, ...fixesOf(bug).map((fix) => `fix: ${fix}`)];
   return [
-    i === 0 ? `${paint('bold', place)}  ${paint('red', title)}  ${tags}` : `  also at ${place}  ${tags}`,
-    ...code
-      .filter(({ line: at }) => i === 0 || at === line)
-      .map(({ line: at, text }) => {
-        const row = `${at === line ? '>' : ' '} ${String(at).padStart(width)} | ${printable(text)}`;
-        return at === line ? row : paint('dim', row);
-      }),
+    ...bug.flatMap((finding, i) => [
+      ...heading(finding, i === 0, columns),
+      ...excerpt(finding, i === 0, columns),
+    ]),
+    ...texts.flatMap((text) => wrapped(`  ${printable(text)}`, columns, '       ')),
+    '',
   ];
 }
 
-function coloured(scan: Scan): string[] {
-  const [first = '', ...rest] = summary(scan);
+function heading(
+  { file, line, fault, sure, title, context }: DetailedFinding,
+  isFirst: boolean,
+  columns: number,
+): string[] {
+  const place = `${printable(file)}:${line}`;
+  const tags = `(${fault}, ${sure}${context ? `, ${context}` : ''})`;
+  if (!isFirst) return wrapped(`  also at ${place}  ${tags}`, columns, '    ');
+  if (fits(`${place}  ${title}  ${tags}`, columns))
+    return [`${paint('bold', place)}  ${paint('red', title)}  ${paint('dim', tags)}`];
   return [
-    paint(scan.findings.length > 0 ? 'red' : doubts(scan).length > 0 ? 'yellow' : 'green', first),
-    ...rest.map((one) => paint('dim', one)),
+    ...painted('bold', wrapped(place, columns)),
+    ...painted('red', wrapped(`  ${title}  ${tags}`, columns, '  ')),
+  ];
+}
+
+/** The other findings of a bug show only their own line. */
+function excerpt({ line, code }: DetailedFinding, isFirst: boolean, columns: number): string[] {
+  const width = String(code.at(-1)?.line ?? line).length;
+  const shown = code
+    .filter(({ line: at }) => isFirst || at === line)
+    .map(({ line: at, text }) => ({ at, text: printable(text).trimEnd() }));
+  const indent = Math.min(...shown.map(({ text }) => text.search(/\S/)).filter((at) => at >= 0));
+  return shown.map(({ at, text }) => {
+    const row = truncated(
+      `${at === line ? '>' : ' '} ${String(at).padStart(width)} | ${text.slice(indent)}`,
+      columns,
+    );
+    return at === line ? row : paint('dim', row);
+  });
+}
+
+function coloured(scan: Scan, columns: number): string[] {
+  const [first = '', ...rest] = summary(scan);
+  const colour = scan.findings.length > 0 ? 'red' : doubts(scan).length > 0 ? 'yellow' : 'green';
+  return [
+    ...painted(colour, wrapped(first, columns)),
+    ...painted(
+      'dim',
+      rest.flatMap((one) => wrapped(one, columns, '  ')),
+    ),
   ];
 }

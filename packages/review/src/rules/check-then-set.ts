@@ -1,6 +1,7 @@
 /** Rewrites acquires without NX (GET or EXISTS and then SET, or GETSET) as acquire events. */
 import type { Acquire, Event } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
+import { identity } from '../analysis/value.ts';
 import { BUSY, LOCK, LOCKOUT, RELEASE, RENEW, words } from '../vocabulary.ts';
 import { locationOf } from './location.ts';
 
@@ -49,6 +50,22 @@ const impliesFree = (event: Event): boolean =>
 const isRemoval = (event: Event): boolean =>
   event.what === 'delete' || (event.what === 'leave' && event.how === 'hdel');
 
+/** The value is written under another lock, or is what the code computed after it missed the key. */
+function fillsCache(write: Event, before: readonly Event[], check: Event): boolean {
+  if (write.what !== 'write' || write.value.is === 'random') return false;
+  const value = identity(write.value);
+  const since = before.slice(before.indexOf(check));
+  return (
+    before.some((one) => one.what === 'acquire' && one.got === 'yes') ||
+    since.some(
+      (one) => one.what === 'work' && value.includes(`${one.name}(`) && !IDENTIFIES.test(words(one.name)),
+    )
+  );
+}
+
+/** Calls whose result identifies a holder. */
+const IDENTIFIES = /\b(token|owner|holder|\w*id|\w*host\w*|name|thread|time\w*|now|date)\b/;
+
 function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire | undefined {
   if (event.what !== 'write' && event.what !== 'swap' && event.what !== 'enter') return undefined;
   const onKey = (one: Event): boolean => one.key === event.key;
@@ -67,6 +84,12 @@ function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire 
   if (LOCKOUT.test(`${keyWords} ${name}`)) return undefined;
   const isFlag = event.what !== 'enter' && (event.value.is === 'constant' || event.value.is === 'random');
   // A cache is filled in the same way, so the names or a release have to say that this is a lock.
+  if (
+    !LOCK.test(keyWords) &&
+    !(isFlag && BUSY.test(keyWords)) &&
+    fillsCache(event, events.slice(0, at), check)
+  )
+    return undefined;
   const isNamed =
     LOCK.test(keyWords) || ((LOCK.test(name) || /acquire/.test(name)) && !/cache/.test(keyWords));
   const hasLimit = after.some((one) => one.what === 'limit' && one.taken === undefined);

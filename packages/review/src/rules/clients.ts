@@ -15,6 +15,24 @@ const jsText = (value: string): string => (/^\d+$/.test(value) ? `'${value}'` : 
 const javaText = (value: string): string => `String.valueOf(${value})`;
 const upper = ({ option }: Ttl): string => option.toUpperCase();
 
+const beyondCache: Client['run'] = (script, ttl) =>
+  `the cache cannot do this, so keep the lock in a Redis client and send EVAL ${script} 1 key ${argv(script, ttl).replace(',', '')}`;
+
+/** Rewrites the snippets of a Java client. */
+export function inKotlin({ take, run }: Client): Client {
+  return {
+    take,
+    run: (script, ttl) =>
+      run(script, ttl)
+        .replace('new DefaultRedisScript<>', 'DefaultRedisScript')
+        .replace('Long.class', 'Long::class.java')
+        .replace('new String[] { key }', 'arrayOf(key)')
+        .replace('commands.eval', 'commands.eval<Long>')
+        .replaceAll('List.of', 'listOf')
+        .replace(javaText(ttl.ms), () => `(${ttl.ms}).toString()`),
+  };
+}
+
 export const CLIENTS = {
   ioredis: {
     take: (ttl) => `await redis.set(key, token, '${upper(ttl)}', ${ttl.amount}, 'NX')`,
@@ -45,6 +63,22 @@ export const CLIENTS = {
     take: (ttl) => `have the storage wrapper send SET key token NX ${upper(ttl)} ${ttl.amount}`,
     run: (script, ttl) =>
       `have the storage wrapper send EVAL ${script} 1 key ${argv(script, ttl).replace(',', '')}`,
+  },
+  /** A client whose methods are not known. */
+  other: {
+    take: (ttl) => `send SET key token NX ${upper(ttl)} ${ttl.amount}`,
+    run: (script, ttl) => `send EVAL ${script} 1 key ${argv(script, ttl).replace(',', '')}`,
+  },
+  django: { take: ({ seconds }) => `cache.add(key, token, timeout=${seconds})`, run: beyondCache },
+  rails: {
+    take: ({ seconds }) => `Rails.cache.write(key, token, unless_exist: true, expires_in: ${seconds})`,
+    run: beyondCache,
+  },
+  /** Any other framework's cache. */
+  cache: {
+    take: (ttl) =>
+      `use a Redis client instead of the cache, and send SET key token NX ${upper(ttl)} ${ttl.amount}`,
+    run: beyondCache,
   },
   redisPy: {
     take: ({ option, amount }) => `r.set(key, token, nx=True, ${option}=${amount})`,
@@ -81,12 +115,16 @@ export const CLIENTS = {
     take: (ttl) => `$client->set($key, $token, '${upper(ttl)}', ${ttl.amount}, 'NX')`,
     run: (script, ttl) => `$client->eval(${script}, 1, $key, ${argv(script, ttl, '$token')})`,
   },
-  laravel: {
+  laravelCache: {
     take: ({ seconds }) => `$lock = Cache::lock($name, ${seconds}); $lock->get()`,
     run: (script, ttl) =>
       script === 'RELEASE'
-        ? '$lock->release()'
-        : `Redis::eval(${script}, 1, $key, ${argv(script, ttl, '$token')})`,
+        ? `take it with $lock = Cache::lock($name, ${ttl.seconds}), and call $lock->release()`
+        : beyondCache(script, ttl),
+  },
+  laravelRedis: {
+    take: (ttl) => `Redis::set($key, $token, '${upper(ttl)}', ${ttl.amount}, 'NX')`,
+    run: (script, ttl) => `Redis::eval(${script}, 1, $key, ${argv(script, ttl, '$token')})`,
   },
   redisRb: {
     take: ({ option, amount }) => `redis.set(key, token, nx: true, ${option}: ${amount})`,

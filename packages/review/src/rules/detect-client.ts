@@ -3,7 +3,7 @@ import { proximity } from '../analysis/symbols.ts';
 import type { Source } from '../files/load.ts';
 import type { Language } from '../syntax/code.ts';
 import { REDIS } from '../vocabulary.ts';
-import { CLIENTS, type Client } from './clients.ts';
+import { CLIENTS, type Client, inKotlin } from './clients.ts';
 
 type Signs = readonly (readonly [Client, RegExp])[];
 
@@ -30,40 +30,67 @@ const JAVASCRIPT_CALLS: Signs = [
 const OLD_NODE_REDIS = /\.set\(.{0,200}(?<!condition:) ['"](NX|nx)['"]|\.setnx\(/;
 
 /** A call that a storage wrapper is unlikely to have. */
-const CLIENT_CALL = /\bclient\.|\.(setnx|p?setex|getset|p?expire|eval|evalsha)\(|['"]nx['"]/i;
+const CLIENT_CALL = /\bclient\.|[.>](setnx|p?setex|getset|p?expire|eval|evalsha)\(|['"]nx['"]|\bnx[=:]/i;
 
 const JVM: Signs = [
   [CLIENTS.spring, /opsForValue|boundValueOps/],
   [CLIENTS.jedis, /jedis/i],
   [CLIENTS.lettuce, /io\.lettuce/],
   [CLIENTS.spring, /RedisTemplate/],
+  [CLIENTS.other, /redisson|vertx|quarkus/i],
 ];
 const SIGNS: Partial<Record<Language, Signs>> = {
   java: JVM,
   kotlin: JVM,
   go: [
     [CLIENTS.redigo, /redigo/],
-    [CLIENTS.goRedis, /go-redis|\.SetNX\(/],
+    [CLIENTS.goRedis, /go-redis/],
+    [CLIENTS.other, /rueidis|valkey-go|go-zero|gogf|radix/],
+    [CLIENTS.goRedis, /\.SetNX\(/],
   ],
   php: [
-    [CLIENTS.laravel, /Illuminate|Facades|Cache::/],
+    [
+      CLIENTS.laravelRedis,
+      /Illuminate\\(Support\\Facades\\Redis|Redis)\b|\bRedis::(connection|set|del|eval)/,
+    ],
+    [CLIENTS.other, /\bYii::/],
     [CLIENTS.phpredis, /->set\([^;]{0,200}(\[|array\()[^;]{0,60}['"]nx['"]/i],
     [CLIENTS.predis, /\bpredis|->set\([^;]{0,200}['"]nx['"]/i],
     [CLIENTS.phpredis, /new \\?Redis\b/],
   ],
   python: [],
   ruby: [],
-  csharp: [],
+  csharp: [
+    [CLIENTS.stackExchange, /StackExchange|\bIDatabase|\.(StringSet|KeyDelete|KeyExpire|LockTake)/],
+    [CLIENTS.other, /CSRedis|FreeRedis|ServiceStack|NewLife/],
+  ],
 };
 const MOST_COMMON: Partial<Record<Language, Client>> = {
-  java: CLIENTS.spring,
-  kotlin: CLIENTS.spring,
-  go: CLIENTS.goRedis,
+  javascript: CLIENTS.ioredis,
+  typescript: CLIENTS.ioredis,
+  tsx: CLIENTS.ioredis,
   php: CLIENTS.phpredis,
   python: CLIENTS.redisPy,
   ruby: CLIENTS.redisRb,
-  csharp: CLIENTS.stackExchange,
 };
+
+const CACHE_CALL = /cache\w*(\(\)|\[.*?\])?\s*(\.|::|->)\w+\W|\bwp_cache_/i;
+/** A receiver that is called `cache` may still be a client. */
+const NATIVE_CALL =
+  /[.>](setnx|p?setex|getset|p?expire|eval\w*|opsFor\w+|String[GS]et\w*|Key[A-Z]\w+)\(|['"]nx['"]|\bnx[=:]/i;
+
+/** The cache of a framework, which lacks the methods of a Redis client. */
+function cacheOf({ language, text }: Source, line: string, project: readonly Source[]): Client | undefined {
+  if (!CACHE_CALL.test(line.replace(/(['"`]).*?\1/g, "''"))) return undefined;
+  if (language === 'python' && /django\.core\.cache/.test(text) && !NATIVE_CALL.test(line))
+    return CLIENTS.django;
+  if (/Rails\.cache\.(?!redis)/.test(line)) return CLIENTS.rails;
+  const isLaravel = (): boolean =>
+    !/^use (?!Illuminate)[\w\\]+\\Cache;/m.test(text) &&
+    project.some((one) => one.text.includes('Illuminate\\'));
+  if (language === 'php' && /\bCache::|\bcache\(\)/.test(line) && isLaravel()) return CLIENTS.laravelCache;
+  return NATIVE_CALL.test(text) || /redis\w*\W+(?!cache)\w+\(/i.test(line) ? undefined : CLIENTS.cache;
+}
 
 /** The JavaScript clients that a file imports. */
 export function importedClients({ text }: Source): Client[] {
@@ -76,9 +103,14 @@ export function importsModule({ unit }: Source, { path }: Source): boolean {
   );
 }
 
-/** By the file itself, else by the modules that it imports, else by the nearest file that names a client. */
-export function clientOf(source: Source, project: readonly Source[]): Client {
-  const client = namedClient(source, project);
+/**
+ * By the call on the line, else by the file, the modules that it imports, or the nearest file that names a
+ * client.
+ */
+export function clientOf(source: Source, line: number, project: readonly Source[]): Client {
+  const client =
+    cacheOf(source, source.text.split('\n')[line - 1] ?? '', project) ?? namedClient(source, project);
+  if (source.language === 'kotlin') return inKotlin(client);
   return client === CLIENTS.nodeRedis && OLD_NODE_REDIS.test(source.text) ? CLIENTS.ioredis : client;
 }
 
@@ -99,7 +131,6 @@ function namedClient(source: Source, project: readonly Source[]): Client {
   const [nearest] = project
     .filter((other) => signsOf(other) === signs && fits(find(signs, other)))
     .sort((a, b) => closeness(b) - closeness(a));
-  if (signs === JAVASCRIPT && !REDIS.test(source.text) && !CLIENT_CALL.test(source.text))
-    return CLIENTS.wrapper;
-  return (nearest && find(signs, nearest)) ?? MOST_COMMON[source.language] ?? CLIENTS.ioredis;
+  if (!REDIS.test(source.text) && !CLIENT_CALL.test(source.text)) return CLIENTS.wrapper;
+  return (nearest && find(signs, nearest)) ?? MOST_COMMON[source.language] ?? CLIENTS.other;
 }

@@ -58,13 +58,15 @@ export const EXPLAINED: Readonly<Record<Fault, Explanation>> = {
   'releases-others-lock': {
     title: 'The lock is released even if it was not acquired',
     why: 'A process that failed to acquire the lock deletes it, which admits a second holder.',
-    fix: () => 'release only after a successful acquire: on failure, return before the try block',
+    fix: () =>
+      'release only after a successful acquire: check the reply before the try, defer or using that releases',
     shown: { step: '11', scenario: 'release after a failed acquire' },
   },
   'fails-open': {
     title: 'The lock fails open on errors',
     why: 'While Redis is unreachable, every process proceeds as if it held the lock.',
-    fix: () => 'propagate the error, or retry until a deadline; proceed only if Redis granted the lock',
+    fix: () =>
+      'fail if Redis is unavailable, or retry until a deadline; proceed only if Redis granted the lock',
     shown: { step: '11', scenario: 'an error is treated as success' },
   },
   'client-clock': {

@@ -26,6 +26,8 @@ export interface Hold {
   readonly shallow: boolean;
   /** The calls between the acquire and the first release. */
   readonly criticalSection: ReadonlySet<string>;
+  /** The same calls as events. After a refusal, all calls. */
+  readonly calls: readonly Extract<Event, { what: 'work' }>[];
   /** An error is passed on to a callback. */
   readonly reportsError: boolean;
   readonly got: AcquireResult;
@@ -88,6 +90,9 @@ export function holdsOf({ events, ends, value, entry, truncated, shallow }: Path
       clocks: events.filter((event) => event.what === 'clock' && sameKey(event.key, acquire.key)),
       criticalSection:
         released < 0 ? seen.works : follow(rest.slice(0, released), acquire.key, watched).works,
+      calls: (released < 0 || acquire.got !== 'yes' ? rest : rest.slice(0, released)).filter(
+        (event) => event.what === 'work',
+      ),
       recurses: rest.some(({ what }) => what === 'again'),
       reportsError: rest.some((event) => event.what === 'work' && event.reportsError),
       waits: next !== undefined || rest.some(({ what }) => what === 'wait' || what === 'again'),

@@ -2,22 +2,21 @@
 
 import { dirname } from 'node:path';
 import type { Acquire, Event } from '../analysis/event.ts';
-import { callStack } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import { familyOf, proximity } from '../analysis/symbols.ts';
 import { groupBy } from '../multimap.ts';
 import { namesIn } from '../syntax/walk.ts';
 import { ACQUIRE, FORCED, LOCK, RELEASE, RENEW, words } from '../vocabulary.ts';
-import { type Access, follow, type Hold, hasLiteral, holdsOf, indicatesSuccess, sameKey } from './hold.ts';
+import { type Access, follow, type Hold, hasLiteral, holdsOf, sameKey } from './hold.ts';
 import { callersOf, locationId, locationOf } from './location.ts';
+import { type Bypasses, bypassesOf, skipsAcquire } from './offline.ts';
 
 export interface Lock {
   readonly acquire: Acquire;
   readonly holds: readonly Hold[];
   /** Its key in each calling context. */
   readonly keys: readonly string[];
-  /** The checks after which the acquiring function reports success because the client is disconnected. */
-  readonly grantsOffline: readonly Event[];
+  readonly bypasses: Bypasses;
   /** Accesses on paths that do not acquire it: `unlock()`, `extend()`. */
   readonly elsewhere: {
     readonly deletes: Access[];
@@ -30,25 +29,15 @@ export interface Lock {
 }
 
 export function locksOf(paths: readonly Path[]): Lock[] {
-  const offline = paths.filter(
-    ({ events, ends, value }) =>
-      ends === 'return' && indicatesSuccess(value) && events.every(({ key }) => key === ''),
-  );
+  const offline = paths.filter(skipsAcquire);
   const locks = groupBy(paths.flatMap(holdsOf), ({ acquire }) => locationId(acquire)).flatMap(
     (holds): Lock[] => {
       const won = holds.filter(({ got }) => got === 'yes').map(({ acquire }) => acquire);
       const acquire = won.find(({ key }) => hasLiteral(key)) ?? won[0];
       const elsewhere = { deletes: [], expires: [], clocks: [], releases: [], looked: false };
-      const grantsOffline = offline
-        .filter(({ entry }) => acquire && entry === locationOf(acquire).scope.fn)
-        .flatMap(({ events }) =>
-          events
-            .filter(({ what }) => what === 'offline')
-            .map((event) => ({ ...event, ...callStack(event)[0] })),
-        );
-      return acquire
-        ? [{ acquire, grantsOffline, holds, keys: [...new Set(won.map(({ key }) => key))], elsewhere }]
-        : [];
+      if (acquire === undefined) return [];
+      const keys = [...new Set(won.map(({ key }) => key))];
+      return [{ acquire, bypasses: bypassesOf(acquire, holds, offline), holds, keys, elsewhere }];
     },
   );
   const owners = new Map<string, readonly Lock[]>();

@@ -26,7 +26,7 @@ export function checkLock(lock: Lock): {
   readonly violations: Violation[];
   readonly latent: Violation[];
 } {
-  const { acquire, holds, elsewhere } = lock;
+  const { acquire, holds, elsewhere, bypasses } = lock;
   const won = holds.filter(({ got }) => got === 'yes');
   // The comparison on a refused path is the one that takes the lock over.
   const [clock] = [...holds.filter(({ got }) => got === 'no'), ...won, elsewhere].flatMap(
@@ -45,13 +45,9 @@ export function checkLock(lock: Lock): {
     ...holds.flatMap((hold) => hold.neverTrue).map((event) => violation('ttl-check-never-true', event)),
   );
   const own = holds.filter(({ entry }) => entry === locationOf(acquire).scope.fn);
-  const offline = returnsSuccess(own)
-    ? lock.grantsOffline.map((event) => ({
-        ...violation('fails-open', event),
-        key: acquire.key,
-        inferred: true,
-      }))
-    : [];
+  const offline = [...(returnsSuccess(own) ? bypasses.grants : []), ...bypasses.works].map(
+    (event): Violation => ({ ...violation('fails-open', event), key: acquire.key, inferred: true }),
+  );
   const contexts = groupBy(holds, ({ entry }) => entry);
   violations.push(
     ...contexts.flatMap((context) => deletesWhenRefused(context, won)),
@@ -155,8 +151,11 @@ function deletesWhenRefused(holds: readonly Hold[], won: readonly Hold[]): Viola
   const releases = new Set(won.flatMap((hold) => hold.deletes.map(({ event }) => locationId(event))));
   const refused = holds.filter(({ got }) => got === 'no');
   // If the analysis lost track of the reply, a refused path takes both branches, and one of them does not
-  // delete.
-  const always = refused.every((hold) => !hold.truncated && (hold.deletes.length > 0 || hold.waits));
+  // delete. A path on which a call fails, such as the delete itself, says nothing about that.
+  const always = refused.every(
+    (hold) =>
+      !hold.truncated && (hold.deletes.length > 0 || hold.waits || hold.failed || hold.result === '{error}'),
+  );
   return refused.flatMap((hold) =>
     hold.deletes
       .filter(

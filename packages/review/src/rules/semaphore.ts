@@ -4,7 +4,7 @@ import type { Event } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import { pattern } from '../analysis/value.ts';
 import { groupBy } from '../multimap.ts';
-import { ACQUIRE, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.ts';
+import { ACQUIRE, MONEY, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.ts';
 import { hasLiteral, sameKey } from './hold.ts';
 import type { Verdict } from './judge.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
@@ -69,6 +69,8 @@ export function semaphoresOf(paths: readonly Path[]): Verdict[] {
           locationOf(other).file === at.file &&
           !hasLiteral(other.key),
     );
+    if (!named && !/acquire/i.test(at.function) && MONEY.test(words(at.function, ...keys.map(pattern))))
+      return [];
     // Stock is decremented and put back, and a queue is popped and pushed to.
     const needsName = change.what === 'leave' || change.how === 'permits';
     if (
@@ -104,7 +106,10 @@ export function semaphoresOf(paths: readonly Path[]): Verdict[] {
         kind: 'semaphore',
         status: 'judged',
         sure: named && (returned || paired) ? 'certain' : 'likely',
-        timeout: expiry.length > 0 ? 'yes' : 'no',
+        timeout:
+          expiry.length > 0 || context.some((event) => event.what === 'expire' && onKey(event))
+            ? 'yes'
+            : 'no',
         violations,
         covers: [...parts, ...changes.filter(onKey)].flatMap(framesOf),
       },
@@ -130,6 +135,10 @@ function usesOf(paths: readonly Path[]): Use[] {
       .map(([change, ...later]): Use => {
         const undo = later.findLast(({ what, failed }) => what !== change.what && !failed);
         const between = undo ? events.slice(events.indexOf(change), events.indexOf(undo)) : [];
+        const worked = between.findIndex(({ what }) => what === 'work');
+        // A limit that is checked only after the work guards the second change, as with a withdrawal.
+        const checked = events.findIndex(({ what, key }) => what === 'limit' && key === change.key);
+        const admits = checked < events.indexOf(change) + worked;
         return {
           change,
           context,
@@ -139,7 +148,7 @@ function usesOf(paths: readonly Path[]): Use[] {
               SEMAPHORE.test(words(locationOf(change).function)) &&
               context.some(({ what, key }) => what === 'clock' && key === change.key)) ||
             (change.how === 'permits' && locks.size === 0),
-          returned: undo !== undefined && isPair(change, undo) && between.some(({ what }) => what === 'work'),
+          returned: undo !== undefined && isPair(change, undo) && worked >= 0 && admits,
         };
       }),
   );

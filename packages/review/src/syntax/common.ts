@@ -1,5 +1,5 @@
 /** Rules that several languages share, since their parsers name things alike. */
-import type { Argument, Catch, Code } from './code.ts';
+import type { Argument, Catch, Code, Resource } from './code.ts';
 import type { Reader, Rule, Rules } from './reader.ts';
 import { child, field, fields, named, type Tree } from './tree.ts';
 
@@ -214,6 +214,24 @@ export function tryCode(
   otherwise?: Code,
 ): Code {
   return { is: 'try', body, catches, ...(last && { finally: last }), ...(otherwise && { otherwise }), line };
+}
+
+/** A block in which a declaration such as `using x = …` holds a resource until the block ends. */
+export function blockWithResources(resourcesOf: (statement: Tree, reader: Reader) => Resource[]): Rule {
+  const read = (statements: readonly Tree[], reader: Reader, line: number): Code => {
+    const items: Code[] = [];
+    for (const [i, statement] of statements.entries()) {
+      const resources = resourcesOf(statement, reader);
+      if (resources.length > 0) {
+        const body = read(statements.slice(i + 1), reader, line);
+        items.push({ is: 'using', resources, body, line: statement.line });
+        break;
+      }
+      items.push(reader.code(statement));
+    }
+    return { is: 'block', items, line };
+  };
+  return (tree, reader) => read(named(tree), reader, tree.line);
 }
 
 export function call(of: Code | undefined, name: string, args: readonly Argument[], line: number): Code {

@@ -1,7 +1,7 @@
 /** Parses source text into `Code` with tree-sitter's WebAssembly parsers. */
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { Language as Grammar, Parser } from 'web-tree-sitter';
+import { Language as Grammar, type Node, Parser } from 'web-tree-sitter';
 import type { Code, Language, Unit } from './code.ts';
 import { CSHARP } from './languages/csharp.ts';
 import { GO } from './languages/go.ts';
@@ -45,13 +45,13 @@ export async function prepare(language: Language): Promise<void> {
 
 export interface Parsed {
   readonly unit: Unit;
-  /** Whether the file has syntax errors. */
-  readonly broken: boolean;
+  /** For each syntax error, the source of the function or statement around it. */
+  readonly unparsed: readonly string[];
 }
 
 export function parse(path: string, language: Language, source: string): Parsed {
   const parser = parsers.get(language);
-  const tree = parser?.parse(source);
+  const tree = parser?.parse(language === 'typescript' || language === 'tsx' ? withoutUsing(source) : source);
   if (!tree) throw new Error(`no parser for ${language}`);
   const reader = new Reader(path, language, source, RULES[language]);
   reader.unit.top = reader.code(plainTree(tree));
@@ -60,9 +60,42 @@ export function parse(path: string, language: Language, source: string): Parsed 
   if (language === 'go')
     for (const [, file = '', name = ''] of source.matchAll(/\/\/go:embed\s+(\S+\.lua)\s+(?:var\s+)?(\w+)/g))
       reader.unit.constants.set(name, { is: 'constant', value: file, line: 1 });
-  const broken = tree.rootNode.hasError;
+  const unparsed = errorsIn(tree.rootNode).map((error) => surroundingsOf(error, source));
   tree.delete();
-  return { unit: reader.unit, broken };
+  return { unit: reader.unit, unparsed };
+}
+
+/**
+ * TypeScript's grammar knows only the simplest `using`, so it is given a `const` of the same length. The
+ * reader still sees the original text.
+ */
+function withoutUsing(source: string): string {
+  return source.replace(/(?<=^|[\s;{])(await +)?using(?= +[\w$]+ *[=:])/g, (keyword) =>
+    'const'.padEnd(keyword.length),
+  );
+}
+
+function errorsIn(node: Node): Node[] {
+  // TypeScript's grammar lacks typed template tags, but reads them correctly after assuming a `!`.
+  if (node.isMissing) return node.type === '!' ? [] : [node];
+  if (node.isError) return [node];
+  return node.hasError ? node.children.flatMap(errorsIn) : [];
+}
+
+const FUNCTION =
+  /^(arrow_function|(singleton_)?method|func_literal)$|(function|method|constructor)_(de|expr)/;
+const STATEMENT = /_(statement|declaration|definition)$/;
+
+/** An error can distort the control flow of its whole function. */
+function surroundingsOf(error: Node, source: string): string {
+  const ancestors: Node[] = [];
+  for (let node = error.parent; node !== null; node = node.parent) ancestors.push(node);
+  const { startIndex, endIndex } =
+    ancestors.find(({ type }) => FUNCTION.test(type)) ??
+    ancestors.find(({ type }) => STATEMENT.test(type) && !/class|namespace/.test(type)) ??
+    error;
+  const end = source.indexOf('\n', endIndex);
+  return source.slice(source.lastIndexOf('\n', startIndex) + 1, end < 0 ? undefined : end);
 }
 
 /** Top-level assignments. */

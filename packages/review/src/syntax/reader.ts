@@ -24,6 +24,8 @@ export class Reader {
   #owner: Class | undefined;
   /** The receiver's name, in languages where a method chooses it. */
   selfName: string | undefined;
+  /** The names of the current function's results (Go). */
+  results: readonly string[] = [];
 
   constructor(path: string, language: Language, source: string, rules: Rules) {
     this.#source = source;

@@ -1,5 +1,6 @@
-import type { Argument, Catch, Code, Parameter } from '../code.ts';
+import type { Argument, Catch, Code, Parameter, Resource } from '../code.ts';
 import {
+  blockWithResources,
   call,
   callOf,
   choice,
@@ -130,33 +131,18 @@ const lambda: Rule = (tree, reader) =>
     body: field(tree, 'body'),
   });
 
-/** `using var x = y;` lasts until the end of the block: its release comes last. */
-const blockRule: Rule = (tree, reader) => {
-  const parts = named(tree);
-  const at = parts.findIndex(
-    (one) => one.type === 'local_declaration_statement' && one.children.some(({ type }) => type === 'using'),
-  );
-  if (at < 0) return reader.block(parts, tree.line);
-  const rest = { ...tree, children: parts.slice(at + 1) };
-  const resource = parts[at] as Tree;
-  const items = [
-    ...parts.slice(0, at).map((one) => reader.code(one)),
-    using(resource, blockRule(rest, reader), reader),
-  ];
-  return { is: 'block', items, line: tree.line };
-};
+const blockRule = blockWithResources((statement, reader) =>
+  statement.type === 'local_declaration_statement' && child(statement, 'using')
+    ? [resourceOf(statement, reader)]
+    : [],
+);
 
-function using(tree: Tree, body: Code, reader: Reader): Code {
+function resourceOf(tree: Tree, reader: Reader): Resource {
   const declared = child(tree, 'variable_declaration');
   const one = declared && child(declared, 'variable_declarator');
   const value = one ? initialiserOf(one) : named(tree)[0];
   const name = one && field(one, 'name');
-  return {
-    is: 'using',
-    resources: [{ value: reader.code(value), ...(name && { name: reader.code(name) }) }],
-    body,
-    line: tree.line,
-  };
+  return { value: reader.code(value), ...(name && { name: reader.code(name) }) };
 }
 
 export const CSHARP: Rules = {
@@ -266,7 +252,12 @@ export const CSHARP: Rules = {
       tree.line,
     ),
   lock_statement: (tree, reader) => reader.code(named(tree).at(-1)),
-  using_statement: (tree, reader) => using(tree, reader.code(field(tree, 'body')), reader),
+  using_statement: (tree, reader) => ({
+    is: 'using',
+    resources: [resourceOf(tree, reader)],
+    body: reader.code(field(tree, 'body')),
+    line: tree.line,
+  }),
   throw_expression: throwRule,
   try_statement: (tree, reader) => {
     const last = child(tree, 'finally_clause');

@@ -27,6 +27,46 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
   });
 }
 
+/** A node of our own, which keeps a function's body together with its results. */
+function bodyOf(tree: Tree): Tree | undefined {
+  return field(tree, 'body') && { ...tree, type: 'function_body' };
+}
+
+const ZERO_VALUES: Readonly<Record<string, boolean | string>> = { bool: false, string: '' };
+
+/** Named results are variables that start at their zero value. */
+const functionBody: Rule = (tree, reader) => {
+  const { line } = tree;
+  const result = field(tree, 'result');
+  const results = result?.type === 'parameter_list' ? parameters(result, reader) : [];
+  const outer = reader.results;
+  reader.results = results.map(({ name }) => name);
+  const body = reader.code(field(tree, 'body'));
+  reader.results = outer;
+  const declarations = results.map(
+    ({ name, type = '' }): Code => ({
+      is: 'assign',
+      declares: true,
+      target: { is: 'name', name, line },
+      value: { is: 'constant', value: ZERO_VALUES[type] ?? (/^u?int/.test(type) ? 0 : null), line },
+      line,
+    }),
+  );
+  return results.length === 0 ? body : { is: 'block', items: [...declarations, body], line };
+};
+
+/** A bare `return` returns the named results. Any other sets them, which deferred functions can see. */
+const returnRule: Rule = (tree, reader) => {
+  const { line } = tree;
+  const given = named(tree)[0];
+  const value = given && several(given, reader);
+  const items = reader.results.map((name): Code => ({ is: 'name', name, line }));
+  const target: Code | undefined = items.length > 1 ? { is: 'list', items, line } : items[0];
+  const returned: Code | undefined =
+    target && value ? { is: 'assign', target, value, line } : (value ?? target);
+  return { is: 'return', ...(returned && { value: returned }), line };
+};
+
 const method: Rule = (tree, reader) => {
   const receiver = named(field(tree, 'receiver') ?? tree)[0];
   const type = reader
@@ -38,7 +78,7 @@ const method: Rule = (tree, reader) => {
     name: reader.text(field(tree, 'name')),
     line: tree.line,
     parameters: parameters(field(tree, 'parameters'), reader),
-    body: field(tree, 'body'),
+    body: bodyOf(tree),
     owner: reader.classNamed(type, tree.line),
   });
   reader.selfName = undefined;
@@ -179,14 +219,14 @@ export const GO: Rules = {
       name: '',
       line: tree.line,
       parameters: parameters(field(tree, 'parameters'), reader),
-      body: field(tree, 'body'),
+      body: bodyOf(tree),
     }),
   function_declaration: (tree, reader) =>
     reader.declare({
       name: reader.text(field(tree, 'name')),
       line: tree.line,
       parameters: parameters(field(tree, 'parameters'), reader),
-      body: field(tree, 'body'),
+      body: bodyOf(tree),
     }),
   method_declaration: method,
   type_spec: typeSpec,
@@ -200,10 +240,8 @@ export const GO: Rules = {
   expression_switch_statement: cases,
   type_switch_statement: cases,
   select_statement: cases,
-  return_statement: (tree, reader) => {
-    const value = named(tree)[0];
-    return { is: 'return', ...(value && { value: several(value, reader) }), line: tree.line };
-  },
+  function_body: functionBody,
+  return_statement: returnRule,
   defer_statement: (tree, reader) => ({ is: 'defer', call: reader.code(named(tree)[0]), line: tree.line }),
   go_statement: (tree, reader) => ({ is: 'spawn', call: reader.code(named(tree)[0]), line: tree.line }),
   inc_statement: count,

@@ -5,6 +5,7 @@ import type { Code, Parameter } from '../code.ts';
 import {
   args,
   assign,
+  blockWithResources,
   call,
   callOf,
   choice,
@@ -184,6 +185,14 @@ const switchRule: Rule = (tree, reader) => {
   };
 };
 
+const blockRule = blockWithResources((statement, reader) =>
+  /^(await\s+)?using\s/.test(reader.text(statement))
+    ? named(statement)
+        .filter(({ type }) => type === 'variable_declarator')
+        .map((one) => ({ name: reader.code(field(one, 'name')), value: reader.code(field(one, 'value')) }))
+    : [],
+);
+
 export const JAVASCRIPT: Rules = {
   ...SHARED,
   string: plainString,
@@ -259,7 +268,8 @@ export const JAVASCRIPT: Rules = {
   assignment_expression: assignment,
   generator_function_declaration: declaration,
   method_definition: declaration,
-  statement_block: SHARED.block as Rule,
+  program: blockRule,
+  statement_block: blockRule,
   class_declaration: classRule,
   abstract_class_declaration: classRule,
   class: classRule,

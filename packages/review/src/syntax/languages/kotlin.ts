@@ -129,6 +129,21 @@ const string: Rule = (tree, reader) => {
   return template({ ...tree, children: parts }, reader, /string_content/);
 };
 
+/** The grammar reads `!a.b()` as `(!a).b()`. This moves the negation to the outside of the chain. */
+function negatable(rule: Rule): Rule {
+  return (tree, reader) => {
+    const chain = withoutNegation(tree);
+    return chain ? { is: 'not', value: reader.code(chain), line: tree.line } : rule(tree, reader);
+  };
+}
+
+function withoutNegation(tree: Tree): Tree | undefined {
+  const [first, ...rest] = tree.children;
+  if (tree.type === 'unary_expression') return first?.type === '!' ? rest[0] : undefined;
+  const head = first && /^(call|navigation)_expression$/.test(tree.type) ? withoutNegation(first) : undefined;
+  return head && { ...tree, children: [head, ...rest] };
+}
+
 export const KOTLIN: Rules = {
   ...SHARED,
   identifier: (tree, reader) => {
@@ -148,11 +163,11 @@ export const KOTLIN: Rules = {
   long_literal: number,
   unary_expression: (tree, reader) =>
     /^(\+\+|--)|(\+\+|--)$/.test(reader.text(tree)) ? count(tree, reader) : unary(tree, reader),
-  navigation_expression: (tree, reader) => {
+  navigation_expression: negatable((tree, reader) => {
     const [of, name] = [named(tree)[0], named(tree).at(-1)];
     return { is: 'member', of: reader.code(of), name: reader.text(name), line: name?.line ?? tree.line };
-  },
-  call_expression: callRule,
+  }),
+  call_expression: negatable(callRule),
   index_expression: (tree, reader) => {
     const [of, index] = named(tree);
     return { is: 'index', of: reader.code(of), index: reader.code(index), line: tree.line };
