@@ -34,7 +34,7 @@ const VENDORED =
 const APPLICATION =
   /(^|\/)(src\/main|(api|app|controller|domain|feature|handler|integration|internal|model|module|page|route|service)s?)\/(?!(.*\/)?(assets|public|static)\/)/i;
 
-/** The vendored folder that contains a file. Both are relative to the reviewed folder, with forward slashes. */
+/** The vendored folder around a file. Both are relative to the reviewed folder, with forward slashes. */
 export function vendoredFolderOf(path: string): string | undefined {
   const match = VENDORED.exec(path);
   if (match === null) return undefined;
