@@ -4,7 +4,7 @@ import { Socket } from 'node:net';
 import { isGeneratorObject } from 'node:util/types';
 import { isObservable, Observable } from 'rxjs';
 import { onAbort } from '../../util/abort.ts';
-import { closeAndThrow, type OpenLease } from './open-lease.ts';
+import { closeAndThrow, type OpenLease } from '../streams/open-lease.ts';
 import { holdStream } from './streams.ts';
 
 type Acquire = () => Promise<OpenLease>;

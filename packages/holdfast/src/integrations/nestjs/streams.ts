@@ -6,7 +6,7 @@ import { finished, Readable } from 'node:stream';
 import { isGeneratorObject } from 'node:util/types';
 import { StreamableFile } from '@nestjs/common';
 import { onAbort } from '../../util/abort.ts';
-import type { OpenLease } from './open-lease.ts';
+import type { OpenLease } from '../streams/open-lease.ts';
 
 const MAX_UNREAD_MS = 60_000;
 

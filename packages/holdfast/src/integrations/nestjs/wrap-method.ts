@@ -5,10 +5,10 @@ import { EMPTY, isObservable, Observable, of } from 'rxjs';
 import { AcquireTimeoutError, argumentError, ClosedError } from '../../errors.ts';
 import { Holdfast } from '../../holdfast.ts';
 import { internalsOf } from '../../holdfast-locks.ts';
+import { closeAndThrow, openLease, type Use } from '../streams/open-lease.ts';
 import { addStartupCheck, applications, HOLDFAST, holdfastOf } from './applications.ts';
 import { holdLazyResult } from './lazy-results.ts';
 import { type NameOf, nameFrom } from './names.ts';
-import { closeAndThrow, openLease, type Use } from './open-lease.ts';
 import { asServiceUnavailable } from './shutdown.ts';
 
 type Method = (this: object, ...args: unknown[]) => unknown;

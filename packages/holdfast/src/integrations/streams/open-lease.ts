@@ -4,7 +4,7 @@
  */
 
 import type { Lease } from '../../lease/lease.ts';
-import { type LeaseScope, withScope } from './current-lease.ts';
+import { type LeaseScope, withScope } from '../nestjs/current-lease.ts';
 
 export type Use = (work: (lease: Lease) => Promise<void>) => Promise<unknown>;
 
