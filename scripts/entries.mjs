@@ -5,6 +5,7 @@
 export const ENTRIES = {
   '.': 'index',
   './lock': 'lock-entry',
+  './http': 'integrations/http/index',
   './nestjs': 'integrations/nestjs/index',
   './node-cron': 'integrations/node-cron/index',
   './opentelemetry': 'integrations/opentelemetry/index',

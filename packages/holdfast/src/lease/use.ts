@@ -2,6 +2,7 @@
 import { argumentError, type LeaseLostError } from '../errors.ts';
 import type { HeldLease } from '../options/types.ts';
 import { runAsHolder, sessionOf } from './held-by-caller.ts';
+import { warnIfStream } from './returned-stream.ts';
 
 /** A lease, or the leases of `holdfast.all()`. */
 interface Usable extends HeldLease, AsyncDisposable {
@@ -35,6 +36,7 @@ export async function runUnder<L extends Usable, T>(
     // After the release, `lost` is certain: it checks the validity, and the server's reply shows whether the
     // lease was still there.
     if (lease.lost !== undefined) throw lease.lost;
+    warnIfStream(lease, result);
     return result;
   } finally {
     running.end();

@@ -2,12 +2,7 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import { argumentError } from '../../errors.ts';
 import type { Lease } from '../../lease/lease.ts';
-
-export interface LeaseScope {
-  readonly lease: Lease;
-  /** Runs `fn` as the lease's holder. Lazy work would otherwise run in its consumer's async context. */
-  run<T>(fn: () => T): T;
-}
+import type { LeaseScope } from '../streams/open-lease.ts';
 
 const storage = new AsyncLocalStorage<Lease>();
 let openScopes = 0;
@@ -31,7 +26,7 @@ export function currentLease<L extends Lease = Lease>(): L {
 export async function withScope<T>(
   lease: Lease,
   asyncContext: boolean,
-  work: (scope: LeaseScope) => Promise<T>,
+  work: (scope: LeaseScope<Lease>) => Promise<T>,
 ): Promise<T> {
   const capture = () => new AsyncResource('HoldfastLease');
   const context = asyncContext ? storage.run(lease, capture) : capture();

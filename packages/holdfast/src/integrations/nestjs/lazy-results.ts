@@ -1,13 +1,15 @@
 /** Keeps the lease for results whose work continues after the method has returned. */
 import { AsyncResource } from 'node:async_hooks';
 import { Socket } from 'node:net';
-import { isGeneratorObject } from 'node:util/types';
 import { isObservable, Observable } from 'rxjs';
+import type { Lease } from '../../lease/lease.ts';
 import { onAbort } from '../../util/abort.ts';
+import { streamKindOf } from '../../util/stream-kind.ts';
+import { holdIterator } from '../streams/iterators.ts';
 import { closeAndThrow, type OpenLease } from '../streams/open-lease.ts';
 import { holdStream } from './streams.ts';
 
-type Acquire = () => Promise<OpenLease>;
+type Acquire = () => Promise<OpenLease<Lease>>;
 
 /**
  * How long the method's own lease is reserved for the first consumer. A result that is dropped must not block
@@ -19,7 +21,11 @@ const RESERVED_MS = 1_000;
  * Returns what the caller gets instead of `result`, and takes over `held`. Returns `undefined` if the result
  * is not lazy.
  */
-export function holdLazyResult(result: unknown, held: OpenLease, reacquire: Acquire): object | undefined {
+export function holdLazyResult(
+  result: unknown,
+  held: OpenLease<Lease>,
+  reacquire: Acquire,
+): object | undefined {
   if (typeof result !== 'object' || result === null) return undefined;
   if (isObservable(result)) return holdObservable(result, reserve(held, reacquire));
   // A connection is iterable too, but it is a resource rather than pending work.
@@ -33,7 +39,7 @@ export function holdLazyResult(result: unknown, held: OpenLease, reacquire: Acqu
  * The first consumer continues under the method's lease. Late and repeated consumers, such as `retry()`,
  * acquire their own.
  */
-function reserve(held: OpenLease, reacquire: Acquire): Acquire {
+function reserve(held: OpenLease<Lease>, reacquire: Acquire): Acquire {
   let reserved = true;
   const timer = setTimeout(() => {
     reserved = false;
@@ -79,7 +85,7 @@ function failNow(held: OpenLease, error: unknown): never {
 }
 
 function holdIterable(source: AsyncIterable<unknown>, acquire: Acquire): object {
-  if (isGeneratorObject(source)) return iterate(source, acquire);
+  if (streamKindOf(source) === 'async generator') return iterate(source, acquire);
   // Database cursors and the like keep their other methods.
   return new Proxy(source, {
     get(target, key) {
@@ -95,28 +101,9 @@ async function* iterate(
   acquire: Acquire,
 ): AsyncGenerator<unknown, unknown, unknown> {
   const held = await acquire();
-  const { signal } = held.lease;
-  const iterator = (async function* () {
-    return yield* source;
-  })();
-  const scoped: AsyncIterableIterator<unknown> = {
-    [Symbol.asyncIterator]: () => scoped,
-    async next(value) {
-      if (!signal.aborted) return await held.run(() => iterator.next(value));
-      await held.run(() => iterator.return(undefined));
-      throw signal.reason;
-    },
-    return: (value) => held.run(() => iterator.return(value)),
-    throw: (error) => held.run(() => iterator.throw(error)),
-  };
-  // The consumer may never ask for another value.
-  const stopListening = onAbort(signal, () => void held.close());
   try {
-    const result = yield* scoped;
-    await held.close();
-    return result;
-  } finally {
-    stopListening();
-    await held.close().catch(() => {});
+    return yield* holdIterator(source, held);
+  } catch (error) {
+    return held.lease.signal.aborted ? failNow(held, error) : await closeAndThrow(held, error);
   }
 }

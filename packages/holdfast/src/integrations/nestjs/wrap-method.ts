@@ -5,13 +5,16 @@ import { EMPTY, isObservable, Observable, of } from 'rxjs';
 import { AcquireTimeoutError, argumentError, ClosedError } from '../../errors.ts';
 import { Holdfast } from '../../holdfast.ts';
 import { internalsOf } from '../../holdfast-locks.ts';
-import { closeAndThrow, openLease, type Use } from '../streams/open-lease.ts';
+import type { Lease } from '../../lease/lease.ts';
+import { closeAndThrow, openLease } from '../streams/open-lease.ts';
 import { addStartupCheck, applications, HOLDFAST, holdfastOf } from './applications.ts';
+import { withScope } from './current-lease.ts';
 import { holdLazyResult } from './lazy-results.ts';
 import { type NameOf, nameFrom } from './names.ts';
 import { asServiceUnavailable } from './shutdown.ts';
 
 type Method = (this: object, ...args: unknown[]) => unknown;
+type Use = (work: (lease: Lease) => Promise<void>) => Promise<unknown>;
 
 /** A decorated method in one application. */
 export interface Site {
@@ -82,7 +85,7 @@ async function invoke(site: Site, policy: Policy, name: string, body: () => unkn
   const use = policy.prepare(site, name);
   const acquire = async () => {
     if (shutdown?.started) await shutdown.admit(name, asyncContext);
-    return await openLease(use, asyncContext);
+    return await openLease<Lease>((work) => use((lease) => withScope(lease, asyncContext, work)));
   };
   const held = await acquire().catch((error: unknown) => {
     const shuttingDown = error instanceof ClosedError && shutdown?.started;

@@ -1,14 +1,20 @@
 /**
- * Turns the callback of `use` into a handle, so that a lease can outlive the method call and still count as
- * running work.
+ * Turns the callback of `use` into a handle, so that a lease can outlive the call that acquired it and still
+ * count as running work.
  */
 
-import type { Lease } from '../../lease/lease.ts';
-import { type LeaseScope, withScope } from '../nestjs/current-lease.ts';
+/** A lease, or the leases of `holdfast.all()`. */
+export interface Losable {
+  readonly signal: AbortSignal;
+}
 
-export type Use = (work: (lease: Lease) => Promise<void>) => Promise<unknown>;
+export interface LeaseScope<L extends Losable = Losable> {
+  readonly lease: L;
+  /** Runs `fn` as the lease's holder. Lazy work would otherwise run in its consumer's async context. */
+  run<T>(fn: () => T): T;
+}
 
-export interface OpenLease extends LeaseScope {
+export interface OpenLease<L extends Losable = Losable> extends LeaseScope<L> {
   /**
    * Releases the lease. Idempotent. Rejects with `LeaseLostError` if it was lost; the promise is safe to
    * ignore.
@@ -16,9 +22,11 @@ export interface OpenLease extends LeaseScope {
   close(): Promise<unknown>;
 }
 
-export function openLease(use: Use, asyncContext: boolean): Promise<OpenLease> {
+export function openLease<L extends Losable>(
+  use: (work: (scope: LeaseScope<L>) => Promise<void>) => Promise<unknown>,
+): Promise<OpenLease<L>> {
   return new Promise((resolve, reject) => {
-    const holdUntilClosed = (scope: LeaseScope) =>
+    const holdUntilClosed = (scope: LeaseScope<L>) =>
       new Promise<void>((finish) => {
         const close = () => {
           finish();
@@ -26,7 +34,7 @@ export function openLease(use: Use, asyncContext: boolean): Promise<OpenLease> {
         };
         resolve({ ...scope, close });
       });
-    const released = use((lease) => withScope(lease, asyncContext, holdUntilClosed));
+    const released = use(holdUntilClosed);
     released.catch(reject);
   });
 }

@@ -1,0 +1,3 @@
+/** `holdfast/http`: holds a lock or a permit for as long as a request or a stream lasts. */
+export { useForRequest } from './use-for-request.ts';
+export { useForStream } from './use-for-stream.ts';

@@ -1,0 +1,75 @@
+/** A lease that lasts as long as a request of a Node server. */
+import type { ServerResponse } from 'node:http';
+import type { Http2ServerResponse } from 'node:http2';
+import { argumentError } from '../../errors.ts';
+import { shown } from '../../options/values.ts';
+import { firstOf, onAbort } from '../../util/abort.ts';
+import { cutOff, onResponseEnd } from './response-end.ts';
+import { checkCall, signalOf, type Usable, withSignal } from './usable.ts';
+
+/**
+ * Like `lock.use(fn, options)`, but holds the lock until `fn` has settled and `response` has ended. Resolves
+ * with `true` if `fn` ran, and with `false` if the client left first, or had already been answered. If the
+ * lease is lost, the connection is closed. Round trips are those of `use`.
+ *
+ * Rejects as `use` does: with an `AcquireTimeoutError` or a `QueueFullError` if the lock is busy, with a
+ * `ConnectionError` in an outage, and with `fn`'s error. Then the lock is released without waiting for the
+ * response, which is yours to send.
+ *
+ * It settles after the response, so do not await it before your framework sends that; see docs/http.md.
+ * @example
+ * import { createServer } from 'node:http';
+ * import { useForRequest } from 'holdfast/http';
+ *
+ * const exports = holdfast.semaphore('exports', { limit: 2, maxHoldMs: 60_000 });
+ * createServer((_, response) => {
+ *   useForRequest(exports, response, async ({ signal }) => response.end(await work(signal))).catch(() =>
+ *     response.headersSent ? response.destroy() : response.writeHead(503).end(),
+ *   );
+ * });
+ */
+export async function useForRequest<Lease extends { readonly signal: AbortSignal }, Options>(
+  lock: Usable<Lease, Options>,
+  response: ServerResponse | Http2ServerResponse,
+  fn: (lease: Lease) => unknown,
+  options?: NoInfer<Options>,
+): Promise<boolean> {
+  checkCall('useForRequest(lock, response, fn)', lock, fn);
+  checkResponse(response);
+  const ended = new AbortController();
+  const wait = firstOf([signalOf(options), ended.signal]);
+  const stopWatching = onResponseEnd(response, () => ended.abort());
+  let hasRun = false;
+
+  async function serve(lease: Lease): Promise<void> {
+    if (ended.signal.aborted) return;
+    hasRun = true;
+    const stopListening = onAbort(lease.signal, () => {
+      if (!ended.signal.aborted) cutOff(response, lease.signal.reason);
+      ended.abort();
+    });
+    try {
+      await fn(lease);
+      await new Promise<void>((resolve) => onAbort(ended.signal, resolve));
+    } finally {
+      stopListening();
+    }
+  }
+
+  try {
+    await lock.use(serve, withSignal(options, wait.signal));
+  } catch (error) {
+    if (hasRun || !ended.signal.aborted) throw error;
+  } finally {
+    stopWatching();
+    wait.forget();
+  }
+  return hasRun;
+}
+
+function checkResponse(response: unknown): void {
+  if (['once', 'writeHead'].every((method) => typeof Object(response)[method] === 'function')) return;
+  throw argumentError(
+    `useForRequest(lock, response, fn): expected a ServerResponse of Node (res in Express, reply.raw in Fastify, ctx.res in Koa), got ${shown(response)}; for a Response of the Fetch API, call useForStream`,
+  );
+}

@@ -1,0 +1,84 @@
+/** A lease that lasts until the function's result has been read. */
+import type { Readable } from 'node:stream';
+import { Scope } from '../../util/background.ts';
+import { streamKindOf } from '../../util/stream-kind.ts';
+import { holdGenerator, holdIterator } from '../streams/iterators.ts';
+import { holdReadable } from '../streams/node-streams.ts';
+import { closeAndThrow, type LeaseScope, type Losable, openLease } from '../streams/open-lease.ts';
+import type { StreamLease } from '../streams/reading.ts';
+import { holdResponse, holdWebStream } from '../streams/web-streams.ts';
+import { checkCall, signalOf, type Usable } from './usable.ts';
+
+/** What `useForStream` makes of a result: the same kind of stream, without the members of a subclass. */
+type HeldStream<T> = T extends Response
+  ? Response
+  : T extends ReadableStream<infer Chunk>
+    ? ReadableStream<Chunk>
+    : T extends Readable
+      ? Readable
+      : T extends AsyncGenerator<infer Value, infer Return, infer Input>
+        ? AsyncGenerator<Value, Return, Input>
+        : T extends AsyncIterable<infer Value>
+          ? AsyncIterableIterator<Value>
+          : T;
+
+/**
+ * Like `lock.use(fn, options)`, for a function that returns a `Response`, a `ReadableStream`, a Node
+ * `Readable`, a generator or an async iterable. Resolves with a new one of the same kind, which holds the
+ * lease until it has been read to its end, is cancelled or fails. Any other result, and a `Response` without
+ * a body, is treated as in `use`. Errors and round trips are those of `use`.
+ *
+ * If the consumer stops, the source is cancelled, and then the lock is released. If the lease is lost, the
+ * source is cancelled, and the consumer gets the `LeaseLostError`. Set `maxHoldMs`, since a consumer may
+ * stall. `options.signal` cancels the wait; once it has aborted, a stream that is not read for a second is
+ * cancelled too.
+ * @example
+ * import { useForStream } from 'holdfast/http';
+ *
+ * const model = holdfast.semaphore('model', { limit: 3, maxHoldMs: 300_000 });
+ * const response = await useForStream(model, ({ signal }) => fetch('https://example.com/chat', { signal }));
+ * console.log(await response.text()); // the permit is held until here
+ */
+export async function useForStream<Lease extends { readonly signal: AbortSignal }, Options, T>(
+  lock: Usable<Lease, Options>,
+  fn: (lease: Lease) => T | PromiseLike<T>,
+  options?: NoInfer<Options>,
+): Promise<HeldStream<T>> {
+  checkCall('useForStream(lock, fn)', lock, fn);
+  const callerSignal = signalOf(options);
+  const held = await openLease<Lease>((work) => lock.use((lease) => work(scopeOf(lease)), options));
+  try {
+    // Awaited inside the scope, because query builders only start their work in `then`.
+    const result = await held.run(async () => await fn(held.lease));
+    const stream = hold(result, { ...held, callerSignal });
+    // If the lease was lost while `fn` ran, this rejects, and the source has been cancelled.
+    if (stream === undefined || held.lease.signal.aborted) await held.close();
+    return (stream ?? result) as HeldStream<T>;
+  } catch (error) {
+    return await closeAndThrow(held, error);
+  }
+}
+
+function scopeOf<Lease extends Losable>(lease: Lease): LeaseScope<Lease> {
+  const holder = new Scope('HoldfastLease');
+  return { lease, run: (fn) => holder.runInAsyncScope(fn) };
+}
+
+/** Returns `undefined` if the result has nothing to read. */
+function hold(result: unknown, held: StreamLease): object | undefined {
+  switch (streamKindOf(result)) {
+    case undefined:
+      return undefined;
+    case 'response':
+      return holdResponse(result as Response, held);
+    case 'web':
+      return holdWebStream(result as ReadableStream, held);
+    case 'node':
+      return (result as Readable).readable ? holdReadable(result as Readable, held) : undefined;
+    case 'generator':
+      return holdGenerator(result as Generator, held);
+    case 'async generator':
+    case 'async iterable':
+      return holdIterator(result as AsyncIterable<unknown>, held);
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Iterators that hold a lease until they are done. They are not generator functions, because those ignore a
+ * `return()` before the first `next()`, and make it wait behind a `next()` that is in progress.
+ */
+import { streamKindOf } from '../../util/stream-kind.ts';
+import { Reading, type StreamLease } from './reading.ts';
+
+/** They provide the runtime's iterator helpers, and `Symbol.iterator` or `Symbol.asyncIterator`. */
+const ITERATOR: object = Object.getPrototypeOf(Object.getPrototypeOf(function* () {}.prototype));
+const ASYNC_ITERATOR: object = Object.getPrototypeOf(Object.getPrototypeOf(async function* () {}.prototype));
+
+export function holdIterator(
+  source: AsyncIterable<unknown>,
+  held: StreamLease,
+): AsyncGenerator<unknown, unknown, unknown> {
+  const iterator = held.run(() => source[Symbol.asyncIterator]());
+  const reading = new Reading({ next: () => iterator.next(), cancel: () => iterator.return?.() }, held);
+  const canCatch = streamKindOf(iterator) === 'async generator';
+  return reading.start(
+    Object.setPrototypeOf(
+      {
+        [Symbol.toStringTag]: 'AsyncGenerator',
+        next: (input: unknown) => reading.read(() => iterator.next(input)),
+        return: (value: unknown) => reading.stop().then(() => ({ done: true, value })),
+        throw: (error: unknown) =>
+          reading.read(() => (canCatch && iterator.throw?.(error)) || Promise.reject(error)),
+      },
+      ASYNC_ITERATOR,
+    ),
+  );
+}
+
+export function holdGenerator(source: Generator, held: StreamLease): Generator {
+  const reading = new Reading({ next: () => source.next(), cancel: () => source.return(undefined) }, held);
+  return reading.start(
+    Object.setPrototypeOf(
+      {
+        [Symbol.toStringTag]: 'Generator',
+        next: (input: unknown) => reading.readNow(() => source.next(input)),
+        return: (value: unknown) => reading.readNow(() => source.return(value)),
+        throw: (error: unknown) => reading.readNow(() => source.throw(error)),
+      },
+      ITERATOR,
+    ),
+  );
+}

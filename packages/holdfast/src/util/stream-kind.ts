@@ -1,0 +1,17 @@
+/**
+ * Recognises results that produce their values later. It goes by shape, since polyfills and frameworks bring
+ * their own classes, and since the first mention of the global `Response` makes Node load all of `fetch`.
+ */
+export type StreamKind = 'response' | 'web' | 'node' | 'generator' | 'async generator' | 'async iterable';
+
+/** Asks with `in` first, because some proxies return a function for every property. */
+export function streamKindOf(value: unknown): StreamKind | undefined {
+  if (typeof value !== 'object' || value === null) return undefined;
+  const tag = Symbol.toStringTag in value ? value[Symbol.toStringTag] : undefined;
+  if (tag === 'Response') return 'response';
+  if (tag === 'ReadableStream') return 'web';
+  if (tag === 'Generator') return 'generator';
+  if (tag === 'AsyncGenerator') return 'async generator';
+  if ('_readableState' in value) return 'node';
+  return Symbol.asyncIterator in value ? 'async iterable' : undefined;
+}

@@ -1,0 +1,199 @@
+import { once } from 'node:events';
+import { createServer, get, type IncomingMessage, type ServerResponse } from 'node:http';
+import http2 from 'node:http2';
+import { type AddressInfo, connect } from 'node:net';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { closedPort, eventually } from '../../../../testkit/src/index.ts';
+import { AcquireTimeoutError, ConnectionError, type Holdfast, LeaseLostError } from '../../../src/index.ts';
+import { useForRequest } from '../../../src/integrations/http/index.ts';
+import { withResolvers } from '../../../src/util/resolvers.ts';
+import { ioredis, open } from '../../behaviour/support/instance.ts';
+import { sharedServer } from '../../suites/shared-server.ts';
+
+/** Longer than a test may take, so a lease that is not released fails it. */
+const LONG = 600_000;
+const redis = sharedServer();
+let holdfast: Holdfast;
+
+beforeEach(async () => {
+  const instance = await open(redis.port, { ttlMs: LONG, waitMs: LONG });
+  ({ holdfast } = instance);
+  return () => instance[Symbol.asyncDispose]();
+});
+
+const lock = () => holdfast.lock('cart');
+const isHeld = async () => (await redis.command('EXISTS', 'cart')) === 1;
+const waiting = (count: number) =>
+  eventually(async () => ((await holdfast.inspect('cart')).queueLength ?? 0) === count);
+
+async function listen<S extends ReturnType<typeof createServer> | http2.Http2Server>(server: S) {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return { server, port: (server.address() as AddressInfo).port };
+}
+
+/** A request that has reached its server. `body` is `cut off` unless the response was complete. */
+async function overHttp1() {
+  const { server, port } = await listen(createServer());
+  const request = get({ host: '127.0.0.1', port, agent: false });
+  onTestFinished(() => void request.destroy());
+  const body = once(request, 'response')
+    .then(async ([message]: IncomingMessage[]) => (await message?.toArray())?.join(''))
+    .catch(() => 'cut off');
+  const [, response] = await once(server, 'request');
+  return { response: response as ServerResponse, body, leave: () => void request.destroy() };
+}
+
+async function overHttp2() {
+  const { server, port } = await listen(http2.createServer());
+  const session = http2.connect(`http://127.0.0.1:${port}`);
+  onTestFinished(() => session.destroy());
+  const request = session.request();
+  const body = request.toArray().then(
+    (chunks) => (request.rstCode ? 'cut off' : chunks.join('')),
+    () => 'cut off',
+  );
+  const [, response] = await once(server, 'request');
+  return {
+    response: response as ServerResponse,
+    body,
+    leave: () => request.close(http2.constants.NGHTTP2_CANCEL),
+  };
+}
+
+describe.each([
+  ['HTTP/1.1', overHttp1],
+  ['HTTP/2', overHttp2],
+])('useForRequest over %s', (_, arrive) => {
+  it('holds the lock until the response has ended', async () => {
+    const { response, body } = await arrive();
+    const write = vi.fn(() => response.write('first,'));
+    const call = useForRequest(lock(), response, write);
+    await eventually(() => write.mock.calls.length);
+    expect(await isHeld()).toBe(true);
+    response.end('last');
+    expect([await call, await body, await isHeld()]).toEqual([true, 'first,last', false]);
+  });
+
+  it.each(['has been answered', 'has left'])('holds it for a function whose client %s', async (how) => {
+    const { response, leave } = await arrive();
+    const work = withResolvers<void>();
+    const call = useForRequest(lock(), response, () => {
+      if (how === 'has left') leave();
+      else response.end();
+      return work.promise;
+    });
+    await once(response, 'close');
+    expect(await isHeld()).toBe(true);
+    work.resolve();
+    expect([await call, await isHeld()]).toEqual([true, false]);
+  });
+
+  it('stops waiting when the client leaves', async () => {
+    const { response, leave } = await arrive();
+    await using _ = await lock().acquire();
+    const call = useForRequest(lock(), response, () => expect.unreachable());
+    await waiting(1);
+    leave();
+    expect(await call).toBe(false);
+    await waiting(0);
+  });
+
+  it.each(['has been answered', 'has left'])('runs nothing for a client that %s before', async (how) => {
+    const { response, leave } = await arrive();
+    if (how === 'has left') leave();
+    else response.end();
+    await once(response, 'close');
+    expect(await useForRequest(lock(), response, () => expect.unreachable())).toBe(false);
+    expect(await isHeld()).toBe(false);
+  });
+
+  it("releases and rejects with the function's error, so that the caller can answer", async () => {
+    const { response, body } = await arrive();
+    await expect(useForRequest(lock(), response, () => Promise.reject(new Error('mine')))).rejects.toThrow(
+      'mine',
+    );
+    expect(await isHeld()).toBe(false);
+    response.end('sorry');
+    expect(await body).toBe('sorry');
+  });
+
+  it('cuts the response off when the lease is lost', async () => {
+    const { response, body } = await arrive();
+    const call = useForRequest(lock(), response, async (lease) => {
+      response.write('first,');
+      await redis.command('DEL', 'cart');
+      await lease.renew();
+    });
+    await expect(call).rejects.toThrow(LeaseLostError);
+    expect(await body).toBe('cut off');
+  });
+});
+
+describe('useForRequest', () => {
+  it('tells a busy lock from an outage and from its own signal', async () => {
+    const { response } = await overHttp1();
+    const listeners = response.listenerCount('close');
+    const unused = () => expect.unreachable();
+    await using _ = await lock().acquire();
+    await expect(useForRequest(lock(), response, unused, { waitMs: 0 })).rejects.toThrow(AcquireTimeoutError);
+    const signal = AbortSignal.abort(new Error('stopping'));
+    await expect(useForRequest(lock(), response, unused, { signal })).rejects.toThrow('stopping');
+    await using down = ioredis(await closedPort(), { waitMs: 0, commandTimeoutMs: 50 });
+    await expect(useForRequest(down.holdfast.lock('cart'), response, unused)).rejects.toThrow(
+      ConnectionError,
+    );
+    expect(response.listenerCount('close')).toBe(listeners);
+  });
+
+  it("takes a semaphore's permits as a number", async () => {
+    const { response, body } = await overHttp1();
+    const semaphore = holdfast.semaphore('seats', { limit: 3 });
+    await useForRequest(semaphore, response, ({ permits }) => response.end(String(permits)), 2);
+    expect(await body).toBe('2');
+  });
+
+  it('rejects invalid arguments', async () => {
+    const { response } = await overHttp1();
+    const unused = () => expect.unreachable();
+    await expect(useForRequest(lock(), response.req as never, unused)).rejects.toThrow('reply.raw');
+    await expect(useForRequest(lock(), response, undefined as never)).rejects.toThrow('expected a function');
+    await expect(useForRequest(lock(), response, unused, 'now' as never)).rejects.toThrow(
+      'expected an object',
+    );
+    await expect(useForRequest(lock(), response, unused, { signal: 1 as never })).rejects.toThrow(
+      'AbortSignal',
+    );
+  });
+
+  it('is awaited by a drain', async () => {
+    const { response, body } = await overHttp1();
+    const closed = vi.fn();
+    const started = withResolvers<void>();
+    const call = useForRequest(lock(), response, () => started.resolve());
+    await started.promise;
+    const closing = holdfast.close({ drainMs: LONG }).then(closed);
+    expect(await redis.command('EXISTS', 'cart')).toBe(1);
+    expect(closed).not.toHaveBeenCalled();
+    response.end('done');
+    expect(await Promise.all([call, body, closing])).toEqual([true, 'done', undefined]);
+  });
+
+  it('ends the waits of pipelined requests with one listener on their connection', async () => {
+    await using _ = await lock().acquire();
+    const calls: Promise<boolean>[] = [];
+    const listeners = new Set<number>();
+    const { port } = await listen(
+      createServer(({ socket }, response) => {
+        calls.push(useForRequest(lock(), response, () => expect.unreachable()));
+        listeners.add(socket.listenerCount('close'));
+      }),
+    );
+    const client = connect(port, '127.0.0.1');
+    client.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n'.repeat(20));
+    await waiting(20);
+    client.destroy();
+    expect(await Promise.all(calls)).toEqual(Array(20).fill(false));
+    expect(listeners.size).toBe(2);
+  });
+});
