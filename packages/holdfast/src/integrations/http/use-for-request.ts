@@ -4,7 +4,7 @@ import type { Http2ServerResponse } from 'node:http2';
 import { argumentError } from '../../errors.ts';
 import { shown } from '../../options/values.ts';
 import { firstOf, onAbort } from '../../util/abort.ts';
-import { cutOff, onResponseEnd } from './response-end.ts';
+import { cutOff, onResponseEnd } from '../streams/response-end.ts';
 import { checkCall, signalOf, type Usable, withSignal } from './usable.ts';
 
 /**
