@@ -1,6 +1,8 @@
 /** A Node `Readable` that holds a lease until it has been read. */
+import type { ServerResponse } from 'node:http';
 import { finished, Readable, type Writable } from 'node:stream';
 import { Reading, type Source, type StreamLease } from './reading.ts';
+import { onResponseEnd } from './response-end.ts';
 
 export function holdReadable(source: Readable, held: StreamLease): Readable {
   const reading = new Reading(nodeSource(source), held);
@@ -29,9 +31,10 @@ export function nodeSource(stream: Readable): Source {
  * before `pipe`.
  */
 export function destroyWithDestination(stream: Readable, destination: NodeJS.WritableStream): void {
-  const forget = finished(destination, { readable: false }, () => {
+  // Not `finished`, whose cleanup throws for the response of a Lambda adapter.
+  const forget = onResponseEnd(destination as ServerResponse, () => {
     stream.unpipe(destination);
-    if (stream.listenerCount('data') === 0) stream.destroy();
+    if (stream.listenerCount('data') + stream.listenerCount('readable') === 0) stream.destroy();
   });
   // The destination may outlive many streams.
   stream.once('end', forget);
@@ -58,6 +61,12 @@ class HeldReadable extends Readable {
     // The stream may have failed before its consumer got it.
     if (this.closed && this.errored) process.nextTick(() => this.emit('error', this.errored));
     return super.pipe(destination, options);
+  }
+
+  override unpipe(destination?: NodeJS.WritableStream): this {
+    if (destination === undefined) this.destinations.clear();
+    else this.destinations.delete(destination as object);
+    return super.unpipe(destination);
   }
 
   override _read(): void {

@@ -9,7 +9,10 @@ type NodeResponse = ServerResponse | Http2ServerResponse;
 /** One listener for each connection, however many requests it has pipelined. */
 const connections = new WeakMap<Socket, AbortSignal>();
 
-/** Calls `then` when the response is complete or its client has left. Returns a function that cancels this. */
+/**
+ * Calls `then`, perhaps twice, when the response is complete or its client has left. Any other writable
+ * stream works too. Returns a function that cancels this.
+ */
 export function onResponseEnd(response: NodeResponse, then: () => void): () => void {
   const connection: Socket | undefined = response.req?.socket;
   if (response.writableEnded || response.destroyed || connection?.destroyed) {
@@ -23,8 +26,8 @@ export function onResponseEnd(response: NodeResponse, then: () => void): () => v
   const isQueued = response.socket === null && isReal(connection);
   const forget = onAbort(isQueued ? closeSignalOf(connection) : undefined, then);
   return () => {
-    response.off('finish', then);
-    response.off('close', then);
+    response.removeListener('finish', then);
+    response.removeListener('close', then);
     forget();
   };
 }
