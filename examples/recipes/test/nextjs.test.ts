@@ -1,8 +1,10 @@
 /** @module-tag extended */
 import { rmSync } from 'node:fs';
+import { Holdfast } from 'holdfast';
+import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { closedPort, eventually } from '../../../packages/testkit/src/index.ts';
-import { tally } from './support/http.ts';
+import { post, tally } from './support/http.ts';
 import {
   type Build,
   buildApp,
@@ -82,6 +84,38 @@ describe.concurrent('a Next.js production build', () => {
     expect(await b.render()).toMatchObject({ status: 200, body: '{"rendered":true}' });
     expect(app.journal.outcomes('render')).toEqual(['done', 'done', 'failed', 'done']);
     expect(app.journal.runs('gone')).toEqual([]);
+  });
+
+  it('holds a permit for a streamed answer until it ends, its client leaves or its lease is lost', async () => {
+    await using app = await deploy(build);
+    const [a, b] = await Promise.all([app.start(), app.start()]);
+    const ask = (server: NextServer, job: string, plan = {}) =>
+      post(`${server.url}/api/chat`, { job, until: job, ...plan });
+    const cancelled = (job: string) =>
+      eventually(() => app.journal.events('cancelled').some((event) => event.job === job), { what: job });
+    const [complete, leaving] = [ask(a, 'complete'), ask(b, 'leaving')];
+    const early = ask(a, 'early', { after: 'answer' });
+    await Promise.all([complete.begun, leaving.begun, app.journal.started(1, 'early asked')]);
+
+    const fourth = ask(b, 'fourth');
+    const client = new Redis(app.redis.url);
+    const holdfast = new Holdfast(client, { prefix: 'lock' });
+    const model = holdfast.semaphore('model');
+    await eventually(async () => (await model.inspect()).queueLength === 1);
+    await holdfast.close();
+    client.disconnect();
+    leaving.hangUp();
+    await Promise.all([cancelled('leaving'), fourth.begun]);
+    early.hangUp();
+    await a.plain();
+    app.open('answer');
+    await cancelled('early');
+    app.open('complete');
+    expect(await complete).toMatchObject({ status: 200, body: 'data: first\n\n' });
+
+    await app.redis.command('FLUSHALL');
+    expect(await fourth).toEqual({ status: 'cut off' });
+    await cancelled('fourth');
   });
 
   it('relays in one process at a time, and in another after the leader is killed', async () => {

@@ -14,6 +14,8 @@ const FIXTURES = join(ROOT, 'packages/holdfast/test/install/fixtures/workerd');
 export interface Worker extends AsyncDisposable {
   /** Resolves with the JSON of the response, and rejects with the Worker's error. */
   ask(path: string): Promise<unknown>;
+  /** Resolves with the response, whose body may still be coming. */
+  get(path: string): Promise<Response>;
   /** What workerd has printed, including uncaught errors. */
   log(): string;
 }
@@ -68,6 +70,7 @@ export async function startWorker(fixture: string, bridge: Bridge, date: string)
       if (response.ok) return response.json();
       throw new Error(`${path}: ${await response.text()}`);
     },
+    get,
     log: () => log,
     async [Symbol.asyncDispose]() {
       child.kill('SIGKILL');

@@ -132,6 +132,30 @@ describe.runIf(hasWorkerd).each(DATES)('requests of a Worker (%s)', { timeout: 1
     },
   );
 
+  test.concurrent('useForStream renews its lease after the handler has returned, until the end', async () => {
+    const response = await worker.get('stream/streamed/3000');
+    expect([response.status, response.headers.get('content-type')]).toEqual([201, 'text/event-stream']);
+    const text = response.text();
+    const expiresAt = () => bridge.server.command('PEXPIRETIME', 'streamed').then(Number);
+    const first = await expiresAt();
+    await eventually(async () => (await expiresAt()) > first, PATIENT);
+    await set('end:streamed');
+    expect(await text).toMatch(/^(data: word\n\n)+$/);
+    expect(await exists('streamed')).toBe(false);
+  });
+
+  test.concurrent('useForStream releases when the client leaves', async () => {
+    const response = await worker.get('stream/left-stream/600000');
+    expect(await exists('left-stream')).toBe(true);
+    await response.body?.cancel();
+    await eventually(async () => !(await exists('left-stream')), PATIENT);
+    expect(await exists('cancelled:left-stream')).toBe(true);
+  });
+
+  test.concurrent('useForStream fails a stream whose lease is lost', async () => {
+    expect(await worker.ask('loseStream/lost-stream')).toBe('LeaseLostError');
+  });
+
   test.concurrent('a deadlock between two requests has one victim', async () => {
     const outcomes = await Promise.all([worker.ask('nest/left/right'), worker.ask('nest/right/left')]);
     expect(outcomes.sort()).toEqual(['DeadlockError', 'done']);

@@ -24,3 +24,23 @@ export async function render({ job = 'render', until, throws }, signal) {
 
 /** A round does not end until the test opens the gate of this process. */
 export const relayOutbox = (_fencingToken) => work('relay', `relay-${replica}`);
+
+/** Responds once the gate `after` is open, with an event stream that ends at the gate `until`. */
+export async function askModel({ job, after, until }, signal) {
+  await work(`${job} asked`, after, signal);
+  const cancelled = new AbortController();
+  const body = new ReadableStream({
+    start(controller) {
+      controller.enqueue(Buffer.from('data: first\n\n'));
+      work(job, until, cancelled.signal).then(
+        () => controller.close(),
+        () => {},
+      );
+    },
+    cancel() {
+      record({ type: 'cancelled', job });
+      cancelled.abort();
+    },
+  });
+  return new Response(body, { headers: { 'content-type': 'text/event-stream' } });
+}

@@ -4,8 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { useForRequest, useForStream } from 'holdfast/http';
 import { connect } from './connect.mjs';
 
 const CALLS_PER_CASE = 50;
@@ -208,6 +211,17 @@ for (const [title, of, targetOf = of] of [
     return assert.rejects(targetOf(here, name).use(evict), { name: 'LeaseLostError' });
   });
 }
+add('useForRequest', (name, data) => {
+  const response = new ServerResponse({ method: 'GET' });
+  return useForRequest(here.lock(name), response, () => response.emit('finish', data), { signal: lasting });
+});
+for (const [title, consume] of [
+  ['read', (stream) => stream.toArray()],
+  ['cancelled', (stream) => new Promise((resolve) => stream.destroy().once('close', resolve))],
+])
+  add(`useForStream, ${title}`, (name, data) =>
+    useForStream(here.lock(name), () => Readable.from([data]), { signal: lasting }).then(consume),
+  );
 add('setLimit', (name) => here.semaphore(name).setLimit(2));
 add('advice', () => here.advice());
 add('on and off', (_, data) => {

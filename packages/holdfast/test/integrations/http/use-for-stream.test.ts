@@ -1,4 +1,6 @@
 import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -294,6 +296,27 @@ describe('useForStream', () => {
     expect(await response.text()).toBe('body');
   });
 
+  it('limits the streams that a provider sees, and closes one that is cancelled', async () => {
+    const open: ServerResponse[] = [];
+    const provider = createServer((_, response) => {
+      open.push(response);
+      response.write('word');
+    });
+    await once(provider.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => provider.close().closeAllConnections());
+    const url = `http://127.0.0.1:${(provider.address() as AddressInfo).port}/`;
+    const model = holdfast.semaphore(name, { limit: 2 });
+    const ask = () => useForStream(model, ({ signal }) => fetch(url, { signal }));
+    const [first, second] = [await ask(), await ask()];
+    const third = ask();
+    await eventually(async () => (await model.inspect()).queueLength === 1);
+    expect([open.length, first.url]).toEqual([2, url]);
+    await Promise.all([once(open[0] as ServerResponse, 'close'), first.body?.cancel()]);
+    const texts = [second.text(), (await third).text()];
+    for (const response of open) response.end();
+    expect(await Promise.all(texts)).toEqual(['word', 'word']);
+  });
+
   it('releases at once if there is nothing left to read', async () => {
     const [used, ended] = [new Response('body'), Readable.from(['a'])];
     await Promise.all([used.text(), ended.toArray()]);
@@ -406,6 +429,14 @@ describe('useForStream', () => {
       expect(await failed).toEqual([expect.any(LeaseLostError)]);
     },
   );
+
+  it('leaves a destination alone after unpipe', async () => {
+    const stream = await useForStream(lock(), () => new PassThrough());
+    const sink = stream.pipe(new PassThrough());
+    stream.unpipe(sink);
+    await holdfast.close();
+    expect([stream.closed, sink.destroyed]).toEqual([true, false]);
+  });
 
   it('works with everything that has use', async () => {
     const semaphore = holdfast.semaphore(`${name}:seats`, { limit: 3 });

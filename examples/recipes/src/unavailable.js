@@ -1,0 +1,10 @@
+// unavailable.js
+import { AcquireTimeoutError, HoldfastError, LeaseLostError, QueueFullError } from 'holdfast';
+
+/** @param {unknown} error */
+export function isUnavailable(error) {
+  if (!(error instanceof HoldfastError) || error instanceof LeaseLostError) return false;
+  const isBusy = error instanceof AcquireTimeoutError || error instanceof QueueFullError;
+  if (!isBusy) console.error(error); // an outage, or a shutdown
+  return true;
+}
