@@ -14,7 +14,7 @@ export function warnIfStream(lease: HeldLease, result: unknown): void {
   }
   if (what === undefined) return;
   const [hold] = holdsOf(lease);
-  const message = `the function of use() returned ${what}, which will be read after the release, without the lock; read it inside the function, or call useForStream() from 'holdfast/http'`;
+  const message = `the function of use() returned ${what}, which will be read after the release, without the lock; read it inside the function, or call useForStream() of holdfast/http`;
   hold?.session.events.warn('HOLDFAST_STREAM_RETURNED', prefixed(hold.target, message));
 }
 

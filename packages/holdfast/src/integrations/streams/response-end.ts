@@ -1,4 +1,4 @@
-/** The end of a response: on HTTP/1.1, on HTTP/2, and behind an adapter for Lambda, which fakes the socket. */
+/** The end of a response: on HTTP/1.1, on HTTP/2, and behind a Lambda adapter, which fakes the socket. */
 import type { ServerResponse } from 'node:http';
 import type { Http2ServerResponse } from 'node:http2';
 import type { Socket } from 'node:net';
