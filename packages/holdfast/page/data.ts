@@ -20,6 +20,8 @@ export interface Row {
   readonly waiting: number;
   readonly endsMs?: number;
   readonly silent?: true;
+  /** Set if it is not the oldest holder that has missed a renewal. */
+  readonly byAnother?: true;
   /** Set if the lease expired and the lock has been free since. */
   readonly lostMs?: number;
 }

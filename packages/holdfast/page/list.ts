@@ -129,7 +129,9 @@ export class List {
     if (name === this.selected) this.element.setAttribute('aria-activedescendant', element.id);
     const info = this.data.who(clientId);
     const more = held > 1 && row.kind !== 'lock' ? ' and others' : '';
-    const left = `missed renewal, ${formatDuration((row.endsMs ?? 0) - this.data.now())} left`;
+    const left = row.byAnother
+      ? 'another holder missed a renewal'
+      : `missed renewal, ${formatDuration((row.endsMs ?? 0) - this.data.now())} left`;
     const expired =
       lostMs !== undefined && `expired ${formatDuration(this.data.now() - lostMs)} ago, now free`;
     const silence = silent ? expired || left : '';

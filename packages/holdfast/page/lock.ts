@@ -49,9 +49,7 @@ export class LockView {
     const { holders, queue, queueLength, history, trace, holdTimes } = detail;
     return [
       h('p', { class: 'state' }, stateText(detail)),
-      ...oldestFirst(holders)
-        .slice(0, MAX_ROWS)
-        .map((one) => this.#holder(detail, one)),
+      ...holders.slice(0, MAX_ROWS).map((one) => this.#holder(detail, one)),
       ...(holders.length > MAX_ROWS
         ? [h('p', { class: 'dim' }, `and ${pluralise(holders.length - MAX_ROWS, 'more', 'more')}`)]
         : []),
@@ -192,10 +190,6 @@ const OUTCOMES: Readonly<Record<string, string | undefined>> = {
 };
 
 /** The server sorts by expiry, so each renewal would move the buttons under the pointer. */
-function oldestFirst(holders: readonly Holder[]): Holder[] {
-  return [...holders].sort((a, b) => (a.fencingToken ?? 0) - (b.fencingToken ?? 0));
-}
-
 function queueHeading(length: number | null): string {
   if (length === null) return 'Waiters unknown: the queue cannot be read';
   return length === 0 ? 'No waiters' : `Queue: ${pluralise(length, 'waiter')}`;

@@ -14,6 +14,7 @@ import {
   type Holder,
   heldText,
   type Overview,
+  oldestHolder,
   overview,
   requireAccess,
   requireReadable,
@@ -63,12 +64,12 @@ export const HEAD = ['NAME', 'KIND', 'HELD', 'HOLDER', 'AGE', 'EXPIRES IN', 'WAI
 
 export function row(entry: Entry): string[] {
   const { name, kind, holders, queueLength, note: more } = entry;
-  const [first, ...others] = holders;
+  const first = oldestHolder(entry);
   const who =
     first === undefined
       ? (more ?? cooldownText(entry.freeAgainInMs) ?? '-')
       : formatProcess(first.holder) +
-        (others.length > 0 ? ` and ${others.length} more` : '') +
+        (holders.length > 1 ? ` and ${holders.length - 1} more` : '') +
         missedRenewalText(holders);
   return [
     name,

@@ -164,6 +164,19 @@ export function isIdle({ held, queueLength }: Entry): boolean {
   return held === 0 && !queueLength;
 }
 
+/** The longest hold comes first, because it is the one that may be stuck. */
+export function oldestFirst(holders: readonly Holder[]): Holder[] {
+  return holders.toSorted((a, b) => (b.heldForMs ?? 0) - (a.heldForMs ?? 0));
+}
+
+/** The holder that stands for all in a row or a wait chain. */
+export function oldestHolder({ holders }: Entry): Holder | undefined {
+  return holders.reduce<Holder | undefined>(
+    (oldest, one) => ((one.heldForMs ?? 0) > (oldest?.heldForMs ?? -1) ? one : oldest),
+    undefined,
+  );
+}
+
 /** Highest for a lock with waiters; then held, cooling down or unknown, and idle. */
 function urgency(entry: Entry): number {
   if (entry.queueLength) return 3;

@@ -12,7 +12,7 @@ import { cooldownText, formatProcess } from '../run/busy.ts';
 import { type ForcedRelease, readForcedReleases } from './audit-log.ts';
 import { type Elsewhere, nameElsewhere, nameHint } from './elsewhere.ts';
 import { adviceOf, adviceText, type HoldTimes, readHoldTimes } from './hold-times.ts';
-import { type Entry, type Holder, heldText, lookUp } from './overview.ts';
+import { type Entry, type Holder, heldText, lookUp, oldestFirst } from './overview.ts';
 
 export async function show(name: string, options: ConnectionOptions): Promise<number> {
   await using session = await openSession(options);
@@ -120,7 +120,7 @@ function holders({ holders: all, kind }: Entry): string[] {
     '',
     table(
       head,
-      all.map((one) => holderRow(one, kind)),
+      oldestFirst(all).map((one) => holderRow(one, kind)),
     ).trimEnd(),
   ];
 }

@@ -6,7 +6,7 @@ import { table } from '../format/table.ts';
 import { truncate } from '../format/width.ts';
 import { type HoldTimes, holdTimesTable } from '../inspect/hold-times.ts';
 import { HEAD, row } from '../inspect/ls.ts';
-import { deniedText, type Entry, isIdle, type Overview } from '../inspect/overview.ts';
+import { deniedText, type Entry, isIdle, type Overview, oldestHolder } from '../inspect/overview.ts';
 import { detailText } from '../inspect/show.ts';
 import { clampIndex, type State } from './state.ts';
 import { waitChains, waitsOf } from './waits.ts';
@@ -24,18 +24,14 @@ export function listed(entries: readonly Entry[], { filter, sort }: State): Entr
   return wanted.sort((a, b) => ORDERS[sort](a, b) || (a.name < b.name ? -1 : 1));
 }
 
-const longest = ({ holders }: Entry) => Math.max(-1, ...holders.map(({ heldForMs = -1 }) => heldForMs));
-const soonest = ({ holders }: Entry) =>
-  Math.min(
-    Number.MAX_SAFE_INTEGER,
-    ...holders.map(({ remainingMs = Number.MAX_SAFE_INTEGER }) => remainingMs),
-  );
+const age = (entry: Entry) => oldestHolder(entry)?.heldForMs ?? -1;
+const expiry = (entry: Entry) => oldestHolder(entry)?.remainingMs ?? Number.MAX_SAFE_INTEGER;
 
 const ORDERS: Record<State['sort'], (a: Entry, b: Entry) => number> = {
   NAME: (a, b) => Number(isIdle(a)) - Number(isIdle(b)),
-  AGE: (a, b) => longest(b) - longest(a),
+  AGE: (a, b) => age(b) - age(a),
   WAITING: (a, b) => (b.queueLength ?? 0) - (a.queueLength ?? 0),
-  'EXPIRES IN': (a, b) => soonest(a) - soonest(b),
+  'EXPIRES IN': (a, b) => expiry(a) - expiry(b),
 };
 
 /** @param summaries the published hold-time summaries */

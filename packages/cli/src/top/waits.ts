@@ -1,11 +1,13 @@
 /** Builds wait chains: from a waiter to the lock's holder, and on to whatever that holder is waiting for. */
 import type { ProcessCard } from 'holdfast';
-import type { Entry } from '../inspect/overview.ts';
+import { type Entry, type Holder, oldestHolder } from '../inspect/overview.ts';
 import { sinceRenewalMs } from '../inspect/renewal.ts';
 import { formatProcess } from '../run/busy.ts';
 
 interface Wait {
   readonly entry: Entry;
+  /** The oldest lease of the name. */
+  readonly lease: Holder | undefined;
   readonly waiter: ProcessCard;
   readonly waitedMs: number;
 }
@@ -18,20 +20,15 @@ export const MAX_CHAINS = 1_000;
 
 /**
  * One line for each instance and name that it waits for, cycles first, e.g. `web-1/12 → orders (web-2/40) →
- * stock (web-1/12) DEADLOCK?`. Of several holders, only the one whose lease ends first is followed.
+ * stock (web-1/12) DEADLOCK?`. Of several holders, only the oldest is followed.
  */
 export function waitChains(entries: readonly Entry[], max: number): string[] {
   const waits = waitsOf(entries);
   const next = successors(waits);
   const chains = waits.slice(0, MAX_CHAINS).map((start) => {
     const cycle = cycleFrom(start, next);
-    const links = (cycle ?? chainFrom(start, next)).map(
-      ({
-        entry: {
-          name,
-          holders: [lease],
-        },
-      }) => (lease === undefined ? name : `${name} (${formatProcess(lease.holder)})`),
+    const links = (cycle ?? chainFrom(start, next)).map(({ entry: { name }, lease }) =>
+      lease === undefined ? name : `${name} (${formatProcess(lease.holder)})`,
     );
     const text = [formatProcess(start.waiter), ...links].join(' → ');
     return cycle === undefined ? { text, rank: 0 } : { text: `${text} ${markOf(cycle)}`, rank: 1 };
@@ -44,13 +41,14 @@ export function waitChains(entries: readonly Entry[], max: number): string[] {
 
 /** The longest wait of each instance for each name. */
 export function waitsOf(entries: readonly Entry[]): Wait[] {
-  return entries.flatMap((entry) =>
-    entry.queue
+  return entries.flatMap((entry) => {
+    const lease = oldestHolder(entry);
+    return entry.queue
       .filter(
         ({ waiter }, i) => entry.queue.findIndex((one) => one.waiter.clientId === waiter.clientId) === i,
       )
-      .map(({ waiter, waitedMs }) => ({ entry, waiter, waitedMs })),
-  );
+      .map(({ waiter, waitedMs }) => ({ entry, lease, waiter, waitedMs }));
+  });
 }
 
 function processOf({ clientId, host, pid }: ProcessCard): string {
@@ -66,8 +64,8 @@ function successors(waits: readonly Wait[]): Next {
       own.push(wait);
       byOwner.set(owner, own);
     }
-  return ({ entry, waiter }) => {
-    const holder = entry.holders[0]?.holder;
+  return ({ lease, waiter }) => {
+    const holder = lease?.holder;
     if (holder === undefined || holder.clientId === waiter.clientId) return [];
     return byOwner.get(processOf(holder) === processOf(waiter) ? holder.clientId : processOf(holder)) ?? [];
   };
@@ -104,18 +102,9 @@ function chainFrom(start: Wait, next: Next): Wait[] {
  * question mark is there because a process may hold one lock and wait for another in unrelated tasks.
  */
 function markOf(cycle: readonly Wait[]): string {
-  const isStuck = cycle.every(
-    (
-      {
-        entry: {
-          holders: [lease],
-        },
-      },
-      i,
-    ) => {
-      const since = lease && sinceRenewalMs(lease);
-      return since === undefined || since < (cycle[(i + 1) % cycle.length]?.waitedMs ?? 0);
-    },
-  );
+  const isStuck = cycle.every(({ lease }, i) => {
+    const since = lease && sinceRenewalMs(lease);
+    return since === undefined || since < (cycle[(i + 1) % cycle.length]?.waitedMs ?? 0);
+  });
   return isStuck ? 'DEADLOCK?' : 'CYCLE (no renewal since the wait began)';
 }

@@ -181,6 +181,42 @@ describe.concurrent('the dashboard', () => {
     expect(viewer.rows.get('seats')?.held).toBe(1);
   });
 
+  test('shows the oldest holder that still has its lease', async () => {
+    await using setup = await startRedis();
+    const { redis, holdfast } = setup;
+    const seats = (options = {}) => holdfast.semaphore('seats', { limit: 500, ...options });
+    const expired = await seats().acquire();
+    for (let i = 0; i < 60; i++) await (await seats({ minHoldMs: 300_000 }).acquire()).release();
+    const oldest = await seats({ ttlMs: 900_000 }).acquire(2);
+    for (let i = 0; i < 110; i++) await seats().acquire();
+    await redis.zadd('seats', 'XX', 2e12, `${expired.holderId.split(':')[0]} 1`);
+    const reader = await holdfast.readWrite('doc', { ttlMs: 900_000 }).read.acquire();
+    await holdfast.readWrite('doc').read.acquire();
+    await using viewer = await watch(redis);
+    await viewer.until(({ complete }) => complete);
+    expect(viewer.rows.get('seats')).toMatchObject({ fencingToken: oldest.fencingToken, held: 172 });
+    expect(viewer.rows.get('doc')).toMatchObject({ fencingToken: reader.fencingToken, held: 2 });
+  });
+
+  test('does not blame the oldest holder for the missed renewal of another', async () => {
+    await using setup = await startRedis();
+    const { redis, holdfast } = setup;
+    const oldest = await holdfast.semaphore('seats', { limit: 2 }).acquire();
+    const other = new Holdfast(redis, { ttlMs: 600_000 });
+    const [late] = (await other.semaphore('seats', { limit: 2 }).acquire()).holderId.split(':');
+    const minutesAgo = (minutes: number) => oldest.fencingToken - minutes * 60e6;
+    await redis.zadd('seats', -minutesAgo(9), `=${oldest.holderId.split(':')[0]}`);
+    await redis.zadd('seats', -minutesAgo(5), `=${late}`, minutesAgo(-5), `${late} 1`);
+    await using viewer = await watch(redis);
+    await viewer.until(({ complete }) => complete);
+    await other.close();
+    expect(viewer.rows.get('seats')).toMatchObject({
+      fencingToken: minutesAgo(9),
+      silent: true,
+      byAnother: true,
+    });
+  });
+
   test('is incomplete above maxLocks, and recovers below it', extended, async () => {
     await using setup = await startRedis();
     const leases = await Promise.all(['a', 'b', 'c'].map((name) => setup.holdfast.lock(name).acquire()));

@@ -28,7 +28,7 @@ export interface Detail {
   readonly kind: Kind;
   readonly limit?: number | undefined;
   readonly held: number;
-  /** The first hundred holders. */
+  /** The hundred oldest holders, oldest first. */
   readonly holders: readonly Holder[];
   /** `null` if there may be waiters in a queue that cannot be read. */
   readonly queueLength: number | null;
@@ -126,6 +126,10 @@ export class Details {
   }
 }
 
+function oldestOf(leases: readonly Holder[]): Holder[] {
+  return leases.toSorted((a, b) => (b.heldForMs ?? 0) - (a.heldForMs ?? 0)).slice(0, MAX_HOLDERS);
+}
+
 async function inspect(
   holdfast: Holdfast,
   name: string,
@@ -144,7 +148,7 @@ async function inspect(
         kind: found,
         limit,
         held,
-        holders: leases.slice(0, MAX_HOLDERS),
+        holders: oldestOf(leases),
         queue,
         queueLength,
         waits,
@@ -152,7 +156,7 @@ async function inspect(
     }
     if (found !== 'read-write lock') throw error;
     const { leases, cooling, queue, queueLength } = await holdfast.readWrite(name).inspect();
-    const holders = leases.slice(0, MAX_HOLDERS);
+    const holders = oldestOf(leases);
     const held = leases.length + cooling.length;
     return { name, kind: found, held, holders, queue, queueLength, waits: [] };
   }

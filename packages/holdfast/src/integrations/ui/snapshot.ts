@@ -9,8 +9,9 @@ import { type PublicHolder, publicHolder } from '../../protocol/holder-id.ts';
 import { inBatches, type Sender } from './sender.ts';
 
 /**
- * The state of a lock, semaphore or read-write lock. If it has several leases, the holder and the end are
- * those of the lease that ends first.
+ * The state of a lock, semaphore or read-write lock. If it has several leases, `clientId` and `fencingToken`
+ * are those of the oldest. `ttlMs`, `endsMs` and `overdue` describe the one that ends first, which is where a
+ * missed renewal shows.
  */
 export interface LockSummary extends PublicHolder {
   readonly kind: Kind;
@@ -22,6 +23,8 @@ export interface LockSummary extends PublicHolder {
   readonly endsMs: number;
   /** Whether the holder had missed a renewal when this was read. */
   readonly overdue: boolean;
+  /** Set if the overdue lease does not belong to the oldest holder. */
+  readonly byAnother?: true;
 }
 
 export interface Snapshot {
@@ -37,8 +40,13 @@ export const LATE_MS = 1_000;
 
 /*
  * KEYS     main keys, and keys of queues
- * Returns  {nowUs, {index, kind, holder, token, endsUs, held, limit, …}}, all strings; kind: l(ock),
- * s(emaphore), r(ead-write lock), q(ueue of `held` waiters)
+ * Returns  {nowUs, {index, kind, holder, token, endsUs, held, limit, oldest holder, its token, …}}, all
+ * strings; kind: l(ock), s(emaphore), r(ead-write lock), q(ueue of `held` waiters). The oldest holder is ''
+ * for a lock, or if none was found.
+ *
+ * The members `=holderId` are scored with minus their token, so the oldest has the highest negative score.
+ * `oldest` goes down from there by rank, since Redis 6.0 and the ACL rule have no reverse range. It skips
+ * expired leases and cooldowns (see lua/parts/leave.lua and placeholder-id.lua), up to 2,000 of them.
  */
 const SCRIPT = [
   REDIS_6_PRELUDE,
@@ -47,31 +55,48 @@ const SCRIPT = [
   'local rows = {}',
   "local function text(us) return string.format('%.0f', us) end",
   "local function add(...) for _, field in ipairs({ ... }) do rows[#rows + 1] = tostring(field or '') end end",
+  'local function oldest(key, ended)',
+  "  for _, lease in ipairs(redis.call('zrange', key, text(now), '+inf', 'byscore', 'limit', 0, 2000)) do",
+  "    if string.find(lease, ' 0', 1, true) then ended[string.match(lease, '^%S+')] = true end",
+  '  end',
+  "  local above = redis.call('zrank', key, redis.call('zrange', key, 0, '+inf', 'byscore', 'limit', 0, 1)[1])",
+  '  for last = above - 1, math.max(0, above - 2000), -50 do',
+  "    local members = redis.call('zrange', key, math.max(0, last - 49), last)",
+  '    for at = #members, 1, -1 do',
+  "      local whose = string.match(members[at], '^=(.+)')",
+  "      if whose and not ended[whose] and string.sub(whose, 27, 28) ~= '0.' then return whose end",
+  '    end',
+  '  end',
+  'end',
+  "local function tokenOf(key, whose) return whose and text(-redis.call('zscore', key, '=' .. whose)) or 0 end",
   'for i, key in ipairs(KEYS) do',
   "  local kind = redis.call('type', key).ok",
   "  if kind == 'string' then",
   "    local value = redis.call('getrange', key, 0, 150)",
   "    local whose, token = string.match(value, '^(hf1%-[%w_-]+%.[%w_-]+):(%d+)$')",
-  "    if whose then add(i, 'l', string.sub(whose, 27), token, text(now + redis.call('pttl', key) * 1000), 1, 1) end",
+  "    if whose then add(i, 'l', string.sub(whose, 27), token, text(now + redis.call('pttl', key) * 1000), 1, 1, '', 0) end",
   "  elseif kind == 'zset' then",
   "    local limit, held, weight = unpack(redis.call('zmscore', key, '#limit', '#held', '#weight'))",
   '    if limit or weight then',
   "      local first = redis.call('zrange', key, '(' .. text(now), '+inf', 'byscore', 'limit', 0, 1, 'withscores')",
   "      local whose = string.match(first[1] or '', '^(hf1%-%S+) ')",
-  "      local token = whose and text(-redis.call('zscore', key, '=' .. whose))",
+  '      local expired = {}',
   "      if weight then held = redis.call('zcount', key, '(' .. text(now), '+inf') end",
   // #held still includes expired leases until the next acquire or release removes them.
-  "      for _, lease in ipairs(limit and whose and redis.call('zrange', key, '1e12', text(now), 'byscore') or {}) do",
-  "        held = held - string.match(lease, '%d+$')",
+  "      for _, lease in ipairs(whose and redis.call('zrange', key, '1e12', text(now), 'byscore') or {}) do",
+  "        expired[string.match(lease, '^%S+')] = true",
+  "        if limit then held = held - string.match(lease, '%d+$') end",
   '      end',
-  "      add(i, limit and 's' or 'r', string.sub(whose or '', 27), token or 0, first[2] or 0, whose and held or 0, limit)",
-  "    elseif string.find(key, 'holdfast:{', 1, true) then add(i, 'q', '', 0, 0, redis.call('zcard', key), '') end",
+  '      local old = whose and oldest(key, expired)',
+  "      add(i, limit and 's' or 'r', string.sub(whose or '', 27), tokenOf(key, whose), first[2] or 0, whose and held or 0, limit)",
+  "      add(string.sub(old or '', 27), tokenOf(key, old))",
+  "    elseif string.find(key, 'holdfast:{', 1, true) then add(i, 'q', '', 0, 0, redis.call('zcard', key), '', '', 0) end",
   '  end',
   'end',
   'return { text(now), rows }',
 ].join('\n');
 
-const FIELDS = 7;
+const FIELDS = 9;
 const KINDS: Readonly<Record<string, Kind>> = { l: 'lock', s: 'semaphore', r: 'read-write lock' };
 
 export async function readSnapshot(sender: Sender, keys: readonly string[]): Promise<Snapshot> {
@@ -95,7 +120,7 @@ export async function readSnapshot(sender: Sender, keys: readonly string[]): Pro
 
 function parseSummary(
   kind: Kind,
-  [holder = '', token, endsUs, held, limit]: readonly string[],
+  [holder = '', token, endsUs, held, limit, oldest = '', oldestToken]: readonly string[],
   nowMs: number,
 ): LockSummary {
   const { clientId, ttlMs } = publicHolder(holder);
@@ -104,13 +129,17 @@ function parseSummary(
   // The fencing token is the time of the grant in µs.
   const overdue =
     ttlMs !== undefined && nowMs - Math.max(endsMs - ttlMs, fencingToken / 1000) > ttlMs / 3 + LATE_MS;
+  const shown =
+    oldest === ''
+      ? { clientId, fencingToken }
+      : { clientId: publicHolder(oldest).clientId, fencingToken: Number(oldestToken) };
   return {
     kind,
-    clientId,
+    ...shown,
     ttlMs,
-    fencingToken,
     endsMs,
     overdue,
+    ...(overdue && shown.clientId !== clientId && { byAnother: true }),
     held: Number(held),
     limit: limit === '' ? undefined : Number(limit),
   };

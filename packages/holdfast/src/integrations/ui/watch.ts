@@ -252,6 +252,7 @@ function isSame(a: Row, b: Row | undefined): boolean {
     a.waiting === b.waiting &&
     a.limit === b.limit &&
     a.silent === b.silent &&
+    a.byAnother === b.byAnother &&
     Math.abs((a.endsMs ?? 0) - (b.endsMs ?? 0)) < LATE_MS
   );
 }
