@@ -174,7 +174,10 @@ export function addRelease(program: Command, exitWith: ExitWith): void {
       .command('release')
       .description('force-release a lock held by another process')
       .argument('<name>', 'lock or semaphore name')
-      .option('--holder <id>', 'release only this holder: an ID, host/pid or fencing token from "show"')
+      .option(
+        '--holder <id>',
+        'release only this holder: an ID, host/pid, label or fencing token from "show"',
+      )
       .option('--force', 'release all current holders, and end a cooldown')
       .option('-y, --yes', 'skip the confirmation prompt'),
   )

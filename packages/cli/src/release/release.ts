@@ -12,7 +12,7 @@ import { suggest } from '../format/suggest.ts';
 import { jsonDocument } from '../format/table.ts';
 import { logForcedRelease } from '../inspect/audit-log.ts';
 import { nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
-import { type Entry, type Holder, lookUp } from '../inspect/overview.ts';
+import { type Entry, type Holder, lookUp, oldestFirst } from '../inspect/overview.ts';
 import type { Inspected, Kind } from '../internal.ts';
 import { cooldownText, formatProcess } from '../run/busy.ts';
 
@@ -39,8 +39,12 @@ export async function release(name: string, options: ReleaseOptions): Promise<nu
   await using session = await openSession(options);
   const found = await lookUp(session, name);
   const entry = found.state;
-  const targets = targetsOf(entry, options);
-  if (targets.length === 0) return await nothingToRelease(session, entry, options);
+  const identified = targetsOf(entry, options);
+  const labelled = identified.length > 0 ? [] : withLabel(entry, options);
+  if (new Set(labelled.map(({ holder }) => holder.clientId)).size > 1)
+    return nothingReleased(name, ambiguityText(entry, labelled), options);
+  const targets = [...identified, ...labelled.map((one) => targetOf(entry, one))];
+  if (targets.length === 0) return nothingReleased(name, await notHeldText(session, entry, options), options);
   const prompts = !options.yes && process.stdin.isTTY;
   if (prompts || !options.json) process.stderr.write(plan(entry, targets));
   // Non-interactive calls need no confirmation.
@@ -61,11 +65,7 @@ function targetsOf(entry: Entry, { holder: wanted }: ReleaseOptions): Target[] {
   const matches = (one: Holder) =>
     wanted === undefined ||
     [one.holder.clientId, `${one.holder.host}/${one.holder.pid}`, String(one.fencingToken)].includes(wanted);
-  const known = entry.holders.filter(matches).map((one) => ({
-    holder: formatProcess(one.holder),
-    fencingToken: one.fencingToken,
-    text: leaseText(entry, one),
-  }));
+  const known = entry.holders.filter(matches).map((one) => targetOf(entry, one));
   const cooling = entry.cooling
     .filter(({ fencingToken }) => wanted === undefined || wanted === String(fencingToken))
     .map(({ fencingToken, freeAgainInMs }) => ({
@@ -77,6 +77,29 @@ function targetsOf(entry: Entry, { holder: wanted }: ReleaseOptions): Target[] {
   return foreign
     ? [{ holder: undefined, fencingToken: undefined, text: `${visible(entry.name)}, ${entry.note}` }]
     : [...known, ...cooling];
+}
+
+function targetOf(entry: Entry, lease: Holder): Target {
+  const { holder, fencingToken } = lease;
+  return { holder: formatProcess(holder), fencingToken, text: leaseText(entry, lease) };
+}
+
+/** The leases with this label, or with this text in the HOLDER column, either raw or as `show` escapes it. */
+function withLabel({ holders }: Entry, { holder: wanted }: ReleaseOptions): Holder[] {
+  return holders.filter(({ holder }) =>
+    [holder.label, formatProcess(holder)].some(
+      (text) => text !== undefined && (text === wanted || visible(text) === wanted),
+    ),
+  );
+}
+
+/** Replicas of a service usually share a label, and only one of them is stuck. */
+function ambiguityText({ name }: Entry, leases: readonly Holder[]): string {
+  const [oldest] = oldestFirst(leases) as [Holder];
+  const count = new Set(leases.map(({ holder }) => holder.clientId)).size;
+  const command = suggest('release', [name], { flags: ['--holder', String(oldest.fencingToken)] });
+  const who = `${printable(formatProcess(oldest.holder))}, held for ${formatDuration(oldest.heldForMs)}`;
+  return `${count} holders have this label; nothing released; for the oldest lease, that of ${who}, run ${command}`;
 }
 
 function leaseText(
@@ -94,15 +117,19 @@ function leaseText(
 }
 
 /** A lock of the same name under a prefix is never released on a guess: it may be another application's. */
-async function nothingToRelease(
+async function notHeldText(
   session: AdminSession,
   { name, held }: Entry,
-  { holder, json }: ReleaseOptions,
-): Promise<number> {
+  { holder }: ReleaseOptions,
+): Promise<string> {
   const why = held === 0 ? 'not held' : `not held by ${holder} (see ${suggest('show', [name])})`;
   const flags = holder === undefined ? ['--force'] : ['--holder', holder];
   const hint = nameHint(await nameElsewhere(session, name), 'release', [name], flags);
-  note(`${visible(name)}: ${why}; nothing released${hint === undefined ? '' : `; ${hint}`}`, json);
+  return `${why}; nothing released${hint === undefined ? '' : `; ${hint}`}`;
+}
+
+function nothingReleased(name: string, why: string, { json }: ReleaseOptions): number {
+  note(`${visible(name)}: ${why}`, json);
   if (json) process.stdout.write(jsonDocument({ name, released: [] }));
   return EXIT.found;
 }

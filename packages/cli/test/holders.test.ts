@@ -1,0 +1,57 @@
+/** Which of several holders the CLI shows, and how `release` tells them apart. */
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { eventually, type RedisProcess, startServer } from '../../testkit/src/index.ts';
+import { run } from './support/cli.ts';
+import { instanceOn } from './support/instances.ts';
+
+let server: RedisProcess;
+beforeAll(async () => {
+  server = await startServer();
+});
+beforeEach(async () => void (await server.command('FLUSHALL')));
+afterAll(() => server?.shutdown());
+
+const pdf = (label: string, ttlMs = 600_000) =>
+  instanceOn(server.url, { label, ttlMs }).semaphore('pdf', { limit: 3 });
+const labels = async () => (await pdf('reader').inspect()).leases.map(({ holder }) => holder.label).sort();
+
+test('rows, wait chains and show begin with the oldest holder, and JSON with the first expiry', async () => {
+  const { fencingToken } = await pdf('hung', 900_000).acquire();
+  await pdf('healthy').acquire(2);
+  const waiter = pdf('waiter');
+  waiter.acquire().catch(() => {});
+  await eventually(async () => (await waiter.inspect()).queueLength === 1);
+  const [top, show, json] = await Promise.all([
+    run(server.url, ['top', '--once']),
+    run(server.url, ['show', 'pdf']),
+    run(server.url, ['ls', '--json']),
+  ]);
+  expect(top.stdout).toMatch(new RegExp(`^pdf .*\\(hung\\) and 1 more .* ${fencingToken}$`, 'm'));
+  expect(top.stdout).toMatch(/\(waiter\) → pdf .*\(hung\)/);
+  expect(show.stdout).toMatch(/\(hung\).*\n.*\(healthy\)/);
+  expect(JSON.parse(json.stdout).locks[0].holders).toMatchObject([
+    { holder: { label: 'healthy' } },
+    { holder: { label: 'hung' } },
+  ]);
+});
+
+test('release --holder takes a label, or the whole HOLDER column', async () => {
+  for (const label of ['pdf worker', 'pdf', 'mail\tworker']) await pdf(label).acquire();
+  expect(await run(server.url, ['release', 'pdf', '--holder', 'pdf'])).toMatchObject({ code: 0 });
+  expect(await labels()).toEqual(['mail\tworker', 'pdf worker']);
+  const [column = ''] = /^\S+ \(mail.*?\)/m.exec((await run(server.url, ['show', 'pdf'])).stdout) ?? [];
+  expect(await run(server.url, ['release', 'pdf', '--holder', column])).toMatchObject({ code: 0 });
+  expect(await labels()).toEqual(['pdf worker']);
+});
+
+test('release refuses a label that several holders share, and prefers a token to a label', async () => {
+  const { fencingToken } = await pdf('worker', 900_000).acquire();
+  await pdf('worker').acquire();
+  await pdf(String(fencingToken)).acquire();
+  const refused = await run(server.url, ['release', 'pdf', '--holder', 'worker', '--json']);
+  expect(refused.code).toBe(1);
+  expect(JSON.parse(refused.stdout)).toEqual({ name: 'pdf', released: [] });
+  expect(refused.stderr).toMatch(new RegExp(`2 holders have this label.*pdf --holder ${fencingToken}`));
+  await run(server.url, ['release', 'pdf', '--holder', String(fencingToken)]);
+  expect(await labels()).toEqual([String(fencingToken), 'worker']);
+});
