@@ -264,6 +264,27 @@ describe.concurrent('the dashboard', () => {
     expect(viewer.rows.size).toBe(0);
   });
 
+  test('runs no script on ordinary keys in a Cluster', extended, async () => {
+    await using cluster = await startCluster({ replicasPerMaster: 0 });
+    const client = new Cluster([{ host: '127.0.0.1', port: cluster.ports[0] ?? 0 }]);
+    using _client = { [Symbol.dispose]: () => client.disconnect() };
+    await using holdfast = new Holdfast(client, { ttlMs: 600_000, commandTimeoutMs: 60_000 });
+    await holdfast.lock('old').acquire();
+    await holdfast.semaphore('seats', { limit: 2 }).acquire();
+    expect(await client.del('holdfast:{old}:fence:')).toBe(1);
+    await Promise.all(
+      Array.from({ length: 1_000 }, (_, i) => [
+        client.set(`page:${i}`, 'x'),
+        client.sadd(`tags:${i}`, 'x'),
+      ]).flat(),
+    );
+    const viewer = await watch(client);
+    await viewer.until(({ complete }) => complete).finally(() => viewer[Symbol.asyncDispose]());
+    expect([...viewer.rows.keys()].sort()).toEqual(['old', 'seats']);
+    const stats = String(await cluster.node(0).server.command('INFO', 'commandstats'));
+    expect(Number(/cmdstat_eval:calls=(\d+)/.exec(stats)?.[1] ?? 0)).toBeLessThan(300);
+  });
+
   test('keeps a bounded number of former holders', async () => {
     await using setup = await startRedis();
     const cache = new ProcessCache(recogniseClient(setup.redis), '');

@@ -7,7 +7,7 @@ import { isHelperKey, nameOfKey, parseHelperKey } from '../../admin/keyspace.ts'
 import { tokenIn } from '../../protocol/holder-id.ts';
 import type { KeyRules } from '../../protocol/keys.ts';
 import { inBatches, type Sender } from './sender.ts';
-import { type LockSummary, readSnapshot } from './snapshot.ts';
+import { type LockSummary, readSnapshot, worthReading } from './snapshot.ts';
 
 export interface WatchedLock extends LockSummary {
   readonly name: string;
@@ -38,11 +38,14 @@ export class LockTable {
     const toCompare = new Set<string>();
     for (const [key, { kind, waiting, overdue }] of this.locks)
       (kind === 'lock' && waiting === 0 && !overdue ? toCompare : toRead).add(key);
+    const unknown: string[] = [];
     for (const key of scanned) {
       const helper = parseHelperKey(key, clientPrefix);
-      if (helper?.isQueue ?? !isHelperKey(key, prefix)) toRead.add(key);
+      if (helper?.isQueue || this.locks.has(key)) toRead.add(key);
+      else if (helper === undefined && !isHelperKey(key, prefix)) unknown.push(key);
       if (helper?.mainKey.startsWith(prefix)) toCompare.add(helper.mainKey);
     }
+    for (const key of await worthReading(this.sender, unknown)) toRead.add(key);
     await inBatches(
       this.sender,
       [...toCompare].filter((key) => !toRead.has(key)),

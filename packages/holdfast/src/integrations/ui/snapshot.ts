@@ -5,7 +5,7 @@
 
 import type { Kind } from '../../admin/keyspace.ts';
 import { REDIS_6_PRELUDE } from '../../lua/generated.ts';
-import { type PublicHolder, publicHolder } from '../../protocol/holder-id.ts';
+import { HOLDER_MARK, type PublicHolder, publicHolder } from '../../protocol/holder-id.ts';
 import { inBatches, type Sender } from './sender.ts';
 
 /**
@@ -116,6 +116,31 @@ export async function readSnapshot(sender: Sender, keys: readonly string[]): Pro
     }
   });
   return { nowMs, locks, queues };
+}
+
+/**
+ * In a Cluster, `readSnapshot` sends its script once for each key. So keys that are probably not locks are
+ * sifted with short commands first.
+ */
+export async function worthReading(sender: Sender, keys: readonly string[]): Promise<readonly string[]> {
+  if (!sender.cluster) return keys;
+  const kept: string[] = [];
+  await inBatches(sender, keys, async (one) => {
+    const type = String(await sender.send({ name: 'TYPE', keys: one }));
+    if (type === 'zset' || (type === 'string' && (await mayBeLock(sender, one)))) kept.push(...one);
+  });
+  return kept;
+}
+
+async function mayBeLock(sender: Sender, keys: readonly string[]): Promise<boolean> {
+  try {
+    const tail = ['0', String(HOLDER_MARK.length - 1)];
+    return String(await sender.send({ name: 'GETRANGE', keys, tail })) === HOLDER_MARK;
+  } catch (error) {
+    // The key has just changed its type.
+    if (error instanceof Error && error.message.startsWith('WRONGTYPE')) return true;
+    throw error;
+  }
 }
 
 function parseSummary(
