@@ -9,10 +9,11 @@ export { AnyPrefix } from './admin/any-prefix.ts';
 export * from './admin/audit-log.ts';
 export * from './admin/hold-summaries.ts';
 export * from './admin/keyspace.ts';
-export { type Location, namespaceOf } from './admin/location.ts';
+export { helperKeysAt, type Location, locationsIn, namespaceOf, namespacesOf } from './admin/location.ts';
 export { type Client, wireArguments } from './clients/client.ts';
 export { type TlsProblem, tlsFailure } from './failure.ts';
 export { publicHolderOf, valueParts } from './protocol/holder-id.ts';
 export { lockKeys, processKey } from './protocol/keys.ts';
+export { parseProcessInfo } from './session/process-info.ts';
 
 export type Inspected<T> = InspectedWith<T, Holdfast>;

@@ -1,28 +1,32 @@
 /** Formats the hold-time summaries that processes publish. Unreadable summaries are skipped. */
 import { adviceFrom, type HoldAdvice } from 'holdfast';
-import { sender } from '../connect/sender.ts';
+import type { Client } from '../connect/client.ts';
 import { type AdminSession, servers } from '../connect/session.ts';
 import { bold } from '../format/color.ts';
 import { formatDuration } from '../format/duration.ts';
 import { printable } from '../format/printable.ts';
 import { table } from '../format/table.ts';
-import { escapeGlob, processKey, readSummary, summaryKey } from '../internal.ts';
+import { escapeGlob, processKey, summaryKey } from '../internal.ts';
 import { scanKeys } from './scan.ts';
 
 /** Bounds the scan, since the keyspace may be huge. */
-const BOUNDS = { maxKeys: 50_000, withinMs: 1_000 };
+const MAX_KEYS = 50_000;
+const WITHIN_MS = 1_000;
 
 /** The summaries, by what their processes put in front of each name beyond the user's `--prefix`. */
 export type HoldTimes = ReadonlyMap<string, readonly unknown[]>;
 
-export async function readHoldTimes({ connections, prefix, proxied }: AdminSession): Promise<HoldTimes> {
+export async function readHoldTimes(
+  { connections, prefix, proxied }: Pick<AdminSession, 'connections' | 'prefix' | 'proxied'>,
+  withinMs: number = WITHIN_MS,
+): Promise<HoldTimes> {
   const byPrefix = new Map<string, unknown[]>();
   if (proxied) return byPrefix;
   const pattern = summaryKey('*', `${escapeGlob(prefix)}*`);
   const summaries = new Map<string, unknown>();
   const readings = servers(connections).map(({ redis }) =>
-    scanKeys(redis, { pattern, ...BOUNDS }, async (keys) => {
-      const texts = await Promise.all(keys.map((key) => readSummary(sender(redis), key)));
+    scanKeys(redis, { pattern, maxKeys: MAX_KEYS, withinMs }, async (keys) => {
+      const texts = await Promise.all(keys.map((key) => readText(redis, key)));
       for (const [i, key] of keys.entries()) summaries.set(key, texts[i]);
     }),
   );
@@ -32,6 +36,11 @@ export async function readHoldTimes({ connections, prefix, proxied }: AdminSessi
     byPrefix.set(more, [...(byPrefix.get(more) ?? []), text]);
   }
   return byPrefix;
+}
+
+/** Never rejects. The documented ACL rules all allow GETRANGE, whereas the one for `audit` lacks GET. */
+export async function readText(client: Client, key: string): Promise<string | undefined> {
+  return (await client.getrange(key, 0, -1).catch(() => '')) || undefined;
 }
 
 /** The advice for each name template, or only for those that `name` belongs to. */

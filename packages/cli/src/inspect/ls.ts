@@ -1,5 +1,5 @@
 /** `holdfast ls`. */
-import { type ConnectionOptions, openSession } from '../connect/session.ts';
+import { type AdminSession, type ConnectionOptions, openSession } from '../connect/session.ts';
 import { formatDuration } from '../format/duration.ts';
 import { EXIT } from '../format/exit.ts';
 import { printable } from '../format/printable.ts';
@@ -19,6 +19,7 @@ import {
   requireAccess,
   requireReadable,
 } from './overview.ts';
+import { passPrefixText, prefixesInUse, wrongPrefixHint } from './prefixes.ts';
 
 export interface LsOptions extends ConnectionOptions {
   readonly names?: true;
@@ -38,7 +39,8 @@ export async function ls(pattern: string | undefined, options: LsOptions): Promi
         ? jsonDocument({ names, looked, cut, denied: denied || undefined })
         : names.map((name) => `${printable(name)}\n`).join(''),
     );
-    warnIfIncomplete(scan, options);
+    // Shell completion reads the names, and has no time for advice.
+    if (process.stderr.isTTY || options.json) await warn(session, scan, names.length, options);
     return EXIT.ok;
   }
   const seen = await overview(session, pattern ?? '*', bounds);
@@ -46,14 +48,19 @@ export async function ls(pattern: string | undefined, options: LsOptions): Promi
   if (options.json)
     process.stdout.write(jsonDocument({ locks: entries, looked, cut, denied: denied || undefined }));
   else if (entries.length > 0) process.stdout.write(entryTable(entries));
-  else if (pattern === undefined || cut !== undefined)
-    note(`no locks${pattern === undefined ? '' : ` matching ${pattern}`} among ${looked} keys`);
-  else note(`no locks matching ${pattern}`);
+  else note(noLocksText(pattern, session.prefix, seen));
   requireReadable(seen);
-  warnIfIncomplete(seen, options);
+  await warn(session, seen, entries.length, options);
   const hint = await patternHint(session, 'ls', pattern);
   if (hint !== undefined) note(hint, options.json);
   return EXIT.ok;
+}
+
+function noLocksText(pattern: string | undefined, prefix: string, { cut, looked }: Overview): string {
+  const which = pattern === undefined ? '' : ` matching ${pattern}`;
+  const where = prefix === '' ? '' : ` with the prefix ${prefix.slice(0, -1)}`;
+  const among = cut !== undefined || which + where === '' ? ` among ${looked} keys` : '';
+  return `no locks${which}${where}${among}`;
 }
 
 export function entryTable(entries: readonly Entry[]): string {
@@ -93,17 +100,28 @@ function missedRenewalText(holders: readonly Holder[]): string {
 
 type Coverage = Omit<Overview, 'entries'>;
 
-function warnIfIncomplete(coverage: Coverage, { json, names }: LsOptions): void {
-  if (names && !process.stderr.isTTY && !json) return;
-  for (const text of gaps(coverage, 'raise --within')) note(text, json);
+async function warn(
+  session: AdminSession,
+  coverage: Coverage,
+  count: number,
+  { json }: LsOptions,
+): Promise<void> {
+  for (const text of await caveats(session, coverage, count, 'raise --within')) note(text, json);
 }
 
-/** Why a list may be incomplete. `moreTime` says how to get a longer time limit. */
-export function gaps(
+/**
+ * Why a list of `count` names may be incomplete or empty.
+ * @param moreTime says how to get a longer time limit
+ */
+export async function caveats(
+  session: AdminSession,
   { cut, looked, denied, unread = 0, failures = [] }: Coverage,
+  count: number,
   moreTime: string,
-): string[] {
-  const advice = `${cut === 'keys' ? 'raise --max-keys' : moreTime} or use a narrower pattern`;
+): Promise<string[]> {
+  const mayUsePrefix = cut !== undefined && session.prefix === '';
+  const prefix = mayUsePrefix ? `, or ${passPrefixText(await prefixesInUse(session))}` : '';
+  const advice = `${cut === 'keys' ? 'raise --max-keys' : moreTime} or use a narrower pattern${prefix}`;
   const stopped =
     unread > 0
       ? `stopped after ${looked} keys, with ${unread} of the names unread`
@@ -113,5 +131,6 @@ export function gaps(
     ...(denied > 0 ? [deniedText(denied)] : []),
     ...(failures.length > 0 ? [`${failures.length} of the names could not be read`] : []),
   ];
-  return reasons.map((reason) => `incomplete: ${reason}`);
+  const hint = count === 0 ? await wrongPrefixHint(session) : undefined;
+  return [...reasons.map((reason) => `incomplete: ${reason}`), ...(hint === undefined ? [] : [hint])];
 }

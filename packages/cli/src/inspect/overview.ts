@@ -9,7 +9,7 @@ import type {
   WaitLink,
 } from 'holdfast';
 import { NO_SCAN_MESSAGE } from '../connect/endpoint.ts';
-import { type AdminSession, servers } from '../connect/session.ts';
+import { type AdminSession, type Server, servers } from '../connect/session.ts';
 import { EXIT } from '../format/exit.ts';
 import { Failure, toFailure, unavailable } from '../format/failure.ts';
 import { redact } from '../format/redact.ts';
@@ -88,17 +88,23 @@ const CONCURRENCY = 500;
 /** The time for inspecting the locks if the scan has used up the limit. */
 const MIN_INSPECTION_MS = 1_000;
 
-export async function findAll(session: AdminSession, pattern: string, bounds: Bounds): Promise<Scan> {
+export function findAll(session: AdminSession, pattern: string, bounds: Bounds): Promise<Scan> {
+  return scanServers(session, ({ redis }) => scanLocks(redis, session.prefix, pattern, bounds));
+}
+
+/** Scans all servers at the same time, and combines the results. */
+export async function scanServers(
+  session: AdminSession,
+  scan: (server: Server) => Promise<Scan>,
+): Promise<Scan> {
   if (session.proxied) throw unavailable(NO_SCAN_MESSAGE);
-  const { connections, prefix, quorum } = session;
-  const results = await Promise.allSettled(
-    servers(connections).map(({ redis }) => scanLocks(redis, prefix, pattern, bounds)),
-  );
+  const { connections, quorum } = session;
+  const results = await Promise.allSettled(servers(connections).map(scan));
   const scans = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   const failure = results.find((result) => result.status === 'rejected');
   // A minority of a quorum may be down.
   if (failure !== undefined && !(quorum && scans.length > results.length / 2)) throw failure.reason;
-  const found = new Map(scans.flatMap((scan) => scan.found.map((one) => [one.name, one])));
+  const found = new Map(scans.flatMap((part) => part.found.map((one) => [one.name, one])));
   return {
     found: [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
     looked: scans.reduce((sum, { looked }) => sum + looked, 0),
@@ -123,11 +129,15 @@ export function deniedText(denied: number): string {
   return `the ACL rule hides ${denied} ${denied === 1 ? 'key' : 'keys'}`;
 }
 
-/** The entries are sorted by `urgency`, and then by name. */
 export async function overview(session: AdminSession, pattern: string, bounds: Bounds): Promise<Overview> {
-  const startedAt = performance.now();
-  const { found, ...scan } = requireAccess(await findAll(session, pattern, bounds));
-  const until = Math.max(startedAt + bounds.withinMs, performance.now() + MIN_INSPECTION_MS);
+  const deadline = performance.now() + bounds.withinMs;
+  return await inspectAll(session, await findAll(session, pattern, bounds), deadline);
+}
+
+/** The entries are sorted by `urgency`, and then by name. */
+export async function inspectAll(session: AdminSession, scanned: Scan, deadline: number): Promise<Overview> {
+  const { found, ...scan } = requireAccess(scanned);
+  const until = Math.max(deadline, performance.now() + MIN_INSPECTION_MS);
   // A lock's key exists only while it is held, whereas a semaphore may be idle.
   const priority = ({ queued, kind }: Found) => (queued ? 2 : Number(kind !== 'semaphore'));
   const pending = found.toSorted((a, b) => priority(b) - priority(a)).values();

@@ -16,6 +16,7 @@ export interface Bounds {
 export type Truncation = 'keys' | 'time';
 
 export interface Found {
+  readonly key: string;
   readonly name: string;
   /** `slots`: a semaphore as one node of a quorum stores it. */
   readonly kind: Kind | 'slots';
@@ -31,6 +32,21 @@ export interface Scan {
   readonly denied: number;
 }
 
+export interface ScanOptions extends Bounds {
+  readonly pattern: string;
+  /** Continues an earlier scan. */
+  readonly cursor?: string;
+  /** Visits only keys of this type. Those that the server skips then count towards `maxKeys`, too. */
+  readonly type?: string | undefined;
+}
+
+export interface Page {
+  /** The arguments of the SCAN that returned it. */
+  readonly args: readonly string[];
+  /** About how many keys the server has examined so far. */
+  readonly looked: number;
+}
+
 /**
  * Calls `visit` for each batch of keys, one after the other. `maxKeys` bounds the keys that are visited:
  * those that do not match the pattern cost the server a fraction of a microsecond each, so a pattern finds
@@ -38,26 +54,36 @@ export interface Scan {
  */
 export async function scanKeys(
   redis: Redis,
-  { pattern, maxKeys, withinMs }: Bounds & { readonly pattern: string },
-  visit: (keys: readonly string[]) => Promise<void>,
-): Promise<{ looked: number; cut: Truncation | undefined }> {
+  { pattern, maxKeys, withinMs, cursor = '0', type }: ScanOptions,
+  visit: (keys: readonly string[], page: Page) => Promise<void>,
+): Promise<{ looked: number; cut: Truncation | undefined; cursor: string }> {
   const until = performance.now() + withinMs;
-  const match = pattern === '*' ? [] : ['MATCH', pattern];
-  let cursor = '0';
+  const filter = [
+    ...(pattern === '*' ? [] : ['MATCH', pattern]),
+    ...(type === undefined ? [] : ['TYPE', type]),
+  ];
   let looked = 0;
   let visited = 0;
   do {
-    if (visited >= maxKeys) return { looked, cut: 'keys' };
-    if (performance.now() >= until) return { looked, cut: 'time' };
+    if (visited >= maxKeys) return { looked, cut: 'keys', cursor };
+    if (performance.now() >= until) return { looked, cut: 'time', cursor };
     const count = Math.min(BATCH, maxKeys - visited);
-    const reply = await redis.call('SCAN', cursor, ...match, 'COUNT', String(count));
-    const [next, keys] = reply as [string, string[]];
-    await visit(keys);
+    const args = [cursor, ...filter, 'COUNT', String(count)];
+    const [next, keys] = (await redis.call('SCAN', ...args)) as [string, string[]];
     cursor = next;
-    visited += keys.length;
-    looked += match.length > 0 ? count : keys.length;
+    visited += type === undefined ? keys.length : count;
+    looked += filter.length > 0 ? count : keys.length;
+    await visit(keys, { args, looked });
   } while (cursor !== '0');
-  return { looked, cut: undefined };
+  return { looked, cut: undefined, cursor };
+}
+
+/** The size of the database, if the user may ask. The documented ACL rule has INFO, but not DBSIZE. */
+export async function keyCount(redis: Redis): Promise<number | undefined> {
+  const info = await redis.info('keyspace').catch(() => '');
+  const [, keys] = new RegExp(`^db${redis.options.db ?? 0}:keys=(\\d+)`, 'm').exec(info) ?? [];
+  if (keys !== undefined) return Number(keys);
+  return info.includes('# Keyspace') ? 0 : undefined;
 }
 
 export async function scanLocks(
@@ -66,32 +92,56 @@ export async function scanLocks(
   pattern: string,
   bounds: Bounds,
 ): Promise<Scan> {
-  const found = new Map<string, Found>();
-  let denied = 0;
+  const finder = new LockFinder(redis, prefix);
   const search = { pattern: keyPattern(pattern, prefix), ...bounds };
-  const queued = new Set<string>();
-  const classify = async (keys: readonly string[]): Promise<void> => {
+  const { looked, cut } = await scanKeys(redis, search, (keys) => finder.add(keys));
+  const result = await finder.result();
+  // With a pattern, SCAN does not tell how many keys it has examined, and `looked` is rounded up.
+  const size = search.pattern === '*' ? undefined : await keyCount(redis);
+  return { ...result, looked: Math.min(looked, size ?? looked), cut };
+}
+
+/** Collects the locks among the keys of one server. */
+export class LockFinder {
+  private readonly found = new Map<string, Found>();
+  private readonly queued: Set<string>;
+  private readonly inFlight: Promise<void>[] = [];
+  private denied = 0;
+
+  /** @param queued main keys that are already known to have a queue */
+  constructor(
+    private readonly redis: Redis,
+    private readonly prefix: string,
+    queued: Iterable<string> = [],
+  ) {
+    this.queued = new Set(queued);
+  }
+
+  /** Resolves as soon as there is room for more keys. */
+  async add(keys: readonly string[]): Promise<void> {
+    for (let from = 0; from < keys.length; from += BATCH) {
+      const batch = this.classify(keys.slice(from, from + BATCH));
+      // Its failure is thrown when it is awaited.
+      batch.catch(() => {});
+      if (this.inFlight.push(batch) > BATCHES_IN_FLIGHT) await this.inFlight.shift();
+    }
+  }
+
+  async result(): Promise<Pick<Scan, 'found' | 'denied'>> {
+    await Promise.all(this.inFlight);
+    const found = [...this.found.values()].map((one) => ({ ...one, queued: this.queued.has(one.key) }));
+    return { found, denied: this.denied };
+  }
+
+  private async classify(keys: readonly string[]): Promise<void> {
+    const { redis, prefix, found } = this;
     for (const helper of keys.map((key) => parseHelperKey(key)))
-      if (helper?.isQueue) queued.add(nameOfKey(helper.mainKey, prefix));
-    const mains = [...new Set(keys)].filter((key) => !isHelperKey(key, prefix));
+      if (helper?.isQueue) this.queued.add(helper.mainKey);
+    const mains = [...new Set(keys)].filter((key) => !isHelperKey(key, prefix) && !found.has(key));
     const heads = await pipelined(redis, mains, (key) => ['GETRANGE', key, '0', '3'], DENIED);
-    denied += heads.filter((head) => head === DENIED).length;
-    for (const one of await classifyKeys(redis, mains, heads, prefix)) found.set(one.name, one);
-  };
-  const inFlight: Promise<void>[] = [];
-  const { looked, cut } = await scanKeys(redis, search, async (keys) => {
-    const batch = classify(keys);
-    // Its failure is thrown when it is awaited.
-    batch.catch(() => {});
-    if (inFlight.push(batch) > BATCHES_IN_FLIGHT) await inFlight.shift();
-  });
-  await Promise.all(inFlight);
-  return {
-    found: [...found.values()].map((one) => ({ ...one, queued: queued.has(one.name) })),
-    looked,
-    cut,
-    denied,
-  };
+    this.denied += heads.filter((head) => head === DENIED).length;
+    for (const one of await classifyKeys(redis, mains, heads, prefix)) found.set(one.key, one);
+  }
 }
 
 const DENIED = Symbol('denied');
@@ -112,7 +162,7 @@ async function classifyKeys(
     (TYPE_PROBES[String(types[i])] ?? []).map((probe) => ({ key, ...probe })),
   );
   const replies = await pipelined(redis, probes, ({ key, command }) => command(key));
-  const found = (key: string, kind: Found['kind']) => ({ kind, name: nameOfKey(key, prefix) });
+  const found = (key: string, kind: Found['kind']) => ({ key, kind, name: nameOfKey(key, prefix) });
   return [
     ...keys.filter((_, i) => heads[i] === 'hf1-').map((key) => found(key, 'lock')),
     ...probes.flatMap(({ key, kindOf }, i) => {

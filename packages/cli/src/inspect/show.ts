@@ -13,6 +13,7 @@ import { type ForcedRelease, readForcedReleases } from './audit-log.ts';
 import { type Elsewhere, nameElsewhere, nameHint } from './elsewhere.ts';
 import { adviceOf, adviceText, type HoldTimes, readHoldTimes } from './hold-times.ts';
 import { type Entry, type Holder, heldText, lookUp, oldestFirst } from './overview.ts';
+import { wrongPrefixHint } from './prefixes.ts';
 
 export async function show(name: string, options: ConnectionOptions): Promise<number> {
   await using session = await openSession(options);
@@ -36,7 +37,8 @@ export async function show(name: string, options: ConnectionOptions): Promise<nu
     process.stdout.write(shown.map(({ entry, trace }) => detailText(entry, holdTimes, trace)).join('\n'));
   }
   const hint = nameHint(others, 'show', [name]) ?? (unknown ? unknownText(name, session, others) : undefined);
-  if (hint !== undefined) note(hint, options.json);
+  const prefixHint = unknown ? await wrongPrefixHint(session) : undefined;
+  for (const text of [hint, prefixHint]) if (text !== undefined) note(text, options.json);
   return EXIT.ok;
 }
 

@@ -13,6 +13,7 @@ import { jsonDocument } from '../format/table.ts';
 import { logForcedRelease } from '../inspect/audit-log.ts';
 import { nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
 import { type Entry, type Holder, lookUp, oldestFirst } from '../inspect/overview.ts';
+import { wrongPrefixHint } from '../inspect/prefixes.ts';
 import type { Inspected, Kind } from '../internal.ts';
 import { cooldownText, formatProcess } from '../run/busy.ts';
 
@@ -124,7 +125,9 @@ async function notHeldText(
 ): Promise<string> {
   const why = held === 0 ? 'not held' : `not held by ${holder} (see ${suggest('show', [name])})`;
   const flags = holder === undefined ? ['--force'] : ['--holder', holder];
-  const hint = nameHint(await nameElsewhere(session, name), 'release', [name], flags);
+  const hint =
+    nameHint(await nameElsewhere(session, name), 'release', [name], flags) ??
+    (held === 0 ? await wrongPrefixHint(session) : undefined);
   return `${why}; nothing released${hint === undefined ? '' : `; ${hint}`}`;
 }
 

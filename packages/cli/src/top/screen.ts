@@ -1,6 +1,7 @@
 /** Renders the live view as lines of text. Pure functions. */
 
 import { bold, color, dim } from '../format/color.ts';
+import { formatDuration } from '../format/duration.ts';
 import { printable } from '../format/printable.ts';
 import { table } from '../format/table.ts';
 import { truncate } from '../format/width.ts';
@@ -8,6 +9,7 @@ import { type HoldTimes, holdTimesTable } from '../inspect/hold-times.ts';
 import { HEAD, row } from '../inspect/ls.ts';
 import { deniedText, type Entry, isIdle, type Overview, oldestHolder } from '../inspect/overview.ts';
 import { detailText } from '../inspect/show.ts';
+import type { LiveOverview } from './live.ts';
 import { clampIndex, type State } from './state.ts';
 import { waitChains, waitsOf } from './waits.ts';
 
@@ -36,7 +38,7 @@ const ORDERS: Record<State['sort'], (a: Entry, b: Entry) => number> = {
 
 /** @param summaries the published hold-time summaries */
 export function screen(
-  snapshot: Overview,
+  snapshot: LiveOverview,
   state: State,
   size: Size,
   summaries: HoldTimes = new Map(),
@@ -52,12 +54,17 @@ export function screen(
   return [...lines, footer(state)].map((line) => truncate(line, size.columns));
 }
 
-function title({ entries, looked, cut: why, denied, unread }: Overview, { paused, sort }: State): string {
-  const held = entries.filter((one) => one.held).length;
-  const waiting = entries.reduce((sum, { queueLength }) => sum + (queueLength ?? 0), 0);
+function title({ entries, partial, denied, unread }: LiveOverview, { paused, sort }: State): string {
+  const isFirstPass = partial !== undefined && partial.passMs === undefined;
+  // Until the whole keyspace has been scanned, finding nothing does not mean that there is nothing.
+  const count = (n: number) => (n === 0 && isFirstPass ? '?' : n);
+  const held = count(entries.filter((one) => one.held).length);
+  const waiting = count(entries.reduce((sum, { queueLength }) => sum + (queueLength ?? 0), 0));
   const unknown = entries.filter(({ queueLength }) => queueLength === null).length;
   const part = [
-    why === undefined ? '' : unread ? ', incomplete' : `, first ${looked} keys only`,
+    isFirstPass ? ', still scanning' : '',
+    partial?.passMs === undefined ? '' : `, a full scan takes ${formatDuration(partial.passMs)}`,
+    unread ? ', incomplete' : '',
     denied > 0 ? `, ${deniedText(denied)}` : '',
   ].join('');
   return `${bold('holdfast top')}  ${held} held, ${waiting} waiting${unknown > 0 ? ` (unknown for ${unknown})` : ''}, sorted by ${sort}${part}${paused ? '  PAUSED' : ''}`;

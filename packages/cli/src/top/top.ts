@@ -10,8 +10,9 @@ import { jsonDocument } from '../format/table.ts';
 import { truncate } from '../format/width.ts';
 import { patternHint } from '../inspect/elsewhere.ts';
 import { adviceOf, type HoldTimes, holdTimesTable, readHoldTimes } from '../inspect/hold-times.ts';
-import { entryTable, gaps } from '../inspect/ls.ts';
-import { type Overview, overview, requireReadable } from '../inspect/overview.ts';
+import { caveats, entryTable } from '../inspect/ls.ts';
+import { overview, requireReadable } from '../inspect/overview.ts';
+import { type LiveOverview, LiveReader } from './live.ts';
 import { listed, screen } from './screen.ts';
 import { press, START, type State, splitKeystrokes } from './state.ts';
 import { Terminal } from './terminal.ts';
@@ -24,7 +25,7 @@ export interface TopOptions extends ConnectionOptions {
 }
 
 const MAX_HOLD_TIMES = 1_000;
-/** The live view rescans every second, so its limit is lower. */
+/** The live view continues its scan every second, so its limit is lower. */
 const LIVE_KEYS = 20_000;
 const ONCE_KEYS = 100_000;
 /** How often the hold times are read. Processes write them every five minutes. */
@@ -36,11 +37,14 @@ export async function top(pattern: string | undefined, options: TopOptions): Pro
     throw usage('top requires a terminal; use --once to print a snapshot');
   await using session = await openSession(options);
   const maxKeys = options.maxKeys ?? (live ? LIVE_KEYS : ONCE_KEYS);
-  const snapshot = () => overview(session, pattern ?? '*', { maxKeys, withinMs: 10_000 });
+  const bounds = { maxKeys, withinMs: 10_000 };
   const holdTimes = () => readHoldTimes(session);
   const hint = await patternHint(session, live ? 'top' : 'ls', pattern);
-  if (live) return await watch(snapshot, holdTimes, options.interval, redact(hint ?? ''));
-  const seen = await snapshot();
+  if (live) {
+    const reader = new LiveReader(session, pattern ?? '*', bounds);
+    return await watch(reader, holdTimes, options.interval, redact(hint ?? ''));
+  }
+  const seen = await overview(session, pattern ?? '*', bounds);
   const { entries, looked, cut, denied } = seen;
   const summaries = await holdTimes();
   const waits = waitChains(entries, MAX_CHAINS);
@@ -60,7 +64,8 @@ export async function top(pattern: string | undefined, options: TopOptions): Pro
     process.stdout.write([entryTable(entries), ...lines.map((line) => `${line}\n`)].join(''));
   }
   requireReadable(seen);
-  for (const text of gaps(seen, 'use ls with --within,')) note(text, options.json);
+  for (const text of await caveats(session, seen, entries.length, 'use ls with --within,'))
+    note(text, options.json);
   if (waitsOf(entries).length > MAX_CHAINS)
     note(`incomplete: only the first ${MAX_CHAINS} waits were followed`, options.json);
   if (hint !== undefined) note(hint, options.json);
@@ -72,20 +77,20 @@ export async function top(pattern: string | undefined, options: TopOptions): Pro
  * again.
  */
 async function watch(
-  snapshot: () => Promise<Overview>,
+  reader: LiveReader,
   holdTimes: () => Promise<HoldTimes>,
   intervalMs: number,
   hint: string,
 ): Promise<number> {
   using terminal = new Terminal();
   let state: State = START;
-  let last: Overview = { entries: [], looked: 0, cut: undefined, denied: 0 };
+  let last: LiveOverview = { entries: [], looked: 0, cut: 'keys', denied: 0, partial: { passMs: undefined } };
   let problem = '';
   let summaries: HoldTimes = new Map();
   let summariesReadAt = Number.NEGATIVE_INFINITY;
   const draw = () => {
     const lines = screen(last, state, terminal.size, summaries);
-    lines[1] = truncate(problem || hint, terminal.size.columns);
+    lines[1] = truncate(problem || hint || (last.hint ?? ''), terminal.size.columns);
     terminal.draw(lines);
   };
   terminal.onResize(draw);
@@ -104,7 +109,7 @@ async function watch(
   for (;;) {
     if (!state.paused) {
       try {
-        const seen = await Promise.race([snapshot(), quit]);
+        const seen = await Promise.race([reader.read(), quit]);
         if (seen === 'quit') return EXIT.ok;
         last = seen;
         problem = '';

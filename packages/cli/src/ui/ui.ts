@@ -9,7 +9,9 @@ import { requireScan } from '../connect/endpoint.ts';
 import { type ConnectionOptions, openConnections } from '../connect/session.ts';
 import { EXIT } from '../format/exit.ts';
 import { unavailable, usage } from '../format/failure.ts';
+import { note } from '../format/report.ts';
 import { jsonDocument } from '../format/table.ts';
+import { wrongPrefixHint } from '../inspect/prefixes.ts';
 
 export interface UiOptions extends ConnectionOptions {
   readonly port: number;
@@ -43,6 +45,8 @@ export async function ui(options: UiOptions): Promise<number> {
   process.stdout.write(
     options.json ? jsonDocument({ url, pid: process.pid }) : `${url}\n${notice} Press Ctrl-C to stop.\n`,
   );
+  const hint = wrongPrefixHint({ connections: [connection], prefix: options.prefix ?? '' });
+  void hint.then((text) => text !== undefined && note(text, options.json));
   await stopped;
   server.close();
   server.closeAllConnections();

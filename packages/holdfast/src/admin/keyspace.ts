@@ -17,6 +17,7 @@ const ESCAPED_NAME = `${RESERVED}name:`;
 const HELPER = `${RESERVED}(?:\\{|process:|waits:|trace$)`;
 
 const HELPER_KEY = new RegExp(`^(?:\\S{1,100}:)?${HELPER}`);
+const HELPER_PREFIX = new RegExp(`^(?!${RESERVED})([\\w./{}-]{1,100}):(?:\\S{1,100}:)?${HELPER}`);
 const HELPER_PARTS = new RegExp(
   `^(.*?)${RESERVED}\\{([^}]+)\\}:(?:(queue|waiters|turns)|fence|guard|offers|result):(.*)$`,
   's',
@@ -28,6 +29,14 @@ export const RESERVED_KEY: RegExp = new RegExp(`(?:^|:)(?:${HELPER}|${ESCAPED_NA
 /** Also true for the helper keys of instances whose prefix extends `prefix`. */
 export function isHelperKey(key: string, prefix: string): boolean {
   return HELPER_KEY.test(key.slice(prefix.length));
+}
+
+/**
+ * The `--prefix` that covers the instance that wrote a helper key: the key's first word, which may also be
+ * part of a client's `keyPrefix`.
+ */
+export function prefixOfHelperKey(key: string): string | undefined {
+  return HELPER_PREFIX.exec(key)?.[1];
 }
 
 /** @param clientPrefix the `keyPrefix` of our own client, which is part of the hash tag */

@@ -1,0 +1,41 @@
+/** Finds the prefixes that applications use, for advice after a scan that stopped early or found nothing. */
+import { type Session, servers } from '../connect/session.ts';
+import { shellWord } from '../format/suggest.ts';
+import { prefixOfHelperKey } from '../internal.ts';
+import { scanKeys } from './scan.ts';
+
+/** The server filters the keys, so this gets much further than a scan that has to read each of them. */
+const SEARCH = { pattern: '*:holdfast:*', maxKeys: 100_000, withinMs: 2_000 };
+const MAX_NAMED = 5;
+
+type Target = Pick<Session, 'connections' | 'prefix'> & { readonly proxied?: boolean };
+
+/** Without their colon, those with the most keys first. Never rejects. */
+export async function prefixesInUse({ connections }: Pick<Session, 'connections'>): Promise<string[]> {
+  const counts = new Map<string, number>();
+  const count = async (keys: readonly string[]): Promise<void> => {
+    for (const prefix of keys.map(prefixOfHelperKey))
+      if (prefix !== undefined) counts.set(prefix, (counts.get(prefix) ?? 0) + 1);
+  };
+  await Promise.allSettled(servers(connections).map(({ redis }) => scanKeys(redis, SEARCH, count)));
+  return [...counts].sort(([a, x], [b, y]) => y - x || (a < b ? -1 : 1)).map(([prefix]) => prefix);
+}
+
+/** For example `pass --prefix (seen: billing, shop)`. */
+export function passPrefixText(seen: readonly string[]): string {
+  return seen.length === 0 ? 'pass --prefix' : `pass --prefix (${seenText(seen)})`;
+}
+
+function seenText(seen: readonly string[]): string {
+  const more = seen.length > MAX_NAMED ? ` and ${seen.length - MAX_NAMED} more` : '';
+  return `seen: ${seen.slice(0, MAX_NAMED).map(shellWord).join(', ')}${more}`;
+}
+
+/** Advice for a `--prefix` under which nothing was found, if it seems to be mistyped. */
+export async function wrongPrefixHint(target: Target): Promise<string | undefined> {
+  if (target.prefix === '' || target.proxied) return undefined;
+  const own = target.prefix.replace(/:$/, '');
+  const seen = await prefixesInUse(target);
+  if (seen.length === 0 || seen.includes(own)) return undefined;
+  return `no sign of the prefix ${shellWord(own)}; try another --prefix (${seenText(seen)})`;
+}

@@ -1,0 +1,64 @@
+/** Reads what the live view shows, continuing the scan of each server from one refresh to the next. */
+import type { AdminSession } from '../connect/session.ts';
+import { inspectAll, type Overview, scanServers } from '../inspect/overview.ts';
+import { passPrefixText, prefixesInUse, wrongPrefixHint } from '../inspect/prefixes.ts';
+import type { Bounds } from '../inspect/scan.ts';
+import { Sweep } from './sweep.ts';
+
+export interface LiveOverview extends Overview {
+  /** Set if the keyspace takes several refreshes to scan. `passMs` is unknown during the first pass. */
+  readonly partial?: { readonly passMs: number | undefined } | undefined;
+  /** Advice about `--prefix`. */
+  readonly hint?: string | undefined;
+}
+
+/** How often the prefixes are searched for while there is a reason to name them. */
+const HINT_MS = 60_000;
+
+export class LiveReader {
+  /** By server address. */
+  private sweeps = new Map<string, Sweep>();
+  private hint: string | undefined;
+  private hintAt = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly session: AdminSession,
+    private readonly pattern: string,
+    private readonly bounds: Bounds,
+  ) {}
+
+  async read(): Promise<LiveOverview> {
+    const { session, pattern, bounds } = this;
+    const startedAt = performance.now();
+    // A sweep that fails is dropped, because it may have passed keys without reading them.
+    const previous = this.sweeps;
+    const sweeps = new Map<string, Sweep>();
+    this.sweeps = sweeps;
+    const scan = await scanServers(session, async ({ display, redis }) => {
+      const sweep = previous.get(display) ?? new Sweep({ ...session, pattern });
+      const part = await sweep.next(redis, bounds);
+      sweeps.set(display, sweep);
+      return part;
+    });
+    const seen = await inspectAll(session, scan, startedAt + bounds.withinMs);
+    const passes = [...sweeps.values()].map(({ passMs }) => passMs);
+    const passMs = passes.every((ms) => ms !== undefined) ? Math.max(...passes) : undefined;
+    const isPartial = scan.cut !== undefined;
+    const needsHint = session.prefix === '' ? isPartial : seen.entries.length === 0;
+    return {
+      ...seen,
+      partial: isPartial ? { passMs } : undefined,
+      hint: needsHint ? await this.prefixHint() : undefined,
+    };
+  }
+
+  private async prefixHint(): Promise<string | undefined> {
+    if (performance.now() - this.hintAt < HINT_MS) return this.hint;
+    this.hint =
+      this.session.prefix === ''
+        ? `large keyspace; to scan it faster, ${passPrefixText(await prefixesInUse(this.session))}`
+        : await wrongPrefixHint(this.session);
+    this.hintAt = performance.now();
+    return this.hint;
+  }
+}
