@@ -2,20 +2,24 @@
 
 import type { Redis } from 'ioredis';
 import { requireScan } from '../connect/endpoint.ts';
-import { type ConnectionOptions, openConnections, servers } from '../connect/session.ts';
+import { type ConnectionOptions, openConnections, type Server, servers } from '../connect/session.ts';
 import { bad, bold, dim, good, warn } from '../format/color.ts';
 import { formatDuration } from '../format/duration.ts';
 import { EXIT } from '../format/exit.ts';
 import { visible } from '../format/printable.ts';
 import { note } from '../format/report.ts';
 import { jsonDocument } from '../format/table.ts';
-import { scanKeys } from '../inspect/scan.ts';
+import { passPrefixText, prefixesInUse } from '../inspect/prefixes.ts';
+import { keyCount, scanKeys } from '../inspect/scan.ts';
 import { escapeGlob } from '../internal.ts';
+import { type Contended, contended } from './contention.ts';
 import type { Finding } from './finding.ts';
 import { canMigrate } from './layouts.ts';
-import { observe } from './observe.ts';
+import { type LongHold, longHoldBlock, longHolds, MIN_HELD_MS } from './long-holds.ts';
+import { type Contents, type Observed, observe } from './observe.ts';
+import { Progress } from './progress.ts';
 import { deadQueues } from './queues.ts';
-import { classify, libraryLabel, type Rules } from './rules.ts';
+import { classify, isSuspect, libraryLabel, type Rules } from './rules.ts';
 
 export interface AuditOptions extends Omit<ConnectionOptions, 'prefix'> {
   readonly prefix?: readonly string[];
@@ -30,45 +34,65 @@ interface AuditResult {
   /** Lock counts by library. */
   readonly locks: Map<string, number>;
   readonly findings: Finding[];
+  readonly contended: Contended[];
+}
+
+interface Report extends Omit<AuditResult, 'contended'> {
+  /** How many findings of low confidence were left out. */
+  readonly hidden: number;
+  readonly notes: readonly LongHold[];
 }
 
 export async function audit(options: AuditOptions): Promise<number> {
   const connections = await openConnections(options);
   await requireScan(connections);
-  const result: AuditResult = { looked: 0, complete: true, locks: new Map(), findings: [] };
-  for (const { redis, display } of servers(connections)) {
-    if (connections.length === 1 || redis.status === 'ready') await auditServer(redis, options, result);
+  const result: AuditResult = { looked: 0, complete: true, locks: new Map(), findings: [], contended: [] };
+  for (const server of servers(connections)) {
+    if (connections.length === 1 || server.redis.status === 'ready')
+      await auditServer(server, options, result);
     else {
-      note(`${display} is unreachable; its keys were not scanned`, options.json);
+      note(`${server.display} is unreachable; its keys were not scanned`, options.json);
       result.complete = false;
     }
   }
+  const { looked, complete, locks } = result;
+  const notes = await longHolds(connections, result.contended);
+  const needsPrefix = options.prefix === undefined ? !complete : looked === 0;
+  const prefixes = needsPrefix ? await prefixesInUse({ connections }) : [];
   for (const { client } of connections) client.disconnect();
   const never = result.findings.filter(({ severity, sure }) => severity === 'never' && sure !== 'possible');
   const shown = result.findings.filter(({ sure }) => options.all || sure !== 'possible').sort(worstFirst);
   const hidden = result.findings.length - shown.length;
-  if (options.json)
-    process.stdout.write(
-      jsonDocument({ ...result, locks: Object.fromEntries(result.locks), findings: shown, hidden }),
-    );
-  else process.stdout.write(text(result, shown, hidden, never.length, options));
+  const report: Report = { looked, complete, locks, findings: shown, hidden, notes };
+  if (options.json) process.stdout.write(jsonDocument({ ...report, locks: Object.fromEntries(locks) }));
+  else process.stdout.write(text(report, never.length, options));
+  if (needsPrefix && (prefixes.length > 0 || !(complete || options.json)))
+    note(`to audit the locks of one application, ${passPrefixText(prefixes)}`, options.json);
   return never.length > 0 ? EXIT.found : EXIT.ok;
 }
 
-async function auditServer(redis: Redis, options: AuditOptions, result: AuditResult): Promise<void> {
+async function auditServer(
+  { redis, display }: Server,
+  options: AuditOptions,
+  result: AuditResult,
+): Promise<void> {
   // Since Redis 7.2: keeps our reads from resetting idle times.
-  await redis.call('CLIENT', 'NO-TOUCH', 'ON').catch(() => {});
+  const noTouch = (await redis.call('CLIENT', 'NO-TOUCH', 'ON').catch(() => {})) === 'OK';
   const rules: Rules = { nowMs: await serverNowMs(redis), maxTtlMs: options.maxTtl };
+  const observer = { redis, noTouch, isSuspect: (contents: Contents) => isSuspect(contents, rules) };
+  const total = await keyCount(redis);
   const seen = new Set<string>();
   const scan = async (pattern: string): Promise<number> => {
+    using progress = new Progress(display, total, options.json === true);
     let found = 0;
     const bounds = { pattern, maxKeys: options.sample, withinMs: Number.POSITIVE_INFINITY };
-    const { cut } = await scanKeys(redis, bounds, async (keys) => {
+    const { cut } = await scanKeys(redis, bounds, async (keys, page) => {
       found += keys.length;
       const fresh = [...new Set(keys)].filter((key) => !seen.has(key));
       for (const key of fresh) seen.add(key);
       result.looked += fresh.length;
-      await auditKeys(redis, fresh, rules, result);
+      await auditKeys(redis, await observe(observer, fresh, page), rules, result);
+      progress.update(page.looked);
     });
     result.complete &&= cut === undefined;
     return found;
@@ -82,17 +106,19 @@ async function auditServer(redis: Redis, options: AuditOptions, result: AuditRes
 
 async function auditKeys(
   redis: Redis,
-  keys: readonly string[],
+  observed: readonly Observed[],
   rules: Rules,
   result: AuditResult,
 ): Promise<void> {
-  const observed = await observe(redis, keys);
+  const ours: Observed[] = [];
   for (const one of observed) {
     const { library, findings } = classify(one, rules);
     if (library !== undefined) result.locks.set(library, (result.locks.get(library) ?? 0) + 1);
+    if (library === 'Holdfast') ours.push(one);
     result.findings.push(...findings);
   }
   result.findings.push(...(await deadQueues(redis, observed)));
+  result.contended.push(...(await contended(redis, ours, MIN_HELD_MS)));
 }
 
 /** Uses the server's clock, because the local one may be wrong. */
@@ -108,20 +134,13 @@ function worstFirst(a: Finding, b: Finding): number {
   return CONFIDENCE_ORDER[a.sure] - CONFIDENCE_ORDER[b.sure] || (a.key < b.key ? -1 : 1);
 }
 
-function text(
-  result: AuditResult,
-  shown: readonly Finding[],
-  hidden: number,
-  never: number,
-  options: AuditOptions,
-): string {
-  const end =
-    result.looked === 0 ? [warn(noKeys(result, options))] : summary(result, shown.length, hidden, never);
-  return [...shown.flatMap(block), ...end, ''].join('\n');
+function text(report: Report, never: number, options: AuditOptions): string {
+  const end = report.looked === 0 ? [warn(noKeys(report, options))] : summary(report, never);
+  return [...report.findings.flatMap(block), ...report.notes.flatMap(longHoldBlock), ...end, ''].join('\n');
 }
 
 /** An empty scan must not read like a clean bill of health. */
-function noKeys({ complete }: AuditResult, { prefix, sample }: AuditOptions): string {
+function noKeys({ complete }: Report, { prefix, sample }: AuditOptions): string {
   if (prefix === undefined) return 'Nothing to audit: the database is empty.';
   const where = complete ? '' : ` among the first ${sample}; raise --sample to scan more`;
   return `Nothing to audit: no key starts with ${prefix.map(visible).join(' or ')}${where}.`;
@@ -140,12 +159,8 @@ function block({ key, type, problem, severity, sure, what, ttlMs, idleMs, why, t
   ];
 }
 
-function summary(
-  { looked, complete, locks }: AuditResult,
-  shown: number,
-  hidden: number,
-  never: number,
-): string[] {
+function summary({ looked, complete, locks, findings, hidden, notes }: Report, never: number): string[] {
+  const shown = findings.length;
   const libraries = [...locks].map(([library, count]) => `${count} ${libraryLabel(library)}`).join(', ');
   const more = complete ? '' : ' (incomplete; raise --sample to scan more)';
   return [
@@ -159,7 +174,14 @@ function summary(
         ]
       : []),
     ...(never > 0 ? [bad(`${never} will never expire.`)] : []),
-    ...(never === 0 && shown > 0 ? [good('All confirmed locks will expire.')] : []),
-    ...(shown + hidden === 0 && locks.size > 0 ? [good('No problems found.')] : []),
+    ...(never === 0 && shown > 0 && notes.length === 0 ? [good('All confirmed locks will expire.')] : []),
+    ...(notes.length > 0
+      ? [
+          warn(
+            `${notes.length} ${notes.length === 1 ? 'lock has' : 'locks have'} been held for a long time while others wait.`,
+          ),
+        ]
+      : []),
+    ...(shown + hidden + notes.length === 0 && locks.size > 0 ? [good('No problems found.')] : []),
   ];
 }

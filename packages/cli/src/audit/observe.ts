@@ -1,8 +1,10 @@
 /** Reads the key metadata that the rules need. Read-only, pipelined, and bounded in size. */
 import type { Redis } from 'ioredis';
-import { pipelined } from '../inspect/scan.ts';
+import { type Page, pipelined } from '../inspect/scan.ts';
+import { isHelperKey } from '../internal.ts';
 import { libraryByName } from './layouts.ts';
 import { nameHints } from './names.ts';
+import { typesOf } from './types.ts';
 
 export interface Observed {
   readonly key: string;
@@ -11,7 +13,7 @@ export interface Observed {
   readonly ttlMs: number | undefined;
   /**
    * The time since the last read or write; `undefined` if the server does not know it (with an LFU policy, or
-   * for a small number).
+   * for a small number), or if our own read has reset it.
    */
   readonly idleMs: number | undefined;
   /** For a string: the first 300 bytes. */
@@ -33,39 +35,89 @@ interface Scored {
 const VALUE_END = '299';
 const FEW_FIELDS = 16;
 
-/** Takes a few round trips per batch. Keys that cannot be locks are dropped after the second. */
-export async function observe(redis: Redis, keys: readonly string[]): Promise<Observed[]> {
-  const [types, ttls, idles] = await Promise.all([
-    pipelined(redis, keys, (key) => ['TYPE', key]),
-    pipelined(redis, keys, (key) => ['PTTL', key]),
-    pipelined(redis, keys, (key) => ['OBJECT', 'IDLETIME', key]),
-  ]);
-  const first = keys.map((key, i) => ({
-    key,
-    type: String(types[i]),
-    ttlMs: Number(ttls[i]) < 0 ? undefined : Number(ttls[i]),
-    idleMs: typeof idles[i] === 'number' ? Number(idles[i]) * 1_000 : undefined,
-    gone: Number(ttls[i]) === -2,
-  }));
-  const existing = first.filter(({ gone }) => !gone).map(({ gone, ...one }) => one);
-  const ours = await holdfastLocks(
-    redis,
-    existing.filter((one) => one.type === 'string' && !isCandidate(one)).map(({ key }) => key),
-  );
-  const candidates = existing.filter((one) => isCandidate(one) || ours.has(one.key));
-  const sizes = await pipelined(redis, candidates, ({ key, type }) => [SIZE[type] ?? 'EXISTS', key]);
-  const sized = candidates.map((one, i) => ({ ...one, size: Number(sizes[i] ?? 0) }));
-  const contents = await pipelined(redis, sized, contentCommand);
-  const tops = await pipelined(redis, sized, ({ key, type }) =>
-    type === 'zset' ? ['ZRANGE', key, '-1', '-1', 'WITHSCORES'] : ['EXISTS', key],
-  );
-  return sized.map((one, i) => ({ ...one, ...contentOf(one.type, contents[i], tops[i]) }));
+/** What is known about a key before its expiry has been read. */
+export type Contents = Omit<Observed, 'ttlMs' | 'idleMs'>;
+
+export interface Observer {
+  readonly redis: Redis;
+  /** Whether our reads leave idle times alone. */
+  readonly noTouch: boolean;
+  /** Whether the contents give a lock away, although its name does not. */
+  isSuspect(contents: Contents): boolean;
 }
 
-/** Holdfast locks can have any name, so match on the value's prefix. */
-async function holdfastLocks(redis: Redis, keys: readonly string[]): Promise<ReadonlySet<string>> {
-  const prefixes = await pipelined(redis, keys, (key) => ['GETRANGE', key, '0', '3']);
-  return new Set(keys.filter((_, i) => prefixes[i] === 'hf1-'));
+/**
+ * Takes a few round trips per page, and leaves out keys that cannot be locks. Most keys have an ordinary
+ * name, and cost only the read of their contents: one command for a string, and none for a list or a set.
+ */
+export async function observe(
+  observer: Observer,
+  scanned: readonly string[],
+  page: Page,
+): Promise<Observed[]> {
+  const keys = scanned.filter((key) => !isHelperKey(key, ''));
+  const types = await typesOf(observer.redis, keys, page);
+  const named: Contents[] = [];
+  const others: Contents[] = [];
+  for (const [i, key] of keys.entries()) {
+    const type = types[i] ?? '';
+    if (SIZE[type] !== undefined) (hasLockName(key) ? named : others).push({ key, type });
+  }
+  return (await Promise.all([byName(observer, named), byContents(observer, others)])).flat();
+}
+
+function hasLockName(key: string): boolean {
+  const { lock, semaphore } = nameHints(key);
+  return lock || semaphore || libraryByName(key) !== undefined;
+}
+
+/** The idle time comes first, since reading the contents may reset it. */
+async function byName({ redis }: Observer, keys: readonly Contents[]): Promise<Observed[]> {
+  const timed = await withTimes(redis, keys, true);
+  return (await withContents(redis, await withSizes(redis, timed))).map(withoutSharedIdleTime);
+}
+
+async function byContents(
+  { redis, noTouch, isSuspect }: Observer,
+  keys: readonly Contents[],
+): Promise<Observed[]> {
+  const ofType = (wanted: string) => keys.filter(({ type }) => type === wanted);
+  const hashes = await withSizes(redis, ofType('hash'));
+  const read = await withContents(redis, [...ofType('string'), ...ofType('zset'), ...hashes]);
+  const suspects = await withTimes(redis, read.filter(isSuspect), noTouch);
+  // An ordinary name and an expiry suggest ordinary data. But Holdfast's locks can have any name.
+  return suspects.filter(
+    ({ type, ttlMs, value }) => ttlMs === undefined || type === 'zset' || value?.startsWith('hf1-'),
+  );
+}
+
+/** Leaves out the keys that are gone. */
+async function withTimes(redis: Redis, keys: readonly Contents[], idle: boolean): Promise<Observed[]> {
+  const [ttls, idles] = await Promise.all([
+    pipelined(redis, keys, ({ key }) => ['PTTL', key]),
+    pipelined(redis, idle ? keys : [], ({ key }) => ['OBJECT', 'IDLETIME', key]),
+  ]);
+  return keys
+    .map((one, i) => ({
+      ...one,
+      ttlMs: Number(ttls[i]) < 0 ? undefined : Number(ttls[i]),
+      idleMs: typeof idles[i] === 'number' ? Number(idles[i]) * 1_000 : undefined,
+    }))
+    .filter((_, i) => ttls[i] !== -2);
+}
+
+async function withSizes<T extends Contents>(redis: Redis, keys: readonly T[]): Promise<T[]> {
+  const sizes = await pipelined(redis, keys, ({ key, type }) => [SIZE[type] ?? 'EXISTS', key]);
+  return keys.map((one, i) => ({ ...one, size: Number(sizes[i] ?? 0) }));
+}
+
+async function withContents<T extends Contents>(redis: Redis, keys: readonly T[]): Promise<T[]> {
+  const commands = keys.map(contentCommands);
+  const replies = (await pipelined(redis, commands.flat(), (command) => command)).values();
+  return keys.map((one, i) => {
+    const [content, top] = commands[i]?.map(() => replies.next().value) ?? [];
+    return { ...one, ...contentOf(one.type, content, top) };
+  });
 }
 
 const SIZE: Record<string, string | undefined> = {
@@ -76,28 +128,19 @@ const SIZE: Record<string, string | undefined> = {
   set: 'SCARD',
 };
 
-/**
- * Whether a key's name or type suggests a lock. Strings and hashes without an expiry are always candidates.
- */
-function isCandidate({ key, type, ttlMs }: Pick<Observed, 'key' | 'type' | 'ttlMs'>): boolean {
-  if (SIZE[type] === undefined) return false;
-  // Holdfast's semaphores are recognised by their contents.
-  if (type === 'zset') return true;
-  if (ttlMs === undefined && (type === 'string' || type === 'hash')) return true;
-  const { lock, semaphore } = nameHints(key);
-  return lock || semaphore || libraryByName(key) !== undefined;
+function contentCommands({ key, type, size = 0 }: Contents): string[][] {
+  if (type === 'string') return [['GETRANGE', key, '0', VALUE_END]];
+  if (type === 'hash') return size <= FEW_FIELDS ? [['HKEYS', key]] : [];
+  if (type === 'list') return [['LRANGE', key, '0', '99']];
+  if (type !== 'zset') return [];
+  return [
+    ['ZRANGE', key, '0', '2', 'WITHSCORES'],
+    ['ZRANGE', key, '-1', '-1', 'WITHSCORES'],
+  ];
 }
 
-function contentCommand({ key, type, size }: Observed & { readonly size: number }): readonly string[] {
-  if (type === 'string') return ['GETRANGE', key, '0', VALUE_END];
-  if (type === 'hash') return size <= FEW_FIELDS ? ['HKEYS', key] : ['EXISTS', key];
-  if (type === 'zset') return ['ZRANGE', key, '0', '2', 'WITHSCORES'];
-  if (type === 'list') return ['LRANGE', key, '0', '99'];
-  return ['EXISTS', key];
-}
-
-function contentOf(type: string, content: unknown, top: unknown): Partial<Observed> {
-  if (type === 'string') return stringOf(String(content ?? ''));
+function contentOf(type: string, content: unknown, top: unknown): Partial<Contents> {
+  if (type === 'string') return { value: String(content ?? '') };
   if (type === 'hash') return Array.isArray(content) ? { fields: content.map(String) } : {};
   if (type === 'list') return { items: ((content ?? []) as unknown[]).map(String) };
   if (type === 'zset') return { scores: [...scored(content), ...scored(top)] };
@@ -105,8 +148,8 @@ function contentOf(type: string, content: unknown, top: unknown): Partial<Observ
 }
 
 /** Redis shares one object among all keys with the same small integer, so their idle time is meaningless. */
-function stringOf(value: string): Partial<Observed> {
-  return /^(0|[1-9]\d{0,3})$/.test(value) ? { value, idleMs: undefined } : { value };
+function withoutSharedIdleTime(observed: Observed): Observed {
+  return /^(0|[1-9]\d{0,3})$/.test(observed.value ?? '') ? { ...observed, idleMs: undefined } : observed;
 }
 
 function scored(flat: unknown): Scored[] {

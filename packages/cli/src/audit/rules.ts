@@ -3,7 +3,7 @@ import { formatDuration } from '../format/duration.ts';
 import { type Confidence, type Finding, type Problem, TEXTS } from './finding.ts';
 import { BULL_ACTIVE, isRedisson, libraryByName, REDISSON_QUEUE, SIDEKIQ_PRIVATE_QUEUE } from './layouts.ts';
 import { nameHints } from './names.ts';
-import type { Observed } from './observe.ts';
+import type { Contents, Observed } from './observe.ts';
 import { OWNED, OWNER_FIELD, SHAPE_TEXT, shapeOf, timeMs, uuidTimeMs } from './values.ts';
 
 export interface Rules {
@@ -40,6 +40,12 @@ export function classify(observed: Observed, rules: Rules): Verdict {
   if (observed.type === 'hash') return classifyHash(observed, rules);
   if (observed.type === 'zset') return classifySortedSet(observed, rules);
   return classifyCollection(observed);
+}
+
+/** Whether a key with these contents would be a lock or a finding if it had no expiry. */
+export function isSuspect(contents: Contents, rules: Rules): boolean {
+  const { library, findings } = classify({ ...contents, ttlMs: undefined, idleMs: undefined }, rules);
+  return library !== undefined || findings.length > 0;
 }
 
 interface Recognised {

@@ -26,7 +26,7 @@ export function addTop(program: Command, exitWith: ExitWith): void {
       .addOption(durationOption('--interval <duration>', 'refresh interval', '1s', atLeastOneMs))
       .option(
         '--max-keys <n>',
-        'maximum number of keys to scan per server (default: 20000, or 100000 with --once)',
+        'maximum number of keys to scan per server and refresh (default: 20000, or 100000 with --once)',
         integerBetween(1),
       )
       .option('--once', 'print one snapshot and exit'),
@@ -65,7 +65,8 @@ Examples:
 
 Read-only, and never prints values. Recognises the locks of Holdfast, Redlock,
 redis-semaphore, redis-py, Redisson, Sidekiq, Laravel, Celery, ShedLock and
-others, and detects hand-written locks by name and value.
+others, and detects hand-written locks by name and value. Adds a note for a
+Holdfast lock that is held far longer than usual while others wait.
 
 Exit status: 1 if a likely or certain lock will never expire, otherwise 0.`;
 

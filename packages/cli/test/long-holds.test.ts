@@ -1,0 +1,107 @@
+/** The note of `holdfast audit` about a lock that is held for long while others wait. */
+import type { Holdfast, Lease } from 'holdfast';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { Group, summaryOf } from '../../holdfast/src/hold-times/group.ts';
+import { eventually, type RedisProcess, startServer } from '../../testkit/src/index.ts';
+import type { LongHold } from '../src/audit/long-holds.ts';
+import { auditAclLine } from '../src/doctor/acl.ts';
+import { run } from './support/cli.ts';
+import { instanceOn } from './support/instances.ts';
+
+let server: RedisProcess;
+let redis: Redis;
+beforeAll(async () => {
+  server = await startServer();
+  redis = new Redis(server.url);
+});
+beforeEach(async () => void (await redis.flushall()));
+afterAll(async () => {
+  redis?.disconnect();
+  await server?.shutdown();
+});
+
+const MINUTE = 60_000;
+const app = (label: string) => instanceOn(server.url, { prefix: 'app', label });
+
+/** Moves the grant back in time. The fencing token is the time of the grant in µs. */
+async function backdate({ name, holderId, fencingToken }: Lease, ms: number): Promise<number> {
+  const [key, id, token] = [`app:${name}`, holderId.split(':')[0], fencingToken - ms * 1_000];
+  if ((await redis.type(key)) === 'zset') await redis.zadd(key, 'XX', -token, `=${id}`);
+  else await redis.set(key, `${id}:${token}`, 'KEEPTTL');
+  return token;
+}
+
+async function waitFor(target: {
+  acquire(): Promise<unknown>;
+  inspect(): Promise<{ queueLength: number }>;
+}): Promise<void> {
+  target.acquire().catch(() => {});
+  await eventually(async () => (await target.inspect()).queueLength === 1);
+}
+
+const lockOf = (holdfast: Holdfast, name: string) => ({
+  acquire: () => holdfast.lock(name).acquire(),
+  inspect: () => holdfast.inspect(name),
+});
+
+/** Publishes hold times, as a process does. */
+async function publish(template: string, holdsMs: readonly number[], forced = 0): Promise<void> {
+  const group = new Group(template, 'lock');
+  for (const ms of holdsMs) group.holds.add(ms);
+  group.gone = forced;
+  await redis.set(`app:holdfast:process:${template.replace(/\W/g, '')}:holds`, summaryOf([group]));
+}
+
+async function notes(url: string, ...args: string[]): Promise<LongHold[]> {
+  const { code, stdout, stderr } = await run(url, ['audit', '--json', ...args]);
+  expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+  return JSON.parse(stdout).notes;
+}
+
+test('notes only the locks that have waiters and are held far longer than usual', async () => {
+  const [hung, waiter] = [app('hung'), app('waiter')];
+  await publish('invoice:*', [40, 50, 60]);
+  await publish('backup', [20 * MINUTE, 25 * MINUTE]);
+  await publish('again', [40, 50, 60, 30 * MINUTE], 1);
+  const minutes = { 'invoice:1': 9, 'invoice:2': 9, backup: 30, again: 6, unknown: 3 };
+  for (const [name, age] of Object.entries(minutes)) {
+    await backdate(await hung.lock(name).acquire(), age * MINUTE);
+    if (name !== 'invoice:2') await waitFor(lockOf(waiter, name));
+  }
+  const found = await notes(server.url);
+  expect(found.map(({ key }) => key)).toEqual(['app:invoice:1', 'app:again', 'app:unknown']);
+  expect(found[0]).toMatchObject({ holder: { label: 'hung', pid: process.pid }, waiting: 1, usualMs: 60 });
+  expect(found[2]).not.toHaveProperty('usualMs');
+});
+
+test('names the oldest live lease, with a command that releases it', async () => {
+  const pdf = (label: string, options = {}) => app(label).semaphore('pdf', { limit: 3, ...options });
+  const cooling = await pdf('done', { minHoldMs: 10 * MINUTE }).acquire();
+  await cooling.release();
+  await backdate(cooling, 20 * MINUTE);
+  await pdf('healthy').acquire();
+  const token = await backdate(await pdf('hung').acquire(), 6 * MINUTE);
+  await waitFor(pdf('waiter'));
+  const { code, stdout } = await run(server.url, ['audit']);
+  expect(code).toBe(0);
+  expect(stdout).toMatch(/^NOTE {2}app:pdf {2}\(1 waiting\)\n {2}held for \d min by \S+ \(hung\)\n/);
+  expect(stdout).toContain(`"holdfast release app:pdf --holder ${token}"`);
+  expect(stdout).not.toContain('No problems');
+  const released = await run(server.url, ['release', 'app:pdf', '--holder', String(token)]);
+  expect(released.stdout).toContain('handed to the next waiter');
+});
+
+test("works as doctor's read-only user, and with a --prefix that excludes the queue", {
+  tags: ['extended'],
+}, async () => {
+  const scope = { prefix: '', quorum: false, cluster: false, database: false };
+  await server.command(...(auditAclLine(scope, '7.0.0').split(' ') as [string]));
+  await publish('doc', [40, 50]);
+  await backdate(await app('hung').readWrite('doc').read.acquire(), 6 * MINUTE);
+  const doc = app('waiter').readWrite('doc');
+  await waitFor({ acquire: () => doc.write.acquire(), inspect: () => doc.inspect() });
+  expect(await notes(server.url.replace('://', '://auditor:PASSWORD@'), '--prefix', 'app:d')).toMatchObject([
+    { key: 'app:doc', holder: { label: 'hung' }, usualMs: 50 },
+  ]);
+});
