@@ -2,7 +2,6 @@
 import type { Holdfast, Lease } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { Group, summaryOf } from '../../holdfast/src/hold-times/group.ts';
 import { eventually, type RedisProcess, startServer } from '../../testkit/src/index.ts';
 import type { LongHold } from '../src/audit/long-holds.ts';
 import { auditAclLine } from '../src/doctor/acl.ts';
@@ -45,12 +44,12 @@ const lockOf = (holdfast: Holdfast, name: string) => ({
   inspect: () => holdfast.inspect(name),
 });
 
-/** Publishes hold times, as a process does. */
+/** Publishes hold times in format 1: their sum, the longest, and a step and a count for each. */
 async function publish(template: string, holdsMs: readonly number[], forced = 0): Promise<void> {
-  const group = new Group(template, 'lock');
-  for (const ms of holdsMs) group.holds.add(ms);
-  group.gone = forced;
-  await redis.set(`app:holdfast:process:${template.replace(/\W/g, '')}:holds`, summaryOf([group]));
+  const steps = holdsMs.flatMap((ms) => [1 + Math.floor(4 * Math.log2(ms)), 1]);
+  const holds = [holdsMs.reduce((a, b) => a + b), Math.max(...holdsMs), ...steps];
+  const summary = { format: 1, groups: [{ template, kind: 'lock', holds, gone: forced }] };
+  await redis.set(`app:holdfast:process:${template.replace(/\W/g, '')}:holds`, JSON.stringify(summary));
 }
 
 async function notes(url: string, ...args: string[]): Promise<LongHold[]> {
