@@ -92,12 +92,19 @@ describe('the scan of the live view', () => {
 
 test('a scan that stops early names the prefixes in use', { tags: ['extended'] }, async () => {
   await fill(3_000);
-  await instanceOn(server.url, { prefix: 'billing' }).lock('a').acquire();
-  await instanceOn(server.url, { prefix: 'lock' }, 'eu:prod:').lock('a').acquire();
+  const apps = [
+    instanceOn(server.url, { prefix: 'billing' }),
+    instanceOn(server.url, { prefix: 'lock' }, 'eu:prod:'),
+  ];
+  // So many fence keys that any half of the keyspace has some.
+  for (const app of apps) {
+    await Promise.all(Array.from({ length: 100 }, (_, i) => app.lock(`job:${i}`).use(() => {})));
+    await app.lock('a').acquire();
+  }
   await instanceOn(server.url).lock('plain:holdfast:name').acquire();
   const commands = [
-    ['ls', '--max-keys', '10'],
-    ['top', '--once', '--max-keys', '10'],
+    ['ls', '--max-keys', '2000'],
+    ['top', '--once', '--max-keys', '2000'],
     ['audit', '--sample', '10'],
   ];
   for (const { stderr } of await Promise.all(commands.map((args) => run(server.url, args))))

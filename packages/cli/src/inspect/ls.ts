@@ -19,7 +19,7 @@ import {
   requireAccess,
   requireReadable,
 } from './overview.ts';
-import { passPrefixText, prefixesInUse, wrongPrefixHint } from './prefixes.ts';
+import { passPrefixText, wrongPrefixHint } from './prefixes.ts';
 
 export interface LsOptions extends ConnectionOptions {
   readonly names?: true;
@@ -115,12 +115,12 @@ async function warn(
  */
 export async function caveats(
   session: AdminSession,
-  { cut, looked, denied, unread = 0, failures = [] }: Coverage,
+  { cut, looked, denied, unread = 0, failures = [], prefixes = [] }: Coverage,
   count: number,
   moreTime: string,
 ): Promise<string[]> {
   const mayUsePrefix = cut !== undefined && session.prefix === '';
-  const prefix = mayUsePrefix ? `, or ${passPrefixText(await prefixesInUse(session))}` : '';
+  const prefix = mayUsePrefix ? `, or ${passPrefixText(prefixes)}` : '';
   const advice = `${cut === 'keys' ? 'raise --max-keys' : moreTime} or use a narrower pattern${prefix}`;
   const stopped =
     unread > 0

@@ -77,6 +77,8 @@ export interface Overview {
   readonly cut: Truncation | undefined;
   /** How many keys the user may not read. */
   readonly denied: number;
+  /** The prefixes that the scan came across. */
+  readonly prefixes?: readonly string[];
   /** How many entries the time limit left unread. */
   readonly unread?: number;
   /** One for each entry whose inspection failed. */
@@ -110,6 +112,7 @@ export async function scanServers(
     looked: scans.reduce((sum, { looked }) => sum + looked, 0),
     cut: scans.find(({ cut }) => cut !== undefined)?.cut,
     denied: scans.reduce((sum, { denied }) => sum + denied, 0),
+    prefixes: [...new Set(scans.flatMap(({ prefixes = [] }) => prefixes))].sort(),
   };
 }
 

@@ -1,6 +1,14 @@
 /** Finds locks and semaphores with a bounded SCAN. KEYS would block the server. */
 import type { Redis } from 'ioredis';
-import { isHelperKey, isKeyDenied, type Kind, keyPattern, nameOfKey, parseHelperKey } from '../internal.ts';
+import {
+  isHelperKey,
+  isKeyDenied,
+  type Kind,
+  keyPattern,
+  nameOfKey,
+  parseHelperKey,
+  prefixOfHelperKey,
+} from '../internal.ts';
 
 /** How many keys the server examines in one call. That takes a few hundred microseconds. */
 const BATCH = 1_000;
@@ -30,6 +38,8 @@ export interface Scan {
   readonly cut: Truncation | undefined;
   /** How many keys the user may not read. */
   readonly denied: number;
+  /** The prefixes of the helper keys that it came across. */
+  readonly prefixes?: readonly string[];
 }
 
 export interface ScanOptions extends Bounds {
@@ -106,6 +116,7 @@ export class LockFinder {
   private readonly found = new Map<string, Found>();
   private readonly queued: Set<string>;
   private readonly inFlight: Promise<void>[] = [];
+  private readonly prefixes = new Set<string>();
   private denied = 0;
 
   /** @param queued main keys that are already known to have a queue */
@@ -127,16 +138,17 @@ export class LockFinder {
     }
   }
 
-  async result(): Promise<Pick<Scan, 'found' | 'denied'>> {
+  async result(): Promise<Pick<Scan, 'found' | 'denied' | 'prefixes'>> {
     await Promise.all(this.inFlight);
     const found = [...this.found.values()].map((one) => ({ ...one, queued: this.queued.has(one.key) }));
-    return { found, denied: this.denied };
+    return { found, denied: this.denied, prefixes: [...this.prefixes] };
   }
 
   private async classify(keys: readonly string[]): Promise<void> {
     const { redis, prefix, found } = this;
     for (const helper of keys.map((key) => parseHelperKey(key)))
       if (helper?.isQueue) this.queued.add(helper.mainKey);
+    for (const seen of keys.map(prefixOfHelperKey)) if (seen !== undefined) this.prefixes.add(seen);
     const mains = [...new Set(keys)].filter((key) => !isHelperKey(key, prefix) && !found.has(key));
     const heads = await pipelined(redis, mains, (key) => ['GETRANGE', key, '0', '3'], DENIED);
     this.denied += heads.filter((head) => head === DENIED).length;
