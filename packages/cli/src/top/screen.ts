@@ -1,13 +1,15 @@
 /** Renders the live view as lines of text. Pure functions. */
 
 import { bold, color, dim } from '../format/color.ts';
+import { formatDuration } from '../format/duration.ts';
 import { printable } from '../format/printable.ts';
 import { table } from '../format/table.ts';
 import { truncate } from '../format/width.ts';
 import { type HoldTimes, holdTimesTable } from '../inspect/hold-times.ts';
 import { HEAD, row } from '../inspect/ls.ts';
-import { deniedText, type Entry, isIdle, type Overview } from '../inspect/overview.ts';
+import { deniedText, type Entry, isIdle, type Overview, oldestHolder } from '../inspect/overview.ts';
 import { detailText } from '../inspect/show.ts';
+import type { LiveOverview } from './live.ts';
 import { clampIndex, type State } from './state.ts';
 import { waitChains, waitsOf } from './waits.ts';
 
@@ -24,23 +26,19 @@ export function listed(entries: readonly Entry[], { filter, sort }: State): Entr
   return wanted.sort((a, b) => ORDERS[sort](a, b) || (a.name < b.name ? -1 : 1));
 }
 
-const longest = ({ holders }: Entry) => Math.max(-1, ...holders.map(({ heldForMs = -1 }) => heldForMs));
-const soonest = ({ holders }: Entry) =>
-  Math.min(
-    Number.MAX_SAFE_INTEGER,
-    ...holders.map(({ remainingMs = Number.MAX_SAFE_INTEGER }) => remainingMs),
-  );
+const age = (entry: Entry) => oldestHolder(entry)?.heldForMs ?? -1;
+const expiry = (entry: Entry) => oldestHolder(entry)?.remainingMs ?? Number.MAX_SAFE_INTEGER;
 
 const ORDERS: Record<State['sort'], (a: Entry, b: Entry) => number> = {
   NAME: (a, b) => Number(isIdle(a)) - Number(isIdle(b)),
-  AGE: (a, b) => longest(b) - longest(a),
+  AGE: (a, b) => age(b) - age(a),
   WAITING: (a, b) => (b.queueLength ?? 0) - (a.queueLength ?? 0),
-  'EXPIRES IN': (a, b) => soonest(a) - soonest(b),
+  'EXPIRES IN': (a, b) => expiry(a) - expiry(b),
 };
 
 /** @param summaries the published hold-time summaries */
 export function screen(
-  snapshot: Overview,
+  snapshot: LiveOverview,
   state: State,
   size: Size,
   summaries: HoldTimes = new Map(),
@@ -56,12 +54,17 @@ export function screen(
   return [...lines, footer(state)].map((line) => truncate(line, size.columns));
 }
 
-function title({ entries, looked, cut: why, denied, unread }: Overview, { paused, sort }: State): string {
-  const held = entries.filter((one) => one.held).length;
-  const waiting = entries.reduce((sum, { queueLength }) => sum + (queueLength ?? 0), 0);
+function title({ entries, partial, denied, unread }: LiveOverview, { paused, sort }: State): string {
+  const isFirstPass = partial !== undefined && partial.passMs === undefined;
+  // Until the whole keyspace has been scanned, finding nothing does not mean that there is nothing.
+  const count = (n: number) => (n === 0 && isFirstPass ? '?' : n);
+  const held = count(entries.filter((one) => one.held).length);
+  const waiting = count(entries.reduce((sum, { queueLength }) => sum + (queueLength ?? 0), 0));
   const unknown = entries.filter(({ queueLength }) => queueLength === null).length;
   const part = [
-    why === undefined ? '' : unread ? ', incomplete' : `, first ${looked} keys only`,
+    isFirstPass ? ', still scanning' : '',
+    partial?.passMs === undefined ? '' : `, a full scan takes ${formatDuration(partial.passMs)}`,
+    unread ? ', incomplete' : '',
     denied > 0 ? `, ${deniedText(denied)}` : '',
   ].join('');
   return `${bold('holdfast top')}  ${held} held, ${waiting} waiting${unknown > 0 ? ` (unknown for ${unknown})` : ''}, sorted by ${sort}${part}${paused ? '  PAUSED' : ''}`;

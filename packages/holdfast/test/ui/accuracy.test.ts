@@ -181,6 +181,42 @@ describe.concurrent('the dashboard', () => {
     expect(viewer.rows.get('seats')?.held).toBe(1);
   });
 
+  test('shows the oldest holder that still has its lease', async () => {
+    await using setup = await startRedis();
+    const { redis, holdfast } = setup;
+    const seats = (options = {}) => holdfast.semaphore('seats', { limit: 500, ...options });
+    const expired = await seats().acquire();
+    for (let i = 0; i < 60; i++) await (await seats({ minHoldMs: 300_000 }).acquire()).release();
+    const oldest = await seats({ ttlMs: 900_000 }).acquire(2);
+    for (let i = 0; i < 110; i++) await seats().acquire();
+    await redis.zadd('seats', 'XX', 2e12, `${expired.holderId.split(':')[0]} 1`);
+    const reader = await holdfast.readWrite('doc', { ttlMs: 900_000 }).read.acquire();
+    await holdfast.readWrite('doc').read.acquire();
+    await using viewer = await watch(redis);
+    await viewer.until(({ complete }) => complete);
+    expect(viewer.rows.get('seats')).toMatchObject({ fencingToken: oldest.fencingToken, held: 172 });
+    expect(viewer.rows.get('doc')).toMatchObject({ fencingToken: reader.fencingToken, held: 2 });
+  });
+
+  test('does not blame the oldest holder for the missed renewal of another', async () => {
+    await using setup = await startRedis();
+    const { redis, holdfast } = setup;
+    const oldest = await holdfast.semaphore('seats', { limit: 2 }).acquire();
+    const other = new Holdfast(redis, { ttlMs: 600_000 });
+    const [late] = (await other.semaphore('seats', { limit: 2 }).acquire()).holderId.split(':');
+    const minutesAgo = (minutes: number) => oldest.fencingToken - minutes * 60e6;
+    await redis.zadd('seats', -minutesAgo(9), `=${oldest.holderId.split(':')[0]}`);
+    await redis.zadd('seats', -minutesAgo(5), `=${late}`, minutesAgo(-5), `${late} 1`);
+    await using viewer = await watch(redis);
+    await viewer.until(({ complete }) => complete);
+    await other.close();
+    expect(viewer.rows.get('seats')).toMatchObject({
+      fencingToken: minutesAgo(9),
+      silent: true,
+      byAnother: true,
+    });
+  });
+
   test('is incomplete above maxLocks, and recovers below it', extended, async () => {
     await using setup = await startRedis();
     const leases = await Promise.all(['a', 'b', 'c'].map((name) => setup.holdfast.lock(name).acquire()));
@@ -226,6 +262,27 @@ describe.concurrent('the dashboard', () => {
     await Promise.all(leases.map((lease) => lease.release()));
     await viewer.nextPoll();
     expect(viewer.rows.size).toBe(0);
+  });
+
+  test('runs no script on ordinary keys in a Cluster', extended, async () => {
+    await using cluster = await startCluster({ replicasPerMaster: 0 });
+    const client = new Cluster([{ host: '127.0.0.1', port: cluster.ports[0] ?? 0 }]);
+    using _client = { [Symbol.dispose]: () => client.disconnect() };
+    await using holdfast = new Holdfast(client, { ttlMs: 600_000, commandTimeoutMs: 60_000 });
+    await holdfast.lock('old').acquire();
+    await holdfast.semaphore('seats', { limit: 2 }).acquire();
+    expect(await client.del('holdfast:{old}:fence:')).toBe(1);
+    await Promise.all(
+      Array.from({ length: 1_000 }, (_, i) => [
+        client.set(`page:${i}`, 'x'),
+        client.sadd(`tags:${i}`, 'x'),
+      ]).flat(),
+    );
+    const viewer = await watch(client);
+    await viewer.until(({ complete }) => complete).finally(() => viewer[Symbol.asyncDispose]());
+    expect([...viewer.rows.keys()].sort()).toEqual(['old', 'seats']);
+    const stats = String(await cluster.node(0).server.command('INFO', 'commandstats'));
+    expect(Number(/cmdstat_eval:calls=(\d+)/.exec(stats)?.[1] ?? 0)).toBeLessThan(300);
   });
 
   test('keeps a bounded number of former holders', async () => {
