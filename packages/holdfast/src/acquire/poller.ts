@@ -7,6 +7,7 @@
 import type { Requestable } from '../store/target.ts';
 import { backgroundTimeout, inRootContext } from '../util/background.ts';
 import type { Clock } from '../util/clock.ts';
+import { Lead } from './long-queue.ts';
 import { nextPollMs, pollAfterFailureMs } from './poll-delay.ts';
 import type { QueuePosition, Waiter } from './waiter.ts';
 
@@ -34,6 +35,7 @@ const KEPT_MS = 1_000;
 const AFTER_LAST_REQUEST_MS = 100;
 
 export class Poller {
+  readonly lead: Lead;
   private readonly waiters = new Set<Waiter>();
   private timer: NodeJS.Timeout | undefined;
   private dueAt = Infinity;
@@ -45,7 +47,9 @@ export class Poller {
     private readonly clock: Clock,
     readonly target: Requestable,
     private readonly messages: Messages,
-  ) {}
+  ) {
+    this.lead = new Lead(clock);
+  }
 
   get size(): number {
     return this.waiters.size;

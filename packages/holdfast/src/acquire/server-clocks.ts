@@ -15,34 +15,20 @@ interface Reading extends ClockPair {
    * clock.
    */
   readonly drops: number;
-  /** How long its reply took, in ms. */
-  readonly tookMs: number;
 }
 
 export class ServerClocks {
   private readonly readings = new Map<string, Reading>();
-  private readonly fastest = new Map<string, Reading>();
 
   learn(channel: string, reading: Reading): void {
     const best = this.readings.get(channel);
-    if (!stillCounts(best, reading) || aheadMs(reading) >= aheadMs(best)) this.readings.set(channel, reading);
-    const fastest = this.fastest.get(channel);
-    if (!stillCounts(fastest, reading) || reading.tookMs <= fastest.tookMs)
-      this.fastest.set(channel, reading);
+    const counts = best?.drops === reading.drops && reading.ours - best.ours < MAX_AGE_MS;
+    if (!counts || aheadMs(reading) >= aheadMs(best)) this.readings.set(channel, reading);
   }
 
   of(channel: string): ClockPair | undefined {
     return this.readings.get(channel);
   }
-
-  /** The shortest round trip of the last seconds, in ms. */
-  roundTripMs(channel: string): number {
-    return this.fastest.get(channel)?.tookMs ?? 0;
-  }
-}
-
-function stillCounts(old: Reading | undefined, latest: Reading): old is Reading {
-  return old?.drops === latest.drops && latest.ours - old.ours < MAX_AGE_MS;
 }
 
 /** A lower bound of our clock minus the server's clock. */

@@ -57,7 +57,7 @@ import {
 } from '../store/target.ts';
 import { nextTick } from '../util/real-timers.ts';
 import { withResolvers } from '../util/resolvers.ts';
-import { givingUp, LONG_QUEUE, lastRequestAt } from './long-queue.ts';
+import { givingUp, type Lead, LONG_QUEUE } from './long-queue.ts';
 import { FOREIGN_VALUE, type Obstacles } from './obstacles.ts';
 import type { Outage } from './outage.ts';
 import type { ServerClocks } from './server-clocks.ts';
@@ -106,6 +106,8 @@ export interface WaiterHost {
   isSubscribed(channel: string): boolean;
   isContended(target: Requestable): boolean;
   add(waiter: Waiter): void;
+  /** `undefined` if this process has no waiter for it. */
+  leadOf(target: Requestable): Lead | undefined;
   /** A waiter that was in the queue at `joinedAt` has found the lock free before any lease was to expire. */
   foundFreeEarly(target: Requestable, joinedAt: number): void;
   /** Sends another request for this waiter, as soon as none is in flight. */
@@ -143,7 +145,8 @@ export class Waiter {
   /** In a long queue: whether its next request is the last, or that request has left the queue. */
   leaving: 'due' | 'done' | undefined;
   private isInLongQueue = false;
-  private lastRequestTimer: NodeJS.Timeout | undefined;
+  private cancelLastRequest: (() => void) | undefined;
+  private learnLead: (() => void) | undefined;
   /** Grows whenever it may have lost its place, which outdates the reply to a request in flight. */
   private epoch = 0;
   /** Since when its requests have gone unanswered, and the latest error. */
@@ -224,6 +227,7 @@ export class Waiter {
     this.inFlight = handled;
     const hasPosition = await handled;
     this.inFlight = undefined;
+    if (isLast) this.learnLead?.();
     return hasPosition;
   }
 
@@ -273,17 +277,15 @@ export class Waiter {
 
   /** See `long-queue.ts`. Over a quorum, a request is a new attempt, which would invalidate a grant. */
   private planLastRequest(host: WaiterHost): void {
-    const { claim, session, target } = this;
-    if (claim.deadlineAt === Infinity || claim.allowGrace === undefined || this.hasManyQueues) return;
+    const { claim } = this;
+    const lead = host.leadOf(this.target);
+    if (claim.deadlineAt === Infinity || !claim.allowGrace || !lead || this.hasManyQueues) return;
     claim.allowGrace(REPLY_GRACE_MS);
-    const dueAt = lastRequestAt(claim.deadlineAt, host.clocks.roundTripMs(target.channel));
-    this.lastRequestTimer = setTimeout(
-      () => {
-        this.leaving = 'due';
-        if (this.state === 'queued') host.pollAgain(this);
-      },
-      Math.max(0, Math.ceil(dueAt - session.clock.now())),
-    );
+    this.cancelLastRequest = lead.plan(claim.deadlineAt, (dueAt) => {
+      this.leaving = 'due';
+      this.learnLead = () => lead.learn(dueAt);
+      if (this.state === 'queued') host.pollAgain(this);
+    });
   }
 
   private onLastRefusal({ status }: AcquireReply): void {
@@ -347,7 +349,7 @@ export class Waiter {
 
   private limitsFor(timeoutMs: number): CallLimits {
     const { claim, session } = this;
-    const graceFrom = this.lastRequestTimer === undefined ? this.startedAt : claim.deadlineAt;
+    const graceFrom = this.cancelLastRequest === undefined ? this.startedAt : claim.deadlineAt;
     const atLeast = graceFrom + Math.min(REPLY_GRACE_MS, session.commandTimeoutMs);
     return {
       deadlineAt: Math.min(Math.max(claim.deadlineAt, atLeast), session.clock.now() + timeoutMs),
@@ -421,8 +423,9 @@ export class Waiter {
     // A caller that only wanted to know whether it would have to wait has cancelled by now.
     if (this.state !== state) return;
     this.isInLongQueue = !this.target.goesFirst && (this.seen?.position.rank ?? 0) >= LONG_QUEUE;
-    if (this.isInLongQueue) this.planLastRequest(this.host);
     this.host.add(this);
+    // A message that came before the reply may have settled it.
+    if (this.isInLongQueue && this.grant === undefined) this.planLastRequest(this.host);
   }
 
   private onPollReply(reply: AcquireReply, sentAt: number, epoch: number): boolean {
@@ -484,7 +487,6 @@ export class Waiter {
       ours: sentAt,
       serverUs: reply.serverUs,
       drops: session.store.drops,
-      tookMs: session.clock.now() - sentAt,
     });
     // Once may be chance, because version 1.0 sets the lock and raises the fence in two steps.
     if (reply.keyCollision && this.seen?.position.keyCollision) session.warnOfKeyCollision(target);
@@ -590,7 +592,7 @@ export class Waiter {
   private settle(): void {
     const wasQueued = this.state === 'queued' || this.state === 'accepting';
     this.state = 'settled';
-    clearTimeout(this.lastRequestTimer);
+    this.cancelLastRequest?.();
     this.host?.remove(this, wasQueued);
   }
 

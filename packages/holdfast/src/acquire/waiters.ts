@@ -13,6 +13,7 @@ import type { Session } from '../session/session.ts';
 import type { Requestable } from '../store/target.ts';
 import { backgroundTimeout } from '../util/background.ts';
 import { IS_REQUEST_SCOPED } from '../util/runtime.ts';
+import type { Lead } from './long-queue.ts';
 import { Poller } from './poller.ts';
 import { ServerClocks } from './server-clocks.ts';
 import { SubscriberConnection } from './subscriber-connection.ts';
@@ -89,6 +90,10 @@ export class Waiters implements WaiterHost {
 
   foundFreeEarly(target: Requestable, joinedAt: number): void {
     this.connection.verify(target, joinedAt);
+  }
+
+  leadOf({ key }: Requestable): Lead | undefined {
+    return this.pollers.get(key)?.lead;
   }
 
   pollerOf(key: string): Poller | undefined {

@@ -65,10 +65,11 @@ interface Load {
 function shareServed(setup: Setup, { times, waitMs, by }: Load): Promise<number> {
   return Spike.play(SEED, libraries, setup, async (spike) => {
     const { time } = spike;
-    const capacity = await spike.closedLoop(50 * (setup.roundTripMs + setup.holdMs));
+    const stallMs = setup.stallMs ?? setup.jitterMs ?? 0;
+    const capacity = await spike.closedLoop(50 * (setup.roundTripMs + setup.holdMs + 4 * stallMs));
     const cycleMs = 1000 / capacity;
     const from = time.now + (waitMs * times) / (times - 1) + 10 * cycleMs;
-    const until = from + 60 * cycleMs;
+    const until = from + (stallMs > 0 ? 200 : 60) * cycleMs;
     const patience = () => (by === 'signal' ? spike.abortsAfter(waitMs) : { waitMs });
     const callers = await spike.openLoop(times * capacity, until - time.now, patience);
 
@@ -79,12 +80,14 @@ function shareServed(setup: Setup, { times, waitMs, by }: Load): Promise<number>
     const waits = rejected.map(({ calledAt, settledAt = 0 }) => settledAt - calledAt);
     expect(Math.min(...waits), 'the earliest rejection').toBeGreaterThan(waitMs - 0.001);
     const allWaits = callers.map(({ calledAt, settledAt = 0, servedAt = settledAt }) => servedAt - calledAt);
-    expect(Math.max(...allWaits), 'the longest wait').toBeLessThan(waitMs + 50 + 2 * setup.roundTripMs);
+    expect(Math.max(...allWaits), 'the longest wait').toBeLessThan(
+      waitMs + 50 + 2 * setup.roundTripMs + 3 * stallMs,
+    );
 
     await pause(1_000);
     expect(spike.queueKeys).toEqual([]);
     const { calledAt, servedAt = Infinity } = await spike.call();
-    expect(servedAt - calledAt, 'a wait after the spike').toBeLessThan(3 * setup.roundTripMs);
+    expect(servedAt - calledAt, 'a wait after the spike').toBeLessThan(3 * (setup.roundTripMs + stallMs));
     const share = spike.servedPerSecond(from, until) / capacity;
     if (process.env.HOLDFAST_SEED !== undefined)
       console.log(expect.getState().currentTestName, capacity, share);
@@ -109,6 +112,8 @@ for (const by of ['waitMs', 'signal'] as const)
   describe(`callers that give up by ${by}`, () => {
     const keepsServing = (setup: Setup, times: number, waitMs: number) => async () =>
       expect(await shareServed(setup, { times, waitMs, by })).toBeGreaterThan(LEAST_SHARE[by]);
+    const doesNotCollapse = (setup: Setup, times: number, waitMs: number) => async () =>
+      expect(await shareServed(setup, { times, waitMs, by })).toBeGreaterThan(0.5);
 
     for (const [name, call] of Object.entries(CALLS))
       test(
@@ -130,11 +135,31 @@ for (const by of ['waitMs', 'signal'] as const)
         keepsServing({ ...USUAL, roundTripMs, holdMs }, times, waitMs),
       );
 
+    for (const name of ['lock', 'set of locks'] as const)
+      test(
+        `leave a ${name} serving in processes that are busy for up to 150 ms at a time`,
+        EXTENDED,
+        keepsServing({ ...USUAL, call: CALLS[name], stallMs: 150 }, 10, 1_000),
+      );
+
+    test(
+      'leave a lock serving on a link that stalls for up to 150 ms',
+      EXTENDED,
+      doesNotCollapse({ ...USUAL, jitterMs: 150 }, 4, 1_000),
+    );
+
+    test(
+      'leave a set of locks serving that is 80 ms away',
+      EXTENDED,
+      doesNotCollapse({ ...USUAL, call: CALLS['set of locks'], roundTripMs: 80 }, 5, 2_000),
+    );
+
     for (const name of ['lock', 'semaphore'] as const)
-      test(`leave a ${name} over a quorum serving`, EXTENDED, async () => {
-        const setup = { ...USUAL, call: CALLS[name], servers: 3 };
-        expect(await shareServed(setup, { times: 4, waitMs: 500, by })).toBeGreaterThan(0.5);
-      });
+      test(
+        `leave a ${name} over a quorum serving`,
+        EXTENDED,
+        doesNotCollapse({ ...USUAL, call: CALLS[name], servers: 3 }, 4, 500),
+      );
 
     test('do not keep a patient waiter from its turn', () =>
       Spike.play(SEED, libraries, USUAL, async (spike) => {

@@ -13,6 +13,10 @@ export interface Setup {
   readonly roundTripMs: number;
   readonly holdMs: number;
   readonly servers?: number;
+  /** Each process is busy for half of the time, for up to this long at once. */
+  readonly stallMs?: number;
+  /** One packet in fifty is delayed by up to this long, together with those behind it. */
+  readonly jitterMs?: number;
 }
 
 export interface Caller {
@@ -47,7 +51,8 @@ export class Spike {
       { length: setup.servers ?? 1 },
       () => new ModelServer(() => EPOCH_MS + time.now),
     );
-    const delayMs = () => (setup.roundTripMs / 2) * (0.9 + 0.2 * random());
+    const jitterMs = () => (setup.jitterMs && random() < 0.02 ? setup.jitterMs * random() : 0);
+    const delayMs = () => (setup.roundTripMs / 2) * (0.9 + 0.2 * random()) + jitterMs();
     this.processes = libraries.map(({ Holdfast }) => {
       const owner = { pausedUntil: 0, isDead: false };
       const clients = this.servers.map(
@@ -71,6 +76,7 @@ export class Spike {
       const result = time.as({ pausedUntil: 0, isDead: false }, async () => {
         try {
           await spike.closedLoop(300);
+          for (const one of spike.processes) spike.stall(one, () => isOver);
           return await scenario(spike);
         } finally {
           await Promise.all(spike.processes.map((one) => time.as(one, () => one.holdfast.close())));
@@ -149,6 +155,14 @@ export class Spike {
     return this.servers
       .flatMap((one) => one.keys())
       .filter((key) => /:(queue|waiters|turns|offers):/.test(key));
+  }
+
+  private stall(process: Process, isOver: () => boolean): void {
+    const { time, random, setup } = this;
+    if (setup.stallMs === undefined || isOver()) return;
+    process.pausedUntil = time.now + random() * setup.stallMs;
+    const nextAt = process.pausedUntil + random() * setup.stallMs;
+    time.at(nextAt, 'check', undefined, () => this.stall(process, isOver));
   }
 
   private anyProcess(): Process {
