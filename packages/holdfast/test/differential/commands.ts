@@ -101,6 +101,10 @@ export const STATEFUL: string[] = list(`
 /** Whether a script can run them depends on the server. */
 export const DOUBTFUL_IN_SCRIPTS: string[] = list(`
   EVAL return 0 | SCRIPT EXISTS a | CONFIG GET port | ACL WHOAMI | FUNCTION LIST | CLIENT GETNAME
-  BLPOP @list @list 1 | BRPOPLPUSH @list @list 1 | BZPOPMIN @zset 1 | BLMPOP 1 2 @list @list LEFT
   XREAD BLOCK 1 STREAMS @stream 0
+`);
+
+/** The same goes for these. They are kept out of the reads, where a write is not undone. */
+export const BLOCKING_WRITES: string[] = list(`
+  BLPOP @list @list 1 | BRPOPLPUSH @list @list 1 | BZPOPMIN @zset 1 | BLMPOP 1 2 @list @list LEFT
 `);

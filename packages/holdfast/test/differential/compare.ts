@@ -2,11 +2,15 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { eventually } from '../../../testkit/src/index.ts';
 import { ConnectionError, GuardedWriteError, type Holdfast } from '../../src/index.ts';
-import { ALWAYS_REFUSED, type Setting, TOLERATED } from './differences.ts';
+import {
+  AFTER_AN_EXPIRY,
+  ALWAYS_REFUSED,
+  hasKeyWithoutExpiry,
+  type Setting,
+  TOLERATED,
+} from './differences.ts';
 import { asWritten, type Command, nameOf, TAG, type Transaction } from './generate.ts';
-import type { Answer, State } from './reference.ts';
-
-type Result = Answer & State;
+import type { Answer, Result } from './reference.ts';
 
 export interface Comparison {
   readonly expected: Result;
@@ -26,17 +30,25 @@ export async function compare(holdfast: Holdfast, tx: Transaction, setting: Sett
   const expected = await throughMulti(tx, setting);
   await reference.reset(tx.initial);
   const actual = { ...(await throughTransact(holdfast, tx)), ...(await reference.dump()) };
-  if (!Object.values(TOLERATED).some((tolerates) => tolerates(expected, actual, tx.writes, setting)))
-    return { expected, actual, difference: differenceOf(tx, expected, actual) };
+  if (!isTolerated(expected, actual, tx, setting)) return against(tx, expected, actual);
   if (actual.outcome !== 'refused') return { expected, actual, difference: undefined };
-  const untouched = { ...(await throughMulti({ ...tx, writes: [] }, setting)), outcome: actual.outcome };
-  return { expected: untouched, actual, difference: differenceOf(tx, untouched, actual) };
+  const untouched = await throughMulti({ ...tx, reads: actual.replies ? tx.reads : [], writes: [] }, setting);
+  return against(
+    tx,
+    { ...untouched, outcome: 'refused', replies: actual.replies && untouched.replies },
+    actual,
+  );
 }
 
-/**
- * The result has to be that of a MULTI just before the expiry. That of a MULTI just after it will also do,
- * unless it leaves a key for ever that would otherwise have expired.
- */
+function isTolerated(expected: Result, actual: Result, tx: Transaction, setting: Setting): boolean {
+  return Object.values(TOLERATED).some((tolerates) => tolerates(expected, actual, tx, setting));
+}
+
+function against(tx: Transaction, expected: Result, actual: Result): Comparison {
+  return { expected, actual, difference: differenceOf(tx, expected, actual) };
+}
+
+/** The result has to be that of a MULTI just before the expiry, or just after it if the reads came late. */
 async function compareExpiring(
   holdfast: Holdfast,
   tx: Transaction,
@@ -66,20 +78,16 @@ async function compareExpiring(
   );
   const actual = { ...answer, ...(await reference.dump()) };
 
-  const against = (expected: Result) => ({
-    expected,
-    actual,
-    difference: differenceOf(tx, expected, actual),
-  });
-  if (isDeepStrictEqual(actual.replies, after.replies)) return against(after);
-  const isForEver = ({ data, expiries }: State) => Object.keys(data).length > Object.keys(expiries).length;
-  const late = against({ ...after, replies: before.replies });
-  if (late.difference === undefined && (isForEver(before) || !isForEver(actual))) return late;
-  if (isForEver(actual) && !isForEver(before))
+  if (isTolerated(before, actual, tx, setting)) return { expected: before, actual, difference: undefined };
+  if (isDeepStrictEqual(actual.replies, after.replies)) return against(tx, after, actual);
+  for (const alternative of Object.values(AFTER_AN_EXPIRY)) {
+    const result = alternative(before, after);
+    const comparison = result && against(tx, { ...result, replies: before.replies }, actual);
+    if (comparison && comparison.difference === undefined) return comparison;
+  }
+  if (actual.outcome === before.outcome && hasKeyWithoutExpiry(actual) && !hasKeyWithoutExpiry(before))
     return { expected: before, actual, difference: 'an expired key has come back without an expiry' };
-  // The writes may have met the missing key, as long as it is gone afterwards.
-  const gone = against({ ...after, replies: before.replies, data: {}, expiries: {} });
-  return hasExpired && gone.difference === undefined ? gone : against(before);
+  return against(tx, before, actual);
 }
 
 async function throughMulti({ initial, reads, writes }: Transaction, setting: Setting): Promise<Result> {

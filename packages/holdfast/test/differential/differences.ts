@@ -2,8 +2,8 @@
  * Every known difference between `transact` and MULTI. The manual has to list each of them, and any other
  * difference fails the test.
  */
-import { type Command, TAG } from './generate.ts';
-import type { Answer, Reference } from './reference.ts';
+import { type Command, TAG, type Transaction } from './generate.ts';
+import type { Answer, Reference, Result, State } from './reference.ts';
 
 export interface Setting {
   readonly reference: Reference;
@@ -23,18 +23,40 @@ export const ALWAYS_REFUSED: Record<string, Applies> = {
     command.kind === 'doubtful' && reference.isBarredFromScripts(command),
   "in a Cluster, a key without the lock's hash tag": ({ words }, { isCluster }) =>
     isCluster && words.some(({ text, role }) => role !== undefined && !String(text).includes(TAG)),
-  'a key that the user may only read': ({ words }) => words.some(({ text }) => text === READ_ONLY_KEY),
 };
 
-type Tolerates = (multi: Answer, transact: Answer, writes: readonly Command[], setting: Setting) => boolean;
+type Tolerates = (multi: Answer, transact: Answer, tx: Transaction, setting: Setting) => boolean;
 
 /** `transact` may do either this or what MULTI does. After a refusal, nothing may have been written. */
 export const TOLERATED: Record<string, Tolerates> = {
-  'it refuses a malformed command that MULTI lets fail alone': ({ failed = [] }, { outcome }, writes) =>
+  'it refuses a malformed command that MULTI lets fail alone': ({ failed = [] }, { outcome }, { writes }) =>
     outcome === 'refused' && failed.some((i) => writes[i]?.kind === 'malformed'),
+  'it needs write permission for a key that is only read': (_, { outcome }, { reads, writes }) =>
+    outcome === 'refused' &&
+    [...reads, ...writes].some(({ words }) => words.some(({ text }) => text === READ_ONLY_KEY)),
   'before Redis 7.0, a script cannot check permissions in advance': (multi, transact, _, { majorVersion }) =>
     majorVersion < 7 &&
     multi.outcome === 'refused' &&
     /^NOPERM .*(command|channel)/.test(multi.error?.message ?? '') &&
     transact.outcome === 'partial',
+};
+
+const NOTHING = { data: {}, expiries: {} };
+
+export const hasKeyWithoutExpiry = ({ data, expiries }: State): boolean =>
+  Object.keys(data).length > Object.keys(expiries).length;
+
+const comesBack = (before: Result, after: Result) =>
+  hasKeyWithoutExpiry(after) && !hasKeyWithoutExpiry(before);
+
+/**
+ * A key has expired between the reads and the writes. Each function gets the results of a MULTI just before
+ * and just after the expiry, and returns a result that will do in place of the former.
+ */
+export const AFTER_AN_EXPIRY: Record<string, (before: Result, after: Result) => Result | false> = {
+  'the writes find the key missing': (before, after) => !comesBack(before, after) && after,
+  'the writes find the key missing, and it is not kept without an expiry': (before, after) =>
+    comesBack(before, after) && { ...after, ...NOTHING },
+  'it refuses writes that would have kept the key alive': (before) =>
+    Object.keys(before.data).length > 0 && { outcome: 'refused', ...NOTHING, messages: [] },
 };

@@ -91,14 +91,14 @@ export function generate(seed: number, oddKeys: readonly string[]): Transaction 
     return { words, kind, isObject: words.length === 1 || chance(0.15) };
   }
 
-  function withFault(commands: Command[], probability: number): Command[] {
+  function withFault(commands: Command[], probability: number, blocking: readonly string[] = []): Command[] {
     if (!chance(probability)) return commands;
     const [from, kind] = pick([
       [templates.FAILING, 'valid'],
       [templates.MALFORMED, 'malformed'],
       [templates.MALFORMED, 'malformed'],
       [templates.STATEFUL, 'stateful'],
-      [templates.DOUBTFUL_IN_SCRIPTS, 'doubtful'],
+      [[...templates.DOUBTFUL_IN_SCRIPTS, ...blocking], 'doubtful'],
     ] as const);
     commands.splice(Math.floor(random() * (commands.length + 1)), 0, fill(pick(from), kind));
     return commands;
@@ -123,6 +123,7 @@ export function generate(seed: number, oddKeys: readonly string[]): Transaction 
   const writes = withFault(
     some(1, 4, () => fill(pick(templates.WRITES))),
     0.35,
+    templates.BLOCKING_WRITES,
   );
   const initial = [...used].flatMap(([key, type]) => {
     if (chance(0.15)) return [];

@@ -19,6 +19,8 @@ export interface State {
   readonly messages: readonly string[];
 }
 
+export type Result = Answer & State;
+
 export interface Login {
   readonly username: string;
   readonly password: string;
