@@ -19,10 +19,11 @@ type Applies = (command: Command, setting: Setting) => boolean | Promise<boolean
 /** `transact` refuses the whole transaction for these commands, whatever MULTI does. */
 export const ALWAYS_REFUSED: Record<string, Applies> = {
   'a command that changes the state of the connection': ({ kind }) => kind === 'stateful',
-  'a command that scripts cannot run': (command, { reference }) =>
-    command.kind === 'doubtful' && reference.isBarredFromScripts(command),
   "in a Cluster, a key without the lock's hash tag": ({ words }, { isCluster }) =>
     isCluster && words.some(({ text, role }) => role !== undefined && !String(text).includes(TAG)),
+  // Last, because it tries the command, which must not have a key of another slot.
+  'a command that scripts cannot run': (command, { reference }) =>
+    command.kind === 'doubtful' && reference.isBarredFromScripts(command),
 };
 
 type Tolerates = (multi: Answer, transact: Answer, tx: Transaction, setting: Setting) => boolean;
