@@ -81,7 +81,7 @@ async function compareExpiring(
   if (isTolerated(before, actual, tx, setting)) return { expected: before, actual, difference: undefined };
   if (isDeepStrictEqual(actual.replies, after.replies)) return against(tx, after, actual);
   for (const alternative of Object.values(AFTER_AN_EXPIRY)) {
-    const result = alternative(before, after);
+    const result = alternative(before, after, setting);
     const comparison = result && against(tx, { ...result, replies: before.replies }, actual);
     if (comparison && comparison.difference === undefined) return comparison;
   }

@@ -9,6 +9,8 @@ export interface Setting {
   readonly reference: Reference;
   readonly majorVersion: number;
   readonly isCluster: boolean;
+  /** Whether the user has only the documented permissions and some for data, and so lacks COMMAND. */
+  readonly isMinimalUser: boolean;
 }
 
 /** The restricted users may read this key, but not write it. */
@@ -40,6 +42,12 @@ export const TOLERATED: Record<string, Tolerates> = {
     multi.outcome === 'refused' &&
     /^NOPERM .*(command|channel)/.test(multi.error?.message ?? '') &&
     transact.outcome === 'partial',
+  'before Redis 7.0, commands cannot be checked in advance without COMMAND': (multi, transact, _, setting) =>
+    setting.majorVersion < 7 &&
+    setting.isMinimalUser &&
+    multi.outcome === 'refused' &&
+    /unknown command|wrong number|scripts cannot run/.test(multi.error?.message ?? '') &&
+    transact.outcome === 'partial',
 };
 
 const NOTHING = { data: {}, expiries: {} };
@@ -54,10 +62,21 @@ const comesBack = (before: Result, after: Result) =>
  * A key has expired between the reads and the writes. Each function gets the results of a MULTI just before
  * and just after the expiry, and returns a result that will do in place of the former.
  */
-export const AFTER_AN_EXPIRY: Record<string, (before: Result, after: Result) => Result | false> = {
+export const AFTER_AN_EXPIRY: Record<
+  string,
+  (before: Result, after: Result, setting: Setting) => Result | false
+> = {
   'the writes find the key missing': (before, after) => !comesBack(before, after) && after,
   'the writes find the key missing, and it is not kept without an expiry': (before, after) =>
     comesBack(before, after) && { ...after, ...NOTHING },
-  'it refuses writes that would have kept the key alive': (before) =>
-    Object.keys(before.data).length > 0 && { outcome: 'refused', ...NOTHING, messages: [] },
+  'it refuses if the writes would have kept the key alive, or for lack of permissions': (
+    before,
+    _,
+    setting,
+  ) =>
+    (Object.keys(before.data).length > 0 || setting.isMinimalUser) && {
+      outcome: 'refused',
+      ...NOTHING,
+      messages: [],
+    },
 };

@@ -71,8 +71,9 @@ export function generate(seed: number, oddKeys: readonly string[]): Transaction 
   /** Only the keys that the transaction uses are created. */
   const used = new Map<string, Type>();
 
-  function keyOf(wanted: string): string {
-    if (oddKeys.length > 0 && chance(0.04)) return pick(oddKeys);
+  function keyOf(wanted: string, kind: Command['kind']): string {
+    // The server may not recognise the keys of a malformed command.
+    if (oddKeys.length > 0 && chance(0.04) && kind !== 'malformed') return pick(oddKeys);
     if (wanted === 'missing') return `${TAG}:missing`;
     const type = wanted === 'any' || chance(0.02) ? pick(TEXT_TYPES) : (wanted as Type);
     const key = `${TAG}:${type}${pick([1, 2])}`;
@@ -83,7 +84,7 @@ export function generate(seed: number, oddKeys: readonly string[]): Transaction 
   function fill(template: string, kind: Command['kind'] = 'valid', key?: string): Command {
     const words = template.split(' ').map((word, i): Word => {
       if (i === 0) return { text: chance(0.15) ? word.toLowerCase() : word };
-      if (word.startsWith('@')) return { text: key ?? keyOf(word.slice(1)), role: 'key' };
+      if (word.startsWith('@')) return { text: key ?? keyOf(word.slice(1), kind), role: 'key' };
       if (word === '#shard') return { text: SHARD_CHANNEL, role: 'shard' };
       if (word === '#channel') return { text: pick(CHANNELS) };
       return { text: pick(VALUES[word] ?? [word]) };

@@ -45,7 +45,8 @@ export async function expectNoDifference(series: Series): Promise<void> {
   const oddKeys = permissions ? await restrict(server, permissions, keyPrefix) : (foreignKeys ?? []);
   using reference = await Reference.open(server, keyPrefix, login);
   const majorVersion = Number.parseInt(server.binary.version, 10);
-  const setting = { reference, majorVersion, isCluster: foreignKeys !== undefined };
+  const isMinimalUser = permissions?.startsWith('-@all') ?? false;
+  const setting = { reference, majorVersion, isCluster: foreignKeys !== undefined, isMinimalUser };
 
   // Each test has its own seeds, which makes the matrix cover more transactions.
   const first = SEED ? Number(SEED) : keySlot(expect.getState().currentTestName ?? '') * 100_000;
