@@ -109,8 +109,8 @@ export interface LockAcquireOptions extends AcquireOptions {
   /**
    * Names the worker, e.g. a job's id or the name of a replica: 1 to 512 characters. If the lock is held
    * under the same identifier, this call takes it over immediately, with a new fencing token, and the earlier
-   * lease is lost. So work that starts again after a crash need not wait until its old lease ends. No two
-   * running processes should use the same identifier.
+   * lease is lost. So work that starts again after a crash need not wait until its old lease ends. Two
+   * processes that use the same identifier at once take the lock from each other.
    */
   readonly identifier?: string | undefined;
 }

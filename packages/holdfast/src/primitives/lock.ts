@@ -114,10 +114,10 @@ export class Lock {
    * the result of `fn`. Commands are written as for `Lease.guard`, and need the same kind of lock.
    *
    * Rejects with a `ConnectionError` if no reply came; then the writes may have been applied or not. Rejects
-   * with a `GuardedWriteError` if the server refused one of the writes; as in MULTI, the others were applied.
+   * with a `GuardedWriteError` if one of the writes failed while it ran; as in MULTI, the others were applied.
    * After any other rejection, nothing was written: the errors of `acquire` and `fn`, a `LeaseLostError`, a
-   * `ServerRefusedError` if a read failed, and a `TypeError` for bad commands, over a quorum, or in memory
-   * without `data`.
+   * `ServerRefusedError` if a read failed or MULTI would have refused the writes as a whole, and a
+   * `TypeError` for bad commands, a value that is not UTF-8, over a quorum, or in memory without `data`.
    * @example
    * const paid = await holdfast.lock('wallet:7').transact([['GET', 'balance:7']], ([balance], tx) => {
    *   if (Number(balance) < 100) return false;

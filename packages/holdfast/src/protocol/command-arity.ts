@@ -1,7 +1,7 @@
 /**
  * The number of words of the built-in data commands. With it, the usual transaction is checked without asking
- * the server, and so is that of a user who may not run COMMAND. `test/unit/command-keys.test.ts` compares it
- * with real servers.
+ * the server, and so is that of a user who may not run COMMAND. `test/platforms/commands.test.ts` compares
+ * it with real servers.
  */
 import type { Guarded } from './command-keys.ts';
 

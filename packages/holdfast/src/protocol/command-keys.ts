@@ -32,7 +32,10 @@ function streams(from: number): KeyFinder {
   };
 }
 
-/** The built-in commands that have several keys, or whose first word is not a key. */
+/**
+ * Built-in commands that have several keys, or whose first word is not a key. The server is asked about any
+ * others, so this only saves a round trip, and serves users who may not run COMMAND.
+ */
 const KEY_POSITIONS: readonly (readonly [names: string, KeyFinder])[] = [
   ['PUBLISH SPUBLISH ECHO PING', () => () => false],
   ['MGET DEL UNLINK EXISTS TOUCH PFCOUNT PFMERGE', () => () => true],
@@ -40,6 +43,7 @@ const KEY_POSITIONS: readonly (readonly [names: string, KeyFinder])[] = [
   ['RENAME RENAMENX COPY LCS ZRANGESTORE GEOSEARCHSTORE', () => (index) => index < 2],
   ['SMOVE LMOVE BLMOVE RPOPLPUSH BRPOPLPUSH', () => (index) => index < 2],
   ['MSET MSETNX', () => (index) => index % 2 === 0],
+  ['MSETEX', (words) => (index) => index % 2 === 1 && index < 2 * Number(words[0])],
   ['BITOP', () => (index) => index > 0],
   ['XGROUP XINFO OBJECT MEMORY', () => (index) => index === 1],
   ['BLPOP BRPOP BZPOPMIN BZPOPMAX', (words) => (index) => index < words.length - 1],

@@ -23,6 +23,10 @@ export const ALWAYS_REFUSED: Record<string, Applies> = {
   'a command that changes the state of the connection': ({ kind }) => kind === 'stateful',
   "in a Cluster, a key without the lock's hash tag": ({ words }, { isCluster }) =>
     isCluster && words.some(({ text, role }) => role !== undefined && !String(text).includes(TAG)),
+  'XREAD with BLOCK, and without COMMAND any blocking command': ({ kind, words }, { isMinimalUser }) =>
+    kind === 'doubtful' &&
+    (words.some(({ text }) => /^BLOCK$/i.test(String(text))) ||
+      (isMinimalUser && /^(B[LRZ]|WAIT)/i.test(String(words[0]?.text)))),
   // Last, because it tries the command, which must not have a key of another slot.
   'a command that scripts cannot run': (command, { reference }) =>
     command.kind === 'doubtful' && reference.isBarredFromScripts(command),

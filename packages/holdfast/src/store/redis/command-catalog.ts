@@ -18,8 +18,16 @@ const REFUSALS: Readonly<Record<string, string>> = {
   noscript: 'is not allowed in a script',
 };
 
-/** No server runs these in a script. For a user who may not run COMMAND. */
-const NEVER_IN_SCRIPTS = /^(EVAL|EVALSHA|FCALL)(_RO)?$|^(SCRIPT|FUNCTION|CONFIG|ACL|SAVE|BGSAVE|SHUTDOWN)$/i;
+/** For a user who may not run COMMAND. Only some servers run the blocking commands in a script. */
+const NOT_IN_SCRIPTS =
+  /^((EVAL|EVALSHA|FCALL)(_RO)?|SCRIPT|FUNCTION|CONFIG|ACL|(BG)?SAVE|SHUTDOWN|WAIT\w*|B[LRZ]M?(POP|MOVE)\w*)$/i;
+
+/** Servers before Redis 7.2 refuse this option in a script, and their COMMAND does not say so. */
+function readsWithBlock({ command, keys, args }: Guarded): boolean {
+  if (!/^XREAD(GROUP)?$/i.test(command)) return false;
+  const words = [...keys, ...args].slice(/GROUP$/i.test(command) ? 3 : 0);
+  return words.find((word) => /^(BLOCK|STREAMS)$/i.test(word))?.toUpperCase() === 'BLOCK';
+}
 
 export class CommandCatalog {
   /** Answers that hold for every command of the same shape. A refusal is not kept: the server may change. */
@@ -82,7 +90,8 @@ export class CommandCatalog {
   private refusalOf(command: Guarded): string | undefined {
     const verdict = arityVerdict(command);
     if (verdict !== 'unknown') return verdict === 'invalid' ? REFUSALS.arity : undefined;
-    const answer = this.answerFor(command) || (NEVER_IN_SCRIPTS.test(command.command) ? 'noscript' : '');
+    if (readsWithBlock(command)) return `${REFUSALS.noscript} with BLOCK`;
+    const answer = this.answerFor(command) || (NOT_IN_SCRIPTS.test(command.command) ? 'noscript' : '');
     return REFUSALS[answer];
   }
 

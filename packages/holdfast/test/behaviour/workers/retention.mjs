@@ -44,6 +44,9 @@ function abortedSoon(data) {
  * `blocker` takes the name in another instance: for the whole case (`held`), or only at its start
  * (`contended`).
  */
+/** A new string each time, so that a call that keeps one shows in the size of the heap. */
+const largeText = () => Buffer.alloc(100_000, 'x').toString();
+
 const cases = [];
 const add = (title, call, blocker, blocks) => cases.push({ title, call, blocker, blocks });
 const lockOf = (holdfast, name) => holdfast.lock(name);
@@ -170,10 +173,14 @@ if (port !== undefined && here.lock('any').transact)
   ]) {
     const transact = (name, fn, options) => {
       const write = (_, tx) => {
-        tx.write(['DEL', `{${name}}:row`]);
+        tx.write(['SET', `{${name}}:row`, largeText()]);
         return fn(tx);
       };
-      return targetOf(here, name).transact([['GET', `{${name}}:row`]], write, options);
+      const reads = [
+        ['GET', `{${name}}:row`],
+        ['HEXISTS', `{${name}}:hash`, largeText()],
+      ];
+      return targetOf(here, name).transact(reads, write, options);
     };
     addWaiting(`${title}.transact`, transact, lockOf);
   }
