@@ -1,6 +1,6 @@
 /**
- * A client-side cache learns of a write by a message from the server. A grant may overtake that message, since
- * it can arrive on another connection. The new holder would then read what the last one has overwritten.
+ * A client-side cache learns of a write by a message from the server. A grant may overtake that message,
+ * since it can arrive on another connection. The new holder would then read an overwritten value.
  */
 
 export interface ClientCache {

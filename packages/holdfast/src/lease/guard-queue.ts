@@ -85,7 +85,8 @@ export class GuardQueue {
     const guard = featureOf(session.store, 'guard');
     if (target.kind !== 'lock') throw unsupported('guard');
     for (const { lost } of holds) if (lost !== undefined) throw lost;
-    guard.assertReachable(target.name, commands);
+    // A transaction has checked its commands.
+    if (role.of === 'guard') guard.assertReachable(target.name, commands);
     session.store.assertUsable(target);
     const number = ++lastNumber;
     const limits = session.trackResends(session.limits().deadlineAt);

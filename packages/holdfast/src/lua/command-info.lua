@@ -3,14 +3,15 @@
 -- ARGV[1…]  for each command the number of its words, including its name; then these words
 -- Returns a text for each command: 'unknown', 'arity' (wrong number of arguments), 'noscript', or 'scope
 -- layout'. The layout has 'k' for each word after the name that is a key, and 'a' for any other. The scope
--- says what else has that layout: every call with as many words ('fixed', or 'module' for a module's command),
--- those with the same 'subcommand', or 'none'. The text is '' if the server does not tell
+-- says what else has that layout: every call with as many words ('fixed', or 'module' for a module's
+-- command), those with the same 'subcommand', or 'none'. The text is '' if the server does not tell
 local function info(name)
   local reply = redis.pcall('command', 'info', name)
   return type(reply) == 'table' and type(reply[1]) == 'table' and reply[1]
 end
 
 local function keysOf(words)
+  if #words == 1 then return {} end
   local reply = redis.pcall('command', 'getkeys', unpack(words))
   if not reply.err then return reply end
   return (string.find(reply.err, 'no key') or string.find(reply.err, 'Invalid arg')) and {} or nil

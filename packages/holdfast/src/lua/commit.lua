@@ -20,7 +20,7 @@ local replies = { 'done', released }
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
 if not gone and redis.call('set', record, 'again', 'px', tostring(COMMIT_TTL_MS), 'nx') then
   local commands = readCommands(4 * count + 2, 3)
-  local refusal, afterWrites = admitWrites(commands, 4 * count + 2)
+  local refusal, afterWrites = admitWrites(commands, record, 4 * count + 2)
   if refusal then
     redis.call('del', record)
     return refusal

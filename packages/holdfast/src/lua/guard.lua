@@ -25,7 +25,7 @@ end
 if gone then return gone end
 local commands, replies = readCommands(2 * count + 1, 3), { 'done' }
 local refusal, afterWrites
-if commands.role == 'writes' then refusal, afterWrites = admitWrites(commands, 2 * count + 1) end
+if commands.role == 'writes' then refusal, afterWrites = admitWrites(commands, KEYS[count], 2 * count + 1) end
 if refusal then return refusal end
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
 for i, value in ipairs(values) do redis.call('set', KEYS[count + i], value .. ' ' .. ARGV[2], 'px', tostring(DAY_MS)) end

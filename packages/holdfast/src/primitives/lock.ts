@@ -114,7 +114,7 @@ export class Lock {
    * the result of `fn`. Commands are written as for `Lease.guard`, and need the same kind of lock.
    *
    * Rejects with a `ConnectionError` if no reply came; then the writes may have been applied or not. Rejects
-   * with a `GuardedWriteError` if one of the writes failed while it ran; as in MULTI, the others were applied.
+   * with a `GuardedWriteError` if a write failed while it ran; as in MULTI, the others were applied.
    * After any other rejection, nothing was written: the errors of `acquire` and `fn`, a `LeaseLostError`, a
    * `ServerRefusedError` if a read failed or MULTI would have refused the writes as a whole, and a
    * `TypeError` for bad commands, a value that is not UTF-8, over a quorum, or in memory without `data`.

@@ -46,12 +46,19 @@ export function expiringWrites(
   if (expiring.length === 0) return [];
   const unwritten = new Map(expiring.map((one) => [one.key, one]));
   const written = new Map<string, ExpiringWrite>();
+  const setAnew = new Set<string>();
   let index = 0;
   for (const write of writes)
     for (const key of write.keys) {
       const first = unwritten.get(key);
-      if (first !== undefined && !replaces(write)) written.set(key, { ...first, index, mayDrop: true });
       unwritten.delete(key);
+      if (first !== undefined && !replaces(write))
+        written.set(key, { ...first, index, mayDrop: !setAnew.has(key) });
+      // A SET may fail, and then a later write finds the old value.
+      else if (first?.copy && /SET/i.test(write.command)) {
+        unwritten.set(key, first);
+        setAnew.add(key);
+      }
       const one = written.get(key);
       if (one !== undefined && !changesInPlace(write)) one.mayDrop = false;
       index++;

@@ -92,7 +92,10 @@ async function compareExpiring(
 
 async function throughMulti({ initial, reads, writes }: Transaction, setting: Setting): Promise<Result> {
   const { reference } = setting;
-  const [forReads, forWrites] = [await refusalOf(reads, setting), await refusalOf(writes, setting)];
+  const [forReads, forWrites] = [
+    await refusalOf(reads, setting, false),
+    await refusalOf(writes, setting, true),
+  ];
   await reference.reset(initial);
   let answer: Answer = { outcome: 'refused', error: forReads };
   if (!forReads) answer = await reference.run(reads, forWrites ? [] : writes);
@@ -100,10 +103,14 @@ async function throughMulti({ initial, reads, writes }: Transaction, setting: Se
   return { ...answer, ...(await reference.dump()) };
 }
 
-async function refusalOf(commands: readonly Command[], setting: Setting): Promise<Error | undefined> {
+async function refusalOf(
+  commands: readonly Command[],
+  setting: Setting,
+  isWrite: boolean,
+): Promise<Error | undefined> {
   for (const command of commands)
     for (const [what, applies] of Object.entries(ALWAYS_REFUSED))
-      if (await applies(command, setting)) return new Error(what);
+      if (await applies(command, setting, isWrite)) return new Error(what);
   return undefined;
 }
 

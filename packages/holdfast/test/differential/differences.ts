@@ -16,14 +16,19 @@ export interface Setting {
 /** The restricted users may read this key, but not write it. */
 export const READ_ONLY_KEY = `${TAG}:readable`;
 
-type Applies = (command: Command, setting: Setting) => boolean | Promise<boolean>;
+type Applies = (command: Command, setting: Setting, isWrite: boolean) => boolean | Promise<boolean>;
 
 /** `transact` refuses the whole transaction for these commands, whatever MULTI does. */
 export const ALWAYS_REFUSED: Record<string, Applies> = {
   'a command that changes the state of the connection': ({ kind }) => kind === 'stateful',
   "in a Cluster, a key without the lock's hash tag": ({ words }, { isCluster }) =>
     isCluster && words.some(({ text, role }) => role !== undefined && !String(text).includes(TAG)),
-  'XREAD with BLOCK, and without COMMAND any blocking command': ({ kind, words }, { isMinimalUser }) =>
+  'among the writes XREAD with BLOCK, and without COMMAND any blocking command': (
+    { kind, words },
+    { isMinimalUser },
+    isWrite,
+  ) =>
+    isWrite &&
     kind === 'doubtful' &&
     (words.some(({ text }) => /^BLOCK$/i.test(String(text))) ||
       (isMinimalUser && /^(B[LRZ]|WAIT)/i.test(String(words[0]?.text)))),
@@ -59,9 +64,6 @@ const NOTHING = { data: {}, expiries: {} };
 export const hasKeyWithoutExpiry = ({ data, expiries }: State): boolean =>
   Object.keys(data).length > Object.keys(expiries).length;
 
-const comesBack = (before: Result, after: Result) =>
-  hasKeyWithoutExpiry(after) && !hasKeyWithoutExpiry(before);
-
 /**
  * A key has expired between the reads and the writes. Each function gets the results of a MULTI just before
  * and just after the expiry, and returns a result that will do in place of the former.
@@ -70,9 +72,6 @@ export const AFTER_AN_EXPIRY: Record<
   string,
   (before: Result, after: Result, setting: Setting) => Result | false
 > = {
-  'the writes find the key missing': (before, after) => !comesBack(before, after) && after,
-  'the writes find the key missing, and it is not kept without an expiry': (before, after) =>
-    comesBack(before, after) && { ...after, ...NOTHING },
   'it refuses if the writes would have kept the key alive, or for lack of permissions': (
     before,
     _,

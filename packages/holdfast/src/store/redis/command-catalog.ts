@@ -18,9 +18,12 @@ const REFUSALS: Readonly<Record<string, string>> = {
   noscript: 'is not allowed in a script',
 };
 
-/** For a user who may not run COMMAND. Only some servers run the blocking commands in a script. */
+/**
+ * For a user who may not run COMMAND. Only some servers run the blocking commands in a script, and checking
+ * the permission for a MIGRATE that is too short crashes Valkey 9.1.
+ */
 const NOT_IN_SCRIPTS =
-  /^((EVAL|EVALSHA|FCALL)(_RO)?|SCRIPT|FUNCTION|CONFIG|ACL|(BG)?SAVE|SHUTDOWN|WAIT\w*|B[LRZ]M?(POP|MOVE)\w*)$/i;
+  /^((EVAL|EVALSHA|FCALL)(_RO)?|SCRIPT|FUNCTION|CONFIG|ACL|(BG)?SAVE|SHUTDOWN|MIGRATE|WAIT\w*|B[LRZ]M?(POP|MOVE)\w*)$/i;
 
 /** Servers before Redis 7.2 refuse this option in a script, and their COMMAND does not say so. */
 function readsWithBlock({ command, keys, args }: Guarded): boolean {

@@ -42,14 +42,15 @@ export class RedisGuard implements StoredGuard {
 
   assertReachable(name: string, commands: readonly Guarded[]): void {
     if (!this.cluster) return;
-    this.assertOneSlot('guard', [mainKey(name, this.rules), ...commands.flatMap(({ keys }) => keys)]);
+    const keys = [mainKey(name, this.rules), ...commands.flatMap((command) => command.keys)];
+    // Once a script has used an undeclared key of another slot, Valkey 9.1 fails all later scripts.
+    this.assertOneSlot('guard', keys, laterKeys(commands));
   }
 
   unprefixedKey(commands: readonly Guarded[]): string | undefined {
     const { clientPrefix } = this.rules;
     if (clientPrefix === '') return undefined;
-    const laterKeys = commands.flatMap((command) => keysOf(command).slice(command.keys.length));
-    return laterKeys.find((key) => !key.startsWith(clientPrefix));
+    return laterKeys(commands).find((key) => !key.startsWith(clientPrefix));
   }
 
   questionAbout(
@@ -83,11 +84,11 @@ export class RedisGuard implements StoredGuard {
   private assertOneSlot(
     call: string,
     [lock = '', ...keys]: readonly string[],
-    channels: readonly string[] = [],
+    unprefixed: readonly string[],
   ): void {
     const slotOf = (key: string) => keySlot(this.rules.clientPrefix + key);
     const slot = slotOf(lock);
-    const other = keys.find((key) => slotOf(key) !== slot) ?? channels.find((one) => keySlot(one) !== slot);
+    const other = keys.find((key) => slotOf(key) !== slot) ?? unprefixed.find((one) => keySlot(one) !== slot);
     if (other === undefined) return;
     const where = this.cluster ? 'in a Cluster' : 'behind a sharding proxy';
     throw argumentError(
@@ -168,6 +169,11 @@ export class RedisGuard implements StoredGuard {
       released,
     };
   }
+}
+
+/** The keys among the arguments, which `guard()` sends as they are. */
+function laterKeys(commands: readonly Guarded[]): string[] {
+  return commands.flatMap((command) => keysOf(command).slice(command.keys.length));
 }
 
 /** A sharded channel belongs to a slot, like a key. */

@@ -182,6 +182,9 @@ describe('in a Cluster', { tags: ['extended'] }, () => {
     await expect(lease.guard([['INCR', 'pears']])).rejects.toThrow(
       'guard: "pears" is not in the slot of the lock "{stock}:',
     );
+    await expect(lease.guard([['DEL', '{stock}:plums', 'pears']])).rejects.toThrow(
+      '"pears" is not in the slot',
+    );
     await using both = await instance.holdfast
       .all([`{stock}:a:${kind}`, `{stock}:b:${kind}`, `far:${kind}`])
       .acquire();

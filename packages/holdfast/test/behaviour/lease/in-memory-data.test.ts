@@ -111,8 +111,8 @@ describe('compared with a real server', () => {
 
 test.for([
   ['COPY s t', 'is not implemented by ioredis-mock'],
-  ['SELECT 1', 'is not implemented by ioredis-mock'],
-  ['SUBSCRIBE channel', 'is not allowed in a script'],
+  ['SELECT 1', 'would affect other calls'],
+  ['EVAL script 0', 'is not allowed in a script'],
 ] as const)('%s applies nothing, and says why', async ([text, why]) => {
   await using mocked = inMemory();
   const call = mocked.lock.transact([], (_, tx) => tx.write(['SET', 'paid', 1], text.split(' ')));

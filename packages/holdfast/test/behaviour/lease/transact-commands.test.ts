@@ -48,11 +48,12 @@ describe.for(Object.entries(WAYS))('a transaction with %s', ([, run]) => {
 
   test('writes nothing if the user lacks a command, even without COMMAND', async ({ skip }) => {
     skip(isRedis6(), 'a script cannot check permissions before Redis 7.0');
-    await using instance = await userWithout('incrby', 'command');
+    await using instance = await userWithout('incrby', 'decr', 'command');
     const [name, key] = [freshName(), freshName('key')];
     for (const [bad, reply] of [
       [['INCRBY', key, 1], 'NOPERM'],
       [['NOSUCH', key], 'EXECABORT'],
+      [['DECR', key], 'NOPERM'],
     ] as const)
       await expect(
         run(instance.holdfast, name, [], (_, tx) => tx.write(['DECRBY', key, 1], bad)),

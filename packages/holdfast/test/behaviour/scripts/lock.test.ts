@@ -275,9 +275,9 @@ describe('commit', () => {
   });
 
   test('tells a duplicate that a write had failed', async () => {
-    await hold(`${A}:7`);
-    expect(await commit('1 0 NOSUCH')).toMatch(/^done released error /);
-    expect(await commit('1 0 NOSUCH')).toBe('failed expired');
+    await Promise.all([hold(`${A}:7`), command('SET', 'data', 'no list')]);
+    expect(await commit('1 0 LLEN')).toMatch(/^done released error /);
+    expect(await commit('1 0 LLEN')).toBe('failed expired');
   });
 
   test.each([
