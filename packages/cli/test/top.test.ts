@@ -28,9 +28,9 @@ beforeAll(async () => {
   b.lock('orders')
     .acquire({ waitMs: 120_000 })
     .catch(() => {});
-  await eventually(
-    async () => (await a.inspect('stock')).queueLength + (await a.inspect('orders')).queueLength === 2,
-  );
+  // `top` reads the two locks at slightly different times, so the renewals must come clearly after the waits.
+  for (const name of ['stock', 'orders'])
+    await eventually(async () => ((await a.inspect(name)).queue[0]?.waitedMs ?? 0) > 1_000);
   // A renewal during the wait proves that the lease is still in use.
   await Promise.all([orders.renew(), stock.renew()]);
 });
