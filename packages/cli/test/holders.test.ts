@@ -55,3 +55,25 @@ test('release refuses a label that several holders share, and prefers a token to
   await run(server.url, ['release', 'pdf', '--holder', String(fencingToken)]);
   expect(await labels()).toEqual([String(fencingToken), 'worker']);
 });
+
+test('no subcommand prints the control characters of a label or a name', { timeout: 60_000 }, async () => {
+  const odd = 'red\u001b[31m\nsecond';
+  await instanceOn(server.url, { label: odd, ttlMs: 600_000 }).lock(odd).acquire();
+  const results = await Promise.all(
+    [
+      ['ls'],
+      ['ls', `${odd}?`],
+      ['top', '--once'],
+      ['show', odd],
+      ['run', odd, '--no-wait', '--', 'true'],
+      ['limit', odd, '2'],
+      ['release', odd, '--holder', `${odd}!`],
+    ].map((args) => run(server.url, args)),
+  );
+  results.push(await run(server.url, ['release', odd, '--holder', odd]));
+  for (const { stdout, stderr } of results) {
+    expect(stdout + stderr).toContain('red\\u001b[31m');
+    expect(stdout + stderr).not.toContain('\u001b');
+    expect(stdout + stderr).not.toContain('\nsecond');
+  }
+});

@@ -64,7 +64,7 @@ test('show and top report published hold times', {
     holdTimes: { template: 'invoice:*:pdf', holds: 1, lost: 0 },
   });
   expect((await run(server.url, ['top', '--once'])).stdout).toMatch(
-    /HOLD TIMES +HOLDS +MEDIAN .*\n.*invoice:\*:pdf +1 /s,
+    /HOLD TIMES +HOLDS +MEDIAN .*\n.*invoice:\*:pdf +1 .*every 5 min/s,
   );
   expect(await json('top')).toMatchObject({ holdTimes: [{ template: 'invoice:*:pdf' }] });
 });

@@ -1,7 +1,8 @@
 /** Finding locks among many other keys, and the advice about `--prefix`. */
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { eventually, type RedisProcess, startServer } from '../../testkit/src/index.ts';
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { eventually, type RedisProcess, startProxy, startServer } from '../../testkit/src/index.ts';
+import { Progress } from '../src/audit/progress.ts';
 import { screen } from '../src/top/screen.ts';
 import { START } from '../src/top/state.ts';
 import { Sweep } from '../src/top/sweep.ts';
@@ -150,10 +151,36 @@ describe('audit', () => {
     expect(Number(commands)).toBeLessThan(4_200);
   });
 
-  test('reports its progress', { tags: ['extended'], timeout: 120_000 }, async () => {
-    await fill(110_000);
-    const { stderr, stdout } = await run(server.url, ['audit']);
-    expect(stderr).toMatch(/^holdfast: scanned 10\d{4} of 110000 keys on \S+\n$/);
-    expect(stdout).toBe('Scanned 110000 keys: no locks found.\n');
+  test('reports its progress to a log by time, however few keys it has scanned', () => {
+    const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => void vi.restoreAllMocks());
+    using progress = new Progress('db', 9_000, false);
+    for (let second = 1; second <= 12; second++) {
+      now.mockReturnValue(second * 1_000);
+      progress.update(second * 100);
+    }
+    expect(write.mock.calls.flat()).toEqual([
+      'holdfast: scanned 500 of 9000 keys on db\n',
+      'holdfast: scanned 1000 of 9000 keys on db\n',
+    ]);
   });
+});
+
+test('says that a search for other prefixes ran out of time', {
+  tags: ['extended'],
+  timeout: 120_000,
+}, async () => {
+  await fill(30_000);
+  await using proxy = await startProxy({ port: server.port });
+  proxy.delay({ downMs: 150 });
+  const results = await Promise.all(
+    [
+      ['release', 'pdf', '--holder', 'pdf-worker'],
+      ['show', 'pdf'],
+      ['limit', 'mail', '2'],
+      ['show', 'pdf', '--prefix', 'shpo'],
+    ].map((args) => run(`redis://127.0.0.1:${proxy.port}`, args)),
+  );
+  for (const { stderr } of results) expect(stderr).toMatch(/the search .*was incomplete/);
 });

@@ -1,8 +1,10 @@
 /** Table layout by display width. */
+import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
 import { printable } from '../src/format/printable.ts';
 import { table } from '../src/format/table.ts';
 import { truncate, widthOf } from '../src/format/width.ts';
+import type { Entry } from '../src/inspect/overview.ts';
 import { screen } from '../src/top/screen.ts';
 import { START } from '../src/top/state.ts';
 
@@ -36,6 +38,30 @@ test('a line of the live view is never wider than the terminal', () => {
   const lines = screen({ entries, looked: 1, cut: undefined, denied: 0 }, START, { columns: 80, rows: 24 });
   expect(Math.max(...lines.map(widthOf))).toBe(80);
   expect(truncate('\u001b[7mロックロック\u001b[27m', 6)).toBe('\u001b[7mロッ…\u001b[0m');
+});
+
+test('at 80 columns, the live view keeps the figures, the end of a name and a missed renewal', () => {
+  const holder = { clientId: 'c', host: 'worker-7d9f8b6c5d-x2x4q', pid: 9167, label: 'pdf-worker' };
+  const lease = { holder, heldForMs: 12_000, remainingMs: 4_000, missedRenewalMs: 6_000 };
+  const entry = {
+    name: 'billing:invoice:2026:december:customer:4711',
+    kind: 'read-write lock',
+    held: 1,
+    holders: [{ ...lease, mode: 'read', permits: 1, slots: [], fencingToken: 1798305358903555 }],
+    cooling: [],
+    queueLength: 42,
+    queue: [],
+    waits: [],
+  } as unknown as Entry;
+  const linesAt = (columns: number): string[] =>
+    screen({ entries: [entry], looked: 1, cut: undefined, denied: 0 }, START, { columns, rows: 24 })
+      .slice(2, 4)
+      .map(stripVTControlCharacters);
+  expect(linesAt(80)).toEqual([
+    expect.stringMatching(/^NAME +HELD +HOLDER +AGE +EXPIRES IN +WAITING$/),
+    expect.stringMatching(/^billing\S*…\S*4711 +1 reading +NO RENEWAL work.* 12 s +4.0 s +42$/),
+  ]);
+  expect(linesAt(200)[1]).toMatch(/read-write lock.*pdf-worker.* 1798305358903555$/);
 });
 
 test('formats 50,000 rows', () => {

@@ -1,12 +1,13 @@
 /** Prints errors to stderr as one line of text or JSON, never as a stack trace. */
 import { toFailure } from './failure.ts';
+import { printable } from './printable.ts';
 import { redact } from './redact.ts';
 
 export function report(error: unknown, json: boolean): number {
   const { message, exitCode } = toFailure(error);
   const line = redact(message).replace(/\s*\n\s*/g, ' ');
   process.stderr.write(
-    json ? `${JSON.stringify({ error: { message: line, exitCode } })}\n` : `holdfast: ${line}\n`,
+    json ? `${JSON.stringify({ error: { message: line, exitCode } })}\n` : `holdfast: ${printable(line)}\n`,
   );
   return exitCode;
 }
@@ -14,5 +15,5 @@ export function report(error: unknown, json: boolean): number {
 /** Prints an informational message to stderr. */
 export function note(text: string, json = false): void {
   const line = redact(text);
-  process.stderr.write(json ? `${JSON.stringify({ note: line })}\n` : `holdfast: ${line}\n`);
+  process.stderr.write(json ? `${JSON.stringify({ note: line })}\n` : `holdfast: ${printable(line)}\n`);
 }

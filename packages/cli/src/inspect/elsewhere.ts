@@ -68,6 +68,13 @@ export function nameHint(
   return `this name exists under a prefix: ${hints.join('; ')}${complete ? '' : '; there may be more'}`;
 }
 
+/** For a search that found nothing: the name may still be in use. */
+export function incompleteHint({ complete }: Elsewhere): string | undefined {
+  return complete
+    ? undefined
+    : 'the search under other prefixes was incomplete; if your application sets a prefix, pass the same --prefix';
+}
+
 /** Names the pattern that also lists the matches under other prefixes. */
 export async function patternHint(
   session: AdminSession,

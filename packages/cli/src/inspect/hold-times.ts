@@ -2,7 +2,7 @@
 import { adviceFrom, type HoldAdvice } from 'holdfast';
 import type { Client } from '../connect/client.ts';
 import { type AdminSession, servers } from '../connect/session.ts';
-import { bold } from '../format/color.ts';
+import { bold, dim } from '../format/color.ts';
 import { formatDuration } from '../format/duration.ts';
 import { printable } from '../format/printable.ts';
 import { table } from '../format/table.ts';
@@ -60,7 +60,7 @@ export function adviceText(holdTimes: HoldTimes, name: string): string[] {
   return adviceOf(holdTimes, name).flatMap(({ template, text }) => [
     '',
     `${bold('HOLD TIMES')} for ${printable(template)}`,
-    ...text,
+    ...text.map(printable),
   ]);
 }
 
@@ -69,7 +69,8 @@ export function holdTimesTable(holdTimes: HoldTimes, max: number): string[] {
   const all = adviceOf(holdTimes).sort((a, b) => b.lost - a.lost || b.holds - a.holds);
   if (all.length === 0) return [];
   const head = ['HOLD TIMES', 'HOLDS', 'MEDIAN', 'P99', 'MAX', 'TTL', 'LOST', 'TIMEOUTS'];
-  return ['', ...table(head, all.slice(0, max).map(row)).trimEnd().split('\n')];
+  const lines = table(head, all.slice(0, max).map(row)).trimEnd().split('\n');
+  return ['', ...lines, dim('Processes publish these figures every 5 min, so recent events may be missing.')];
 }
 
 function row(one: HoldAdvice): string[] {

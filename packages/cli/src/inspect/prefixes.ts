@@ -11,14 +11,23 @@ const MAX_NAMED = 5;
 type Target = Pick<Session, 'connections' | 'prefix'> & { readonly proxied?: boolean };
 
 /** Without their colon, those with the most keys first. Never rejects. */
-export async function prefixesInUse({ connections }: Pick<Session, 'connections'>): Promise<string[]> {
+export async function prefixesInUse(session: Pick<Session, 'connections'>): Promise<string[]> {
+  return (await search(session)).seen;
+}
+
+async function search({
+  connections,
+}: Pick<Session, 'connections'>): Promise<{ seen: string[]; cut: boolean }> {
   const counts = new Map<string, number>();
   const count = async (keys: readonly string[]): Promise<void> => {
     for (const prefix of keys.map(prefixOfHelperKey))
       if (prefix !== undefined) counts.set(prefix, (counts.get(prefix) ?? 0) + 1);
   };
-  await Promise.allSettled(servers(connections).map(({ redis }) => scanKeys(redis, SEARCH, count)));
-  return [...counts].sort(([a, x], [b, y]) => y - x || (a < b ? -1 : 1)).map(([prefix]) => prefix);
+  const scans = await Promise.allSettled(
+    servers(connections).map(({ redis }) => scanKeys(redis, SEARCH, count)),
+  );
+  const seen = [...counts].sort(([a, x], [b, y]) => y - x || (a < b ? -1 : 1)).map(([prefix]) => prefix);
+  return { seen, cut: scans.some((scan) => scan.status === 'fulfilled' && scan.value.cut !== undefined) };
 }
 
 /** For example `pass --prefix (seen: billing, shop)`. */
@@ -35,7 +44,9 @@ function seenText(seen: readonly string[]): string {
 export async function wrongPrefixHint(target: Target): Promise<string | undefined> {
   if (target.prefix === '' || target.proxied) return undefined;
   const own = target.prefix.replace(/:$/, '');
-  const seen = await prefixesInUse(target);
-  if (seen.length === 0 || seen.includes(own)) return undefined;
-  return `no sign of the prefix ${shellWord(own)}; try another --prefix (${seenText(seen)})`;
+  const { seen, cut } = await search(target);
+  if (seen.includes(own) || (seen.length === 0 && !cut)) return undefined;
+  const caveat = cut ? ', but the search was incomplete' : '';
+  const advice = seen.length === 0 ? '' : `; try another --prefix (${seenText(seen)})`;
+  return `no sign of the prefix ${shellWord(own)}${caveat}${advice}`;
 }

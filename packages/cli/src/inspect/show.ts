@@ -10,7 +10,7 @@ import { jsonDocument, table } from '../format/table.ts';
 import type { Inspected, Kind } from '../internal.ts';
 import { cooldownText, formatProcess } from '../run/busy.ts';
 import { type ForcedRelease, readForcedReleases } from './audit-log.ts';
-import { type Elsewhere, nameElsewhere, nameHint } from './elsewhere.ts';
+import { type Elsewhere, incompleteHint, nameElsewhere, nameHint } from './elsewhere.ts';
 import { adviceOf, adviceText, type HoldTimes, readHoldTimes } from './hold-times.ts';
 import { type Entry, type Holder, heldText, lookUp, oldestFirst } from './overview.ts';
 import { wrongPrefixHint } from './prefixes.ts';
@@ -46,8 +46,8 @@ async function withTrace(session: AdminSession, { state: entry, possible }: Insp
   return { entry, trace: await readForcedReleases(session, entry.name, possible) };
 }
 
-function unknownText(name: string, { proxied }: AdminSession, { complete }: Elsewhere): string {
-  const caveat = complete ? '' : '; if your application sets a prefix, pass the same --prefix';
+function unknownText(name: string, { proxied }: AdminSession, others: Elsewhere): string {
+  const caveat = others.complete ? '' : `; ${incompleteHint(others)}`;
   const list = proxied ? '' : `; run ${suggest('ls')} to list locks`;
   return `no lock named ${visible(name)} is held, queued for or recently used${caveat}${list}`;
 }

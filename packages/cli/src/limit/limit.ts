@@ -4,7 +4,7 @@ import { EXIT } from '../format/exit.ts';
 import { visible } from '../format/printable.ts';
 import { note } from '../format/report.ts';
 import { jsonDocument } from '../format/table.ts';
-import { nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
+import { incompleteHint, nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
 import { INSPECT } from '../inspect/overview.ts';
 
 /** Sets a semaphore's stored limit, and prints the effect on its holders and waiters. */
@@ -14,7 +14,10 @@ export async function limit(name: string, permits: number, options: ConnectionOp
   const before = state.limit;
   await holdfast.semaphore(location.name).setLimit(permits);
   const { held, queueLength } = (await session.locks.inspect(name, INSPECT.semaphore)).state;
-  const hint = nameHint(await nameElsewhere(session, name), 'limit', [name, String(permits)]);
+  const others = await nameElsewhere(session, name);
+  const hint =
+    nameHint(others, 'limit', [name, String(permits)]) ??
+    (before === undefined ? incompleteHint(others) : undefined);
   if (hint !== undefined) note(hint, options.json);
   if (options.json) {
     process.stdout.write(jsonDocument({ name, limit: permits, before: before ?? null, held, queueLength }));

@@ -11,7 +11,7 @@ import { note } from '../format/report.ts';
 import { suggest } from '../format/suggest.ts';
 import { jsonDocument } from '../format/table.ts';
 import { logForcedRelease } from '../inspect/audit-log.ts';
-import { nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
+import { incompleteHint, nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
 import { type Entry, type Holder, lookUp, oldestFirst } from '../inspect/overview.ts';
 import { wrongPrefixHint } from '../inspect/prefixes.ts';
 import type { Inspected, Kind } from '../internal.ts';
@@ -56,7 +56,8 @@ export async function release(name: string, options: ReleaseOptions): Promise<nu
   const done = [];
   for (const target of targets) done.push(await forceRelease(session, found, target));
   if (options.json) process.stdout.write(jsonDocument({ name, released: done }));
-  else for (const { outcome, text } of done) process.stdout.write(`${text}: ${OUTCOMES[outcome]}\n`);
+  else
+    for (const { outcome, text } of done) process.stdout.write(`${printable(text)}: ${OUTCOMES[outcome]}\n`);
   return done.every(({ outcome }) => outcome === 'released' || outcome === 'handedOff')
     ? EXIT.ok
     : EXIT.found;
@@ -125,9 +126,10 @@ async function notHeldText(
 ): Promise<string> {
   const why = held === 0 ? 'not held' : `not held by ${holder} (see ${suggest('show', [name])})`;
   const flags = holder === undefined ? ['--force'] : ['--holder', holder];
+  const others = await nameElsewhere(session, name);
   const hint =
-    nameHint(await nameElsewhere(session, name), 'release', [name], flags) ??
-    (held === 0 ? await wrongPrefixHint(session) : undefined);
+    nameHint(others, 'release', [name], flags) ??
+    (held === 0 ? (incompleteHint(others) ?? (await wrongPrefixHint(session))) : undefined);
   return `${why}; nothing released${hint === undefined ? '' : `; ${hint}`}`;
 }
 

@@ -3,12 +3,11 @@
 import { bold, color, dim } from '../format/color.ts';
 import { formatDuration } from '../format/duration.ts';
 import { printable } from '../format/printable.ts';
-import { table } from '../format/table.ts';
 import { truncate } from '../format/width.ts';
 import { type HoldTimes, holdTimesTable } from '../inspect/hold-times.ts';
-import { HEAD, row } from '../inspect/ls.ts';
 import { deniedText, type Entry, isIdle, type Overview, oldestHolder } from '../inspect/overview.ts';
 import { detailText } from '../inspect/show.ts';
+import { fittedTable } from './fit.ts';
 import type { LiveOverview } from './live.ts';
 import { clampIndex, type State } from './state.ts';
 import { waitChains, waitsOf } from './waits.ts';
@@ -73,7 +72,7 @@ function title({ entries, partial, denied, unread }: LiveOverview, { paused, sor
 function list(
   entries: readonly Entry[],
   state: State,
-  { rows }: Size,
+  { rows, columns }: Size,
   snapshot: Overview,
   summaries: HoldTimes,
 ): string[] {
@@ -86,7 +85,7 @@ function list(
   const room = Math.max(1, rows - 4 - waits.length - times.length);
   const selected = clampIndex(state.selected, entries.length);
   const from = Math.max(0, Math.min(selected - room + 1, entries.length - room));
-  const lines = table(HEAD, entries.slice(from, from + room).map(row))
+  const lines = fittedTable(entries.slice(from, from + room), columns)
     .trimEnd()
     .split('\n');
   const marked = lines.map((line, i) => (i - 1 === selected - from ? color('inverse', line) : line));

@@ -90,7 +90,7 @@ async function watch(
   let summariesReadAt = Number.NEGATIVE_INFINITY;
   const draw = () => {
     const lines = screen(last, state, terminal.size, summaries);
-    lines[1] = truncate(problem || hint || (last.hint ?? ''), terminal.size.columns);
+    lines[1] = truncate(printable(problem || hint || (last.hint ?? '')), terminal.size.columns);
     terminal.draw(lines);
   };
   terminal.onResize(draw);

@@ -1,0 +1,46 @@
+/** Fits the table of locks to the terminal, so that the figures on its right stay visible. */
+import { visible } from '../format/printable.ts';
+import { table } from '../format/table.ts';
+import { truncate, truncateMiddle, widthOf } from '../format/width.ts';
+import { HEAD, row } from '../inspect/ls.ts';
+import type { Entry } from '../inspect/overview.ts';
+
+/** The columns that are left out, in this order. The details of a lock have both. */
+const OPTIONAL = ['TOKEN', 'KIND'];
+const GAP = 2;
+/** Enough for `NO RENEWAL…`. */
+const MIN_WIDTH = 11;
+
+const SHORTEN: Readonly<Record<string, (text: string, width: number) => string>> = {
+  // Names often differ only at their end.
+  NAME: truncateMiddle,
+  HOLDER: (text, width) => truncate(text.replace(/^(.*) (NO RENEWAL) .*$/, '$2 $1'), width),
+};
+
+export function fittedTable(entries: readonly Entry[], terminalWidth: number): string {
+  const rows = entries.map((entry) => row(entry).map(visible));
+  let columns = HEAD.map((title, at) => ({
+    title,
+    at,
+    width: Math.max(title.length, ...rows.map((cells) => widthOf(cells[at] ?? ''))),
+  }));
+  const excess = (): number => columns.reduce((sum, { width }) => sum + width + GAP, -GAP) - terminalWidth;
+  for (const optional of OPTIONAL)
+    if (excess() > 0) columns = columns.filter(({ title }) => title !== optional);
+  const flexible = columns.filter(({ title }) => title in SHORTEN);
+  while (excess() > 0) {
+    const widest = flexible.reduce((a, b) => (b.width > a.width ? b : a));
+    if (widest.width <= MIN_WIDTH) break;
+    widest.width--;
+  }
+  const fitted = rows.map((cells) =>
+    columns.map(({ title, at, width }) => {
+      const text = cells[at] ?? '';
+      return widthOf(text) > width ? (SHORTEN[title]?.(text, width) ?? text) : text;
+    }),
+  );
+  return table(
+    columns.map(({ title }) => title),
+    fitted,
+  );
+}
