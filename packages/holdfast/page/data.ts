@@ -94,6 +94,7 @@ export interface ContendedLock {
 
 export interface Settings {
   readonly title: string;
+  readonly prefix?: string;
   readonly release: boolean;
   readonly startedAt: number;
   readonly token?: string;

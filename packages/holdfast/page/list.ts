@@ -1,5 +1,5 @@
 /** The virtualised list of locks: only visible rows are in the DOM. */
-import type { Data, Row } from './data.ts';
+import { type Data, type Row, settings } from './data.ts';
 import { h, setText } from './dom.ts';
 import { formatDuration, hostAndPid, shorten, visible } from './format.ts';
 
@@ -16,6 +16,10 @@ const OVERSCAN = 6;
  */
 const CHARACTER_PX = 8.2;
 const NARROW = matchMedia('(max-width: 640px)');
+/** Ends the text of an empty list, which is also what a mistyped prefix gives. */
+const PREFIX_HINT = settings.prefix
+  ? ` under the prefix “${settings.prefix}”. If you expected some, check that your application uses this prefix.`
+  : '.';
 
 export class List {
   readonly element = h('div', {
@@ -98,9 +102,9 @@ export class List {
       last?.problem !== undefined
         ? 'The locks could not be read.'
         : last === undefined || !last.complete
-          ? 'No locks found so far.'
+          ? `No locks found so far${PREFIX_HINT}`
           : all
-            ? 'No locks are held.'
+            ? `No locks are held${PREFIX_HINT}`
             : this.search === ''
               ? 'No matching locks.'
               : 'No matching lock is held. Press Enter to look up this name.',

@@ -76,6 +76,18 @@ describe.skipIf(!hasBrowser('the mounted dashboard'))('in a browser', () => {
     expect((await setup.holdfast.inspect(name)).state).toBe('free');
   });
 
+  test('an empty list names the prefix, which may be mistyped', async () => {
+    await using setup = await startRedis('shop');
+    await setup.holdfast.lock('invoice:42').acquire();
+    const ui = dashboard(setup.redis, { prefix: 'shpo' });
+    onTestFinished(() => ui.close());
+    using site = await serve(ui.handler);
+    await using tab = await browser.newPage();
+    await tab.goto(site.url);
+    const text = await tab.locator('.empty', { hasText: 'No locks are held' }).textContent();
+    expect(text).toMatch(/under the prefix “shpo”.*check/);
+  });
+
   test('without a prefix, shows the queue of a prefixed lock and hands it to the next waiter', async () => {
     await using setup = await startRedis('lock');
     await setup.holdfast.lock('invoice:42').acquire();

@@ -56,6 +56,7 @@ export class Dashboard {
       watch,
       closed: this.#closing.signal,
       details: new Details(context),
+      prefix: options.prefix,
       title: options.title ?? (host === undefined ? 'Redis' : `${host}:${port ?? 6379}`),
     };
   }

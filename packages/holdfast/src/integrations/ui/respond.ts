@@ -32,6 +32,8 @@ export interface Parts {
   readonly closed: AbortSignal;
   /** The name of the server on the dashboard. */
   readonly title: string;
+  /** As the user gave it. */
+  readonly prefix: string | undefined;
 }
 
 /** How often a stream sends a comment, so that the browser can detect a dead connection. */
@@ -79,9 +81,10 @@ const hashOf = (text: string) => `'sha256-${createHash('sha256').update(text).di
  * The dashboard is a single document that loads nothing else. Its policy allows the browser to run only this
  * script.
  */
-function page({ rules, watch, title }: Parts): HttpResponse {
+function page({ rules, watch, title, prefix }: Parts): HttpResponse {
   const settings = JSON.stringify({
     title,
+    prefix,
     release: rules.release,
     startedAt: watch.startedAt,
     // If reading needs no token, the dashboard contains it, so that its buttons work. Otherwise the browser
