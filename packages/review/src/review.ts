@@ -13,6 +13,7 @@ import { withCandidates } from './inventory/inventory.ts';
 import { Sites } from './inventory/sites.ts';
 import { withIgnoredOptions } from './rules/ignored-options.ts';
 import { judge, type Verdict } from './rules/judge.ts';
+import { withMisreadReply } from './rules/misread-reply.ts';
 import type { Fn } from './syntax/code.ts';
 
 /** `onUnit` is called before each file is analysed. */
@@ -53,6 +54,8 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
   );
   const sites = new Sites(units, symbols);
   const all = [...candidates, ...missed, ...indirectCandidates(sites, candidates)];
-  const verdicts = judge(paths).map((one) => withIgnoredOptions(one, candidates, sources));
+  const verdicts = judge(paths).map((one) =>
+    withMisreadReply(withIgnoredOptions(one, candidates, sources), sources),
+  );
   return withCandidates(verdicts, all, interpreter.sender.scriptSites, sites);
 }

@@ -40,6 +40,6 @@ export const MONEY =
   /\b(balances?|wallets?|credits?|funds|money|coins|cents|price|deposit|withdraw\w*|refund)\b/;
 /** Commands and methods that delete a key, decrement it, or remove a member. */
 export const REMOVE =
-  /\b(h?del|getdel|delete|unlink|remove|[zsl]rem|decr?(by)?|decrement|decrease|forget|clear|drop|evict|unset|destroy|erase|discard|release|un ?lock|free|leave)\b/;
+  /\b(h?del|getdel|delete|unlink|remove|[zsl]rem|decr?(by)?|decrement|decrease|forget|clear|drop|evict|unset|destroy|erase|discard|(lock)?release|un ?lock|free|leave)\b/;
 export const REDIS =
   /redis(?!play|tribut|cover|patch)|valkey|keydb|jedis|lettuce|upstash|\brdb\b|\brclient\b|\bkv\b/i;

@@ -157,3 +157,56 @@ test('a syntax error counts only if the code around it may concern a lock', asyn
   ])
     expect((await review({ 'a.js': text })).text).toMatch(/inconclusive.*\n.*a\.js: only partially parsed/);
 });
+
+test('the fix for a storage wrapper names no client, even if the file has one', async () => {
+  const client = "import Redis from 'ioredis';\nconst redis = new Redis();\n";
+  const [wrapper, named] = await Promise.all([
+    review({ 'a.js': client + endless('db') }),
+    review({ 'a.js': client.replace('const redis', 'const db') + endless('db') }),
+  ]);
+  expect(wrapper.findings).toMatchObject([{ fix: expect.stringContaining('storage wrapper') }]);
+  expect(named.findings).toMatchObject([{ fix: expect.stringContaining("'PX', 30000, 'NX')") }]);
+});
+
+const SET = "redis.set('lock:job', token, 'PX', 9000, 'NX')";
+const guarded = (acquire: string) => ({
+  'a.js': job('', POSITIONAL).replace(`if (!(await ${SET})) return;`, acquire),
+});
+
+test.for([
+  [`await ${SET};`, 'refused'],
+  [`if (await ${SET}) return;`, 'refused'],
+  [`if (!(await ${SET})) console.warn('busy');`, 'refused'],
+  [`for (let i = 0; i < 5; i++) { if (await ${SET}) break; await sleep(50); }`, 'refused'],
+  [`const ok = ${SET};\nif (!ok) return;`, 'not awaited'],
+  [`if (!${SET}) return;`, 'not awaited'],
+  [`const ok = await ${SET.replace('.', '?.')};\nif (ok === null) return;`, 'undefined'],
+] as const)('work without the lock is inconclusive: %s', async ([acquire, note]) => {
+  const { text, inventory } = await review(guarded(acquire));
+  expect(inventory).toMatchObject([{ note: expect.stringContaining(note) }]);
+  expect(text).toContain('inconclusive');
+});
+
+test.for([
+  `while (!(await ${SET})) await sleep(50);`,
+  `for (let i = 0; ; i++) { if (await ${SET}) break; if (i > 5) throw new Error('busy'); }`,
+  `let ok; for (let i = 0; i < 5 && !ok; i++) ok = await ${SET};\nif (!ok) return;`,
+  `assert(await ${SET});`,
+  `assert((await ${SET}) === 'OK', 'busy');`,
+  `const reply = ${SET};\nif (!(await reply)) return;`,
+  `const ok = await ${SET.replace('.', '?.')};\nif (!ok) return;`,
+])('a refusal that stops the work is all clear: %s', async (acquire) => {
+  expect((await review(guarded(acquire))).text).toContain('No bugs found');
+});
+
+test('Go code that checks only the error of SetNX is inconclusive', async () => {
+  const { inventory } = await review({
+    'a.go': `package a
+func Fire(ctx context.Context, token string) error {
+	if err := rdb.SetNX(ctx, "lock:kiln", token, time.Minute).Err(); err != nil { return err }
+	defer rdb.Eval(ctx, "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) end", []string{"lock:kiln"}, token)
+	return fire()
+}`,
+  });
+  expect(inventory).toMatchObject([{ note: expect.stringContaining('refused') }]);
+});

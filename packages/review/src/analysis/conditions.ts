@@ -3,7 +3,7 @@
 import type { Code } from '../syntax/code.ts';
 import { type Branch, compare, decide } from './branches.ts';
 import type { Interpreter } from './interpreter.ts';
-import { withMissingClient } from './missing-client.ts';
+import { whenMissing, withMissingClient } from './missing-client.ts';
 import { computed } from './operators.ts';
 import type { Outcome } from './outcome.ts';
 import { answered, type Scope, type State, set } from './scope.ts';
@@ -85,11 +85,13 @@ export function binary(
     return interpreter.after(left, state, scope, (value, next) => {
       const is = plain(value);
       const missing = (is.is === 'reply' && !is.yes) || (is.is === 'constant' && is.value === null);
-      if (missing) return interpreter.run(right, next, scope);
+      const otherwise = (): Outcome[] =>
+        interpreter.run(right, whenMissing(interpreter, left, next, scope), scope);
+      if (missing) return otherwise();
       if (is.is === 'unknown' && isFallback(right))
         return [{ how: 'on', value: withFallback(is, right), state: next }];
       const both = is.is === 'unknown';
-      return [{ how: 'on', value, state: next }, ...(both ? interpreter.run(right, next, scope) : [])];
+      return [{ how: 'on', value, state: next }, ...(both ? otherwise() : [])];
     });
   return interpreter.all([left, right], state, scope, ([a = NULL, b = NULL], next) => {
     // A token that happens to be empty on this path is still compared as a token.
@@ -99,7 +101,7 @@ export function binary(
         : value;
     const choices = compare(op, operand(a, left, b), operand(b, right, a));
     if (choices === undefined) return [{ how: 'on', value: computed(op, a, b), state: next }];
-    const subject = isNull(right) ? left : isNull(left) ? right : undefined;
+    const subject = isNull(right) || op === 'instanceof' ? left : isNull(left) ? right : undefined;
     const outcomes = decided(interpreter, choices, line, next, scope);
     return withMissingClient(interpreter, outcomes, { subject, missing: op === '==' }, scope);
   });

@@ -5,10 +5,13 @@ import { words } from '../vocabulary.ts';
 import { verbOf } from './command.ts';
 import type { Interpreter } from './interpreter.ts';
 import type { Outcome } from './outcome.ts';
-import type { Scope } from './scope.ts';
+import type { Scope, State } from './scope.ts';
 import { truth } from './value.ts';
 
 const CLIENT = /\b(redis|valkey|jedis|rdb|redisson)( (client|conn|connection|template|pool|instance|db))?$/;
+const SENDS = /^(set|setnx|eval|evalsha|locktake|lock|acquire|using)$/;
+/** The calls that get a client from a StackExchange.Redis multiplexer or a Jedis pool. */
+const OPENS = /^(GetDatabase|getResource)$/;
 
 /** Records that Redis is offline on the outcomes of a check of `subject` whose value is `missing`. */
 export function withMissingClient(
@@ -25,6 +28,11 @@ export function withMissingClient(
   );
 }
 
+/** The state in which the right side of `subject ?? …` runs. */
+export function whenMissing(interpreter: Interpreter, subject: Code, state: State, scope: Scope): State {
+  return isClient(subject, scope.fn) ? interpreter.note(state, scope, subject.line, 'offline', '') : state;
+}
+
 export function connects(body: Code): boolean {
   let found = false;
   walk(body, (code) => {
@@ -38,7 +46,7 @@ const known = new WeakMap<Code, boolean>();
 const nameOf = (code: Code | undefined): string | undefined =>
   code && 'name' in code ? code.name : undefined;
 
-/** It is named like a client or receives a lock's command, and the check is not a lazy initialisation. */
+/** It is named like a client or used as one, and the check is not a lazy initialisation. */
 function isClient(subject: Code, fn: Fn): boolean {
   const name = nameOf(subject);
   if (name === undefined) return false;
@@ -48,8 +56,7 @@ function isClient(subject: Code, fn: Fn): boolean {
       sends ||=
         code.is === 'call' &&
         nameOf(code.of) === name &&
-        /^(set|setnx|eval|evalsha|locktake|lock|acquire|using)$/.test(verbOf(code.name) ?? code.name) &&
-        code.args.length > 1;
+        (OPENS.test(code.name) || (SENDS.test(verbOf(code.name) ?? code.name) && code.args.length > 1));
       initialises ||=
         code.is === 'assign' &&
         nameOf(code.target) === name &&

@@ -16,7 +16,7 @@ const WRITE = /\b(set|setex|put|add|insert|create|save|store|write|mark|upsert|p
 export const COUNT = /\b(h?incr?(by)?|increment|increase|bump)\b/;
 /** Calls that only read, extend, format or report a key. */
 const PASSIVE =
-  /^(h?get|has|is|h?exists?|read|find|fetch|load|list|scan|keys|count|p?ttl|p?expire|[szh](card|len|score|rank|members|ismember|range\w*|getall)|watch|log|debug|info|warn\w*|error|trace|print\w*|require|format|parse|sprintf|join|equals|includes|contains|starts|emit|on|publish|subscribe|eval\w*|extend|renew|refresh|define)\b|\btable\b|\bkey$/;
+  /^(h?get|has|is|h?exists?|read|find|fetch|load|list|scan|keys|count|p?ttl|p?expire|[szh](card|len|score|rank|members|ismember|range\w*|getall)|watch|log|debug|info|warn\w*|error|trace|print\w*|require|format|parse|sprintf|join|equals|includes|contains|starts|emit|on|publish|subscribe|eval\w*|(lock)?extend|renew|refresh|define)\b|\btable\b|\bkey$/;
 /** How many wrappers may lie between a call and its INCR. */
 const MAX_WRAPPERS = 3;
 

@@ -92,6 +92,19 @@ function cacheOf({ language, text }: Source, line: string, project: readonly Sou
   return NATIVE_CALL.test(text) || /redis\w*\W+(?!cache)\w+\(/i.test(line) ? undefined : CLIENTS.cache;
 }
 
+const STORE_CALL = /\b(_?(?:db|database|store|storage|backend|adapter|repo|repository|dao))\??(?:\.|->)\w+\(/;
+const DECLARES_CLIENT = /createClient|IDatabase|GetDatabase/;
+
+/** The line calls a store that the file never treats as a client, even if it has a client beside it. */
+function callsWrapper({ text }: Source, line: string): boolean {
+  const [, receiver] = STORE_CALL.exec(line) ?? [];
+  if (receiver === undefined) return false;
+  const mention = new RegExp(`\\b${receiver}\\b`);
+  return !text
+    .split('\n')
+    .some((one) => mention.test(one) && [REDIS, NATIVE_CALL, DECLARES_CLIENT].some((sign) => sign.test(one)));
+}
+
 /** The JavaScript clients that a file imports. */
 export function importedClients({ text }: Source): Client[] {
   return JAVASCRIPT.flatMap(([client, sign]) => (sign.test(text) ? client : []));
@@ -108,8 +121,9 @@ export function importsModule({ unit }: Source, { path }: Source): boolean {
  * client.
  */
 export function clientOf(source: Source, line: number, project: readonly Source[]): Client {
-  const client =
-    cacheOf(source, source.text.split('\n')[line - 1] ?? '', project) ?? namedClient(source, project);
+  const code = source.text.split('\n')[line - 1] ?? '';
+  if (callsWrapper(source, code)) return CLIENTS.wrapper;
+  const client = cacheOf(source, code, project) ?? namedClient(source, project);
   if (source.language === 'kotlin') return inKotlin(client);
   return client === CLIENTS.nodeRedis && OLD_NODE_REDIS.test(source.text) ? CLIENTS.ioredis : client;
 }

@@ -9,6 +9,7 @@ import { type Classification, classify } from './classify.ts';
 import type { Client } from './clients.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
 import { type Lock, locksOf } from './lock.ts';
+import { ignoresRefusal } from './refusal.ts';
 import { checkLock, type Violation } from './rules.ts';
 import { semaphoresOf } from './semaphore.ts';
 
@@ -46,6 +47,16 @@ function expiryOfLock({ holds }: Lock): Expiry | undefined {
   return all[0];
 }
 
+function noteOn({ acquire, holds, elsewhere }: Lock): string | undefined {
+  if (acquire.racy) return 'it is checked and set by two commands, so two processes can both acquire it';
+  if (ignoresRefusal(holds))
+    return 'the work seems to run even if the lock is refused; check how the reply is used';
+  const isReleased = [...holds, elsewhere].some(
+    ({ deletes, releases }) => deletes.length + releases.length > 0,
+  );
+  return isReleased || acquire.library ? undefined : 'no release was found, so none was checked';
+}
+
 export function judge(interpreted: readonly Path[]): Verdict[] {
   const paths = groupBy(interpreted, ({ entry }) => entry).flatMap(withCheckThenSet);
   const locks = locksOf(paths);
@@ -66,19 +77,12 @@ export function judge(interpreted: readonly Path[]): Verdict[] {
   const verdicts = locks
     .filter(({ acquire }) => !(locationOf(acquire).inWrapper && called.has(locationId(acquire))))
     .map((lock): Verdict => {
-      const { acquire, holds, keys, elsewhere } = lock;
+      const { acquire, holds, keys } = lock;
       const { file, line, function: name } = locationOf(acquire);
       const classification = classify(lock);
       const { timeout, violations, latent } = checkLock(lock);
       const isJudged = classification.status === 'judged';
-      const isReleased = [...holds, elsewhere].some(
-        ({ deletes, releases }) => deletes.length + releases.length > 0,
-      );
-      const note = acquire.racy
-        ? 'it is checked and set by two commands, so two processes can both acquire it'
-        : isReleased || acquire.library
-          ? undefined
-          : 'no release was found, so none was checked';
+      const note = noteOn(lock);
       const overwrites = writes.filter(
         (event) => keys.includes(event.key) && locationOf(event).file === file,
       );

@@ -1,0 +1,33 @@
+/** Code that goes on although the lock was refused. No fault names that, so the lock gets a note. */
+import { groupBy } from '../multimap.ts';
+import type { Hold } from './hold.ts';
+
+const releases = (hold: Hold): boolean => hold.deletes.length + hold.releases.length > 0;
+
+const ASSERTION = /^(assert|check(state|argument|notnull)?$|require|ensure|invariant|istrue|abort|throw)/i;
+
+/** It takes the lock over, or passes the reply to a call that is meant to throw. */
+function handlesRefusal({ got, overwritten, clocks, calls }: Hold): boolean {
+  return got === 'no' && (overwritten || clocks.length > 0 || calls.some(isAssertion));
+}
+
+function isAssertion({ name, args = [] }: Hold['calls'][number]): boolean {
+  const first = args[0]?.value;
+  return (
+    ASSERTION.test(name) &&
+    (first?.is === 'reply' || (first?.is === 'constant' && typeof first.value === 'boolean'))
+  );
+}
+
+/** From some entry point, a refused contender works and releases, and a holder does no other work. */
+export function ignoresRefusal(all: readonly Hold[]): boolean {
+  const complete = all.filter(
+    (hold) => !hold.failed && !hold.truncated && !hold.recurses && !handlesRefusal(hold),
+  );
+  return groupBy(complete, ({ entry }) => entry).some((holds) => {
+    const sections = (got: Hold['got']): string[] =>
+      holds.filter((hold) => hold.got === got && releases(hold)).flatMap((hold) => [...hold.criticalSection]);
+    const unprotected = new Set(sections('no'));
+    return unprotected.size > 0 && sections('yes').every((work) => unprotected.has(work));
+  });
+}
