@@ -11,6 +11,7 @@
  * In a short queue, a returned grant costs at most a round trip for each waiter, so neither rule applies.
  */
 import type { QueueEntry } from '../protocol/grant.ts';
+import type { ClockPair } from '../protocol/validity.ts';
 import type { Clock } from '../util/clock.ts';
 
 /** A queue is long for a waiter that joins behind this many. `lua/parts/constants.lua` has it too. */
@@ -63,4 +64,9 @@ export class Lead {
 /** The entry with which a waiter leaves. Those that have waited half as long as it count as later. */
 export function givingUp(entry: QueueEntry, ticket: string, waitedMs: number): QueueEntry {
   return { ...entry, passOver: { ticket, laterUs: Number(ticket) + Math.round((waitedMs / 2) * 1000) } };
+}
+
+/** The ticket that a request would have got if it had been sent at that time, on the monotonic clock. */
+export function ticketAt(clocks: ClockPair | undefined, at: number): string | undefined {
+  return clocks && String(Math.round(clocks.serverUs + (at - clocks.ours) * 1000));
 }

@@ -3,7 +3,7 @@
  * server grants it.
  *
  * States:
- * - `new`: nothing has been sent.
+ * - `new`: nothing has been sent. In a spike, its `Admission` may keep it here.
  * - `requesting`: the first request is in flight.
  * - `queued`: it waits for a message, and polls when its `Poller` says so. It may be missing from the
  *   server's queue (see `joined`), and may have an offer to confirm.
@@ -55,9 +55,11 @@ import {
   type GrantedReply,
   isGrant,
 } from '../store/target.ts';
+import { inRootContext } from '../util/background.ts';
 import { nextTick } from '../util/real-timers.ts';
 import { withResolvers } from '../util/resolvers.ts';
-import { givingUp, type Lead, LONG_QUEUE } from './long-queue.ts';
+import type { Admission } from './admission.ts';
+import { givingUp, type Lead, LONG_QUEUE, ticketAt } from './long-queue.ts';
 import { FOREIGN_VALUE, type Obstacles } from './obstacles.ts';
 import type { Outage } from './outage.ts';
 import type { ServerClocks } from './server-clocks.ts';
@@ -108,6 +110,7 @@ export interface WaiterHost {
   add(waiter: Waiter): void;
   /** `undefined` if this process has no waiter for it. */
   leadOf(target: Requestable): Lead | undefined;
+  admissionOf(key: string): Admission | undefined;
   /** A waiter that was in the queue at `joinedAt` has found the lock free before any lease was to expire. */
   foundFreeEarly(target: Requestable, joinedAt: number): void;
   /** Sends another request for this waiter, as soon as none is in flight. */
@@ -131,7 +134,8 @@ export function waiterFor(
 
 export class Waiter {
   readonly holderId: string;
-  readonly startedAt: number;
+  /** When its first request was sent, or a moment before. */
+  startedAt: number;
   readonly beganUnsubscribed: boolean;
   state: 'new' | 'requesting' | 'queued' | 'accepting' | 'settled' = 'new';
   /** Resolves when the reply to the request in flight has been handled. */
@@ -144,7 +148,8 @@ export class Waiter {
   grant: Granted | undefined;
   /** In a long queue: whether its next request is the last, or that request has left the queue. */
   leaving: 'due' | 'done' | undefined;
-  private isInLongQueue = false;
+  isInLongQueue = false;
+  private isDeferred = false;
   private cancelLastRequest: (() => void) | undefined;
   private learnLead: (() => void) | undefined;
   /** Grows whenever it may have lost its place, which outdates the reply to a request in flight. */
@@ -183,7 +188,7 @@ export class Waiter {
    * @param yields lets a waiter of this process go first that is granted the lock in this tick
    */
   start(yields = this.isContended): Promise<Granted | undefined> {
-    const { holderId, claim, startedAt, outcome } = this;
+    const { claim, startedAt, outcome } = this;
     if (this.state !== 'new') return outcome.promise;
     if (yields) {
       claim.countAsWait();
@@ -193,13 +198,39 @@ export class Waiter {
         .then(() => void this.start(false));
       return outcome.promise;
     }
+    const admission = this.host?.admissionOf(this.target.key);
+    // A cohort has only one waiter, and over a quorum, each node has its own clock for the ticket.
+    if (admission === undefined || !claim.allowGrace || this.hasManyQueues || this.target.goesFirst)
+      this.sendFirstRequest();
+    else if (!admission.admit(this)) {
+      this.isDeferred = true;
+      claim.obstacles.othersHoldIt(startedAt);
+      claim.beginWait(true);
+    }
+    return outcome.promise;
+  }
+
+  /** For its `Admission`. */
+  async join(): Promise<boolean> {
+    if (this.isDeferred) {
+      const ticket = ticketAt(this.host?.clocks.of(this.target.channel), this.startedAt);
+      this.startedAt = this.session.clock.now();
+      this.claim.obstacles.othersHoldIt(this.startedAt);
+      inRootContext(() => this.sendFirstRequest(ticket));
+    } else this.sendFirstRequest();
+    await this.inFlight;
+    // A caller that has given up in the meantime says nothing about the queue.
+    return this.isInLongQueue || (this.state === 'settled' && this.grant === undefined);
+  }
+
+  private sendFirstRequest(ticket?: string): void {
+    const { holderId, claim } = this;
     this.state = 'requesting';
-    const request = { holderId, ttlMs: claim.ttlMs, entry: this.firstEntry };
+    const request = { holderId, ttlMs: claim.ttlMs, entry: this.firstEntry, ticket };
     this.inFlight = this.sendOrPause(request, Math.min(claim.callTimeoutMs, this.maxSilenceMs)).then(
       (reply) => this.onFirstReply(reply),
       (error: unknown) => this.onFirstFailure(error),
     );
-    return outcome.promise;
   }
 
   /**

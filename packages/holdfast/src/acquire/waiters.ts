@@ -13,6 +13,7 @@ import type { Session } from '../session/session.ts';
 import type { Requestable } from '../store/target.ts';
 import { backgroundTimeout } from '../util/background.ts';
 import { IS_REQUEST_SCOPED } from '../util/runtime.ts';
+import { Admission } from './admission.ts';
 import type { Lead } from './long-queue.ts';
 import { Poller } from './poller.ts';
 import { ServerClocks } from './server-clocks.ts';
@@ -45,6 +46,8 @@ export class Waiters implements WaiterHost {
   /** Messages that arrived before the reply to the waiter's first request, by holderId; the oldest first. */
   private readonly early = new Map<string, Message>();
   private readonly pollers = new Map<string, Poller>();
+  /** For the keys on which a waiter has recently given up in a long queue. */
+  private readonly admissions = new Map<string, Admission>();
   private readonly connection: SubscriberConnection;
   /** When a wait for each key last ended; the oldest first. */
   private readonly lastWaits = new Map<string, number>();
@@ -96,6 +99,12 @@ export class Waiters implements WaiterHost {
     return this.pollers.get(key)?.lead;
   }
 
+  /** `undefined` unless the name is overloaded. */
+  admissionOf(key: string): Admission | undefined {
+    const admission = this.admissions.size === 0 ? undefined : this.admissions.get(key);
+    return admission?.isOverloaded ? admission : undefined;
+  }
+
   pollerOf(key: string): Poller | undefined {
     return this.pollers.get(key);
   }
@@ -103,7 +112,7 @@ export class Waiters implements WaiterHost {
   async close(): Promise<void> {
     await this.connection.close();
     clearTimeout(this.forgetTimer);
-    for (const notes of [this.past, this.lastWaits, this.early]) notes.clear();
+    for (const notes of [this.past, this.lastWaits, this.early, this.admissions]) notes.clear();
   }
 
   private poller(target: Requestable): Poller {
@@ -191,6 +200,13 @@ export class Waiters implements WaiterHost {
     poller?.remove(waiter);
     if (poller?.size === 0) this.pollers.delete(key);
     this.noteWait(key);
+    if (waiter.isInLongQueue && waiter.grant === undefined) this.noteOverload(key);
+  }
+
+  private noteOverload(key: string): void {
+    const admission = this.admissions.get(key) ?? new Admission(this.session.clock);
+    this.admissions.set(key, admission);
+    admission.gaveUp();
   }
 
   private noteWait(key: string): void {
@@ -219,6 +235,7 @@ export class Waiters implements WaiterHost {
 
   private readonly onForgetTimer = (): void => {
     this.forgetTimer = undefined;
+    for (const [key, { isOverloaded }] of this.admissions) if (!isOverloaded) this.admissions.delete(key);
     this.forgetOld();
   };
 }

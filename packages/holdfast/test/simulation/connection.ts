@@ -10,6 +10,8 @@ export interface Network {
   readonly random: () => number;
   /** The one-way delay of each packet. By default it is short, with rare long ones. */
   readonly delayMs?: () => number;
+  /** Runs a command when the server has time for it. By default, commands take no time. */
+  readonly serve?: (run: () => void) => void;
   /** For debugging a single run. */
   readonly log: (text: () => string) => void;
 }
@@ -137,7 +139,8 @@ export class Connection implements Client {
 
   private write(sent: Sent): void {
     const { name, head = [], keys, tail = [] } = sent.command;
-    this.line.toServer(() => {
+    const { serve = (now) => now() } = this.network;
+    const run = () => {
       const args = [...head, ...keys, ...tail];
       const answer = this.answer(name, args);
       this.network.log(
@@ -146,7 +149,8 @@ export class Connection implements Client {
       this.line.toClient(() =>
         this.settle(sent, () => ('error' in answer ? sent.reject(answer.error) : sent.resolve(answer.reply))),
       );
-    });
+    };
+    this.line.toServer(() => serve(run));
   }
 
   private answer(name: string, args: string[]): { reply: Reply } | { error: unknown } {

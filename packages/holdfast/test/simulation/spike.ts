@@ -17,6 +17,8 @@ export interface Setup {
   readonly stallMs?: number;
   /** One packet in fifty is delayed by up to this long, together with those behind it. */
   readonly jitterMs?: number;
+  /** How long the server needs for each command. */
+  readonly commandMs?: number;
 }
 
 export interface Caller {
@@ -53,10 +55,16 @@ export class Spike {
     );
     const jitterMs = () => (setup.jitterMs && random() < 0.02 ? setup.jitterMs * random() : 0);
     const delayMs = () => (setup.roundTripMs / 2) * (0.9 + 0.2 * random()) + jitterMs();
+    let busyUntil = 0;
+    const serve = (run: () => void) => {
+      if (setup.commandMs === undefined) return run();
+      busyUntil = Math.max(busyUntil, time.now) + setup.commandMs;
+      time.at(busyUntil, 'arrival', undefined, run);
+    };
     this.processes = libraries.map(({ Holdfast }) => {
       const owner = { pausedUntil: 0, isDead: false };
       const clients = this.servers.map(
-        (server) => new Connection({ time, server, random, delayMs, log: () => {} }, owner, true),
+        (server) => new Connection({ time, server, random, delayMs, serve, log: () => {} }, owner, true),
       );
       const client = clients.length === 1 ? clients[0] : clients;
       return Object.assign(owner, { holdfast: time.as(owner, () => new Holdfast(client as object)) });
