@@ -30,6 +30,9 @@ const NAMES: readonly (readonly [arity: number, names: string])[] = [
   [-5, 'XADD GEOADD ZRANGESTORE?'],
 ];
 
+/** Their further words come in pairs. The server notices an odd one only when it runs the command. */
+const IN_PAIRS: ReadonlySet<string> = new Set(['HSET', 'HMSET', 'MSET', 'MSETNX']);
+
 export interface Arity {
   readonly arity: number;
   readonly mark: '' | '+' | '?';
@@ -50,11 +53,12 @@ export const ARITIES: ReadonlyMap<string, Arity> = new Map(
  * - `unknown`: only the server can tell
  */
 export function arityVerdict({ command, keys, args }: Guarded): 'valid' | 'invalid' | 'unknown' {
-  const known = ARITIES.get(command.toUpperCase());
+  const name = command.toUpperCase();
+  const known = ARITIES.get(name);
   if (known === undefined) return 'unknown';
   const { arity, mark } = known;
   const words = 1 + keys.length + args.length;
-  if (words < Math.abs(arity)) return 'invalid';
+  if (words < Math.abs(arity) || (IN_PAIRS.has(name) && (words + arity) % 2 !== 0)) return 'invalid';
   if (arity > 0 && words > arity) return mark === '+' ? 'unknown' : 'invalid';
   return mark === '?' ? 'unknown' : 'valid';
 }

@@ -30,6 +30,8 @@ async function userWithout(...denied: string[]) {
 describe.for(Object.entries(WAYS))('a transaction with %s', ([, run]) => {
   test.for([
     { bad: ['SADD', 'coupons'], says: /command 2 of 2 \(SADD\) has the wrong number of arguments/ },
+    { bad: ['HSET', 'ticket', 'owner', 'ann', 'seat'], says: /\(HSET\) has the wrong number of arguments/ },
+    { bad: ['MSET', 'a', 1, 'b'], says: /\(MSET\) has the wrong number of arguments/ },
     { bad: ['GEOSEARCH', 'places'], says: /command 2 of 2 \(GEOSEARCH\) (has the wrong number|is unknown)/ },
     { bad: ['INCRBYY', 'funds', 1], says: /command 2 of 2 \(INCRBYY\) is unknown/ },
     { bad: ['EVAL', 'return 1', 0], says: /command 2 of 2 \(EVAL\) is not allowed in a script/ },
