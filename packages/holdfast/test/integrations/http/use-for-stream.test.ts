@@ -317,6 +317,19 @@ describe('useForStream', () => {
     expect(await Promise.all(texts)).toEqual(['word', 'word']);
   });
 
+  it('keeps a byte stream readable with a BYOB reader', async () => {
+    const { body } = await useForStream(lock(), () => new Response('abc'));
+    const reader = (body as ReadableStream).getReader({ mode: 'byob' });
+    const read = async () => Buffer.from((await reader.read(new Uint8Array(2))).value ?? []).toString();
+    expect([await read(), await read(), await read(), await isHeld()]).toEqual(['ab', 'c', '', false]);
+  });
+
+  it('does not detach the chunks of a stream that is not a byte stream', async () => {
+    const chunk = new Uint8Array([97]);
+    const response = await useForStream(lock(), () => new Response(ReadableStream.from([chunk, chunk])));
+    expect([await response.text(), chunk.length]).toEqual(['aa', 1]);
+  });
+
   it('releases at once if there is nothing left to read', async () => {
     const [used, ended] = [new Response('body'), Readable.from(['a'])];
     await Promise.all([used.text(), ended.toArray()]);
