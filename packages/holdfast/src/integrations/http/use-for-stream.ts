@@ -6,6 +6,7 @@ import { holdGenerator, holdIterator } from '../streams/iterators.ts';
 import { holdReadable } from '../streams/node-streams.ts';
 import { closeAndThrow, type LeaseScope, type Losable, openLease } from '../streams/open-lease.ts';
 import type { StreamLease } from '../streams/reading.ts';
+import { handleAbortedPipes, Upstream } from '../streams/upstream.ts';
 import { holdResponse, holdWebStream } from '../streams/web-streams.ts';
 import { checkCall, signalOf, type Usable } from './usable.ts';
 
@@ -29,9 +30,11 @@ type HeldStream<T> = T extends Response
  * a body, is treated as in `use`. Errors and round trips are those of `use`.
  *
  * If the consumer stops, the source is cancelled, and then the lock is released. If the lease is lost, the
- * source is cancelled, and the consumer gets the `LeaseLostError`. Set `maxHoldMs`, since a consumer may
- * stall. `options.signal` cancels the wait; once it has aborted, a stream that is not read for a second is
- * cancelled too.
+ * source is cancelled, and the consumer gets the `LeaseLostError`. Unlike in `use`, the lease's `signal` also
+ * aborts, with an `AbortError` and before the release, if the stream ends early or `fn` throws.
+ *
+ * Set `maxHoldMs`, since a consumer may stall. `options.signal` cancels the wait; once it has aborted, a
+ * stream that is not read for a second is cancelled too.
  * @example
  * import { useForStream } from 'holdfast/http';
  *
@@ -47,15 +50,18 @@ export async function useForStream<Lease extends { readonly signal: AbortSignal 
   checkCall('useForStream(lock, fn)', lock, fn);
   const callerSignal = signalOf(options);
   const held = await openLease<Lease>((work) => lock.use((lease) => work(scopeOf(lease)), options));
+  const upstream = new Upstream(held.lease);
+  const close = () => held.close().finally(upstream.forget);
   try {
     // Awaited inside the scope, because query builders only start their work in `then`.
     const result = await held.run(async () => await fn(held.lease));
-    const stream = hold(result, { ...held, callerSignal });
+    const stream = hold(result, { ...held, close, callerSignal, upstream });
     // If the lease was lost while `fn` ran, this rejects, and the source has been cancelled.
-    if (stream === undefined || held.lease.signal.aborted) await held.close();
+    if (stream === undefined || upstream.lossSignal.aborted) await close();
     return (stream ?? result) as HeldStream<T>;
   } catch (error) {
-    return await closeAndThrow(held, error);
+    held.run(() => upstream.abort());
+    return await closeAndThrow({ ...held, close }, error);
   }
 }
 
@@ -74,6 +80,7 @@ function hold(result: unknown, held: StreamLease): object | undefined {
     case 'web':
       return holdWebStream(result as ReadableStream, held);
     case 'node':
+      handleAbortedPipes(result as Readable);
       return (result as Readable).readable ? holdReadable(result as Readable, held) : undefined;
     case 'generator':
       return holdGenerator(result as Generator, held);

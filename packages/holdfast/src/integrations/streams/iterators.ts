@@ -37,7 +37,11 @@ export function holdGenerator(source: Generator, held: StreamLease): Generator {
       {
         [Symbol.toStringTag]: 'Generator',
         next: (input: unknown) => reading.readNow(() => source.next(input)),
-        return: (value: unknown) => reading.readNow(() => source.return(value)),
+        return: (value: unknown) =>
+          reading.readNow(() => {
+            held.upstream?.abort();
+            return source.return(value);
+          }),
         throw: (error: unknown) => reading.readNow(() => source.throw(error)),
       },
       ITERATOR,

@@ -14,6 +14,7 @@ import { withResolvers } from '../../util/resolvers.ts';
 import { outliveRequest } from '../../util/runtime.ts';
 import { watchForLeak, weakly } from './leaks.ts';
 import type { OpenLease } from './open-lease.ts';
+import { isUpstreamAbort, type Upstream } from './upstream.ts';
 
 export type Step = IteratorResult<unknown, unknown>;
 
@@ -28,6 +29,8 @@ export interface Source {
 export interface StreamLease extends OpenLease {
   /** If it has aborted, a consumer that makes no read for `ABANDONED_MS` is taken to be gone. */
   readonly callerSignal?: AbortSignal | undefined;
+  /** Aborted whenever the source is cancelled. Absent in NestJS, where the signal means only a loss. */
+  readonly upstream?: Upstream;
 }
 
 /**
@@ -68,7 +71,7 @@ export class Reading {
       onAbort(callerSignal, () => this.watchIdle()),
       () => clearTimeout(this.idleTimer),
     );
-    this.cleanups.push(onAbort(lease.signal, () => this.lose()));
+    this.cleanups.push(onAbort(this.lossSignal, () => this.lose()));
     return consumer;
   }
 
@@ -122,10 +125,14 @@ export class Reading {
     if (this.pending.size === 0) this.failConsumer?.(error);
   }
 
+  private get lossSignal(): AbortSignal {
+    return this.held.upstream?.lossSignal ?? this.held.lease.signal;
+  }
+
   /** @throws the error with which the reading has failed */
   private isOpen(): boolean {
     // Reading `aborted` checks the clock, and so calls `lose` if the lease has expired unnoticed.
-    if (!this.isStopped && this.held.lease.signal.aborted) this.lose();
+    if (!this.isStopped && this.lossSignal.aborted) this.lose();
     if (this.failure !== undefined) throw this.failure.error;
     return !this.isStopped;
   }
@@ -161,12 +168,19 @@ export class Reading {
   }
 
   private async cancel(reason: unknown): Promise<void> {
-    await this.held.run(() => this.source.cancel(reason));
+    const cancelled = this.held.run(async () => await this.source.cancel(reason));
+    // Without waiting for the source, which may be blocked until its signal aborts.
+    this.held.run(() => this.held.upstream?.abort());
+    try {
+      await cancelled;
+    } catch (error) {
+      if (!isUpstreamAbort(error)) throw error;
+    }
   }
 
   /** Waits neither for a source that ignores its cancellation, nor for a server that may be down. */
   private lose(): void {
-    const error: unknown = this.held.lease.signal.reason;
+    const error: unknown = this.lossSignal.reason;
     this.fail(error);
     this.failure ??= { error };
     for (const reject of this.pending) reject(error);

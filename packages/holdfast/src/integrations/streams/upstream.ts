@@ -1,0 +1,68 @@
+/**
+ * Ends the work that feeds a stream. Cancelling the source often does not reach that: `pipe` does not pass
+ * it on, and neither does a generator that has not started or that awaits something.
+ */
+import { subscribe } from 'node:diagnostics_channel';
+import type { ClientRequest } from 'node:http';
+import type { Readable } from 'node:stream';
+import { firstOf, withCheckOnRead } from '../../util/abort.ts';
+import type { Losable } from './open-lease.ts';
+
+/** The reasons with which upstream work has been aborted. */
+const reasons = new WeakSet<object>();
+let isSubscribed = false;
+
+export class Upstream {
+  /** The lease's original signal, which aborts only if it is lost. */
+  readonly lossSignal: AbortSignal;
+  /** Stops watching the lease, whose signal outlives the stream if the lock is reentrant. */
+  readonly forget: () => void;
+  private readonly ended = new AbortController();
+  private readonly signal: AbortSignal;
+
+  /**
+   * Replaces the signal of `lease`, which belongs to this one call of `use`. A copy or a proxy of the lease
+   * would lack its private fields, and `within` would refuse it.
+   */
+  constructor(lease: Losable) {
+    this.lossSignal = lease.signal;
+    const { signal, forget } = firstOf([this.lossSignal, this.ended.signal]);
+    this.signal = withCheckOnRead(signal, () => this.lossSignal.aborted);
+    this.forget = forget;
+    Reflect.defineProperty(lease, 'signal', { value: signal, configurable: true });
+  }
+
+  abort(): void {
+    if (!isSubscribed) subscribe('http.client.request.error', handleAbortedRequest);
+    isSubscribed = true;
+    this.ended.abort(new DOMException('The stream that held the lease has ended early', 'AbortError'));
+    reasons.add(Object(this.signal.reason));
+  }
+}
+
+/** Whether `error` only reports that upstream work was aborted. Node wraps the reason in an error of its own. */
+export function isUpstreamAbort(error: unknown): boolean {
+  return reasons.has(error as object) || reasons.has(Object(error).cause);
+}
+
+/**
+ * Keeps the abort from crashing the process through a stream that is piped into `source`, since `pipe` does
+ * not listen for its errors. That stream may feed others too, so it is not destroyed.
+ */
+export function handleAbortedPipes(source: Readable): void {
+  source.on('unpipe', (piped: Readable) => {
+    // Any error, since libraries report an abort in their own ways. A shared stream gets only one listener.
+    if (source.destroyed) piped.off('error', ignore).on('error', ignore);
+  });
+}
+
+/**
+ * Node emits the abort as an `error` of the request, even after the response has begun. Without a listener,
+ * a client that leaves would crash the process. The channel is published just before that event.
+ */
+function handleAbortedRequest(message: unknown): void {
+  const { request, error } = message as { request: ClientRequest; error: unknown };
+  if (isUpstreamAbort(error)) request.once('error', ignore);
+}
+
+function ignore(): void {}
