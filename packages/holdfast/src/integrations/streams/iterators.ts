@@ -22,8 +22,11 @@ export function holdIterator(
         [Symbol.toStringTag]: 'AsyncGenerator',
         next: (input: unknown) => reading.read(() => iterator.next(input)),
         return: (value: unknown) => reading.stop().then(() => ({ done: true, value })),
-        throw: (error: unknown) =>
-          reading.read(() => (canCatch && iterator.throw?.(error)) || Promise.reject(error)),
+        throw(error: unknown) {
+          // This is how `Readable.from` cancels, and a generator would make it wait behind the read.
+          if (reading.isWaiting) reading.fail(error);
+          return reading.read(() => (canCatch && iterator.throw?.(error)) || Promise.reject(error));
+        },
       },
       ASYNC_ITERATOR,
     ),

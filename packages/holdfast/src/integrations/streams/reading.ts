@@ -75,6 +75,11 @@ export class Reading {
     return consumer;
   }
 
+  /** Whether a read is in progress. */
+  get isWaiting(): boolean {
+    return this.pending.size > 0;
+  }
+
   /** Rejects with the source's error, or with the `LeaseLostError`. */
   async read(step: () => PromiseLike<Step> | Step = () => this.source.next()): Promise<Step> {
     try {

@@ -98,6 +98,16 @@ describe('a request that was started with the signal of useForStream', () => {
     });
   });
 
+  it('ends if a Readable that was made from the waiting generator is destroyed with an error', async () => {
+    const values = await useForStream(lock(), async ({ signal }) => passOn(await body(signal)));
+    const stream = Readable.from(values);
+    await once(stream, 'data');
+    await nextTurn();
+    const error = new Error('the client has left');
+    const [errors] = await Promise.all([once(stream.destroy(error), 'error'), closed]);
+    expect([errors, await isFree()]).toEqual([[error], true]);
+  });
+
   it('ends if the function throws', async () => {
     const call = useForStream(lock(), async ({ signal }) => {
       await incoming(signal);
