@@ -40,7 +40,7 @@ export class Upstream {
   }
 }
 
-/** Whether `error` only reports that upstream work was aborted. Node wraps the reason in an error of its own. */
+/** Whether `error` only reports the abort of upstream work. Node wraps the reason in its own error. */
 export function isUpstreamAbort(error: unknown): boolean {
   return reasons.has(error as object) || reasons.has(Object(error).cause);
 }
