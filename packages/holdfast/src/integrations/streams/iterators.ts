@@ -22,8 +22,11 @@ export function holdIterator(
         [Symbol.toStringTag]: 'AsyncGenerator',
         next: (input: unknown) => reading.read(() => iterator.next(input)),
         return: (value: unknown) => reading.stop().then(() => ({ done: true, value })),
-        throw: (error: unknown) =>
-          reading.read(() => (canCatch && iterator.throw?.(error)) || Promise.reject(error)),
+        throw(error: unknown) {
+          // This is how `Readable.from` cancels, and a generator would make it wait behind the read.
+          if (reading.isWaiting) reading.fail(error);
+          return reading.read(() => (canCatch && iterator.throw?.(error)) || Promise.reject(error));
+        },
       },
       ASYNC_ITERATOR,
     ),
@@ -37,7 +40,11 @@ export function holdGenerator(source: Generator, held: StreamLease): Generator {
       {
         [Symbol.toStringTag]: 'Generator',
         next: (input: unknown) => reading.readNow(() => source.next(input)),
-        return: (value: unknown) => reading.readNow(() => source.return(value)),
+        return: (value: unknown) =>
+          reading.readNow(() => {
+            held.upstream?.abort();
+            return source.return(value);
+          }),
         throw: (error: unknown) => reading.readNow(() => source.throw(error)),
       },
       ITERATOR,
