@@ -5,7 +5,7 @@
 
 import { assertTurns } from './acquire/cohort/cohorts.ts';
 import { Context } from './acquire/context.ts';
-import type { Client, ClientArgument } from './clients/client.ts';
+import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
 import { close } from './close.ts';
 import { argumentError } from './errors.ts';
@@ -58,7 +58,7 @@ export class HoldfastLocks implements AsyncDisposable {
    *   of its callers waits, it opens one more connection like it.
    * @throws TypeError or RangeError that names the wrong argument
    */
-  constructor(client: ClientArgument | readonly ClientArgument[], options?: HoldfastOptions);
+  constructor(client: unknown, options?: HoldfastOptions);
   /** @internal */
   constructor(
     client: unknown,

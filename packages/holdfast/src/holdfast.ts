@@ -1,7 +1,7 @@
 /** The main class: one instance for each Redis or Valkey server and process. */
 
 import type { Context } from './acquire/context.ts';
-import type { Client, ClientArgument } from './clients/client.ts';
+import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
 import { argumentError, quote } from './errors.ts';
 import { adviceOn, type HoldAdvice } from './hold-times/advice.ts';
@@ -66,7 +66,7 @@ export class Holdfast extends HoldfastLocks {
    * const holdfast = new Holdfast(redis, { prefix: 'lock' });
    * await holdfast.lock('invoice:42').use(({ signal }) => work(signal));
    */
-  constructor(client: ClientArgument | readonly ClientArgument[], options?: HoldfastOptions) {
+  constructor(client: unknown, options?: HoldfastOptions) {
     super(client, options, storeOf);
     const { context, settings } = internalsOf(this);
     this.#context = context;

@@ -112,8 +112,8 @@ export interface Client {
 }
 
 /**
- * A Redis client, or an adapter. Clients are recognised at run time, so that none of their types has to be
- * installed. This type only rules out the usual mistakes: an address, a promise, the class and `undefined`.
+ * A Redis client, or an adapter, for your own signatures. It only rules out the usual mistakes: an address, a
+ * promise, the class and `undefined`. Holdfast itself takes a client of any type, and checks it at run time.
  */
 export type ClientArgument = (Client | object | Readonly<Record<string, unknown>>) & {
   readonly then?: undefined;

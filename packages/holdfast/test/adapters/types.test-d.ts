@@ -19,7 +19,7 @@ import {
   fromNodeRedisPool,
   fromNodeRedisSentinel,
 } from '../../src/clients/index.ts';
-import { Holdfast, type HoldfastError } from '../../src/index.ts';
+import { type ClientArgument, Holdfast, type HoldfastError } from '../../src/index.ts';
 
 fromIoredis(new Redis5());
 fromIoredis(new Redis5({ sentinels: [], name: 'main' }));
@@ -61,20 +61,21 @@ for (const client of [
   new Holdfast(client);
   new Holdfast([client]);
 }
-new Holdfast({ ...fromGlide(glide), ownField: 1 });
-new Holdfast({} as object);
+
+declare function connect(client: ClientArgument): void;
+connect(new Redis5());
+connect({ ...fromGlide(glide), ownField: 1 });
+connect({} as object);
 // @ts-expect-error an address
-new Holdfast('redis://localhost');
+connect('redis://localhost');
 // @ts-expect-error an address
-new Holdfast(new URL('redis://localhost'));
+connect(new URL('redis://localhost'));
 // @ts-expect-error a missing await
-new Holdfast(redis6.createClient().connect());
-// @ts-expect-error a missing await
-new Holdfast([redis6.createClient().connect()]);
+connect(redis6.createClient().connect());
 // @ts-expect-error the class
-new Holdfast(Redis5);
+connect(Redis5);
 // @ts-expect-error no client
-new Holdfast(undefined);
+connect(undefined);
 
 declare const error: HoldfastError;
 export const isShed = error.code === 'HOLDFAST_QUEUE_FULL';

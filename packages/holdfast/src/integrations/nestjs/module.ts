@@ -1,7 +1,6 @@
 /** The NestJS module, with one `Holdfast` for the whole application. */
 import type { DynamicModule, InjectionToken, OptionalFactoryDependency } from '@nestjs/common';
 import * as nest from '@nestjs/common';
-import type { ClientArgument } from '../../clients/client.ts';
 import { argumentError } from '../../errors.ts';
 import { Holdfast } from '../../holdfast.ts';
 import { checkCloseOptions } from '../../options/checks.ts';
@@ -16,7 +15,7 @@ export interface HoldfastModuleOptions extends HoldfastOptions {
    * The first argument of `new Holdfast(client)`: your client, or a list of clients. In tests, a
    * `new MemoryServer()`.
    */
-  readonly client: ClientArgument | readonly ClientArgument[];
+  readonly client: unknown;
   /**
    * How long shutdown waits in total for HTTP requests in flight and for work that holds a lock, in ms.
    * Default 10,000.

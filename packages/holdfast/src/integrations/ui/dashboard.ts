@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { AnyPrefix } from '../../admin/any-prefix.ts';
-import type { Client, ClientArgument } from '../../clients/client.ts';
+import type { Client } from '../../clients/client.ts';
 import { recogniseClient } from '../../clients/recognise.ts';
 import { Holdfast } from '../../holdfast.ts';
 import { checkPrefix } from '../../options/values.ts';
@@ -23,7 +23,7 @@ const MAX_LOCKS = 50_000;
  *   of GLIDE). It is never closed.
  * @throws TypeError or RangeError for an invalid argument
  */
-export function dashboard(client: ClientArgument, options: DashboardOptions = {}): Dashboard {
+export function dashboard(client: unknown, options: DashboardOptions = {}): Dashboard {
   return new Dashboard(client, options);
 }
 
@@ -37,7 +37,7 @@ export class Dashboard {
   readonly #closing = new AbortController();
 
   /** @internal */
-  constructor(client: ClientArgument, options: DashboardOptions) {
+  constructor(client: unknown, options: DashboardOptions) {
     checkDashboardOptions(options);
     checkClient(client);
     const { by = () => 'unknown user', maxLocks = MAX_LOCKS, always = false, tokenFor = 'changes' } = options;
