@@ -1,7 +1,7 @@
 /**
  * Keeps a lock or permit taken for a while although nobody holds it any more. With `minHoldMs`, until that
  * long after the grant (or the release), however early the lease was released. With `cooldownMs`, for that
- * long after a lease *expired*, but not after a release.
+ * long after a lease *expired* or was cut off by `close()` or `maxHoldMs`, but not after a normal release.
  *
  * A lease that nobody releases needs no command for that: the server keeps it longer than the holder is told.
  * A release tells the server how long the lock stays taken. The holder's own clock measures that from the
@@ -37,6 +37,7 @@ export function cooling(
 
 class Cooling extends Wrapper {
   private lease: { readonly value: string; readonly receivedAt: number } | undefined;
+  private isCutOff = false;
 
   constructor(
     target: Acquirable,
@@ -56,6 +57,10 @@ class Cooling extends Wrapper {
     this.lease = undefined;
   }
 
+  override onHoldCutOff(): void {
+    this.isCutOff = true;
+  }
+
   override acquire(request: AcquireRequest, limits: CallLimits, late: OnLateGrant): Promise<AcquireReply> {
     const longer = {
       ...request,
@@ -67,7 +72,8 @@ class Cooling extends Wrapper {
 
   /** A lease that no caller ever got is free immediately. */
   override release(value: string, limits: CallLimits, entry?: QueueEntry): Promise<ReleaseReply> {
-    const takenMs = value === this.lease?.value ? this.takenMs : 0;
+    const cooldownMs = this.isCutOff ? this.cooldownMs : 0;
+    const takenMs = value === this.lease?.value ? Math.max(this.takenMs, cooldownMs) : 0;
     return this.target.release(value, limits, entry && this.longer(entry), takenMs);
   }
 

@@ -298,6 +298,7 @@ export class Hold implements Endable, ObservedHold {
 
   private lose(reason: LeaseLostReason): void {
     this.ended();
+    if (reason === 'closed' || reason === 'max-hold') this.wrapper?.onHoldCutOff();
     this.whyLost = new LeaseLostError(this.target, reason);
     this.abort?.abort(this.whyLost);
     if (reason === 'lost') this.session.suspectDataLoss();

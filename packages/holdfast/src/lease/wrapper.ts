@@ -62,6 +62,9 @@ export abstract class Wrapper<T extends Acquirable = Acquirable> implements Acqu
   /** The hold is about to be released, and nobody has worked under it. */
   onHoldUnused(): void {}
 
+  /** The hold has ended although its work may still be running. A release may follow. */
+  onHoldCutOff(): void {}
+
   /** The hold is released, lost or detached. */
   onHoldEnded(): void {}
 }

@@ -74,9 +74,10 @@ export interface TurnOptions {
 export interface LockOptions extends LeaseOptions, TurnOptions {
   /**
    * How long the lock stays taken after a lease *expired*, in ms: 0 to 86,400,000. A lease expires if its
-   * process died, stalled or lost the server; after a release the lock is free immediately. For resources
-   * that cannot check a fencing token: late writes of the old holder can arrive in this time (the lock-delay
-   * of Chubby and Consul). All users of the lock should set the same value. Default 0.
+   * process died, stalled or lost the server. It also applies if `close()` or `maxHoldMs` cut the lease off;
+   * after a normal release the lock is free immediately. For resources that cannot check a fencing token:
+   * late writes of the old holder can arrive in this time (the lock-delay of Chubby and Consul). All users of
+   * the lock should set the same value. Default 0.
    */
   readonly cooldownMs?: number | undefined;
   /**

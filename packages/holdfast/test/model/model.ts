@@ -70,7 +70,8 @@ export function claimsOf(history: History, hold: Hold): Record<string, number> {
 /** How long after its end the hold may still keep others out, on a healthy network. */
 export function lingersMs(history: History, hold: Hold): number {
   const minHoldMs = originOf(hold).attempt.options.minHoldMs ?? 0;
-  if (!hold.detached && (hold.lost === undefined || hold.lost === 'closed')) return minHoldMs;
+  if (!hold.detached && hold.lost === undefined) return minHoldMs;
+  if (!hold.detached && hold.lost === 'closed') return minHoldMs + cooldownOf(history, hold);
   const adoptions = history.attempts.filter(({ continues }) => continues === hold);
   const adoptionMs = adoptions.map(({ to, options }) => to - hold.to + (options.ttlMs ?? 0));
   return (
