@@ -17,6 +17,7 @@ import type { Applied, Role } from '../store/guard.ts';
 import type { Held, Releasable, ReleaseReply, TrackedLimits } from '../store/target.ts';
 import { withCheckOnRead } from '../util/abort.ts';
 import { GuardQueue } from './guard-queue.ts';
+import { LastRenewal } from './last-renewal.ts';
 import { LeakCheck } from './leak-check.ts';
 import { goneOutcome, type Released, StuckRelease } from './stuck-release.ts';
 import type { OpenTransaction } from './transaction.ts';
@@ -202,9 +203,9 @@ export class Hold implements Endable, ObservedHold {
       throw argumentError(
         `detach: ${this.leases} leases of a reentrant lock share this hold; release the others first`,
       );
-    const { session, target, value, entry } = this;
+    const { session, target, value, entry, watchdog } = this;
     // This has to be sent before the text can reach another process.
-    void session.inBackground(this.watchdog.renewForAdoption(ttlMs));
+    new LastRenewal(session, target, () => watchdog.renewForAdoption(ttlMs), watchdog.validUntil);
     this.ended();
     void session.inBackground(target.onDetach(value, entry));
     this.releasing = Promise.resolve('handedOver');

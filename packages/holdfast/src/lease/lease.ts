@@ -167,7 +167,8 @@ export class Lease implements AsyncDisposable {
    * ended: nothing renews it, and `release()` resolves with `handedOver`. The string is a secret, like the
    * holderId.
    *
-   * Returns immediately, and sends one renewal in the background. Throws a `LeaseLostError` if the lease is
+   * Returns immediately, and sends one renewal in the background. That is retried while the lease lasts,
+   * `close()` waits for it, and a failure emits a `warning` event. Throws a `LeaseLostError` if the lease is
    * lost, and a `TypeError` if it was released or other leases of a reentrant lock share the hold.
    * @example
    * const lease = await holdfast.lock('order:42').acquire();

@@ -1,0 +1,67 @@
+/**
+ * The renewal that `detach()` sends, which sets how long the lease waits for its adopter. No caller awaits
+ * it, so it is retried while the lease lasts, a shutdown waits for it, and a failure becomes a warning.
+ */
+
+import { prefixed } from '../errors.ts';
+import { isRecoverable } from '../failure.ts';
+import type { RenewReply } from '../protocol/grant.ts';
+import type { Endable, Session } from '../session/session.ts';
+import type { Target } from '../store/target.ts';
+import { backoffMs } from '../util/backoff.ts';
+import { atMost, pause } from '../util/deadline.ts';
+
+/** The pauses between the tries. Each try lasts up to `commandTimeoutMs`. */
+const RETRY = { firstMs: 20, maxMs: 500 };
+
+export class LastRenewal implements Endable {
+  place = -1;
+  private readonly over = new AbortController();
+  private readonly done: Promise<void>;
+
+  /** @param validUntil when the lease ends without this renewal */
+  constructor(
+    private readonly session: Session,
+    private readonly target: Target,
+    private readonly send: () => Promise<RenewReply>,
+    private readonly validUntil: number,
+  ) {
+    session.leases.add(this);
+    session.running.begin();
+    this.done = session.inBackground(this.renew());
+  }
+
+  /** Called by `close()`, after which the program may exit before a later warning. */
+  async end(): Promise<void> {
+    await atMost(this.session.commandTimeoutMs, this.done);
+    this.finish('the instance was closed before the server replied');
+  }
+
+  private async renew(): Promise<void> {
+    const { signal } = this.over;
+    for (let attempt = 0; !signal.aborted; attempt++) {
+      try {
+        // Any other refusal may just mean that the adopter was faster.
+        const isFree = (await this.send()) === 'expired' && this.target.kind === 'lock';
+        return this.finish(isFree ? 'the server no longer has the lease' : undefined);
+      } catch (error) {
+        if (!isRecoverable(error) || this.session.clock.now() >= this.validUntil)
+          return this.finish((error as Error).message);
+      }
+      await pause(backoffMs(attempt, RETRY, Math.random()), signal);
+    }
+  }
+
+  private finish(failure: string | undefined): void {
+    const { session, over } = this;
+    if (over.signal.aborted) return;
+    over.abort();
+    session.leases.delete(this);
+    session.running.end();
+    if (failure !== undefined)
+      session.events.warnEachTime('HOLDFAST_DETACH_FAILED', prefixed(this.target, `${FAILED}: ${failure}`));
+  }
+}
+
+const FAILED =
+  'detach() could not set the ttl of the lease, so unless it has been adopted already, it may end early and adopt() may reject';
