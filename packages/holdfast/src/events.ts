@@ -40,7 +40,8 @@ export interface HoldfastEvents {
   /** A retried release got its reply, `lateMs` after the first attempt. */
   releasedLate: { name: string; fencingToken: number; lateMs: number; outcome: ReleaseOutcome };
   /**
-   * `forceRelease` of this instance released somebody's lease. Its holder learns of it at its next renewal.
+   * `forceRelease` of this instance released somebody's lease. A holder in another instance learns of it at
+   * its next renewal.
    */
   forceReleased: { name: string; fencingToken: number | undefined; outcome: ForceReleaseOutcome };
   /**

@@ -1,9 +1,11 @@
 import type { Context } from '../acquire/context.ts';
 import type { Subject } from '../errors.ts';
-import type { ForceReleaseOutcome } from '../protocol/grant.ts';
+import { Hold } from '../lease/hold.ts';
+import { type ForceReleaseOutcome, isGone } from '../protocol/grant.ts';
+import type { Session } from '../session/session.ts';
 import type { CallLimits, ReleaseReply } from '../store/target.ts';
 
-/** Releases somebody else's lease, and emits `forceReleased`. */
+/** Releases somebody else's lease, and emits `forceReleased`. A holder in this instance loses it at once. */
 export async function forceRelease<Token extends number | undefined>(
   { session, cohorts }: Context,
   target: Subject & { forceRelease(fencingToken: Token | number, limits: CallLimits): Promise<ReleaseReply> },
@@ -11,8 +13,24 @@ export async function forceRelease<Token extends number | undefined>(
 ): Promise<ForceReleaseOutcome> {
   session.assertOpen(target);
   const onServer = cohorts.revoke(target, fencingToken);
-  const reply = onServer === 'past' ? 'lost' : await target.forceRelease(onServer, session.limits());
+  const holds = holdsOf(session, target, fencingToken);
+  const release = async () => {
+    const reply = onServer === 'past' ? 'lost' : await target.forceRelease(onServer, session.limits());
+    if (!isGone(reply)) for (const hold of holds) hold.refused('lost');
+    return reply;
+  };
+  const releasing = release();
+  if (holds[0] !== undefined) session.holdBackWaiters(holds[0].target.key, releasing);
+  const reply = await releasing;
   const outcome = reply === 'given' ? 'handedOff' : reply === 'mute' ? 'released' : reply;
   session.events.emit('forceReleased', () => ({ name: target.name, fencingToken, outcome }));
   return outcome;
+}
+
+function holdsOf({ leases }: Session, { kind, name }: Subject, token: number | undefined): Hold[] {
+  return leases
+    .all()
+    .filter((lease) => lease instanceof Hold)
+    .filter(({ target }) => target.kind === kind && target.name === name)
+    .filter(({ fencingToken }) => token === undefined || fencingToken === token);
 }

@@ -166,8 +166,8 @@ export class Lock {
    * For operators: releases the lease with this fencing token (`inspect` shows it) on behalf of its holder,
    * and hands the lock to the next waiter. Without a token it releases whatever is there, another library's
    * lock too. If somebody else has got the lock in the meantime, it does nothing and resolves with `lost`.
-   * The holder learns of it only at its next renewal, after at most a third of its ttl, and may keep working
-   * until then. Two round trips. Rejects as `acquire` does.
+   * A holder in this instance loses its lease at once. Any other learns of it only at its next renewal, after
+   * at most a third of its ttl, and may keep working until then. Two round trips. Rejects as `acquire` does.
    */
   async forceRelease(fencingToken?: number): Promise<ForceReleaseOutcome> {
     if (fencingToken !== undefined) checkToken(fencingToken);

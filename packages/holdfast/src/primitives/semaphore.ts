@@ -187,9 +187,9 @@ export class Semaphore {
 
   /**
    * For operators: releases the lease with this fencing token (`inspect` shows it) on behalf of its holder,
-   * and serves waiters in the same step. Resolves with `expired` if there is no such lease. The holder learns
-   * of it only at its next renewal, and may keep working until then. Two round trips. Rejects as `acquire`
-   * does.
+   * and serves waiters in the same step. Resolves with `expired` if there is no such lease. A holder in this
+   * instance loses its lease at once. Any other learns of it only at its next renewal, and may keep working
+   * until then. Two round trips. Rejects as `acquire` does.
    */
   async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {
     checkToken(fencingToken);

@@ -205,12 +205,17 @@ export class Session {
       void this.inBackground(reply);
       return reply;
     }
-    this.releasing.set(target.key, reply);
-    const settled = () => {
-      if (this.releasing.get(target.key) === reply) this.releasing.delete(target.key);
-    };
-    reply.then(settled, settled);
+    this.holdBackWaiters(target.key, reply);
     return reply;
+  }
+
+  /** No waiter of this process gets the lock with this key before `release` has settled. */
+  holdBackWaiters(key: string, release: Promise<unknown>): void {
+    this.releasing.set(key, release);
+    const settled = () => {
+      if (this.releasing.get(key) === release) this.releasing.delete(key);
+    };
+    release.then(settled, settled);
   }
 
   /** Resolves when the pending release of this target has settled, with or without an error. */
