@@ -9,11 +9,7 @@ import type { CallLimits } from '../store/target.ts';
 import type { Clock } from '../util/clock.ts';
 import { LastReply } from '../util/last-reply.ts';
 import { decodeError } from './codec.ts';
-
-/** How a run ended. It is for the callers that had come by `until`, on the monotonic clock. */
-export type Outcome = ({ readonly payload: string } | { readonly error: unknown }) & {
-  readonly until: number;
-};
+import { latestCall, type Outcome } from './outcome.ts';
 
 /** The server stores the age of a result in whole milliseconds. */
 const ROUNDING_MS = 2;
@@ -32,7 +28,7 @@ export class FlightView {
   /** When the lock was last seen to pass from one holder to another. */
   takenOverAt = -Infinity;
   readonly lastReply = new LastReply();
-  private first: (Omit<FlightState, 'result'> & { readonly sentAt: number }) | undefined;
+  private first: (Omit<FlightState, 'result'> & { readonly lastCall: number }) | undefined;
   private holder: { token: number; expiresAt: number; longestMs: number; seenAt: number } | undefined;
   /** A lower bound of our clock minus the server's, and when it was measured. */
   private ahead = { ms: -Infinity, at: 0 };
@@ -44,22 +40,26 @@ export class FlightView {
 
   async read(limits: CallLimits): Promise<FlightState> {
     const sentAt = this.clock.now();
+    // A caller that comes after this request is sent may have come after a `forget`.
+    const lastCall = latestCall();
     const state = await this.stored.read(this.first?.lastRun, limits);
     this.lastReply.record(this.clock.now());
     this.lastReply.measure(this.clock.now() - sentAt);
     const { result, ...rest } = state;
-    this.first ??= { ...rest, sentAt };
+    this.first ??= { ...rest, lastCall };
     const { first } = this;
     this.compareClocks(sentAt, state.now);
     this.watchHolder(sentAt, state.holder);
     this.sawFailure ||= state.lastFailure > first.lastFailure;
-    // A caller that came after this request was sent may have come after a `forget`.
-    const until = (at: number) =>
-      Math.min(sentAt, Math.max(this.ourTime(at), first.now <= at + ROUNDING_MS ? first.sentAt : -Infinity));
+    const until = (at: number) => ({
+      certainCall: first.now <= at + ROUNDING_MS ? first.lastCall : 0,
+      lastCall,
+      until: this.ourTime(at),
+    });
     const { finalFailure: failure } = state;
-    if (result !== undefined) this.outcome ??= { payload: result.payload, until: until(result.validUntil) };
+    if (result !== undefined) this.outcome ??= { payload: result.payload, ...until(result.validUntil) };
     else if (failure !== undefined && failure.run > Math.max(first.lastFailure, first.lastRun))
-      this.outcome ??= { error: decodeError(failure.error), until: until(failure.at) };
+      this.outcome ??= { error: decodeError(failure.error), ...until(failure.at) };
     return state;
   }
 

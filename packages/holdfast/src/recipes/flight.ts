@@ -17,7 +17,8 @@ import { afterPendingIo } from '../util/deadline.ts';
 import type { Resolvers } from '../util/resolvers.ts';
 import { blockedSince } from '../util/silence-timer.ts';
 import type { Delivery } from './delivery.ts';
-import { FlightView, type Outcome } from './flight-view.ts';
+import { FlightView } from './flight-view.ts';
+import { type Arrival, isFor, type Outcome } from './outcome.ts';
 import { ResultOrLease } from './result-or-lease.ts';
 import { Run, type RunHost, type Runner } from './run.ts';
 
@@ -28,11 +29,10 @@ const RECHECK_MS = 250;
 const NO_RESULT_YET = 'the wait ended before there was a result; raise waitMs, or retry later';
 const OWN_NAME = 'give the flight a name of its own, and do not call it recursively';
 
-export interface Caller extends Runner {
+export interface Caller extends Runner, Arrival {
   readonly within: AcquireOptions['within'];
   /** The leases that it held when it called. */
   readonly holds: readonly Hold[];
-  readonly startedAt: number;
   /** Neither the call nor the instance has set `waitMs`, so the caller also waits for a takeover. */
   readonly hasDefaultWait: boolean;
   readonly scope: AsyncResource;
@@ -108,10 +108,10 @@ export class Flight implements RunHost {
 
   /** @param wasBlocked whether the event loop has delayed the timer */
   timeOut(caller: Caller, wasBlocked = false): void {
-    const outcome = this.run?.outcome;
+    const outcome = this.run?.outcomeFor(caller);
     const now = this.session.clock.now();
     const graceMs = caller.hasDefaultWait ? this.takeoverGraceMs(caller, now) : 0;
-    if (outcome !== undefined && caller.startedAt <= outcome.until) this.settle(outcome, caller.startedAt);
+    if (outcome !== undefined) this.settle(outcome, caller.call);
     else if (graceMs > 0) startTimer(caller, graceMs);
     // No holder is known yet, so this wait is for the server, which has not had its time.
     else if (wasBlocked && this.state === 'requesting' && !caller.isExcused && !hasJustWaited(caller, now)) {
@@ -120,9 +120,9 @@ export class Flight implements RunHost {
     } else this.leave(caller, this.timeoutError(caller, now));
   }
 
-  settle(outcome: Outcome, certainUntil = outcome.until): void {
+  settle(outcome: Outcome, upToCall = Infinity): void {
     const all = [...this.callers];
-    const served = all.filter(({ startedAt }) => startedAt <= Math.min(certainUntil, outcome.until));
+    const served = all.filter((caller) => caller.call <= upToCall && isFor(outcome, caller));
     for (const caller of served) this.remove(caller);
     if ('error' in outcome) for (const { payload } of served) payload.reject(outcome.error);
     else
@@ -130,7 +130,7 @@ export class Flight implements RunHost {
         outcome.payload,
         served.map(({ payload }) => payload.resolve),
       );
-    const later = all.filter(({ startedAt }) => startedAt > outcome.until);
+    const later = all.filter((caller) => !isFor(outcome, caller));
     for (const caller of later)
       caller.healthyUntil = this.view.lastReply.healthyAfter(this.session.clock.now());
     this.close(later);
@@ -203,13 +203,14 @@ export class Flight implements RunHost {
     const waitedMs = now - caller.startedAt;
     const obstacles = this.waiting.request?.obstacles;
     const error = obstacles?.timeoutError(this.lock, now, waitedMs, this.state !== 'requesting');
-    const blocked = this.state === 'running' ? undefined : obstacles?.why;
+    const hasRun = this.run !== undefined;
+    const blocked = hasRun ? undefined : obstacles?.why;
     const why = blocked ?? 'the run is still in progress; raise waitMs, or retry later';
     const isHealthy = now <= this.view.lastReply.healthyUntil || hasJustWaited(caller, now);
-    if (isHealthy && this.state !== 'running' && isUnanswered(error))
+    if (isHealthy && !hasRun && isUnanswered(error))
       return new AcquireTimeoutError(this.lock, waitedMs, NO_RESULT_YET);
     if (this.state === 'requesting') explainShortWait(error, caller.settings, this.session.commandTimeoutMs);
-    const isRunning = this.state === 'running' || error instanceof AcquireTimeoutError;
+    const isRunning = hasRun || error instanceof AcquireTimeoutError;
     return isRunning ? new AcquireTimeoutError(this.lock, waitedMs, why) : error;
   }
 

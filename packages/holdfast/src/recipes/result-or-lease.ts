@@ -15,7 +15,8 @@ import type { AcquireOptions } from '../options/types.ts';
 import type { Granted } from '../protocol/grant.ts';
 import type { StoredLock } from '../store/stored.ts';
 import { pause } from '../util/deadline.ts';
-import type { FlightView, Outcome } from './flight-view.ts';
+import type { FlightView } from './flight-view.ts';
+import type { Outcome } from './outcome.ts';
 
 /** Between two first reads. Each retries with backoff itself, unless its deadline is too short for that. */
 const RETRY_MS = 10;

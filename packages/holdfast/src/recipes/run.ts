@@ -12,7 +12,8 @@ import { onAbort } from '../util/abort.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { pause } from '../util/deadline.ts';
 import { type Codec, encode, encodeError } from './codec.ts';
-import type { FlightView, Outcome } from './flight-view.ts';
+import type { FlightView } from './flight-view.ts';
+import { type Arrival, type Ending, isFor, latestCall, type Outcome } from './outcome.ts';
 
 /** The pauses between two attempts to publish. Each attempt retries transient errors itself. */
 const RETRY = { firstMs: 50, maxMs: 500 };
@@ -33,9 +34,9 @@ export interface RunHost {
   readonly view: FlightView;
   /**
    * Settles the callers that the outcome is for, and sends later ones to another flight.
-   * @param certainUntil callers that came between then and `outcome.until` wait for a further call
+   * @param upToCall later callers that the outcome is for wait for a further `settle`
    */
-  settle(outcome: Outcome, certainUntil?: number): void;
+  settle(outcome: Outcome, upToCall?: number): void;
 }
 
 export class Run {
@@ -43,6 +44,10 @@ export class Run {
   readonly ttlMs: number;
   /** Set when the function has settled. Local callers get it even if it cannot be published. */
   outcome: Outcome | undefined;
+  /** The calls up to this one came before the run, so no `forget` can have made it too old for them. */
+  private readonly certainCall = latestCall();
+  /** Later calls wait until the server has said whether there was a `forget`, or has proved unreachable. */
+  private clearedCall = this.certainCall;
 
   constructor(
     private readonly host: RunHost,
@@ -59,13 +64,29 @@ export class Run {
     const forget = onAbort(lease.signal, () => {
       if (this.outcome === undefined && lease.lost?.reason === 'max-hold')
         void host.session.inBackground(this.publishFailure(lease.lost));
-      host.settle(this.outcome ?? { error: lease.lost, until: Infinity });
+      if (this.outcome !== undefined) host.settle(this.outcome, this.clearedCall);
+      else host.settle(this.outcomeOf({ error: lease.lost }, Infinity));
     });
     await runUnder(
       () => lease,
       () => this.work(),
-    ).finally(forget);
-    if (this.outcome !== undefined) host.settle(this.outcome);
+    ).finally(() => {
+      forget();
+      const { outcome, clearedCall } = this;
+      if (outcome !== undefined)
+        host.settle({ ...outcome, lastCall: Math.min(outcome.lastCall, clearedCall) });
+    });
+  }
+
+  /** The outcome, if this caller may have it already. */
+  outcomeFor(caller: Arrival): Outcome | undefined {
+    const { outcome } = this;
+    return outcome && caller.call <= this.clearedCall && isFor(outcome, caller) ? outcome : undefined;
+  }
+
+  /** Callers from now on read the outcome from the server, which knows of every `forget`. */
+  private outcomeOf(ending: Ending, until: number): Outcome {
+    return { ...ending, certainCall: this.certainCall, lastCall: latestCall(), until };
   }
 
   private async work(): Promise<void> {
@@ -91,20 +112,19 @@ export class Run {
       endedAt: view.serverTime(isCertain ? endedAt : until),
       keepMs: isCertain ? keepMs : 0,
     };
-    await this.publish(result, error === undefined ? { payload, until } : { error, until });
+    await this.publish(result, this.outcomeOf(error === undefined ? { payload } : { error }, until));
   }
 
   /** Like a result, the error is not for callers that came after a `forget`. */
   private async fail(error: unknown): Promise<void> {
     const { host } = this;
-    const outcome = { error, until: host.session.clock.now() };
+    const outcome = this.outcomeOf({ error }, Infinity);
     this.outcome = outcome;
-    try {
-      const [, state] = await Promise.all([this.publishFailure(error), host.view.read(this.limits())]);
-      this.outcome = this.withoutForgotten(outcome, state);
-    } catch {
-      host.settle(outcome);
-    }
+    const publishing = this.publishFailure(error).catch(() => {});
+    const state = await this.readForget();
+    const cleared = this.clear(outcome, state);
+    if (state === undefined) host.settle(cleared);
+    await publishing;
   }
 
   /** The work may be impossible to repeat, so this keeps trying for one more ttl. */
@@ -112,20 +132,18 @@ export class Run {
     const { host, lease } = this;
     const { clock } = host.session;
     const endsAt = clock.now() + this.ttlMs;
-    // Callers from now on read the result from the server, which knows of every `forget`.
-    const fallback = { ...outcome, until: Math.min(outcome.until, clock.now()) };
-    this.outcome = fallback;
+    this.outcome = outcome;
     for (let attempt = 0; lease.isHeld && clock.now() < endsAt; attempt++) {
       try {
         const published = await host.stored.publish(lease.holderId, result, this.limits());
-        if (published !== undefined) this.outcome = this.withoutForgotten(fallback, published);
+        if (published !== undefined) this.clear(outcome, published);
         else {
           if (attempt === 0) this.outcome = undefined;
           Lease.holdOf(lease).refused('lost');
         }
         return;
       } catch (error) {
-        if (attempt === 0) await this.settleUnpublished(fallback, error as Error);
+        if (attempt === 0) await this.settleUnpublished(outcome, error as Error);
         if (!isRecoverable(error)) return;
       }
       await pause(backoffMs(attempt, RETRY, Math.random()), lease.signal);
@@ -138,16 +156,28 @@ export class Run {
     const next = isRecoverable(error) ? 'retrying while the lease lasts; if that fails,' : 'so';
     const message = `a singleFlight result could not be published, ${next} other processes may run the function again: ${error.message}`;
     host.session.events.warn('HOLDFAST_RESULT_NOT_SHARED', message, host.lock.key);
-    host.settle(outcome, this.runner.settings.maxOutageMs < Infinity ? outcome.until : this.startedAt);
-    if (!(error instanceof ServerRefusedError)) return;
-    const state = await host.view.read(this.limits()).catch(() => {});
-    if (state !== undefined) host.settle(this.withoutForgotten(outcome, state));
+    host.settle(outcome, this.clearedCall);
+    const state = error instanceof ServerRefusedError ? await this.readForget() : undefined;
+    const cleared = this.clear(outcome, state);
+    if (state !== undefined || this.runner.settings.maxOutageMs < Infinity) host.settle(cleared);
   }
 
-  private withoutForgotten(outcome: Outcome, { forgottenAt }: Published): Outcome {
-    if (forgottenAt === undefined) return outcome;
-    const until = Math.max(this.startedAt, this.host.view.ourTime(forgottenAt));
-    return { ...outcome, until: Math.min(outcome.until, until) };
+  /** `undefined` if the server does not reply. It tells only a run that still has the lock of a `forget`. */
+  private async readForget(): Promise<Published | undefined> {
+    const state = await this.host.view.read(this.limits()).catch(() => undefined);
+    const isHolder = state?.holder?.token === this.lease.fencingToken;
+    return state === undefined || isHolder ? state : { forgottenAt: -Infinity };
+  }
+
+  /**
+   * Opens the outcome to the callers that came during the run, but not after a `forget`.
+   * @param state `undefined` if the server cannot be reached
+   */
+  private clear(outcome: Outcome, state: Published | undefined): Outcome {
+    const forgottenAt = this.host.view.ourTime(state?.forgottenAt ?? Infinity);
+    this.clearedCall = Infinity;
+    this.outcome = { ...outcome, until: Math.min(outcome.until, forgottenAt) };
+    return this.outcome;
   }
 
   private publishFailure(error: unknown): Promise<void> {

@@ -18,6 +18,7 @@ import { type Codec, checkCodec, decode } from './codec.ts';
 import { Delivery } from './delivery.ts';
 import { type Caller, Flight, type FlightHost, startTimer } from './flight.ts';
 import type { FlightView } from './flight-view.ts';
+import { nextCall } from './outcome.ts';
 
 /** Concurrent callers of one instance share the lease options of the first. */
 export interface SingleFlightOptions<T = unknown, Encoded extends string | Uint8Array = string | Uint8Array>
@@ -119,6 +120,7 @@ export class SingleFlight {
       settings: recipeSettings(this.defaults, options),
       within,
       holds: heldByCaller(this.context.session, within),
+      call: nextCall(),
       startedAt: this.context.session.clock.now(),
       hasDefaultWait: this.hasDefaultWait && options.waitMs === undefined,
       scope: new Scope('HoldfastSingleFlight'),

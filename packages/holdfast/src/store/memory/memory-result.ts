@@ -8,6 +8,8 @@ import type { MemoryName } from './memory-acquirable.ts';
 import type { MemoryFlight, MemoryServer } from './memory-server.ts';
 
 const MIN_STORED_MS = 10_000;
+/** Under fake timers, a caller that comes after a `forget` has the same time. So a `forget` wins ties. */
+const TIE_MS = 0.001;
 
 export function memoryResult(server: MemoryServer, lock: MemoryName): StoredResult {
   const { flights } = server;
@@ -62,7 +64,7 @@ export function memoryResult(server: MemoryServer, lock: MemoryName): StoredResu
       server.at(lock).pollAgain();
     },
     async forget() {
-      const [flight, run, now] = [stored(), holder()?.token, clock.now()];
+      const [flight, run, now] = [stored(), holder()?.token, clock.now() - TIE_MS];
       if (run !== undefined && flight.forgotten?.run !== run) flight.forgotten = { run, at: now };
       if (flight.result !== undefined) flight.result.validUntil = Math.min(flight.result.validUntil, now);
       if (run !== undefined || flight.result !== undefined) store(flight);
