@@ -40,12 +40,12 @@ export class Hold implements Endable, ObservedHold {
   fencingToken: number;
   place = -1;
   /**
-   * True while `all()` waits for its other parts. Nobody has worked under it, so `minHoldMs` does not apply,
-   * and a drain does not admit it.
+   * True while `all()` waits for its other parts. Nobody has worked under it, so its time limits have not
+   * begun, and a drain does not admit it.
    */
   isProvisional = false;
-  /** When this process learned of the grant. */
-  readonly receivedAt: number;
+  /** When this process learned of the grant, or when its `all()` was complete. */
+  receivedAt: number;
   /**
    * The value on the server: `holderId:fencingToken`. With `localTurns`, the token in it is that of the first
    * caller.
@@ -86,14 +86,15 @@ export class Hold implements Endable, ObservedHold {
     this.startedAt = startedAt;
     this.receivedAt = session.clock.now();
     this.waitedMs = granted.waitedMs ?? 0;
-    const endsAt = startedAt + (settings.maxHoldMs ?? Infinity);
+    const maxHoldMs = settings.maxHoldMs ?? Infinity;
     const watch = {
       ttlMs: settings.ttlMs,
       startedAt: granted.startedAt,
       leaseMs: granted.leaseMs,
       renew: settings.renew,
       renewEveryMs: settings.renewEveryMs,
-      endsAt,
+      endsAt: startedAt + maxHoldMs,
+      maxHoldMs,
     };
     this.wrapper?.onHoldBegan(this.value);
     this.watchdog = new Watchdog(watch, session.clock, session.renewals, () => this.watched());
@@ -138,6 +139,26 @@ export class Hold implements Endable, ObservedHold {
 
   stopRenewing(): void {
     this.watchdog.stopRenewing();
+  }
+
+  /** See `Watchdog.age`. */
+  get age(): number {
+    return this.watchdog.age;
+  }
+
+  /** Makes the hold provisional, until `begin()`. */
+  postpone(): void {
+    this.isProvisional = true;
+    this.wrapper?.onHoldUnused();
+    this.watchdog.postpone();
+  }
+
+  /** `minHoldMs`, `maxHoldMs` and `renew: false` apply from now on. */
+  begin(): void {
+    this.isProvisional = false;
+    this.receivedAt = this.session.clock.now();
+    this.wrapper?.onHoldBegan(this.value);
+    this.watchdog.begin();
   }
 
   /** Runs the commands if this lock and `others` are still held, after the commands of earlier calls. */
@@ -328,7 +349,6 @@ export class Hold implements Endable, ObservedHold {
     const { session } = this;
     const limits = session.trackResends(deadlineAt);
     const sent = { at: session.clock.now(), validUntil: this.watchdog.validUntil, limits };
-    if (this.isProvisional) this.wrapper?.onHoldUnused();
     // Send the release before everything else: a waiter is waiting for it.
     const replying = session.release(through, this.value, this.entry, limits);
     this.ended();

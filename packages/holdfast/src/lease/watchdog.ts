@@ -50,6 +50,7 @@ export interface Watch {
   readonly renewEveryMs?: number | undefined;
   /** When `maxHoldMs` ends the hold, even if it is renewed. */
   readonly endsAt: number;
+  readonly maxHoldMs: number;
 }
 
 export class Watchdog implements Renewing, Timed {
@@ -73,6 +74,10 @@ export class Watchdog implements Renewing, Timed {
   private timeout: LazyTimeout | undefined;
   private stopped = false;
   private renews: boolean;
+  private endsAt: number;
+  /** When the latest grant or successful renewal was requested, and when it arrived. */
+  private confirmedFrom: number;
+  private confirmedAt: number;
 
   constructor(
     private readonly watch: Watch,
@@ -82,6 +87,9 @@ export class Watchdog implements Renewing, Timed {
     private readonly watched: () => Watched,
   ) {
     this.ttlMs = watch.ttlMs;
+    this.endsAt = watch.endsAt;
+    this.confirmedFrom = watch.startedAt;
+    this.confirmedAt = clock.now();
     this.until = Math.min(validUntil(watch.startedAt, watch.leaseMs), watch.endsAt);
     this.renews = watch.renew;
     this.renewAt = this.renewalAfter(watch.startedAt, watch.leaseMs);
@@ -160,7 +168,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private withinMaxHold(ttlMs: number): number {
-    return Math.min(ttlMs, leaseToCover(this.watch.endsAt - this.clock.now()));
+    return Math.min(ttlMs, leaseToCover(Math.min(this.watch.maxHoldMs, this.endsAt - this.clock.now())));
   }
 
   private keep(renewal: Promise<RenewOutcome>): Promise<RenewOutcome> {
@@ -178,8 +186,36 @@ export class Watchdog implements Renewing, Timed {
     if (!this.stopped) this.arm();
   }
 
+  /** The fraction of a whole lease that has passed since the server last confirmed it. */
+  get age(): number {
+    return (this.clock.now() - this.confirmedAt) / Math.min(this.ttlMs, this.watch.maxHoldMs);
+  }
+
+  /** For a new lease: until `begin()`, it is renewed regardless of `renew` and `maxHoldMs`. */
+  postpone(): void {
+    // `maxHoldMs` may have cut the validity short of what the server has granted.
+    this.until = Math.max(this.until, validUntil(this.watch.startedAt, this.watch.leaseMs));
+    this.setLimits(true, Infinity);
+  }
+
+  begin(): void {
+    const { renew, maxHoldMs } = this.watch;
+    // Without renewals, the server's lease cannot follow a later start.
+    this.setLimits(renew, (renew ? this.clock.now() : this.confirmedFrom) + maxHoldMs);
+  }
+
+  private setLimits(renews: boolean, endsAt: number): void {
+    if (this.stopped || (renews === this.renews && endsAt === this.endsAt)) return;
+    this.renews = renews;
+    this.endsAt = endsAt;
+    this.until = Math.min(this.until, endsAt);
+    this.untilIfRenewed = Math.min(this.untilIfRenewed, endsAt);
+    this.renewAt = this.renewalAfter(this.confirmedFrom, this.until - this.confirmedFrom);
+    this.arm();
+  }
+
   private renewalAfter(startedAt: number, leaseMs: number): number {
-    if (!this.renews || this.until >= this.watch.endsAt) return Infinity;
+    if (!this.renews || this.until >= this.endsAt) return Infinity;
     const { renewEveryMs = leaseMs } = this.watch;
     return startedAt + (renewEveryMs < leaseMs ? renewEveryMs : leaseMs / 3);
   }
@@ -211,7 +247,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private renewalSent(sentAt: number, leaseMs: number): void {
-    this.untilIfRenewed = Math.min(validUntil(sentAt, leaseMs), this.watch.endsAt);
+    this.untilIfRenewed = Math.min(validUntil(sentAt, leaseMs), this.endsAt);
     // If the new ttl is shorter, it counts from now on, since the server may apply it even if its reply never
     // arrives.
     if (this.untilIfRenewed < this.until) {
@@ -233,6 +269,8 @@ export class Watchdog implements Renewing, Timed {
 
   private extended(sentAt: number, leaseMs: number): RenewOutcome {
     this.failures = 0;
+    this.confirmedFrom = sentAt;
+    this.confirmedAt = this.clock.now();
     this.renewAt = this.renewalAfter(sentAt, leaseMs);
     this.arm();
     this.watched().renewed(this.clock.now() - sentAt);
@@ -263,7 +301,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private end(): void {
-    this.lose(this.until >= this.watch.endsAt ? 'max-hold' : 'expired');
+    this.lose(this.until >= this.endsAt ? 'max-hold' : 'expired');
   }
 
   private arm(): void {

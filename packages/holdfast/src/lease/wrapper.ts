@@ -59,7 +59,7 @@ export abstract class Wrapper<T extends Acquirable = Acquirable> implements Acqu
   /** A caller has got the lease with this value. */
   onHoldBegan(_value: string): void {}
 
-  /** The hold is about to be released, and nobody has worked under it. */
+  /** Nobody works under the hold, unless `onHoldBegan` is called again. */
   onHoldUnused(): void {}
 
   /** The hold is released, lost or detached. */

@@ -70,6 +70,7 @@ export class Gathering {
   /** How many parts the sweeps may still request. */
   private credit: number;
   private mayUseScript = true;
+  private hasWaited = false;
   private graceTimer: SilenceTimer | undefined;
 
   /** @param busy the part that was last found to be taken, until the call has waited for it */
@@ -91,9 +92,13 @@ export class Gathering {
     try {
       for (let isFirst = true; ; isFirst = false) {
         const [next] = held.missing(1);
-        if (next === undefined) return held.complete(call.parts.map(({ name }) => name));
+        if (next === undefined) break;
         await (isFirst && this.busy === undefined ? this.waitFor(next) : this.step(next));
       }
+      this.graceTimer?.clear();
+      const refreshing = this.hasWaited ? held.refresh(this.deadlineAt) : undefined;
+      if (refreshing !== undefined) await refreshing;
+      return held.complete(call.parts.map(({ name }) => name));
     } catch (error) {
       const explained = this.explained(error);
       await held.abandon(Math.min(0, this.deadlineAt - clock.now()) + REPLY_GRACE_MS);
@@ -144,6 +149,7 @@ export class Gathering {
     let unwatch: (() => void) | undefined;
     const onBlocked = () => {
       if (unwatch !== undefined) return;
+      this.hasWaited = true;
       lastReply.measure(clock.now() - sentAt);
       hooks?.onBlocked();
       unwatch = this.held.watchWaitFor(part, hooks);

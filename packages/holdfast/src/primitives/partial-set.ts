@@ -1,13 +1,16 @@
 /**
  * The leases that an `all()` call has acquired so far. They are provisional: nobody has worked under them.
+ * They are renewed whatever their options say, and their time limits begin when the set is complete.
  */
 import type { WaitHooks } from '../acquire/request.ts';
+import { MAX_GRANT_AGE } from '../acquire/waiter.ts';
 import { watchForDeadlock } from '../deadlock/deadlock-watch.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import type { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import { LeaseSet } from '../lease/lease-set.ts';
 import type { AcquireOptions } from '../options/types.ts';
+import { MAX_WAIT_MS } from '../options/values.ts';
 import type { Session } from '../session/session.ts';
 import { onAbort } from '../util/abort.ts';
 import { afterPendingIo, atMost } from '../util/deadline.ts';
@@ -20,6 +23,8 @@ import type { Part } from './lock-set-parts.ts';
 const NOTES_PER_MS = 5;
 /** Sending thousands of releases in one turn of the event loop would delay a timeout far beyond `waitMs`. */
 const RELEASES_PER_TURN = 250;
+/** The pause after a renewal in `refresh` that has failed. */
+const RETRY_MS = 100;
 
 export class PartialSet {
   private readonly byName = new Map<string, { readonly lease: Lease; unwatch(): void }>();
@@ -73,7 +78,7 @@ export class PartialSet {
 
   add(lease: Lease): void {
     const { signal } = lease;
-    this.mark(lease, true);
+    this.ownHold(lease)?.postpone();
     this.byName.set(lease.name, { lease, unwatch: onAbort(signal, () => this.cancel(signal.reason)) });
   }
 
@@ -117,11 +122,42 @@ export class PartialSet {
     await atMost(timeoutMs, this.session.inBackground(this.releaseAll()));
   }
 
+  /**
+   * Sets the parts that a wait has aged to their full ttl again, or returns `undefined` if there are none.
+   * Rejects if the call is cancelled. At `deadlineAt`, it settles for the leases as they are: under overload,
+   * every call is that late, and none would be served if it failed.
+   */
+  refresh(deadlineAt: number): Promise<void> | undefined {
+    const aged = this.leases.flatMap((lease) => this.ownHold(lease) ?? []).filter(isAged);
+    const leftMs = deadlineAt - this.session.clock.now();
+    if (aged.length === 0 || leftMs <= 0) return undefined;
+    let isOver = false;
+    let deadline: NodeJS.Timeout | undefined;
+    let retry: NodeJS.Timeout | undefined;
+    let forget: (() => void) | undefined;
+    return new Promise<void>((resolve, reject) => {
+      const renew = async (holds: readonly Hold[]) => {
+        const outcomes = await Promise.all(holds.map((hold) => hold.renew()));
+        const failed = holds.filter((_, i) => outcomes[i] === 'unknown');
+        if (failed.length === 0) resolve();
+        else if (!isOver) retry = setTimeout(renew, RETRY_MS, failed);
+      };
+      forget = onAbort(this.signal, () => reject(this.signal.reason));
+      if (leftMs < Infinity) deadline = setTimeout(resolve, Math.min(leftMs, MAX_WAIT_MS));
+      void renew(aged);
+    }).finally(() => {
+      isOver = true;
+      clearTimeout(deadline);
+      clearTimeout(retry);
+      forget?.();
+    });
+  }
+
   complete(names: readonly string[]): LeaseSet {
     this.forgetSignal();
     for (const { lease, unwatch } of this.byName.values()) {
       unwatch();
-      this.mark(lease, false);
+      this.ownHold(lease)?.begin();
     }
     return new LeaseSet(names.flatMap((name) => this.byName.get(name)?.lease ?? []));
   }
@@ -139,8 +175,13 @@ export class PartialSet {
     return [...this.byName.values()].map(({ lease }) => lease);
   }
 
-  private mark(lease: Lease, isProvisional: boolean): void {
+  private ownHold(lease: Lease): Hold | undefined {
     const hold = Lease.holdOf(lease);
-    if (!this.outer.includes(hold)) hold.isProvisional = isProvisional;
+    return this.outer.includes(hold) ? undefined : hold;
   }
+}
+
+/** By the same measure as the grant of a single lock. */
+function isAged(hold: Hold): boolean {
+  return hold.age > MAX_GRANT_AGE;
 }

@@ -14,7 +14,14 @@ function heldFor600Ms() {
     unknown: () => {},
     lost: (reason: LeaseLostReason) => void reasons.push(reason),
   };
-  const watch = { ttlMs: 300, startedAt: clock.ms, leaseMs: 300, renew: true, endsAt: clock.ms + 600 };
+  const watch = {
+    ttlMs: 300,
+    startedAt: clock.ms,
+    leaseMs: 300,
+    renew: true,
+    endsAt: clock.ms + 600,
+    maxHoldMs: 600,
+  };
   return {
     clock,
     reasons,
