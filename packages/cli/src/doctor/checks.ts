@@ -18,6 +18,8 @@ type Rating = Omit<Check, 'check'>;
 const MAX_SKEW_MS = 500;
 const SLOW_MS = 50;
 const NEARLY_FULL = 0.9;
+const IGNORED_IN_SCRIPTS =
+  'this version ignores min-replicas-to-write in scripts, so a replaced master keeps granting locks: upgrade to Redis 6.0.17, 6.2.7 or later';
 
 export function checks(facts: Facts, quorum: boolean): Check[] {
   const ratings: Record<string, Rating | undefined> = {
@@ -151,7 +153,7 @@ function persistence({ info, config }: Facts, quorum: boolean): Rating {
   return { status: quorum ? 'bad' : 'warn', found, means };
 }
 
-function replication({ info, config }: Facts, quorum: boolean): Rating {
+export function replication({ info, config }: Pick<Facts, 'info' | 'config'>, quorum: boolean): Rating {
   if (info.role === undefined) return unknown('a failover to a replica can lose locks');
   if (info.role === 'slave')
     return {
@@ -168,7 +170,20 @@ function replication({ info, config }: Facts, quorum: boolean): Rating {
   const means = quorum
     ? 'quorum nodes should not fail over: a promoted replica may be missing recent votes'
     : `replication is asynchronous, so a failover can lose a recent lock; ${mitigation} reduces the risk, and fencing tokens protect your data`;
-  return { status: 'warn', found, means };
+  return {
+    status: 'warn',
+    found,
+    means: ignoresMinReplicas(info) ? `${means}; ${IGNORED_IN_SCRIPTS}` : means,
+  };
+}
+
+/** Redis 6.0.17 and 6.2.7 were the first to apply `min-replicas-to-write` to scripts. */
+function ignoresMinReplicas({ redis_version: number = '', kvrocks_version }: Facts['info']): boolean {
+  const [major = Number.NaN, minor = 0, patch = 0] = number
+    .split('.')
+    .map((part) => Number.parseInt(part, 10));
+  if (kvrocks_version !== undefined) return false;
+  return major < 6 || (major === 6 && patch <= (minor === 0 ? 16 : 6));
 }
 
 function collisions({ collisions: all }: Facts): Rating | undefined {
