@@ -181,6 +181,7 @@ test.for([
   [`const ok = ${SET};\nif (!ok) return;`, 'not awaited'],
   [`if (!${SET}) return;`, 'not awaited'],
   [`const ok = await ${SET.replace('.', '?.')};\nif (ok === null) return;`, 'undefined'],
+  [`const ok = await ${SET};\nif (ok === false) return;`, 'replies with null'],
 ] as const)('work without the lock is inconclusive: %s', async ([acquire, note]) => {
   const { text, inventory } = await review(guarded(acquire));
   expect(inventory).toMatchObject([{ note: expect.stringContaining(note) }]);

@@ -9,6 +9,9 @@ const TESTED_PROMISE = new RegExp(String.raw`\b(?:if|while) ?\(!?\(?${SET}`);
 const STORED_PROMISE = new RegExp(String.raw`^[^\n]*?\b(\w+) = ${SET}[^;\n]*[;\n]\s*if ?\(!?\1\b(?!\.)`);
 /** `const ok = await redis?.set(…); if (ok === null)`, which lets `undefined` pass. */
 const OPTIONAL_CLIENT = /^[^\n]*?\b(\w+) = await [\w$.]+\?\.set\([^;\n]*[;\n]\s*if ?\(\1 [!=]== null\)/;
+/** `const ok = await redis.set(…, 'NX'); if (ok === false)`, although a refusal is `null`. */
+const WRONG_REFUSAL =
+  /^[^\n]*?\b(\w+) = await [\w$.]+\.set\([^;\n]*\bNX\b[^;\n]*[;\n]\s*if ?\(\1 [!=]== (?:false|0|undefined)\)/;
 
 /** Adds a note to the verdict on such a lock. */
 export function withMisreadReply(verdict: Verdict, project: readonly Source[]): Verdict {
@@ -21,5 +24,7 @@ export function withMisreadReply(verdict: Verdict, project: readonly Source[]): 
     return { ...verdict, note: 'the reply is not awaited, and a promise is always truthy' };
   if (OPTIONAL_CLIENT.test(code))
     return { ...verdict, note: 'without a client the reply is undefined, which passes the check for null' };
+  if (WRONG_REFUSAL.test(code))
+    return { ...verdict, note: 'a refused SET NX replies with null, which this check does not match' };
   return verdict;
 }
