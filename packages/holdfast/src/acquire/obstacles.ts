@@ -29,6 +29,11 @@ export class Obstacles {
     this.failingSince = Infinity;
   }
 
+  /** Other callers of this process are waiting. That shows contention only while they get replies. */
+  othersWait(now: number, silentMs = 0): void {
+    if (silentMs <= FAILING_MS) this.othersHoldIt(now);
+  }
+
   failed(error: unknown, now: number): void {
     this.lastError = error;
     this.failingSince = Math.min(this.failingSince, now);

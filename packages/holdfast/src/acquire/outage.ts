@@ -44,6 +44,11 @@ export class Outage {
     );
   }
 
+  /** For how long requests have gone unanswered; 0 if none has. */
+  get silentMs(): number {
+    return Math.max(0, this.clock.now() - this.since);
+  }
+
   answered(): void {
     this.error = undefined;
     this.restart(this.inFlight > 0 ? this.clock.now() : Infinity);

@@ -192,7 +192,7 @@ export class Waiter {
     if (this.state !== 'new') return outcome.promise;
     if (yields) {
       claim.countAsWait();
-      claim.obstacles.othersHoldIt(startedAt);
+      claim.obstacles.othersWait(startedAt, claim.outage?.silentMs);
       void afterMicrotasks()
         .then(afterMicrotasks)
         .then(() => void this.start(false));
@@ -204,7 +204,7 @@ export class Waiter {
       this.sendFirstRequest();
     else if (!admission.admit(this)) {
       this.isDeferred = true;
-      claim.obstacles.othersHoldIt(startedAt);
+      claim.obstacles.othersWait(startedAt, claim.outage?.silentMs);
       claim.beginWait(true);
     }
     return outcome.promise;
@@ -215,7 +215,7 @@ export class Waiter {
     if (this.isDeferred) {
       const ticket = ticketAt(this.host?.clocks.of(this.target.channel), this.startedAt);
       this.startedAt = this.session.clock.now();
-      this.claim.obstacles.othersHoldIt(this.startedAt);
+      this.claim.obstacles.othersWait(this.startedAt, this.claim.outage?.silentMs);
       inRootContext(() => this.sendFirstRequest(ticket));
     } else this.sendFirstRequest();
     await this.inFlight;

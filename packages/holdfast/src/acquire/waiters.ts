@@ -199,7 +199,8 @@ export class Waiters implements WaiterHost {
     const poller = this.pollers.get(key);
     poller?.remove(waiter);
     if (poller?.size === 0) this.pollers.delete(key);
-    this.noteWait(key);
+    // A waiter that has only seen failures says nothing about the lock.
+    if (waiter.seen !== undefined || waiter.grant !== undefined) this.noteWait(key);
     if (waiter.isInLongQueue && waiter.grant === undefined) this.noteOverload(key);
   }
 

@@ -31,6 +31,7 @@ export interface Caller {
 
 interface Process extends Owner {
   readonly holdfast: Holdfast;
+  readonly clients: readonly Connection[];
 }
 
 export const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
@@ -67,7 +68,10 @@ export class Spike {
         (server) => new Connection({ time, server, random, delayMs, serve, log: () => {} }, owner, true),
       );
       const client = clients.length === 1 ? clients[0] : clients;
-      return Object.assign(owner, { holdfast: time.as(owner, () => new Holdfast(client as object)) });
+      return Object.assign(owner, {
+        clients,
+        holdfast: time.as(owner, () => new Holdfast(client as object)),
+      });
     });
   }
 
