@@ -211,7 +211,7 @@ test('reports unknown settings and the ACL rule for a user without permissions',
     expect(checks[check]).toMatchObject({ status: 'warn', found: 'unknown' });
   expect(checks.capabilities).toEqual((await doctor(server.url)).checks.capabilities);
   expect((await run(mine, ['run', 'x', '--', 'true'])).stderr).toMatch(
-    /^holdfast: permission denied: NOPERM [^:(]*'evalsha' command; run "holdfast doctor"/,
+    /^holdfast: permission denied: NOPERM [^:(]*'eval' command; run "holdfast doctor"/,
   );
   await server.command(...(acl[0] ?? '').split(' '));
   expect((await doctor(mine)).missing).toEqual([]);

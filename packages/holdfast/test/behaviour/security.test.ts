@@ -186,6 +186,8 @@ test.each(KINDS)(
     await using bare = await startServer({ lines: ['rename-command EVALSHA ""'] });
     paceClock(bare);
     await using instance = await open(bare.port, { kind });
+    // The first call on a connection sends the text of its scripts, and so needs only EVAL.
+    await instance.holdfast.lock('first').use(() => {});
     const errors: unknown[] = [];
     for (const name of ['x', 'a-longer-name'])
       errors.push(

@@ -115,8 +115,11 @@ export class Batcher {
    */
   private held: Waiting[][] = [];
   private inFlight = 0;
-  /** True if the server has the batch script, as far as we know. It forgets its scripts when it restarts. */
-  private known = false;
+  /**
+   * The client's count of lost connections when the server got the batch script. After another one, it may
+   * have restarted or failed over, and no longer have it.
+   */
+  private loadedAtDrops: number | undefined;
 
   constructor(
     private readonly client: Client,
@@ -225,9 +228,11 @@ export class Batcher {
       args.push(...call.args);
     }
     args[0] = plan;
-    const command = this.known ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
+    const { drops } = this.client;
+    const isLoaded = this.loadedAtDrops === drops;
+    const command = isLoaded ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
     // If the client keeps the order, the next batches reach the server after this one.
-    this.known ||= this.client.sendPair !== undefined;
+    if (this.client.sendPair !== undefined) this.loadedAtDrops = drops;
     const batch = new Deferred(undefined);
     this.send(command, batch, true);
     batch.promise
@@ -236,7 +241,7 @@ export class Batcher {
   }
 
   private settleBatch(replies: readonly unknown[], calls: readonly Waiting[]): void {
-    this.known = true;
+    this.loadedAtDrops = this.client.drops;
     let at = 0;
     for (const call of calls) {
       const done = replies[at++];
@@ -248,7 +253,7 @@ export class Batcher {
 
   private failed(error: unknown, calls: readonly Waiting[]): void {
     const { kind, word } = classify(error);
-    if (kind === 'no script') this.known = false;
+    if (kind === 'no script') this.loadedAtDrops = undefined;
     // The keys of the batched calls are on different servers.
     if (word === 'CROSSSLOT') this.sharding.refusedCrossSlot();
     // The server refused the whole script because of one call, for example for its keys. The other calls are

@@ -45,15 +45,18 @@ export class ScriptRunner {
   ) {}
 
   /**
-   * One round trip if the server knows the script. Otherwise two, or one for scripts with `once`.
+   * One round trip if the server knows the script. Otherwise two, or one for scripts with `once`. A script
+   * that grants leases also has its text sent at first: later acquires would overtake one that is resent.
    * @param read maps the reply, without the additional promise of a `then`
    */
   run<T = unknown>(request: ScriptRequest, read = asIs as (raw: unknown) => T | Promise<T>): Promise<T> {
     const { script, keys, args } = request;
-    const known = script.once && this.loadedAt(keys[0] ?? '');
+    const grants = request.lateGrant !== undefined;
+    const known = script.once || grants ? this.loadedAt(keys[0] ?? '') : undefined;
     if (known === undefined || known.has(script)) return this.send(request, request, read);
     // If the client keeps the order, the next calls on this connection reach the server after this one.
-    if (this.client.sendPair !== undefined) known.add(script);
+    // Acquires take that chance with any client, so that a burst does not send the text with each of them.
+    if (grants || this.client.sendPair !== undefined) known.add(script);
     return this.send(byBody(script.body, keys, args), request, (raw) => {
       known.add(script);
       return read(raw);

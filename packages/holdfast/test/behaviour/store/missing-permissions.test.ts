@@ -184,7 +184,7 @@ describe.each(KINDS)('with %s', (kind) => {
   );
 
   test.each([
-    ['noeval', /evalsha/i],
+    ['noeval', /'eval(sha)?'/i],
     ['noevalsha', /evalsha/i],
     ['nozadd', /command/i],
     ['nokeys', /key/i],
@@ -193,6 +193,8 @@ describe.each(KINDS)('with %s', (kind) => {
     async (user, permission) => {
       await using instance = await openAs(user);
       const lock = instance.holdfast.lock(freshName());
+      // The first call on a connection sends the text of its scripts, and so needs only EVAL.
+      if (user === 'noevalsha') await lock.use(() => {});
       for (const call of [() => lock.acquire(), () => lock.tryAcquire(), () => lock.use(() => {})]) {
         const { ms, value } = await took(call().catch((error: unknown) => error));
         expect(value).toBeInstanceOf(ServerRefusedError);
