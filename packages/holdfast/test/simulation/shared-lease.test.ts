@@ -55,6 +55,14 @@ describe.each([
       expect(first.isHeld).toBe(false);
     }));
 
+  test('is free at once for a later caller if a turn has expired and is never released', () =>
+    inMemory(async (open) => {
+      const holdfast = open({ localTurns: true, ttlMs: TTL_MS });
+      (await of(holdfast).acquire()).stopRenewing();
+      await sleep(TTL_MS + 100);
+      expect((await of(holdfast).acquire({ waitMs: 100 })).isHeld).toBe(true);
+    }));
+
   test('starts no turn on a lease that another process has removed', () =>
     inMemory(async (open) => {
       const rival = open();
