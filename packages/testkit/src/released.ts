@@ -8,7 +8,12 @@ import { fileURLToPath } from 'node:url';
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** The commits of the earlier versions that have to share a server with this one. All use format 1. */
-export const RELEASES = { '0.1.0': '2c7ae66', '1.0.0': 'b4f2a27', '1.1.0': '2079df8' } as const;
+export const RELEASES = {
+  '0.1.0': '2c7ae66',
+  '1.0.0': 'b4f2a27',
+  '1.1.0': '2079df8',
+  '1.2.0': '4d5cd64',
+} as const;
 
 export interface Release extends Disposable {
   /** The library in one file, as users import it. */

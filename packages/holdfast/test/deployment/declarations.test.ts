@@ -25,7 +25,7 @@ const VERSIONS = [
   { version: '0.1.0', commit: RELEASES['0.1.0'], programs: ['core', 'any-client'] },
   { version: '1.0.0', commit: RELEASES['1.0.0'], programs: ['core', 'any-client', 'any-client-entries'] },
   { version: '1.1.0', commit: RELEASES['1.1.0'], programs: ['core', 'any-client', 'any-client-entries'] },
-  { version: '1.2.0', commit: '4d5cd64', programs: ['core', 'typed-client'] },
+  { version: '1.2.0', commit: RELEASES['1.2.0'], programs: ['core', 'typed-client'] },
 ];
 const ALL = [...new Set(VERSIONS.flatMap(({ programs }) => programs))];
 

@@ -139,6 +139,8 @@ function sharingWith(version: string, commit: string): void {
 
   // 0.1.0 has neither `minHoldMs` nor `adopt`.
   if (version === '0.1.0') return;
+  // From 1.2.0 on, a script extends the key as its leases need it. Earlier ones rely on a day or more.
+  const reliesOnADay = version < '1.2.0';
 
   test('keeps its key under the minimum hold of an old waiter', async () => {
     const { young, old } = await shortened();
@@ -146,6 +148,7 @@ function sharingWith(version: string, commit: string): void {
     const waiting = old.write.acquire({ ...WITHOUT_OFFER, minHoldMs: DAY_MS });
     await queued(young);
     await writer.release();
+    if (!reliesOnADay) await waiting;
     expect(await keptMs(young)).toBeGreaterThan(DAY_MS);
     await (await waiting).release();
     expect(await young.read.tryAcquire()).toBeUndefined();
@@ -158,6 +161,6 @@ function sharingWith(version: string, commit: string): void {
     const adopted = await released.adopt(lease.detach(), { renew: false });
     expect(adopted.fencingToken).toBeGreaterThan(reader.fencingToken);
     await reader.release();
-    expect(await keptMs(young)).toBeGreaterThan(DAY_MS);
+    expect(await keptMs(young)).toBeGreaterThan(reliesOnADay ? DAY_MS : adopted.remainingMs());
   });
 }
