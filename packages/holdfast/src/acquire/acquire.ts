@@ -11,7 +11,7 @@ import type { Granted } from '../protocol/grant.ts';
 import { leaseValue } from '../protocol/holder-id.ts';
 import type { Session } from '../session/session.ts';
 import type { Acquirable, Requestable } from '../store/target.ts';
-import { IS_REQUEST_SCOPED } from '../util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../util/runtime.ts';
 import type { CohortGrant } from './cohort/shared-lease.ts';
 import type { Context } from './context.ts';
 import { backOffOrThrow } from './failed-attempt.ts';
@@ -32,7 +32,7 @@ export function prepare<T extends Requestable>(
   session.assertOpen(target, within);
   heartbeat.renew();
   if (details.mode === 'try') warnIfWaiting(session, target, options);
-  if (IS_REQUEST_SCOPED) warnIfCounting(session, target, settings);
+  if (!CALLS_SHARE_WORK) warnIfCounting(session, target, settings);
   return new Request(session, target, settings, options?.signal, within, details);
 }
 
@@ -45,7 +45,7 @@ export function warnIfWaiting(session: Session, subject: Subject, options: Lease
     );
 }
 
-/** These options are about the other callers of an instance, which a request-scoped runtime keeps apart. */
+/** These options are about the other callers of an instance, so they need calls that share work. */
 function warnIfCounting(session: Session, subject: Subject, settings: LeaseSettings): void {
   if (settings.localTurns || (settings.maxWaiters > 0 && settings.maxWaiters < Infinity))
     session.warnIgnored(

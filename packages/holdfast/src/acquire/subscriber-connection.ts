@@ -11,7 +11,7 @@ import type { Session } from '../session/session.ts';
 import type { Requestable } from '../store/target.ts';
 import { backgroundTimeout, inRootContext } from '../util/background.ts';
 import { backoffMs } from '../util/backoff.ts';
-import { IS_REQUEST_SCOPED } from '../util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../util/runtime.ts';
 
 /** A connection that nobody has used for this long is closed. Its timer never keeps the process alive. */
 const IDLE_MS = 5_000;
@@ -158,7 +158,7 @@ export class SubscriberConnection {
     const isCurrent = () => this.channels.get(channel) === its;
     try {
       // All calls of an instance have the same channel, so one would receive the grants of the others.
-      if (IS_REQUEST_SCOPED) throw new PollingOnlyError('this runtime waits by polling');
+      if (!CALLS_SHARE_WORK) throw new PollingOnlyError('this runtime waits by polling');
       this.subscriber ??= this.connect();
       const subscriber = await this.subscriber;
       await subscriber.subscribe(channel);

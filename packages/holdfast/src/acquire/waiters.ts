@@ -12,7 +12,7 @@ import { type GrantMessage, type Message, parseMessage } from '../protocol/wire-
 import type { Session } from '../session/session.ts';
 import type { Requestable } from '../store/target.ts';
 import { backgroundTimeout } from '../util/background.ts';
-import { IS_REQUEST_SCOPED } from '../util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../util/runtime.ts';
 import { Admission } from './admission.ts';
 import type { Lead } from './long-queue.ts';
 import { Poller } from './poller.ts';
@@ -216,8 +216,8 @@ export class Waiters implements WaiterHost {
   }
 
   private remember({ holderId, target, grant }: Waiter): void {
-    // No message arrives there, and each wait would leave a timer behind.
-    if (IS_REQUEST_SCOPED) return;
+    // On Cloudflare Workers, no message arrives, and each wait would leave a timer behind.
+    if (!CALLS_SHARE_WORK) return;
     const now = this.session.clock.now();
     this.past.set(holderId, { target, token: grant?.fencingToken, until: now + REMEMBER_MS });
     this.forgetOld();

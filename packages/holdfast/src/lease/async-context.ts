@@ -5,7 +5,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { inRootContext } from '../util/background.ts';
 import { realTimeout } from '../util/real-timers.ts';
-import { IS_REQUEST_SCOPED } from '../util/runtime.ts';
+import { CAN_DISABLE_ASYNC_STORAGE } from '../util/runtime.ts';
 import type { Hold, HoldReference } from './hold.ts';
 
 /** A delay, so that a loop of `use` calls does not toggle Node's hooks each time. */
@@ -33,8 +33,7 @@ export function runWithHolds<T>(holds: readonly Hold[], fn: () => T): T {
 }
 
 function untrack(): void {
-  // workerd has no such hooks, and its `disable` throws.
-  if (--tracked > 0 || isScheduled || IS_REQUEST_SCOPED) return;
+  if (--tracked > 0 || isScheduled || !CAN_DISABLE_ASYNC_STORAGE) return;
   isScheduled = true;
   inRootContext(() => realTimeout(disableIfIdle, DISABLE_AFTER_MS).unref());
 }

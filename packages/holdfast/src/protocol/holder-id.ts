@@ -5,7 +5,7 @@
  * Holdfast knows its own leases from those of other libraries, whose releases hand over nothing.
  */
 import { crypto } from '../util/crypto.ts';
-import { IS_REQUEST_SCOPED } from '../util/runtime.ts';
+import { HAS_RANDOM_BYTES_AT_MODULE_SCOPE } from '../util/runtime.ts';
 
 /** Every holderId begins with this; the scripts look for it. */
 export const HOLDER_MARK = 'hf1-';
@@ -27,8 +27,8 @@ function randomText(bytes: number): string {
 
 /** 72 random bits that name one Holdfast instance of one process. */
 export function newClientId(): string {
-  if (!IS_REQUEST_SCOPED) return randomText(CLIENT_BYTES);
-  // Secure random bytes are refused outside a request. A client id is public, and proves nothing.
+  if (HAS_RANDOM_BYTES_AT_MODULE_SCOPE) return randomText(CLIENT_BYTES);
+  // A client id is public and proves nothing, so it does not need secure random bytes.
   return Buffer.from(Array.from({ length: CLIENT_BYTES }, () => Math.random() * 256)).toString('base64url');
 }
 

@@ -6,7 +6,7 @@
 
 import type { Store } from '../store/store.ts';
 import { backgroundTimeout } from '../util/background.ts';
-import { IS_REQUEST_SCOPED } from '../util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../util/runtime.ts';
 import type { RenewalScheduler } from './renewal-scheduler.ts';
 
 const SAMPLE_MS = 100;
@@ -26,7 +26,7 @@ export class ReconnectWatch {
    * alive.
    */
   start(): void {
-    if (this.timer !== undefined || this.store.capabilities.isLocal || IS_REQUEST_SCOPED) return;
+    if (this.timer !== undefined || this.store.capabilities.isLocal || !CALLS_SHARE_WORK) return;
     this.drops = this.store.drops;
     this.timer = backgroundTimeout(this.sample, SAMPLE_MS).unref();
   }

@@ -14,7 +14,7 @@ import type {
 } from '../store/target.ts';
 import type { Clock } from '../util/clock.ts';
 import type { Registered } from '../util/registry.ts';
-import { IS_REQUEST_SCOPED, outliveRequest, registryOfCalls, sharedByCalls } from '../util/runtime.ts';
+import { CALLS_SHARE_WORK, outliveRequest, registryOfCalls, sharedByCalls } from '../util/runtime.ts';
 import type { Observer } from './observer.ts';
 import { ReconnectWatch } from './reconnect-watch.ts';
 import { RenewalScheduler } from './renewal-scheduler.ts';
@@ -201,7 +201,7 @@ export class Session {
     if (entry === undefined) limits.successor = this.successorOf?.(target.key);
     const reply = target.release(value, limits, entry);
     // On Cloudflare Workers, a caller that waited for the release of another request might wait forever.
-    if (IS_REQUEST_SCOPED || limits.isUnawaited) {
+    if (!CALLS_SHARE_WORK || limits.isUnawaited) {
       void this.inBackground(reply);
       return reply;
     }

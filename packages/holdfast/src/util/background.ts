@@ -5,7 +5,7 @@
  */
 import { AsyncResource } from 'node:async_hooks';
 import timers from 'node:timers';
-import { IS_REQUEST_SCOPED } from './runtime.ts';
+import { HAS_ROOT_CONTEXT, HAS_TIMER_OBJECTS } from './runtime.ts';
 
 /** A captured async context. It keeps nothing open, which Jest's `--detectOpenHandles` asks with `hasRef`. */
 export class Scope extends AsyncResource {
@@ -21,13 +21,11 @@ export class Scope extends AsyncResource {
 const root = new Scope('Holdfast');
 
 export function inRootContext<T>(work: () => T): T {
-  // Holdfast may have been loaded by a request, whose context no other request may enter.
-  return IS_REQUEST_SCOPED ? work() : root.runInAsyncScope(work);
+  return HAS_ROOT_CONTEXT ? root.runInAsyncScope(work) : work();
 }
 
 /** `setTimeout` in the root context. */
 export function backgroundTimeout(callback: () => void, ms: number): NodeJS.Timeout {
-  // With older compatibility dates, the global one returns a number, which has no `unref`.
-  if (IS_REQUEST_SCOPED) return timers.setTimeout(callback, ms);
+  if (!HAS_TIMER_OBJECTS) return timers.setTimeout(callback, ms);
   return inRootContext(() => setTimeout(callback, ms));
 }

@@ -8,7 +8,7 @@
 import { backgroundTimeout } from './background.ts';
 import { isFake } from './real-timers.ts';
 import { type Registered, Registry } from './registry.ts';
-import { IS_REQUEST_SCOPED } from './runtime.ts';
+import { CALLS_SHARE_WORK } from './runtime.ts';
 
 const SHARED_TIMER_MS = 20;
 /**
@@ -45,7 +45,7 @@ export class LazyTimeout implements Registered {
   ) {
     // A test may clear its fake timers at any time. Losing the shared one would stop the timeouts of all
     // later tests. The end of a request would do the same.
-    if (sharedMadeBy !== setTimeout && !IS_REQUEST_SCOPED && !isFake(setTimeout)) startShared();
+    if (sharedMadeBy !== setTimeout && CALLS_SHARE_WORK && !isFake(setTimeout)) startShared();
     if (sharedMadeBy === setTimeout && dueAt > sharedAt) withoutTimer.add(this);
     else this.start(dueAt - performance.now());
   }

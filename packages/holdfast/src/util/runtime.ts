@@ -4,6 +4,8 @@
  * When a request ends there, its timers and its I/O are dropped without notice, and its promises never
  * settle. Module state survives, and no API tells which request is running. So no call may depend on a timer,
  * a batch or a promise of another call. Calls then meet only on the server, like separate processes.
+ *
+ * Each difference from Node has its own constant, so that a branch elsewhere names its reason.
  */
 import { type Registered, Registry } from './registry.ts';
 import { WeakRegistry } from './weak-registry.ts';
@@ -21,15 +23,35 @@ function isWorkerd({ navigator, EdgeRuntime }: Globals): boolean {
   );
 }
 
-/** Whether the work that a call has started may be dropped at any time, while the instance lives on. */
-export const IS_REQUEST_SCOPED: boolean = isWorkerd(globalThis as Globals);
+const IS_WORKERD = isWorkerd(globalThis as Globals);
+
+/** Whether a call may depend on a timer, a batch, a connection or a promise of another call. */
+export const CALLS_SHARE_WORK: boolean = !IS_WORKERD;
+/**
+ * Whether any call may enter the async context in which Holdfast was loaded. On Workers, that may be the
+ * context of a request, which no other request may enter.
+ */
+export const HAS_ROOT_CONTEXT: boolean = !IS_WORKERD;
+/**
+ * Whether the global `setTimeout` returns an object with `unref`. On Workers with an older compatibility
+ * date, it returns a number.
+ */
+export const HAS_TIMER_OBJECTS: boolean = !IS_WORKERD;
+/** On Workers, an `AsyncLocalStorage` needs no async hooks, and its `disable` throws. */
+export const CAN_DISABLE_ASYNC_STORAGE: boolean = !IS_WORKERD;
+/** Workers refuse secure random bytes outside a request. */
+export const HAS_RANDOM_BYTES_AT_MODULE_SCOPE: boolean = !IS_WORKERD;
+/** On Workers, a finalizer may do no I/O, and older compatibility dates have no `WeakRef`. */
+export const HAS_FINALIZERS: boolean = !IS_WORKERD;
+/** The native streams of Workers differ from the standard. */
+export const HAS_STANDARD_BYTE_STREAMS: boolean = !IS_WORKERD;
 
 /**
  * For anything through which one call works for others. Returns a getter of the one value that all calls
- * share, or, in a request-scoped runtime, of a new value each time.
+ * share, or, if calls share no work, of a new value each time.
  */
 export function sharedByCalls<T>(make: () => T): () => T {
-  if (IS_REQUEST_SCOPED) return make;
+  if (!CALLS_SHARE_WORK) return make;
   const value = make();
   return () => value;
 }
@@ -37,12 +59,12 @@ export function sharedByCalls<T>(make: () => T): () => T {
 /** For the unfinished calls of an instance. It forgets those that the runtime has dropped. */
 export function registryOfCalls<T extends Registered>(): Registry<T> | WeakRegistry<T> {
   // Older compatibility dates have no WeakRef.
-  return IS_REQUEST_SCOPED && 'WeakRef' in globalThis ? new WeakRegistry() : new Registry();
+  return IS_WORKERD && 'WeakRef' in globalThis ? new WeakRegistry() : new Registry();
 }
 
 /** Asks a request-scoped runtime to finish `work`, which must not reject, even after the response. */
 export function outliveRequest(work: Promise<void>): void {
-  if (!IS_REQUEST_SCOPED) return;
+  if (!IS_WORKERD) return;
   const workers = process.getBuiltinModule('cloudflare:workers') as
     | { waitUntil?(work: Promise<void>): void }
     | undefined;

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
 import type { Holdfast, Term } from '../../src/index.ts';
 import { withResolvers } from '../../src/util/resolvers.ts';
-import { IS_REQUEST_SCOPED } from '../../src/util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../../src/util/runtime.ts';
 import { type Backend, FOREVER_MS, fresh, withInstances } from './backend.ts';
 
 export function recipesContract(title: string, start: () => Promise<Backend>, isQuorum: boolean): void {
@@ -76,7 +76,7 @@ export function recipesContract(title: string, start: () => Promise<Backend>, is
         there.singleFlight(name, other),
       ]);
       // In a Cloudflare Worker, each call waits like a separate process.
-      await queued(name, IS_REQUEST_SCOPED ? 2 : 1);
+      await queued(name, CALLS_SHARE_WORK ? 1 : 2);
       return { gate, other, results };
     }
 
@@ -95,11 +95,7 @@ export function recipesContract(title: string, start: () => Promise<Backend>, is
       const reason = new Error('upstream is down');
       gate.reject(reason);
       const takenOver = { value: 'second run' };
-      expect(await results).toMatchObject([
-        { reason },
-        IS_REQUEST_SCOPED ? takenOver : { reason },
-        takenOver,
-      ]);
+      expect(await results).toMatchObject([{ reason }, CALLS_SHARE_WORK ? { reason } : takenOver, takenOver]);
     });
 
     it('the second failure rejects every waiter with its name and message, and a later caller starts afresh', async () => {

@@ -5,14 +5,14 @@
 import { prefixed } from '../../errors.ts';
 import { holdsOf } from '../../lease/held-by-caller.ts';
 import type { Lease } from '../../lease/lease.ts';
-import { IS_REQUEST_SCOPED } from '../../util/runtime.ts';
+import { HAS_FINALIZERS } from '../../util/runtime.ts';
 import type { Losable } from './open-lease.ts';
 
 const LEAKED =
   'a lease has leaked: the program dropped the stream that held it, so it is released only now, after a garbage collection; read every stream to its end or cancel it, and set maxHoldMs as a bound';
 
-/** On Workers, a finalizer may do no I/O, and the lease of a request that has ended expires by itself. */
-const registry = IS_REQUEST_SCOPED ? undefined : new FinalizationRegistry<() => void>((then) => then());
+/** Workers need none: the lease of a request that has ended expires by itself. */
+const registry = HAS_FINALIZERS ? new FinalizationRegistry<() => void>((then) => then()) : undefined;
 
 /** Warns and calls `then` once `stream` is unreachable. Returns a function that cancels this. */
 export function watchForLeak(stream: object, lease: Losable, then: () => void): () => void {
@@ -29,7 +29,7 @@ export function weakly<T extends object>(
   target: T,
   fn: (target: T, error: unknown) => void,
 ): (error: unknown) => void {
-  if (IS_REQUEST_SCOPED) return fn.bind(undefined, target);
+  if (!HAS_FINALIZERS) return fn.bind(undefined, target);
   const reference = new WeakRef(target);
   return (error) => {
     const alive = reference.deref();

@@ -1,6 +1,6 @@
 /** A `ReadableStream` or a `Response` that holds a lease until it has been read. */
 import type { Readable } from 'node:stream';
-import { IS_REQUEST_SCOPED } from '../../util/runtime.ts';
+import { HAS_STANDARD_BYTE_STREAMS } from '../../util/runtime.ts';
 import { streamKindOf } from '../../util/stream-kind.ts';
 import { nodeSource } from './node-streams.ts';
 import { Reading, type Source, type Step, type StreamLease } from './reading.ts';
@@ -33,10 +33,10 @@ export function holdResponse(response: Response, held: StreamLease): Response | 
 
 /**
  * A byte stream detaches the buffer of each chunk that it is given. That is safe only for the chunks of
- * another byte stream, which belong to their reader. The native streams of Workers differ from the standard.
+ * another byte stream, which belong to their reader.
  */
 function isByteStream(stream: ReadableStream<unknown>): boolean {
-  if (IS_REQUEST_SCOPED) return false;
+  if (!HAS_STANDARD_BYTE_STREAMS) return false;
   try {
     stream.getReader({ mode: 'byob' }).releaseLock();
     return true;

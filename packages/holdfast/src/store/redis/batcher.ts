@@ -14,7 +14,7 @@ import { inRootContext } from '../../util/background.ts';
 import { crypto } from '../../util/crypto.ts';
 import { Deferred } from '../../util/deadline.ts';
 import { nextTick } from '../../util/real-timers.ts';
-import { IS_REQUEST_SCOPED } from '../../util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../../util/runtime.ts';
 import type { Sharding } from './sharding.ts';
 
 export interface Script {
@@ -155,7 +155,7 @@ export class Batcher {
   /** Adds the call to the next batch. Returns false if it has to be sent on its own. */
   private enqueue(call: ScriptCall, reply: Recipient): boolean {
     const most = this.inFlight === 0 || this.sharding.checksSlots ? 0 : this.batchable.most(call.script);
-    if (most === 0 || IS_REQUEST_SCOPED || Math.max(call.keys.length, call.args.length) > MAX_DIGIT)
+    if (most === 0 || !CALLS_SHARE_WORK || Math.max(call.keys.length, call.args.length) > MAX_DIGIT)
       return false;
     if (this.waiting.length === 0) nextTick(this.endOfTurn, this.waiting);
     this.waiting.push({ call, reply });

@@ -11,7 +11,7 @@ import { scripts } from '../../lua/generated.ts';
 import { grantChannel, type KeyRules, lockKeys, probeKey, processKey } from '../../protocol/keys.ts';
 import { entryKind } from '../../protocol/wire-format.ts';
 import type { Clock } from '../../util/clock.ts';
-import { IS_REQUEST_SCOPED } from '../../util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../../util/runtime.ts';
 import type { Capabilities } from '../capabilities.ts';
 import type { Advice, Store } from '../store.ts';
 import type { StoredLock } from '../stored.ts';
@@ -154,7 +154,7 @@ export class RedisStore implements Store {
     if (!this.client.cluster) this.topologyCheck = this.detectCluster(reply);
     this.topologyCheck?.catch(() => {});
     // The check still runs, but the grants of other requests must not wait for it.
-    if (IS_REQUEST_SCOPED) this.topologyCheck = undefined;
+    if (!CALLS_SHARE_WORK) this.topologyCheck = undefined;
     const { info } = await reply;
     return [...evictionAdvice(info), ...plainTextAdvice(this.client.endpoint)];
   }

@@ -11,7 +11,7 @@ import type { Client } from '../../clients/client.ts';
 import { classify } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
 import type { Clock } from '../../util/clock.ts';
-import { IS_REQUEST_SCOPED } from '../../util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../../util/runtime.ts';
 
 /**
  * The probe misses a second shard with a probability of 2^-63 if both are the same size, and 10^-8 if it has
@@ -58,7 +58,7 @@ export class Sharding {
 
   /** Starts a probe if one is due, and returns the one in flight. Never rejects, and has no timeout. */
   detect(): Promise<void> | undefined {
-    if (IS_REQUEST_SCOPED) this.probing = undefined;
+    if (!CALLS_SHARE_WORK) this.probing = undefined;
     if (this.state === 'unknown' && this.clock.now() >= this.retryAt)
       this.probing ??= this.probe().finally(() => {
         this.probing = undefined;
