@@ -9,7 +9,7 @@ import { Outage } from './outage.ts';
 /** Deferred callers are rejected if no request before them is answered for this long. */
 const MAX_STALL_MS = 1_000;
 
-interface Caller {
+interface BacklogEntry {
   readonly target: Subject & { readonly shared: boolean };
   readonly settings: LeaseSettings;
   readonly queues: boolean;
@@ -20,12 +20,12 @@ export class Backlog {
   private callers = 0;
   /** Callers that wait, or will unless their first request succeeds. */
   private queuing = 0;
-  private readonly waiting = new Set<Caller>();
+  private readonly waiting = new Set<BacklogEntry>();
   /**
    * The callers of a burst for which a semaphore has room only if its limit is higher than this process
    * knows. They send nothing until the replies to the earlier callers have shown whether permits are free.
    */
-  private readonly deferred = new Map<Caller, () => void>();
+  private readonly deferred = new Map<BacklogEntry, () => void>();
   private stallTimer: SilenceTimer | undefined;
   private isStalled = false;
 
@@ -39,7 +39,7 @@ export class Backlog {
    * @param capacity how many of the callers whose first request is in flight can become holders
    * @throws QueueFullError
    */
-  hasRoom({ target, queues, settings: { maxWaiters } }: Caller, capacity: number): boolean {
+  hasRoom({ target, queues, settings: { maxWaiters } }: BacklogEntry, capacity: number): boolean {
     if (!queues || maxWaiters === Infinity) return true;
     if (this.waiting.size < Math.max(1, maxWaiters)) {
       if (this.queuing < maxWaiters + capacity && this.deferred.size === 0) return true;
@@ -48,13 +48,13 @@ export class Backlog {
     throw new QueueFullError(target, maxWaiters);
   }
 
-  add({ queues }: Caller): void {
+  add({ queues }: BacklogEntry): void {
     this.callers++;
     if (queues) this.queuing++;
   }
 
   /** Calls `proceed` when the caller may send its request, or cancels it. */
-  defer(caller: Caller, proceed: () => void): void {
+  defer(caller: BacklogEntry, proceed: () => void): void {
     if (this.deferred.set(caller, proceed).size === 1) this.watchForStall();
   }
 
@@ -62,7 +62,7 @@ export class Backlog {
    * In a burst, only the server's replies tell how many callers have to wait. Those over the limit are
    * rejected then.
    */
-  waits(caller: Caller): void {
+  waits(caller: BacklogEntry): void {
     const hasRoom = this.waiting.size < caller.settings.maxWaiters || this.waiting.has(caller);
     if (hasRoom) this.waiting.add(caller);
     // Not synchronously: the caller is still being queued.
@@ -74,7 +74,7 @@ export class Backlog {
     this.admit(1);
   }
 
-  remove(caller: Caller): void {
+  remove(caller: BacklogEntry): void {
     this.waiting.delete(caller);
     if (caller.queues) this.queuing--;
     // Two for each, so that a burst reaches a much higher limit in a few round trips.
@@ -110,7 +110,7 @@ export class Backlog {
   }
 }
 
-function shed(caller: Caller): void {
+function shed(caller: BacklogEntry): void {
   caller.cancel(new QueueFullError(caller.target, caller.settings.maxWaiters));
 }
 

@@ -30,7 +30,7 @@ export interface Messages {
  * A release may reserve a free lock for a waiter that joined less than half a second ago, for another half
  * second.
  */
-const KEPT_MS = 1_000;
+const RESERVED_MS = 1_000;
 /** A waiter's last request has served the queue like a poll. Under overload, there are thousands a second. */
 const AFTER_LAST_REQUEST_MS = 100;
 
@@ -41,7 +41,7 @@ export class Poller {
   private dueAt = Infinity;
   private round = 0;
   /** True if one of the waiters is not in the queue. */
-  private urgent = false;
+  private isRetryDue = false;
 
   constructor(
     private readonly clock: Clock,
@@ -158,7 +158,7 @@ export class Poller {
    */
   private pollRecent(polled: Waiter): void {
     if (polled !== this.first) return;
-    const since = this.clock.now() - KEPT_MS;
+    const since = this.clock.now() - RESERVED_MS;
     for (const waiter of this.waiters)
       if (waiter !== polled && waiter.startedAt > since && !waiter.inFlight) void this.poll(waiter);
   }
@@ -166,15 +166,15 @@ export class Poller {
   private scheduleFrom(position: QueuePosition): void {
     const subscribed = this.messages.ensureSubscribed(this.target);
     if (!subscribed) this.messages.unsubscribed(this.target);
-    const strange = position.foreign || position.remainingMs < 0 || !subscribed;
-    const delay = nextPollMs(position, strange ? this.round++ : 0, Math.random(), subscribed);
-    if (!strange) this.round = 0;
+    const backsOff = position.foreign || position.remainingMs < 0 || !subscribed;
+    const delay = nextPollMs(position, backsOff ? this.round++ : 0, Math.random(), subscribed);
+    if (!backsOff) this.round = 0;
     this.stop();
     this.schedule(delay);
   }
 
   private scheduleRetry(): void {
-    this.urgent = true;
+    this.isRetryDue = true;
     this.schedule(pollAfterFailureMs(this.round++, Math.random()));
   }
 
@@ -183,7 +183,7 @@ export class Poller {
    * to poll.
    */
   private progressed(leaseMs: number): void {
-    if (this.target.shared || this.timer === undefined || this.urgent) return;
+    if (this.target.shared || this.timer === undefined || this.isRetryDue) return;
     this.round = 0;
     const subscribed = this.messages.ensureSubscribed(this.target);
     const next = nextPollMs({ remainingMs: leaseMs, foreign: false, rank: 0 }, 0, 0, subscribed);
@@ -211,7 +211,7 @@ export class Poller {
 
   private pollNow(): void {
     this.stop();
-    this.urgent = false;
+    this.isRetryDue = false;
     const { first } = this;
     for (const waiter of this.waiters) if (isInFront(waiter, first) || !waiter.joined) void this.poll(waiter);
     this.schedule(GUARD_MS);

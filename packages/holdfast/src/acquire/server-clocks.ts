@@ -9,7 +9,7 @@ import type { ClockPair } from '../protocol/validity.ts';
 /** A reading is used for this long, since the clocks drift apart and may be set. */
 const MAX_AGE_MS = 5_000;
 
-interface Reading extends ClockPair {
+interface ClockReading extends ClockPair {
   /**
    * How many connections had been lost by then. After a reconnect it may be another server with another
    * clock.
@@ -18,9 +18,9 @@ interface Reading extends ClockPair {
 }
 
 export class ServerClocks {
-  private readonly readings = new Map<string, Reading>();
+  private readonly readings = new Map<string, ClockReading>();
 
-  learn(channel: string, reading: Reading): void {
+  learn(channel: string, reading: ClockReading): void {
     const best = this.readings.get(channel);
     const counts = best?.drops === reading.drops && reading.ours - best.ours < MAX_AGE_MS;
     if (!counts || aheadMs(reading) >= aheadMs(best)) this.readings.set(channel, reading);

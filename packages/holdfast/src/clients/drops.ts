@@ -3,20 +3,20 @@ import type { EventEmitter } from 'node:events';
 
 export type Emitter = Pick<EventEmitter, 'on' | 'off'>;
 
-export interface Watch {
+export interface DropWatch {
   /** How many connections were lost so far. */
   count(): number;
   tlsError?(): Error | undefined;
   detach(): void;
 }
 
-const shared = new WeakMap<object, { watch: Watch; users: number }>();
+const shared = new WeakMap<object, { watch: DropWatch; users: number }>();
 
 /**
  * All Holdfast instances on one client share a watch. With a listener for each of them, Node would warn of a
  * leak.
  */
-export function shareWatch(client: object, start: () => Watch): Watch {
+export function shareWatch(client: object, start: () => DropWatch): DropWatch {
   const entry = shared.get(client) ?? { watch: start(), users: 0 };
   shared.set(client, entry);
   entry.users++;
@@ -35,7 +35,7 @@ export function shareWatch(client: object, start: () => Watch): Watch {
 }
 
 /** @param event what the client emits for each lost connection */
-export function watchDrops(client: Emitter, event = 'close'): Watch {
+export function watchDrops(client: Emitter, event = 'close'): DropWatch {
   return shareWatch(client, () => {
     let drops = 0;
     // The event is also emitted for each failed attempt to reconnect.

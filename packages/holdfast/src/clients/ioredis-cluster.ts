@@ -1,7 +1,7 @@
 import { keySlot } from '../protocol/hash-slot.ts';
 import { type Client, wireArguments } from './client.ts';
 import { checkedPrefix } from './client-error.ts';
-import { shareWatch, type Watch, watchDrops } from './drops.ts';
+import { type DropWatch, shareWatch, watchDrops } from './drops.ts';
 import { callIoredis, type IoredisCommander, type IoredisOptions } from './ioredis.ts';
 import { ClusterTlsErrors } from './ioredis-cluster-tls.ts';
 import { type IoredisConnection, openIoredisLink } from './ioredis-link.ts';
@@ -82,8 +82,8 @@ function reachable(client: IoredisClusterLike, address: string): { host?: string
 }
 
 /** Sums up the lost connections of all nodes, including those that have left the cluster. */
-function watchNodes(client: IoredisClusterLike): Watch {
-  const watched = new Map<object, Watch>();
+function watchNodes(client: IoredisClusterLike): DropWatch {
+  const watched = new Map<object, DropWatch>();
   let gone = 0;
   const add = (node: ClusterNode) => watched.has(node) || watched.set(node, watchDrops(node));
   const remove = (node: ClusterNode) => {

@@ -64,12 +64,12 @@ function adviceFor(group: Group): HoldAdvice {
   };
 }
 
-interface Part {
+interface AdvicePart {
   readonly text?: string | undefined;
   readonly suggests?: HoldAdvice['suggests'];
 }
 
-function holdsText({ holds }: Group): Part {
+function holdsText({ holds }: Group): AdvicePart {
   if (holds.count < 2)
     return holds.count === 0 ? {} : { text: `The only hold took ${timeText(holds.longestMs)}.` };
   const half = `half of them within ${timeText(holds.within(0.5))}`;
@@ -79,7 +79,7 @@ function holdsText({ holds }: Group): Part {
 const most = (all: Histogram, what: string) =>
   `99 % of the ${all.count} ${what} ended within ${timeText(all.within(0.99))}`;
 
-function ttl({ holds, ttlMs, isRenewed, expired, gone, ranOut }: Group): Part {
+function ttl({ holds, ttlMs, isRenewed, expired, gone, ranOut }: Group): AdvicePart {
   const lost =
     gone === 0
       ? ''
@@ -105,7 +105,7 @@ function ttl({ holds, ttlMs, isRenewed, expired, gone, ranOut }: Group): Part {
   };
 }
 
-function wait({ waits, timeouts, holds }: Group): Part {
+function wait({ waits, timeouts, holds }: Group): AdvicePart {
   if (waits.count < 2 && timeouts === 0) return {};
   if (timeouts === 0) return { text: `${most(waits, 'waits')}.` };
   const waitMs = roomy(waits.longestMs + holds.within(0.99));
@@ -115,7 +115,7 @@ function wait({ waits, timeouts, holds }: Group): Part {
   };
 }
 
-function maxHold({ holds, tooLong, isRenewed }: Group): Part {
+function maxHold({ holds, tooLong, isRenewed }: Group): AdvicePart {
   if (tooLong > 0) return { text: `${leases(tooLong)} ended by maxHoldMs.` };
   if (!isRenewed || holds.count < FEW) return {};
   const maxHoldMs = Math.max(1_000, roomy(5 * holds.longestMs));
@@ -125,7 +125,7 @@ function maxHold({ holds, tooLong, isRenewed }: Group): Part {
   };
 }
 
-function limit({ kind, waits, holds }: Group): Part {
+function limit({ kind, waits, holds }: Group): AdvicePart {
   if (kind !== 'semaphore' || waits.count < FEW || waits.within(0.5) < holds.within(0.5)) return {};
   return {
     text: 'Most waits last longer than a hold: a higher limit helps, if the resource can handle the load.',

@@ -227,11 +227,11 @@ export class Hold implements Endable, ObservedHold {
     const { session, target, value, entry, watchdog } = this;
     // This has to be sent before the text can reach another process.
     new LastRenewal(session, target, () => watchdog.renewForAdoption(ttlMs), watchdog.validUntil);
-    this.ended();
+    this.stopTracking();
     void session.inBackground(target.onDetach(value, entry));
     this.releasing = Promise.resolve('handedOver');
     session.events.emit('detached', () => ({ ...this.nameAndToken(), heldMs: this.heldMs() }));
-    this.over('detached', this.heldMs());
+    this.notifyObservers('detached', this.heldMs());
   }
 
   /** For `await using` and `close()`: a failed release does not reject, but emits a `warning` event. */
@@ -307,7 +307,7 @@ export class Hold implements Endable, ObservedHold {
    * Stops everything that belongs to the hold in this process: renewals, and the references by which
    * `close()` and others find it.
    */
-  private ended(): void {
+  private stopTracking(): void {
     this.watchdog.stop();
     this.session.leases.delete(this);
     this.wrapper?.onHoldEnded();
@@ -319,20 +319,20 @@ export class Hold implements Endable, ObservedHold {
   }
 
   private lose(reason: LeaseLostReason): void {
-    this.ended();
+    this.stopTracking();
     if (reason === 'closed' || reason === 'max-hold') this.wrapper?.onHoldCutOff();
     this.whyLost = new LeaseLostError(this.target, reason);
     this.abort?.abort(this.whyLost);
     if (reason === 'lost') this.session.suspectDataLoss();
     this.session.events.emit('lost', () => ({ ...this.nameAndToken(), heldMs: this.heldMs(), reason }));
-    this.over(reason, this.heldMs());
+    this.notifyObservers(reason, this.heldMs());
   }
 
   /**
    * Tells the observers once that the hold is over. Only the first call counts, since a lost lease is
    * released as well.
    */
-  private over(how: HoldEnd['how'], heldMs: number, leftMs = 0): void {
+  private notifyObservers(how: HoldEnd['how'], heldMs: number, leftMs = 0): void {
     const { observers } = this;
     if (observers === undefined) return;
     this.observers = undefined;
@@ -353,7 +353,7 @@ export class Hold implements Endable, ObservedHold {
     const sent = { at: session.clock.now(), validUntil: this.watchdog.validUntil, limits };
     // Send the release before everything else: a waiter is waiting for it.
     const replying = session.release(through, this.value, this.entry, limits);
-    this.ended();
+    this.stopTracking();
     return replying.then(
       (reply) => this.releaseReplied(reply, sent),
       (error: unknown) => this.releaseFailed(error, sent),
@@ -392,7 +392,7 @@ export class Hold implements Endable, ObservedHold {
     const { clock, events } = this.session;
     const heldMs = at - this.startedAt;
     events.emit('released', () => ({ ...this.nameAndToken(), heldMs, tookMs: clock.now() - at, outcome }));
-    this.over('released', heldMs, Math.max(0, validUntil - at));
+    this.notifyObservers('released', heldMs, Math.max(0, validUntil - at));
   }
 
   private tryFurther(since: number, wasValid: boolean): void {

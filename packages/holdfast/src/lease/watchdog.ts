@@ -39,7 +39,7 @@ export interface Watched {
   lost(reason: LeaseLostReason): void;
 }
 
-export interface Watch {
+export interface WatchdogSettings {
   readonly ttlMs: number;
   /** When the lease began, on our clock, or earlier; never later than on the server. */
   readonly startedAt: number;
@@ -80,19 +80,19 @@ export class Watchdog implements Renewing, Timed {
   private confirmedAt: number;
 
   constructor(
-    private readonly watch: Watch,
+    private readonly settings: WatchdogSettings,
     private readonly clock: Clock,
     private readonly renewals: RenewalScheduler,
     /** Makes the callbacks. It is called only when one is needed, since most leases end before that. */
     private readonly watched: () => Watched,
   ) {
-    this.ttlMs = watch.ttlMs;
-    this.endsAt = watch.endsAt;
-    this.confirmedFrom = watch.startedAt;
+    this.ttlMs = settings.ttlMs;
+    this.endsAt = settings.endsAt;
+    this.confirmedFrom = settings.startedAt;
     this.confirmedAt = clock.now();
-    this.until = Math.min(validUntil(watch.startedAt, watch.leaseMs), watch.endsAt);
-    this.renews = watch.renew;
-    this.renewAt = this.renewalAfter(watch.startedAt, watch.leaseMs);
+    this.until = Math.min(validUntil(settings.startedAt, settings.leaseMs), settings.endsAt);
+    this.renews = settings.renew;
+    this.renewAt = this.renewalAfter(settings.startedAt, settings.leaseMs);
     renewals.add(this);
     this.arm();
   }
@@ -168,7 +168,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private withinMaxHold(ttlMs: number): number {
-    return Math.min(ttlMs, leaseToCover(Math.min(this.watch.maxHoldMs, this.endsAt - this.clock.now())));
+    return Math.min(ttlMs, leaseToCover(Math.min(this.settings.maxHoldMs, this.endsAt - this.clock.now())));
   }
 
   private keep(renewal: Promise<RenewOutcome>): Promise<RenewOutcome> {
@@ -188,18 +188,18 @@ export class Watchdog implements Renewing, Timed {
 
   /** The fraction of a whole lease that has passed since the server last confirmed it. */
   get age(): number {
-    return (this.clock.now() - this.confirmedAt) / Math.min(this.ttlMs, this.watch.maxHoldMs);
+    return (this.clock.now() - this.confirmedAt) / Math.min(this.ttlMs, this.settings.maxHoldMs);
   }
 
   /** For a new lease: until `begin()`, it is renewed regardless of `renew` and `maxHoldMs`. */
   postpone(): void {
     // `maxHoldMs` may have cut the validity short of what the server has granted.
-    this.until = Math.max(this.until, validUntil(this.watch.startedAt, this.watch.leaseMs));
+    this.until = Math.max(this.until, validUntil(this.settings.startedAt, this.settings.leaseMs));
     this.setLimits(true, Infinity);
   }
 
   begin(): void {
-    const { renew, maxHoldMs } = this.watch;
+    const { renew, maxHoldMs } = this.settings;
     // Without renewals, the server's lease cannot follow a later start.
     this.setLimits(renew, (renew ? this.clock.now() : this.confirmedFrom) + maxHoldMs);
   }
@@ -216,7 +216,7 @@ export class Watchdog implements Renewing, Timed {
 
   private renewalAfter(startedAt: number, leaseMs: number): number {
     if (!this.renews || this.until >= this.endsAt) return Infinity;
-    const { renewEveryMs = leaseMs } = this.watch;
+    const { renewEveryMs = leaseMs } = this.settings;
     return startedAt + (renewEveryMs < leaseMs ? renewEveryMs : leaseMs / 3);
   }
 

@@ -55,7 +55,7 @@ export function assertContained(commands: readonly Guarded[], call: 'guard' | 't
 }
 
 /** @param call begins the message of an error */
-export function checkCommands(commands: readonly TransactionCommand[], call: Caller): Guarded[] {
+export function checkCommands(commands: readonly TransactionCommand[], call: CallName): Guarded[] {
   if (commands.length > MOST_COMMANDS)
     throw rangeError(`${call}: expected at most ${MOST_COMMANDS} commands, got ${commands.length}`);
   const checked: Guarded[] = [];
@@ -63,14 +63,14 @@ export function checkCommands(commands: readonly TransactionCommand[], call: Cal
   return checked;
 }
 
-type Caller = 'guard' | 'transact' | 'tx.write';
+type CallName = 'guard' | 'transact' | 'tx.write';
 
 /** One script runs them all. This many take most of a second, in which the server does nothing else. */
 export const MOST_COMMANDS = 40_000;
 /** This many take about 20 ms. */
 export const MANY_COMMANDS = 2_000;
 
-function checkOne(one: GuardedCommand, number: number, call: Caller): Guarded {
+function checkOne(one: GuardedCommand, number: number, call: CallName): Guarded {
   const given = apart(one);
   if (given === undefined) throw malformed(number, call, isTuple(one) ? hintFor(one[0], one[0], call) : '');
   const textOf = (value: unknown): string => {
@@ -98,7 +98,7 @@ function checkOne(one: GuardedCommand, number: number, call: Caller): Guarded {
   );
 }
 
-function hintFor(value: unknown, command: unknown, call: Caller): string {
+function hintFor(value: unknown, command: unknown, call: CallName): string {
   if (Array.isArray(command))
     return call === 'tx.write' ? '; to pass a list, spread it: tx.write(...commands)' : '';
   if (typeof command !== 'string') return '';
@@ -106,7 +106,7 @@ function hintFor(value: unknown, command: unknown, call: Caller): string {
   return `, but ${quote(command)} has ${value === null || value === undefined ? value : `a value of type ${typeof value}`}`;
 }
 
-function malformed(number: number, call: Caller, hint: string): TypeError {
+function malformed(number: number, call: CallName, hint: string): TypeError {
   return argumentError(
     `${call}: expected command ${number} as [name, key, …arguments] or { command, keys, args } of strings and numbers${hint}`,
   );

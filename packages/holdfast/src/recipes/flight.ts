@@ -40,7 +40,7 @@ export interface Caller extends Runner, Arrival {
   flight?: Flight | undefined;
   timer?: NodeJS.Timeout;
   /** Its timer has been restarted after a blocked event loop. */
-  isExcused?: true;
+  wasExtended?: true;
   /** Set if it has waited in an earlier flight: until then, a silent server is no sign of an outage. */
   healthyUntil?: number;
   /** Ends its deadlock watch. */
@@ -114,8 +114,13 @@ export class Flight implements RunHost {
     if (outcome !== undefined) this.settle(outcome, caller.call);
     else if (graceMs > 0) startTimer(caller, graceMs);
     // No holder is known yet, so this wait is for the server, which has not had its time.
-    else if (wasBlocked && this.state === 'requesting' && !caller.isExcused && !hasJustWaited(caller, now)) {
-      caller.isExcused = true;
+    else if (
+      wasBlocked &&
+      this.state === 'requesting' &&
+      !caller.wasExtended &&
+      !hasJustWaited(caller, now)
+    ) {
+      caller.wasExtended = true;
       startTimer(caller, caller.settings.waitMs || this.session.commandTimeoutMs);
     } else this.leave(caller, this.timeoutError(caller, now));
   }
@@ -181,7 +186,7 @@ export class Flight implements RunHost {
    * its own leases.
    */
   private waitForRun(caller: Caller): void {
-    if (caller.settings.waitMs === 0 || caller.isExcused) this.timeOut(caller);
+    if (caller.settings.waitMs === 0 || caller.wasExtended) this.timeOut(caller);
     else if (caller.unwatch === undefined && this.watched < MAX_WATCHED) {
       const within = caller.holds.filter((hold) => hold.isHeld);
       const waiting = { session: this.session, target: this.lock, within, details: {} };

@@ -7,7 +7,7 @@ import type { AcquireReply, CallLimits, ReleaseReply } from '../target.ts';
 import type { OpenBroadcasts } from './open-broadcasts.ts';
 import type { Proposals } from './proposals.ts';
 import type { Quorum } from './quorum.ts';
-import type { NodePosition, NodeReply, Outcome } from './votes.ts';
+import type { NodePosition, NodeReply, VoteOutcome } from './votes.ts';
 
 /** What all locks and semaphores of one instance share. */
 export interface QuorumParts {
@@ -29,7 +29,7 @@ export interface Rules<B extends Ballot, V> {
   refused(vote: V): boolean;
   clockOf(vote: V): number | undefined;
   decided(replies: readonly NodeReply<V>[], ballot: B): boolean;
-  outcome(replies: readonly NodeReply<V>[], ballot: B): Outcome;
+  outcome(replies: readonly NodeReply<V>[], ballot: B): VoteOutcome;
   position(replies: readonly NodeReply<V>[]): NodePosition;
   /** The reply for an attempt that won. */
   won(ballot: B, replies: readonly NodeReply<V>[], startedAt: number): AcquireReply;

@@ -4,7 +4,7 @@ import type { PublicHolder } from '../../protocol/holder-id.ts';
 import type { SlotsBallot, SlotsState, SlotsVote } from '../redis/redis-slots.ts';
 import type { SemaphoreLeaseState, SemaphoreState } from '../stored.ts';
 import { countingLimit } from './stored-limits.ts';
-import { majorityOf, majoritySettled, type NodeReply, type Outcome, valuesOf } from './votes.ts';
+import { majorityOf, majoritySettled, type NodeReply, type VoteOutcome, valuesOf } from './votes.ts';
 
 /** The highest limit over a quorum, where each slot is a lock of its own. */
 export const MAX_SLOTS = 1_000;
@@ -113,11 +113,16 @@ function commonLimit(votes: readonly { readonly limit: number | undefined }[]): 
   return limits.sort((a, b) => a - b)[Math.floor((limits.length - 1) / 2)];
 }
 
-export function slotsOutcome(replies: readonly NodeReply<SlotsVote>[], ballot: SlotsBallot): Outcome {
+export function slotsOutcome(replies: readonly NodeReply<SlotsVote>[], ballot: SlotsBallot): VoteOutcome {
   const votes = valuesOf(replies);
   const majority = majorityOf(replies.length);
   const above = Math.max(0, ...votes.map(({ fence }) => fence));
-  const outcome = (kind: Outcome['kind'], remainingMs = -1) => ({ kind, above, remainingMs, foreign: false });
+  const outcome = (kind: VoteOutcome['kind'], remainingMs = -1) => ({
+    kind,
+    above,
+    remainingMs,
+    foreign: false,
+  });
   if (wonSlots(replies).length >= ballot.permits) return outcome('won');
   if (votes.length < majority) return outcome('unreachable');
   if (possible(replies).length >= ballot.permits) return outcome('stale');

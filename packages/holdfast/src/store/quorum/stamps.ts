@@ -15,7 +15,7 @@ const MAX_AGE_MS = 1_000;
 /** From this round-trip time on, saving a round trip matters more than saving work. */
 const DISTANT_MS = 25;
 
-interface Reading {
+interface NodeClockReading {
   readonly serverUs: number;
   readonly readAt: number;
   readonly sentAt: number;
@@ -30,7 +30,7 @@ interface Reading {
 export class Stamps {
   /** How long the nearest majority took for its last readings. */
   roundTripMs = 0;
-  private readonly readings = new Map<number, Reading>();
+  private readonly readings = new Map<number, NodeClockReading>();
   private last = 0;
   /** The median of the nodes' clocks, minus our own. */
   private aheadUs = -Infinity;

@@ -66,7 +66,7 @@ export function majoritySettled<T>(replies: readonly NodeReply<T>[]): boolean {
  * - `split`: nobody has a majority
  * - `unreachable`: too few nodes replied
  */
-export interface Outcome {
+export interface VoteOutcome {
   readonly kind: 'won' | 'stale' | 'held' | 'split' | 'unreachable';
   /** The highest fence of a node: the last stamp that it has accepted. */
   readonly above: number;
@@ -83,14 +83,14 @@ export function isFree(vote: Vote): boolean {
   return vote.kind !== 'held';
 }
 
-const WON: Outcome = { kind: 'won', above: 0, remainingMs: -1, foreign: false };
+const WON: VoteOutcome = { kind: 'won', above: 0, remainingMs: -1, foreign: false };
 
-export function outcomeOf(replies: readonly NodeReply<Vote>[]): Outcome {
+export function outcomeOf(replies: readonly NodeReply<Vote>[]): VoteOutcome {
   if (verdict(replies, isYes) === true) return WON;
   const majority = majorityOf(replies.length);
   const votes = valuesOf(replies);
   const above = Math.max(0, ...votes.map((vote) => (vote.kind === 'stale' ? vote.fence : 0)));
-  const outcome = (kind: Outcome['kind']) => ({ kind, above, remainingMs: -1, foreign: false });
+  const outcome = (kind: VoteOutcome['kind']) => ({ kind, above, remainingMs: -1, foreign: false });
   if (votes.filter(isFree).length >= majority) return outcome('stale');
   const holder = heldByMajority(votes, majority);
   if (holder !== undefined) return { ...outcome('held'), ...holder };

@@ -101,7 +101,7 @@ export interface Recipient {
   reject(error: unknown): void;
 }
 
-interface Waiting {
+interface QueuedCall {
   readonly call: ScriptCall;
   readonly reply: Recipient;
 }
@@ -109,11 +109,11 @@ interface Waiting {
 export class Batcher {
   /** How many replies have arrived, including errors of the server. */
   replies = 0;
-  private waiting: Waiting[] = [];
+  private waiting: QueuedCall[] = [];
   /**
    * Batches that wait for the shard probe. Any call that cannot wait sends them first, which keeps the order.
    */
-  private held: Waiting[][] = [];
+  private held: QueuedCall[][] = [];
   private inFlight = 0;
   /** True if the server has the batch script, as far as we know. It forgets its scripts when it restarts. */
   private known = false;
@@ -167,7 +167,7 @@ export class Batcher {
    * Runs in the async context of the first of `calls`. If that is the only one, it stays in its caller's
    * trace.
    */
-  private readonly endOfTurn = (calls: readonly Waiting[]): void => {
+  private readonly endOfTurn = (calls: readonly QueuedCall[]): void => {
     if (calls !== this.waiting) return;
     if (calls.length === 1) this.sendWaiting(true);
     else this.flush(true);
@@ -191,7 +191,7 @@ export class Batcher {
    * For a burst of acquires, waiting for the probe is cheaper than sending each alone. Releases and renewals
    * never wait.
    */
-  private hold(calls: Waiting[]): boolean {
+  private hold(calls: QueuedCall[]): boolean {
     if (this.sharding.state !== 'unknown' || calls.some(({ call }) => call.script.once)) return false;
     if (this.held.length === 0) {
       const probe = calls.length < MAX_OTHERS || haveOneName(calls) ? undefined : this.sharding.detect();
@@ -202,7 +202,7 @@ export class Batcher {
     return true;
   }
 
-  private dispatch(calls: readonly Waiting[]): void {
+  private dispatch(calls: readonly QueuedCall[]): void {
     if (calls.length === 1) this.sendSeparately(calls);
     else if (this.sharding.state === 'single' || haveOneName(calls)) this.sendBatch(calls);
     else {
@@ -211,11 +211,11 @@ export class Batcher {
     }
   }
 
-  private sendSeparately(calls: readonly Waiting[]): void {
+  private sendSeparately(calls: readonly QueuedCall[]): void {
     for (const { call, reply } of calls) this.send(call, reply, true);
   }
 
-  private sendBatch(calls: readonly Waiting[]): void {
+  private sendBatch(calls: readonly QueuedCall[]): void {
     const keys: string[] = [];
     const args = [''];
     let plan = '';
@@ -235,7 +235,7 @@ export class Batcher {
       .catch((error) => this.failed(error, calls));
   }
 
-  private settleBatch(replies: readonly unknown[], calls: readonly Waiting[]): void {
+  private settleBatch(replies: readonly unknown[], calls: readonly QueuedCall[]): void {
     this.known = true;
     let at = 0;
     for (const call of calls) {
@@ -246,7 +246,7 @@ export class Batcher {
     }
   }
 
-  private failed(error: unknown, calls: readonly Waiting[]): void {
+  private failed(error: unknown, calls: readonly QueuedCall[]): void {
     const { kind, word } = classify(error);
     if (kind === 'no script') this.known = false;
     // The keys of the batched calls are on different servers.
@@ -258,7 +258,7 @@ export class Batcher {
   }
 }
 
-function haveOneName(calls: readonly Waiting[]): boolean {
+function haveOneName(calls: readonly QueuedCall[]): boolean {
   return calls.every(({ call }) => call.keys[0] === calls[0]?.call.keys[0]);
 }
 

@@ -41,7 +41,7 @@ export class LocalDelivery {
    * True while this process may have waiters. Then a release names their channel, and its reply contains what
    * would have been published there.
    */
-  get wait(): boolean {
+  get mayHaveWaiters(): boolean {
     return this.events !== undefined;
   }
 
@@ -89,7 +89,7 @@ export class LocalDelivery {
     release: (own: string, limits: CallLimits, late?: (raw: unknown) => void) => Promise<unknown>,
   ): Promise<Served> {
     // Usually this process has no waiters.
-    if (!this.wait) return release('', limits).then((raw) => servedAs(texts(raw)));
+    if (!this.mayHaveWaiters) return release('', limits).then((raw) => servedAs(texts(raw)));
     const deliver = (raw: unknown): Served => {
       const fields = texts(raw);
       this.tell(channel, fields.slice(3));

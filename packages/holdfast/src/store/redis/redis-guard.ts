@@ -144,7 +144,7 @@ export class RedisGuard implements StoredGuard {
     }
     keys.push(commitKey(name, value, rules));
     // All locks are in one slot, so they have the same channel.
-    const own = localDelivery.wait ? this.channelOf(keys[0] as string) : '';
+    const own = localDelivery.mayHaveWaiters ? this.channelOf(keys[0] as string) : '';
     const args = [leasesText(leases), own];
     appendCommands(keys, args, commands, role);
     const subject = { kind: 'lock', name } as const;

@@ -93,17 +93,17 @@ export class RedisLock extends BaseTarget implements StoredLock, Passable {
   ): Promise<ReleaseReply> {
     const { localDelivery } = this;
     const isPlain = entry === undefined && stamp === undefined && takenMs === 0;
-    const next = isPlain && localDelivery.wait ? limits.successor : undefined;
+    const next = isPlain && localDelivery.mayHaveWaiters ? limits.successor : undefined;
     const args = withoutTrailingDefaults([
       value,
-      localDelivery.wait ? this.channel : '',
+      localDelivery.mayHaveWaiters ? this.channel : '',
       entry === undefined ? '' : this.member(entry),
       stamp ?? '',
       takenMs > 0 ? String(takenMs) : '',
       next === undefined ? '' : this.member(next),
       passOverText(entry),
     ]);
-    if (!localDelivery.wait) return this.sendRelease(args, limits);
+    if (!localDelivery.mayHaveWaiters) return this.sendRelease(args, limits);
     const late = (reply: unknown) => void this.deliver(String(reply));
     const sendRelease = (its: CallLimits) => this.sendRelease(args, its, late);
     // Over a quorum, the other nodes reply even if this reply is lost.
