@@ -4,7 +4,7 @@
  * begins thousands of waits at once reads most replies late, so the best reading of the last seconds is used
  * for all.
  */
-import type { ClockPair } from '../protocol/validity.ts';
+import { aheadMs, type ClockPair } from '../protocol/validity.ts';
 
 /** A reading is used for this long, since the clocks drift apart and may be set. */
 const MAX_AGE_MS = 5_000;
@@ -29,9 +29,4 @@ export class ServerClocks {
   of(channel: string): ClockPair | undefined {
     return this.readings.get(channel);
   }
-}
-
-/** A lower bound of our clock minus the server's clock. */
-function aheadMs({ ours, serverUs }: ClockPair): number {
-  return ours - serverUs / 1000;
 }

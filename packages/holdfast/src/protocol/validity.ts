@@ -8,11 +8,11 @@
 export const MAX_DRIFT = 0.001;
 
 /**
- * The allowance for drift: a thousandth of the time, plus 1 ms since Redis rounds expiries to it. At most a
+ * The allowance for drift: `MAX_DRIFT` of the time, plus 1 ms since Redis rounds expiries to it. At most a
  * tenth, so that a lease of 1 ms is possible.
  */
 export function driftMs(leaseMs: number): number {
-  return Math.min(leaseMs / 10, leaseMs / 1000 + 1);
+  return Math.min(leaseMs / 10, leaseMs * MAX_DRIFT + 1);
 }
 
 /** When the validity of a lease of `leaseMs` ends, if its request was sent at `sentAt`. */
@@ -34,6 +34,15 @@ export interface ClockPair {
 }
 
 /**
+ * A lower bound of our clock minus the server's, in ms. It is too low by the time that the request took to
+ * reach the server, so the greatest bound is the best.
+ * @param at allows for the drift until that time of our clock
+ */
+export function aheadMs({ ours, serverUs }: ClockPair, at = ours): number {
+  return ours - serverUs / 1000 - (at - ours) * MAX_DRIFT;
+}
+
+/**
  * When a handed-off lease began, on our clock, never later than it really did. The server began it at
  * `startedUs` on its own clock, and `pair` relates the two. `pair` may come from a request after that start,
  * if the message was read late; then the difference is negative. If the server's clock was set forward in
@@ -48,6 +57,6 @@ export function handedOffAt(
 ): number {
   if (pair === undefined) return notBefore;
   const laterMs = (startedUs - pair.serverUs) / 1000;
-  const start = pair.ours + laterMs - Math.abs(laterMs) / 1000;
+  const start = pair.ours + laterMs - Math.abs(laterMs) * MAX_DRIFT;
   return Math.min(arrivedAt, Math.max(notBefore, start));
 }

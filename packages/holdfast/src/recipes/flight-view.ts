@@ -3,7 +3,7 @@
  * failure, only counts if it appears after that.
  */
 
-import { MAX_DRIFT } from '../protocol/validity.ts';
+import { aheadMs, type ClockPair } from '../protocol/validity.ts';
 import type { FlightState, StoredResult } from '../store/results.ts';
 import type { CallLimits } from '../store/target.ts';
 import type { Clock } from '../util/clock.ts';
@@ -30,8 +30,8 @@ export class FlightView {
   readonly lastReply = new LastReply();
   private first: (Omit<FlightState, 'result'> & { readonly lastCall: number }) | undefined;
   private holder: { token: number; expiresAt: number; longestMs: number; seenAt: number } | undefined;
-  /** A lower bound of our clock minus the server's, and when it was measured. */
-  private ahead = { ms: -Infinity, at: 0 };
+  /** The best reading of the server's clock. */
+  private clocks: ClockPair | undefined;
 
   constructor(
     private readonly stored: StoredResult,
@@ -82,17 +82,17 @@ export class FlightView {
   }
 
   private get aheadMs(): number {
-    return this.ahead.ms - (this.clock.now() - this.ahead.at) * MAX_DRIFT;
+    return this.clocks === undefined ? -Infinity : aheadMs(this.clocks, this.clock.now());
   }
 
   /**
    * Keeps the reading whose request was fastest, unless this one proves that the server's clock has jumped.
    */
   private compareClocks(sentAt: number, serverMs: number): void {
-    const now = this.clock.now();
-    const { aheadMs } = this;
-    if (sentAt - serverMs > aheadMs || now - serverMs < aheadMs)
-      this.ahead = { ms: sentAt - serverMs, at: sentAt };
+    const reading = { ours: sentAt, serverUs: serverMs * 1000 };
+    const bestMs = this.aheadMs;
+    const hasJumped = this.clock.now() - serverMs < bestMs;
+    if (aheadMs(reading) > bestMs || hasJumped) this.clocks = reading;
   }
 
   private watchHolder(sentAt: number, seen: FlightState['holder']): void {

@@ -5,11 +5,9 @@
  * the nodes have lost their data. The median is not affected by a minority of wrong clocks.
  */
 
-import { handedOffAt } from '../../protocol/validity.ts';
+import { handedOffAt, MAX_DRIFT } from '../../protocol/validity.ts';
 import type { Clock } from '../../util/clock.ts';
 
-/** How much faster our clock may run than a node's without a stamp getting ahead of the node's clock. */
-const DRIFT = 1 / 1000;
 /** The estimate falls behind with the age of a reading, so older ones are not used. */
 const MAX_AGE_MS = 1_000;
 /** From this round-trip time on, saving a round trip matters more than saving work. */
@@ -93,5 +91,5 @@ export class Stamps {
  * clock.
  */
 function localUs(ms: number): number {
-  return ms * 1000 * (1 - DRIFT);
+  return ms * 1000 * (1 - MAX_DRIFT);
 }
