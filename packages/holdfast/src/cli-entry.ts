@@ -15,5 +15,6 @@ export { type TlsProblem, tlsFailure } from './failure.ts';
 export { publicHolderOf, valueParts } from './protocol/holder-id.ts';
 export { lockKeys, processKey } from './protocol/keys.ts';
 export { parseProcessInfo } from './session/process-info.ts';
+export { majorityOf } from './store/quorum/votes.ts';
 
 export type Inspected<T> = InspectedWith<T, Holdfast>;

@@ -3,7 +3,7 @@
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
 import { registerSecret } from '../format/redact.ts';
-import { tlsFailure } from '../internal.ts';
+import { majorityOf, tlsFailure } from '../internal.ts';
 import type { Address } from './address.ts';
 import { connectionError, Unreachable } from './errors.ts';
 import { TIMEOUT_MS, withTimeout } from './timeout.ts';
@@ -62,7 +62,7 @@ export async function connectMajority(
     address,
     ...open(address, tlsOptions, { enableOfflineQueue: false }),
   }));
-  const majority = Math.floor(addresses.length / 2) + 1;
+  const majority = majorityOf(addresses.length);
   const errors = new Map<Address, Error>();
   const all: Promise<void>[] = [];
   await new Promise<void>((resolve) => {

@@ -12,6 +12,7 @@ import { type GrantMessage, type Message, parseMessage } from '../protocol/wire-
 import type { Session } from '../session/session.ts';
 import type { Requestable } from '../store/target.ts';
 import { backgroundTimeout } from '../util/background.ts';
+import { setBounded } from '../util/bounded-map.ts';
 import { CALLS_SHARE_WORK } from '../util/runtime.ts';
 import { Admission } from './admission.ts';
 import type { Lead } from './long-queue.ts';
@@ -167,7 +168,7 @@ export class Waiters implements WaiterHost {
     // The waiter's first reply is still in flight. A grant is kept for it rather than the advice to poll
     // again.
     else if (past === undefined && (message.kind === 'grant' || !this.early.has(holderId)))
-      remember(this.early, holderId, message);
+      setBounded(this.early, holderId, message, MAX_REMEMBERED);
   }
 
   private deliver(waiter: Waiter, message: Message): void {
@@ -212,7 +213,7 @@ export class Waiters implements WaiterHost {
 
   private noteWait(key: string): void {
     this.lastWaits.delete(key);
-    remember(this.lastWaits, key, this.session.clock.now());
+    setBounded(this.lastWaits, key, this.session.clock.now(), MAX_REMEMBERED);
   }
 
   private remember({ holderId, target, grant }: Waiter): void {
@@ -239,16 +240,6 @@ export class Waiters implements WaiterHost {
     for (const [key, { isOverloaded }] of this.admissions) if (!isOverloaded) this.admissions.delete(key);
     this.forgetOld();
   };
-}
-
-/** Adds a note, and removes the oldest one if there are too many. */
-function remember<T>(notes: Map<string, T>, key: string, value: T): void {
-  notes.set(key, value);
-  if (notes.size <= MAX_REMEMBERED) return;
-  for (const oldest of notes.keys()) {
-    notes.delete(oldest);
-    break;
-  }
 }
 
 interface PastWait {

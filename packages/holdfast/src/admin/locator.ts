@@ -5,6 +5,7 @@
  */
 import type { Client, Command } from '../clients/client.ts';
 import { lockKeys } from '../protocol/keys.ts';
+import { majorityOf } from '../store/quorum/votes.ts';
 import { type FoundProcess, findProcess } from './find-process.ts';
 import { isKeyDenied } from './keyspace.ts';
 import { helperKeysAt, type Location, locationsIn, namespaceOf, namespacesOf } from './location.ts';
@@ -153,7 +154,7 @@ export class Locator {
 
   /** Whatever a majority of the nodes has stored is in at least one of these replies. */
   private fromMajority(command: Command): Promise<unknown[]> {
-    const majority = Math.floor(this.clients.length / 2) + 1;
+    const majority = majorityOf(this.clients.length);
     const replies: unknown[] = [];
     let failures = 0;
     return new Promise((resolve, reject) => {

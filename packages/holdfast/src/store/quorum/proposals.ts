@@ -4,6 +4,8 @@
  * the grant on some nodes. Two rules prevent that: a grant counts only if its token is greater than the
  * waiter's last proposal, and after such a grant the waiter makes no further proposal.
  */
+import { setBounded } from '../../util/bounded-map.ts';
+
 interface Proposal {
   stamp: number;
   granted: boolean;
@@ -26,8 +28,7 @@ export class Proposals {
     const known = this.all.get(holderId);
     if (known?.granted === true) return false;
     if (known !== undefined) known.stamp = stamp;
-    else this.all.set(holderId, { stamp, granted: false });
-    dropOldest(this.all, MAX_PROPOSALS);
+    else setBounded(this.all, holderId, { stamp, granted: false }, MAX_PROPOSALS);
     return true;
   }
 
@@ -52,8 +53,7 @@ export class Proposals {
    */
   ended(holderId: string, release: (node: number) => void): void {
     this.all.delete(holderId);
-    this.over.set(holderId, release);
-    dropOldest(this.over, MAX_FINISHED);
+    setBounded(this.over, holderId, release, MAX_FINISHED);
   }
 
   /** Returns true if this waiter is done, and then releases what the node has granted to it. */
@@ -61,13 +61,5 @@ export class Proposals {
     const release = this.over.get(holderId);
     release?.(node);
     return release !== undefined;
-  }
-}
-
-function dropOldest(map: Map<string, unknown>, most: number): void {
-  if (map.size <= most) return;
-  for (const oldest of map.keys()) {
-    map.delete(oldest);
-    return;
   }
 }

@@ -9,6 +9,7 @@
  */
 
 import type { Client, Command } from '../../clients/client.ts';
+import { keepsOrder } from '../../clients/keeps-order.ts';
 import { classify } from '../../failure.ts';
 import { inRootContext } from '../../util/background.ts';
 import { crypto } from '../../util/crypto.ts';
@@ -227,7 +228,7 @@ export class Batcher {
     args[0] = plan;
     const command = this.known ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
     // If the client keeps the order, the next batches reach the server after this one.
-    this.known ||= this.client.sendPair !== undefined;
+    this.known ||= keepsOrder(this.client);
     const batch = new Deferred(undefined);
     this.send(command, batch, true);
     batch.promise

@@ -5,6 +5,7 @@
 
 import type { Client, Subscriber, SubscriberEvents } from '../../clients/client.ts';
 import type { ClientCache } from '../../clients/client-cache.ts';
+import { keepsOrder } from '../../clients/keeps-order.ts';
 import { argumentError, type Subject } from '../../errors.ts';
 import { ClusterNeededError } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
@@ -59,6 +60,7 @@ export class RedisStore implements Store {
   protected readonly rules: KeyRules;
   private readonly clientId: string;
 
+  readonly keepsOrder: boolean;
   readonly minReplicas: number;
   readonly cache: ClientCache | undefined;
   topologyCheck: Promise<void> | undefined;
@@ -70,7 +72,8 @@ export class RedisStore implements Store {
     { client, clock, prefix, clientId, commandTimeoutMs, minReplicas, warn }: RedisStoreOptions,
     batchable = BATCHABLE,
   ) {
-    if (minReplicas > 0 && (client.cluster || client.sendPair === undefined)) throw notWithReplicas();
+    this.keepsOrder = keepsOrder(client);
+    if (minReplicas > 0 && (client.cluster || !this.keepsOrder)) throw notWithReplicas();
     this.minReplicas = minReplicas;
     this.client = client;
     this.cache = client.cache;
@@ -98,14 +101,6 @@ export class RedisStore implements Store {
 
   get drops(): number {
     return this.client.drops;
-  }
-
-  /**
-   * True if commands arrive in the order in which they are sent, because there is one connection to one
-   * server.
-   */
-  get keepsOrder(): boolean {
-    return this.client.sendPair !== undefined;
   }
 
   /** For messages: `ioredis, 10.0.0.2:6379`. */
