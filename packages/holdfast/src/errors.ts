@@ -56,10 +56,20 @@ export class AcquireTimeoutError extends HoldfastError {
   constructor(
     subject: Subject,
     readonly waitedMs: number,
-    why = 'others hold it; raise waitMs or retry later',
+    why?: string,
   ) {
-    super(prefixed(subject, `not acquired within ${Math.round(waitedMs)} ms, ${why}`), subject);
+    const reason = why ?? 'others hold it; raise waitMs or retry later';
+    super(prefixed(subject, `not acquired within ${Math.round(waitedMs)} ms, ${reason}`), subject);
+    if (why !== undefined) timeoutReasons.set(this, why);
   }
+}
+
+/** Not a field of the error, where it would show in its public type or in users' logs. */
+const timeoutReasons = new WeakMap<AcquireTimeoutError, string>();
+
+/** The `why` of a timeout; `undefined` for ordinary contention. @internal */
+export function reasonOf(error: AcquireTimeoutError): string | undefined {
+  return timeoutReasons.get(error);
 }
 
 /**

@@ -10,11 +10,11 @@ import {
   quote,
   ServerRefusedError,
   type Subject,
-  withMessage,
 } from '../errors.ts';
 import { classify } from '../failure.ts';
 import { expiringWrites } from '../protocol/expiring-keys.ts';
 import { assertContained, checkCommands, type Guarded, type TransactionCommand } from '../protocol/guard.ts';
+import { withNothingWritten } from '../protocol/nothing-written.ts';
 import type { Session } from '../session/session.ts';
 import { unsupported } from '../store/capabilities.ts';
 import { isRefusal, type Results, type Snapshot, type StoredGuard, UNDECODABLE } from '../store/guard.ts';
@@ -113,17 +113,11 @@ export async function transact<Reads extends readonly TransactionCommand[], T>(
 }
 
 const NOTHING_READ: Results = { results: [] };
-const NOTHING_WRITTEN = 'nothing was written';
 
 /** Adds to the message that nothing was written, if that is certain and the error is this call's own. */
 function withOutcome(error: unknown, isSent: boolean): unknown {
   const isRefused = error instanceof ServerRefusedError || error instanceof TypeError;
-  if (
-    !(isRefused || (!isSent && error instanceof ConnectionError)) ||
-    error.message.includes(NOTHING_WRITTEN)
-  )
-    return error;
-  return withMessage(error, `${error.message}; ${NOTHING_WRITTEN}`);
+  return isRefused || (!isSent && error instanceof ConnectionError) ? withNothingWritten(error) : error;
 }
 
 /** False if a lease outlives this call on the server: a reentrant one, or one that is passed on locally. */

@@ -2,6 +2,7 @@
 import { argumentError, prefixed, quote, rangeError, type Subject } from '../errors.ts';
 import { keysOf } from '../protocol/command-keys.ts';
 import { checkCommands, type Guarded, MOST_COMMANDS, type TransactionCommand } from '../protocol/guard.ts';
+import { markNothingWritten } from '../protocol/nothing-written.ts';
 
 /**
  * The reply to a read, as the server sends it and the same with every client: a string, an integer, `null`
@@ -98,7 +99,7 @@ export class OpenTransaction implements Transaction {
     OpenTransaction.close(tx);
     if (tx.#outdated !== undefined) {
       const what = `another transact() under this reentrant lock has written ${quote(tx.#outdated)} since this one read it, so nothing was written; run them one after the other, not nested or in parallel`;
-      throw argumentError(prefixed(tx.#holds[0]?.target, what));
+      throw markNothingWritten(argumentError(prefixed(tx.#holds[0]?.target, what)));
     }
     let written: ReadonlySet<string> | undefined;
     for (const { transactions = [] } of tx.#holds)

@@ -17,10 +17,9 @@
  */
 import type { Context } from '../acquire/context.ts';
 import { isUnanswered } from '../acquire/failed-attempt.ts';
-import { FOREIGN_VALUE } from '../acquire/obstacles.ts';
 import type { WaitHooks } from '../acquire/request.ts';
 import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
-import { AcquireTimeoutError } from '../errors.ts';
+import { AcquireTimeoutError, reasonOf } from '../errors.ts';
 import type { Lease } from '../lease/lease.ts';
 import type { LeaseSet } from '../lease/lease-set.ts';
 import type { AcquireOptions } from '../options/types.ts';
@@ -220,8 +219,7 @@ export class Gathering {
     if (isCutOff) return this.outOfTime();
     if (!(error instanceof AcquireTimeoutError)) return error;
     const part = call.parts.find(({ name }) => name === error.lockName);
-    const why = [FOREIGN_VALUE, OUT_OF_TIME].find((text) => error.message.endsWith(text));
-    return part === undefined ? this.outOfTime() : this.timeoutError(part, why);
+    return part === undefined ? this.outOfTime() : this.timeoutError(part, reasonOf(error));
   }
 
   private outOfTime(): AcquireTimeoutError {

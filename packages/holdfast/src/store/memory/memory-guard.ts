@@ -3,6 +3,7 @@ import { quote, ServerRefusedError } from '../../errors.ts';
 import { keysOf } from '../../protocol/command-keys.ts';
 import type { Guarded } from '../../protocol/guard.ts';
 import { type KeyRules, mainKey } from '../../protocol/keys.ts';
+import { markNothingWritten } from '../../protocol/nothing-written.ts';
 import { monotonicClock } from '../../util/clock.ts';
 import {
   type Applied,
@@ -43,7 +44,8 @@ export class MemoryGuard implements StoredGuard {
       const why = check(command);
       if (why === undefined) continue;
       const what = `command ${i + 1} of ${commands.length} (${quote(command.command)}) ${why}, so none of them ran and nothing was written`;
-      throw new ServerRefusedError(what, { kind: 'lock', name: leases[0].name }, 'EXECABORT');
+      const subject = { kind: 'lock', name: leases[0].name } as const;
+      throw markNothingWritten(new ServerRefusedError(what, subject, 'EXECABORT'));
     }
     // Nothing awaits between this check and the commands.
     return this.firstEnded(leases) ?? { status: 'done', results: await this.data.run(commands) };
