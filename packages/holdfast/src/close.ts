@@ -8,7 +8,8 @@ import { realImmediate } from './util/real-timers.ts';
 const GRACE_MS = 50;
 
 export async function close(context: Context, drainMs: number): Promise<void> {
-  const { session, waiters } = context;
+  const { session } = context;
+  const { waiters } = context.partsForCall();
   if (drainMs > 0 && !session.closed) await drain(context, drainMs);
   session.shutDown('closed');
   session.running.giveUp();

@@ -57,7 +57,8 @@ function warnIfCounting(session: Session, subject: Subject, settings: LeaseSetti
 /** Resolves with `undefined` if others are in the way of a request that does not queue. */
 export type Obtain = (context: Context, request: Request) => Promise<CohortGrant | undefined>;
 
-export const obtainGrant: Obtain = ({ session, waiters, cohorts }, request) => {
+export const obtainGrant: Obtain = ({ session, partsForCall }, request) => {
+  const { waiters, cohorts } = partsForCall();
   if (request.queues && request.settings.localTurns) return cohorts.acquire(request);
   return waiterFor(session, request, request.queues ? waiters : undefined).start();
 };
@@ -74,7 +75,7 @@ export async function acquire<R extends Requestable, L, T>(
   obtain = obtainGrant,
 ): Promise<L | T> {
   const { session } = context;
-  const deferral = request.begin(context.backlogs);
+  const deferral = request.begin(context.partsForCall().backlogs);
   try {
     if (deferral !== undefined) await deferral;
     for (let attempt = 0; ; attempt++) {

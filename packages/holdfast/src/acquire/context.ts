@@ -7,35 +7,28 @@ import { Cohorts } from './cohort/cohorts.ts';
 import { Turnstiles } from './turnstiles.ts';
 import { Waiters } from './waiters.ts';
 
+/** The parts through which one call works for others. */
+interface SharedParts {
+  readonly waiters: Waiters;
+  readonly backlogs: Backlogs;
+  readonly cohorts: Cohorts;
+  readonly turnstiles: Turnstiles;
+}
+
 export class Context {
   readonly heartbeat: Heartbeat;
-  private readonly shared: () => Pick<Context, 'waiters' | 'backlogs' | 'cohorts' | 'turnstiles'>;
+  /** Always the same parts if calls share work. Otherwise new ones each time, so keep the result. */
+  readonly partsForCall: () => SharedParts;
 
   constructor(
     readonly session: Session,
     label: string | undefined,
   ) {
-    this.shared = sharedByCalls(() => {
+    this.partsForCall = sharedByCalls(() => {
       const waiters = new Waiters(session);
       const cohorts = new Cohorts(session, waiters);
       return { waiters, backlogs: new Backlogs(session.clock), cohorts, turnstiles: new Turnstiles() };
     });
     this.heartbeat = new Heartbeat(session, label);
-  }
-
-  get waiters(): Waiters {
-    return this.shared().waiters;
-  }
-
-  get backlogs(): Backlogs {
-    return this.shared().backlogs;
-  }
-
-  get cohorts(): Cohorts {
-    return this.shared().cohorts;
-  }
-
-  get turnstiles(): Turnstiles {
-    return this.shared().turnstiles;
   }
 }

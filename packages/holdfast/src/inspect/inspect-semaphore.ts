@@ -81,12 +81,12 @@ export async function inspectSemaphore(
   inspector: Inspector,
   semaphore: StoredSemaphore,
 ): Promise<SemaphoreInspection> {
-  const { session, cohorts } = inspector;
+  const { session, partsForCall } = inspector;
   const { serverUs, limit, held, ...seen } = await semaphore.inspect(session.limits());
   const { waiters, queueLength } = withLocalWaiters(inspector, semaphore, seen);
   const leases = seen.leases.filter(({ clientId }) => clientId !== '');
   const cooling = seen.leases.filter(({ clientId }) => clientId === '');
-  const local = cohorts.turnsOf(semaphore);
+  const local = partsForCall().cohorts.turnsOf(semaphore);
   const ids = [...leases, ...waiters].map(({ clientId }) => clientId);
   const [infoFor, waits] = await Promise.all([
     processInfosOf(session, ids),

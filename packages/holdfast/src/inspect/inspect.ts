@@ -58,12 +58,14 @@ export interface LockWaiter {
 }
 
 export async function inspect(inspector: Inspector, lock: StoredLock): Promise<Inspection> {
-  const { session, cohorts } = inspector;
+  const { session, partsForCall } = inspector;
   const seen = await lock.inspect(session.limits());
   const held = seen.state !== 'free';
   const isCooling = seen.state === 'ours' && seen.clientId === '';
   const known = seen.state === 'ours' && !isCooling ? seen : undefined;
-  const turn = cohorts.turnsOf(lock).find(({ firstToken }) => firstToken === known?.fencingToken);
+  const turn = partsForCall()
+    .cohorts.turnsOf(lock)
+    .find(({ firstToken }) => firstToken === known?.fencingToken);
   const { waiters, queueLength } = withLocalWaiters(inspector, lock, seen);
   const ids = waiters.map(({ clientId }) => clientId);
   const [infoFor, waits] = await Promise.all([

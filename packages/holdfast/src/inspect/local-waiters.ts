@@ -7,11 +7,13 @@ import type { Session } from '../session/session.ts';
 /** An instance, with what only its own process knows about local turns. */
 export interface Inspector {
   readonly session: Session;
-  readonly cohorts: {
-    waitersOf(
-      subject: Subject,
-    ): readonly { readonly waitedMs: number; readonly target: { readonly permits: number } }[];
-    turnsOf(subject: Subject): readonly (Turn & { readonly firstToken: number })[];
+  readonly partsForCall: () => {
+    readonly cohorts: {
+      waitersOf(
+        subject: Subject,
+      ): readonly { readonly waitedMs: number; readonly target: { readonly permits: number } }[];
+      turnsOf(subject: Subject): readonly (Turn & { readonly firstToken: number })[];
+    };
   };
 }
 
@@ -29,14 +31,14 @@ const MAX_WAITERS = 100;
  * @param waiters the first 100, as reported by the server
  */
 export function withLocalWaiters<W extends KnownWaiter>(
-  { session, cohorts }: Inspector,
+  { session, partsForCall }: Inspector,
   subject: Subject,
   { waiters, queueLength }: { readonly waiters: readonly W[]; readonly queueLength: number },
 ): {
   readonly waiters: readonly (W | (KnownWaiter & { readonly permits: number }))[];
   readonly queueLength: number;
 } {
-  const local = cohorts.waitersOf(subject);
+  const local = partsForCall().cohorts.waitersOf(subject);
   if (local.length === 0) return { waiters, queueLength };
   const { clientId } = session;
   const queued = waiters.findIndex((one) => one.clientId === clientId);

@@ -7,12 +7,12 @@ import type { CallLimits, ReleaseReply } from '../store/target.ts';
 
 /** Releases somebody else's lease, and emits `forceReleased`. A holder in this instance loses it at once. */
 export async function forceRelease<Token extends number | undefined>(
-  { session, cohorts }: Context,
+  { session, partsForCall }: Context,
   target: Subject & { forceRelease(fencingToken: Token | number, limits: CallLimits): Promise<ReleaseReply> },
   fencingToken: Token,
 ): Promise<ForceReleaseOutcome> {
   session.assertOpen(target);
-  const onServer = cohorts.revoke(target, fencingToken);
+  const onServer = partsForCall().cohorts.revoke(target, fencingToken);
   const holds = holdsOf(session, target, fencingToken);
   const release = async () => {
     const reply = onServer === 'past' ? 'lost' : await target.forceRelease(onServer, session.limits());

@@ -72,7 +72,7 @@ export class PermitSharing {
     const { clock } = this.context.session;
     if (this.passage === undefined && this.mayWaitLocally) {
       const set = JSON.stringify(order.map(({ key }) => key));
-      this.passage = this.context.turnstiles.enter(set, part.capacity);
+      this.passage = this.context.partsForCall().turnstiles.enter(set, part.capacity);
       if (this.passage.opens !== undefined) await this.waitLocally(part, this.passage, held.signal);
     }
     let blockedAt: number | undefined;

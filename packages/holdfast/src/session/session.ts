@@ -48,7 +48,10 @@ export class Session {
   readonly reconnects: ReconnectWatch;
   /** What a drain waits for: holds, and the functions of `use`, which may outlast a lost lease. */
   readonly running = new Running();
-  /** Names the waiter of this process that gets a lock at its release, ahead of the queue (`localTurns`). */
+  /**
+   * Names the waiter of this process that gets a lock at its release, ahead of the queue (`localTurns`). A
+   * hook for a higher layer: `acquire/cohort/successors.ts` sets it when a caller first needs it.
+   */
   successorOf: ((key: string) => QueueEntry | undefined) | undefined;
   private readonly acquiring = new Running();
   /** While `draining`, only callers that hold something may acquire more. */
@@ -84,6 +87,7 @@ export class Session {
     this.reconnects = new ReconnectWatch(store, this.leases, this.renewals);
   }
 
+  /** If calls share no work, each read returns a new scheduler. */
   get renewals(): RenewalScheduler {
     return this.scheduler();
   }
@@ -191,6 +195,7 @@ export class Session {
   /**
    * Sends a release, and keeps it in `releasing` until it settles: a waiter of this process must not get the
    * lock before the caller of that release knows that it is done.
+   * @param limits gets the `successor` written into it, which saves a copy at each release
    */
   release(
     target: Releasable,

@@ -18,11 +18,11 @@ export class Successors {
   constructor(
     private readonly session: Session,
     private readonly waiters: Waiters,
-  ) {
-    session.successorOf = (key) => this.next(key);
-  }
+  ) {}
 
   async acquire(request: Request): Promise<Granted | undefined> {
+    // Until a caller takes such turns, a release has no successor to ask for.
+    this.session.successorOf = this.next;
     const waiter = waiterFor(this.session, request, this.waiters);
     const grant = await waiter.start();
     const poller = this.waiters.pollerOf(request.target.key);
@@ -37,7 +37,7 @@ export class Successors {
    * The waiter that gets the lock when this process releases it, instead of the first one in the server's
    * queue.
    */
-  private next(key: string): QueueEntry | undefined {
+  private readonly next = (key: string): QueueEntry | undefined => {
     const poller = this.waiters.pollerOf(key);
     const round = poller && this.rounds.get(poller);
     const first = poller?.first;
@@ -48,5 +48,5 @@ export class Successors {
         ? first
         : undefined;
     return round.named?.entry;
-  }
+  };
 }

@@ -75,7 +75,9 @@ test('after a failover, the subscriber of a lone waiter moves to the new primary
   // that would already move the subscriber.
   const isSubscribedAtOld = async () => {
     const [channel] = (await old.command('PUBSUB', 'CHANNELS', '*holdfast*')) as string[];
-    return channel !== undefined && internalsOf(one.holdfast).context.waiters.isSubscribed(channel);
+    return (
+      channel !== undefined && internalsOf(one.holdfast).context.partsForCall().waiters.isSubscribed(channel)
+    );
   };
   const handOff = async (server: RedisProcess) => {
     await using other = ioredis(server.port);
