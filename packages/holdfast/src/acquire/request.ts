@@ -18,9 +18,9 @@ import type { Requestable } from '../store/target.ts';
 import { onAbort } from '../util/abort.ts';
 import { afterPendingIo } from '../util/deadline.ts';
 import type { Backlog, Backlogs } from './backlog.ts';
+import type { Claim } from './claim.ts';
 import { Obstacles } from './obstacles.ts';
 import type { Outage } from './outage.ts';
-import type { Claim } from './waiter.ts';
 
 const TOO_MANY = `more than ${MAX_WAITERS} pending acquires in one process; limit the concurrency, or use tryAcquire`;
 

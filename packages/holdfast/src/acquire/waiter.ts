@@ -1,6 +1,6 @@
 /**
  * The exchange with the server for one grant. It settles exactly once, and releases anything else that the
- * server grants it.
+ * server grants it. `grants.ts` decides whether a grant is fresh, stale or an offer.
  *
  * States:
  * - `new`: nothing has been sent. In a spike, its `Admission` may keep it here.
@@ -41,66 +41,34 @@
 import { AcquireTimeoutError, ServerRefusedError } from '../errors.ts';
 import { isOutOfMemory, isRecoverable, isTransient, withTotalElapsed } from '../failure.ts';
 import { undo } from '../lease/undo.ts';
-import { cooldownOf } from '../lease/wrapper.ts';
 import type { Granted, QueueEntry } from '../protocol/grant.ts';
 import { leaseValue } from '../protocol/holder-id.ts';
-import { handedOffAt, validUntil } from '../protocol/validity.ts';
 import type { GrantMessage } from '../protocol/wire-format.ts';
 import type { Session } from '../session/session.ts';
-import type { Requestable } from '../store/target.ts';
 import {
   type AcquireReply,
   type AcquireRequest,
   type CallLimits,
   type GrantedReply,
   isGrant,
+  type Requestable,
 } from '../store/target.ts';
 import { inRootContext } from '../util/background.ts';
 import { nextTick } from '../util/real-timers.ts';
 import { withResolvers } from '../util/resolvers.ts';
 import type { Admission } from './admission.ts';
+import type { Claim } from './claim.ts';
+import { type Grantee, grantFromMessage, grantFromReply, isOffer, isStale } from './grants.ts';
 import { givingUp, type Lead, LONG_QUEUE, ticketAt } from './long-queue.ts';
-import { FOREIGN_VALUE, type Obstacles } from './obstacles.ts';
-import type { Outage } from './outage.ts';
+import { FOREIGN_VALUE } from './obstacles.ts';
 import type { ServerClocks } from './server-clocks.ts';
 
 /** A healthy server's reply may take this long. An acquire settles no later than its `waitMs` plus this. */
 export const REPLY_GRACE_MS = 50;
-/** A grant whose message is older than this fraction of the ttl is confirmed like an offer. */
-export const MAX_GRANT_AGE = 0.1;
-/**
- * With less than this left of its wait, a caller is better off with an old grant than with another request.
- */
-const MIN_RETRY_MS = 1_000;
 /** No lease has this token, so a release with it only leaves the queue. */
 const NO_TOKEN = 0;
 /** Resolves when all pending microtasks have run. */
 const afterMicrotasks = (): Promise<void> => new Promise((resolve) => nextTick<[]>(resolve));
-
-/** On whose behalf a waiter acts. */
-export interface Claim {
-  readonly target: Requestable;
-  readonly ttlMs: number;
-  readonly minHoldMs?: number;
-  readonly deadlineAt: number;
-  readonly waitedMs: number;
-  /** Whether contention can end it with an `AcquireTimeoutError`. */
-  readonly mayTimeOut: boolean;
-  readonly obstacles: Obstacles;
-  readonly outage: Outage | undefined;
-  /** How long one call to the store may take, with its retries. */
-  readonly callTimeoutMs: number;
-  /**
-   * Other callers of this process are waiting, so this counts as a wait even if the first request succeeds.
-   */
-  countAsWait(): void;
-  newHolderId(): string;
-  beforePoll?(): void;
-  /** The first request has not got the lease. From now on, the claim enforces its own deadline. */
-  beginWait(isBlocked: boolean): void;
-  /** Sets how long after its deadline it times out. Without this, a waiter sends no last request. */
-  allowGrace?(ms: number): void;
-}
 
 /** What a waiter that queues needs from `Waiters`. */
 export interface WaiterHost {
@@ -132,7 +100,7 @@ export function waiterFor(
   return waiter;
 }
 
-export class Waiter {
+export class Waiter implements Grantee {
   readonly holderId: string;
   /** When its first request was sent, or a moment before. */
   startedAt: number;
@@ -162,9 +130,9 @@ export class Waiter {
   private readonly outcome = withResolvers<Granted | undefined>();
 
   constructor(
-    private readonly session: Session,
+    readonly session: Session,
     readonly claim: Claim,
-    private readonly host: WaiterHost | undefined,
+    readonly host: WaiterHost | undefined,
     readonly target: Requestable,
   ) {
     this.holderId = claim.newHolderId();
@@ -271,14 +239,9 @@ export class Waiter {
   receive(message: GrantMessage): void {
     if (this.state !== 'queued') return;
     this.sawGrant = true;
-    const { holderId, fencingToken, slots, startedUs } = message;
     const now = this.session.clock.now();
-    const startedAt = handedOffAt(this.host?.clocks.of(this.target.channel), startedUs, now, this.startedAt);
-    const leaseMs = this.usableMs(message);
-    const isTime = fencingToken === startedUs;
-    const entry = this.ifStillQueued(this.entry);
-    const grant = { holderId, fencingToken, isTime, leaseMs, startedAt, handedOff: true, slots, entry };
-    if (this.isOffer(grant, now)) this.confirmOffer(grant);
+    const grant = grantFromMessage(this, message, now);
+    if (isOffer(this, grant, now)) this.confirmOffer(grant);
     else this.acceptAfterRelease(grant);
   }
 
@@ -395,15 +358,17 @@ export class Waiter {
   private onFirstReply(reply: AcquireReply): void {
     this.inFlight = undefined;
     if (this.state === 'settled') this.undoLateReply(reply);
-    else if (isGrant(reply)) this.onFirstGrant(this.grantOf(reply, this.startedAt, this.firstEntry));
+    else if (isGrant(reply)) this.onFirstGrant(reply);
     else {
       this.recordRefusal(reply, this.startedAt, this.epoch);
       this.enqueue();
     }
   }
 
-  private onFirstGrant(grant: Granted): void {
-    if (this.isStale(grant)) {
+  private onFirstGrant(reply: GrantedReply): void {
+    this.sawGrant = true;
+    const grant = grantFromReply(this, reply, this.startedAt, this.firstEntry);
+    if (isStale(this, grant)) {
       // A waiter that queues requests it again, which extends it.
       if (this.host === undefined) {
         this.claim.obstacles.overcome();
@@ -464,9 +429,10 @@ export class Waiter {
     if (this.state === 'settled') this.undoLateReply(reply);
     else if (isGrant(reply)) {
       if (reply.status === 'granted' && this.offer === undefined) this.onFoundFree();
-      const grant = this.grantOf(reply, sentAt, this.entry);
+      this.sawGrant = true;
+      const grant = grantFromReply(this, reply, sentAt, this.entry);
       // If the wait ends before a valid grant is accepted, the server is not to blame.
-      if (this.isStale(grant)) this.claim.obstacles.overcome();
+      if (isStale(this, grant)) this.claim.obstacles.overcome();
       else this.claim.obstacles.othersHoldIt(this.session.clock.now());
       this.acceptAfterRelease(grant);
     } else this.recordRefusal(reply, sentAt, epoch);
@@ -546,45 +512,6 @@ export class Waiter {
   }
 
   /**
-   * A grant removes its entry from a single queue. Over a quorum, it stays on the nodes that did not grant.
-   */
-  private ifStillQueued(entry: QueueEntry | undefined): QueueEntry | undefined {
-    return this.hasManyQueues ? entry : undefined;
-  }
-
-  /** @param entry the one that its request has named */
-  private grantOf(reply: GrantedReply, sentAt: number, entry: QueueEntry | undefined): Granted {
-    const { status, fencingToken, slots, startedAt = sentAt } = reply;
-    this.sawGrant = true;
-    const handedOff = status === 'yours' || this.offer !== undefined;
-    return {
-      holderId: this.holderId,
-      fencingToken,
-      leaseMs: this.usableMs(reply),
-      startedAt,
-      handedOff,
-      slots,
-      entry: this.ifStillQueued(entry),
-    };
-  }
-
-  /** The server's lease may include a cooldown or a minimum hold time. */
-  private usableMs({ leaseMs }: { readonly leaseMs: number }): number {
-    return Math.min(leaseMs - cooldownOf(this.target), this.claim.ttlMs);
-  }
-
-  /** Only a message can be an offer, never a reply. So a slow link costs one more round trip at most. */
-  private isOffer({ startedAt, leaseMs }: Granted, now: number): boolean {
-    const { ttlMs } = this.claim;
-    const { minReplicas, cache } = this.session.store;
-    // WAIT only covers what our own connection has written, and only a reply comes after the invalidations of
-    // the last holder's writes.
-    if (minReplicas > 0 || cache?.followsReplies) return true;
-    // An upgrade lasts as long as its lease.
-    return !this.target.goesFirst && (leaseMs < ttlMs || now - startedAt > ttlMs * MAX_GRANT_AGE);
-  }
-
-  /**
    * Another request extends the lease to the full ttl or, if it has expired, puts the waiter back at its
    * place.
    */
@@ -603,17 +530,8 @@ export class Waiter {
 
   private accept(grant: Granted): void {
     if (this.state !== 'accepting') return;
-    if (this.isStale(grant)) this.confirmOffer(grant);
+    if (isStale(this, grant)) this.confirmOffer(grant);
     else this.succeed(grant);
-  }
-
-  /** Whether it has expired or, unless it is a confirmation itself, has lost half of its ttl on the way. */
-  private isStale({ startedAt, leaseMs }: Granted): boolean {
-    const now = this.session.clock.now();
-    if (now - startedAt < leaseMs / 2) return false;
-    const mayConfirm =
-      this.host !== undefined && this.offer === undefined && this.claim.deadlineAt - now > MIN_RETRY_MS;
-    return mayConfirm || validUntil(startedAt, leaseMs) <= now;
   }
 
   private succeed(grant: Granted | undefined): void {

@@ -2,8 +2,9 @@
  * The leases that an `all()` call has acquired so far. They are provisional: nobody has worked under them.
  * They are renewed whatever their options say, and their time limits begin when the set is complete.
  */
+
+import { MAX_GRANT_AGE } from '../acquire/grants.ts';
 import type { WaitHooks } from '../acquire/request.ts';
-import { MAX_GRANT_AGE } from '../acquire/waiter.ts';
 import { watchForDeadlock } from '../deadlock/deadlock-watch.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import type { Hold } from '../lease/hold.ts';

@@ -11,10 +11,11 @@ import type { Session } from '../../session/session.ts';
 import type { Passable } from '../../store/target.ts';
 import { inRootContext } from '../../util/background.ts';
 import { type Resolvers, withResolvers } from '../../util/resolvers.ts';
+import type { Claim } from '../claim.ts';
 import { Obstacles } from '../obstacles.ts';
 import type { Outage } from '../outage.ts';
 import type { Request } from '../request.ts';
-import { type Claim, Waiter } from '../waiter.ts';
+import { Waiter } from '../waiter.ts';
 import type { Waiters } from '../waiters.ts';
 import { type Cohort, type CohortGrant, SharedLease } from './shared-lease.ts';
 

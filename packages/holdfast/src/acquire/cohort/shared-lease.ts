@@ -20,8 +20,8 @@ import type { Session } from '../../session/session.ts';
 import type { Acquirable, CallLimits, Passable, ReleaseReply } from '../../store/target.ts';
 import { inRootContext } from '../../util/background.ts';
 import { nextTurnInMemory, realImmediate } from '../../util/real-timers.ts';
+import { MAX_GRANT_AGE } from '../grants.ts';
 import type { Request } from '../request.ts';
-import { MAX_GRANT_AGE } from '../waiter.ts';
 
 const MAX_TURNS = 64;
 /** How recent the server's confirmation has to be when a turn begins. */

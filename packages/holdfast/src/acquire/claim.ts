@@ -1,0 +1,28 @@
+import type { Requestable } from '../store/target.ts';
+import type { Obstacles } from './obstacles.ts';
+import type { Outage } from './outage.ts';
+
+/** On whose behalf a waiter acts: one `Request`, or the callers of a `CohortQueue`. */
+export interface Claim {
+  readonly target: Requestable;
+  readonly ttlMs: number;
+  readonly minHoldMs?: number;
+  readonly deadlineAt: number;
+  readonly waitedMs: number;
+  /** Whether contention can end it with an `AcquireTimeoutError`. */
+  readonly mayTimeOut: boolean;
+  readonly obstacles: Obstacles;
+  readonly outage: Outage | undefined;
+  /** How long one call to the store may take, with its retries. */
+  readonly callTimeoutMs: number;
+  /**
+   * Other callers of this process are waiting, so this counts as a wait even if the first request succeeds.
+   */
+  countAsWait(): void;
+  newHolderId(): string;
+  beforePoll?(): void;
+  /** The first request has not got the lease. From now on, the claim enforces its own deadline. */
+  beginWait(isBlocked: boolean): void;
+  /** Sets how long after its deadline it times out. Without this, a waiter sends no last request. */
+  allowGrace?(ms: number): void;
+}

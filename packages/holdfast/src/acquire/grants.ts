@@ -1,0 +1,99 @@
+/**
+ * Turns a reply or a message into a waiter's grant, and decides whether its caller may use that as it is.
+ * These functions change nothing; the waiter acts on their results.
+ */
+import { cooldownOf } from '../lease/wrapper.ts';
+import type { Granted, QueueEntry } from '../protocol/grant.ts';
+import { handedOffAt, validUntil } from '../protocol/validity.ts';
+import type { GrantMessage } from '../protocol/wire-format.ts';
+import type { Session } from '../session/session.ts';
+import type { GrantedReply, Requestable } from '../store/target.ts';
+import type { Claim } from './claim.ts';
+import type { ServerClocks } from './server-clocks.ts';
+
+/** A grant whose message is older than this fraction of the ttl is confirmed like an offer. */
+export const MAX_GRANT_AGE = 0.1;
+/**
+ * With less than this left of its wait, a caller is better off with an old grant than with another request.
+ */
+const MIN_RETRY_MS = 1_000;
+
+/** What these functions read of a `Waiter`. */
+export interface Grantee {
+  readonly session: Session;
+  readonly claim: Claim;
+  /** `undefined` if it does not queue. */
+  readonly host: { readonly clocks: ServerClocks } | undefined;
+  readonly target: Requestable;
+  readonly holderId: string;
+  readonly startedAt: number;
+  readonly entry: QueueEntry;
+  readonly offer: Granted | undefined;
+}
+
+/** @param entry the one that its request has named */
+export function grantFromReply(
+  waiter: Grantee,
+  reply: GrantedReply,
+  sentAt: number,
+  entry: QueueEntry | undefined,
+): Granted {
+  const { status, fencingToken, slots, startedAt = sentAt } = reply;
+  return {
+    holderId: waiter.holderId,
+    fencingToken,
+    leaseMs: usableMs(waiter, reply),
+    startedAt,
+    handedOff: status === 'yours' || waiter.offer !== undefined,
+    slots,
+    entry: ifStillQueued(waiter, entry),
+  };
+}
+
+export function grantFromMessage(waiter: Grantee, message: GrantMessage, now: number): Granted {
+  const { holderId, fencingToken, slots, startedUs } = message;
+  const clocks = waiter.host?.clocks.of(waiter.target.channel);
+  return {
+    holderId,
+    fencingToken,
+    isTime: fencingToken === startedUs,
+    leaseMs: usableMs(waiter, message),
+    startedAt: handedOffAt(clocks, startedUs, now, waiter.startedAt),
+    handedOff: true,
+    slots,
+    entry: ifStillQueued(waiter, waiter.entry),
+  };
+}
+
+/**
+ * Whether a request has to confirm the grant. Only a message can be an offer, never a reply, so a slow link
+ * costs one more round trip at most.
+ */
+export function isOffer(waiter: Grantee, { startedAt, leaseMs }: Granted, now: number): boolean {
+  const { ttlMs } = waiter.claim;
+  const { minReplicas, cache } = waiter.session.store;
+  // WAIT only covers what our own connection has written, and only a reply comes after the invalidations of
+  // the last holder's writes.
+  if (minReplicas > 0 || cache?.followsReplies) return true;
+  // An upgrade lasts as long as its lease.
+  return !waiter.target.goesFirst && (leaseMs < ttlMs || now - startedAt > ttlMs * MAX_GRANT_AGE);
+}
+
+/** Whether the grant has expired or, unless it confirms an offer, has lost half of its ttl on the way. */
+export function isStale(waiter: Grantee, { startedAt, leaseMs }: Granted): boolean {
+  const now = waiter.session.clock.now();
+  if (now - startedAt < leaseMs / 2) return false;
+  const mayConfirm =
+    waiter.host !== undefined && waiter.offer === undefined && waiter.claim.deadlineAt - now > MIN_RETRY_MS;
+  return mayConfirm || validUntil(startedAt, leaseMs) <= now;
+}
+
+/** The server's lease may include a cooldown or a minimum hold time. */
+function usableMs({ target, claim }: Grantee, { leaseMs }: { readonly leaseMs: number }): number {
+  return Math.min(leaseMs - cooldownOf(target), claim.ttlMs);
+}
+
+/** A grant removes its entry from a single queue. Over a quorum, it stays on the nodes that did not grant. */
+function ifStillQueued({ session }: Grantee, entry: QueueEntry | undefined): QueueEntry | undefined {
+  return session.store.capabilities.hasManyQueues ? entry : undefined;
+}
