@@ -77,7 +77,8 @@ export class Backlog {
   remove(caller: BacklogEntry): void {
     this.waiting.delete(caller);
     if (caller.queues) this.queuing--;
-    // Two for each, so that a burst reaches a much higher limit in a few round trips.
+    // Each caller that leaves admits two deferred ones, which doubles the requests with each round trip. So a
+    // burst soon fills a semaphore whose limit is much higher than this process knows.
     if (!this.deferred.delete(caller)) this.admit(2);
     else if (this.deferred.size === 0) this.watchForStall();
     if (--this.callers === 0) this.onEmpty();

@@ -2,6 +2,29 @@
  * All waiters of one lock or semaphore in this process, with the timer after which they poll the server if no
  * message has come. Only the first waiter polls: if the lock is free, the server then serves the whole queue,
  * and each poll keeps the queue from expiring.
+ *
+ * Its only state is the timer, which runs while it has waiters. "The front" is the first waiter and any
+ * upgrade. A waiter has at most one request in flight. `poll-delay.ts` computes the delays.
+ *
+ *     event                                            who polls now                  the timer
+ *     `add`: the waiter is in the queue                nobody                         by its position
+ *     `add`: it may be missing from the queue          that waiter
+ *     the timer fires, or `pollIfDue`                  the front, and the missing     `GUARD_MS`
+ *     `pollAgain`: an offer, a hint, a last request    that waiter, after any reply
+ *     `pollAll`: messages may have been missed         all, each after any reply
+ *     `pollFront`: messages begin to arrive            the front and the second
+ *     a poll returns a position                        nobody                         by that position
+ *       but was outdated in flight                     that waiter
+ *       and its place was lost, while subscribed       all others                     by that position
+ *       and the first lost its place, unsubscribed     those that have just begun     by that position
+ *     a poll fails or returns no position              nobody                         backs off
+ *     a poll gets the lease                            the new first waiter
+ *       for an offer or a last request                 nobody                         by that lease
+ *     `remove`: the waiter is now the only holder      nobody                         postponed by its lease
+ *     `remove`: the first gave up during its poll      nobody                         at once, or soon
+ *     `remove`: no waiter is left                      nobody                         stopped
+ *
+ * Only the first waiter's position, a new sole holder and a firing can move the timer to a later time.
  */
 
 import type { Requestable } from '../store/target.ts';
@@ -33,14 +56,20 @@ export interface Messages {
 const RESERVED_MS = 1_000;
 /** A waiter's last request has served the queue like a poll. Under overload, there are thousands a second. */
 const AFTER_LAST_REQUEST_MS = 100;
+/**
+ * Even if a poll neither succeeded nor failed, which its deadline should prevent, the poller polls again
+ * after this.
+ */
+const GUARD_MS = 10_000;
 
 export class Poller {
   readonly lead: Lead;
   private readonly waiters = new Set<Waiter>();
   private timer: NodeJS.Timeout | undefined;
   private dueAt = Infinity;
+  /** The step of the back-off; see `nextPollMs`. */
   private round = 0;
-  /** True if one of the waiters is not in the queue. */
+  /** A poll has failed, so its waiter may be missing from the queue. The timer must not be postponed. */
   private isRetryDue = false;
 
   constructor(
@@ -166,6 +195,7 @@ export class Poller {
   private scheduleFrom(position: QueuePosition): void {
     const subscribed = this.messages.ensureSubscribed(this.target);
     if (!subscribed) this.messages.unsubscribed(this.target);
+    // No message will announce the release, so it polls soon, and then less and less often.
     const backsOff = position.foreign || position.remainingMs < 0 || !subscribed;
     const delay = nextPollMs(position, backsOff ? this.round++ : 0, Math.random(), subscribed);
     if (!backsOff) this.round = 0;
@@ -221,9 +251,3 @@ export class Poller {
 function isInFront(waiter: Waiter, first: Waiter | undefined): boolean {
   return waiter === first || waiter.target.goesFirst;
 }
-
-/**
- * Even if a poll neither succeeded nor failed, which its deadline should prevent, the poller polls again
- * after this.
- */
-const GUARD_MS = 10_000;

@@ -485,7 +485,8 @@ export class Waiter implements Grantee {
       serverUs: reply.serverUs,
       drops: session.store.drops,
     });
-    // Once may be chance, because version 1.0 sets the lock and raises the fence in two steps.
+    // Warn only if two replies in a row report a collision. A single report may be false, because version 1.0
+    // sets the lock and raises the fence in two steps.
     if (reply.keyCollision && this.seen?.position.keyCollision) session.warnOfKeyCollision(target);
     this.seen = { position: reply, at: sentAt, epoch };
     if (this.joined) this.offer = undefined;

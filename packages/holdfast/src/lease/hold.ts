@@ -2,6 +2,34 @@
  * One hold: a lock or some permits that the server keeps under one value. It is renewed until it is released
  * or lost. Usually one `Lease` object belongs to it. A re-entrant lock may have several, and the last of them
  * releases the hold.
+ *
+ * States, which follow from the fields `whyLost`, `releasing` and `stuck`:
+ * - `held`: none is set. Its `Watchdog` renews it. It may be provisional, from `postpone` until `begin`.
+ * - `lost`: `whyLost` is set, and its signal has aborted. The server may still have it, so it is released
+ *   like any other.
+ * - `releasing`: `releasing` is pending. Unless it is lost, earlier `guard()` calls finish first, and it is
+ *   renewed until then.
+ * - `stuck`: the release has failed, and a `StuckRelease` retries it until the lease has expired.
+ * - `done`: `releasing` has settled, and nothing is retried.
+ *
+ * Transitions:
+ *
+ *     from        event                                              to
+ *     held, lost  `leave` by a lease that is not the last            the same
+ *     held        `leave` by the last lease                          releasing
+ *     held        `detach`                                           done, without a release
+ *     held        the watchdog gives up, or `refused`                lost
+ *     held        `end`, as in `close()`                             lost, and then releasing
+ *     lost        `leave` by the last lease, or `end`                releasing
+ *     lost        the same, if it has expired and has a cooldown     done, without a release
+ *     releasing   the watchdog gives up before the release is sent   releasing, and also lost
+ *     releasing   the server replies                                 done; also lost if it was gone too early
+ *     releasing   a transient failure before `close()`               stuck; also lost if it had expired
+ *     releasing   any other failure                                  done; also lost if it had expired
+ *     stuck       `leave`                                            stuck, and retries at once
+ *
+ * `stopTracking` runs when it is lost or detached, or when its release is sent. `notifyObservers` runs when
+ * it is lost or detached, or when the first attempt of its release has settled.
  */
 
 import { argumentError, LeaseLostError, type LeaseLostReason, prefixed } from '../errors.ts';
@@ -59,14 +87,17 @@ export class Hold implements Endable, ObservedHold {
   readonly waitedMs: number;
   private readonly watchdog: Watchdog;
   private abort: AbortController | undefined;
-  /** Set while an async context refers to the hold, and called when it ends. */
+  /** Set by `async-context.ts` while an async context refers to the hold, and called when it ends. */
   untrack: (() => void) | undefined;
   private whyLost: LeaseLostError | undefined;
   private releasing: Promise<ReleaseOutcome> | undefined;
   private stuck: StuckRelease | undefined;
   private leases = 1;
   readonly leakCheck = new LeakCheck();
-  /** The transactions in progress under this hold. Only a reentrant lock can have more than one. */
+  /**
+   * The transactions in progress under this hold, which add and remove themselves. Only a reentrant lock can
+   * have more than one.
+   */
   transactions: OpenTransaction[] | undefined;
   /** Made with the first call of `guard()`. */
   private guards: GuardQueue | undefined;

@@ -113,7 +113,8 @@ export class Flight implements RunHost {
     const graceMs = caller.hasDefaultWait ? this.takeoverGraceMs(caller, now) : 0;
     if (outcome !== undefined) this.settle(outcome, caller.call);
     else if (graceMs > 0) startTimer(caller, graceMs);
-    // No holder is known yet, so this wait is for the server, which has not had its time.
+    // The event loop was blocked during the first request, so the server may have had no chance to reply.
+    // The caller's timer starts again, but only once.
     else if (
       wasBlocked &&
       this.state === 'requesting' &&

@@ -91,7 +91,11 @@ export interface CallLimits {
   readonly resent?: (() => void) | undefined;
 }
 
-/** Calls that share their limits all see the same block, so it is not added up. */
+/**
+ * Extends the deadline by the time for which the event loop was blocked during a call. Concurrent calls that
+ * share `limits` each report the same block, so the latest deadline wins instead of the sum.
+ * @param fromDeadlineAt the deadline when that call began
+ */
 export function postpone(limits: CallLimits, fromDeadlineAt: number, blockedMs: number): void {
   if (blockedMs > 0) limits.deadlineAt = Math.max(limits.deadlineAt, fromDeadlineAt + blockedMs);
 }
