@@ -11,7 +11,7 @@ import type { Granted } from '../protocol/grant.ts';
 import { leaseValue } from '../protocol/holder-id.ts';
 import type { Session } from '../session/session.ts';
 import type { Acquirable, Requestable } from '../store/target.ts';
-import { IS_REQUEST_SCOPED } from '../util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../util/runtime.ts';
 import type { CohortGrant } from './cohort/shared-lease.ts';
 import type { Context } from './context.ts';
 import { backOffOrThrow } from './failed-attempt.ts';
@@ -32,7 +32,7 @@ export function prepare<T extends Requestable>(
   session.assertOpen(target, within);
   heartbeat.renew();
   if (details.mode === 'try') warnIfWaiting(session, target, options);
-  if (IS_REQUEST_SCOPED) warnIfCounting(session, target, settings);
+  if (!CALLS_SHARE_WORK) warnIfCounting(session, target, settings);
   return new Request(session, target, settings, options?.signal, within, details);
 }
 
@@ -45,7 +45,7 @@ export function warnIfWaiting(session: Session, subject: Subject, options: Lease
     );
 }
 
-/** These options are about the other callers of an instance, which a request-scoped runtime keeps apart. */
+/** These options are about the other callers of an instance, so they need calls that share work. */
 function warnIfCounting(session: Session, subject: Subject, settings: LeaseSettings): void {
   if (settings.localTurns || (settings.maxWaiters > 0 && settings.maxWaiters < Infinity))
     session.warnIgnored(
@@ -57,7 +57,8 @@ function warnIfCounting(session: Session, subject: Subject, settings: LeaseSetti
 /** Resolves with `undefined` if others are in the way of a request that does not queue. */
 export type Obtain = (context: Context, request: Request) => Promise<CohortGrant | undefined>;
 
-export const obtainGrant: Obtain = ({ session, waiters, cohorts }, request) => {
+export const obtainGrant: Obtain = ({ session, partsForCall }, request) => {
+  const { waiters, cohorts } = partsForCall();
   if (request.queues && request.settings.localTurns) return cohorts.acquire(request);
   return waiterFor(session, request, request.queues ? waiters : undefined).start();
 };
@@ -74,7 +75,7 @@ export async function acquire<R extends Requestable, L, T>(
   obtain = obtainGrant,
 ): Promise<L | T> {
   const { session } = context;
-  const deferral = request.begin(context.backlogs);
+  const deferral = request.begin(context.partsForCall().backlogs);
   try {
     if (deferral !== undefined) await deferral;
     for (let attempt = 0; ; attempt++) {

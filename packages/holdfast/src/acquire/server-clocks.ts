@@ -4,12 +4,12 @@
  * begins thousands of waits at once reads most replies late, so the best reading of the last seconds is used
  * for all.
  */
-import type { ClockPair } from '../protocol/validity.ts';
+import { aheadMs, type ClockPair } from '../protocol/validity.ts';
 
 /** A reading is used for this long, since the clocks drift apart and may be set. */
 const MAX_AGE_MS = 5_000;
 
-interface Reading extends ClockPair {
+interface ClockReading extends ClockPair {
   /**
    * How many connections had been lost by then. After a reconnect it may be another server with another
    * clock.
@@ -18,9 +18,9 @@ interface Reading extends ClockPair {
 }
 
 export class ServerClocks {
-  private readonly readings = new Map<string, Reading>();
+  private readonly readings = new Map<string, ClockReading>();
 
-  learn(channel: string, reading: Reading): void {
+  learn(channel: string, reading: ClockReading): void {
     const best = this.readings.get(channel);
     const counts = best?.drops === reading.drops && reading.ours - best.ours < MAX_AGE_MS;
     if (!counts || aheadMs(reading) >= aheadMs(best)) this.readings.set(channel, reading);
@@ -29,9 +29,4 @@ export class ServerClocks {
   of(channel: string): ClockPair | undefined {
     return this.readings.get(channel);
   }
-}
-
-/** A lower bound of our clock minus the server's clock. */
-function aheadMs({ ours, serverUs }: ClockPair): number {
-  return ours - serverUs / 1000;
 }

@@ -5,17 +5,15 @@
  * the nodes have lost their data. The median is not affected by a minority of wrong clocks.
  */
 
-import { handedOffAt } from '../../protocol/validity.ts';
+import { handedOffAt, MAX_DRIFT } from '../../protocol/validity.ts';
 import type { Clock } from '../../util/clock.ts';
 
-/** How much faster our clock may run than a node's without a stamp getting ahead of the node's clock. */
-const DRIFT = 1 / 1000;
 /** The estimate falls behind with the age of a reading, so older ones are not used. */
 const MAX_AGE_MS = 1_000;
 /** From this round-trip time on, saving a round trip matters more than saving work. */
 const DISTANT_MS = 25;
 
-interface Reading {
+interface NodeClockReading {
   readonly serverUs: number;
   readonly readAt: number;
   readonly sentAt: number;
@@ -30,7 +28,7 @@ interface Reading {
 export class Stamps {
   /** How long the nearest majority took for its last readings. */
   roundTripMs = 0;
-  private readonly readings = new Map<number, Reading>();
+  private readonly readings = new Map<number, NodeClockReading>();
   private last = 0;
   /** The median of the nodes' clocks, minus our own. */
   private aheadUs = -Infinity;
@@ -93,5 +91,5 @@ export class Stamps {
  * clock.
  */
 function localUs(ms: number): number {
-  return ms * 1000 * (1 - DRIFT);
+  return ms * 1000 * (1 - MAX_DRIFT);
 }

@@ -9,12 +9,13 @@
  */
 
 import type { Client, Command } from '../../clients/client.ts';
+import { keepsOrder } from '../../clients/keeps-order.ts';
 import { classify } from '../../failure.ts';
 import { inRootContext } from '../../util/background.ts';
 import { crypto } from '../../util/crypto.ts';
 import { Deferred } from '../../util/deadline.ts';
 import { nextTick } from '../../util/real-timers.ts';
-import { IS_REQUEST_SCOPED } from '../../util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../../util/runtime.ts';
 import type { Sharding } from './sharding.ts';
 
 export interface Script {
@@ -101,7 +102,7 @@ export interface Recipient {
   reject(error: unknown): void;
 }
 
-interface Waiting {
+interface QueuedCall {
   readonly call: ScriptCall;
   readonly reply: Recipient;
 }
@@ -109,11 +110,11 @@ interface Waiting {
 export class Batcher {
   /** How many replies have arrived, including errors of the server. */
   replies = 0;
-  private waiting: Waiting[] = [];
+  private waiting: QueuedCall[] = [];
   /**
    * Batches that wait for the shard probe. Any call that cannot wait sends them first, which keeps the order.
    */
-  private held: Waiting[][] = [];
+  private held: QueuedCall[][] = [];
   private inFlight = 0;
   /**
    * The client's count of lost connections when the server got the batch script. After another one, it may
@@ -158,7 +159,7 @@ export class Batcher {
   /** Adds the call to the next batch. Returns false if it has to be sent on its own. */
   private enqueue(call: ScriptCall, reply: Recipient): boolean {
     const most = this.inFlight === 0 || this.sharding.checksSlots ? 0 : this.batchable.most(call.script);
-    if (most === 0 || IS_REQUEST_SCOPED || Math.max(call.keys.length, call.args.length) > MAX_DIGIT)
+    if (most === 0 || !CALLS_SHARE_WORK || Math.max(call.keys.length, call.args.length) > MAX_DIGIT)
       return false;
     if (this.waiting.length === 0) nextTick(this.endOfTurn, this.waiting);
     this.waiting.push({ call, reply });
@@ -170,7 +171,7 @@ export class Batcher {
    * Runs in the async context of the first of `calls`. If that is the only one, it stays in its caller's
    * trace.
    */
-  private readonly endOfTurn = (calls: readonly Waiting[]): void => {
+  private readonly endOfTurn = (calls: readonly QueuedCall[]): void => {
     if (calls !== this.waiting) return;
     if (calls.length === 1) this.sendWaiting(true);
     else this.flush(true);
@@ -194,7 +195,7 @@ export class Batcher {
    * For a burst of acquires, waiting for the probe is cheaper than sending each alone. Releases and renewals
    * never wait.
    */
-  private hold(calls: Waiting[]): boolean {
+  private hold(calls: QueuedCall[]): boolean {
     if (this.sharding.state !== 'unknown' || calls.some(({ call }) => call.script.once)) return false;
     if (this.held.length === 0) {
       const probe = calls.length < MAX_OTHERS || haveOneName(calls) ? undefined : this.sharding.detect();
@@ -205,7 +206,7 @@ export class Batcher {
     return true;
   }
 
-  private dispatch(calls: readonly Waiting[]): void {
+  private dispatch(calls: readonly QueuedCall[]): void {
     if (calls.length === 1) this.sendSeparately(calls);
     else if (this.sharding.state === 'single' || haveOneName(calls)) this.sendBatch(calls);
     else {
@@ -214,11 +215,11 @@ export class Batcher {
     }
   }
 
-  private sendSeparately(calls: readonly Waiting[]): void {
+  private sendSeparately(calls: readonly QueuedCall[]): void {
     for (const { call, reply } of calls) this.send(call, reply, true);
   }
 
-  private sendBatch(calls: readonly Waiting[]): void {
+  private sendBatch(calls: readonly QueuedCall[]): void {
     const keys: string[] = [];
     const args = [''];
     let plan = '';
@@ -232,7 +233,7 @@ export class Batcher {
     const isLoaded = this.loadedAtDrops === drops;
     const command = isLoaded ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
     // If the client keeps the order, the next batches reach the server after this one.
-    if (this.client.sendPair !== undefined) this.loadedAtDrops = drops;
+    if (keepsOrder(this.client)) this.loadedAtDrops = drops;
     const batch = new Deferred(undefined);
     this.send(command, batch, true);
     batch.promise
@@ -240,7 +241,7 @@ export class Batcher {
       .catch((error) => this.failed(error, calls));
   }
 
-  private settleBatch(replies: readonly unknown[], calls: readonly Waiting[]): void {
+  private settleBatch(replies: readonly unknown[], calls: readonly QueuedCall[]): void {
     this.loadedAtDrops = this.client.drops;
     let at = 0;
     for (const call of calls) {
@@ -251,7 +252,7 @@ export class Batcher {
     }
   }
 
-  private failed(error: unknown, calls: readonly Waiting[]): void {
+  private failed(error: unknown, calls: readonly QueuedCall[]): void {
     const { kind, word } = classify(error);
     if (kind === 'no script') this.loadedAtDrops = undefined;
     // The keys of the batched calls are on different servers.
@@ -263,7 +264,7 @@ export class Batcher {
   }
 }
 
-function haveOneName(calls: readonly Waiting[]): boolean {
+function haveOneName(calls: readonly QueuedCall[]): boolean {
   return calls.every(({ call }) => call.keys[0] === calls[0]?.call.keys[0]);
 }
 

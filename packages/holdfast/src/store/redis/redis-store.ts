@@ -5,13 +5,14 @@
 
 import type { Client, Subscriber, SubscriberEvents } from '../../clients/client.ts';
 import type { ClientCache } from '../../clients/client-cache.ts';
+import { keepsOrder } from '../../clients/keeps-order.ts';
 import { argumentError, type Subject } from '../../errors.ts';
 import { ClusterNeededError } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
 import { grantChannel, type KeyRules, lockKeys, probeKey, processKey } from '../../protocol/keys.ts';
 import { entryKind } from '../../protocol/wire-format.ts';
 import type { Clock } from '../../util/clock.ts';
-import { IS_REQUEST_SCOPED } from '../../util/runtime.ts';
+import { CALLS_SHARE_WORK } from '../../util/runtime.ts';
 import type { Capabilities } from '../capabilities.ts';
 import type { Advice, Store } from '../store.ts';
 import type { StoredLock } from '../stored.ts';
@@ -59,6 +60,7 @@ export class RedisStore implements Store {
   protected readonly rules: KeyRules;
   private readonly clientId: string;
 
+  readonly keepsOrder: boolean;
   readonly minReplicas: number;
   readonly cache: ClientCache | undefined;
   topologyCheck: Promise<void> | undefined;
@@ -70,7 +72,8 @@ export class RedisStore implements Store {
     { client, clock, prefix, clientId, commandTimeoutMs, minReplicas, warn }: RedisStoreOptions,
     batchable = BATCHABLE,
   ) {
-    if (minReplicas > 0 && (client.cluster || client.sendPair === undefined)) throw notWithReplicas();
+    this.keepsOrder = keepsOrder(client);
+    if (minReplicas > 0 && (client.cluster || !this.keepsOrder)) throw notWithReplicas();
     this.minReplicas = minReplicas;
     this.client = client;
     this.cache = client.cache;
@@ -98,14 +101,6 @@ export class RedisStore implements Store {
 
   get drops(): number {
     return this.client.drops;
-  }
-
-  /**
-   * True if commands arrive in the order in which they are sent, because there is one connection to one
-   * server.
-   */
-  get keepsOrder(): boolean {
-    return this.client.sendPair !== undefined;
   }
 
   /** For messages: `ioredis, 10.0.0.2:6379`. */
@@ -154,7 +149,7 @@ export class RedisStore implements Store {
     if (!this.client.cluster) this.topologyCheck = this.detectCluster(reply);
     this.topologyCheck?.catch(() => {});
     // The check still runs, but the grants of other requests must not wait for it.
-    if (IS_REQUEST_SCOPED) this.topologyCheck = undefined;
+    if (!CALLS_SHARE_WORK) this.topologyCheck = undefined;
     const { info } = await reply;
     return [...evictionAdvice(info), ...plainTextAdvice(this.client.endpoint)];
   }
