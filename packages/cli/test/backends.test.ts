@@ -1,5 +1,5 @@
 /**
- * Verifies the table of tested servers and proxies in docs/deploying.md.
+ * Verifies the table of tested servers and proxies in docs/platforms.md.
  *
  * @module-tag extended
  */

@@ -7,11 +7,21 @@
  * @module-tag extended
  */
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { get, type IncomingMessage } from 'node:http';
+import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { linkInto, onDemandIn, runsAlone } from '../../../examples/recipes/test/harness/on-demand.ts';
 import {
   eventually,
@@ -43,6 +53,8 @@ const examples = pages.flatMap((page) => {
   }));
 });
 type Example = (typeof examples)[number];
+/** This example runs until it gets a signal, so it has tests of its own. */
+const SERVICE = 'before-production-0';
 
 describe('examples', () => {
   let folder: string;
@@ -127,6 +139,7 @@ describe('examples', () => {
 
   for (const example of examples.filter(({ needsPostgres }) => !needsPostgres)) {
     if (example.onDemand && !runsAlone(example.onDemand)) continue;
+    if (example.file === `${SERVICE}.ts`) continue;
     it(`${example.title} runs and exits by itself`, () => runExample(example));
   }
 
@@ -181,16 +194,50 @@ describe('examples', () => {
     });
   });
 
-  describe('docs/deploying.md', () => {
-    const programs = () => examples.filter(({ title }) => title.startsWith('docs/deploying.md'));
+  describe('docs/before-production.md', () => {
+    const compiled = async (name: string) =>
+      readFileSync(join((await built(undefined)).project, `compiled/${name}.js`), 'utf8');
+
+    it('the service sheds load, and serves its queued requests after SIGTERM', async () => {
+      const directory = mkdtempSync(join(tmpdir(), 'holdfast-service-'));
+      onTestFinished(() => rmSync(directory, { recursive: true }));
+      const socketPath = join(directory, 'http');
+      const file = join(folder, 'service.js');
+      // Neither the wait nor the grace period may end on a slow machine.
+      writeFileSync(file, (await compiled(SERVICE)).replace(/\b(2|25)_000/g, '600_000'));
+      await servers[2]?.command('SET', 'lock:cart:7', 'somebody else has it', 'PX', 600_000);
+      await using service = startWorker(file, {
+        env: { REDIS_URL: servers[2]?.url ?? '', PORT: socketPath },
+      });
+      await eventually(() => existsSync(socketPath));
+
+      const checkOut = () =>
+        new Promise<IncomingMessage>((resolve, reject) => {
+          get({ socketPath, path: '/7' }, (response) => resolve(response.resume())).on('error', reject);
+        });
+      const requests = Array.from({ length: 21 }, checkOut);
+      expect((await Promise.race(requests)).statusCode).toBe(503);
+      process.kill(service.pid, 'SIGTERM');
+      await eventually(() => !existsSync(socketPath));
+      await servers[2]?.command('DEL', 'lock:cart:7');
+
+      const served = (await Promise.all(requests)).filter(({ statusCode }) => statusCode === 200);
+      expect(served.map(({ headers }) => headers.connection)).toEqual(Array(20).fill('close'));
+      expect(await service.exited).toEqual({ code: 0, signal: null });
+      expect(await servers[2]?.command('EXISTS', 'lock:cart:7')).toBe(0);
+    });
 
     it.for(['ioredis', 'redis'])('a connection of %s that fell silent is replaced', async (client) => {
       await using proxy = await startProxy({ port: servers[1]?.port ?? 0 });
       // A lease left by the previous test must not hold this one up.
       await servers[1]?.command('FLUSHALL');
-      const page = programs().findLast(({ code }) => code.includes(`from '${client}'`))?.code ?? '';
+      const page = await compiled(client === 'ioredis' ? SERVICE : 'before-production-1');
+      expect(page).toContain(`from '${client}'`);
       const goesOn = `for (;;) await holdfast.lock('x').use((lease) => process.send(lease.fencingToken)).catch(() => {});`;
-      const code = page.replace(/10_000|5_000/g, '500').replace(/^await holdfast[\s\S]*/m, goesOn);
+      const code = page
+        .replace(/10_000|5_000/g, '500')
+        .replace('ttlMs: 30_000', 'ttlMs: 10_000')
+        .replace(/^(await holdfast|\/\/ Overload)[\s\S]*/m, goesOn);
       await using program = startOf(`${client}.js`, code, `redis://127.0.0.1:${proxy.port}`);
       await program.waitFor((token) => Number(token) > 0);
       proxy.silence('both', 'drop');
@@ -199,10 +246,12 @@ describe('examples', () => {
       proxy.heal();
       await program.waitFor((token) => Number(token) > silentUs, 45_000);
     });
+  });
 
+  describe('docs/platforms.md', () => {
     it('systemd understands the unit', async ({ skip }) => {
       const [, unit = ''] =
-        /^```ini\n(.*?)^```$/ms.exec(readFileSync(join(ROOT, 'docs/deploying.md'), 'utf8')) ?? [];
+        /^```ini\n(.*?)^```$/ms.exec(readFileSync(join(ROOT, 'docs/platforms.md'), 'utf8')) ?? [];
       const file = join(folder, 'worker.service');
       writeFileSync(file, unit.replace('/usr/bin/node', process.execPath));
       const verified = await run('systemd-analyze', ['verify', '--man=no', file]).catch((error) => error);
