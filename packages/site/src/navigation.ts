@@ -1,6 +1,6 @@
 /**
  * The sidebar comes from docs/README.md: a group per heading, and an item per list entry or table row that
- * starts with a link.
+ * starts with a link. The groups of third-level headings start collapsed, so that the first pages stand out.
  */
 import { type LinkTargets, resolveLink } from './links.ts';
 
@@ -12,19 +12,22 @@ export interface NavItem {
 export interface NavGroup {
   readonly text: string;
   readonly items: NavItem[];
+  readonly collapsed?: boolean;
 }
 
 export function readSidebar(index: string, targets: LinkTargets): NavGroup[] {
   return index
-    .split(/^## /m)
+    .split(/^(?=###? )/m)
     .slice(1)
     .map((section) => ({
-      text: label(section.split('\n', 1)[0] ?? ''),
+      text: label(/^#+ (.*)/.exec(section)?.[1] ?? ''),
+      ...(section.startsWith('###') && { collapsed: true }),
       items: [...section.matchAll(/^[-*|] \[(.+?)\]\((.+?)\)/gm)].flatMap(([, text = '', href = '']) => {
         const link = resolveLink(href, 'docs/README.md', targets);
         return link ? [{ text: label(text), link }] : [];
       }),
-    }));
+    }))
+    .filter(({ items }) => items.length > 0);
 }
 
 /** VitePress renders labels as HTML. */

@@ -18,6 +18,15 @@ test('the sidebar lists every page of docs/', () => {
   expect(expected.filter((file) => !links.includes(`/${file.replace(/md$/, 'html')}`))).toEqual([]);
 });
 
+test('the sidebar opens with the two pages that a mutex needs, and collapses the rest', () => {
+  const pages = readPages(ROOT);
+  const sidebar = readSidebar(pages.get('docs/README.md') ?? '', { pages: [...pages.keys()], repository });
+  const shown = sidebar
+    .filter(({ collapsed }) => !collapsed)
+    .map(({ items }) => items.map(({ text }) => text));
+  expect(shown).toEqual([['Locks', 'Before production']]);
+});
+
 test.each([
   ['a.md#b', '/docs/a.html#b'],
   ['../README.md', '/index.html'],

@@ -138,9 +138,10 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     ['webhook', 'docs/recipes.html#idempotent-webhook'],
     ['Express', 'docs/http.html'],
     ['Next.js', 'docs/nextjs.html'],
-    ['rate limit', 'docs/semaphores.html#rate-limiting'],
+    ['rate limit', 'docs/recipes.html#rate-limiting'],
     ['NestJS', 'docs/nestjs.html'],
-    ['graceful shutdown', 'docs/deploying.html#graceful-shutdown'],
+    ['shutdown', 'docs/before-production.html#shutdown'],
+    ['production', 'docs/before-production.html'],
   ])('a search for "%s" finds %s first', async (query, page) => {
     const { tab } = await open(1280, 'light');
     await tab.getByRole('button', { name: 'Search' }).click();
