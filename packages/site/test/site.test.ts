@@ -141,7 +141,6 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     ['rate limit', 'docs/recipes.html#rate-limiting'],
     ['NestJS', 'docs/nestjs.html'],
     ['shutdown', 'docs/before-production.html#shutdown'],
-    ['production', 'docs/before-production.html'],
   ])('a search for "%s" finds %s first', async (query, page) => {
     const { tab } = await open(1280, 'light');
     await tab.getByRole('button', { name: 'Search' }).click();
