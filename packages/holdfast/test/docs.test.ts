@@ -209,13 +209,14 @@ describe('examples', () => {
       await using service = startWorker(file, {
         env: { REDIS_URL: servers[2]?.url ?? '', PORT: socketPath },
       });
-      await eventually(() => existsSync(socketPath));
 
-      const checkOut = () =>
+      const checkOut = (cart: number) =>
         new Promise<IncomingMessage>((resolve, reject) => {
-          get({ socketPath, path: '/7' }, (response) => resolve(response.resume())).on('error', reject);
+          get({ socketPath, path: `/${cart}` }, (response) => resolve(response.resume())).on('error', reject);
         });
-      const requests = Array.from({ length: 21 }, checkOut);
+      await eventually(() => checkOut(8).catch(() => false)); // until it listens
+
+      const requests = Array.from({ length: 21 }, () => checkOut(7));
       expect((await Promise.race(requests)).statusCode).toBe(503);
       process.kill(service.pid, 'SIGTERM');
       await eventually(() => !existsSync(socketPath));
