@@ -175,8 +175,8 @@ export class RedisStore implements Store {
    */
   private async detectCluster(reply: Promise<ServerInfo>): Promise<void> {
     const found = (await reply.catch(() => undefined))?.clusterSize ?? 1;
-    this.runner.misplaced ||= found > 1;
-    if (this.runner.misplaced) throw new ClusterNeededError(undefined);
+    this.runner.needsClusterClient ||= found > 1;
+    if (this.runner.needsClusterClient) throw new ClusterNeededError(undefined);
     this.topologyCheck = undefined;
   }
 

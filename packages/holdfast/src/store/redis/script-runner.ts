@@ -2,6 +2,7 @@
 
 import type { Client, Command } from '../../clients/client.ts';
 import { followNewMaster } from '../../clients/demoted-master.ts';
+import { keepsOrder } from '../../clients/keeps-order.ts';
 import { ClosedError, GivenUpError, type Subject, WrongTypeError } from '../../errors.ts';
 import { ClusterNeededError, classify, describeTlsFailure, failureError } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
@@ -34,7 +35,7 @@ export class ScriptRunner {
    * True if the client is made for one server but has reached a node of a Cluster, so that other nodes have
    * some of the names.
    */
-  misplaced = false;
+  needsClusterClient = false;
 
   constructor(
     private readonly client: Client,
@@ -56,7 +57,7 @@ export class ScriptRunner {
     if (known === undefined || known.has(script)) return this.send(request, request, read);
     // If the client keeps the order, the next calls on this connection reach the server after this one.
     // Acquires take that chance with any client, so that a burst does not send the text with each of them.
-    if (grants || this.client.sendPair !== undefined) known.add(script);
+    if (grants || keepsOrder(this.client)) known.add(script);
     return this.send(byBody(script.body, keys, args), request, (raw) => {
       known.add(script);
       return read(raw);
@@ -119,7 +120,7 @@ export class ScriptRunner {
 
   assertUsable(subject?: Subject): void {
     const { state, kind } = this.client;
-    if (this.misplaced) throw new ClusterNeededError(subject);
+    if (this.needsClusterClient) throw new ClusterNeededError(subject);
     if (state === 'usable') return;
     const usual = state === 'closed' ? 'pass one that is open' : 'call its connect() first';
     const advice = describeTlsFailure(this.client.tlsError?.()) ?? usual;
@@ -175,7 +176,7 @@ export class ScriptRunner {
   private async pauseOrThrow(error: unknown, attempt: number, startedAt: number, call: Call): Promise<void> {
     const { kind, word } = classify(error);
     if (kind === 'unreachable') this.deadConnection.unanswered(startedAt);
-    this.misplaced ||= word === 'MOVED' && !this.client.cluster;
+    this.needsClusterClient ||= word === 'MOVED' && !this.client.cluster;
     this.assertUsable(call.subject);
     if (kind === 'no script' && call.limits.isCancelled?.()) throw new GivenUpError(call.subject, error);
     const now = this.clock.now();
