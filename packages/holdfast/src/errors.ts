@@ -5,12 +5,15 @@
  * a holderId or a password, in its message, its properties or when it is printed.
  */
 
-/** What an error is about. */
+/** The lock, semaphore or read-write lock that an error is about. */
 export interface Subject {
+  /** Which of the three it is. */
   readonly kind: 'lock' | 'semaphore' | 'read-write lock';
+  /** Its name, without the instance's `prefix`. */
   readonly name: string;
 }
 
+/** The values of `HoldfastError.code`, one for each error class. */
 export type HoldfastErrorCode =
   | 'HOLDFAST_ACQUIRE_TIMEOUT'
   | 'HOLDFAST_QUEUE_FULL'
@@ -25,8 +28,22 @@ export type HoldfastErrorCode =
   | 'HOLDFAST_QUORUM'
   | 'HOLDFAST_CLOSED';
 
-/** `instanceof` also recognises the errors of another copy of this package, such as a bundler makes. */
+/**
+ * The base class of Holdfast's errors. The `cause` is the error of the client or the server, if there was
+ * one. Invalid arguments throw a `TypeError` or a `RangeError` instead. `instanceof` also recognises the
+ * errors of another copy of this package, which a bundler may create.
+ * @example
+ * import { HoldfastError } from 'holdfast';
+ *
+ * try {
+ *   await holdfast.lock('invoice:42').use(() => work());
+ * } catch (error) {
+ *   if (error instanceof HoldfastError) console.error(error.code, error.lockName);
+ *   throw error;
+ * }
+ */
 export abstract class HoldfastError extends Error {
+  /** Identifies the kind of error. It stays the same in new versions, whereas the message may change. */
   abstract readonly code: HoldfastErrorCode;
   /** The name of the lock, semaphore or read-write lock that the error is about, if it is about one. */
   readonly lockName: string | undefined;
@@ -49,12 +66,20 @@ export abstract class HoldfastError extends Error {
 /**
  * Others held the lock, or too many permits of the semaphore, for all of `waitMs`. This is contention, not a
  * fault: try again later, or wait longer.
+ * @example
+ * import { AcquireTimeoutError } from 'holdfast';
+ *
+ * await holdfast.lock('invoice:42').use(() => work()).catch((error) => {
+ *   if (!(error instanceof AcquireTimeoutError)) throw error;
+ *   console.log(`still busy after ${error.waitedMs} ms`);
+ * });
  */
 export class AcquireTimeoutError extends HoldfastError {
   override readonly name = 'AcquireTimeoutError';
   readonly code = 'HOLDFAST_ACQUIRE_TIMEOUT';
   constructor(
     subject: Subject,
+    /** How long the call waited, in ms. */
     readonly waitedMs: number,
     why = 'others hold it; raise waitMs or retry later',
   ) {
@@ -65,12 +90,17 @@ export class AcquireTimeoutError extends HoldfastError {
 /**
  * `maxWaiters` callers of this instance were already waiting for the name. Shed the load (e.g. with HTTP
  * 503), or retry later.
+ * @example
+ * import { QueueFullError } from 'holdfast';
+ *
+ * const statusOf = (error: unknown) => (error instanceof QueueFullError ? 503 : 500);
  */
 export class QueueFullError extends HoldfastError {
   override readonly name = 'QueueFullError';
   readonly code = 'HOLDFAST_QUEUE_FULL';
   constructor(
     subject: Subject,
+    /** The limit that was reached. */
     readonly maxWaiters: number,
   ) {
     super(
@@ -88,17 +118,23 @@ export class QueueFullError extends HoldfastError {
  * links form a cycle.
  */
 export interface WaitLink {
+  /** The process in which the caller runs, as in a `ProcessCard`. */
   readonly process: {
     readonly clientId: string;
     readonly host?: string | undefined;
     readonly pid?: number | undefined;
     readonly label?: string | undefined;
   };
-  /** In a deadlock, the previous caller in the cycle waits for this. */
+  /** The name that the caller holds. In a deadlock, the previous caller in the cycle waits for it. */
   readonly holds: string;
+  /** The name that the caller waits for. */
   readonly waitsFor: string;
+  /** Whether `waitsFor` is a lock, a semaphore or a read-write lock. */
   readonly kind: Subject['kind'];
-  /** Computed from the wall clocks of both processes, so it is wrong by their difference. */
+  /**
+   * How long the caller has waited, in ms. It is computed from the wall clocks of both processes, so it is
+   * off by their difference.
+   */
   readonly waitedMs: number;
 }
 
@@ -106,6 +142,13 @@ export interface WaitLink {
  * This wait would never have ended: the holder of the lock waits, directly or through others, for something
  * that this caller holds. Each cycle has one victim: the youngest holder. Release what you hold, and try
  * again. To avoid it, acquire locks in the same order everywhere, or together with `holdfast.all()`.
+ * @example
+ * import { DeadlockError } from 'holdfast';
+ *
+ * function report(error: unknown) {
+ *   if (!(error instanceof DeadlockError)) return;
+ *   for (const { holds, waitsFor } of error.cycle) console.error(`holds ${holds}, waits for ${waitsFor}`);
+ * }
  */
 export class DeadlockError extends HoldfastError {
   override readonly name = 'DeadlockError';
@@ -139,7 +182,7 @@ function processText({ clientId, host, pid, label }: WaitLink['process']): strin
 
 /**
  * Why a lease ended before its release.
- * - `expired`: its validity ended, and no renewal had been confirmed in time
+ * - `expired`: its time ran out before a renewal was confirmed
  * - `lost`: the server no longer has it (deleted, evicted, released by `forceRelease`, or lost in a restart
  *   or failover)
  * - `max-hold`: it was held for `maxHoldMs`
@@ -154,12 +197,22 @@ const LOST_TEXT: Record<LeaseLostReason, string> = {
   closed: 'the Holdfast instance was closed',
 };
 
-/** The lease ended while its holder was still working. Stop working; somebody else may hold the lock now. */
+/**
+ * The lease ended while its holder was still working. Stop working; somebody else may hold the lock now. If
+ * you have passed `lease.signal` to one of Node's APIs, that may reject with an `AbortError` whose `cause` is
+ * this error.
+ * @example
+ * import { LeaseLostError } from 'holdfast';
+ *
+ * const wasLost = (error: unknown) =>
+ *   error instanceof LeaseLostError || (error instanceof Error && error.cause instanceof LeaseLostError);
+ */
 export class LeaseLostError extends HoldfastError {
   override readonly name = 'LeaseLostError';
   readonly code = 'HOLDFAST_LEASE_LOST';
   constructor(
     subject: Subject,
+    /** Why the lease ended. */
     readonly reason: LeaseLostReason,
   ) {
     super(
@@ -172,6 +225,13 @@ export class LeaseLostError extends HoldfastError {
 /**
  * The detached lease has expired, or was already adopted or released. It can be adopted only once, because a
  * job queue may deliver it twice. So leave the work to the process that has it, or acquire the lock again.
+ * @example
+ * import { NotAdoptedError } from 'holdfast';
+ *
+ * const adoptOnce = (text: string) =>
+ *   holdfast.adopt(text).catch((error) => {
+ *     if (!(error instanceof NotAdoptedError)) throw error;
+ *   });
  */
 export class NotAdoptedError extends HoldfastError {
   override readonly name = 'NotAdoptedError';
@@ -190,6 +250,11 @@ export class NotAdoptedError extends HoldfastError {
 /**
  * The server refused one of the commands of `guard` or `tx.write`, e.g. because a key has another type. The
  * lease was held, and the other commands were applied, as in MULTI.
+ * @example
+ * import { GuardedWriteError } from 'holdfast';
+ *
+ * const failuresIn = (error: unknown) =>
+ *   error instanceof GuardedWriteError ? error.replies.filter((reply) => reply instanceof Error) : [];
  */
 export class GuardedWriteError extends HoldfastError {
   override readonly name = 'GuardedWriteError';
@@ -207,6 +272,10 @@ export class GuardedWriteError extends HoldfastError {
 /**
  * The function of `singleFlight` has returned, but its result is too large, or its codec could not encode or
  * decode it. The work is done, so do not repeat it. Printing the error never shows the result.
+ * @example
+ * import { ResultError } from 'holdfast';
+ *
+ * const mayRetry = (error: unknown) => !(error instanceof ResultError);
  */
 export class ResultError extends HoldfastError {
   override readonly name = 'ResultError';
@@ -218,14 +287,23 @@ export class ResultError extends HoldfastError {
   }
 
   /**
-   * What the function returned, if it could not be encoded. Only the callers in the runner's process have it.
+   * What the function returned, if it could not be encoded. Only the callers in the process that ran it have
+   * it.
    */
   get value(): unknown {
     return this.#value;
   }
 }
 
-/** The key of this name holds something else. Choose another name, or remove the key if nothing needs it. */
+/**
+ * The key of this name holds something else. Choose another name, or remove the key if nothing needs it.
+ * @example
+ * import { WrongTypeError } from 'holdfast';
+ *
+ * function report(error: unknown) {
+ *   if (error instanceof WrongTypeError) console.error(`${error.lockName} is a ${error.found}`);
+ * }
+ */
 export class WrongTypeError extends HoldfastError {
   override readonly name = 'WrongTypeError';
   readonly code = 'HOLDFAST_WRONG_TYPE';
@@ -249,6 +327,12 @@ export class WrongTypeError extends HoldfastError {
 /**
  * The server could not be reached, or did not reply within `commandTimeoutMs`. The command may have run or
  * not.
+ * @example
+ * import { ConnectionError } from 'holdfast';
+ *
+ * function report(error: unknown) {
+ *   if (error instanceof ConnectionError) console.error('no reply from Redis', error.cause);
+ * }
  */
 export class ConnectionError extends HoldfastError {
   override readonly name = 'ConnectionError';
@@ -266,8 +350,12 @@ export class GivenUpError extends ConnectionError {
 }
 
 /**
- * The server refused the command: it is out of memory, read-only or still loading, the user lacks a
- * permission, the cluster is down, …
+ * The server refused the command, for example because it is out of memory, read-only or still loading, the
+ * user lacks a permission, or the cluster is down.
+ * @example
+ * import { ServerRefusedError } from 'holdfast';
+ *
+ * const isOutOfMemory = (error: unknown) => error instanceof ServerRefusedError && error.reply === 'OOM';
  */
 export class ServerRefusedError extends HoldfastError {
   override readonly name = 'ServerRefusedError';
@@ -276,8 +364,8 @@ export class ServerRefusedError extends HoldfastError {
     what: string,
     subject: Subject | undefined,
     /**
-     * The first word of the server's error: `OOM`, `READONLY`, `LOADING`, `CLUSTERDOWN`, `NOPERM`, `NOAUTH`,
-     * …
+     * The first word of the server's error, such as `OOM`, `READONLY`, `LOADING`, `CLUSTERDOWN`, `NOPERM` or
+     * `NOAUTH`.
      */
     readonly reply: string,
     cause?: unknown,
@@ -288,7 +376,7 @@ export class ServerRefusedError extends HoldfastError {
 
 /** How one of the independent servers voted. */
 export interface NodeVote {
-  /** For example `node 2 (ioredis, 10.0.0.2:6379)`. */
+  /** Identifies the server, for example `node 2 (ioredis, 10.0.0.2:6379)`. */
   readonly node: string;
   /** Its reply; `none` if it failed, `no answer yet` if it was still silent when the call ended. */
   readonly vote: string;
@@ -299,6 +387,12 @@ export interface NodeVote {
 /**
  * Fewer than a majority of the independent servers replied. The command may have run on some of them.
  * Contention is never reported as this error.
+ * @example
+ * import { QuorumError } from 'holdfast';
+ *
+ * function report(error: unknown) {
+ *   if (error instanceof QuorumError) for (const { node, vote } of error.votes) console.error(node, vote);
+ * }
  */
 export class QuorumError extends HoldfastError {
   override readonly name = 'QuorumError';
@@ -319,7 +413,13 @@ export class QuorumError extends HoldfastError {
 
 export const NO_REPLY = 'no answer yet';
 
-/** The Holdfast instance, or the client that it uses, was closed. */
+/**
+ * The Holdfast instance, or the client that it uses, was closed.
+ * @example
+ * import { ClosedError } from 'holdfast';
+ *
+ * const isShuttingDown = (error: unknown) => error instanceof ClosedError;
+ */
 export class ClosedError extends HoldfastError {
   override readonly name = 'ClosedError';
   readonly code = 'HOLDFAST_CLOSED';

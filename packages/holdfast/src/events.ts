@@ -7,11 +7,20 @@ import { EventEmitter } from 'node:events';
 import { type LeaseLostReason, quote } from './errors.ts';
 import type { ForceReleaseOutcome, ReleaseOutcome } from './protocol/grant.ts';
 
+/**
+ * The events that `holdfast.on()` can listen to, with their payloads. `name` is the name of the lock or
+ * semaphore, `heldMs` is how long the lease was held, `tookMs` is how long the operation took, and
+ * `remainingMs` is how long the lease is still valid.
+ */
 export interface HoldfastEvents {
-  /** A lease was acquired, at once or after a wait; or a lease was upgraded, and has a new fencing token. */
+  /**
+   * A lease was acquired, or it was upgraded and has a new fencing token. `handedOff` is true if the previous
+   * holder passed it on directly.
+   */
   acquired: { name: string; fencingToken: number; ttlMs: number; tookMs: number; handedOff: boolean };
   /**
-   * A wait ended, with a lease or without. `shared`: `singleFlight` got the outcome of another process's run.
+   * A wait ended, with or without a lease. The outcome `shared` means that `singleFlight` got the outcome of
+   * another process's run.
    */
   waited: {
     name: string;
@@ -20,15 +29,17 @@ export interface HoldfastEvents {
   };
   /** A release by this instance made the next waiter the holder. */
   handedOff: { name: string; fencingToken: number; heldMs: number };
+  /** The server confirmed a renewal. */
   renewed: { name: string; fencingToken: number; tookMs: number; remainingMs: number };
   /** A renewal got no reply. It is retried until the lease expires. */
   renewalUnknown: { name: string; fencingToken: number; remainingMs: number; error: Error };
+  /** A lease ended before its release, and its `signal` aborts. */
   lost: { name: string; fencingToken: number; heldMs: number; reason: LeaseLostReason };
   /** A lease was detached: it has ended in this process, and another process may adopt it. */
   detached: { name: string; fencingToken: number; heldMs: number };
   /**
-   * A release was requested, and settled. `unknown`: no reply came, and the release is retried until the
-   * lease expires.
+   * A release has settled. The outcome `unknown` means that no reply came, and the release is retried until
+   * the lease expires.
    */
   released: {
     name: string;
@@ -45,12 +56,13 @@ export interface HoldfastEvents {
    */
   forceReleased: { name: string; fencingToken: number | undefined; outcome: ForceReleaseOutcome };
   /**
-   * Something works, but not as well as it should. If nobody listens, the first of each code becomes a
-   * process warning.
+   * Something works, but not as well as it should. If nobody listens, it becomes a process warning, for most
+   * codes only once. The codes are listed in docs/errors.md.
    */
   warning: { code: string; message: string };
 }
 
+/** The name of one of the `HoldfastEvents`. */
 export type HoldfastEventName = keyof HoldfastEvents;
 
 const NAMES: readonly HoldfastEventName[] = [

@@ -44,6 +44,15 @@ export interface Internals {
 /** The private state of an instance, for the subclass and the integrations. */
 export const internalsOf = (holdfast: HoldfastLocks): Internals => HoldfastLocks.internalsOf(holdfast);
 
+/**
+ * An instance that has only locks, for programs that have to load as little code as possible. The entry
+ * `holdfast/lock` exports it as `Holdfast`. Its locks are the same as those of the full class.
+ * @example
+ * import { Holdfast } from 'holdfast/lock';
+ *
+ * const holdfast = new Holdfast(redis, { prefix: 'lock' });
+ * await holdfast.lock('invoice:42').use(({ signal }) => work(signal));
+ */
 export class HoldfastLocks implements AsyncDisposable {
   readonly #internals: Internals;
 
@@ -53,9 +62,10 @@ export class HoldfastLocks implements AsyncDisposable {
   }
 
   /**
-   * @param client your own ioredis, node-redis, iovalkey, GLIDE, Bun or Upstash client (a cluster or Sentinel
-   *   one too), or an adapter for another client. Holdfast never closes the client that you pass. While one
-   *   of its callers waits, it opens one more connection like it.
+   * Creates an instance. It never closes the client that you pass. While one of its callers waits, it opens
+   * one more connection like it, for pub/sub.
+   * @param client Your ioredis, node-redis, iovalkey, GLIDE, Bun or Upstash client (also for a Cluster or
+   *   Sentinel), or an adapter for another client.
    * @throws TypeError or RangeError that names the wrong argument
    */
   constructor(client: unknown, options?: HoldfastOptions);
@@ -83,7 +93,8 @@ export class HoldfastLocks implements AsyncDisposable {
   }
 
   /**
-   * A lock of this name (1 to 512 bytes of UTF-8). No command is sent.
+   * Returns the lock of this name, which has one holder at a time across all processes. A name has 1 to 512
+   * bytes of UTF-8. No command is sent.
    * @throws TypeError or RangeError for a bad name or option
    * @example
    * const invoice = holdfast.lock('invoice:42', { maxHoldMs: 30_000 });
@@ -102,12 +113,15 @@ export class HoldfastLocks implements AsyncDisposable {
   /**
    * Calls `listener` for every event of that name. The same events are published on the `diagnostics_channel`
    * `holdfast:<name>`.
+   * @example
+   * holdfast.on('lost', ({ name, reason }) => console.error(`lost ${name}: ${reason}`));
    */
   on<K extends HoldfastEventName>(name: K, listener: (event: HoldfastEvents[K]) => void): this {
     this.#internals.context.session.events.on(name, listener);
     return this;
   }
 
+  /** Removes a listener that `on` has added. */
   off<K extends HoldfastEventName>(name: K, listener: (event: HoldfastEvents[K]) => void): this {
     this.#internals.context.session.events.off(name, listener);
     return this;
@@ -131,6 +145,7 @@ export class HoldfastLocks implements AsyncDisposable {
     await close(this.#internals.context, checkCloseOptions(options));
   }
 
+  /** Calls `close()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

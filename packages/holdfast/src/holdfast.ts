@@ -29,6 +29,7 @@ import { QuorumStore } from './store/quorum/quorum-store.ts';
 import { notWithReplicas } from './store/redis/redis-store.ts';
 import type { Store } from './store/store.ts';
 
+/** The options of `Holdfast.inMemory()`. */
 export interface InMemoryOptions extends HoldfastOptions {
   /**
    * Instances that share a `MemoryServer` exclude each other, like clients of one Redis server. Default: a
@@ -50,6 +51,14 @@ class ServerWithData {
   ) {}
 }
 
+/**
+ * Creates locks and semaphores on your Redis client. Create one instance per process, share it, and close it
+ * at shutdown.
+ * @example
+ * const holdfast = new Holdfast(redis, { prefix: 'lock' });
+ * await holdfast.semaphore('renderer', { limit: 5 }).use(({ signal }) => work(signal));
+ * await holdfast.close();
+ */
 export class Holdfast extends HoldfastLocks {
   readonly #context: Context;
   readonly #settings: LeaseSettings;
@@ -57,10 +66,11 @@ export class Holdfast extends HoldfastLocks {
   readonly #singleFlight: SingleFlight;
 
   /**
-   * @param client your own ioredis, node-redis, iovalkey or GLIDE client (a cluster or Sentinel one too), or
-   *   an adapter for another client; or a list of clients of independent servers, 3 or 5 of them: then a
-   *   lease needs a majority (Redlock). Holdfast never closes the clients that you pass. While one of its
-   *   callers waits, it opens one more connection like each of them.
+   * Creates an instance. It never closes the clients that you pass. While one of its callers waits, it opens
+   * one more connection like each of them, for pub/sub.
+   * @param client Your ioredis, node-redis, iovalkey, GLIDE, Bun or Upstash client (also for a Cluster or
+   *   Sentinel), or an adapter for another client. With a list of clients for 3 or 5 independent servers, a
+   *   lease needs a majority of them (Redlock).
    * @throws TypeError or RangeError that names the wrong argument
    * @example
    * const holdfast = new Holdfast(redis, { prefix: 'lock' });
@@ -76,9 +86,13 @@ export class Holdfast extends HoldfastLocks {
   }
 
   /**
-   * Locks within this process, without a server: for your unit tests. Each instance has its own locks, unless
-   * you pass the same `server`. `transact()` and `guard()` also need `data`.
+   * Creates an instance for your unit tests, which keeps its locks in this process and needs no server. Each
+   * instance has its own locks, unless you pass the same `server`. `transact()` and `guard()` also need
+   * `data`.
    * @throws TypeError or RangeError that names the wrong option
+   * @example
+   * await using holdfast = Holdfast.inMemory();
+   * await holdfast.lock('invoice:42').use(() => work());
    */
   static inMemory(options: InMemoryOptions = {}): Holdfast {
     const { server = new MemoryServer(), data, ...rest } = options;
@@ -88,8 +102,9 @@ export class Holdfast extends HoldfastLocks {
   }
 
   /**
-   * A counting semaphore of this name, with up to `limit` permits held at a time. No command is sent. One
-   * name cannot be a lock and a semaphore: whichever is used second rejects with `WrongTypeError`.
+   * Returns the counting semaphore of this name, which lets callers hold up to `limit` permits at a time. No
+   * command is sent. One name cannot be a lock and a semaphore: whichever is used second rejects with
+   * `WrongTypeError`.
    * @throws TypeError or RangeError for a bad name or option
    * @example
    * const renderer = holdfast.semaphore('renderer', { limit: 5 });
@@ -100,10 +115,11 @@ export class Holdfast extends HoldfastLocks {
   }
 
   /**
-   * Several locks and semaphores of this instance, acquired together: all or none, and in the same order
-   * everywhere, so that two callers never block each other. A name that is in the list twice counts once. No
-   * command is sent.
-   * @param options for all of them; unset options are inherited from each `Lock` or `Semaphore`
+   * Combines several locks and semaphores of this instance, so that a caller gets all of them or none. They
+   * are acquired in the same order everywhere, so two such calls cannot deadlock each other. A name that is
+   * in the list twice counts once. No command is sent.
+   * @param options These apply to all parts. An option that is not set is inherited from each `Lock` or
+   *   `Semaphore`.
    * @throws TypeError or RangeError for an empty list, or a bad part or option
    * @example
    * await holdfast.all(['wallet:3', 'wallet:7']).use(({ signal }) => work(signal));
@@ -116,10 +132,10 @@ export class Holdfast extends HoldfastLocks {
   }
 
   /**
-   * A read-write lock of this name: many readers, or one writer, in FIFO order. No command is sent. One name
-   * cannot also be a lock or a semaphore: whichever is used second rejects with `WrongTypeError`.
-   * @throws TypeError or RangeError for a bad name or option; TypeError if this instance uses several
-   *   independent servers
+   * Returns the read-write lock of this name, which admits many readers or one writer, in FIFO order. No
+   * command is sent. One name cannot also be a lock or a semaphore: whichever is used second rejects with
+   * `WrongTypeError`.
+   * @throws TypeError or RangeError for a bad name or option, and a TypeError over a quorum
    * @example
    * const index = holdfast.readWrite('index');
    * await index.read.use(({ signal }) => work(signal)); // beside other readers
@@ -138,9 +154,9 @@ export class Holdfast extends HoldfastLocks {
 
   /**
    * Runs `fn` under the lock `name`, once for all concurrent callers in all processes. Each caller gets its
-   * own decoded copy of the result (JSON by default, so a `Date` becomes a string). If the runner dies, a
-   * waiting process takes over. If it throws, one other process may try. Five round trips for the runner's
-   * process, and one for a kept result.
+   * own decoded copy of the result (JSON by default, so a `Date` becomes a string). If the process that runs
+   * `fn` dies, a waiting process takes over. If `fn` throws, one other process may try. It costs five round
+   * trips in the process that runs `fn`, and one for a result that `keepMs` has kept.
    *
    * Rejects with `fn`'s error or a `LeaseLostError` if this process ran it, and with an `Error` of the same
    * name and message if the second try failed elsewhere. Rejects with `ResultError` if `fn` has returned but
@@ -163,8 +179,8 @@ export class Holdfast extends HoldfastLocks {
   /**
    * Drops the result that `singleFlight` keeps for `name`. A caller that comes after this has resolved gets
    * neither that result nor that of a run which began earlier. A run in progress continues for its own
-   * callers, and the next one starts after it. One round trip. Rejects as `acquire` does, but never for
-   * contention, and with a `TypeError` over a quorum.
+   * callers, and the next one starts after it. It costs one round trip. Rejects as `acquire` does, but never
+   * for contention, and with a `TypeError` over a quorum.
    * @example
    * await work(); // change the data first
    * await holdfast.forget('rates');
@@ -174,9 +190,10 @@ export class Holdfast extends HoldfastLocks {
   }
 
   /**
-   * Campaigns for the lock `name`, and calls `fn` for each term as the leader. A term lasts until `fn`
-   * settles, so `fn` has to stop when its signal aborts. After a lost lease, an outage, a return or an error
-   * (reported as a `warning` event), it campaigns again with backoff.
+   * Elects one leader among all processes: waits for the lock `name`, and calls `fn` each time this process
+   * gets it. That period of leadership, a `Term`, lasts until `fn` settles, so `fn` has to stop when its
+   * signal aborts. After a lost lease, an outage, a return or an error (reported as a `warning` event), it
+   * waits for the lock again, with backoff.
    *
    * Resolves once `options.signal` has aborted or the instance has closed, and `fn` has settled.
    * `close({ drainMs })` aborts the term's signal first, and keeps the lease until `fn` settles or the drain
@@ -191,17 +208,18 @@ export class Holdfast extends HoldfastLocks {
   }
 
   /**
-   * Takes over a lease that another process has detached (`lease.detach()`). This process renews and releases
-   * it from now on. The result is of the kind that was detached (`Lease`, `SemaphoreLease`, `WriteLease`, …).
-   * One round trip, or two if it was detached for longer than `ttlMs`.
-   * @param text what `detach()` returned. It works once: the server replaces the holderId and raises the
-   *   fencing token atomically.
-   * @param options default: those of this instance. `minHoldMs` and `cooldownMs` of the detached lease still
-   *   apply. With an explicit `waitMs`, it outlasts an outage for that long instead of `commandTimeoutMs`.
+   * Takes over a lease that another process has detached with `lease.detach()`. This process renews and
+   * releases it from now on. The result is of the kind that was detached, such as a `SemaphoreLease`. It
+   * costs one round trip, or two if the lease was detached for longer than `ttlMs`.
    *
    * Rejects with a `NotAdoptedError` if there is no such lease any more, and with a `TypeError` if the text
    * is not from `detach()` or this instance has another prefix. Otherwise it rejects as `acquire` does, and
    * the text can be used again.
+   * @param text The result of `detach()`. It works once: the server replaces the `holderId` and raises the
+   *   fencing token atomically.
+   * @param options The defaults are those of this instance. `minHoldMs` and `cooldownMs` of the detached
+   *   lease still apply. With an explicit `waitMs`, the call outlasts an outage for that long instead of
+   *   `commandTimeoutMs`.
    * @example
    * async function runJob(job: { lease: string }) {
    *   const lease = await holdfast.adopt(job.lease);
@@ -218,19 +236,24 @@ export class Holdfast extends HoldfastLocks {
   }
 
   /**
-   * How long this instance has held its locks in the last 12 to 24 hours, and which `ttlMs`, `waitMs`,
-   * `maxHoldMs` and limit that suggests. One entry for each group of names (see `template`), the most used
-   * first. No command is sent: this instance has measured it.
+   * Reports how long this instance has held its locks in the last 12 to 24 hours, and which `ttlMs`,
+   * `waitMs`, `maxHoldMs` and limit that suggests. There is one entry for each group of names (see the option
+   * `template`), the most used first. No command is sent.
+   * @example
+   * for (const { template, text } of holdfast.advice()) console.log(template, text.join(' '));
    */
   advice(): HoldAdvice[] {
     return adviceOn(this.#holdTimes.all());
   }
 
   /**
-   * Who holds the lock `name`, since when, and how many wait. Changes nothing. One round trip if it is free,
-   * else three, and more if its holder waits for another lock. Rejects as `acquire` does, but never for
-   * contention. For a semaphore, use `holdfast.semaphore(name).inspect()`; for a read-write lock,
-   * `holdfast.readWrite(name).inspect()`.
+   * Reports who holds the lock `name`, since when, and who waits. It changes nothing, and costs one round
+   * trip if the lock is free, otherwise three, and more if its holder waits for another lock. Rejects as
+   * `acquire` does, but never for contention. For a semaphore, use `holdfast.semaphore(name).inspect()`; for
+   * a read-write lock, `holdfast.readWrite(name).inspect()`.
+   * @example
+   * const { state, holder, queueLength } = await holdfast.inspect('invoice:42');
+   * console.log(state, holder?.host, queueLength);
    */
   async inspect(name: string): Promise<Inspection> {
     const { session } = this.#context;

@@ -30,13 +30,25 @@ declare function work(signal?: AbortSignal): Promise<string>;
 `;
 
 const MAIN_METHODS = {
-  Holdfast: ['constructor', 'semaphore', 'readWrite', 'all', 'singleFlight', 'forget', 'lead', 'adopt'],
-  HoldfastLocks: ['lock', 'close'],
-  Lock: ['use', 'tryUse', 'acquire', 'transact'],
-  Semaphore: ['use', 'tryUse', 'acquire'],
-  ReadWriteSide: ['use', 'tryUse', 'acquire'],
-  LockSet: ['use', 'tryUse', 'acquire', 'transact'],
-  Lease: ['guard', 'detach'],
+  Holdfast: [
+    'constructor',
+    'semaphore',
+    'readWrite',
+    'all',
+    'singleFlight',
+    'forget',
+    'lead',
+    'adopt',
+    'inMemory',
+    'inspect',
+    'advice',
+  ],
+  HoldfastLocks: ['lock', 'on', 'close'],
+  Lock: ['use', 'tryUse', 'acquire', 'tryAcquire', 'transact', 'forceRelease'],
+  Semaphore: ['use', 'tryUse', 'acquire', 'tryAcquire', 'setLimit', 'inspect'],
+  ReadWriteSide: ['use', 'tryUse', 'acquire', 'tryAcquire'],
+  LockSet: ['use', 'tryUse', 'acquire', 'tryAcquire', 'transact'],
+  Lease: ['release', 'renew', 'guard', 'detach'],
 };
 
 interface Example {
@@ -85,6 +97,7 @@ it('every example compiles', { timeout: 360_000 }, async () => {
     moduleDetection: 'force',
     strict: true,
     noEmit: true,
+    experimentalDecorators: true,
     types: ['node'],
     lib: ['es2023', 'esnext.disposable'],
   };

@@ -26,9 +26,14 @@ const REMEDY = 'set the option `idleTimeout`, and call `connect()` in `onclose`'
 const CLOSE_GRACE_MS = 1_000;
 
 /**
- * The client has a single `onconnect` handler, which belongs to the user. So `drops` samples `connected` and
- * can miss a quick reconnect. That is safe because Bun does not resend commands, but it rules out `sendPair`:
- * WAIT needs an exact count.
+ * Adapts Bun's `RedisClient`. That has a single `onconnect` handler, which is left to you, so the adapter can
+ * miss a quick reconnect. This is safe because Bun does not resend commands, but it rules out the option
+ * `minReplicas`, which has to notice every reconnect.
+ * @example
+ * import { fromBun } from 'holdfast';
+ *
+ * declare const client: Parameters<typeof fromBun>[0]; // new Bun.RedisClient()
+ * const holdfast = new Holdfast(fromBun(client));
  */
 export function fromBun(client: BunRedisLike): Client {
   if (typeof client.duplicate !== 'function')

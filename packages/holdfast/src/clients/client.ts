@@ -10,16 +10,16 @@ import type { ClientCache } from './client-cache.ts';
  * One command. Its keys are separate, so that an adapter can route it and add the client's own key prefix.
  */
 export interface Command {
-  /** Uppercase: `EVALSHA`. */
+  /** The name of the command in upper case, such as `EVALSHA`. */
   readonly name: string;
-  /** Arguments before the keys. */
+  /** The arguments before the keys. */
   readonly head?: readonly string[];
   /**
-   * The keys, without the client's own prefix. May be empty. In a cluster, the first key decides which node
-   * gets the command.
+   * The keys, without the client's own prefix. The list may be empty. In a cluster, the first key decides
+   * which node gets the command.
    */
   readonly keys: readonly string[];
-  /** Arguments after the keys. */
+  /** The arguments after the keys. */
   readonly tail?: readonly string[];
 }
 
@@ -30,8 +30,7 @@ export interface SubscriberEvents {
   /** Subscriptions were interrupted, and are confirmed again. Messages may have been missed in between. */
   resubscribed(): void;
   /**
-   * Optional: subscribing to this channel failed for this reason. The subscriber keeps trying, until
-   * `resubscribed`.
+   * Subscribing to this channel failed for this reason. The subscriber keeps trying, until `resubscribed`.
    */
   failing?(channel: string, reason: Error): void;
   /**
@@ -45,13 +44,14 @@ export interface SubscriberEvents {
 export interface Subscriber {
   /** Resolves when the server has confirmed the subscription; rejects with the client's error. */
   subscribe(channel: string): Promise<void>;
+  /** Ends the subscription to the channel. */
   unsubscribe(channel: string): Promise<void>;
   /**
-   * Optional: replaces the connection of this channel, because it leads to a server that is not the master
-   * any more. Its channels are subscribed again, followed by `resubscribed`.
+   * Replaces the connection of this channel, because it leads to a server that is not the master any more.
+   * Its channels are subscribed again, followed by `resubscribed`.
    */
   reconnect?(channel: string): void;
-  /** Ends the connection. Never rejects; leaves no timer, listener or socket. */
+  /** Ends the connection. It never rejects, and leaves no timer, listener or socket behind. */
   close(): Promise<void>;
 }
 
@@ -60,6 +60,10 @@ export interface Subscriber {
  */
 export class PollingOnlyError extends Error {}
 
+/**
+ * What Holdfast needs from a Redis client. To use a client that is not supported, implement this interface,
+ * and pass the object to `new Holdfast()`. See docs/adapters.md for an example.
+ */
 export interface Client {
   /** The name of the client library, for error messages: `ioredis`, `node-redis`, … */
   readonly kind: string;
@@ -67,9 +71,12 @@ export interface Client {
   readonly keyPrefix: string;
   /** True if the keys are spread over several nodes by slot. Then the channels are sharded ones. */
   readonly cluster: boolean;
-  /** Optional: true if the client cannot be behind a sharding proxy, which saves the probe for one. */
+  /** True if the client cannot be behind a sharding proxy, which saves the probe for one. */
   readonly unsharded?: true;
-  /** `closed`: its owner has closed it permanently, so every call would fail. */
+  /**
+   * Whether the client can send commands. `closed` means that its owner has closed it permanently, so every
+   * call would fail.
+   */
   readonly state: 'usable' | 'not connected' | 'closed';
   /**
    * The number of connections lost so far. If it grows during a command, a client that resends after a
@@ -79,22 +86,22 @@ export interface Client {
   /** Sends a command without any delay, in the order of the calls. Rejects with the client's own error. */
   send(command: Command): Promise<unknown>;
   /**
-   * Optional: sends two commands on one connection, the second right after the first. An adapter omits it if
-   * its client may change their order; `minReplicas` is then refused.
+   * Sends two commands on one connection, the second right after the first. An adapter omits it if its client
+   * may change their order; `minReplicas` is then refused.
    */
   sendPair?(first: Command, second: Command): [Promise<unknown>, Promise<unknown>];
   /**
-   * Optional, in a cluster: the address of the node that has this key. Without it, the text of a script is
-   * sent once for each slot.
+   * In a cluster, returns the address of the node that has this key. Without it, the text of a script is sent
+   * once for each slot.
    */
   nodeOf?(key: string): string | undefined;
   /**
-   * Optional: what the user can do about a silently dropped connection, for a warning. `undefined` while the
-   * client knows that it is disconnected, or if it replaces such a connection by itself.
+   * Returns what the user can do about a silently dropped connection, for a warning. It returns `undefined`
+   * while the client knows that it is disconnected, or if it replaces such a connection by itself.
    */
   deadConnectionRemedy?(): string | undefined;
   /**
-   * Optional: the TLS error that keeps the client from connecting. It replaces the timeout in error messages.
+   * Returns the TLS error that keeps the client from connecting. It replaces the timeout in error messages.
    */
   readonly tlsError?: (() => Error | undefined) | undefined;
   /** @internal */
@@ -112,8 +119,9 @@ export interface Client {
 }
 
 /**
- * A Redis client, or an adapter, for your own signatures. It only rules out the usual mistakes: an address, a
- * promise, the class and `undefined`. Holdfast itself takes a client of any type, and checks it at run time.
+ * The type of a Redis client or an adapter, for the parameters of your own functions. It only rules out the
+ * usual mistakes: an address, a promise, the class and `undefined`. Holdfast itself takes a client of any
+ * type, and checks it at run time.
  */
 export type ClientArgument = (Client | object | Readonly<Record<string, unknown>>) & {
   readonly then?: undefined;

@@ -40,10 +40,28 @@ function asText(reply: unknown): unknown {
   return Buffer.isBuffer(reply) ? reply.toString() : reply;
 }
 
+/**
+ * Adapts a `GlideClient` of Valkey GLIDE. The option `minReplicas` is not available with it.
+ * @example
+ * import { GlideClient } from '@valkey/valkey-glide';
+ * import { fromGlide } from 'holdfast';
+ *
+ * const client = await GlideClient.createClient({ addresses: [{ host: 'localhost', port: 6379 }] });
+ * const holdfast = new Holdfast(fromGlide(client));
+ */
 export function fromGlide(client: GlideLike): Client {
   return adapterOf(client, { kind: 'GLIDE', cluster: false });
 }
 
+/**
+ * Adapts a `GlideClusterClient` of Valkey GLIDE.
+ * @example
+ * import { GlideClusterClient } from '@valkey/valkey-glide';
+ * import { fromGlideCluster } from 'holdfast';
+ *
+ * const client = await GlideClusterClient.createClient({ addresses: [{ host: 'localhost', port: 7000 }] });
+ * const holdfast = new Holdfast(fromGlideCluster(client));
+ */
 export function fromGlideCluster(client: GlideClusterLike): Client {
   return adapterOf(client, { kind: 'GLIDE cluster', cluster: true });
 }

@@ -22,8 +22,14 @@ export interface IoredisClusterLike extends IoredisCommander {
 }
 
 /**
- * For a `Cluster` of ioredis 5 or 6, or of iovalkey. Messages arrive on separate connections, one for each
- * node.
+ * Adapts a `Cluster` of ioredis 5 or 6, or of iovalkey. Pub/sub messages arrive on separate connections, one
+ * for each node.
+ * @param kind The name of the library in error messages. Default `'ioredis'`.
+ * @example
+ * import { fromIoredisCluster } from 'holdfast';
+ * import { Cluster } from 'ioredis';
+ *
+ * const holdfast = new Holdfast(fromIoredisCluster(new Cluster([{ host: 'localhost', port: 7000 }])));
  */
 export function fromIoredisCluster(client: IoredisClusterLike, kind = 'ioredis'): Client {
   const keyPrefix = checkedPrefix(client.options.keyPrefix);

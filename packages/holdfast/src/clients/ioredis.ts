@@ -29,6 +29,14 @@ export interface IoredisOptions {
   readonly socketTimeout?: number | undefined;
 }
 
+/**
+ * Adapts a client of ioredis, also one that uses Sentinel.
+ * @param kind The name of the library in error messages. Default `'ioredis'`.
+ * @example
+ * import { fromIoredis } from 'holdfast';
+ *
+ * const holdfast = new Holdfast(fromIoredis(redis));
+ */
 export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
   const keyPrefix = checkedPrefix(client.options.keyPrefix); // may throw, so it comes before the listeners
   const drops = watchDrops(client);

@@ -2,7 +2,14 @@ import type { Client } from './client.ts';
 import { fromIoredis, type IoredisLike } from './ioredis.ts';
 import { fromIoredisCluster, type IoredisClusterLike } from './ioredis-cluster.ts';
 
-/** iovalkey is a fork of ioredis with the same interface. */
+/**
+ * Adapts a client of iovalkey, which is a fork of ioredis with the same interface.
+ * @example
+ * import { fromIovalkey } from 'holdfast';
+ * import { Valkey } from 'iovalkey';
+ *
+ * const holdfast = new Holdfast(fromIovalkey(new Valkey()));
+ */
 export const fromIovalkey = (client: IoredisLike): Client => fromIoredis(client, 'iovalkey');
 
 export const fromIovalkeyCluster = (client: IoredisClusterLike): Client =>

@@ -31,6 +31,14 @@ interface NodeRedis3Options {
   readonly tls?: unknown;
 }
 
+/**
+ * Adapts a client of node-redis 2.8 or 3.
+ * @example
+ * import { fromNodeRedis3 } from 'holdfast';
+ *
+ * declare const client: Parameters<typeof fromNodeRedis3>[0]; // createClient()
+ * const holdfast = new Holdfast(fromNodeRedis3(client));
+ */
 export function fromNodeRedis3(client: NodeRedis3Like): Client {
   const send = ({ name, ...rest }: Command) =>
     promised((callback) => client.send_command(name, wireArguments(rest as Command), callback));

@@ -22,6 +22,14 @@ export interface NodeRedis4Like extends Emitter, Sending {
   duplicate(overrides?: object): object;
 }
 
+/**
+ * Adapts a client of node-redis 4, also in legacy mode. Its cluster client is not supported.
+ * @example
+ * import { fromNodeRedis4 } from 'holdfast';
+ *
+ * declare const client: Parameters<typeof fromNodeRedis4>[0]; // await createClient().connect()
+ * const holdfast = new Holdfast(fromNodeRedis4(client));
+ */
 export function fromNodeRedis4(client: NodeRedis4Like): Client {
   const sending = client.options?.legacyMode ? (client.v4 as Sending) : client;
   const send = (command: Command) => sending.sendCommand(wireCommand(command, ''));

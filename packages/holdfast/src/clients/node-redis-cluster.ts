@@ -33,6 +33,16 @@ export interface NodeRedisClusterLike<Node extends ClusterNode = ClusterNode> ex
   ): Promise<unknown>;
 }
 
+/**
+ * Adapts a cluster client of node-redis 5 or 6.
+ * @example
+ * import { fromNodeRedisCluster } from 'holdfast';
+ * import { createCluster } from 'redis';
+ *
+ * const cluster = createCluster({ rootNodes: [{ url: 'redis://localhost:7000' }] });
+ * await cluster.on('error', console.error).connect();
+ * const holdfast = new Holdfast(fromNodeRedisCluster(cluster));
+ */
 export function fromNodeRedisCluster<Node extends ClusterNode>(client: NodeRedisClusterLike<Node>): Client {
   const keyPrefix = prefixOf(client);
   let wasOpen = client.isOpen;

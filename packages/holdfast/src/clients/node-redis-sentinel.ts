@@ -19,6 +19,16 @@ export interface NodeRedisSentinelLike {
   _execute<T>(isReadonly: boolean | undefined, task: (master: MasterClient) => Promise<T>): Promise<T>;
 }
 
+/**
+ * Adapts a Sentinel client of node-redis 5 or 6.
+ * @example
+ * import { fromNodeRedisSentinel } from 'holdfast';
+ * import { createSentinel } from 'redis';
+ *
+ * const client = createSentinel({ name: 'main', sentinelRootNodes: [{ host: 'localhost', port: 26379 }] });
+ * await client.on('error', console.error).connect();
+ * const holdfast = new Holdfast(fromNodeRedisSentinel(client));
+ */
 export function fromNodeRedisSentinel(client: NodeRedisSentinelLike): Client {
   const keyPrefix = prefixOf(client);
   let wasOpen = client.isOpen;

@@ -22,6 +22,15 @@ export interface NodeRedisPoolLike {
   execute<T>(task: (client: NodeRedisLike) => Promise<T>): Promise<T>;
 }
 
+/**
+ * Adapts a client of node-redis 5 or 6. Add an `error` listener and connect it first.
+ * @example
+ * import { fromNodeRedis } from 'holdfast';
+ * import { createClient } from 'redis';
+ *
+ * const client = await createClient().on('error', console.error).connect();
+ * const holdfast = new Holdfast(fromNodeRedis(client));
+ */
 export function fromNodeRedis(client: NodeRedisLike): Client {
   const keyPrefix = prefixOf(client);
   const send = (command: Command) =>

@@ -28,7 +28,7 @@ export function recogniseClients(value: unknown): Client[] {
   if (!Array.isArray(value)) return [recogniseClient(value)];
   if (value.length === 0)
     throw clientError(
-      'clients: the list is empty; pass clients (of ioredis, iovalkey, node-redis or GLIDE) of 3 or 5 independent servers, or one client',
+      'clients: the list is empty; pass clients (of ioredis, iovalkey, node-redis, GLIDE, Bun or @upstash/redis) of 3 or 5 independent servers, or one client',
     );
   const duplicate = value.findIndex((one, i) => value.indexOf(one) !== i);
   if (duplicate >= 0)

@@ -20,7 +20,15 @@ const NO_SUBSCRIBER: Subscriber = {
   async close() {},
 };
 
-/** Sends each command as one HTTP request. Requests may overtake each other, so there is no `sendPair`. */
+/**
+ * Adapts a client of `@upstash/redis`, and sends each command as one HTTP request. Waiters poll, so they are
+ * not served in order. Requests may overtake each other, which rules out the option `minReplicas`.
+ * @example
+ * import { fromUpstash } from 'holdfast';
+ *
+ * declare const client: Parameters<typeof fromUpstash>[0]; // Redis.fromEnv()
+ * const holdfast = new Holdfast(fromUpstash(client));
+ */
 export function fromUpstash(client: UpstashLike): Client {
   const own = (client as { client?: Requester }).client;
   if (typeof own?.request !== 'function')

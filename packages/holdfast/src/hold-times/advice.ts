@@ -3,17 +3,22 @@ import type { Subject } from '../errors.ts';
 import { type Group, groupsFrom, isOf, merged } from './group.ts';
 import type { Histogram } from './histogram.ts';
 
+/**
+ * The measured hold times of one group of names, and the options that they suggest. `holdfast.advice()`
+ * returns these.
+ */
 export interface HoldAdvice {
   /** The group of names that this is about, e.g. `order:*:pay`. */
   readonly template: string;
+  /** Whether the names are locks, semaphores or read-write locks. */
   readonly kind: Subject['kind'];
+  /** How many leases were measured. */
   readonly holds: number;
+  /** The median time for which a lease was held, in ms. */
   readonly medianMs: number;
-  /**
-   * 99 % of the holds took no longer than this. The value may be up to a fifth too high, and so may the
-   * median.
-   */
+  /** The 99th percentile of that time, in ms. It may be up to a fifth too high, and so may the median. */
   readonly p99Ms: number;
+  /** The longest time for which a lease was held, in ms. */
   readonly longestMs: number;
   /** How many leases ended before their release, for any reason. */
   readonly lost: number;
@@ -34,8 +39,17 @@ export function adviceOn(groups: Iterable<Group>): HoldAdvice[] {
 }
 
 /**
- * For tools: combines the summaries that processes have written to the keys `holdfast:process:ID:holds`.
- * @param name if given, returns only the group that this lock belongs to
+ * Combines the hold times of many processes into advice, for monitoring tools. No command is sent. For one
+ * instance, call `holdfast.advice()`.
+ * @param summaries The values of the keys `holdfast:process:ID:holds`, which the processes write.
+ * @param name The name of a lock. If it is given, the result has only the group of that lock.
+ * @example
+ * import { adviceFrom } from 'holdfast';
+ *
+ * const summaries: unknown[] = [];
+ * for await (const keys of redis.scanStream({ match: '*holdfast:process:*:holds' }))
+ *   for (const key of keys) summaries.push(await redis.get(key));
+ * console.log(adviceFrom(summaries));
  */
 export function adviceFrom(summaries: readonly unknown[], name?: string): HoldAdvice[] {
   const all = merged(summaries.flatMap(groupsFrom));

@@ -7,9 +7,14 @@ import { type ProcessCard, processInfoOf } from '../session/process-info.ts';
 import type { Session } from '../session/session.ts';
 import type { ReadWriteMode, StoredReadWrite } from '../store/read-write.ts';
 
+/** The state of a read-write lock, as `ReadWrite.inspect` reports it. */
 export interface ReadWriteInspection {
+  /** The name of the read-write lock. */
   readonly name: string;
-  /** Not `free` while `minHoldMs` keeps it reserved after a release: see `cooling`. */
+  /**
+   * How the lock is held. It is not `free` while `minHoldMs` keeps it reserved after a release: see
+   * `cooling`.
+   */
   readonly state: 'free' | 'reading' | 'writing';
   /** The number of readers, excluding an upgradeable lease. */
   readonly readers: number;
@@ -20,18 +25,22 @@ export interface ReadWriteInspection {
   readonly leases: readonly ReadWriteHolder[];
   /** Released leases whose places `minHoldMs` still reserves, earliest expiry first. */
   readonly cooling: readonly CoolingPlace[];
+  /** How many callers wait, in all processes. */
   readonly queueLength: number;
   /** The first 100 waiters. */
   readonly queue: readonly ReadWriteWaiter[];
 }
 
+/** A current lease of a read-write lock. */
 export interface ReadWriteHolder {
   /**
    * The process that holds it. `host`, `pid` and `label` are missing if the server no longer has them (after
    * a flush, or an hour after the process's last use).
    */
   readonly holder: ProcessCard;
+  /** What the lease allows. */
   readonly mode: ReadWriteMode;
+  /** The fencing token of the lease, which `ReadWrite.forceRelease` takes. */
   readonly fencingToken: number;
   /**
    * How long the lease has been held, by the server's clock, in ms; an upgrade or downgrade does not restart
@@ -47,17 +56,26 @@ export interface ReadWriteHolder {
   readonly ttlMs?: number | undefined;
 }
 
+/** The place of a reader or writer that has released the lock, which `minHoldMs` still keeps reserved. */
 export interface CoolingPlace {
+  /** What the released lease allowed. */
   readonly mode: ReadWriteMode;
   /** The fencing token of the last holder. `forceRelease` with it frees the place now. */
   readonly fencingToken: number;
+  /** How long the place stays reserved, in ms. */
   readonly freeAgainInMs: number;
 }
 
+/** A caller in the queue of a read-write lock. */
 export interface ReadWriteWaiter {
+  /** The process in which the caller runs. */
   readonly waiter: ProcessCard;
-  /** `upgrade`: an upgradeable lease that waits until the readers have left. */
+  /**
+   * The mode that the caller waits for. `upgrade` means an upgradeable lease that waits until the readers
+   * have left.
+   */
   readonly wants: ReadWriteMode | 'upgrade';
+  /** How long the caller has waited, in ms. */
   readonly waitedMs: number;
 }
 

@@ -9,7 +9,9 @@ import type { StoredSemaphore } from '../store/stored.ts';
 import { type Inspector, withLocalWaiters } from './local-waiters.ts';
 import { waitsFor } from './waits-for.ts';
 
+/** The state of a semaphore, as `Semaphore.inspect` reports it. */
 export interface SemaphoreInspection {
+  /** The name of the semaphore. */
   readonly name: string;
   /**
    * The limit that is stored on the server; `undefined` if there is none, or it was last used more than 25
@@ -17,8 +19,8 @@ export interface SemaphoreInspection {
    */
   readonly limit: number | undefined;
   /**
-   * The permits of all current leases and of `cooling`. May be above the limit for some time after that was
-   * lowered.
+   * The permits of all current leases and of `cooling`. Their number may exceed the limit for some time after
+   * that was lowered.
    */
   readonly held: number;
   /** How many permits the first waiter, or a newcomer if nobody waits, could acquire now. */
@@ -30,6 +32,7 @@ export interface SemaphoreInspection {
   readonly leases: readonly SemaphoreHolder[];
   /** Released permits that `minHoldMs` still reserves, earliest expiry first. */
   readonly cooling: readonly CoolingPermits[];
+  /** How many callers wait, in all processes. */
   readonly queueLength: number;
   /** The first 100 waiters. */
   readonly queue: readonly SemaphoreWaiter[];
@@ -41,15 +44,18 @@ export interface SemaphoreInspection {
   readonly waits: readonly WaitLink[];
 }
 
+/** A current lease of a semaphore. */
 export interface SemaphoreHolder {
   /**
    * The process that holds them. `host`, `pid` and `label` are missing if the server no longer has them
    * (after a flush, or an hour after the process's last use).
    */
   readonly holder: ProcessCard;
+  /** How many permits the lease holds. */
   readonly permits: number;
   /** The numbers of its permits, if the semaphore has `slots`. */
   readonly slots: readonly number[];
+  /** The fencing token of the lease, which `Semaphore.forceRelease` takes. */
   readonly fencingToken: number;
   /** How long the lease has been held, by the server's clock, in ms. */
   readonly heldForMs: number;
@@ -62,18 +68,25 @@ export interface SemaphoreHolder {
   readonly ttlMs?: number | undefined;
 }
 
+/** Permits that were released, but that `minHoldMs` still keeps reserved. */
 export interface CoolingPermits {
+  /** How many permits are reserved. */
   readonly permits: number;
   /** Their numbers, if the semaphore has `slots`. */
   readonly slots: readonly number[];
   /** The fencing token of the last holder. `forceRelease` with it frees them now. */
   readonly fencingToken: number;
+  /** How long they stay reserved, in ms. */
   readonly freeAgainInMs: number;
 }
 
+/** A caller in the queue of a semaphore. */
 export interface SemaphoreWaiter {
+  /** The process in which the caller runs. */
   readonly waiter: ProcessCard;
+  /** How many permits the caller wants. */
   readonly permits: number;
+  /** How long the caller has waited, in ms. */
   readonly waitedMs: number;
 }
 

@@ -9,10 +9,13 @@ import type { LockState, StoredLock } from '../store/stored.ts';
 import { type Inspector, withLocalWaiters } from './local-waiters.ts';
 import { waitsFor } from './waits-for.ts';
 
+/** The state of a lock, as `holdfast.inspect()` reports it. */
 export interface Inspection {
+  /** The name of the lock. */
   readonly name: string;
   /**
-   * Also `held` while nobody holds the lock any more, but `minHoldMs` keeps it reserved: see `freeAgainInMs`.
+   * Whether the lock is taken. It is also `held` while only `minHoldMs` keeps it reserved: see
+   * `freeAgainInMs`.
    */
   readonly state: 'held' | 'free';
   /** True if another library holds the lock. Then `holder`, `heldForMs` and `ttlMs` are unknown. */
@@ -41,6 +44,7 @@ export interface Inspection {
   readonly freeAgainInMs: number | undefined;
   /** The last fencing token of this name, if the server still has it. */
   readonly fencingToken: number | undefined;
+  /** How many callers wait, in all processes. */
   readonly queueLength: number;
   /**
    * What the holder waits for while it holds this lock, what the holders of that wait for, and so on. A cycle
@@ -52,8 +56,11 @@ export interface Inspection {
   readonly queue: readonly LockWaiter[];
 }
 
+/** A caller in the queue of a lock. */
 export interface LockWaiter {
+  /** The process in which the caller runs. */
   readonly waiter: ProcessCard;
+  /** How long the caller has waited, in ms. */
   readonly waitedMs: number;
 }
 

@@ -7,6 +7,14 @@ import { withCheckOnRead } from '../util/abort.ts';
 import { assertBound, Lease } from './lease.ts';
 import type { RenewOutcome } from './watchdog.ts';
 
+/**
+ * The leases of a `LockSet`, which are renewed and released together.
+ * @example
+ * await holdfast.all(['wallet:3', 'wallet:7']).use(async (leases) => {
+ *   console.log(leases.fencingTokens['wallet:3']);
+ *   await work(leases.signal); // aborts if either lease is lost
+ * });
+ */
 export class LeaseSet implements AsyncDisposable {
   /**
    * The fencing token of each lease, by name. Send each one only to the resource that its own lock protects.
@@ -16,7 +24,9 @@ export class LeaseSet implements AsyncDisposable {
 
   /** @internal */
   constructor(
-    /** In the order of `names`. The leases of semaphores are `SemaphoreLease`s. */
+    /**
+     * The individual leases, in the order of `LockSet.names`. The leases of semaphores are `SemaphoreLease`s.
+     */
     readonly leases: readonly Lease[],
   ) {
     const byName: Record<string, number> = Object.create(null);
@@ -25,8 +35,8 @@ export class LeaseSet implements AsyncDisposable {
   }
 
   /**
-   * How long all leases are still valid without another renewal, in ms by this process's own clock; 0 if one
-   * of them is over. No command is sent.
+   * Returns how long all leases are still valid without another renewal, in ms by this process's own clock,
+   * or 0 if one of them has ended. No command is sent.
    */
   remainingMs(): number {
     assertBound(this, LeaseSet, 'remainingMs');
@@ -71,7 +81,7 @@ export class LeaseSet implements AsyncDisposable {
   }
 
   /**
-   * Releases all leases at the same time, and hands each lock to its next waiter. May be called again and
+   * Releases all leases at the same time, and hands each lock to its next waiter. You can call it again and
    * concurrently. Resolves with `released` if all were held until now, and with `lost` or `expired` if one
    * was not. Rejects with a `ConnectionError` if one gets no reply; see `Lease.release`.
    */
@@ -89,6 +99,7 @@ export class LeaseSet implements AsyncDisposable {
     await Promise.all(this.leases.toReversed().map((lease) => lease[Symbol.asyncDispose]()));
   }
 
+  /** Returns a summary that is safe to log, without any `holderId`. */
   toJSON(): object {
     return { leases: this.leases.map((lease) => lease.toJSON()) };
   }

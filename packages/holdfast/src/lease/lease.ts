@@ -15,11 +15,20 @@ import type { Hold } from './hold.ts';
 import type { RenewOutcome } from './watchdog.ts';
 import { cooldownOf } from './wrapper.ts';
 
+/**
+ * The right to hold a lock for a limited time. `use` passes it to your function, and `acquire` resolves with
+ * it. By default it is renewed in the background until you release it, and its `signal` aborts if it is lost.
+ * @example
+ * await using lease = await holdfast.lock('invoice:42').acquire(); // released at the end of the block
+ * console.log(lease.fencingToken, lease.remainingMs());
+ * await work(lease.signal);
+ */
 export class Lease implements AsyncDisposable {
+  /** The name of the lock or semaphore, without the instance's `prefix`. */
   readonly name: string;
   /**
-   * Increases with every grant of this name. Send it with every write that the lock protects, and let the
-   * resource refuse a lower one than it has seen.
+   * A number that increases each time this name is acquired. Send it with every write that the lock protects,
+   * and let the resource refuse a lower one than it has seen.
    */
   readonly fencingToken: number;
   readonly #hold: Hold;
@@ -56,8 +65,8 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * How long the lease is still valid without another renewal, in ms by this process's own clock; 0 if it has
-   * ended. No command is sent.
+   * Returns how long the lease is still valid without another renewal, in ms by this process's own clock, or
+   * 0 if it has ended. No command is sent.
    */
   remainingMs(): number {
     assertBound(this, Lease, 'remainingMs');
@@ -65,19 +74,19 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * False once the lease is released, lost or expired. Check it between the steps of long work. No command is
-   * sent; it looks at this process's own clock.
+   * Whether the lease is still held: false once it is released, lost or expired. Check it between the steps
+   * of long work. No command is sent; it looks at this process's own clock.
    */
   get isHeld(): boolean {
     return this.remainingMs() > 0;
   }
 
   /**
-   * Aborts when the lease is lost, with a `LeaseLostError` as the reason. That is no later than the end of
-   * its validity, even if Redis cannot be reached. If this process did not run at that moment (it was
-   * stopped, its event loop was blocked, the machine was overloaded), it aborts as soon as the process runs
-   * again. `signal.aborted` looks at the clock each time, so it is right even in code that blocks the event
-   * loop. A release does not abort it.
+   * Aborts when the lease is lost, with a `LeaseLostError` as the reason. That is no later than the moment
+   * when `remainingMs()` reaches 0, even if Redis cannot be reached. If this process did not run at that
+   * moment (it was stopped, its event loop was blocked, the machine was overloaded), it aborts as soon as the
+   * process runs again. `signal.aborted` looks at the clock each time, so it is right even in code that
+   * blocks the event loop. A release does not abort it.
    */
   get signal(): AbortSignal {
     return this.#hold.signal;
@@ -89,11 +98,14 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Renews the lease now. One round trip. Rejects only for a bad `ttlMs`: for a lost lease it resolves with
-   * `lost`, and if the server did not reply, with `unknown`. After `unknown`, the lease is still valid for
-   * `remainingMs()`.
-   * @param ttlMs from now on, each renewal extends the lease to this: 1 to 86,400,000 ms; plain locks may
-   *   have more. Default: the current `ttlMs`.
+   * Renews the lease now. It costs one round trip. Rejects only for a bad `ttlMs`: for a lost lease it
+   * resolves with `lost`, and if the server did not reply, with `unknown`. After `unknown`, the lease is
+   * still valid for `remainingMs()`.
+   * @param ttlMs The TTL that this and all later renewals set: 1 to 86,400,000 ms; plain locks may have more.
+   *   Default: the current `ttlMs`.
+   * @example
+   * await using lease = await holdfast.lock('import', { renew: false }).acquire();
+   * if ((await lease.renew(60_000)) === 'renewed') await work(lease.signal);
    */
   async renew(ttlMs?: number): Promise<RenewOutcome> {
     assertBound(this, Lease, 'renew');
@@ -114,13 +126,13 @@ export class Lease implements AsyncDisposable {
    * Runs Redis commands atomically, and only if the lease is still held at that moment:
    * `[['SET', key, value], ['INCR', other]]`. The data has to be on the lock's own server, and in a Cluster
    * in its slot (put the same `{tag}` into both names). The commands run at most once, even if a connection
-   * breaks. Several calls run one after the other. One round trip. Resolves with one reply for each command.
+   * breaks. Several calls run one after the other. It costs one round trip. Resolves with one reply for each
+   * command.
    *
    * Rejects with a `LeaseLostError` if the lease has ended; then no command ran. Rejects with a
    * `GuardedWriteError` if the server refused one of the commands, and with a `ConnectionError` if no reply
-   * came; then they may have run or not. Rejects with a `TypeError` for bad commands and a released lease,
-   * and since only plain locks on one server have this call, also for the lease of a semaphore, of several
-   * servers, or in memory without `data`.
+   * came; then they may have run or not. Rejects with a `TypeError` for bad commands, for a released lease,
+   * for the lease of a semaphore or a read-write lock, over a quorum, and in memory without `data`.
    * @example
    * await holdfast.lock('wallet:7').use(async (lease) => {
    *   const balance = Number(await redis.get('balance:7'));
@@ -140,12 +152,15 @@ export class Lease implements AsyncDisposable {
 
   /**
    * Releases the lock, and hands it to the next waiter if there is one. Earlier calls of `guard` finish
-   * first. One round trip. May be called again and concurrently: all calls share one reply. Resolves with
-   * `expired` or `lost` if the lease had already ended.
+   * first. It costs one round trip. You can call it again and concurrently: all calls share one reply.
+   * Resolves with `expired` or `lost` if the lease had already ended.
    *
    * Rejects with a `ConnectionError` if no reply comes within `commandTimeoutMs`. Then the release is retried
    * in the background until the lease expires. A successful retry emits `releasedLate`. Calling `release()`
    * again retries immediately.
+   * @example
+   * const lease = await holdfast.lock('invoice:42').acquire();
+   * if ((await lease.release()) !== 'released') console.error('the lease had already ended');
    */
   release(): Promise<ReleaseOutcome> {
     assertBound(this, Lease, 'release');
@@ -154,8 +169,8 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Releases the lock. Never rejects: a release without a reply is retried in the background, and emits a
-   * `warning` event.
+   * Releases the lock at the end of an `await using` block. Never rejects: a release without a reply is
+   * retried in the background, and emits a `warning` event.
    */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#hold.quietly(this.release());
@@ -195,6 +210,10 @@ export class Lease implements AsyncDisposable {
     });
   }
 
+  /**
+   * Returns a summary that is safe to log, with the name, the fencing token and the remaining time, but not
+   * the `holderId`.
+   */
   toJSON(): object {
     return { ...this.#hold.nameAndToken(), ...this.shown(), remainingMs: Math.round(this.remainingMs()) };
   }

@@ -4,6 +4,7 @@ import { Lease } from './lease.ts';
 
 /** A numbered permit: one of the numbers 0 to limit-1, which only one lease holds at a time. */
 export interface Slot {
+  /** The number of the permit, from 0. */
   readonly slot: number;
   /**
    * Increases with every lease that gets this slot. Use it for what belongs to the slot, like the fencing
@@ -12,7 +13,15 @@ export interface Slot {
   readonly fencingToken: number;
 }
 
+/**
+ * The lease on one or more permits of a `Semaphore`.
+ * @example
+ * await holdfast.semaphore('gpus', { limit: 4, slots: true }).use((lease) => {
+ *   console.log('using GPU', lease.slots[0]?.slot);
+ * });
+ */
 export class SemaphoreLease extends Lease {
+  /** How many permits this lease holds. */
   readonly permits: number;
   /**
    * One slot for each permit, the lowest first. Empty unless the semaphore has `slots: true` or uses several

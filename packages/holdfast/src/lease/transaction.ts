@@ -18,7 +18,7 @@ export type ReadReplies<Reads extends readonly TransactionCommand[]> = {
       : ReadReply;
 };
 
-/** What the function of `transact` gets beside the replies. */
+/** The second argument of the function that you pass to `Lock.transact`. It collects the writes. */
 export interface Transaction {
   /**
    * Adds commands to the writes, which are applied together after the function has returned. Sends nothing.
@@ -27,7 +27,7 @@ export interface Transaction {
   write(...commands: readonly TransactionCommand[]): void;
   /** Aborts when a lease is lost; see `Lease.signal`. Nothing will be written then. */
   readonly signal: AbortSignal;
-  /** See `Lease.fencingToken`. For several locks, it is the greatest of their tokens. */
+  /** The fencing token of the lease. For several locks, it is the greatest of their tokens. */
   readonly fencingToken: number;
 }
 

@@ -28,6 +28,12 @@ const RETRY = { firstMs: 20, maxMs: 500 };
  */
 const TIMER_SLACK_MS = 5;
 
+/**
+ * The result of `lease.renew()`.
+ * - `renewed`: the server has extended the lease
+ * - `lost`: the lease has ended
+ * - `unknown`: the server did not reply, and the lease is still valid for `remainingMs()`
+ */
 export type RenewOutcome = 'renewed' | 'lost' | 'unknown';
 
 export interface Watched {

@@ -1,19 +1,19 @@
 /** The options of all calls, as users see them. */
 
 /**
- * Options of every lease. Each call inherits what it does not set: from its lock or semaphore, and that from
- * the `Holdfast` instance.
+ * The options of every lease. A call inherits those that it does not set from its lock or semaphore, which
+ * inherits them from the `Holdfast` instance.
  */
 export interface LeaseOptions {
   /**
-   * How long the server keeps a lease that is not renewed, in ms: 1 to 86,400,000 (a day); plain locks may
-   * have more. Default 10,000.
+   * The time to live (TTL): how long the server keeps a lease that is not renewed, in ms: 1 to 86,400,000 (a
+   * day); plain locks may have more. Default 10,000.
    */
   readonly ttlMs?: number | undefined;
   /**
-   * How long `acquire` waits at most, in ms: 0 to 2,147,483,647, or `Infinity`. Default 10,000. An infinite
-   * wait also survives outages and temporary refusals such as `OOM` and `MISCONF`, with the warning
-   * `HOLDFAST_STILL_TRYING`.
+   * How long `use` and `acquire` wait at most, in ms: 0 to 2,147,483,647, or `Infinity`. With 0, they try
+   * once. Default 10,000. An infinite wait also survives outages and temporary refusals such as `OOM` and
+   * `MISCONF`, with the warning `HOLDFAST_STILL_TRYING`.
    */
   readonly waitMs?: number | undefined;
   /**
@@ -44,20 +44,21 @@ export interface LeaseOptions {
    */
   readonly maxHoldMs?: number | undefined;
   /**
-   * The lock (or the permit) stays taken for at least this long after the grant, in ms, even if it is
+   * The lock (or the permit) stays taken for at least this long after it was acquired, in ms, even if it is
    * released earlier: 0 to 86,400,000. So a quick job that several machines start runs once, and a semaphore
    * with 5 permits and 1,000 ms starts at most five things in any second. `release()` does not wait for it.
-   * May be longer than `ttlMs`. Default 0.
+   * It may be longer than `ttlMs`. Default 0.
    */
   readonly minHoldMs?: number | undefined;
   /**
-   * When `minHoldMs` begins: at the `grant` (default), or at the `release`, or the end of a lease that nobody
-   * released. Use `release` for an API that counts calls when they arrive, since that may be long after the
-   * grant.
+   * When `minHoldMs` begins. With `'grant'`, the default, it begins when the lease is acquired. With
+   * `'release'`, it begins when the lease is released or expires. Use `'release'` for an API that counts
+   * calls when they arrive, since that may be long after the lease was acquired.
    */
   readonly minHoldFrom?: MinHoldFrom | undefined;
 }
 
+/** The moment from which `minHoldMs` counts: when the lease was acquired, or when it ended. */
 export type MinHoldFrom = 'grant' | 'release';
 
 /** For a lock, a semaphore, or all locks and semaphores of an instance. */
@@ -65,19 +66,20 @@ export interface TurnOptions {
   /**
    * With `true`, a process that gets the lock passes it on to those of its own callers that were waiting at
    * that moment, once each and 64 at most, with a round trip every 20 ms at most. Then the next process gets
-   * it. For a busy lock or semaphore with many callers in each process. Default false: the callers of all
-   * processes are served in FIFO order.
+   * it. Use it for a busy lock or semaphore with many callers in each process. Default false: the callers of
+   * all processes are served in FIFO order.
    */
   readonly localTurns?: boolean | undefined;
 }
 
+/** The options of `holdfast.lock()`. They apply to every call on that lock. */
 export interface LockOptions extends LeaseOptions, TurnOptions {
   /**
    * How long the lock stays taken after a lease *expired*, in ms: 0 to 86,400,000. A lease expires if its
    * process died, stalled or lost the server. It also applies if `close()` or `maxHoldMs` cut the lease off;
-   * after a normal release the lock is free immediately. For resources that cannot check a fencing token:
-   * late writes of the old holder can arrive in this time (the lock-delay of Chubby and Consul). All users of
-   * the lock should set the same value. Default 0.
+   * after a normal release the lock is free immediately. Use it for resources that cannot check a fencing
+   * token: late writes of the old holder can arrive in this time (the lock-delay of Chubby and Consul). All
+   * users of the lock should set the same value. Default 0.
    */
   readonly cooldownMs?: number | undefined;
   /**
@@ -89,11 +91,13 @@ export interface LockOptions extends LeaseOptions, TurnOptions {
   readonly reentrant?: boolean | undefined;
 }
 
-/** Any lease, or the leases of `holdfast.all()`. */
+/** What the option `within` accepts: any `Lease`, or the `LeaseSet` of `holdfast.all()`. */
 export interface HeldLease {
+  /** Releases the lease. */
   release(): Promise<unknown>;
 }
 
+/** The options of a single call of `use`, `tryUse`, `acquire` or `tryAcquire`. */
 export interface AcquireOptions extends LeaseOptions {
   /**
    * Cancels the wait, but not a lease that was already granted. `acquire` then rejects with `signal.reason`.
@@ -106,6 +110,7 @@ export interface AcquireOptions extends LeaseOptions {
   readonly within?: HeldLease | readonly HeldLease[] | undefined;
 }
 
+/** The options of a single call on a `Lock`. */
 export interface LockAcquireOptions extends AcquireOptions {
   /**
    * Names the worker, e.g. a job's id or the name of a replica: 1 to 512 characters. If the lock is held
@@ -116,22 +121,30 @@ export interface LockAcquireOptions extends AcquireOptions {
   readonly identifier?: string | undefined;
 }
 
+/**
+ * The options of `new Holdfast()`. Those that it inherits from `LeaseOptions` are the defaults for all locks
+ * and semaphores of the instance.
+ */
 export interface HoldfastOptions extends LeaseOptions, TurnOptions {
   /**
-   * Prepended to every key as `prefix:`. One word without a colon, so that instances with different prefixes
-   * never use the same key. Default: none, and the key is the lock's name.
+   * The word that precedes every key, as in `prefix:name`. It must not contain a colon, so that instances
+   * with different prefixes never use the same key. Default: none, and the key is the lock's name.
    */
   readonly prefix?: string | undefined;
-  /** `inspect` shows it beside host and pid, e.g. the worker's role. At most 100 characters. */
+  /**
+   * A description of this process, such as its role, of at most 100 characters. `inspect` shows it beside the
+   * host and the pid. Default: none.
+   */
   readonly label?: string | undefined;
   /** How long Holdfast waits for the reply to a command, in ms: 10 to 600,000. Default 3,000. */
   readonly commandTimeoutMs?: number | undefined;
   /**
-   * How many replicas have to confirm each grant (`WAIT`) within a third of `ttlMs` or of `commandTimeoutMs`,
-   * whichever is less: 0 to 100. If fewer do, the lease is released and `acquire` rejects with a
-   * `ServerRefusedError` (reply `NOREPLICAS`). Fewer locks are lost in a failover then, but it still can
-   * happen. Costs one more round trip, two after a wait. Only for a single server: not in a Cluster, not for
-   * a list of servers, and not in memory. Default 0.
+   * How many replicas have to confirm each new lease (`WAIT`) within a third of `ttlMs` or of
+   * `commandTimeoutMs`, whichever is less: 0 to 100. If fewer do, the lease is released and `acquire` rejects
+   * with a `ServerRefusedError` (reply `NOREPLICAS`). Fewer locks are lost in a failover then, but it still
+   * can happen. It costs one more round trip, two after a wait. It needs a single server, and is refused with
+   * a Cluster, a quorum, a connection pool, GLIDE, Bun, Upstash, an adapter without `sendPair`, and in
+   * memory. Default 0.
    */
   readonly minReplicas?: number | undefined;
   /**
@@ -149,16 +162,17 @@ export interface HoldfastOptions extends LeaseOptions, TurnOptions {
   readonly asyncContext?: boolean | undefined;
 }
 
+/** The options of `holdfast.semaphore()`. They apply to every call on that semaphore. */
 export interface SemaphoreOptions extends LeaseOptions, TurnOptions {
   /**
    * How many permits there are: 1 to 1,000,000. If the server has another limit stored, that one takes
-   * precedence, and a `warning` event says so once. May be omitted if another client or `setLimit` has set
+   * precedence, and a `warning` event says so once. You can omit it if another client or `setLimit` has set
    * it. The server keeps a limit for at least 25 hours after the last use.
    */
   readonly limit?: number | undefined;
   /**
-   * Lets a new release change the limit for everybody: at its first use, `limit` replaces a stored limit with
-   * a lower version, or with none. Use the build number, or a date like 202612210930: 0 to
+   * Lets a new version of your program change the limit for everybody: at its first use, `limit` replaces a
+   * stored limit with a lower version, or with none. Use the build number, or a date like 202612210930: 0 to
    * 9,007,199,254,740,991. Default: the stored limit takes precedence.
    */
   readonly limitVersion?: number | undefined;
@@ -169,6 +183,7 @@ export interface SemaphoreOptions extends LeaseOptions, TurnOptions {
   readonly slots?: boolean | undefined;
 }
 
+/** The options of a single call on a `Semaphore`. A number in their place means `{ permits: number }`. */
 export interface SemaphoreAcquireOptions extends AcquireOptions {
   /**
    * How many permits this lease takes, all or none: 1 to the limit (with `slots` at most 1,000). Default 1.
@@ -176,6 +191,7 @@ export interface SemaphoreAcquireOptions extends AcquireOptions {
   readonly permits?: number | undefined;
 }
 
+/** The options of `UpgradeableLease.upgrade`. */
 export interface UpgradeOptions {
   /**
    * How long `upgrade` waits at most, in ms: 0 to 2,147,483,647, or `Infinity`. Default: the `waitMs` of the
@@ -186,6 +202,7 @@ export interface UpgradeOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The options of `holdfast.close()`. */
 export interface CloseOptions {
   /**
    * How long to wait for the release of all leases, in ms: 0 to 2,147,483,647. Default 0: everything is
@@ -194,6 +211,7 @@ export interface CloseOptions {
   readonly drainMs?: number | undefined;
 }
 
+/** The options of `lease.detach()`. */
 export interface DetachOptions {
   /** How long another process has to adopt the lease, in ms. Default: the lease's own `ttlMs`. */
   readonly ttlMs?: number | undefined;

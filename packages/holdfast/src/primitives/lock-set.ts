@@ -29,8 +29,15 @@ import { PartialSet } from './partial-set.ts';
 import { PermitSharing } from './permit-sharing.ts';
 import { together } from './together.ts';
 
+/**
+ * Several locks and semaphores that are acquired together, which `holdfast.all()` returns. It has the calls
+ * of a `Lock`.
+ * @example
+ * const gpus = holdfast.semaphore('gpus', { limit: 4 });
+ * await holdfast.all(['model:7', { semaphore: gpus, permits: 2 }]).use(({ signal }) => work(signal));
+ */
 export class LockSet {
-  /** Sorted by their keys. */
+  /** The names of the parts, sorted by their keys. */
   readonly names: readonly string[];
   readonly #context: Context;
   readonly #parts: readonly Part[];
@@ -61,10 +68,11 @@ export class LockSet {
 
   /**
    * Waits up to `waitMs` (default 10,000) for all of them together, in arrival order for each. A set with
-   * semaphores releases its other parts while it waits for one, so that no permits sit idle. One round trip
-   * for free plain locks (in a Cluster only if they share a slot), and up to three more for each wait. Other
-   * parts take one for each thousand, or one each if they are few. Rejects as `Lock.acquire` does, and with
-   * `LeaseLostError` if one of them was lost while it waited for another. After a rejection it holds none.
+   * semaphores releases its other parts while it waits for one, so that no permits sit idle. It costs one
+   * round trip for free plain locks (in a Cluster only if they share a slot), and up to three more for each
+   * wait. Other parts take one for each thousand, or one each if they are few. Rejects as `Lock.acquire`
+   * does, and with `LeaseLostError` if one of them was lost while it waited for another. After a rejection it
+   * holds none.
    * @example
    * const leases = await holdfast.all(['wallet:3', 'wallet:7']).acquire();
    * try {
@@ -112,8 +120,12 @@ export class LockSet {
   }
 
   /**
-   * Does not wait: resolves with all of them, or with `undefined` if one is taken; then it holds none. One
-   * round trip for plain locks (in a Cluster only if they share a slot), else one for each.
+   * Tries once, without waiting. Resolves with all of them, or with `undefined` if one is taken; then it
+   * holds none. It costs one round trip for plain locks (in a Cluster only if they share a slot), otherwise
+   * one for each.
+   * @example
+   * await using leases = await holdfast.all(['till:3', 'till:7']).tryAcquire();
+   * if (leases) await work(leases.signal);
    */
   async tryAcquire(options?: AcquireOptions): Promise<LeaseSet | undefined> {
     const all = this.#with(options);
@@ -143,8 +155,9 @@ export class LockSet {
   }
 
   /**
-   * Acquires all, runs `fn`, and releases all however `fn` ends. Rejects with `fn`'s error if it has one, and
-   * otherwise with a `LeaseLostError` if one of the leases was lost before `fn` settled. Watch
+   * Waits for all parts, calls `fn` with their leases, and releases them however `fn` ends. Resolves with the
+   * result of `fn`. Rejects as `LockSet.acquire` does. Once `fn` has run, it rejects with `fn`'s error if it
+   * has one, and otherwise with a `LeaseLostError` if one of the leases was lost before `fn` settled. Watch
    * `leases.signal` in `fn`.
    * @example
    * const result = await holdfast.all(['wallet:3', 'wallet:7']).use(({ signal }) => work(signal));
@@ -169,9 +182,9 @@ export class LockSet {
   }
 
   /**
-   * `Lock.transact` under all of these locks: the writes are applied only if every one is still held. Two
-   * round trips for free plain locks. In a Cluster, all locks and keys need the same `{tag}`. Rejects as
-   * `Lock.transact` does, and with a `TypeError` if the set has a semaphore.
+   * Works like `Lock.transact`, under all of these locks: the writes are applied only if every one is still
+   * held. It costs two round trips for free plain locks. In a Cluster, all locks and keys need the same
+   * `{tag}`. Rejects as `Lock.transact` does, and with a `TypeError` if the set has a semaphore.
    * @example
    * const wallets = holdfast.all(['wallet:3', 'wallet:7']);
    * const moved = await wallets.transact([['GET', 'balance:3']], ([balance], tx) => {

@@ -35,7 +35,15 @@ export interface LockPart {
   readonly self: Lock;
 }
 
+/**
+ * A distributed mutex, which `holdfast.lock()` returns. The object is only a name with options, so you can
+ * share or recreate it freely. Prefer `use` and `tryUse`, which cannot forget the release.
+ * @example
+ * const invoice = holdfast.lock('invoice:42', { waitMs: 5_000 });
+ * await invoice.use(({ signal }) => work(signal));
+ */
 export class Lock {
+  /** The name of the lock, without the instance's `prefix`. */
   readonly name: string;
   readonly #context: Context;
   readonly #stored: StoredLock;
@@ -52,14 +60,22 @@ export class Lock {
   }
 
   /**
-   * Waits up to `waitMs` (default 10,000) in arrival order, and resolves with the lease. The release of one
-   * holder makes the first waiter the next holder: nobody polls, and no newcomer overtakes. One round trip if
-   * the lock is free; a wait costs one more command.
+   * Waits up to `waitMs` (default 10,000) in FIFO order, and resolves with the lease, which you have to
+   * release. A release hands the lock directly to the next waiter. The first waiter of each process also
+   * polls, in case that message is lost or the holder crashes. It costs one round trip if the lock is free; a
+   * wait adds one command and those polls.
    *
-   * Rejects with `AcquireTimeoutError` if others held the lock all that time, with `signal.reason` if
-   * `signal` aborts, with `DeadlockError` if it would wait forever (only for callers that hold something, see
-   * `within`), with `WrongTypeError`, `ServerRefusedError` (no memory, no permission, …), `ConnectionError`
-   * (no reply) or `ClosedError`. Nothing is left on the server then: no key, and no place in the queue.
+   * Rejects with:
+   * - `AcquireTimeoutError` if others held the lock for all of `waitMs`
+   * - `QueueFullError` if `maxWaiters` callers were already waiting
+   * - `signal.reason` if `signal` aborts
+   * - `DeadlockError` if the caller holds a lease and would wait forever (see the option `within`)
+   * - `ConnectionError` if the server did not reply, or `QuorumError` if no majority did
+   * - `ServerRefusedError`, `WrongTypeError` or `ClosedError`
+   *
+   * After a rejection, Holdfast removes the caller from the queue, and releases a lease that it may have got.
+   * If the server cannot be reached, the request may have run all the same. The lock can then stay taken
+   * until that lease expires, after `ttlMs` plus any `cooldownMs`, or after `minHoldMs` if that is longer.
    * @example
    * const lease = await holdfast.lock('invoice:42').acquire();
    * try {
@@ -73,18 +89,25 @@ export class Lock {
   }
 
   /**
-   * Does not wait: resolves with the lease, or with `undefined` if somebody else holds the lock or waits for
-   * it. One round trip, or two with an `identifier` if the lock is taken. Rejects as `acquire` does, but
-   * never for contention. `waitMs` has no effect.
+   * Tries once, without waiting. Resolves with the lease, or with `undefined` if somebody else holds the lock
+   * or waits for it. It costs one round trip, or two with an `identifier` if the lock is taken. Rejects as
+   * `acquire` does, but never for contention. `waitMs` has no effect.
+   * @example
+   * await using lease = await holdfast.lock('import').tryAcquire();
+   * if (lease) await work(lease.signal);
    */
   tryAcquire(options?: LockAcquireOptions): Promise<Lease | undefined> {
     return this.#acquire(options, 'try', noLease);
   }
 
   /**
-   * Acquires, runs `fn`, and releases however `fn` ends. Rejects with `fn`'s error if it has one, and
-   * otherwise with `LeaseLostError` if the lease was lost before `fn` settled, since somebody else may have
-   * worked at the same time. Watch `lease.signal` in `fn`.
+   * Waits up to `waitMs` (default 10,000) for the lock, calls `fn` with the lease, and releases the lock
+   * however `fn` ends. The lease is renewed in the meantime. Resolves with the result of `fn`. It costs two
+   * round trips if the lock is free.
+   *
+   * Rejects as `Lock.acquire` does, for example with an `AcquireTimeoutError`. Once `fn` has run, it rejects
+   * with the error of `fn` if there is one, and otherwise with a `LeaseLostError` if the lease was lost
+   * before `fn` settled, since somebody else may have worked at the same time. Watch `lease.signal` in `fn`.
    * @example
    * const result = await holdfast.lock('invoice:42').use(({ signal }) => work(signal));
    */
@@ -108,14 +131,14 @@ export class Lock {
   }
 
   /**
-   * A read-modify-write of data in the lock's own Redis, in two round trips. Acquires as `use` does, runs
+   * Reads, decides and writes data in the lock's own Redis, in two round trips. Acquires as `use` does, runs
    * `reads` atomically under the lock, and calls `fn` once with their replies. What `fn` passes to `tx.write`
    * is applied atomically with the release, at most once, and only if the lock is still held. Resolves with
    * the result of `fn`. Commands are written as for `Lease.guard`, and need the same kind of lock.
    *
    * Rejects with a `ConnectionError` if no reply came; then the writes may have been applied or not. Rejects
-   * with a `GuardedWriteError` if a write failed while it ran; as in MULTI, the others were applied.
-   * After any other rejection, nothing was written: the errors of `acquire` and `fn`, a `LeaseLostError`, a
+   * with a `GuardedWriteError` if a write failed while it ran; as in MULTI, the others were applied. After
+   * any other rejection, nothing was written: the errors of `acquire` and `fn`, a `LeaseLostError`, a
    * `ServerRefusedError` if a read failed or MULTI would have refused the writes as a whole, and a
    * `TypeError` for bad commands, a value that is not UTF-8, over a quorum, or in memory without `data`.
    * @example
@@ -163,11 +186,15 @@ export class Lock {
   }
 
   /**
-   * For operators: releases the lease with this fencing token (`inspect` shows it) on behalf of its holder,
-   * and hands the lock to the next waiter. Without a token it releases whatever is there, another library's
-   * lock too. If somebody else has got the lock in the meantime, it does nothing and resolves with `lost`.
-   * A holder in this instance loses its lease at once. Any other learns of it only at its next renewal, after
-   * at most a third of its ttl, and may keep working until then. Two round trips. Rejects as `acquire` does.
+   * Lets an operator release the lease with this fencing token (`inspect` shows it) on behalf of its holder,
+   * and hand the lock to the next waiter. Without a token it releases whatever is there, another library's
+   * lock too. If somebody else has got the lock in the meantime, it does nothing and resolves with `lost`. A
+   * holder in this instance loses its lease at once. Any other learns of it only at its next renewal, after
+   * at most a third of its TTL, and may keep working until then. It costs two round trips. Rejects as
+   * `acquire` does.
+   * @example
+   * const { state, fencingToken } = await holdfast.inspect('invoice:42');
+   * if (state === 'held') await holdfast.lock('invoice:42').forceRelease(fencingToken);
    */
   async forceRelease(fencingToken?: number): Promise<ForceReleaseOutcome> {
     if (fencingToken !== undefined) checkToken(fencingToken);

@@ -24,7 +24,11 @@ export interface ReadWriteGrant {
   readonly settings: LeaseSettings;
 }
 
-/** The lease of a reader. Others may read at the same time. */
+/**
+ * The lease of a reader. Others may read at the same time.
+ * @example
+ * await holdfast.readWrite('index').read.use((lease) => console.log(lease.mode)); // read
+ */
 export class ReadWriteLease extends Lease {
   readonly #side: StoredSide;
 
@@ -49,7 +53,15 @@ export class ReadWriteLease extends Lease {
   }
 }
 
-/** The lease of the writer. Nobody else holds the lock until it is released or downgraded. */
+/**
+ * The lease of the writer. Nobody else holds the lock until it is released or downgraded.
+ * @example
+ * await holdfast.readWrite('index').write.use(async (lease) => {
+ *   await work(lease.signal); // write
+ *   await lease.downgrade();
+ *   await work(lease.signal); // read, beside other readers
+ * });
+ */
 export class WriteLease extends ReadWriteLease {
   readonly #grant: ReadWriteGrant;
   #downgrading: Promise<void> | undefined;
@@ -64,7 +76,7 @@ export class WriteLease extends ReadWriteLease {
   /**
    * Makes this the lease of a reader, with the same fencing token. Readers at the head of the queue are
    * admitted immediately, and no writer gets in between. The `mode` is `read` as soon as this is called, so
-   * write nothing after it. One round trip; further calls send nothing.
+   * write nothing after it. It costs one round trip; further calls send nothing.
    *
    * Rejects with a `LeaseLostError` if the lease was lost, with a `TypeError` if it was released, and with a
    * `ConnectionError` or `ServerRefusedError` if the server did not reply or refused. In these last two
@@ -120,6 +132,12 @@ export class WriteLease extends ReadWriteLease {
 /**
  * The lease of a reader that may become the writer. There is one such lease at a time, beside ordinary
  * readers.
+ * @example
+ * await holdfast.readWrite('index').upgradeable.use(async (lease) => {
+ *   if (await redis.exists('index:ready')) return;
+ *   await lease.upgrade();
+ *   await redis.set('index:ready', await work(lease.signal));
+ * });
  */
 export class UpgradeableLease extends WriteLease {
   readonly #grant: ReadWriteGrant;
@@ -137,8 +155,8 @@ export class UpgradeableLease extends WriteLease {
    * Makes this the lease of the writer. Waits up to `waitMs` (default: that of the lock) until all readers
    * have left, in front of everybody in the queue, and no new reader is admitted in the meantime. Then `mode`
    * is `write`, and `fencingToken` is a new one, greater than all before. Nobody else has written in between,
-   * so what you have read is still true. One round trip if nobody else reads; a wait costs one more command.
-   * Concurrent calls share the wait of the first.
+   * so what you have read is still true. It costs one round trip if nobody else reads; a wait costs one more
+   * command. Concurrent calls share the wait of the first.
    *
    * Rejects with `AcquireTimeoutError` if readers stayed, with `signal.reason` if `signal` aborts, with
    * `DeadlockError` if a reader waits for something that this caller holds, and otherwise as `acquire` does.

@@ -17,14 +17,23 @@ import type { ReadWriteMode, StoredReadWrite } from '../store/read-write.ts';
 import { forceRelease } from './force-release.ts';
 import { type ReadWriteGrant, ReadWriteLease, UpgradeableLease, WriteLease } from './read-write-lease.ts';
 
+/**
+ * A distributed read-write lock, which `holdfast.readWrite()` returns. It admits many readers or one writer.
+ * @example
+ * const { read, write } = holdfast.readWrite('index');
+ * await Promise.all([read.use(() => work()), read.use(() => work())]); // at the same time
+ * await write.use(() => work()); // alone
+ */
 export class ReadWrite {
+  /** The name of the read-write lock, without the instance's `prefix`. */
   readonly name: string;
-  /** Any number of readers at a time, while there is no writer. */
+  /** The side for readers. Any number of them hold the lock at a time, while there is no writer. */
   readonly read: ReadWriteSide<ReadWriteLease>;
-  /** One writer, and nobody else. Its lease can become a reader: `lease.downgrade()`. */
+  /** The side for the writer, who holds the lock alone. `WriteLease.downgrade` makes it a reader. */
   readonly write: ReadWriteSide<WriteLease>;
   /**
-   * A reader, one at a time beside ordinary readers, whose lease can become the writer: `lease.upgrade()`.
+   * The side for a reader that may become the writer, by `UpgradeableLease.upgrade`. There is one such reader
+   * at a time, beside ordinary readers.
    */
   readonly upgradeable: ReadWriteSide<UpgradeableLease>;
   readonly #context: Context;
@@ -42,8 +51,8 @@ export class ReadWrite {
   }
 
   /**
-   * Who reads, who writes and who waits for what. Changes nothing. One round trip if nobody holds it, else
-   * two; one more for every 1,000 leases.
+   * Reports who reads, who writes and who waits. It changes nothing, and costs one round trip if nobody holds
+   * the lock, otherwise two, and one more for every 1,000 leases.
    */
   async inspect(): Promise<ReadWriteInspection> {
     const { session } = this.#context;
@@ -52,10 +61,10 @@ export class ReadWrite {
   }
 
   /**
-   * For operators: releases the lease with this fencing token (`inspect` shows it), whatever its mode, on
-   * behalf of its holder, and serves waiters in the same step. Resolves with `expired` if there is no such
+   * Lets an operator release the lease with this fencing token (`inspect` shows it), whatever its mode, on
+   * behalf of its holder, and serve waiters in the same step. Resolves with `expired` if there is no such
    * lease. A holder in this instance loses its lease at once. Any other learns of it only at its next
-   * renewal, and may keep working until then. Two round trips. Rejects as `inspect` does.
+   * renewal, and may keep working until then. It costs two round trips. Rejects as `inspect` does.
    */
   async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {
     checkToken(fencingToken);
@@ -69,8 +78,14 @@ interface Place {
   readonly settings: LeaseSettings;
 }
 
-/** One side of a read-write lock, with the calls of a lock. All sides share one queue. */
+/**
+ * One side of a read-write lock, with the calls of a lock. All sides share one queue.
+ * @example
+ * const index = holdfast.readWrite('index');
+ * await index.write.use(({ signal }) => work(signal), { waitMs: 30_000 });
+ */
 export class ReadWriteSide<L extends ReadWriteLease> {
+  /** The name of the read-write lock, without the instance's `prefix`. */
   readonly name: string;
   readonly #place: Place;
   readonly #mode: ReadWriteMode;
@@ -85,14 +100,10 @@ export class ReadWriteSide<L extends ReadWriteLease> {
   }
 
   /**
-   * Waits up to `waitMs` (default 10,000) in strict arrival order. Readers and writers share one queue:
-   * adjacent readers are admitted together, and nobody overtakes. One round trip if uncontended; a wait costs
-   * one more command.
-   *
-   * Rejects with `AcquireTimeoutError` if it was blocked for all of `waitMs`, with `signal.reason` if
-   * `signal` aborts, with `DeadlockError` if it would wait forever (only for callers that hold something, see
-   * `within`), with `WrongTypeError`, `ServerRefusedError` (no memory, no permission, …), `ConnectionError`
-   * (no reply) or `ClosedError`. Nothing is left on the server then: no lease, and no place in the queue.
+   * Waits up to `waitMs` (default 10,000), and resolves with a lease that you have to release. Readers and
+   * writers share one FIFO queue, in which adjacent readers are admitted together. It costs one round trip
+   * without contention; a wait adds one command and occasional polls. Rejects and cleans up as `Lock.acquire`
+   * does.
    * @example
    * const lease = await holdfast.readWrite('index').write.acquire();
    * try {
@@ -106,17 +117,21 @@ export class ReadWriteSide<L extends ReadWriteLease> {
   }
 
   /**
-   * Does not wait: resolves with the lease, or with `undefined` if there are conflicting holders or any
-   * waiters. One round trip. Rejects as `acquire` does, but never for contention. `waitMs` has no effect.
+   * Tries once, without waiting. Resolves with the lease, or with `undefined` if there are conflicting
+   * holders or any waiters. It costs one round trip. Rejects as `acquire` does, but never for contention.
+   * `waitMs` has no effect.
+   * @example
+   * await using lease = await holdfast.readWrite('index').write.tryAcquire();
+   * if (lease) await work(lease.signal);
    */
   async tryAcquire(options?: AcquireOptions): Promise<L | undefined> {
     return await this.#acquire(options, 'try', noLease);
   }
 
   /**
-   * Acquires, runs `fn`, and releases however `fn` ends. Rejects with `fn`'s error if it has one, and
-   * otherwise with `LeaseLostError` if the lease was lost before `fn` settled, since somebody else may have
-   * written at the same time. Watch `lease.signal` in `fn`.
+   * Waits for this side of the lock, calls `fn` with the lease, and releases the lock however `fn` ends.
+   * Resolves with the result of `fn`. Its errors and round trips are those of `Lock.use`. Watch
+   * `lease.signal` in `fn`.
    * @example
    * const result = await holdfast.readWrite('index').read.use(({ signal }) => work(signal));
    */

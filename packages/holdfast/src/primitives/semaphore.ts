@@ -31,7 +31,16 @@ export interface SemaphorePart {
   assertPossible(): void;
 }
 
+/**
+ * A distributed counting semaphore, which `holdfast.semaphore()` returns. Callers in all processes together
+ * hold at most `limit` permits. The object is only a name with options, so you can share or recreate it
+ * freely.
+ * @example
+ * const renderer = holdfast.semaphore('renderer', { limit: 5 });
+ * await Promise.all(Array.from({ length: 20 }, () => renderer.use(() => work()))); // five at a time
+ */
 export class Semaphore {
+  /** The name of the semaphore, without the instance's `prefix`. */
   readonly name: string;
   readonly #context: Context;
   readonly #stored: StoredSemaphore;
@@ -70,24 +79,24 @@ export class Semaphore {
   }
 
   /**
-   * Does not wait: resolves with a lease of `permits` (default 1), or with `undefined` if fewer are free, or
-   * others wait. One round trip. Rejects as `acquire` does, but never for contention.
+   * Tries once, without waiting. Resolves with a lease of `permits` (default 1), or with `undefined` if fewer
+   * are free, or others wait. It costs one round trip. Rejects as `acquire` does, but never for contention.
+   * @example
+   * await using lease = await holdfast.semaphore('exports', { limit: 2 }).tryAcquire();
+   * if (lease) await work(lease.signal);
    */
   async tryAcquire(permits: number | SemaphoreAcquireOptions = 1): Promise<SemaphoreLease | undefined> {
     return await acquire(this.#context, this.#prepare(permits, 'try'), toLease, noLease);
   }
 
   /**
-   * Waits up to `waitMs` (default 10,000) for `permits` (default 1), in strict arrival order: a request for
-   * one permit does not overtake an earlier request for many. A release or a raised limit grants permits to
-   * the first waiters in the same step. One round trip if the permits are free; a wait costs one more
-   * command.
+   * Waits up to `waitMs` (default 10,000) for `permits` (default 1), and resolves with a lease that you have
+   * to release. Waiters are served in FIFO order, so a request for one permit does not overtake an earlier
+   * request for many. It costs one round trip if the permits are free; a wait adds one command and occasional
+   * polls.
    *
-   * Rejects with `AcquireTimeoutError` if others held them all that time, with `signal.reason` if `signal`
-   * aborts, with `DeadlockError` if it would wait forever (only for callers that hold something, see
-   * `within`), with a `RangeError` as soon as the limit is lower than `permits`, with a `TypeError` if no
-   * limit is known, and with `WrongTypeError`, `ServerRefusedError`, `ConnectionError` or `ClosedError`.
-   * Nothing is left on the server then.
+   * Rejects and cleans up as `Lock.acquire` does. It also rejects with a `RangeError` as soon as the limit is
+   * lower than `permits`, and with a `TypeError` if no limit is known.
    * @example
    * const lease = await holdfast.semaphore('renderer', { limit: 5 }).acquire();
    * try {
@@ -101,8 +110,13 @@ export class Semaphore {
   }
 
   /**
-   * Acquires, runs `fn`, and releases however `fn` ends. Rejects with `fn`'s error if it has one, and
-   * otherwise with `LeaseLostError` if the lease was lost before `fn` settled. Watch `lease.signal` in `fn`.
+   * Waits up to `waitMs` (default 10,000) for `permits` (default 1), calls `fn` with the lease, and releases
+   * the permits however `fn` ends. Resolves with the result of `fn`. It costs two round trips if the permits
+   * are free.
+   *
+   * Rejects as `Semaphore.acquire` does. Once `fn` has run, it rejects with the error of `fn` if there is
+   * one, and otherwise with a `LeaseLostError` if the lease was lost before `fn` settled. Watch
+   * `lease.signal` in `fn`.
    * @example
    * const renderer = holdfast.semaphore('renderer', { limit: 5 });
    * const result = await renderer.use(({ signal }) => work(signal), { permits: 2 });
@@ -132,8 +146,11 @@ export class Semaphore {
   /**
    * Sets the stored limit for everybody: 1 to 1,000,000. A higher limit serves waiters immediately. A lower
    * one ends no lease; nobody is admitted until enough permits have been released. Waiters that want more
-   * permits than the new limit reject with a `RangeError`. One round trip, and one more for every 500 waiters
-   * that are served. The server keeps the limit for 30 days, and at least for 25 hours after the last use.
+   * permits than the new limit reject with a `RangeError`. It costs one round trip, and one more for every
+   * 500 waiters that are served. The server keeps the limit for 30 days, and at least for 25 hours after the
+   * last use.
+   * @example
+   * await holdfast.semaphore('renderer').setLimit(10);
    */
   async setLimit(limit: number): Promise<void> {
     checkLimit(limit);
@@ -144,9 +161,12 @@ export class Semaphore {
   }
 
   /**
-   * The limit, who holds how many permits since when, and who waits. Changes nothing. One round trip if
-   * nobody holds any, else three; more if a holder waits for another lock, and one more for every 1,000
-   * leases.
+   * Reports the limit, who holds how many permits since when, and who waits. It changes nothing, and costs
+   * one round trip if nobody holds any, otherwise three; more if a holder waits for another lock, and one
+   * more for every 1,000 leases.
+   * @example
+   * const { held, limit, queueLength } = await holdfast.semaphore('renderer').inspect();
+   * console.log(`${held} of ${limit} permits are taken, and ${queueLength} callers wait`);
    */
   async inspect(): Promise<SemaphoreInspection> {
     const { session } = this.#context;
@@ -186,10 +206,10 @@ export class Semaphore {
   }
 
   /**
-   * For operators: releases the lease with this fencing token (`inspect` shows it) on behalf of its holder,
-   * and serves waiters in the same step. Resolves with `expired` if there is no such lease. A holder in this
+   * Lets an operator release the lease with this fencing token (`inspect` shows it) on behalf of its holder,
+   * and serve waiters in the same step. Resolves with `expired` if there is no such lease. A holder in this
    * instance loses its lease at once. Any other learns of it only at its next renewal, and may keep working
-   * until then. Two round trips. Rejects as `acquire` does.
+   * until then. It costs two round trips. Rejects as `acquire` does.
    */
   async forceRelease(fencingToken: number): Promise<ForceReleaseOutcome> {
     checkToken(fencingToken);

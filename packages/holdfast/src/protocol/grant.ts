@@ -58,6 +58,7 @@ export interface Granted {
 }
 
 /**
+ * The result of `lease.release()`.
  * - `released`: the lease was held until now
  * - `expired`: its time had run out, and nobody else holds the lock
  * - `lost`: the lease was gone before, and somebody else may hold the lock
@@ -66,6 +67,7 @@ export interface Granted {
 export type ReleaseOutcome = 'released' | 'expired' | 'lost' | 'handedOver';
 
 /**
+ * The result of `forceRelease()`.
  * - `released`: it was held until now, and is free
  * - `handedOff`: it was held until now, and the next waiter is the holder
  * - `expired`: there is no such lease (any more)

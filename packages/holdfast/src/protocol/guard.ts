@@ -6,9 +6,9 @@ import { argumentError, GuardedWriteError, quote, rangeError, type Subject } fro
 import { type Guarded, misplacedKey } from './command-keys.ts';
 
 /**
- * One command with one key: `[name, key, …arguments]`. For a command with no key or several:
- * `{ command, keys, args }`. Write the keys as for your own client: its key prefix is added, but not the
- * `prefix` of the Holdfast instance.
+ * A Redis command for `Lease.guard`. Write a command with one key as `[name, key, ...arguments]`, and one
+ * with no key or several as `{ command, keys, args }`. Write the keys as for your own client: its key prefix
+ * is added, but not the `prefix` of the Holdfast instance.
  */
 export type GuardedCommand =
   | readonly [command: string, key: string, ...args: (string | number)[]]
@@ -19,8 +19,8 @@ export type GuardedCommand =
     };
 
 /**
- * A `GuardedCommand`, or a command with several keys as a list, such as `['MSET', 'a', 1, 'b', 2]`. Your
- * client's key prefix is added to each key.
+ * A Redis command for `Lock.transact`. It is a `GuardedCommand`, or a command with several keys as a list,
+ * such as `['MSET', 'a', 1, 'b', 2]`. Your client's key prefix is added to each key.
  */
 export type TransactionCommand = GuardedCommand | readonly (string | number)[];
 

@@ -15,7 +15,9 @@ const WORK_DONE = 'the function has run and its work is done, but its result';
  * as a `Buffer`.
  */
 export interface Codec<T, Encoded extends string | Uint8Array = string | Uint8Array> {
+  /** Turns the result into a string or bytes, of at most 1 MiB. */
   encode(value: T): Encoded | PromiseLike<Encoded>;
+  /** Restores the result from the output of `encode`. */
   decode(encoded: Encoded extends string ? string : Buffer): T | PromiseLike<T>;
 }
 

@@ -12,19 +12,20 @@ import { firstOf, onAbort, withCheckOnRead } from '../util/abort.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { pause } from '../util/deadline.ts';
 
-/** One period of leadership. */
+/** One period of leadership, which `holdfast.lead()` passes to your function. */
 export interface Term {
   /**
-   * Aborts when the lease is lost, the campaign's signal aborts or the instance begins to close, and at the
-   * latest when the term ends.
+   * Aborts when the lease is lost, the `signal` option of `lead` aborts or the instance begins to close, and
+   * at the latest when the term ends.
    */
   readonly signal: AbortSignal;
-  /** Greater than that of every earlier term of this name. */
+  /** The fencing token of the leader's lease. It is greater than that of every earlier term of this name. */
   readonly fencingToken: number;
 }
 
+/** The options of `holdfast.lead()`. */
 export interface LeadOptions extends Pick<LockOptions, 'ttlMs' | 'renewEveryMs' | 'cooldownMs'> {
-  /** Ends the campaign. A leader keeps its lease until its function has settled. */
+  /** Withdraws this process from the election. A leader keeps its lease until its function has settled. */
   readonly signal?: AbortSignal | undefined;
 }
 

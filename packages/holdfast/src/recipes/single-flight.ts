@@ -20,13 +20,16 @@ import { type Caller, Flight, type FlightHost, startTimer } from './flight.ts';
 import type { FlightView } from './flight-view.ts';
 import { nextCall } from './outcome.ts';
 
-/** Concurrent callers of one instance share the lease options of the first. */
+/**
+ * The options of `holdfast.singleFlight()`. Concurrent callers of one instance share the lease options of the
+ * first.
+ */
 export interface SingleFlightOptions<T = unknown, Encoded extends string | Uint8Array = string | Uint8Array>
   extends Pick<AcquireOptions, 'ttlMs' | 'renewEveryMs' | 'maxHoldMs' | 'maxOutageMs' | 'within'> {
   /**
    * How long this caller waits for the result, including the run itself, in ms: 0 to 2,147,483,647, or
    * `Infinity`. Default: the instance's `waitMs`. If neither is set, it is 10,000, and longer while another
-   * process takes over from a dead or failed runner. With 0, it waits only for a run of its own function.
+   * process takes over from one that died or failed. With 0, it waits only for a run of its own function.
    */
   readonly waitMs?: number | undefined;
   /** Ends this caller's wait with `signal.reason`. A run in progress continues. */
@@ -36,7 +39,10 @@ export interface SingleFlightOptions<T = unknown, Encoded extends string | Uint8
    * 0.
    */
   readonly keepMs?: number | undefined;
-  /** For other formats, or encryption. Default: JSON. The encoded result may have up to 1 MiB. */
+  /**
+   * Serializes the result in another format, or encrypts it. Default: JSON. The encoded result may have up to
+   * 1 MiB.
+   */
   readonly codec?: Codec<T, Encoded> | undefined;
 }
 

@@ -4,11 +4,15 @@
  */
 import type { Session } from './session.ts';
 
+/** Identifies the process that holds a lock or waits for it. */
 export interface ProcessCard {
-  /** The random id of the Holdfast instance. Not a secret. */
+  /** The random id of the Holdfast instance. It is not a secret. */
   readonly clientId: string;
+  /** The host name of the machine, if it is known. */
   readonly host?: string | undefined;
+  /** The process id, if it is known. */
   readonly pid?: number | undefined;
+  /** The `label` option of the instance, if it has one. */
   readonly label?: string | undefined;
 }
 

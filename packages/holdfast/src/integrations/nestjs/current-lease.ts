@@ -9,10 +9,21 @@ let openScopes = 0;
 let synchronousLease: Lease | undefined;
 
 /**
- * The lease of the innermost `@Locked`, `@Limited` or `@OncePerTick` method that is running, for its `signal`
- * and `fencingToken`. With `asyncContext: false`, call it before the method's first `await`. No command is
- * sent.
+ * Returns the lease of the innermost `@Locked`, `@Limited` or `@OncePerTick` method that is running, for its
+ * `signal` and `fencingToken`. With `asyncContext: false`, call it before the method's first `await`. No
+ * command is sent.
  * @throws TypeError outside a decorated method
+ * @example
+ * ```ts
+ * import { currentLease, Locked } from 'holdfast/nestjs';
+ *
+ * class Importer {
+ *   @Locked('import')
+ *   async run() {
+ *     await work(currentLease().signal);
+ *   }
+ * }
+ * ```
  */
 export function currentLease<L extends Lease = Lease>(): L {
   const lease = synchronousLease ?? storage.getStore();

@@ -12,8 +12,11 @@ import { MAX_TTL_MS } from '../../options/values.ts';
 import type { NameOf } from './names.ts';
 import { type Site, wrapMethod } from './wrap-method.ts';
 
+/** The options of `@Locked`. */
 export type LockedOptions = LockOptions & Pick<AcquireOptions, 'signal'>;
+/** The options of `@Limited`. Each call takes `permits` permits, by default 1. */
 export type LimitedOptions = SemaphoreOptions & { readonly permits?: number | undefined };
+/** The options of `@OncePerTick`. */
 export interface TickOptions extends LockOptions {
   /**
    * How long other replicas are kept from running the same tick, in ms. With `@Cron`: longer than the clock
@@ -31,6 +34,15 @@ const INTERVAL_SHARE = 0.9;
  * replicas. If the method returns an Observable, a generator or a stream, the lock is held until that ends.
  * Errors and round trips are those of `Lock.use`.
  * @throws TypeError or RangeError for an invalid name or option, when the class is defined
+ * @example
+ * ```ts
+ * import { Locked } from 'holdfast/nestjs';
+ *
+ * class Billing {
+ *   @Locked('invoice:{0.id}')
+ *   async pay(invoice: { id: number }) {}
+ * }
+ * ```
  */
 export function Locked(name: NameOf, options: LockedOptions = {}): MethodDecorator {
   const { signal, ...rules } = options;
@@ -48,9 +60,18 @@ export function Locked(name: NameOf, options: LockedOptions = {}): MethodDecorat
 }
 
 /**
- * Like `@Locked`, for a semaphore. `@Limited('payments', { limit: 5 })` allows five concurrent calls across
- * all replicas. With `minHoldMs: 1_000`, at most five start per second. Errors and round trips are those of
- * `Semaphore.use`.
+ * Runs the method under a semaphore, as `@Locked` does under a lock. `@Limited('payments', { limit: 5 })`
+ * allows five concurrent calls across all replicas. With `minHoldMs: 1_000`, at most five start per second.
+ * Errors and round trips are those of `Semaphore.use`.
+ * @example
+ * ```ts
+ * import { Limited } from 'holdfast/nestjs';
+ *
+ * class Billing {
+ *   @Limited('payments', { limit: 5 })
+ *   async charge() {}
+ * }
+ * ```
  */
 export function Limited(name: NameOf, options: LimitedOptions = {}): MethodDecorator {
   const { permits = 1, ...rules } = options;
@@ -69,9 +90,20 @@ export function Limited(name: NameOf, options: LimitedOptions = {}): MethodDecor
 }
 
 /**
- * For methods that `@nestjs/schedule` calls on every replica: one replica runs the method, and the others
+ * Runs a method that `@nestjs/schedule` calls on every replica only once. On the other replicas, the calls
  * resolve with `undefined`. Place it above or below `@Cron` or `@Interval`. Ticks are skipped while an
- * earlier run is in progress, and during shutdown. One round trip per replica and tick.
+ * earlier run is in progress, and during shutdown. It costs one round trip per replica and tick.
+ * @example
+ * ```ts
+ * import { Cron } from '@nestjs/schedule';
+ * import { OncePerTick } from 'holdfast/nestjs';
+ *
+ * class Reports {
+ *   @Cron('0 3 * * *')
+ *   @OncePerTick('nightly-report', { minHoldMs: 60_000 })
+ *   async send() {}
+ * }
+ * ```
  */
 export function OncePerTick(name: NameOf, options: TickOptions): MethodDecorator {
   if (!(options?.minHoldMs > 0))

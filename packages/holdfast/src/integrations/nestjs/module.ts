@@ -10,6 +10,7 @@ import { applications } from './applications.ts';
 import { lifecycleParts } from './lifecycle.ts';
 import { Shutdown } from './shutdown.ts';
 
+/** The options of `HoldfastModule.forRoot`. */
 export interface HoldfastModuleOptions extends HoldfastOptions {
   /**
    * The first argument of `new Holdfast(client)`: your client, or a list of clients. In tests, a
@@ -23,10 +24,13 @@ export interface HoldfastModuleOptions extends HoldfastOptions {
   readonly drainMs?: number | undefined;
 }
 
+/** The options of `HoldfastModule.forRootAsync`. */
 export interface HoldfastModuleAsyncOptions {
+  /** The modules that export the providers in `inject`. */
   readonly imports?: DynamicModule['imports'];
   /** The factory's arguments, e.g. `ConfigService`. */
   readonly inject?: (InjectionToken | OptionalFactoryDependency)[];
+  /** Gets the providers in `inject`, and returns the options of the module. */
   readonly useFactory: (...args: never[]) => HoldfastModuleOptions | Promise<HoldfastModuleOptions>;
 }
 
@@ -37,13 +41,33 @@ const DRAIN_MS = 10_000;
  * `app.enableShutdownHooks()`), HTTP requests in flight and work that holds a lock get `drainMs` to finish
  * before any other module's shutdown hook runs. Your client is never closed. Invalid options fail the
  * application's startup. Requires NestJS 10 or later.
+ * @example
+ * ```ts
+ * import { Module } from '@nestjs/common';
+ * import { HoldfastModule } from 'holdfast/nestjs';
+ *
+ * const locks = HoldfastModule.forRoot({ client: redis, prefix: 'lock' });
+ * export @Module({ imports: [locks] }) class AppModule {}
+ * ```
  */
 // biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class.
 export class HoldfastModule {
+  /** Configures the module. Import the result once, in your root module. */
   static forRoot(options: HoldfastModuleOptions): DynamicModule {
     return HoldfastModule.forRootAsync({ useFactory: () => options });
   }
 
+  /**
+   * Configures the module with a factory, which can use other providers.
+   * @example
+   * import { HoldfastModule } from 'holdfast/nestjs';
+   * import type { Redis } from 'ioredis';
+   *
+   * HoldfastModule.forRootAsync({
+   *   inject: ['REDIS'], // provided by a global module of yours
+   *   useFactory: (client: Redis) => ({ client, prefix: 'lock' }),
+   * });
+   */
   static forRootAsync(options: HoldfastModuleAsyncOptions): DynamicModule {
     // Nest does not export its version. The Search decorator was added in 10.0.0.
     if (!('Search' in nest))

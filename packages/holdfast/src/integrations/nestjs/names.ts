@@ -4,7 +4,7 @@ import { checkName } from '../../options/values.ts';
 
 /**
  * The name of a lock. In `'invoice:{0.id}'`, `{0}` is the method's first argument, and `{0.id}` its property
- * `id`. Or a function that gets all arguments and returns the name.
+ * `id`. It can also be a function that gets all arguments and returns the name.
  */
 export type NameOf = string | ((...args: never[]) => string);
 

@@ -7,6 +7,7 @@ import { boolean, checkKeys } from '../../options/values.ts';
 import { checkInstance } from '../check-instance.ts';
 import { checkNodeCronVersion, hasNoOverlap } from './tasks.ts';
 
+/** The options of `runCoordinator`. */
 export interface RunCoordinatorOptions {
   /**
    * Skips a run while the previous one is still in progress on any replica, by also holding the lock
@@ -20,14 +21,21 @@ export interface RunCoordinatorOptions {
 const SCHEDULED_TIME = /:\d{4}-\d\d-\d\dT[\d:.]+Z$/;
 
 /**
- * A coordinator for node-cron's `setRunCoordinator()`, or for a task's `runCoordinator` option. Each run has
- * its own lock, named after the task and the scheduled time. It is held for at least the task's
- * `distributedLease` (30 s by default), which is the clock skew that is tolerated. A run whose replica
- * crashes is not retried. `close({ drainMs })` waits for runs in progress.
+ * Makes a scheduled task run on only one replica. Returns a coordinator for node-cron's
+ * `setRunCoordinator()`, or for a task's `runCoordinator` option. Each run has its own lock, named after the
+ * task and the scheduled time. It is held for at least the task's `distributedLease` (30 s by default), which
+ * is the clock skew that is tolerated. A run whose replica crashes is not retried. `close({ drainMs })` waits
+ * for runs in progress.
  *
- * One round trip per replica and tick, and one more for the winner with `noOverlap`. While Redis is
+ * It costs one round trip per replica and tick, and one more for the winner with `noOverlap`. While Redis is
  * unreachable, no replica runs the task: node-cron logs the error and emits `execution:skipped`.
  * @throws TypeError for an invalid argument, or if node-cron is older than 4.4
+ * @example
+ * import { runCoordinator } from 'holdfast/node-cron';
+ * import cron, { setRunCoordinator } from 'node-cron';
+ *
+ * setRunCoordinator(runCoordinator(holdfast));
+ * cron.schedule('0 3 * * *', () => work(), { name: 'backup', distributed: true });
  */
 export function runCoordinator(
   holdfast: HoldfastLocks,

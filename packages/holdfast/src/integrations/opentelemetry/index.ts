@@ -13,10 +13,11 @@ import { checkInstance } from '../check-instance.ts';
 import { metricsOf } from './metrics.ts';
 import { Spans } from './spans.ts';
 
+/** The options of `instrument`. */
 export interface InstrumentOptions {
-  /** Default: the global meter provider. */
+  /** The provider that gets the metrics. Default: the global meter provider. */
   readonly meterProvider?: MeterProvider | undefined;
-  /** Default: the global tracer provider. */
+  /** The provider that gets the spans. Default: the global tracer provider. */
   readonly tracerProvider?: TracerProvider | undefined;
 }
 
@@ -30,6 +31,12 @@ const instrumented = new WeakMap<Context, () => void>();
  *
  * Sends no commands, with one exception: if a traced wait lasts more than 10 ms, it asks the server once who
  * holds the lock.
+ * @example
+ * import { instrument } from 'holdfast/opentelemetry';
+ *
+ * const stop = instrument(holdfast);
+ * await holdfast.lock('invoice:42').use(() => work());
+ * stop();
  */
 export function instrument(holdfast: HoldfastLocks, options: InstrumentOptions = {}): () => void {
   if (api.metrics === undefined)

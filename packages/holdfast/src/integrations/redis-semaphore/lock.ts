@@ -11,8 +11,10 @@ import type { Backend } from './backends.ts';
 import { LostLockError, TimeoutError } from './errors.ts';
 import { defaultTimeoutOptions, type TimeoutOptions } from './options.ts';
 
+/** The type of the option `onLockLost`. `this` is the mutex or semaphore that was lost. */
 export type LockLostCallback = (this: Lock, error: LostLockError) => void;
 
+/** The options of a mutex or a semaphore. */
 export interface LockOptions extends TimeoutOptions {
   /** A secret with which any process can renew or release the lock. Default: a random one. */
   identifier?: string;
@@ -23,7 +25,7 @@ export interface LockOptions extends TimeoutOptions {
   acquiredExternally?: true;
   /** Short for `identifier` and `acquiredExternally: true`. */
   externallyAcquiredIdentifier?: string;
-  /** Appended to the random identifier. */
+  /** The text to append to the random identifier. */
   identifierSuffix?: string;
   /**
    * Called if a renewal finds the lock gone, or none succeeds before it expires. Default: the error becomes
@@ -87,7 +89,7 @@ export abstract class Lock {
 
   /**
    * Waits for the lock. Rejects with a `TimeoutError` if others hold it for too long, or if it was acquired
-   * externally and is gone. One round trip if it is free.
+   * externally and is gone. It costs one round trip if it is free.
    */
   async acquire(abortSignal?: AbortSignal): Promise<void> {
     if (!(await this.tryAcquire(abortSignal)))

@@ -1,6 +1,7 @@
 /** The timeout options, and the checks of the constructors. Their messages are redis-semaphore's. */
 import { argumentError } from '../../errors.ts';
 
+/** The options that set how long a lock lasts, and how long a call waits for it. */
 export interface TimeoutOptions {
   /** How long the server keeps the lock without a renewal, in ms. Default 10,000. */
   lockTimeout?: number;
@@ -13,10 +14,11 @@ export interface TimeoutOptions {
   acquireAttemptsLimit?: number;
   /** The pause between two attempts, in ms. Default 10. */
   retryInterval?: number;
-  /** How often the lock is renewed, in ms; 0 = never. Default: a third of `lockTimeout`. */
+  /** How often the lock is renewed, in ms. With 0, it is never renewed. Default: a third of `lockTimeout`. */
   refreshInterval?: number;
 }
 
+/** The defaults of the `TimeoutOptions`. */
 export const defaultTimeoutOptions = {
   lockTimeout: 10_000,
   acquireTimeout: 10_000,

@@ -4,12 +4,23 @@ import type { LockOptions } from './lock.ts';
 import { Mutex, RedlockMutex } from './mutex.ts';
 import { required } from './options.ts';
 
-/** One permit of a semaphore. */
+/**
+ * One permit of a semaphore.
+ * @example
+ * import { Semaphore } from 'holdfast/redis-semaphore';
+ *
+ * const semaphore = new Semaphore(redis, 'renderer', 5);
+ * await semaphore.acquire();
+ * await work().finally(() => semaphore.release());
+ */
 export class Semaphore extends Mutex {
   protected override _kind = 'semaphore';
   protected _limit: number;
 
-  /** @throws TypeError for a missing argument */
+  /**
+   * Creates an object that takes one of the `limit` permits of `key`. No command is sent.
+   * @throws TypeError for a missing argument
+   */
   constructor(client: object, key: string, limit: number, options?: LockOptions) {
     super(client, key, options);
     this._key = `semaphore:${key}`;
@@ -22,12 +33,21 @@ export class Semaphore extends Mutex {
   }
 }
 
-/** Several permits of a semaphore. */
+/**
+ * Several permits of a semaphore.
+ * @example
+ * import { MultiSemaphore } from 'holdfast/redis-semaphore';
+ *
+ * const semaphore = new MultiSemaphore(redis, 'renderer', 5, 2); // two of five permits
+ */
 export class MultiSemaphore extends Semaphore {
   protected override _kind = 'multi-semaphore';
   protected _permits: number;
 
-  /** @throws TypeError for a missing argument */
+  /**
+   * Creates an object that takes `permits` of the `limit` permits of `key`. No command is sent.
+   * @throws TypeError for a missing argument
+   */
   constructor(client: object, key: string, limit: number, permits: number, options?: LockOptions) {
     super(client, key, limit, options);
     this._permits = required('permits', permits, 'number');
@@ -40,12 +60,22 @@ export class MultiSemaphore extends Semaphore {
   }
 }
 
-/** One permit of a semaphore on a majority of independent servers. */
+/**
+ * One permit of a semaphore on a majority of independent servers.
+ * @example
+ * import { RedlockSemaphore } from 'holdfast/redis-semaphore';
+ * import { Redis } from 'ioredis';
+ *
+ * const semaphore = new RedlockSemaphore([new Redis(6379), new Redis(6380), new Redis(6381)], 'renderer', 5);
+ */
 export class RedlockSemaphore extends RedlockMutex {
   protected override _kind = 'redlock-semaphore';
   protected _limit: number;
 
-  /** @throws TypeError for a missing argument */
+  /**
+   * Creates an object that takes one of the `limit` permits of `key`. No command is sent.
+   * @throws TypeError for a missing argument
+   */
   constructor(clients: readonly object[], key: string, limit: number, options?: LockOptions) {
     super(clients, key, options);
     this._key = `semaphore:${key}`;
@@ -58,12 +88,23 @@ export class RedlockSemaphore extends RedlockMutex {
   }
 }
 
-/** Several permits of a semaphore on a majority of independent servers. */
+/**
+ * Several permits of a semaphore on a majority of independent servers.
+ * @example
+ * import { RedlockMultiSemaphore } from 'holdfast/redis-semaphore';
+ * import { Redis } from 'ioredis';
+ *
+ * const clients = [new Redis(6379), new Redis(6380), new Redis(6381)];
+ * const semaphore = new RedlockMultiSemaphore(clients, 'renderer', 5, 2); // two of five permits
+ */
 export class RedlockMultiSemaphore extends RedlockSemaphore {
   protected override _kind = 'redlock-multi-semaphore';
   protected _permits: number;
 
-  /** @throws TypeError for a missing argument */
+  /**
+   * Creates an object that takes `permits` of the `limit` permits of `key`. No command is sent.
+   * @throws TypeError for a missing argument
+   */
   constructor(
     clients: readonly object[],
     key: string,

@@ -2,6 +2,7 @@
 import type { Cluster, Redis } from 'ioredis';
 import { catchErrors } from '../../clients/ioredis-link.ts';
 
+/** A client of ioredis, for one server or a Cluster. */
 export type Client = Redis | Cluster;
 
 const duplicates = new WeakMap<Redis, Map<number, Redis>>();

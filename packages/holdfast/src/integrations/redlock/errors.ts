@@ -4,11 +4,12 @@ import { majorityOf } from '../../store/quorum/votes.ts';
 import { type DropInFailure, Refused } from '../drop-in/handle.ts';
 import type { Client } from './database.ts';
 
+/** The vote of one server on an attempt. */
 export type ClientExecutionResult =
   | { client: Client; vote: 'for'; value: number }
   | { client: Client; vote: 'against'; error: Error };
 
-/** A majority's grant or refusal is listed for every server. */
+/** The votes of all servers on an attempt. The decision of the majority is listed for every server. */
 export type ExecutionStats = {
   readonly membershipSize: number;
   readonly quorumSize: number;
@@ -16,22 +17,41 @@ export type ExecutionStats = {
   readonly votesAgainst: Map<Client, Error>;
 };
 
+/** The result of a release: its attempts, and in `start` the time when it began, by `Date.now()`. */
 export type ExecutionResult = {
   attempts: ReadonlyArray<Promise<ExecutionStats>>;
   /** When the call began, by `Date.now()`. */
   start: number;
 };
 
-/** Somebody else holds the lock. */
+/**
+ * Somebody else holds the lock.
+ * @example
+ * import { Redlock, ResourceLockedError } from 'holdfast/redlock';
+ *
+ * new Redlock([redis]).on('error', (error) => {
+ *   if (!(error instanceof ResourceLockedError)) console.error(error);
+ * });
+ */
 export class ResourceLockedError extends Error {
   override name = 'ResourceLockedError';
 }
 
-/** A lock was not acquired, extended or released. `cause` says why. */
+/**
+ * A lock was not acquired, extended or released. `cause` says why.
+ * @example
+ * import { ExecutionError, Redlock } from 'holdfast/redlock';
+ *
+ * await new Redlock([redis]).using(['invoice:42'], 5_000, work).catch((error) => {
+ *   if (!(error instanceof ExecutionError)) throw error;
+ *   console.error('not acquired, or lost', error.cause);
+ * });
+ */
 export class ExecutionError extends Error {
   override name = 'ExecutionError';
   constructor(
     message: string,
+    /** The votes of the servers on the attempts. */
     readonly attempts: ReadonlyArray<Promise<ExecutionStats>>,
     options?: { readonly cause?: unknown },
   ) {

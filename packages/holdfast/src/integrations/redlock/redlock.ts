@@ -32,10 +32,14 @@ import {
 /** Bounds `attempts` for endless retries. */
 const MAX_LISTED_ATTEMPTS = 10_000;
 
-/** Aborts when the lock is lost; `error` says why. */
+/**
+ * The signal that `Redlock.using` passes to its routine. It aborts when the lock is lost; `error` says why.
+ */
 export type RedlockAbortSignal = AbortSignal & { error?: Error };
 
+/** The second argument of the routine of `Redlock.using`. */
 export interface RedlockUsingContext {
+  /** The current lock. */
   lock: Lock;
   /** How often the lock has been extended. */
   extensions: number;
@@ -44,19 +48,37 @@ export interface RedlockUsingContext {
 type Routine<T> = (signal: RedlockAbortSignal, context: RedlockUsingContext) => Promise<T>;
 type ScriptName = 'acquireScript' | 'extendScript' | 'releaseScript';
 
-/** The lock that `acquire` resolves with. */
+/**
+ * The lock that `acquire` resolves with.
+ * @example
+ * import { Redlock } from 'holdfast/redlock';
+ *
+ * let lock = await new Redlock([redis]).acquire(['invoice:42'], 5_000);
+ * try {
+ *   await work();
+ *   lock = await lock.extend(5_000);
+ *   await work();
+ * } finally {
+ *   await lock.release();
+ * }
+ */
 export class Lock {
   /**
    * Any process can rebuild a lock from its `resources`, secret `value` and `expiration`, and extend or
    * release it.
    */
   constructor(
+    /** The object that extends and releases this lock. */
     readonly redlock: Redlock,
+    /** The keys that are locked. */
     readonly resources: string[],
+    /** The secret that proves ownership. */
     readonly value: string,
+    /** The votes of the servers on the attempts to acquire the lock. */
     readonly attempts: ReadonlyArray<Promise<ExecutionStats>>,
     /** Until when the lock is valid, by `Date.now()`. */
     public expiration: number,
+    /** The settings that `extend` uses in place of those of the `Redlock`. */
     readonly settings?: Partial<Settings>,
   ) {}
 
@@ -71,15 +93,26 @@ export class Lock {
   }
 }
 
+/**
+ * Replaces the `Redlock` class of redlock 5. See docs/migrating.md before you change the import.
+ * @example
+ * import { Redlock } from 'holdfast/redlock';
+ *
+ * const redlock = new Redlock([redis], { retryCount: 20 });
+ * await redlock.using(['invoice:42'], 5_000, (signal) => work(signal));
+ */
 export class Redlock extends EventEmitter {
+  /** The clients that were passed to the constructor. */
   readonly clients: Set<Client>;
+  /** The settings, with the defaults filled in. */
   readonly settings: FullSettings;
+  /** The text and the hash of each Lua script. */
   readonly scripts: Readonly<Record<ScriptName, Script>>;
 
   /**
-   * Sends no command. All objects on the same clients share one Holdfast instance.
-   * @param clients one client for each independent server or cluster
-   * @param scripts with a custom script, waiters poll
+   * Creates the object, and sends no command. All objects on the same clients share one Holdfast instance.
+   * @param clients One client for each independent server or cluster.
+   * @param scripts Functions that rewrite the Lua scripts. With a custom script, waiters poll.
    */
   constructor(
     clients: Iterable<Client>,
@@ -101,8 +134,8 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Locks all resources for `duration` ms. Rejects with an `ExecutionError` when the retries are used up. One
-   * round trip if they are free.
+   * Locks all resources for `duration` ms. Rejects with an `ExecutionError` when the retries are used up. It
+   * costs one round trip if they are free.
    */
   async acquire(resources: string[], duration: number, settings?: Partial<Settings>): Promise<Lock> {
     checkDuration(duration);
@@ -111,7 +144,7 @@ export class Redlock extends EventEmitter {
     return call.lock(handle, duration);
   }
 
-  /** Releases the lock. Rejects with an `ExecutionError` if it has expired. One round trip. */
+  /** Releases the lock. Rejects with an `ExecutionError` if it has expired. It costs one round trip. */
   async release(lock: Lock, settings?: Partial<Settings>): Promise<ExecutionResult> {
     const start = Date.now();
     lock.expiration = 0;

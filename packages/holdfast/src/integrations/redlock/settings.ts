@@ -2,6 +2,7 @@
 import { sha1 } from '../drop-in/connection.ts';
 import type { RetryPolicy } from '../drop-in/retry.ts';
 
+/** The settings of a `Redlock`, or of a single call. */
 export interface Settings {
   /**
    * `lock.expiration` is earlier than the key's expiry by this fraction of the duration, plus 2 ms. Default

@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 // biome-ignore lint/suspicious/noExplicitAny: programs rely on the `any` of @types/redlock, and Holdfast cannot import bluebird's types
 export type Untyped = any;
 
+/** A Node-style callback. A method that is given one still returns a promise. */
 export type Callback<T = void> = (error: Untyped, value?: T) => void;
 
 interface Bluebird {

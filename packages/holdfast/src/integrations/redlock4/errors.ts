@@ -1,7 +1,15 @@
-/** A resource was not locked, extended or unlocked. `cause` says why. */
+/**
+ * A resource was not locked, extended or unlocked. `cause` says why.
+ * @example
+ * import { LockError } from 'holdfast/redlock4';
+ *
+ * function report(error: unknown) {
+ *   if (error instanceof LockError) console.error(error.message, error.cause);
+ * }
+ */
 export class LockError extends Error {
   override readonly name = 'LockError';
-  /** How many attempts polling would have made. Not set by `unlock`. */
+  /** How many attempts polling would have made. `unlock` does not set it. */
   attempts: number;
 
   constructor(message?: string, attempts?: number, options?: { readonly cause?: unknown }) {

@@ -27,25 +27,43 @@ const SLOW_REPLY_MS = 50;
 type ScriptName = 'lockScript' | 'unlockScript' | 'extendScript';
 type SettingName = 'driftFactor' | 'retryCount' | 'retryDelay' | 'retryJitter' | 'queue';
 
+/**
+ * The options of a `Redlock`. The numbers and `queue` mean the same as the `Settings` of `holdfast/redlock`.
+ * The other three options are functions that rewrite a Lua script.
+ */
 export type Options = { [K in SettingName]?: Settings[K] | undefined } & { [K in ScriptName]?: ScriptOption };
+/** Gets the text of a Lua script, and returns the text to run in its place. */
 export type LockScriptFunction = (script: string) => string;
+/** An argument of the `EVAL` command. */
 export type EvalArg = string | number;
+/** A Redis client, as `@types/redlock` declares it. */
 export interface CompatibleRedisClient {
+  /** Runs a Lua script. */
   eval(...args: Untyped[]): Untyped;
 }
 
 /**
  * The lock that `lock()` resolves with. Any process can rebuild it from its fields, and extend or unlock it.
+ * @example
+ * import Redlock from 'holdfast/redlock4';
+ *
+ * const lock = await new Redlock([redis]).lock('invoice:42', 5_000);
+ * await lock.extend(10_000);
+ * await lock.unlock();
  */
 export class Lock {
-  /** `lock()` sets a list, which @types/redlock declares as a string. */
+  /** The keys that are locked. `lock()` sets a list, which `@types/redlock` declares as a string. */
   resource: string & string[];
+  /** The secret that proves ownership. */
   value: string;
   /** How many attempts polling would have made. */
   attempts: number;
+  /** The `retryCount` of the call, less `attempts`. */
   attemptsRemaining: number;
 
+  /** Rebuilds a lock from its fields. No command is sent. */
   constructor(
+    /** The object that extends and unlocks this lock. */
     public redlock: Redlock,
     resource: string | string[],
     value: string | null,
@@ -74,27 +92,55 @@ export class Lock {
   }
 }
 
+/**
+ * Replaces the `Redlock` class of redlock 3 and 4. See docs/migrating.md before you change the import.
+ * `require('holdfast/redlock4')` returns this class.
+ * @example
+ * import Redlock from 'holdfast/redlock4';
+ *
+ * const lock = await new Redlock([redis], { retryCount: 20 }).lock('invoice:42', 5_000);
+ * try {
+ *   await work();
+ * } finally {
+ *   await lock.unlock();
+ * }
+ */
 export class Redlock extends EventEmitter {
   // `require` returns this class, so it carries the other exports.
+  /** The error class, for programs that use `require`. */
   static readonly LockError = LockError;
+  /** The lock class, for programs that use `require`. */
   static readonly Lock = Lock;
+  /** This class, for programs that destructure the result of `require`. */
   static readonly Redlock = Redlock;
+  /** This class, for default imports that were compiled to `require`. */
   static readonly default = Redlock;
+  /** The error class. */
   readonly LockError = LockError;
+  /** The lock class. */
   readonly Lock = Lock;
+  /** The clients that were passed to the constructor. */
   servers: CompatibleRedisClient[];
+  /** The fraction of the TTL that is allowed for clock drift. Default 0.01. */
   driftFactor: number;
+  /** A call waits for this many times `retryDelay`; -1 waits forever. Default 10. */
   retryCount: number;
+  /** The pause between two attempts, in ms. Default 200. */
   retryDelay: number;
+  /** The maximum random variation of that pause, in ms. Default 100. */
   retryJitter: number;
+  /** The text of the Lua script that locks. */
   lockScript: string;
+  /** The text of the Lua script that unlocks. */
   unlockScript: string;
+  /** The text of the Lua script that extends a lock. */
   extendScript: string;
+  /** The text and the hash of each Lua script. */
   scripts: Record<ScriptName, Script>;
 
   /**
-   * Sends no command. All objects on the same clients share one Holdfast instance.
-   * @param clients one client for each independent server or cluster
+   * Creates the object, and sends no command. All objects on the same clients share one Holdfast instance.
+   * @param clients One client for each independent server or cluster.
    */
   constructor(clients: readonly object[], options?: Options) {
     super();
@@ -166,7 +212,7 @@ export class Redlock extends EventEmitter {
 
   /**
    * Creates a disposer for bluebird's `using`.
-   * @param onError called if the release fails; by default that error is ignored
+   * @param onError Called if the release fails. By default, that error is ignored.
    * @throws TypeError if bluebird is not installed
    */
   disposer(resource: string | string[], ttl: number, onError?: Callback): Untyped {

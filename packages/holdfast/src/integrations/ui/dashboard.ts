@@ -17,16 +17,30 @@ import { Watch } from './watch.ts';
 const MAX_LOCKS = 50_000;
 
 /**
- * A dashboard that shows who holds which lock, who waits, and for how long. It only polls Redis while a tab
- * is open, unless `always` is set.
- * @param client your own client, as for `new Holdfast`, of one server or a Cluster (but not a cluster client
- *   of GLIDE). It is never closed.
+ * Creates a dashboard that shows who holds which lock, who waits, and for how long. It only polls Redis while
+ * a tab is open, unless `always` is set.
+ * @param client Your client, as for `new Holdfast`, of one server or a Cluster (but not a cluster client of
+ *   GLIDE). It is never closed.
  * @throws TypeError or RangeError for an invalid argument
+ * @example
+ * import { createServer } from 'node:http';
+ * import { dashboard } from 'holdfast/ui';
+ *
+ * createServer(dashboard(redis, { prefix: 'lock' }).handler).listen(8080, '127.0.0.1');
  */
 export function dashboard(client: unknown, options: DashboardOptions = {}): Dashboard {
   return new Dashboard(client, options);
 }
 
+/**
+ * The request handlers that `dashboard()` returns. Mount one of them behind your own authentication.
+ * @example
+ * import { dashboard } from 'holdfast/ui';
+ *
+ * const ui = dashboard(redis, { prefix: 'lock' });
+ * const response = await ui.fetch(new Request('http://localhost/locks/'));
+ * await ui.close();
+ */
 export class Dashboard {
   /** The secret that authorises a release. */
   readonly token: string;

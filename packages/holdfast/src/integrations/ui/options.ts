@@ -2,6 +2,7 @@
 import { argumentError } from '../../errors.ts';
 import { boolean, checkKeys, integer, shown } from '../../options/values.ts';
 
+/** The options of `dashboard()`. */
 export interface DashboardOptions {
   /** Shows only the locks with this `prefix`. Default: all locks, each under its whole key. */
   readonly prefix?: string | undefined;

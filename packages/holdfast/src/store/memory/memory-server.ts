@@ -15,6 +15,16 @@ export interface MemoryFlight extends Pick<Writable<FlightState>, 'lastFailure' 
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
+/**
+ * Stands in for a Redis server in unit tests. Instances that share one exclude each other, as separate
+ * processes would.
+ * @example
+ * import { MemoryServer } from 'holdfast';
+ *
+ * const server = new MemoryServer();
+ * await Holdfast.inMemory({ server }).lock('job').acquire();
+ * console.log(await Holdfast.inMemory({ server }).lock('job').tryAcquire()); // undefined
+ */
 export class MemoryServer {
   /** By main key. @internal */
   readonly names = new Map<string, WeightedSemaphore>();
