@@ -4,8 +4,22 @@ import { dirname, resolve } from 'node:path';
 import { parseSync } from 'rolldown/utils';
 
 /**
- * @typedef {{ name: string, text: string, references: (() => Declaration | undefined)[] }} Declaration
- *   `text` has no comments, private members or members marked as internal.
+ * @typedef {object} Declaration
+ * @property {string} name
+ * @property {string} text Without comments, private members and members marked as internal.
+ * @property {(() => Declaration | undefined)[]} references
+ * @property {{ statement: object, node: object }[]} syntax One entry per overload or merged declaration.
+ * @property {Reader} reader
+ */
+
+/**
+ * @typedef {object} Reader Answers questions about the syntax nodes of one file.
+ * @property {(node: object) => boolean} isHidden Whether it is private, or marked as internal.
+ * @property {(node: object) => string | undefined} commentOf Its doc comment, without the delimiters.
+ * @property {(node: object) => Pick<Declaration, 'text' | 'references'>} read
+ */
+
+/**
  * @typedef {Map<string, () => Declaration | undefined>} Scope
  *   Lazy, because imports can be cyclic. A name from another package resolves to `undefined`.
  */
@@ -40,21 +54,34 @@ function readExports(file) {
   const isHidden = (node) =>
     internal.has(node.start) || node.accessibility === 'private' || node.key?.type === 'PrivateIdentifier';
 
-  function declare(name, root) {
-    // Overloads and merged declarations share a name.
-    const declaration = locals.get(name)?.() ?? { name, text: '', references: [] };
+  const commentOf = ({ start }) =>
+    comments.find(({ value, end }) => value.startsWith('*') && end + source.slice(end).search(/\S/) === start)
+      ?.value;
+  const reader = { isHidden, commentOf, read };
+
+  function read(root) {
+    const references = [];
     const omitted = [...comments];
     (function visit(node) {
       if (node !== root && isHidden(node)) return omitted.push(node);
       const reference =
         node.typeName ?? node.exprName ?? node.superClass ?? node.expression ?? node.qualifier;
-      if (reference) declaration.references.push(lookup((reference.left ?? reference).name, node.source));
+      if (reference) references.push(lookup((reference.left ?? reference).name, node.source));
       // Moving a file must not change the text of `import('./file.ts').Type`.
       if (node.qualifier && node.source.value.startsWith('.'))
         omitted.push({ start: node.start, end: node.qualifier.start });
       for (const child of Object.values(node)) if (child && typeof child === 'object') visit(child);
     })(root);
-    declaration.text += `${textWithout(source, root, omitted)}\n`;
+    return { text: textWithout(source, root, omitted), references };
+  }
+
+  function declare(name, node, statement) {
+    // Overloads and merged declarations share a name.
+    const declaration = locals.get(name)?.() ?? { name, text: '', references: [], syntax: [], reader };
+    const { text, references } = read(node);
+    declaration.text += `${text}\n`;
+    declaration.references.push(...references);
+    declaration.syntax.push({ statement, node });
     locals.set(name, () => declaration);
   }
 
@@ -66,7 +93,7 @@ function readExports(file) {
       else locals.set(local.name, lookup(imported ? nameOf(imported) : 'default', from));
     }
     for (const { id } of node.declarations ?? (node.id ? [node] : [])) {
-      declare(nameOf(id), node);
+      declare(nameOf(id), node, statement);
       if (type === 'ExportNamedDeclaration') exports.set(id.name, lookup(id.name));
     }
     if (type === 'ExportDefaultDeclaration') exports.set('default', lookup((node.id ?? node).name));
@@ -84,5 +111,7 @@ function textWithout(source, { start, end }, ranges) {
     .slice(start, end)
     .join('')
     .replace(/^declare /, '')
-    .replace(/\s+\n/g, '\n');
+    .replace(/\s+\n/g, '\n')
+    .replace(/\(\n */g, '(') // The compiler breaks the line around the comment of a parameter.
+    .replace(/,\n */g, ', ');
 }

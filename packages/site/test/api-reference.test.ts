@@ -1,0 +1,86 @@
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { ROOT } from '../src/tools.ts';
+
+const CONTENTS = `
+export const INTRODUCTION = '';
+export const FIRST_METHODS = [];
+export const PAGES = [{ file: 'a.md', title: 'A', summary: '', guides: '', exports: { holdfast: ['Lock'] } }];`;
+
+const DECLARATIONS = `
+type Mode = 'read';
+declare class Base {
+  /** Ends it. */
+  close(): void;
+}
+/**
+ * A mutex.
+ * @example
+ * new Lock();
+ */
+export declare class Lock extends Base {
+  /** @internal */
+  secret: string;
+  /** What it allows. */
+  readonly mode?: Mode | undefined;
+  /**
+   * Waits until
+   * \`Lock.close\`.
+   * @param ms How long.
+   * @throws RangeError for a negative time
+   */
+  wait(ms: number): Mode;
+}
+export {};`;
+
+/** A repository with the real generator, and a package that has these declarations. */
+function repository() {
+  const root = mkdtempSync(join(tmpdir(), 'holdfast-reference-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  mkdirSync(join(root, 'packages/holdfast/dist'), { recursive: true });
+  cpSync(join(ROOT, 'scripts'), join(root, 'scripts'), { recursive: true });
+  symlinkSync(join(ROOT, 'node_modules'), join(root, 'node_modules'));
+  writeFileSync(join(root, 'scripts/entries.mjs'), "export const ENTRIES = { '.': 'index' };");
+  writeFileSync(join(root, 'scripts/api-reference/contents.mjs'), CONTENTS);
+  return {
+    page: () => readFileSync(join(root, 'docs/api/a.md'), 'utf8'),
+    generate(declarations: string, ...args: string[]) {
+      writeFileSync(join(root, 'packages/holdfast/dist/index.d.ts'), declarations);
+      execFileSync(process.execPath, [join(root, 'scripts/generate-reference.mjs'), ...args], {
+        stdio: 'pipe',
+      });
+    },
+  };
+}
+
+test('shows comments, examples, inherited members and linked types, but no internals', () => {
+  const { generate, page } = repository();
+  generate(DECLARATIONS);
+  for (const text of [
+    'A mutex.\n\nExample:\n\n```ts\nnew Lock();\n```',
+    '- **`mode?`** ([`Mode`](#mode)): What it allows.',
+    'Waits until [`Lock.close`](#lockclose).\n\n- `ms`: How long.\n\nThrows a `RangeError` for a negative time.',
+    '### Lock.close',
+    "type Mode = 'read';",
+  ])
+    expect(page()).toContain(text);
+  expect(page()).not.toMatch(/secret|Base/);
+});
+
+test('the check fails once a comment has changed, and leaves the page alone', () => {
+  const { generate, page } = repository();
+  generate(DECLARATIONS);
+  generate(DECLARATIONS, '--check');
+  expect(() => generate(DECLARATIONS.replace('A mutex', 'A lock'), '--check')).toThrow('a.md is out of date');
+  expect(page()).toContain('A mutex');
+});
+
+test('names each export or member that lacks a comment, an example or a page', () => {
+  const bare = 'export declare class Lock { wait(): void }\nexport type Mode = 1;';
+  expect(() => repository().generate(bare)).toThrow(
+    /Mode is on no page.*Lock has no doc comment.*Lock has no @example.*Lock.wait has no doc comment/s,
+  );
+});
