@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type LinkTargets, sitePath } from './links.ts';
 import type { NavGroup, NavItem } from './navigation.ts';
-import { ROOT, runTool, TOOLS } from './tools.ts';
+import { ROOT, runVitePress, TOOLS } from './tools.ts';
 
 export interface SiteData {
   readonly outDir: string;
@@ -27,7 +27,7 @@ export async function buildSite(pages: ReadonlyMap<string, string>, data: SiteDa
       join(stage, '.vitepress/config.ts'),
       `import { siteConfig } from '../../config.ts';\nexport default siteConfig(${JSON.stringify(data)});\n`,
     );
-    await runTool('vitepress', ['build', stage]);
+    await runVitePress(['build', stage]);
   } finally {
     rmSync(stage, { recursive: true });
   }

@@ -27,8 +27,6 @@ export function resolveLink(
   if (isExternal(link) || link.startsWith('#')) return link;
   const [path = '', anchor] = link.split('#');
   const target = posix.join(posix.dirname(file), decodeURI(path));
-  // The site has the full reference in place of the report of signatures.
-  if (target === 'API.md') return '/api/index.html';
   const hash = anchor === undefined ? '' : `#${anchor}`;
   const page = [target, posix.join(target, 'README.md')].find((candidate) => pages.includes(candidate));
   if (page) return pageUrl(page) + hash;

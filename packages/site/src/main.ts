@@ -2,12 +2,11 @@
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, posix, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { apiReference } from './api.ts';
 import { buildSite } from './build.ts';
 import { deadLinks } from './dead-links.ts';
 import { LAB_PAGES, writeLabPages } from './lab.ts';
 import { repositoryUrl } from './links.ts';
-import { readSidebar } from './navigation.ts';
+import { readLinks, readSidebar } from './navigation.ts';
 import { readPages } from './pages.ts';
 import { serveSite } from './serve.ts';
 import { installTools, ROOT } from './tools.ts';
@@ -20,9 +19,11 @@ const OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
+const API_INDEX = 'docs/api/README.md';
+
 const HELP = `Usage: npm run docs -- [options]
 
-Build the documentation site. The first run installs VitePress and TypeDoc.
+Build the documentation site. The first run installs VitePress.
 
   --serve        serve the site on 127.0.0.1 after building it
   --out DIR      empty output directory (default: site, which is overwritten)
@@ -31,14 +32,13 @@ Build the documentation site. The first run installs VitePress and TypeDoc.
 
 async function build(outDir: string, base: string, steps: readonly string[]): Promise<void> {
   await installTools();
-  console.error('Generating the API reference…');
-  const api = await apiReference();
-  const pages = new Map([...readPages(ROOT), ...api.pages]);
+  const pages = readPages(ROOT);
   const { repository } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const targets = { pages: [...pages.keys()], repository: repositoryUrl(repository, process.env) };
+  const [, apiPages = ''] = (pages.get(API_INDEX) ?? '').split('## Pages');
   const sidebar = [
     ...readSidebar(pages.get('docs/README.md') ?? '', targets),
-    { text: 'API', items: api.items },
+    { text: 'API', items: readLinks(apiPages, API_INDEX, targets) },
   ];
   console.error(`Building ${pages.size} pages…`);
   await buildSite(pages, { outDir, base, sidebar, lab: LAB_PAGES, targets });

@@ -20,11 +20,16 @@ export function readSidebar(index: string, targets: LinkTargets): NavGroup[] {
     .slice(1)
     .map((section) => ({
       text: label(section.split('\n', 1)[0] ?? ''),
-      items: [...section.matchAll(/^[-*|] \[(.+?)\]\((.+?)\)/gm)].flatMap(([, text = '', href = '']) => {
-        const link = resolveLink(href, 'docs/README.md', targets);
-        return link ? [{ text: label(text), link }] : [];
-      }),
+      items: readLinks(section, 'docs/README.md', targets),
     }));
+}
+
+/** The links that start a list entry or table row in this part of `file`. */
+export function readLinks(markdown: string, file: string, targets: LinkTargets): NavItem[] {
+  return [...markdown.matchAll(/^[-*|] \[(.+?)\]\((.+?)\)/gm)].flatMap(([, text = '', href = '']) => {
+    const link = resolveLink(href, file, targets);
+    return link ? [{ text: label(text), link }] : [];
+  });
 }
 
 /** VitePress renders labels as HTML. */

@@ -17,7 +17,7 @@ export function readPages(root: string): Map<string, string> {
   return pages;
 }
 
-export function readMarkdown(root: string, directory: string): Map<string, string> {
+function readMarkdown(root: string, directory: string): Map<string, string> {
   return new Map(
     readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
       .filter((file) => file.endsWith('.md'))

@@ -1,6 +1,5 @@
 /**
- * VitePress and TypeDoc have their own lock file outside the workspaces, so that `npm ci` and an install from
- * git skip them.
+ * VitePress has its own lock file outside the workspaces, so that `npm ci` and an install from git skip it.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -18,13 +17,13 @@ export async function installTools(): Promise<void> {
   const lock = readFileSync(join(TOOLS, 'package-lock.json'), 'utf8');
   const marker = join(TOOLS, 'node_modules/.installed');
   if (existsSync(marker) && readFileSync(marker, 'utf8') === lock) return;
-  console.error('Installing VitePress and TypeDoc…');
+  console.error('Installing VitePress…');
   await run('npm', ['ci', '--ignore-scripts', '--include=dev', '--loglevel=error'], { cwd: TOOLS });
   writeFileSync(marker, lock);
 }
 
-export async function runTool(name: 'typedoc' | 'vitepress', args: readonly string[]): Promise<void> {
+export async function runVitePress(args: readonly string[]): Promise<void> {
   const env = { ...process.env, NODE_ENV: 'production' };
-  const { stderr } = await run(join(TOOLS, 'node_modules/.bin', name), args, { cwd: TOOLS, env });
+  const { stderr } = await run(join(TOOLS, 'node_modules/.bin/vitepress'), args, { cwd: TOOLS, env });
   process.stderr.write(stderr);
 }

@@ -22,7 +22,6 @@ test.each([
   ['a.md#b', '/docs/a.html#b'],
   ['../README.md', '/index.html'],
   ['more/', '/docs/more/index.html'],
-  ['../API.md#lock', '/api/index.html'],
   ['../scripts/a.mjs', `${repository}/blob/HEAD/scripts/a.mjs`],
   ['https://example.com/a.md', 'https://example.com/a.md'],
 ])('resolves %s to %s', (link, url) => {
@@ -45,7 +44,5 @@ test('the link check reports missing files, missing anchors and links outside th
 });
 
 test('npm ci does not install the site tools', () => {
-  expect(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')).not.toMatch(
-    /node_modules\/(vitepress|typedoc)"/,
-  );
+  expect(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')).not.toMatch(/node_modules\/vitepress"/);
 });

@@ -33,8 +33,8 @@ test('has no dead links', () => {
 });
 
 test('the API reference has public members with their doc comments, and no internals', () => {
-  const reference = readFileSync(join(outDir, 'api/holdfast.html'), 'utf8');
-  for (const id of ['semaphore', 'ttlms', 'acquiretimeouterror', 'throws'])
+  const reference = readFileSync(join(outDir, 'docs/api/locks.html'), 'utf8');
+  for (const id of ['lock', 'lockuse', 'leaserelease', 'leaseoptions'])
     expect(reference).toContain(`id="${id}"`);
   expect(reference).not.toMatch(/@internal|#private|holdOf|WeightedSemaphore/);
 });
@@ -105,7 +105,7 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     const { tab, problems, visit } = await open(390, 'dark');
     const width = () => tab.evaluate('document.documentElement.scrollWidth');
     // The pages with the widest tables, images and signatures.
-    for (const page of ['index', 'docs/benchmarks', 'docs/cli', 'api/holdfast', 'CONTRIBUTING']) {
+    for (const page of ['index', 'docs/benchmarks', 'docs/cli', 'docs/api/holdfast', 'CONTRIBUTING']) {
       await visit(`${page}.html`);
       expect(await width(), page).toBe(390);
     }
@@ -170,8 +170,8 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     await tab.getByRole('searchbox').fill('Sentinel');
     await tab.locator('a.result[href*="/docs/"]').first().waitFor();
     await tab.getByRole('searchbox').fill('AcquireTimeoutError');
-    await tab.locator('a.result[href$="api/holdfast.html#acquiretimeouterror"]').click();
-    await tab.locator('h3#acquiretimeouterror').waitFor();
+    await tab.locator('a.result[href$="api/errors.html#acquiretimeouterror"]').click();
+    await tab.locator('h2#acquiretimeouterror').waitFor();
     expect(problems).toEqual([]);
   });
 });

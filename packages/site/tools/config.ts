@@ -32,7 +32,7 @@ export function siteConfig({ base, outDir, sidebar, lab, targets }: SiteData) {
     themeConfig: {
       sidebar,
       nav: [
-        { text: 'API', link: '/api/' },
+        { text: 'API', link: '/docs/api/' },
         // The target keeps the router away from pages that VitePress did not build.
         { text: 'Lab', items: lab.map((item) => ({ ...item, target: '_self' })) },
       ],

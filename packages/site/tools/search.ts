@@ -14,7 +14,7 @@ export const search: NonNullable<DefaultTheme.Config['search']> = {
         combineWith: 'AND',
         boost: { title: 10, titles: 2, text: 1 },
         boostDocument(id: string, _term, section) {
-          // Every property in the API reference has a heading, which would outrank the manual's.
+          // Every export and method in the API reference has a heading, which would outrank the manual's.
           if (/\/api\/[^/]*$/.test(id)) return 0.1;
           if (!/\/docs\/[^/]*$/.test(id)) return 0.5;
           const isPageTitle = (section?.titles as string[] | undefined)?.length === 0;

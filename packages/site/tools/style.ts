@@ -1,10 +1,5 @@
 /** Additions to VitePress's default theme. */
 
-/** TypeDoc uses h5 for members and h6 for their sections, which the theme renders alike. */
-const API = `
-  #app h5 { margin-top: 32px; color: var(--vp-c-brand-1); font-family: var(--vp-font-family-mono) }
-  #app h6 { margin-top: 12px; color: var(--vp-c-text-2); font-size: 13px }`;
-
 /** Long lines wrap instead of scrolling, except in plain text, which may be a diagram. */
 const CODE = `
   #app .vp-doc div[class*=language-]:not(.language-text) code {
@@ -23,4 +18,4 @@ const TABLES = `
     #app .vp-doc td[data-label]::before { content: attr(data-label) ": "; color: var(--vp-c-text-2) }
   }`;
 
-export const STYLE = API + CODE + TABLES;
+export const STYLE = CODE + TABLES;
