@@ -41,7 +41,8 @@ export function adviceOn(groups: Iterable<Group>): HoldAdvice[] {
 /**
  * Combines the hold times of many processes into advice, for monitoring tools. No command is sent. For one
  * instance, call `holdfast.advice()`.
- * @param summaries The values of the keys `holdfast:process:ID:holds`, which the processes write.
+ * @param summaries The values of the keys `holdfast:process:ID:holds`, which a process writes after ten
+ *   seconds of use, and then every five minutes.
  * @param name The name of a lock. If it is given, the result has only the group of that lock.
  * @example
  * import { adviceFrom } from 'holdfast';
