@@ -117,7 +117,7 @@ function sectionOf(declaration, name) {
   const members = membersOf(declaration).filter((one) => exports.length > 0 || one.name !== 'constructor');
   const bases = [];
   for (const { base, ...code } of basesOf(declaration)) {
-    // A base that users cannot import from the same entry is an implementation detail, but its members are not.
+    // A base that the same entry does not export is an implementation detail, but its members are public.
     if (base && !EXPORTS.some((one) => one.declaration === base && one.entry === exports[0]?.entry))
       members.push(...membersOf(base).filter((member) => !members.some((own) => own.name === member.name)));
     else bases.push(code);
