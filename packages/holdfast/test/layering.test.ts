@@ -37,8 +37,10 @@ function sources(folder: string): string[] {
   );
 }
 
+/** The imports of an example in a doc comment do not count. */
 function specifiers(text: string): string[] {
-  return [...text.matchAll(/(?:^|\s)(?:from|import)\s*\(?'([^']+)'/g)].map((match) => match[1] ?? '');
+  const code = text.replace(/^ *\* .*/gm, '');
+  return [...code.matchAll(/(?:^|\s)(?:from|import)\s*\(?'([^']+)'/g)].map((match) => match[1] ?? '');
 }
 
 function read(file: string): File {
