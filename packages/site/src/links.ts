@@ -13,7 +13,7 @@ export const isExternal = (link: string): boolean => /^[a-z][a-z\d+.-]*:/i.test(
 /** A README is the index page of its directory. */
 export const sitePath = (file: string): string => file.replace(/README\.md$/, 'index.md');
 
-export const pageUrl = (page: string): string => `/${encodeURI(sitePath(page).replace(/\.md$/, '.html'))}`;
+const pageUrl = (page: string): string => `/${encodeURI(sitePath(page).replace(/\.md$/, '.html'))}`;
 
 /**
  * The URL for a link in `file`; `undefined` if its target is not on the site and the repository's URL is
