@@ -14,22 +14,17 @@ export interface NavGroup {
   readonly items: NavItem[];
 }
 
-export function readSidebar(index: string, targets: LinkTargets): NavGroup[] {
+export function readSidebar(index: string, targets: LinkTargets, file = 'docs/README.md'): NavGroup[] {
   return index
     .split(/^## /m)
     .slice(1)
     .map((section) => ({
       text: label(section.split('\n', 1)[0] ?? ''),
-      items: readLinks(section, 'docs/README.md', targets),
+      items: [...section.matchAll(/^[-*|] \[(.+?)\]\((.+?)\)/gm)].flatMap(([, text = '', href = '']) => {
+        const link = resolveLink(href, file, targets);
+        return link ? [{ text: label(text), link }] : [];
+      }),
     }));
-}
-
-/** The links that start a list entry or table row in this part of `file`. */
-export function readLinks(markdown: string, file: string, targets: LinkTargets): NavItem[] {
-  return [...markdown.matchAll(/^[-*|] \[(.+?)\]\((.+?)\)/gm)].flatMap(([, text = '', href = '']) => {
-    const link = resolveLink(href, file, targets);
-    return link ? [{ text: label(text), link }] : [];
-  });
 }
 
 /** VitePress renders labels as HTML. */
