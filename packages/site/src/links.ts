@@ -13,7 +13,7 @@ export const isExternal = (link: string): boolean => /^[a-z][a-z\d+.-]*:/i.test(
 /** A README is the index page of its directory. */
 export const sitePath = (file: string): string => file.replace(/README\.md$/, 'index.md');
 
-export const pageUrl = (page: string): string => `/${encodeURI(sitePath(page).replace(/\.md$/, '.html'))}`;
+const pageUrl = (page: string): string => `/${encodeURI(sitePath(page).replace(/\.md$/, '.html'))}`;
 
 /**
  * The URL for a link in `file`; `undefined` if its target is not on the site and the repository's URL is
@@ -27,8 +27,6 @@ export function resolveLink(
   if (isExternal(link) || link.startsWith('#')) return link;
   const [path = '', anchor] = link.split('#');
   const target = posix.join(posix.dirname(file), decodeURI(path));
-  // The site has the full reference in place of the report of signatures.
-  if (target === 'API.md') return '/api/index.html';
   const hash = anchor === undefined ? '' : `#${anchor}`;
   const page = [target, posix.join(target, 'README.md')].find((candidate) => pages.includes(candidate));
   if (page) return pageUrl(page) + hash;

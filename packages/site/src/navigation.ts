@@ -15,7 +15,7 @@ export interface NavGroup {
   readonly collapsed?: boolean;
 }
 
-export function readSidebar(index: string, targets: LinkTargets): NavGroup[] {
+export function readSidebar(index: string, targets: LinkTargets, file = 'docs/README.md'): NavGroup[] {
   return index
     .split(/^(?=###? )/m)
     .slice(1)
@@ -23,7 +23,7 @@ export function readSidebar(index: string, targets: LinkTargets): NavGroup[] {
       text: label(/^#+ (.*)/.exec(section)?.[1] ?? ''),
       ...(section.startsWith('###') && { collapsed: true }),
       items: [...section.matchAll(/^[-*|] \[(.+?)\]\((.+?)\)/gm)].flatMap(([, text = '', href = '']) => {
-        const link = resolveLink(href, 'docs/README.md', targets);
+        const link = resolveLink(href, file, targets);
         return link ? [{ text: label(text), link }] : [];
       }),
     }))
