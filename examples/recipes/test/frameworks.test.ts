@@ -12,6 +12,7 @@ import { Redis } from 'ioredis';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sharedServer } from '../../../packages/holdfast/test/suites/shared-server.ts';
 import { eventually, installPackages } from '../../../packages/testkit/src/index.ts';
+import { locked } from '../src/fastify-locked.ts';
 import { post } from './support/http.ts';
 
 const { frameworksIn, listen, seated } = await import(
@@ -206,7 +207,6 @@ describe.each([
 });
 
 it("useForRequest works with Fastify's inject(), which has no connection", async () => {
-  const { locked } = await import(new URL('../src/fastify-locked.js', import.meta.url).href);
   await using app = fastify().get(
     '/',
     locked(

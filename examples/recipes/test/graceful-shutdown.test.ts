@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { Agent, createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { closerOf } from '../src/graceful-shutdown.ts';
 import { type Fleet, type Plan, SHORT_TTL, startFleet } from './harness/fleet.ts';
 import { trafficDuring } from './harness/traffic.ts';
 
@@ -87,7 +88,6 @@ describe.concurrent('graceful shutdown', () => {
 
 // Not concurrent, since it controls the clock.
 it('tells busy and idle keep-alive clients to close, and resets none of them', async () => {
-  const { closerOf } = await import(new URL('../src/graceful-shutdown.js', import.meta.url).href);
   const server = createServer(({ url }, response) => void (url === '/busy' || response.end()));
   server.keepAliveTimeout = 600_000;
   const close = closerOf(server);

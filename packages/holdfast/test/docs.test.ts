@@ -13,6 +13,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { linkInto, onDemandIn, runsAlone } from '../../../examples/recipes/test/harness/on-demand.ts';
+import { withoutTypes } from '../../../examples/recipes/test/harness/without-types.ts';
 import {
   eventually,
   type Postgres,
@@ -149,7 +150,7 @@ describe('examples', () => {
   });
 
   const startOf = (file: string, code: string, url = servers[1]?.url ?? '') => {
-    writeFileSync(join(folder, file), code);
+    writeFileSync(join(folder, file), withoutTypes(code));
     return startWorker(join(folder, file), { env: { REDIS_URL: url } });
   };
 

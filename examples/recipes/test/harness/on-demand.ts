@@ -10,10 +10,10 @@ const ON_DEMAND = {
 
 export type OnDemand = keyof typeof ON_DEMAND;
 
-/** The package that this code imports, in a statement or in a JSDoc type, if it is installed on demand. */
+/** The package that this code imports, if it is installed on demand. */
 export function onDemandIn(code: string): OnDemand | undefined {
   const names = Object.keys(ON_DEMAND) as OnDemand[];
-  return names.find((name) => new RegExp(`(from |import\\()'${name}['/]`).test(code));
+  return names.find((name) => new RegExp(`from '${name}['/]`).test(code));
 }
 
 /** Whether `node` can run an example that imports the package. Otherwise it is part of an application. */

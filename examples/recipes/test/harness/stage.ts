@@ -1,7 +1,11 @@
-/** A temporary copy of the recipes, in which a test can shorten a constant and add an on-demand package. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+/**
+ * A temporary copy of the recipes in JavaScript, which Node 20 can run. In it, a test can shorten a constant
+ * and add an on-demand package.
+ */
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { withoutTypes } from './without-types.ts';
 
 const WORKSPACE = fileURLToPath(new URL('../../', import.meta.url));
 // Below node_modules, so that the copies find the packages as a user's program would.
@@ -16,10 +20,20 @@ export function stage(constants: Constants): string {
   const folder = mkdtempSync(join(CACHE, 'recipes-'));
   for (const part of ['package.json', 'src', 'test/services', 'test/harness/host.js'])
     cpSync(join(WORKSPACE, part), join(folder, part), { recursive: true });
+  compile(join(folder, 'src'));
   for (const [module, values] of Object.entries(constants))
     for (const [name, value] of Object.entries(values))
       setConstant(join(folder, `src/${module}.js`), name, value);
   return folder;
+}
+
+/** Writes a `.js` file beside each `.ts` file. */
+function compile(folder: string): void {
+  for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
+    if (!file.endsWith('.ts')) continue;
+    const path = join(folder, file);
+    writeFileSync(path.replace(/\.ts$/, '.js'), withoutTypes(readFileSync(path, 'utf8')));
+  }
 }
 
 function setConstant(file: string, name: string, value: number): void {

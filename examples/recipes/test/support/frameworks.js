@@ -7,12 +7,12 @@ import { Readable } from 'node:stream';
 import express from 'express';
 import fastify from 'fastify';
 import { useForRequest, useForStream } from 'holdfast/http';
-import { locked as inExpress } from '../../src/express-locked.js';
-import { locked as inFastify } from '../../src/fastify-locked.js';
-import { locked as inHono } from '../../src/hono-locked.js';
-import { locked as inKoa } from '../../src/koa-locked.js';
+import { locked as inExpress } from '../../src/express-locked.ts';
+import { locked as inFastify } from '../../src/fastify-locked.ts';
+import { locked as inHono } from '../../src/hono-locked.ts';
+import { locked as inKoa } from '../../src/koa-locked.ts';
 
-export { seated } from '../../src/websocket-seat.js';
+export { seated } from '../../src/websocket-seat.ts';
 
 const SSE = 'text/event-stream';
 

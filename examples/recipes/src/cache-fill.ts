@@ -1,12 +1,12 @@
+import type { Holdfast } from 'holdfast';
+
 const MAX_HOLD_MS = 5_000; // below waitMs, so that a waiting process has time to take over
 
-/**
- * @template T
- * @param {import('holdfast').Holdfast} holdfast
- * @param {number} id
- * @param {(id: number, signal: AbortSignal) => Promise<T>} query
- */
-export function cachedProduct(holdfast, id, query) {
+export function cachedProduct<T>(
+  holdfast: Holdfast,
+  id: number,
+  query: (id: number, signal: AbortSignal) => Promise<T>,
+) {
   const options = { keepMs: 60_000, maxHoldMs: MAX_HOLD_MS };
   return holdfast.singleFlight(`product:${id}`, ({ signal }) => query(id, signal), options);
 }

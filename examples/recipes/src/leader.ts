@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Holdfast } from 'holdfast';
 
 const POLL_MS = 100;
 const MAX_ROUND_MS = 30_000;
 
-/**
- * Relays the outbox from one process at a time, until the instance closes.
- * @param {import('holdfast').Holdfast} holdfast
- * @param {(fencingToken: number, signal: AbortSignal) => Promise<void>} relayPending
- */
-export function leadOutbox(holdfast, relayPending) {
+/** Relays the outbox from one process at a time, until the instance closes. */
+export function leadOutbox(
+  holdfast: Holdfast,
+  relayPending: (fencingToken: number, signal: AbortSignal) => Promise<void>,
+) {
   return holdfast.lead('outbox', async (term) => {
     // A term has no maxHoldMs, so a watchdog ends one that hangs.
     const hung = new AbortController();

@@ -1,8 +1,7 @@
-// unavailable.js
+// unavailable.ts
 import { AcquireTimeoutError, HoldfastError, LeaseLostError, QueueFullError } from 'holdfast';
 
-/** @param {unknown} error */
-export function isUnavailable(error) {
+export function isUnavailable(error: unknown) {
   if (!(error instanceof HoldfastError) || error instanceof LeaseLostError) return false;
   const isBusy = error instanceof AcquireTimeoutError || error instanceof QueueFullError;
   if (!isBusy) console.error(error); // an outage, or a shutdown

@@ -1,11 +1,15 @@
+import type { Holdfast } from 'holdfast';
+
 const MAX_HOLD_MS = 5_000;
 
-/**
- * Credits a payment once. After a rejection, it is safe to call it again.
- * @param {import('holdfast').Holdfast} holdfast
- * @param {{ id: string, wallet: number, cents: number }} payment
- */
-export function deposit(holdfast, { id, wallet, cents }) {
+interface Payment {
+  id: string;
+  wallet: number;
+  cents: number;
+}
+
+/** Credits a payment once. After a rejection, it is safe to call it again. */
+export function deposit(holdfast: Holdfast, { id, wallet, cents }: Payment) {
   return holdfast.lock(`wallet:${wallet}`, { maxHoldMs: MAX_HOLD_MS }).transact(
     [
       ['GET', `balance:${wallet}`],

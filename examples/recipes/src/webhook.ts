@@ -1,17 +1,16 @@
 import { deserialize, serialize } from 'node:v8';
-import { ResultError } from 'holdfast';
+import { type Holdfast, ResultError } from 'holdfast';
 
 const KEEP_MS = 3 * 86_400_000; // at least as long as the sender keeps retrying
 const MAX_HOLD_MS = 60_000; // well above your slowest payment
 const codec = { encode: serialize, decode: deserialize }; // unlike JSON, it preserves a BigInt
 
-/**
- * Charges once for all deliveries of an event. Never rejects. After a 503, the sender delivers it again.
- * @param {import('holdfast').Holdfast} holdfast
- * @param {string} eventId
- * @param {(idempotencyKey: string, signal: AbortSignal) => Promise<unknown>} charge
- */
-export async function handleWebhook(holdfast, eventId, charge) {
+/** Charges once for all deliveries of an event. Never rejects. After a 503, the sender delivers it again. */
+export async function handleWebhook(
+  holdfast: Holdfast,
+  eventId: string,
+  charge: (idempotencyKey: string, signal: AbortSignal) => Promise<unknown>,
+) {
   const name = `webhook:${eventId}`;
   const options = { keepMs: KEEP_MS, maxHoldMs: MAX_HOLD_MS, codec };
   try {

@@ -1,21 +1,18 @@
-import { ConnectionError, QuorumError, ServerRefusedError } from 'holdfast';
+import { ConnectionError, type Holdfast, QuorumError, ServerRefusedError } from 'holdfast';
 
 const MAX_OUTAGE_MS = 500;
 const MAX_HOLD_MS = 20_000;
 const REDIS_FAULTS = [ConnectionError, ServerRefusedError, QuorumError];
 
-/**
- * Runs `work` once: under the lock if Redis is available, and otherwise without it.
- * @template T
- * @param {import('holdfast').Holdfast} holdfast
- * @param {string} name
- * @param {(signal: AbortSignal) => Promise<T>} work
- */
-export async function withLockIfPossible(holdfast, name, work) {
+/** Runs `work` once: under the lock if Redis is available, and otherwise without it. */
+export async function withLockIfPossible<T>(
+  holdfast: Holdfast,
+  name: string,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const lock = holdfast.lock(name, { waitMs: 30_000, maxOutageMs: MAX_OUTAGE_MS, maxHoldMs: MAX_HOLD_MS });
   const start = async () => work(AbortSignal.timeout(MAX_HOLD_MS));
-  /** @type {Promise<T> | undefined} */
-  let run;
+  let run: Promise<T> | undefined;
   try {
     await lock.use(() => {
       run = start();

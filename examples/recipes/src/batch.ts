@@ -1,25 +1,21 @@
-import { ClosedError } from 'holdfast';
+import { ClosedError, type Semaphore } from 'holdfast';
 
 const MAX_PENDING = 20; // running or waiting in this process; at least the semaphore's limit
 const MAX_HOLD_MS = 30_000; // well above your slowest call
 
-/**
- * Calls `call` for each item under the semaphore's limit. Settles only when no call is running any more.
- * @template T
- * @param {import('holdfast').Semaphore} semaphore
- * @param {Iterable<T> | AsyncIterable<T>} items
- * @param {(item: T, signal: AbortSignal) => Promise<void>} call does the work, and marks the item as done
- * @param {AbortSignal} stop lets running calls finish, and starts no further ones
- */
-export async function runBatch(semaphore, items, call, stop) {
+/** Calls `call` for each item under the semaphore's limit. Settles only when no call is running any more. */
+export async function runBatch<T>(
+  semaphore: Semaphore,
+  items: Iterable<T> | AsyncIterable<T>,
+  call: (item: T, signal: AbortSignal) => Promise<void>, // does the work, and marks the item as done
+  stop: AbortSignal, // lets running calls finish, and starts no further ones
+) {
   const options = { waitMs: Infinity, maxHoldMs: MAX_HOLD_MS, signal: stop };
   const result = { done: 0, failed: 0, stopped: false };
-  const pending = new Set();
+  const pending = new Set<Promise<void>>();
 
-  /** @param {T} item */
-  async function run(item) {
-    /** @type {Promise<void> | undefined} */
-    let made;
+  async function run(item: T) {
+    let made: Promise<void> | undefined;
     const start = () => {
       made = call(item, AbortSignal.timeout(MAX_HOLD_MS));
       return made;
@@ -40,7 +36,7 @@ export async function runBatch(semaphore, items, call, stop) {
 
   try {
     for await (const item of items) {
-      const task = run(item).finally(() => pending.delete(task));
+      const task: Promise<void> = run(item).finally(() => pending.delete(task));
       pending.add(task);
       if (pending.size >= MAX_PENDING) await Promise.race(pending);
       if (result.stopped) break;

@@ -1,19 +1,18 @@
+import type { Lock } from 'holdfast';
+import type { Pool, PoolClient } from 'pg';
+
 const IDLE_MS = 10_000; // PostgreSQL rolls back a transaction that sends nothing for this long
 
 const FENCE = `INSERT INTO fences VALUES ($1, $2)
   ON CONFLICT (name) DO UPDATE SET token = excluded.token WHERE fences.token <= excluded.token`;
 
-/**
- * Runs `work` in a transaction, under the lock. Resolves with its result once that is committed.
- * @template T
- * @param {import('holdfast').Lock} lock
- * @param {import('pg').Pool} pool
- * @param {(client: import('pg').PoolClient, signal: AbortSignal) => Promise<T>} work
- * @returns {Promise<T>}
- */
-export async function lockedTransaction(lock, pool, work) {
-  /** @type {{ value: T } | undefined} */
-  let committed;
+/** Runs `work` in a transaction, under the lock. Resolves with its result once that is committed. */
+export async function lockedTransaction<T>(
+  lock: Lock,
+  pool: Pool,
+  work: (client: PoolClient, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  let committed: { value: T } | undefined;
   try {
     return await lock.use(async ({ fencingToken, signal }) => {
       const lost = new Promise((resolve) => signal.addEventListener('abort', resolve));

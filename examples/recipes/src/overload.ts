@@ -1,14 +1,10 @@
-import { HoldfastError } from 'holdfast';
+import { type Holdfast, HoldfastError } from 'holdfast';
 
 const WAIT_MS = 2_000;
 const MAX_HOLD_MS = 30_000;
 
-/**
- * Renders two pages at a time across all processes, and turns away what cannot start soon.
- * @param {import('holdfast').Holdfast} holdfast
- * @param {(signal: AbortSignal) => Promise<string>} render
- */
-export async function renderOrShed(holdfast, render) {
+/** Renders two pages at a time across all processes, and turns away what cannot start soon. */
+export async function renderOrShed(holdfast: Holdfast, render: (signal: AbortSignal) => Promise<string>) {
   const renderer = holdfast.semaphore('renderer', { limit: 2, maxWaiters: 4, maxHoldMs: MAX_HOLD_MS });
   try {
     return { status: 200, body: await renderer.use(({ signal }) => render(signal), { waitMs: WAIT_MS }) };

@@ -1,15 +1,17 @@
+import type { Holdfast } from 'holdfast';
+
 const HOLD_MS = 60_000; // the page sends a heartbeat every 15 s
 
 /**
  * Starts or prolongs a user's hold on a document. The user may edit if they are the `owner` in the result.
  * After a rejection, it is safe to call it again.
- * @param {import('holdfast').Holdfast} holdfast
- * @param {string} doc
- * @param {string} user
- * @param {string} [takeOverFrom] the owner whom the user has chosen to replace
- * @returns {Promise<{ owner: string, fencingToken?: number }>}
  */
-export function claim(holdfast, doc, user, takeOverFrom) {
+export function claim(
+  holdfast: Holdfast,
+  doc: string,
+  user: string,
+  takeOverFrom?: string, // the owner whom the user has chosen to replace
+): Promise<{ owner: string; fencingToken?: number }> {
   return holdfast.lock(`edit:${doc}`).transact([['GET', `editor:${doc}`]], ([owner], tx) => {
     if (owner !== null && owner !== user && owner !== takeOverFrom) return { owner };
     tx.write(['SET', `editor:${doc}`, user, 'PX', HOLD_MS]);
@@ -17,13 +19,8 @@ export function claim(holdfast, doc, user, takeOverFrom) {
   });
 }
 
-/**
- * Ends the hold, unless it has passed to another user.
- * @param {import('holdfast').Holdfast} holdfast
- * @param {string} doc
- * @param {string} user
- */
-export function leave(holdfast, doc, user) {
+/** Ends the hold, unless it has passed to another user. */
+export function leave(holdfast: Holdfast, doc: string, user: string) {
   return holdfast.lock(`edit:${doc}`).transact([['GET', `editor:${doc}`]], ([owner], tx) => {
     if (owner === user) tx.write(['DEL', `editor:${doc}`]);
   });

@@ -1,14 +1,18 @@
+import type { Server as HttpServer, ServerResponse } from 'node:http';
 import { Server } from 'node:net';
+import type { Holdfast } from 'holdfast';
+import type { Redis } from 'ioredis';
 
 const GRACE_MS = 25_000; // below your platform's grace period, which is 30 s in Kubernetes
 
 /**
  * Lets running work finish after SIGTERM or Ctrl-C. Returns a signal that aborts when the shutdown begins.
- * @param {import('holdfast').Holdfast} holdfast
- * @param {import('ioredis').Redis} redis
- * @param {() => Promise<unknown>} [finishRequests] for an HTTP server: `closerOf(server)`
  */
-export function shutDownGracefully(holdfast, redis, finishRequests) {
+export function shutDownGracefully(
+  holdfast: Holdfast,
+  redis: Redis,
+  finishRequests?: () => Promise<unknown>, // for an HTTP server: closerOf(server)
+) {
   const stopping = new AbortController();
   async function stop() {
     if (stopping.signal.aborted) process.exit(130); // a second Ctrl-C exits immediately
@@ -26,11 +30,9 @@ export function shutDownGracefully(holdfast, redis, finishRequests) {
 /**
  * Call it when you create the server. Returns a function that resolves when the open requests have finished.
  * With `server.close()` alone, busy keep-alive clients would keep sending requests, or be cut off.
- * @param {import('node:http').Server} server
  */
-export function closerOf(server) {
-  /** @type {Set<import('node:http').ServerResponse>} */
-  const open = new Set();
+export function closerOf(server: HttpServer) {
+  const open = new Set<ServerResponse>();
   let isClosing = false;
   server.prependListener('request', (_, response) => {
     if (isClosing) response.setHeader('Connection', 'close');

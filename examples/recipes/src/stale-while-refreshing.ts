@@ -1,16 +1,16 @@
-import { ClosedError } from 'holdfast';
+import { ClosedError, type Holdfast } from 'holdfast';
+import type { Redis } from 'ioredis';
 
 const FRESH_MS = 60_000;
 const MAX_AGE_MS = 3_600_000;
 const MAX_HOLD_MS = 5_000; // below waitMs, so that a waiting process has time to take over
 
-/**
- * Resolves with the last value at once, and refreshes it in the background. Waits only if there is none.
- * @param {import('holdfast').Holdfast} holdfast
- * @param {import('ioredis').Redis} redis
- * @param {(signal: AbortSignal) => Promise<string>} download
- */
-export async function exchangeRates(holdfast, redis, download) {
+/** Resolves with the last value at once, and refreshes it in the background. Waits only if there is none. */
+export async function exchangeRates(
+  holdfast: Holdfast,
+  redis: Redis,
+  download: (signal: AbortSignal) => Promise<string>,
+) {
   const last = await redis.get('rates:last');
   const refreshed = holdfast.singleFlight(
     'rates',

@@ -1,15 +1,19 @@
+import type { Holdfast } from 'holdfast';
+import type { Redis } from 'ioredis';
+
 const TIMEOUT_MS = 60_000; // well above your provider's slowest reply
 const TTL_MS = 30_000; // a replica that loses Redis keeps the lock for 20 to 30 s
 const MAX_HOLD_MS = TIMEOUT_MS + 10_000; // the lock has to outlast the request
 
 /**
- * @param {import('holdfast').Holdfast} holdfast
- * @param {import('ioredis').Redis} redis
- * @param {(signal: AbortSignal) => Promise<string>} refresh loads the refresh token, makes your OAuth
- *   request, stores the new refresh token, and resolves with the access token
- * @returns {Promise<string>}
+ * `refresh` loads the refresh token, makes your OAuth request, stores the new refresh token, and resolves
+ * with the access token.
  */
-export async function accessToken(holdfast, redis, refresh) {
+export async function accessToken(
+  holdfast: Holdfast,
+  redis: Redis,
+  refresh: (signal: AbortSignal) => Promise<string>,
+): Promise<string> {
   for (;;) {
     const cached = await redis.get('crm:token');
     if (cached !== null) return cached;

@@ -1,14 +1,13 @@
-import { ClosedError, QueueFullError } from 'holdfast';
+import { ClosedError, type Holdfast, QueueFullError } from 'holdfast';
 
 const MAX_HOLD_MS = 60_000;
 const CATCH_UP_MS = 5 * 60_000;
 
-/**
- * Returns a function to call after every change. That function never rejects.
- * @param {import('holdfast').Holdfast} holdfast
- * @param {(signal: AbortSignal) => Promise<void>} sync reads the current state, and publishes it
- */
-export function syncOnRequest(holdfast, sync) {
+/** Returns a function to call after every change. That function never rejects. */
+export function syncOnRequest(
+  holdfast: Holdfast,
+  sync: (signal: AbortSignal) => Promise<void>, // reads the current state, and publishes it
+) {
   const lock = holdfast.lock('sync', { maxWaiters: 1, waitMs: Infinity, maxHoldMs: MAX_HOLD_MS });
   async function requestSync() {
     try {

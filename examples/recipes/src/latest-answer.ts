@@ -1,24 +1,24 @@
 import { randomUUID } from 'node:crypto';
+import type { Holdfast, Lease } from 'holdfast';
+import type { Redis } from 'ioredis';
 
 const POLL_MS = 200;
 const WAIT_MS = 30_000; // above ttlMs, so that it outlasts a crashed replica's lease
 const MAX_HOLD_MS = 10 * 60_000; // well above your longest answer
 
-/**
- * Stops the chat's running answer on any replica, waits until it has stopped, and then runs `answer`.
- * @param {import('holdfast').Holdfast} holdfast
- * @param {import('ioredis').Redis} redis
- * @param {string} chat
- * @param {(signal: AbortSignal, fencingToken: number) => Promise<void>} answer settles after its last write
- */
-export async function answerLatest(holdfast, redis, chat, answer) {
+/** Stops the chat's running answer on any replica, waits until it has stopped, and then runs `answer`. */
+export async function answerLatest(
+  holdfast: Holdfast,
+  redis: Redis,
+  chat: string,
+  answer: (signal: AbortSignal, fencingToken: number) => Promise<void>, // settles after its last write
+) {
   const [key, id, replaced] = [`latest:${chat}`, randomUUID(), new AbortController()];
   async function check() {
     const latest = await redis.get(key);
     if (latest !== null && latest !== id) replaced.abort();
   }
-  /** @param {import('holdfast').Lease} lease */
-  async function run(lease) {
+  async function run(lease: Lease) {
     await check();
     const signal = AbortSignal.any([lease.signal, replaced.signal]);
     signal.throwIfAborted();
