@@ -1,6 +1,7 @@
 /** @module-tag extended */
+import { readFileSync } from 'node:fs';
 import pg from 'pg';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, type Postgres, startPostgres } from '../../../packages/testkit/src/index.ts';
 import { type FleetOptions, SHORT_TTL, startFleet } from './harness/fleet.ts';
 
@@ -125,4 +126,29 @@ describe.concurrent('a lock around a PostgreSQL transaction', () => {
     }
     await app.expectDeposits(6);
   });
+});
+
+it('the single statement of docs/postgres.md reads a write in flight, and refuses a later stale one', async () => {
+  const page = readFileSync(new URL('../../../docs/postgres.md', import.meta.url), 'utf8');
+  const [, statement = ''] = /^```sql\n(.*?)^```$/ms.exec(page) ?? [];
+  const pool = new pg.Pool({ connectionString: (postgres as Postgres).url });
+  onTestFinished(() => pool.end());
+  for (const [table] of page.matchAll(/CREATE TABLE [^']+/g)) await pool.query(table);
+  const run = async (db: pg.Pool | pg.PoolClient, token: number, balance: number | null) =>
+    (await db.query(statement, ['wallet:7', token, 7, balance])).rows;
+  const [older, newer] = [2 ** 50, 2 ** 50 + 1];
+  expect(await run(pool, older, null)).toEqual([{ balance: 100 }]);
+
+  const slow = await pool.connect();
+  onTestFinished(() => slow.release());
+  await slow.query('BEGIN');
+  await run(slow, older, 150);
+  const read = run(pool, newer, null);
+  await eventually(async () => (await pool.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount === 1);
+  await slow.query('COMMIT');
+  expect(await read).toEqual([{ balance: 150 }]);
+
+  expect(await run(pool, older, 0)).toEqual([]);
+  expect(await run(pool, newer, null)).toEqual([{ balance: 150 }]);
+  expect(await run(pool, newer, 151)).toEqual([{ balance: 151 }]);
 });
