@@ -1,4 +1,7 @@
-/** The pending acquires of one instance by name, for `maxWaiters` and `maxOutageMs`. */
+/**
+ * The pending acquires of one instance by name, for `maxWaiters` and `maxOutageMs`. A caller without these
+ * options still counts for those that have them, but creates no backlog until it has to wait.
+ */
 import { QueueFullError, type Subject } from '../errors.ts';
 import type { LeaseSettings } from '../options/settings.ts';
 import type { Clock } from '../util/clock.ts';
@@ -119,6 +122,12 @@ export class Backlogs {
   private readonly byKey = new Map<string, Backlog>();
 
   constructor(private readonly clock: Clock) {}
+
+  /** The backlog that a caller joins before its first request, if any. */
+  atStart(key: string, { maxWaiters, maxOutageMs, localTurns }: LeaseSettings): Backlog | undefined {
+    // With `localTurns`, later callers send nothing, and can only notice an outage by this caller's request.
+    return maxWaiters < Infinity || maxOutageMs < Infinity || localTurns ? this.of(key) : this.byKey.get(key);
+  }
 
   of(key: string): Backlog {
     let backlog = this.byKey.get(key);

@@ -25,6 +25,11 @@ export class Obstacles {
     return this.refused;
   }
 
+  /** The error of the last request, unless the server has replied since. */
+  get failure(): unknown {
+    return this.failingSince < Infinity ? this.lastError : undefined;
+  }
+
   othersHoldIt(now: number): void {
     this.refused = true;
     this.refusedAt = now;

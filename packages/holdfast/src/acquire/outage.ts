@@ -49,6 +49,12 @@ export class Outage {
     return Math.max(0, this.clock.now() - this.since);
   }
 
+  /** For a request that was not tracked. */
+  failedSince(sentAt: number, error: unknown): void {
+    this.error ??= error;
+    if (this.since === Infinity) this.restart(sentAt);
+  }
+
   answered(): void {
     this.error = undefined;
     this.restart(this.inFlight > 0 ? this.clock.now() : Infinity);

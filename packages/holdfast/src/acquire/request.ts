@@ -79,6 +79,8 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
   private timer: NodeJS.Timeout | undefined;
   private forgetSignal: (() => void) | undefined;
   private backlog: Backlog | undefined;
+  /** Set until it has to wait, if it needs no backlog before. */
+  private joinsLater: Backlogs | undefined;
   private stopOutageWatch: (() => void) | undefined;
 
   constructor(
@@ -151,7 +153,9 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
   begin(backlogs: Backlogs): Promise<void> | undefined {
     const { session, signal } = this;
     if (this.queues && session.acquires.size >= MAX_WAITERS) throw rangeError(TOO_MANY);
-    const deferral = this.applyLimits(backlogs.of(this.target.key));
+    const backlog = backlogs.atStart(this.target.key, this.settings);
+    if (backlog === undefined) this.joinsLater = backlogs;
+    const deferral = backlog && this.applyLimits(backlog);
     session.acquireBegan(this);
     if (signal !== undefined) this.forgetSignal = onAbort(signal, () => this.cancel(signal.reason));
     return deferral;
@@ -196,6 +200,7 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
    *   `maxWaiters`
    */
   beginWait(isBlocked: boolean): void {
+    if (this.joinsLater !== undefined) this.joinBacklog(this.joinsLater);
     if (isBlocked) {
       this.backlog?.waits(this);
       this.details.hooks?.onBlocked();
@@ -259,8 +264,17 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
     });
   }
 
+  private joinBacklog(backlogs: Backlogs): void {
+    this.joinsLater = undefined;
+    this.backlog = backlogs.of(this.target.key);
+    this.backlog.add(this);
+    const { failure } = this.obstacles;
+    if (failure !== undefined) this.backlog.outage.failedSince(this.startedAt, failure);
+  }
+
   private leaveBacklog(): void {
     const { backlog } = this;
+    this.joinsLater = undefined;
     this.stopOutageWatch?.();
     this.backlog = undefined;
     backlog?.remove(this);
