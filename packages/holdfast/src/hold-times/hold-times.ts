@@ -25,6 +25,8 @@ export class HoldTimes {
   private earlier = new Map<string, Group>();
   private readonly close = new Map<string, number>();
   private readonly templates: Templates;
+  /** Finding a name's group takes regular expressions, and a busy lock asks for the same one all the time. */
+  private last: { readonly name: string; readonly group: Group } | undefined;
   private rotateAt: number;
   private reportAt: number;
 
@@ -44,7 +46,8 @@ export class HoldTimes {
 
   private ended(hold: ObservedHold, { how, heldMs, leftMs }: HoldEnd): void {
     const { target, ttlMs, isRenewed } = hold;
-    const group = this.group(target.name);
+    const now = this.session.clock.now();
+    const group = this.group(target.name, now);
     group.holds.add(heldMs);
     group.kind = target.kind;
     group.ttlMs = ttlMs;
@@ -53,23 +56,27 @@ export class HoldTimes {
     else if (how === 'lost') group.gone++;
     else if (how === 'max-hold') group.tooLong++;
     else if (how === 'released' && !isRenewed && leftMs < ttlMs * CLOSE) this.cameClose(group);
-    this.report();
+    if (now >= this.reportAt) this.report(now);
   }
 
   private waited({ name, waitedMs, outcome }: HoldfastEvents['waited']): void {
-    const group = this.group(name);
+    const group = this.group(name, this.session.clock.now());
     group.waits.add(waitedMs);
     if (outcome === 'timeout') group.timeouts++;
   }
 
-  private group(name: string): Group {
-    const now = this.session.clock.now();
+  private group(name: string, now: number): Group {
     if (now >= this.rotateAt) {
       this.earlier = this.groups;
       this.groups = new Map();
+      this.last = undefined;
       this.rotateAt = now + PERIOD_MS;
     }
-    const template = this.templates.of(name);
+    if (this.last?.name !== name) this.last = { name, group: this.groupOf(this.templates.of(name)) };
+    return this.last.group;
+  }
+
+  private groupOf(template: string): Group {
     const known = this.groups.get(template);
     if (known !== undefined) return known;
     const group = new Group(template, 'lock');
@@ -85,11 +92,10 @@ export class HoldTimes {
     this.session.events.warn('HOLDFAST_CLOSE_TO_TTL', message, template);
   }
 
-  /** Writes the summary if it is due. If the user may not write that key, it is not retried. */
-  private report(): void {
+  /** Writes the summary. If the user may not write that key, it is not retried. */
+  private report(now: number): void {
     const { session } = this;
-    const now = session.clock.now();
-    if (now < this.reportAt || session.closed) return;
+    if (session.closed) return;
     this.reportAt = now + REPORT_EVERY_MS;
     const written = inRootContext(() =>
       session.store.announce(`${session.clientId}:holds`, summaryOf(this.all()), session.limits()),

@@ -17,16 +17,17 @@ export class Deferred<T = unknown> implements Timed {
   /**
    * @param deadlineAt by the monotonic clock, in ms; it moves back while the event loop is blocked
    * @param onLate gets a value that arrives after the deadline; a late rejection is ignored
+   * @param now saves reading the clock, if the caller has just done so
    */
   constructor(
     deadlineAt: number | undefined,
     protected onLate?: (raw: unknown) => void,
+    now = performance.now(),
   ) {
     this.promise = new Promise((resolve) => {
       this.settle = resolve;
     });
-    this.timeout =
-      deadlineAt === undefined ? undefined : new SilenceTimer(this, deadlineAt - performance.now());
+    this.timeout = deadlineAt === undefined ? undefined : new SilenceTimer(this, deadlineAt - now, true, now);
   }
 
   /** For how long the event loop has been blocked since this began. */

@@ -28,15 +28,17 @@ export class SilenceTimer implements Timed {
   /**
    * Calls `timed.timeUp()` after `ms` of silence, unless it is cleared before.
    * @param keepsAlive whether the timer keeps the process alive
+   * @param now saves reading the clock, if the caller has just done so
    */
   constructor(
     private readonly timed: Timed,
     ms: number,
     private readonly keepsAlive = true,
+    now = performance.now(),
   ) {
     this.ticksLeft = Math.max(1, Math.min(MAX_TICKS, Math.floor(ms / MIN_TICK_MS)));
     this.tickMs = Math.max(0, ms) / this.ticksLeft;
-    this.tickAt = performance.now() + this.tickMs;
+    this.tickAt = now + this.tickMs;
     this.timeout = new LazyTimeout(this, this.tickAt, keepsAlive);
   }
 

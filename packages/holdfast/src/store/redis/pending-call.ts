@@ -40,7 +40,7 @@ export class PendingCall<T> extends Deferred<T> {
     private readonly read: (raw: unknown) => T | Promise<T>,
     private readonly retry: (error: unknown, trial: Trial) => Promise<unknown>,
   ) {
-    super(deadlineAt);
+    super(deadlineAt, undefined, startedAt);
     this.callDeadlineAt = call.limits.deadlineAt;
   }
 
