@@ -4,7 +4,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
-import { ENTRIES } from './entries.mjs';
+import { bundleName, CLI_ENTRY, ENTRIES } from './entries.mjs';
 import { inAscii } from './in-ascii.mjs';
 
 const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
@@ -30,15 +30,24 @@ function licences(output) {
   return texts.sort().join('\n----\n\n');
 }
 
+/** The file of the library's bundle that an import of the CLI stands for, if any. */
+function libraryFile(id) {
+  if (id.endsWith(`/${CLI_ENTRY}.js`)) return CLI_ENTRY;
+  const entry = id.replace(/^holdfast/, '.');
+  return entry !== id && entry in ENTRIES ? bundleName(entry) : undefined;
+}
+
 /**
- * The library's compiled files: package managers do not agree on how to link the package to its own folder.
+ * Imports the library by a relative path, because package managers do not agree on how to link the package to
+ * its own folder.
  */
-const alias = Object.fromEntries(
-  Object.entries(ENTRIES).map(([entry, module]) => [
-    `holdfast${entry.slice(1)}$`,
-    at(`packages/holdfast/dist/${module}.js`),
-  ]),
-);
+const sharedLibrary = {
+  name: 'shared-library',
+  resolveId(id) {
+    const file = libraryFile(id);
+    return file && { id: `../../holdfast/bundle/${file}.js`, external: true };
+  },
+};
 
 const sources = [at('packages/cli/dist'), at('packages/holdfast/dist')].map(newestMtime);
 const buildInputs = [
@@ -53,9 +62,9 @@ if (builtAt <= Math.max(...sources, ...buildInputs)) {
   const build = await rolldown({
     input: { main: at('packages/cli/dist/main.js') },
     platform: 'node',
-    resolve: { alias },
+    makeAbsoluteExternalsRelative: false,
     logLevel: 'warn',
-    plugins: [inAscii],
+    plugins: [sharedLibrary, inAscii],
   });
   const { output } = await build.write({
     dir: bundle,

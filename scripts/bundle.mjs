@@ -1,34 +1,34 @@
 // Bundles the compiled library into a few files, since resolving a hundred modules would dominate the import
 // time. The output is unminified ASCII without comments (the declarations have them). Entry points share
-// their modules, and so their state. Only changed files are written, atomically, so that a program can start
-// during a build.
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+// their modules, and so their state.
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
-import { bundleName, ENTRIES } from './entries.mjs';
+import { bundleName, CLI_ENTRY, ENTRIES } from './entries.mjs';
 import { inAscii } from './in-ascii.mjs';
+import { syncFolder } from './sync-folder.mjs';
 
 const root = fileURLToPath(new URL('../packages/holdfast/', import.meta.url));
-const bundle = `${root}bundle`;
-const input = Object.fromEntries(
+const entries = Object.fromEntries(
   Object.entries(ENTRIES).map(([entry, module]) => [bundleName(entry), `${root}dist/${module}.js`]),
 );
+const FORMATS = [
+  { format: 'esm', extension: 'js', input: { ...entries, [CLI_ENTRY]: `${root}dist/${CLI_ENTRY}.js` } },
+  { format: 'cjs', extension: 'cjs', input: entries },
+];
 
 const isInternal = (id) => id.startsWith('.') || id.startsWith(`${root}dist`);
+const isCore = (id) =>
+  !/\/(integrations|admin)\//.test(id.slice(root.length)) && !id.endsWith(`${CLI_ENTRY}.js`);
 
-const build = await rolldown({
-  input,
-  platform: 'node',
-  // Clients and frameworks are peer dependencies.
-  external: (id) => !isInternal(id),
-  plugins: [inAscii],
-});
-
-const written = new Set();
-for (const [format, extension] of [
-  ['esm', 'js'],
-  ['cjs', 'cjs'],
-]) {
+const files = new Map();
+for (const { format, extension, input } of FORMATS) {
+  const build = await rolldown({
+    input,
+    platform: 'node',
+    // Clients and frameworks are peer dependencies.
+    external: (id) => !isInternal(id),
+    plugins: [inAscii],
+  });
   const { output } = await build.generate({
     format,
     exports: 'named',
@@ -43,25 +43,15 @@ for (const [format, extension] of [
     entryFileNames: `[name].${extension}`,
     chunkFileNames: `shared-[name].${extension}`,
     codeSplitting: {
-      // One file for what `holdfast/lock` needs, and one for the rest of the library, however many entries
+      // One file for what `holdfast/lock` needs, and one for the rest of `holdfast`, however many entries
       // there are.
       groups: [
         { name: 'locks', test: /lock-entry\.js$/, priority: 1 },
-        { name: 'library', test: (id) => !id.includes('/integrations/') },
+        { name: 'library', test: isCore },
       ],
     },
   });
-  for (const { fileName, code } of output) {
-    written.add(fileName);
-    writeAtomically(`${bundle}/${fileName}`, code);
-  }
+  await build.close();
+  for (const { fileName, code } of output) files.set(fileName, code);
 }
-await build.close();
-for (const file of readdirSync(bundle)) if (!written.has(file)) rmSync(`${bundle}/${file}`);
-
-function writeAtomically(file, code) {
-  if (existsSync(file) && readFileSync(file, 'utf8') === code) return;
-  mkdirSync(bundle, { recursive: true });
-  writeFileSync(`${file}.${process.pid}`, code);
-  renameSync(`${file}.${process.pid}`, file);
-}
+syncFolder(`${root}bundle`, files);

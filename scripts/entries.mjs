@@ -15,6 +15,9 @@ export const ENTRIES = {
   './redis-semaphore': 'integrations/redis-semaphore/index',
 };
 
+/** The internals that the CLI uses. They are bundled with the entry points, but are not exported. */
+export const CLI_ENTRY = 'cli-entry';
+
 /** An entry point's file name in `bundle/`, without the extension. */
 export const bundleName = (entry) => (entry === '.' ? 'index' : entry.slice(2).replaceAll('/', '-'));
 

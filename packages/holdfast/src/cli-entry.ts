@@ -1,6 +1,6 @@
 /**
- * What the CLI shares with the dashboard. Not public API: it is bundled into the CLI, and is not among the
- * package's exports.
+ * What the CLI shares with the dashboard. Not public API: it is part of the library's bundle, but is not
+ * among the package's exports.
  */
 import type { Inspected as InspectedWith } from './admin/any-prefix.ts';
 import type { Holdfast } from './holdfast.ts';
