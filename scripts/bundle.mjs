@@ -3,6 +3,7 @@
 // their modules, and so their state.
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
+import { bundleTypes } from './bundle-types.mjs';
 import { bundleName, CLI_ENTRY, ENTRIES } from './entries.mjs';
 import { inAscii } from './in-ascii.mjs';
 import { syncFolder } from './sync-folder.mjs';
@@ -54,4 +55,6 @@ for (const { format, extension, input } of FORMATS) {
   await build.close();
   for (const { fileName, code } of output) files.set(fileName, code);
 }
+for (const [path, text] of bundleTypes(`${root}dist`, Object.values(ENTRIES)))
+  files.set(`types/${path}`, text);
 syncFolder(`${root}bundle`, files);

@@ -28,7 +28,7 @@ export const bundleName = (entry) => (entry === '.' ? 'index' : entry.slice(2).r
  */
 function conditionsOf(entry, module) {
   const code = `./packages/holdfast/bundle/${bundleName(entry)}`;
-  const types = `./packages/holdfast/dist/${module}`;
+  const types = `./packages/holdfast/bundle/types/${module}`;
   return {
     import: { types: `${types}.d.ts`, default: `${code}.js` },
     require: {
@@ -40,7 +40,7 @@ function conditionsOf(entry, module) {
   };
 }
 
-const typesOf = (module) => `packages/holdfast/dist/${module}.d.cts`;
+const typesOf = (module) => `packages/holdfast/bundle/types/${module}.d.cts`;
 
 /**
  * For tools that ignore `exports`, such as TypeScript with `"module": "commonjs"` and old bundlers: the

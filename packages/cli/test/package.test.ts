@@ -49,7 +49,7 @@ test('contains only the required files and the bundled licences', () => {
     manual: /^docs\/.*\.(md|png|svg)$/,
     linkedFromManual: /^(spec\/README\.md|packages\/(bench\/results\/[^/]+|holdfast\/src\/lua\/.*\.lua))$/,
     library: /^packages\/holdfast\/bundle\/[a-z0-9-]+\.c?js$/,
-    types: /^packages\/holdfast\/dist\/.*\.d\.c?ts$/,
+    types: /^packages\/holdfast\/bundle\/types\/.*\.d\.c?ts$/,
     program: /^packages\/cli\/(bin\/holdfast\.js|man\/holdfast\.1|bundle\/([\w-]+\.js|LICENSES\.txt))$/,
   };
   for (const kind of Object.values(kinds)) expect(files.some((file) => kind.test(file))).toBe(true);
