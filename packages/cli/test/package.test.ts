@@ -47,7 +47,8 @@ test('contains only the required files and the bundled licences', () => {
   const kinds = {
     about: /^(LICENSE|[A-Z]+\.md|package\.json)$/,
     manual: /^docs\/.*\.(md|png|svg)$/,
-    linkedFromManual: /^(spec\/README\.md|packages\/(bench\/results\/[^/]+|holdfast\/src\/lua\/.*\.lua))$/,
+    linkedFromManual:
+      /^(spec\/README\.md|packages\/(bench\/results\/README\.md|holdfast\/src\/lua\/.*\.lua))$/,
     library: /^packages\/holdfast\/bundle\/[a-z0-9-]+\.c?js$/,
     types: /^packages\/holdfast\/bundle\/types\/.*\.d\.c?ts$/,
     program: /^packages\/cli\/(bin\/holdfast\.js|man\/holdfast\.1|bundle\/([\w-]+\.js|LICENSES\.txt))$/,

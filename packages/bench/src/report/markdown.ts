@@ -25,7 +25,7 @@ export function fullReport(results: readonly Result[]): string {
   const sections = results.flatMap(({ date, commit, busy, machine, parts }) =>
     parts.flatMap(({ id, what, tables, unhandled }) => [
       `## ${id}: ${what}`,
-      `Measured ${date}${atCommit(commit)} with Node ${machine.node} on ${machine.cores} cores, ${Math.round(busy * 100)} % busy at the start. Hardware and versions: [${id}.json](${id}.json).`,
+      `Measured ${date}${atCommit(commit)} with Node ${machine.node} on ${machine.cores} cores, ${Math.round(busy * 100)} % busy at the start. For hardware and versions, see \`${id}.json\` in the repository.`,
       ...tables.flatMap(tableSection),
       ...unhandled
         .slice(0, 1)
