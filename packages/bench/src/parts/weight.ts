@@ -1,25 +1,19 @@
 /** Import time and bundle size. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { gzipSync } from 'node:zlib';
-import { build, type Rollup } from 'vite';
+import { bundleSize, RESOLVE_FROM } from '../bundle-size.ts';
 import { type Contender, messageOf } from '../libraries/contender.ts';
 import { withDefaults } from '../libraries/index.ts';
 import { type Part, type Row, rowOf, type Settings, type Table } from '../part.ts';
 import { median } from '../stats.ts';
 
 const run = promisify(execFile);
-/** Packages are resolved from here. */
-const HERE = fileURLToPath(new URL('../../', import.meta.url));
-const CLIENTS = ['ioredis', 'redis', '@redis/client', 'iovalkey', '@valkey/valkey-glide'];
 const WITHIN_MS = 20_000;
 
 /** Timed inside a new process, since its start-up varies by more than most imports take. */
 async function timeImport(name: string): Promise<number> {
   const script = `const from = performance.now(); await import('${name}'); console.log(String(performance.now() - from)); process.exit()`;
-  const options = { cwd: HERE, timeout: WITHIN_MS };
+  const options = { cwd: RESOLVE_FROM, timeout: WITHIN_MS };
   return Number((await run(process.execPath, ['--input-type=module', '-e', script], options)).stdout);
 }
 
@@ -38,28 +32,6 @@ async function importMs(packages: readonly string[], rounds: number): Promise<(n
   return packages.map((_, i) => failed[i] ?? median(measured[i] ?? []));
 }
 
-/** Minified and compressed, in kB, without the client that the application has anyway. */
-async function packedKb(name: string, folder: string): Promise<number> {
-  const entry = `${folder}/${name.replace(/\W/g, '-')}.mjs`;
-  // Keeps both named and default exports.
-  writeFileSync(entry, `import * as all from '${name}';\nglobalThis.all = all;\n`);
-  const built = await build({
-    configFile: false,
-    root: HERE,
-    logLevel: 'silent',
-    ssr: { noExternal: true, external: CLIENTS },
-    build: {
-      ssr: entry,
-      write: false,
-      minify: true,
-      rollupOptions: { external: [/^node:/, ...CLIENTS] },
-    },
-  });
-  const { output } = built as Rollup.RollupOutput;
-  const code = output.map((one) => ('code' in one ? one.code : '')).join('');
-  return gzipSync(code, { level: 9 }).length / 1_000;
-}
-
 async function rowsOf(rounds: number): Promise<Row[]> {
   const packaged = withDefaults.flatMap((contender) =>
     contender.package ? [{ contender, name: contender.package }] : [],
@@ -68,23 +40,14 @@ async function rowsOf(rounds: number): Promise<Row[]> {
     packaged.map(({ name }) => name),
     rounds,
   );
-  const folder = mkdtempSync(`${HERE}.weight-`);
-  try {
-    const rows: Row[] = [];
-    for (const [i, { contender, name }] of packaged.entries())
-      rows.push(await rowFor(contender, times[i] ?? Number.NaN, () => packedKb(name, folder)));
-    return rows;
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  const rows: Row[] = [];
+  for (const [i, { contender, name }] of packaged.entries())
+    rows.push(await rowFor(contender, name, times[i] ?? Number.NaN));
+  return rows;
 }
 
-async function rowFor(
-  contender: Contender,
-  time: number | string,
-  packed: () => Promise<number>,
-): Promise<Row> {
-  const kb = await packed().catch(messageOf);
+async function rowFor(contender: Contender, name: string, time: number | string): Promise<Row> {
+  const kb = await bundleSize(name).then(({ gzippedKb }) => gzippedKb, messageOf);
   const errors = [time, kb].filter((one) => typeof one === 'string');
   const numberOf = (one: number | string) => (typeof one === 'number' ? one : Number.NaN);
   return rowOf(contender, { importMs: numberOf(time), kb: numberOf(kb) }, errors.join('; '));
