@@ -16,12 +16,19 @@ const AUTHOR = {
   GIT_COMMITTER_NAME: 'a',
   GIT_COMMITTER_EMAIL: 'a@b',
 };
+/** Only parsed, never contacted. */
+const REMOTES = [
+  'https://github.com/owner/name.js',
+  'https://user:secret@github.com/owner/name.js.git',
+  'git@github.com:owner/name.js.git',
+  'ssh://git@github.com/owner/name.js.git',
+];
 const run = (...[command = '', ...args]: string[]) =>
   execFileSync(command, args, {
     cwd: copy,
     encoding: 'utf8',
     stdio: 'pipe',
-    env: { ...process.env, ...AUTHOR },
+    env: { ...process.env, ...AUTHOR, GITHUB_REPOSITORY: '' },
   });
 
 test('a release has its version everywhere, a heading in the changelog, and a manifest that may be published', () => {
@@ -40,6 +47,19 @@ test('a release has its version everywhere, a heading in the changelog, and a ma
     /nothing under "Unreleased"/,
   );
 
+  expect(() => run('node', 'scripts/publish-manifest.mjs', 'v9.8.7')).toThrow(/git remote set-url origin/);
+  expect(run('git', 'status', '--porcelain')).toBe('');
+  for (const remote of REMOTES) {
+    run('git', 'remote', 'set-url', 'origin', remote);
+    run('node', 'scripts/publish-manifest.mjs', 'v9.8.7');
+    expect(JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')), remote).toMatchObject({
+      repository: { type: 'git', url: 'git+https://github.com/owner/name.js.git' },
+      bugs: { url: 'https://github.com/owner/name.js/issues' },
+      homepage: 'https://github.com/owner/name.js#readme',
+    });
+    run('git', 'checkout', '--quiet', '.');
+  }
+
   expect(() => run('node', 'scripts/publish-manifest.mjs', 'v9.8.6')).toThrow(/does not match/);
   run('node', 'scripts/publish-manifest.mjs', 'v9.8.7');
   const manifest = JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')) as Record<string, unknown>;
@@ -48,5 +68,6 @@ test('a release has its version everywhere, a heading in the changelog, and a ma
     expect(manifest).not.toHaveProperty(key);
   const reviewer: unknown = JSON.parse(readFileSync(join(copy, 'packages/review/package.json'), 'utf8'));
   expect(reviewer).toMatchObject({ name: '@holdfast/review', version: '9.8.7' });
+  expect(reviewer).toHaveProperty('repository.directory', 'packages/review');
   expect(reviewer).not.toHaveProperty('private');
 }, 60_000);
