@@ -2,10 +2,7 @@
  * What the CLI shares with the dashboard. Not public API: it is part of the library's bundle, but is not
  * among the package's exports.
  */
-import type { Inspected as InspectedWith } from './admin/any-prefix.ts';
-import type { Holdfast } from './holdfast.ts';
-
-export { AnyPrefix } from './admin/any-prefix.ts';
+export { AnyPrefix, type Inspected } from './admin/any-prefix.ts';
 export * from './admin/audit-log.ts';
 export * from './admin/hold-summaries.ts';
 export * from './admin/keyspace.ts';
@@ -15,5 +12,3 @@ export { type TlsProblem, tlsFailure } from './failure.ts';
 export { publicHolderOf, valueParts } from './protocol/holder-id.ts';
 export { lockKeys, processKey } from './protocol/keys.ts';
 export { parseProcessInfo } from './session/process-info.ts';
-
-export type Inspected<T> = InspectedWith<T, Holdfast>;

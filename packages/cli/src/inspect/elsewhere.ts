@@ -5,12 +5,12 @@
 import type { AdminSession } from '../connect/session.ts';
 import { visible } from '../format/printable.ts';
 import { suggest } from '../format/suggest.ts';
-import { escapeGlob, type Inspected, keyPattern } from '../internal.ts';
-import { type Entry, findAll, isIdle, lookUp } from './overview.ts';
+import { escapeGlob, keyPattern } from '../internal.ts';
+import { findAll, type InspectedEntry, isIdle, lookUp } from './overview.ts';
 
 export interface Elsewhere {
   /** Each is named by its whole key. */
-  readonly found: readonly Inspected<Entry>[];
+  readonly found: readonly InspectedEntry[];
   /** False if the search was cut short or impossible. */
   readonly complete: boolean;
 }

@@ -221,7 +221,9 @@ export const INSPECT: Record<Kind, (holdfast: Holdfast, name: string) => Promise
   'read-write lock': async (holdfast, name) => readWriteEntry(await holdfast.readWrite(name).inspect()),
 };
 
-export function lookUp({ locks }: AdminSession, name: string): Promise<Inspected<Entry>> {
+export type InspectedEntry = Inspected<Entry, Holdfast>;
+
+export function lookUp({ locks }: AdminSession, name: string): Promise<InspectedEntry> {
   return locks.inspect(name, inspectAnyKind);
 }
 

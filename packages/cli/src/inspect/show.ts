@@ -7,12 +7,12 @@ import { printable, visible } from '../format/printable.ts';
 import { note } from '../format/report.ts';
 import { suggest } from '../format/suggest.ts';
 import { jsonDocument, table } from '../format/table.ts';
-import type { Inspected, Kind } from '../internal.ts';
+import type { Kind } from '../internal.ts';
 import { cooldownText, formatProcess } from '../run/busy.ts';
 import { type ForcedRelease, readForcedReleases } from './audit-log.ts';
 import { type Elsewhere, incompleteHint, nameElsewhere, nameHint } from './elsewhere.ts';
 import { adviceOf, adviceText, type HoldTimes, readHoldTimes } from './hold-times.ts';
-import { type Entry, type Holder, heldText, lookUp, oldestFirst } from './overview.ts';
+import { type Entry, type Holder, heldText, type InspectedEntry, lookUp, oldestFirst } from './overview.ts';
 import { wrongPrefixHint } from './prefixes.ts';
 
 export async function show(name: string, options: ConnectionOptions): Promise<number> {
@@ -42,7 +42,7 @@ export async function show(name: string, options: ConnectionOptions): Promise<nu
   return EXIT.ok;
 }
 
-async function withTrace(session: AdminSession, { state: entry, possible }: Inspected<Entry>) {
+async function withTrace(session: AdminSession, { state: entry, possible }: InspectedEntry) {
   return { entry, trace: await readForcedReleases(session, entry.name, possible) };
 }
 

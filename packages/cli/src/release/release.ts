@@ -12,9 +12,9 @@ import { suggest } from '../format/suggest.ts';
 import { jsonDocument } from '../format/table.ts';
 import { logForcedRelease } from '../inspect/audit-log.ts';
 import { incompleteHint, nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
-import { type Entry, type Holder, lookUp, oldestFirst } from '../inspect/overview.ts';
+import { type Entry, type Holder, type InspectedEntry, lookUp, oldestFirst } from '../inspect/overview.ts';
 import { wrongPrefixHint } from '../inspect/prefixes.ts';
-import type { Inspected, Kind } from '../internal.ts';
+import type { Kind } from '../internal.ts';
 import { cooldownText, formatProcess } from '../run/busy.ts';
 
 export interface ReleaseOptions extends ConnectionOptions {
@@ -188,7 +188,7 @@ const FORCE: Record<Kind, Force> = {
 
 async function forceRelease(
   session: AdminSession,
-  { state: { kind }, holdfast, location }: Inspected<Entry>,
+  { state: { kind }, holdfast, location }: InspectedEntry,
   { holder, fencingToken, text }: Target,
 ) {
   const outcome = await FORCE[kind](holdfast, location.name, fencingToken);
