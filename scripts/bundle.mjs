@@ -1,6 +1,6 @@
 // Bundles the compiled library into a few files, since resolving a hundred modules would dominate the import
 // time. The output is unminified ASCII without comments (the declarations have them). Entry points share
-// their modules, and so their state.
+// their modules, and so their state. The declarations go into bundle/types/.
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
 import { bundleTypes } from './bundle-types.mjs';

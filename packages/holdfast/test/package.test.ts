@@ -76,6 +76,16 @@ describe('the packed library', () => {
     );
   });
 
+  it('has one declaration of each class for import and require, and none that no entry point reaches', () => {
+    const types = join(folder, 'node_modules/holdfast/packages/holdfast/bundle/types');
+    const files = readdirSync(types, { recursive: true, encoding: 'utf8' });
+    const declaring = (text: string) =>
+      files.filter((file) => file.includes('.d.') && readFileSync(join(types, file), 'utf8').includes(text));
+    expect(declaring('declare class LeaseLostError ')).toEqual(['errors.d.cts']);
+    // The dashboard's page.
+    expect(declaring('declare const PAGE')).toEqual([]);
+  });
+
   describe('includes the manual', () => {
     const installed = (...path: string[]) => join(folder, 'node_modules/holdfast', ...path);
     /** The first group of every match of `pattern`, in the installed files whose names match `names`. */
