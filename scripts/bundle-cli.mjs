@@ -1,6 +1,6 @@
-// Writes packages/cli/bundle/ from the compiled files: one module per subcommand. `holdfast run` should add
-// at most 150 ms to Node's own startup time: it adds 180 ms unbundled, and 125 ms bundled
-// (`npm run start-cost`).
+// Writes packages/cli/bundle/ from the compiled files: one module per subcommand, with the CLI's dependencies
+// but without the library, whose own bundle it imports. `holdfast run` should add at most 150 ms to Node's
+// own startup time (`npm run start-cost`).
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
