@@ -15,6 +15,9 @@ export const ENTRIES = {
   './redis-semaphore': 'integrations/redis-semaphore/index',
 };
 
+/** The internals that the CLI uses. They are bundled with the entry points, but are not exported. */
+export const CLI_ENTRY = 'cli-entry';
+
 /** An entry point's file name in `bundle/`, without the extension. */
 export const bundleName = (entry) => (entry === '.' ? 'index' : entry.slice(2).replaceAll('/', '-'));
 
@@ -25,7 +28,7 @@ export const bundleName = (entry) => (entry === '.' ? 'index' : entry.slice(2).r
  */
 function conditionsOf(entry, module) {
   const code = `./packages/holdfast/bundle/${bundleName(entry)}`;
-  const types = `./packages/holdfast/dist/${module}`;
+  const types = `./packages/holdfast/bundle/types/${module}`;
   return {
     import: { types: `${types}.d.ts`, default: `${code}.js` },
     require: {
@@ -37,7 +40,7 @@ function conditionsOf(entry, module) {
   };
 }
 
-const typesOf = (module) => `packages/holdfast/dist/${module}.d.cts`;
+const typesOf = (module) => `packages/holdfast/bundle/types/${module}.d.cts`;
 
 /**
  * For tools that ignore `exports`, such as TypeScript with `"module": "commonjs"` and old bundlers: the
