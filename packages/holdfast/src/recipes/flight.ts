@@ -26,6 +26,8 @@ import { Run, type RunHost, type Runner } from './run.ts';
 const MAX_WATCHED = 100;
 /** How often a caller whose time is up checks whether an overdue runner has renewed after all. */
 const RECHECK_MS = 250;
+/** A timer that is only a little late can hide a long block, and the first requests take a few round trips. */
+const MIN_EXTENSION_MS = 500;
 const NO_RESULT_YET = 'the wait ended before there was a result; raise waitMs, or retry later';
 const OWN_NAME = 'give the flight a name of its own, and do not call it recursively';
 
@@ -58,9 +60,7 @@ export interface FlightHost {
 
 export function startTimer(caller: Caller, ms: number): void {
   const dueAt = performance.now() + ms;
-  caller.timer = setTimeout(afterPendingIo, ms, () =>
-    caller.flight?.timeOut(caller, blockedSince(dueAt) > 0),
-  );
+  caller.timer = setTimeout(afterPendingIo, ms, () => caller.flight?.timeOut(caller, blockedSince(dueAt)));
 }
 
 export class Flight implements RunHost {
@@ -106,23 +106,24 @@ export class Flight implements RunHost {
     }
   }
 
-  /** @param wasBlocked whether the event loop has delayed the timer */
-  timeOut(caller: Caller, wasBlocked = false): void {
+  /** @param blockedMs by how much the event loop has delayed the timer */
+  timeOut(caller: Caller, blockedMs = 0): void {
     const outcome = this.run?.outcomeFor(caller);
     const now = this.session.clock.now();
     const graceMs = caller.hasDefaultWait ? this.takeoverGraceMs(caller, now) : 0;
     if (outcome !== undefined) this.settle(outcome, caller.call);
     else if (graceMs > 0) startTimer(caller, graceMs);
     // The event loop was blocked during the first request, so the server may have had no chance to reply.
-    // The caller's timer starts again, but only once.
+    // The caller gets that time back, but only once.
     else if (
-      wasBlocked &&
+      blockedMs > 0 &&
       this.state === 'requesting' &&
       !caller.wasExtended &&
       !hasJustWaited(caller, now)
     ) {
       caller.wasExtended = true;
-      startTimer(caller, caller.settings.waitMs || this.session.commandTimeoutMs);
+      const mostMs = caller.settings.waitMs || this.session.commandTimeoutMs;
+      startTimer(caller, Math.min(mostMs, Math.max(MIN_EXTENSION_MS, blockedMs)));
     } else this.leave(caller, this.timeoutError(caller, now));
   }
 

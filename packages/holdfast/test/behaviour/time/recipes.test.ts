@@ -114,6 +114,20 @@ describe('singleFlight', () => {
     },
   );
 
+  test('does not wait twice as long because its timer was a little late', async () => {
+    const { holdfast, wire, clock, name, idle } = await setUp();
+    const read = wire.hold('resultRead');
+    let outcome: unknown;
+    void holdfast.singleFlight(name, () => 'new', { waitMs: 2_000 }).catch((error) => (outcome = error));
+    await read;
+    clock.block(50);
+    for (const ms of [2_000, 500]) {
+      clock.advance(ms);
+      await idle();
+    }
+    expect(outcome).toMatchObject({ name: 'ConnectionError' });
+  });
+
   test('does not share a read with a caller that came after it was sent', async () => {
     const { holdfast, wire, clock, name, other } = await setUp();
     await other.singleFlight(name, () => 'old', { keepMs: TTL });
