@@ -1,6 +1,7 @@
 /**
  * The pending acquires of one instance by name, for `maxWaiters` and `maxOutageMs`. A caller without these
- * options still counts for those that have them, but creates no backlog until it has to wait.
+ * options counts for those that have them. So it creates no backlog until it has to wait, or until another
+ * caller of the instance has used them.
  */
 import { QueueFullError, type Subject } from '../errors.ts';
 import type { LeaseSettings } from '../options/settings.ts';
@@ -119,14 +120,14 @@ function shed(caller: BacklogEntry): void {
 }
 
 export class Backlogs {
+  /** Set by the first caller that has one of the options. */
+  haveLimits = false;
   private readonly byKey = new Map<string, Backlog>();
 
   constructor(private readonly clock: Clock) {}
 
-  /** The backlog that a caller joins before its first request, if any. */
-  atStart(key: string, { maxWaiters, maxOutageMs, localTurns }: LeaseSettings): Backlog | undefined {
-    // With `localTurns`, later callers send nothing, and can only notice an outage by this caller's request.
-    return maxWaiters < Infinity || maxOutageMs < Infinity || localTurns ? this.of(key) : this.byKey.get(key);
+  find(key: string): Backlog | undefined {
+    return this.byKey.get(key);
   }
 
   of(key: string): Backlog {

@@ -4,11 +4,10 @@
  */
 import { AcquireTimeoutError, type Subject } from '../errors.ts';
 import { withTotalElapsed } from '../failure.ts';
+import type { Outage } from './outage.ts';
 
 /** If failures began less than this before the end of the wait, they were not the reason why it failed. */
 const FAILING_MS = 250;
-/** At the start of a spike, a saturated server may reply to nobody in time for a second or two. */
-const MAX_SILENT_MS = 3_000;
 
 export const FOREIGN_VALUE = `its Redis key holds a value that Holdfast did not write and that has no expiry; if that is your application's data, set a prefix or use a name like "lock:..."`;
 
@@ -37,8 +36,8 @@ export class Obstacles {
   }
 
   /** Other callers of this process are waiting. That shows contention only while they get replies. */
-  othersWait(now: number, silentMs = 0): void {
-    if (silentMs <= MAX_SILENT_MS) this.othersHoldIt(now);
+  othersWait(now: number, outage: Outage | undefined): void {
+    if (!outage?.isLong) this.othersHoldIt(now);
   }
 
   failed(error: unknown, now: number): void {

@@ -2,6 +2,7 @@
  * Since when the requests for one name have gone unanswered. Its callers share this, because only the first
  * of them polls.
  */
+import { isAcrossShards } from '../failure.ts';
 import { MAX_WAIT_MS } from '../options/values.ts';
 import type { Clock } from '../util/clock.ts';
 import { afterPendingIo } from '../util/deadline.ts';
@@ -9,6 +10,9 @@ import { SilenceTimer } from '../util/silence-timer.ts';
 
 /** Lets the request that is in flight time out first, since its error names the cause. */
 const GRACE_MS = 25;
+
+/** At the start of a spike, a saturated server may reply to nobody in time for a second or two. */
+export const MAX_SILENT_MS = 3_000;
 
 export class Outage {
   /** The last failure since the last reply. */
@@ -38,15 +42,16 @@ export class Outage {
       },
       (error: unknown) => {
         this.inFlight--;
-        if (counts()) this.error = error;
+        // `all()` goes on without its script if the locks may be on different shards.
+        if (counts() && !isAcrossShards(error)) this.error = error;
         else if (this.inFlight === 0 && this.error === undefined) this.restart(Infinity);
       },
     );
   }
 
-  /** For how long requests have gone unanswered; 0 if none has. */
-  get silentMs(): number {
-    return Math.max(0, this.clock.now() - this.since);
+  /** Whether requests have gone unanswered for so long that waiting callers are no sign of contention. */
+  get isLong(): boolean {
+    return this.clock.now() - this.since > MAX_SILENT_MS;
   }
 
   /** For a request that was not tracked. */

@@ -55,7 +55,7 @@ export interface RequestDetails {
   readonly ownLease?: boolean | undefined;
   /** Whether the permits of a semaphore are numbered. */
   readonly slots?: boolean | undefined;
-  /** The limit of a semaphore, if this process knows it. */
+  /** How many can hold a semaphore or a side of a read-write lock, if this process knows it. */
   readonly limit?: number | undefined;
   /** An adoption cannot start over, since an unanswered attempt may have replaced the detached lease. */
   readonly adopts?: true;
@@ -69,6 +69,7 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
   readonly deadlineAt: number;
   readonly ttlMs: number;
   readonly queues: boolean;
+  outage: Outage | undefined;
   private encountered: Obstacles | undefined;
   /** Whether it ends with a `waited` event. */
   private hasWaited = false;
@@ -127,10 +128,6 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
     return this.stopWaiting !== undefined;
   }
 
-  get outage(): Outage | undefined {
-    return this.backlog?.outage;
-  }
-
   get callTimeoutMs(): number {
     const { maxOutageMs } = this.settings;
     // An infinite wait has to see its failures in order to warn of them.
@@ -153,7 +150,7 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
   begin(backlogs: Backlogs): Promise<void> | undefined {
     const { session, signal } = this;
     if (this.queues && session.acquires.size >= MAX_WAITERS) throw rangeError(TOO_MANY);
-    const backlog = backlogs.atStart(this.target.key, this.settings);
+    const backlog = this.backlogAtStart(backlogs);
     if (backlog === undefined) this.joinsLater = backlogs;
     const deferral = backlog && this.applyLimits(backlog);
     session.acquireBegan(this);
@@ -200,7 +197,7 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
    *   `maxWaiters`
    */
   beginWait(isBlocked: boolean): void {
-    if (this.joinsLater !== undefined) this.joinBacklog(this.joinsLater);
+    this.joinBacklog();
     if (isBlocked) {
       this.backlog?.waits(this);
       this.details.hooks?.onBlocked();
@@ -251,8 +248,7 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
   private applyLimits(backlog: Backlog): Promise<void> | undefined {
     const { target, settings, details } = this;
     const hasRoom = backlog.hasRoom(this, target.shared ? (details.limit ?? Infinity) : 1);
-    this.backlog = backlog;
-    backlog.add(this);
+    this.enter(backlog);
     if (settings.maxOutageMs < Infinity)
       this.stopOutageWatch = backlog.outage.watch(settings.maxOutageMs, () =>
         this.cancel(withTotalElapsed(backlog.outage.error, target, settings.maxOutageMs)),
@@ -264,12 +260,30 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
     });
   }
 
-  private joinBacklog(backlogs: Backlogs): void {
+  private backlogAtStart(backlogs: Backlogs): Backlog | undefined {
+    const { maxWaiters, maxOutageMs, localTurns } = this.settings;
+    if (!backlogs.haveLimits && (maxWaiters < Infinity || maxOutageMs < Infinity)) {
+      backlogs.haveLimits = true;
+      for (const other of this.session.acquires.all()) if (other instanceof Request) other.joinBacklog();
+    }
+    // With `localTurns`, later callers send nothing, and can only notice an outage by this caller's request.
+    return backlogs.haveLimits || localTurns ? backlogs.of(this.target.key) : backlogs.find(this.target.key);
+  }
+
+  /** For a request that has begun without a backlog. */
+  private joinBacklog(): void {
+    const backlog = this.joinsLater?.of(this.target.key);
+    if (backlog === undefined) return;
     this.joinsLater = undefined;
-    this.backlog = backlogs.of(this.target.key);
-    this.backlog.add(this);
+    this.enter(backlog);
     const { failure } = this.obstacles;
-    if (failure !== undefined) this.backlog.outage.failedSince(this.startedAt, failure);
+    if (failure !== undefined) backlog.outage.failedSince(this.startedAt, failure);
+  }
+
+  private enter(backlog: Backlog): void {
+    this.backlog = backlog;
+    this.outage = backlog.outage;
+    backlog.add(this);
   }
 
   private leaveBacklog(): void {

@@ -4,8 +4,9 @@ import { withResolvers } from '../util/resolvers.ts';
 
 interface Turnstile {
   /** What a caller inside last had to wait for, for the timeout of one outside. */
-  obstacle?: Subject;
-  /** When the server last replied to a caller that has left. */
+  obstacle?: Subject & { readonly key: string };
+  readonly createdAt: number;
+  /** When a caller last got a part, or left after a reply. */
   repliedAt: number;
   /** When the wait of a caller last ran out. */
   timedOutAt: number;
@@ -24,8 +25,9 @@ export interface Passage {
 export class Turnstiles {
   private readonly byKey = new Map<string, Turnstile>();
 
-  enter(key: string, capacity: number): Passage {
+  enter(key: string, capacity: number, now: number): Passage {
     const turnstile: Turnstile = this.byKey.get(key) ?? {
+      createdAt: now,
       repliedAt: -Infinity,
       timedOutAt: -Infinity,
       inside: 0,

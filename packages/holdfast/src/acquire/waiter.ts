@@ -160,7 +160,7 @@ export class Waiter implements Grantee {
     if (this.state !== 'new') return outcome.promise;
     if (yields) {
       claim.countAsWait();
-      claim.obstacles.othersWait(startedAt, claim.outage?.silentMs);
+      claim.obstacles.othersWait(startedAt, claim.outage);
       void afterMicrotasks()
         .then(afterMicrotasks)
         .then(() => void this.start(false));
@@ -172,7 +172,7 @@ export class Waiter implements Grantee {
       this.sendFirstRequest();
     else if (!admission.admit(this)) {
       this.isDeferred = true;
-      claim.obstacles.othersWait(startedAt, claim.outage?.silentMs);
+      claim.obstacles.othersWait(startedAt, claim.outage);
       claim.beginWait(true);
     }
     return outcome.promise;
@@ -183,7 +183,7 @@ export class Waiter implements Grantee {
     if (this.isDeferred) {
       const ticket = ticketAt(this.host?.clocks.of(this.target.channel), this.startedAt);
       this.startedAt = this.session.clock.now();
-      this.claim.obstacles.othersWait(this.startedAt, this.claim.outage?.silentMs);
+      this.claim.obstacles.othersWait(this.startedAt, this.claim.outage);
       inRootContext(() => this.sendFirstRequest(ticket));
     } else this.sendFirstRequest();
     await this.inFlight;

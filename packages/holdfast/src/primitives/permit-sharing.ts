@@ -18,9 +18,11 @@
  */
 
 import type { Context } from '../acquire/context.ts';
+import { MAX_SILENT_MS } from '../acquire/outage.ts';
 import type { WaitHooks } from '../acquire/request.ts';
 import type { Passage } from '../acquire/turnstiles.ts';
 import { AcquireTimeoutError } from '../errors.ts';
+import { withTotalElapsed } from '../failure.ts';
 import type { Lease } from '../lease/lease.ts';
 import { MAX_WAIT_MS } from '../options/values.ts';
 import { firstOf, onAbort } from '../util/abort.ts';
@@ -72,7 +74,7 @@ export class PermitSharing {
     const { clock } = this.context.session;
     if (this.passage === undefined && this.mayWaitLocally) {
       const set = JSON.stringify(order.map(({ key }) => key));
-      this.passage = this.context.partsForCall().turnstiles.enter(set, part.capacity);
+      this.passage = this.context.partsForCall().turnstiles.enter(set, part.capacity, clock.now());
       if (this.passage.opens !== undefined) await this.waitLocally(part, this.passage, held.signal);
     }
     let blockedAt: number | undefined;
@@ -89,7 +91,9 @@ export class PermitSharing {
     };
     this.isOutOfOrder = order.some(({ name, key }) => key > part.key && held.has(name));
     try {
-      return await acquire({ onBlocked, prefersToBeVictim: this.isOutOfOrder });
+      const lease = await acquire({ onBlocked, prefersToBeVictim: this.isOutOfOrder });
+      if (this.passage !== undefined) this.passage.shared.repliedAt = clock.now();
+      return lease;
     } finally {
       clearTimeout(timer);
       if (blockedAt !== undefined) this.lastWaitMs.set(part, clock.now() - blockedAt);
@@ -108,7 +112,7 @@ export class PermitSharing {
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve, reject) => {
       if (leftMs < Infinity)
-        timer = setTimeout(() => reject(new AcquireTimeoutError(shared.obstacle ?? part, leftMs)), leftMs);
+        timer = setTimeout(() => reject(this.timeoutError(shared, part, leftMs)), leftMs);
       onAbort(ended.signal, resolve);
       void opens?.then(() => {
         const now = clock.now();
@@ -122,5 +126,21 @@ export class PermitSharing {
     });
     // Little of the wait may be left, and the calls ahead have shown whether the server is up.
     this.lastReply.record(shared.repliedAt);
+  }
+
+  /** A caller that has only waited locally blames whatever holds up the callers ahead of it. */
+  private timeoutError(
+    { obstacle, createdAt, repliedAt }: Passage['shared'],
+    first: Part,
+    waitedMs: number,
+  ): unknown {
+    const { session, partsForCall } = this.context;
+    const part = obstacle ?? first;
+    // Without a backlog, none of them is queued, so they wait for replies.
+    const outage = partsForCall().backlogs.find(part.key)?.outage;
+    const isOutage = outage?.isLong ?? session.clock.now() - Math.max(createdAt, repliedAt) > MAX_SILENT_MS;
+    return isOutage
+      ? withTotalElapsed(outage?.error, part, waitedMs)
+      : new AcquireTimeoutError(part, waitedMs);
   }
 }

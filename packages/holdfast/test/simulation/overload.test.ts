@@ -249,14 +249,3 @@ test('an outage during a spike is reported as contention for no more than a few 
     expect(new Set(later.map(({ error }) => error?.name))).toEqual(new Set(['ConnectionError']));
     await pause(1_000);
   }));
-
-test('an outage counts from the first request for a lock that was free', () =>
-  Spike.play(SEED, libraries, USUAL, async (spike) => {
-    const [process] = spike.processes;
-    await pause(5_000);
-    for (const client of process?.clients ?? []) client.silence(6_000);
-    const patient = spike.call({ waitMs: 20_000 }, process);
-    await pause(3_500);
-    expect((await spike.call({ waitMs: 500 }, process)).error?.name).toBe('ConnectionError');
-    await patient;
-  }));

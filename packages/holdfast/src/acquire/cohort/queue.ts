@@ -133,7 +133,12 @@ export class CohortQueue implements Cohort, Claim {
     const timedOut = reason instanceof AcquireTimeoutError && reason !== request.signal?.reason;
     const error =
       timedOut && pending
-        ? this.obstacles.timeoutError(request.target, session.clock.now(), request.waitedMs, true)
+        ? this.obstacles.timeoutError(
+            request.target,
+            session.clock.now(),
+            request.waitedMs,
+            !this.outage?.isLong,
+          )
         : reason;
     this.callers.delete(request);
     this.unblocked.delete(request);
