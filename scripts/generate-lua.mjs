@@ -1,6 +1,7 @@
 // Writes packages/holdfast/src/lua/generated.ts, and generated-all.ts, from the .lua files beside them:
-// inlines parts and constants, strips comments and indentation, adds the prelude for Redis 6.0, and checks
-// headers against bodies. `--check` writes nothing and fails when the file is out of date.
+// inlines constants, strips comments and indentation, adds the prelude for Redis 6.0, and checks headers
+// against bodies. Each part is written once, and the scripts are joined when the module loads. `--check`
+// writes nothing and fails when a file is out of date.
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 
@@ -83,26 +84,66 @@ function checkHeader(file, source) {
  */
 const isSentOnce = (file) => /(^|-)(release|commit|guard-end|renew|vote)\.lua$/.test(file);
 
-function entryOf(file) {
+/** The text of each part or script that is included, by the name of its constant in the generated code. */
+const shared = new Map();
+
+/** Escapes text for a template literal. */
+const escaped = (text) =>
+  JSON.stringify(text)
+    .slice(1, -1)
+    .replace(/`|\$\{/g, '\\$&');
+
+/** The contents of a template literal for `source`. It refers to constants, which are added to `used`. */
+function templateOf(source, used) {
+  const terms = source.split(/^ *--! (.+)$/m).map((piece, i) => {
+    if (i % 2 === 0) return escaped(compact(piece));
+    const name = piece.replace('script ', '');
+    const isPart = name === piece;
+    const constant = `${camelCase(name)}${isPart ? 'Part' : 'Script'}`;
+    const text = isPart ? part(name) : readFileSync(new URL(`${name}.lua`, folder), 'utf8');
+    shared.set(constant, templateOf(text, used));
+    used.add(constant);
+    return isPart
+      ? `\${${constant}}`
+      : `local function ${camelCase(name)}(KEYS, ARGV)\\n\${${constant}}\\nend`;
+  });
+  return terms.filter((term) => term !== '').join('\\n');
+}
+
+function entryOf(file, used) {
   const source = readFileSync(new URL(file, folder), 'utf8');
+  const name = camelCase(file.replace('.lua', ''));
   checkHeader(file, source);
   const body = compact(withParts(withScripts(source)));
   const prelude = needsPrelude(body) ? REDIS_6_PRELUDE : '';
   const sha = createHash('sha1').update(prelude).update(body).digest('hex');
-  const text = `${prelude && 'REDIS_6_PRELUDE + '}${JSON.stringify(body)}`;
+  const template = templateOf(source, used);
   const once = isSentOnce(file) ? '    once: true,\n' : '';
-  return `  ${camelCase(file.replace('.lua', ''))}: {\n    sha: '${sha}',\n    body: ${text},\n${once}  },\n`;
+  return () => {
+    const text = shared.has(`${name}Script`) ? `\${${name}Script}` : template;
+    return `  ${name}: {\n    sha: '${sha}',\n    body: \`${prelude && `\${REDIS_6_PRELUDE}`}${text}\` as string,\n${once}  },\n`;
+  };
 }
 
 const BANNER = '// Made by scripts/generate-lua.mjs from the .lua files in this folder. Do not edit.\n\n';
 const files = readdirSync(folder)
   .filter((file) => file.endsWith('.lua'))
   .sort();
-const entriesOf = (some) => some.map(entryOf).join('');
-const others = entriesOf(files.filter((file) => NOT_FOR_LOCKS.test(file)));
+const [inLocks, inOthers] = [new Set(), new Set()];
+const locks = files.filter((file) => !NOT_FOR_LOCKS.test(file)).map((file) => entryOf(file, inLocks));
+const others = files.filter((file) => NOT_FOR_LOCKS.test(file)).map((file) => entryOf(file, inOthers));
+const entries = (some) => some.map((entry) => entry()).join('');
+const imported = [...inOthers].filter((name) => inLocks.has(name));
+const declare = (names) =>
+  names
+    .map(
+      (name) =>
+        `${imported.includes(name) ? 'export ' : ''}const ${name}: string = \`${shared.get(name)}\`;\n`,
+    )
+    .join('');
 const texts = {
-  'generated.ts': `${BANNER}export const REDIS_6_PRELUDE: string = ${JSON.stringify(REDIS_6_PRELUDE)};\n\nexport const scripts = {\n${entriesOf(files.filter((file) => !NOT_FOR_LOCKS.test(file)))}} as const;\n`,
-  'generated-all.ts': `${BANNER}import { REDIS_6_PRELUDE, scripts as ofLocks } from './generated.ts';\n\nexport const scripts = {\n  ...ofLocks,\n${others}} as const;\n`,
+  'generated.ts': `${BANNER}export const REDIS_6_PRELUDE: string = ${JSON.stringify(REDIS_6_PRELUDE)};\n${declare([...inLocks])}\nexport const scripts = {\n${entries(locks)}} as const;\n`,
+  'generated-all.ts': `${BANNER}import { ${imported.join(', ')}, REDIS_6_PRELUDE, scripts as ofLocks } from './generated.ts';\n\n${declare([...inOthers].filter((name) => !inLocks.has(name)))}\nexport const scripts = {\n  ...ofLocks,\n${entries(others)}} as const;\n`,
 };
 
 for (const [name, text] of Object.entries(texts)) {
