@@ -1,81 +1,23 @@
-// Writes packages/holdfast/src/lua/generated.ts, and generated-all.ts, from the .lua files beside them:
-// inlines constants, strips comments and indentation, adds the prelude for Redis 6.0, and checks headers
-// against bodies. Each part is written once, and the scripts are joined when the module loads. `--check`
-// writes nothing and fails when a file is out of date.
+// Writes the generated modules of packages/holdfast/src/lua from the .lua files there: resolves includes,
+// inlines constants, strips comments and indentation, adds the prelude for Redis 6.0, and checks names and
+// headers. Each part is written once, and the scripts are joined when the module loads.
+// Usage: generate-lua.mjs [--check] [FOLDER]. `--check` writes nothing, and fails if a module is out of date.
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { BUILT_IN, checkNames, functionsOf } from './lua-names.mjs';
 
-const folder = new URL('../packages/holdfast/src/lua/', import.meta.url);
+const { values, positionals } = parseArgs({
+  options: { check: { type: 'boolean' } },
+  allowPositionals: true,
+});
+const folder = positionals[0] ?? fileURLToPath(new URL('../packages/holdfast/src/lua/', import.meta.url));
+
 /** These are in generated-all.ts alone, so that `holdfast/lock` does not load them. */
 const NOT_FOR_LOCKS =
   /^(semaphore|slots|read-write|vote|take|top-up|retract|adopt-shared|acquire-all|result)/;
-
-function part(name) {
-  return readFileSync(new URL(`parts/${name}.lua`, folder), 'utf8');
-}
-
-function withParts(source) {
-  return source.replace(/^ *--! (\S+)$/gm, (_, name) => part(name).trimEnd());
-}
-
-/** `--! script NAME` defines another script as a function of its keys and arguments. */
-function withScripts(source) {
-  return source.replace(/^--! script (\S+)$/gm, (_, name) => {
-    const body = readFileSync(new URL(`${name}.lua`, folder), 'utf8');
-    return `local function ${camelCase(name)}(KEYS, ARGV)\n${body}end`;
-  });
-}
-
-const CONSTANTS = new Map(
-  [...part('constants').matchAll(/^local (\w+) = (\d+)$/gm)].map(([, name, value]) => [name, value]),
-);
-const INLINED = [...part('constants').matchAll(/^local function (\S+) return (.*) end$/gm)];
-
-function withConstants(body) {
-  const constant = (name) => {
-    if (!CONSTANTS.has(name)) throw new Error(`${name} is not in parts/constants.lua`);
-    return CONSTANTS.get(name);
-  };
-  return INLINED.reduce((text, [, call, expression]) => text.replaceAll(call, expression), body)
-    .replace(/tostring\(([A-Z]+_[A-Z_]+)\)/g, (_, name) => `'${constant(name)}'`)
-    .replace(/\b[A-Z]+_[A-Z_]+\b/g, constant);
-}
-
-function stripped(source) {
-  const lines = source.split('\n').map((line) => line.trim());
-  return lines.filter((line) => line !== '' && !line.startsWith('--')).join('\n');
-}
-
-const compact = (source) => withConstants(stripped(source));
-
-const REDIS_6_PRELUDE = `${stripped(part('redis-6'))}\n`;
-const needsPrelude = (body) => /'(zmscore|gt|byscore)'/.test(body);
-
-function camelCase(name) {
-  return name.replace(/-(\w)/g, (_, letter) => letter.toUpperCase());
-}
-
-/** Every KEYS[n] and ARGV[n] that the body uses is named in the header, in order, and vice versa. */
-function checkHeader(file, source) {
-  for (const kind of ['KEYS', 'ARGV']) {
-    const named = [...source.matchAll(new RegExp(`^-- ${kind}\\[(\\d)\\] \\w+`, 'gm'))].map((match) =>
-      Number(match[1]),
-    );
-    const body = compact(withParts(source));
-    const used = new Set(
-      [...body.matchAll(new RegExp(`${kind}\\[(\\d)\\]`, 'g'))].map((match) => Number(match[1])),
-    );
-    const wrong =
-      named.some((n, i) => n !== i + 1) ||
-      [...used].some((n) => !named.includes(n)) ||
-      named.some((n) => !used.has(n));
-    if (wrong)
-      throw new Error(
-        `${file}: header names ${kind} ${named.join(', ')}, body uses ${[...used].sort().join(', ')}`,
-      );
-  }
-  if (!/^-- Returns /m.test(source)) throw new Error(`${file}: the header has no "Returns" line`);
-}
 
 /**
  * A retry after NOSCRIPT may be too late for these, so their source is sent until the server has cached it: a
@@ -84,73 +26,193 @@ function checkHeader(file, source) {
  */
 const isSentOnce = (file) => /(^|-)(release|commit|guard-end|renew|vote)\.lua$/.test(file);
 
-/** The text of each part or script that is included, by the name of its constant in the generated code. */
-const shared = new Map();
+const read = (file) => readFileSync(join(folder, file), 'utf8');
+const filesIn = (subfolder) =>
+  readdirSync(join(folder, subfolder))
+    .filter((file) => file.endsWith('.lua'))
+    .map((file) => subfolder + file)
+    .sort();
+const isPart = (file) => file.startsWith('parts/');
+const nameOf = (file) => file.replace(/^.*\/|\.lua$/g, '').replace(/-(\w)/g, (_, next) => next.toUpperCase());
 
-/** Escapes text for a template literal. */
-const escaped = (text) =>
-  JSON.stringify(text)
-    .slice(1, -1)
-    .replace(/`|\$\{/g, '\\$&');
+// ---- The text of a script
 
-/** The contents of a template literal for `source`. It refers to constants, which are added to `used`. */
-function templateOf(source, used) {
-  const terms = source.split(/^ *--! (.+)$/m).map((piece, i) => {
-    if (i % 2 === 0) return escaped(compact(piece));
-    const name = piece.replace('script ', '');
-    const isPart = name === piece;
-    const constant = `${camelCase(name)}${isPart ? 'Part' : 'Script'}`;
-    const text = isPart ? part(name) : readFileSync(new URL(`${name}.lua`, folder), 'utf8');
-    shared.set(constant, templateOf(text, used));
-    used.add(constant);
-    return isPart
-      ? `\${${constant}}`
-      : `local function ${camelCase(name)}(KEYS, ARGV)\\n\${${constant}}\\nend`;
-  });
-  return terms.filter((term) => term !== '').join('\\n');
+const CONSTANTS_FILE = 'parts/constants.lua';
+const PRELUDE_FILE = 'parts/redis-6.lua';
+const CONSTANTS = new Map(
+  [...read(CONSTANTS_FILE).matchAll(/^local (\w+) = (\d+)$/gm)].map(([, name, value]) => [name, value]),
+);
+const INLINED = [...read(CONSTANTS_FILE).matchAll(/^local function ((\w+)\S+) return (.*) end$/gm)];
+
+function stripped(source) {
+  const lines = source.split('\n').map((line) => line.trim());
+  return lines.filter((line) => line !== '' && !line.startsWith('--')).join('\n');
 }
 
-function entryOf(file, used) {
-  const source = readFileSync(new URL(file, folder), 'utf8');
-  const name = camelCase(file.replace('.lua', ''));
-  checkHeader(file, source);
-  const body = compact(withParts(withScripts(source)));
+function compact(source) {
+  return INLINED.reduce((text, [, call, , expression]) => text.replaceAll(call, expression), stripped(source))
+    .replace(/tostring\((\w+)\)/g, (call, name) => (CONSTANTS.has(name) ? `'${CONSTANTS.get(name)}'` : call))
+    .replace(/\b[A-Z]+_[A-Z_]+\b/g, (name) => CONSTANTS.get(name) ?? name);
+}
+
+const REDIS_6_PRELUDE = `${stripped(read(PRELUDE_FILE))}\n`;
+const needsPrelude = (body) => /'(zmscore|gt|byscore)'/.test(body);
+
+/** The file that a line includes, if any. `--! script NAME` defines a script as a function. */
+function includeOf(line) {
+  const [, script, name] = /^ *--! (script )?(\S+)$/.exec(line) ?? [];
+  return name && `${script ? '' : 'parts/'}${name}.lua`;
+}
+
+const includesOf = (file) => read(file).split('\n').map(includeOf).filter(Boolean);
+
+/** `file` and all that it needs, each once, and after what it needs itself. */
+function withIncludes(file, path = []) {
+  if (path.includes(file)) throw new Error(`${file} includes itself: ${[...path, file].join(', ')}`);
+  const needed = isPart(file) ? includesOf(file).flatMap((one) => withIncludes(one, [...path, file])) : [];
+  return [...new Set([...needed, file])];
+}
+
+/**
+ * A script as a list of its own `{ text }` and of each included `{ file }`. A part is left out where it is
+ * already in scope, which lasts until a line is indented less than its include.
+ */
+function piecesOf(file) {
+  if (isPart(file)) return [{ text: compact(read(file)) }];
+  const pieces = [];
+  let inScope = [];
+  for (const line of read(file).split('\n')) {
+    const depth = line.search(/\S/);
+    if (depth >= 0) inScope = inScope.filter((one) => one.depth <= depth);
+    const included = includeOf(line);
+    if (!included) pieces.push({ text: compact(line) });
+    else if (!isPart(included))
+      pieces.push(
+        { text: `local function ${nameOf(included)}(KEYS, ARGV)` },
+        { file: included },
+        { text: 'end' },
+      );
+    else
+      for (const part of withIncludes(included)) {
+        if (inScope.some((one) => one.part === part)) continue;
+        inScope.push({ part, depth });
+        pieces.push({ file: part });
+      }
+  }
+  return pieces.filter(({ text }) => text !== '');
+}
+
+const bodyOf = (file) =>
+  piecesOf(file)
+    .map((piece) => piece.text ?? bodyOf(piece.file))
+    .join('\n');
+
+// ---- Checks
+
+const definedBy = (file) => (isPart(file) ? functionsOf(file, read(file)) : [nameOf(file)]);
+
+/** A file sees only constants and what it includes itself, and its includes cannot see its variables. */
+function checkOnItsOwn(file) {
+  const includes = includesOf(file);
+  const all = [...new Set(includes.flatMap((one) => withIncludes(one)))];
+  const constants = [...CONSTANTS.keys(), ...INLINED.map(([, , name]) => name)];
+  const functions = all.flatMap(definedBy);
+  const twice = functions.find((name, i) => functions.indexOf(name) !== i);
+  if (twice) throw new Error(`${file}: two of its includes define ${twice}`);
+  const used = checkNames(file, read(file), {
+    isPart: isPart(file),
+    known: [...constants, ...includes.flatMap(definedBy)],
+    hidden: [...BUILT_IN, ...constants, ...functions],
+  });
+  const unused = includes.find((one) => !definedBy(one).some((name) => used.has(name)));
+  if (unused) throw new Error(`${file}: includes ${unused}, but does not use it`);
+}
+
+/** Every KEYS[n] and ARGV[n] that the body uses is named in the header, in order, and vice versa. */
+function checkHeader(file) {
+  const source = read(file);
+  const numbers = (text, pattern) => [...text.matchAll(new RegExp(pattern, 'gm'))].map(([, n]) => Number(n));
+  for (const kind of ['KEYS', 'ARGV']) {
+    const named = numbers(source, `^-- ${kind}\\[(\\d+)\\] \\w+`);
+    const used = [...new Set(numbers(stripped(source), `${kind}\\[(\\d+)\\]`))].sort((a, b) => a - b);
+    if (named.some((n, i) => n !== i + 1) || named.join() !== used.join())
+      throw new Error(`${file}: header names ${kind} ${named.join(', ')}, body uses ${used.join(', ')}`);
+  }
+  if (!/^-- Returns /m.test(source)) throw new Error(`${file}: the header has no "Returns" line`);
+}
+
+const scripts = filesIn('');
+for (const file of filesIn('parts/').filter((one) => one !== CONSTANTS_FILE && one !== PRELUDE_FILE)) {
+  definedBy(file);
+  checkOnItsOwn(file);
+}
+checkNames(PRELUDE_FILE, read(PRELUDE_FILE), { isPart: true, known: [] });
+for (const file of scripts) {
+  checkOnItsOwn(file);
+  checkHeader(file);
+  // This finds a function that is used before its include, or outside the block of it.
+  checkNames(`${file} with its includes`, bodyOf(file), { isPart: false, known: [] });
+}
+
+// ---- The generated modules
+
+/** The files that `files` include, in an order in which their constants can be declared. */
+const includedBy = (files) =>
+  files.flatMap(piecesOf).flatMap(({ file }) => (file ? [...includedBy([file]), file] : []));
+
+const forLocks = scripts.filter((file) => !NOT_FOR_LOCKS.test(file));
+const others = scripts.filter((file) => NOT_FOR_LOCKS.test(file));
+const inLocks = [...new Set(includedBy(forLocks))];
+const inOthers = [...new Set(includedBy(others))];
+const exported = inOthers.filter((file) => inLocks.includes(file));
+
+const constantOf = (file) => `${nameOf(file)}${isPart(file) ? 'Part' : 'Script'}`;
+const reference = (name) => `\${${name}}`;
+const escaped = (text) => text.replace(/[\\`]|\$\{/g, '\\$&').replaceAll('\n', '\\n');
+const templateOf = (file) =>
+  piecesOf(file)
+    .map((piece) => (piece.file ? reference(constantOf(piece.file)) : escaped(piece.text)))
+    .join('\\n');
+
+const declare = (file) =>
+  `${exported.includes(file) ? 'export ' : ''}const ${constantOf(file)}: string = \`${templateOf(file)}\`;\n`;
+
+function entryOf(file) {
+  const body = bodyOf(file);
   const prelude = needsPrelude(body) ? REDIS_6_PRELUDE : '';
   const sha = createHash('sha1').update(prelude).update(body).digest('hex');
-  const template = templateOf(source, used);
+  const isIncluded = inLocks.includes(file) || inOthers.includes(file);
+  const text =
+    (prelude && reference('REDIS_6_PRELUDE')) + (isIncluded ? reference(constantOf(file)) : templateOf(file));
   const once = isSentOnce(file) ? '    once: true,\n' : '';
-  return () => {
-    const text = shared.has(`${name}Script`) ? `\${${name}Script}` : template;
-    return `  ${name}: {\n    sha: '${sha}',\n    body: \`${prelude && `\${REDIS_6_PRELUDE}`}${text}\` as string,\n${once}  },\n`;
-  };
+  return `  ${nameOf(file)}: {\n    sha: '${sha}',\n    body: \`${text}\` as string,\n${once}  },\n`;
 }
 
-const BANNER = '// Made by scripts/generate-lua.mjs from the .lua files in this folder. Do not edit.\n\n';
-const files = readdirSync(folder)
-  .filter((file) => file.endsWith('.lua'))
-  .sort();
-const [inLocks, inOthers] = [new Set(), new Set()];
-const locks = files.filter((file) => !NOT_FOR_LOCKS.test(file)).map((file) => entryOf(file, inLocks));
-const others = files.filter((file) => NOT_FOR_LOCKS.test(file)).map((file) => entryOf(file, inOthers));
-const entries = (some) => some.map((entry) => entry()).join('');
-const imported = [...inOthers].filter((name) => inLocks.has(name));
-const declare = (names) =>
-  names
-    .map(
-      (name) =>
-        `${imported.includes(name) ? 'export ' : ''}const ${name}: string = \`${shared.get(name)}\`;\n`,
-    )
-    .join('');
-const texts = {
-  'generated.ts': `${BANNER}export const REDIS_6_PRELUDE: string = ${JSON.stringify(REDIS_6_PRELUDE)};\n${declare([...inLocks])}\nexport const scripts = {\n${entries(locks)}} as const;\n`,
-  'generated-all.ts': `${BANNER}import { ${imported.join(', ')}, REDIS_6_PRELUDE, scripts as ofLocks } from './generated.ts';\n\n${declare([...inOthers].filter((name) => !inLocks.has(name)))}\nexport const scripts = {\n  ...ofLocks,\n${entries(others)}} as const;\n`,
+const BANNER = '// Made by scripts/generate-lua.mjs from the .lua files in this folder. Do not edit.\n';
+const modules = {
+  'generated.ts': `${BANNER}
+export const REDIS_6_PRELUDE: string = \`${escaped(REDIS_6_PRELUDE)}\`;
+${inLocks.map(declare).join('')}
+export const scripts = {
+${forLocks.map(entryOf).join('')}} as const;
+`,
+  'generated-all.ts': `${BANNER}
+import { ${exported.map(constantOf).join(', ')}, REDIS_6_PRELUDE, scripts as ofLocks } from './generated.ts';
+
+${inOthers
+  .filter((file) => !inLocks.includes(file))
+  .map(declare)
+  .join('')}
+export const scripts = {
+  ...ofLocks,
+${others.map(entryOf).join('')}} as const;
+`,
 };
 
-for (const [name, text] of Object.entries(texts)) {
-  const target = new URL(name, folder);
-  if (!process.argv.includes('--check')) writeFileSync(target, text);
-  else if (!existsSync(target) || readFileSync(target, 'utf8') !== text) {
-    console.error(`${name} is out of date: run \`npm run generate\``);
+for (const [file, text] of Object.entries(modules)) {
+  if (!values.check) writeFileSync(join(folder, file), text);
+  else if (!existsSync(join(folder, file)) || read(file) !== text) {
+    console.error(`${file} is out of date: run \`npm run generate\``);
     process.exitCode = 1;
   }
 }

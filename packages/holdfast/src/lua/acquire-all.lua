@@ -1,26 +1,20 @@
 -- Takes several free locks atomically, or none of them. All get the same token, which is greater than every
 -- fence. If a lock has waiters, they go first.
--- KEYS[1] lock
--- KEYS[2] fence
--- KEYS[3] queue
--- KEYS[4] offers  followed by the same four keys for each further lock
+-- KEYS[1…] the four keys of acquire.lua for each lock: lock, fence, queue, offers
 -- ARGV[1] holderId
 -- ARGV[2] ttlMs
 -- Returns {'granted' or 'yours', token, leaseMs}; or, for the first lock that is taken, {'busy', remainingMs,
 -- foreign, number}; all strings
 --! now-text
+local now, clockError = clockText()
+if clockError then return clockError end
 local token = tonumber(now)
 local mine, resentReply = 0, nil
 for i = 1, #KEYS, 4 do
   local value = redis.call('get', KEYS[i])
   if not value and redis.call('exists', KEYS[i + 2]) == 1 then
-    local function serve(KEYS)
-      --! fence
-      --! offers
-      --! hand-off
-      handOff(nil, now)
-    end
-    serve({ KEYS[i], KEYS[i + 1], KEYS[i + 2], KEYS[i + 3] })
+    --! hand-off
+    handOff(KEYS[i], KEYS[i + 1], KEYS[i + 2], KEYS[i + 3], now)
     value = redis.call('get', KEYS[i])
   end
   local isMine = value and string.sub(value, 1, #ARGV[1]) == ARGV[1]

@@ -6,6 +6,5 @@
 local reply = acquire(KEYS, ARGV)
 if type(reply) == 'table' and reply[1] ~= 'yours' then return { reply } end
 --! read-commands
---! run-commands
 --! run-reads
-return runReads(readCommands(5, 5), 5, { reply })
+return runReads(readCommands(KEYS, 5, ARGV, 5), KEYS, 5, { reply })

@@ -14,7 +14,11 @@
 -- foreign} or {'queued', remainingMs, foreign, ticket, rank, isNew, nowUs}; large numbers are strings.
 -- foreign: '1' if another library holds it, '2' if the holder uses another prefix, so that its release serves
 -- a different queue
---! now-text
+
+-- This is parts/now-text.lua written out, so that a free lock does not pay for defining a function.
+local time = redis.pcall('time')
+if time.err then return redis.error_reply('ERR TIME failed in a script: ' .. time.err) end
+local now = time[1] .. string.sub('00000' .. time[2], -6)
 local ticket = ARGV[4] or ''
 if ticket == '' then
   -- Without a holder or a queue, the time is the token, provided that it creates or raises the fence.
@@ -53,18 +57,17 @@ if not value then
   --! fence
   local served = 'empty'
   if redis.call('exists', KEYS[3]) == 1 then
-    --! offers
     --! hand-off
     if waits and ticket ~= '' then redis.call('zadd', KEYS[3], 'nx', ticket, ARGV[3]) end
-    served = handOff(nil, now, ARGV[1])
+    served = handOff(KEYS[1], KEYS[2], KEYS[3], KEYS[4], now, ARGV[1])
   end
   if served ~= 'given' and served ~= 'more' then
     if served == 'mute' and waits then redis.call('zrem', KEYS[3], ARGV[3]) end
-    local last, member = lastToken()
+    local last, member = lastToken(KEYS[2])
     local token = nextToken(now, last)
     -- The lock is written last, so that a script that the server refuses half-way (memory, permissions)
     -- leaves nobody holding it.
-    keepToken(token, served == 'empty' and 'alone' or 'queued', member)
+    keepToken(KEYS[2], token, served == 'empty' and 'alone' or 'queued', member)
     redis.call('set', KEYS[1], ARGV[1] .. ':' .. token, 'px', ARGV[2])
     return token
   end
@@ -83,9 +86,11 @@ end
 -- If others wait already, the fence is marked.
 if rank == 0 then
   --! mark-queued
+  markQueued(KEYS[2])
   -- The fence keeps each grant's token for at least 15 minutes, unless the holder uses another name for this
   -- key.
   local holderToken = value and foreign == '0' and tonumber(string.match(value, ':(%d+)$'))
-  if holderToken and holderToken > now - FENCE_KEEPS_TOKEN_US and holderToken > (tonumber(redis.call('zrange', KEYS[2], 0, 0, 'withscores')[2]) or 0) then foreign = '2' end
+  if holderToken and holderToken > now - FENCE_KEEPS_TOKEN_US
+    and holderToken > (tonumber(redis.call('zrange', KEYS[2], 0, 0, 'withscores')[2]) or 0) then foreign = '2' end
 end
 return { 'queued', remainingMs, foreign, place, rank, isNew, now }

@@ -11,6 +11,8 @@
 -- ARGV[7] cooldownMs  optional; the lease counts as expired if no more than this is left
 -- Returns {'granted', token, leaseMs, slots}, {'yours', …} (a resent command) or {'gone'}; all strings
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local from = ARGV[1]
 local expiredUs, endsUs = nowUs + (ARGV[7] or 0) * 1000, nowUs + ARGV[6] * 1000
 
@@ -34,6 +36,8 @@ local old, new = from .. ' ' .. ARGV[3], ARGV[4] .. ' ' .. ARGV[3]
 local meta = redis.call('zmscore', KEYS[1], '#weight', '#token', '#last', old, '=' .. from, new, '=' .. ARGV[4])
 local isReadWrite = meta[1]
 --! read-write-expiry
+-- For a semaphore, only `lastToken` is used.
+local lock = readWriteLock(KEYS[1], nowUs, meta)
 
 -- Returns a holder's slots, and transfers them to `adopter` if given.
 local function slotsOf(holder, adopter)
@@ -51,7 +55,8 @@ local function slotsOf(holder, adopter)
 end
 
 if meta[6] and tonumber(meta[6]) > nowUs then
-  redis.call('pexpire', KEYS[1], math.max(isReadWrite and ARGV[6] + marginMs() or TABLE_TTL_MS, redis.call('pttl', KEYS[1])))
+  local keyTtlMs = isReadWrite and ARGV[6] + marginMs(lock) or TABLE_TTL_MS
+  redis.call('pexpire', KEYS[1], math.max(keyTtlMs, redis.call('pttl', KEYS[1])))
   redis.call('zadd', KEYS[1], 'xx', 'gt', endsUs, new)
   return { 'yours', string.sub(meta[7], 2), ARGV[6], slotsOf(ARGV[4]) }
 end
@@ -61,14 +66,14 @@ local token = ARGV[5]
 -- Remove first: a server that is out of memory allows a removal, and then any later write of the same script.
 redis.call('zrem', KEYS[1], old, '=' .. from, '^' .. from, '+' .. from)
 if token == '' then
-  lastToken = math.max(nowUs, lastToken + 1)
-  token = string.format('%.0f', lastToken)
+  lock.lastToken = math.max(nowUs, lock.lastToken + 1)
+  token = string.format('%.0f', lock.lastToken)
   if not isReadWrite then redis.call('zadd', KEYS[1], '-' .. token, '#token') end
 end
 if ARGV[2] ~= '' or ARGV[6] == '0' then endsUs = math.max(endsUs, tonumber(meta[4])) end
 redis.call('zadd', KEYS[1], endsUs, new, '-' .. token, '=' .. ARGV[4])
 if isReadWrite then
-  saveState(state)
+  saveState(lock, lock.state)
 else
   redis.call('pexpire', KEYS[1], math.max(TABLE_TTL_MS, redis.call('pttl', KEYS[1])))
 end

@@ -10,6 +10,8 @@
 -- {'gone', who, '', nowUs}; all strings
 --! fence
 --! now-text
+local now, clockError = clockText()
+if clockError then return clockError end
 local value = redis.call('get', KEYS[1]) or ''
 local holder, storedToken = string.match(value, '^([^:]+):(%d+)$')
 local leftMs = redis.call('pttl', KEYS[1])
@@ -23,11 +25,11 @@ if not holder or (holder ~= ARGV[2] and (isExpired or string.sub(value, 1, #ARGV
   -- Distinguishes holders from each other, without the secret part.
   return { 'gone', value == '' and 'nobody' or string.sub(redis.sha1hex(value), 1, 12), '', now }
 end
-local last, member = lastToken()
+local last, member = lastToken(KEYS[2])
 last = math.max(last, tonumber(storedToken))
 if ARGV[4] ~= '' and tonumber(ARGV[4]) <= last then return { 'stale', string.format('%.0f', last), '', now } end
 local token = ARGV[4] ~= '' and ARGV[4] or nextToken(now, last)
-keepToken(token, member or 'queued', member)
+keepToken(KEYS[2], token, member or 'queued', member)
 if ARGV[4] ~= '' then redis.call('pexpire', KEYS[2], tostring(QUORUM_FENCE_TTL_MS)) end
 redis.call('set', KEYS[1], ARGV[2] .. ':' .. token, 'px', string.find(ARGV[1], ':', 1, true) and extendedMs or ARGV[3])
 return { 'granted', token, ARGV[3], now }

@@ -11,16 +11,15 @@
 --! check-leases
 --! read-commands
 --! run-commands
---! expired-keys
 --! admit-writes
 --! script release
-local count, gone = checkLeases(ARGV[1], 4)
+local count, gone = checkLeases(KEYS, ARGV[1], 4)
 local record, released = KEYS[4 * count + 1], {}
 local replies = { 'done', released }
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
 if not gone and redis.call('set', record, 'again', 'px', tostring(COMMIT_TTL_MS), 'nx') then
-  local commands = readCommands(4 * count + 2, 3)
-  local refusal, afterWrites = admitWrites(commands, record, 4 * count + 2)
+  local commands = readCommands(KEYS, 4 * count + 2, ARGV, 3)
+  local refusal, afterWrites = admitWrites(commands, record, KEYS, 4 * count + 2)
   if refusal then
     redis.call('del', record)
     return refusal

@@ -12,10 +12,9 @@
 --! read-commands
 --! run-commands
 --! run-reads
---! expired-keys
 --! admit-writes
-local count, gone = checkLeases(ARGV[1], 1)
-if ARGV[2] == '' then return gone or runReads(readCommands(count + 1, 3), count + 1, { 'done' }) end
+local count, gone = checkLeases(KEYS, ARGV[1], 1)
+if ARGV[2] == '' then return gone or runReads(readCommands(KEYS, count + 1, ARGV, 3), KEYS, count + 1, { 'done' }) end
 local values = {}
 for value in string.gmatch(ARGV[1], '(%S+) %d+ %d+ ') do
   values[#values + 1] = value
@@ -23,13 +22,15 @@ for value in string.gmatch(ARGV[1], '(%S+) %d+ %d+ ') do
   if lastValue == value and tonumber(last) >= tonumber(ARGV[2]) then return { 'again' } end
 end
 if gone then return gone end
-local commands, replies = readCommands(2 * count + 1, 3), { 'done' }
+local commands, replies = readCommands(KEYS, 2 * count + 1, ARGV, 3), { 'done' }
 local refusal, afterWrites
-if commands.role == 'writes' then refusal, afterWrites = admitWrites(commands, KEYS[count], 2 * count + 1) end
+if commands.role == 'writes' then refusal, afterWrites = admitWrites(commands, KEYS[count], KEYS, 2 * count + 1) end
 if refusal then return refusal end
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
-for i, value in ipairs(values) do redis.call('set', KEYS[count + i], value .. ' ' .. ARGV[2], 'px', tostring(DAY_MS)) end
-if commands.role == 'reads' then return runReads(commands, 2 * count + 1, replies) end
+for i, value in ipairs(values) do
+  redis.call('set', KEYS[count + i], value .. ' ' .. ARGV[2], 'px', tostring(DAY_MS))
+end
+if commands.role == 'reads' then return runReads(commands, KEYS, 2 * count + 1, replies) end
 runCommands(commands, replies)
 if afterWrites then afterWrites() end
 return replies

@@ -14,6 +14,8 @@ if kind == 'string' then
   return holder and { holder } or 'unknown'
 end
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local holders, seen, held, limit = {}, {}, 0, nil
 local weights = { r = 1, u = UPGRADEABLE_WEIGHT, w = WRITE_WEIGHT }
 local function add(holder, permits)
@@ -23,7 +25,8 @@ local function add(holder, permits)
 end
 if kind == 'zset' then
   limit = redis.call('zscore', KEYS[1], '#limit') or weights.w
-  local leases = redis.call('zrange', KEYS[1], string.format('(%.0f', nowUs), '+inf', 'byscore', 'limit', 0, maxHolders + 1)
+  local leases = redis.call('zrange', KEYS[1], string.format('(%.0f', nowUs), '+inf', 'byscore',
+    'limit', 0, maxHolders + 1)
   for _, lease in ipairs(leases) do
     local holder, permits = string.match(lease, '^(hf1%-%S+) (%w+)$')
     if holder then add(holder, tonumber(permits) or weights[permits]) end

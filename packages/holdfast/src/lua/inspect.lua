@@ -12,11 +12,12 @@ if value then
   holder, token = string.match(value, '^(hf1%-[%w_-]+%.[%w_-]+):(%d+)$')
   state = holder and 'ours' or 'foreign'
 else
-  local last, member = lastToken()
+  local last, member = lastToken(KEYS[2])
   token = member and string.format('%.0f', last)
 end
-local time = redis.pcall('time')
-if time.err then return redis.error_reply('ERR TIME failed in a script: ' .. time.err) end
+--! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local waiters = {}
 local queued = redis.call('zrange', KEYS[3], 0, 99, 'withscores')
 for i = 1, #queued, 2 do
@@ -28,6 +29,6 @@ return {
   tostring(redis.call('pttl', KEYS[1])),
   token or '',
   tostring(redis.call('zcard', KEYS[3])),
-  string.format('%.0f', time[1] * 1000000 + time[2]),
+  string.format('%.0f', nowUs),
   waiters,
 }

@@ -8,6 +8,8 @@ redis.call('exists', KEYS[1])
 local sharded = ARGV[2] == '1'
 local reply = redis.pcall('pubsub', sharded and 'shardnumsub' or 'numsub', ARGV[1])
 if reply.err then return reply end
-if reply[2] == 0 then return redis.error_reply('ERR PUBSUB NUMSUB counts no subscriber in a script, although there is one') end
+if reply[2] == 0 then
+  return redis.error_reply('ERR PUBSUB NUMSUB counts no subscriber in a script, although there is one')
+end
 reply = redis.pcall(sharded and 'spublish' or 'publish', ARGV[1], '')
 return type(reply) == 'table' and reply or 'heard'

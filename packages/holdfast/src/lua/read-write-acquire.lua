@@ -13,60 +13,61 @@
 -- {'queued', remainingMs, ticket, rank, isNew, nowUs}; all strings
 local holder, mode = ARGV[1], ARGV[2]
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local meta = redis.call('zmscore', KEYS[1], '#weight', '#token', '#last', '=' .. holder)
 if not meta[1] and redis.call('exists', KEYS[1]) == 1 then
   return redis.error_reply('WRONGTYPE a sorted set that is not a read-write lock')
 end
 --! read-write-expiry
 --! read-write-state
+local lock = readWriteLock(KEYS[1], nowUs, meta)
 -- The common case. Expired leases that block no request are dropped by the first grant of each second, up to
 -- 500.
 local queued = redis.call('exists', KEYS[2]) == 1
-local simple = not queued and not meta[4] and fits(mode)
-if simple and (weight == 0 or isSameSecond()) then
-  return { 'granted', take(holder, mode, ARGV[3]), ARGV[3] }
+local simple = not queued and not meta[4] and fits(lock, mode)
+if simple and (lock.weight == 0 or isSameSecond(lock)) then
+  return { 'granted', take(lock, holder, mode, ARGV[3]), ARGV[3] }
 end
 
---! read-write-change
 --! read-write-drop
---! offers
 --! read-write-serve
 local waits = ARGV[4] ~= ''
 --! mark-alive
 if waits then markAlive(KEYS[3], ARGV[4]) end
 -- The confirmation of an offer, a resent command, or a missed grant. As in acquire.lua, this never shortens
 -- the lease.
-local heldMode, endsUs, token = find(holder)
+local heldMode, endsUs, token = find(lock, holder)
 if heldMode and endsUs > nowUs then
   if waits then redis.call('zrem', KEYS[2], ARGV[4]) end
-  extendExpiry(ARGV[3])
+  extendExpiry(lock, ARGV[3])
   redis.call('zadd', KEYS[1], 'xx', 'gt', nowUs + ARGV[3] * 1000, holder .. ' ' .. heldMode)
   return { 'yours', token, ARGV[3] }
 end
-if heldMode then leave(holder, heldMode) end
+if heldMode then leave(lock, holder, heldMode) end
 if ARGV[5] == 'last' then
   redis.call('zrem', KEYS[2], ARGV[4])
   waits = false
 end
 
-local more = dropExpired()
+local more = dropExpired(lock)
 --! join
 local ticket, isNew
 local now = string.format('%.0f', nowUs)
-if waits and (queued or not fits(mode)) then ticket, isNew = join(KEYS[2], ARGV[4], ARGV[5], now, ARGV[6]) end
-local served = queued and serve(holder)
+if waits and (queued or not fits(lock, mode)) then ticket, isNew = join(KEYS[2], ARGV[4], ARGV[5], now, ARGV[6]) end
+local served = queued and serveTurns(lock, KEYS[2], KEYS[3], holder)
 --! read-write-settle
-if state == KEY_UPGRADING then settle() end
+if lock.state == KEY_UPGRADING then settle(lock, KEYS[2]) end
 if served == 'more' then return { 'more' } end
-local free = fits(mode)
+local free = fits(lock, mode)
 if free and served ~= 'full' then
   if ticket then redis.call('zrem', KEYS[2], ARGV[4]) end
-  return { 'granted', take(holder, mode, ARGV[3]), ARGV[3] }
+  return { 'granted', take(lock, holder, mode, ARGV[3]), ARGV[3] }
 end
 if more then return { 'more' } end
 if not waits then return { 'busy', '-1' } end
 
-local remainingMs = nextExpiryMs()
+local remainingMs = nextExpiryMs(lock)
 -- The first waiter may die unnoticed.
 if free then remainingMs = math.min(remainingMs, 1000) end
 local rank = redis.call('zrank', KEYS[2], ARGV[4])

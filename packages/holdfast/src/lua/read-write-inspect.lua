@@ -8,6 +8,8 @@
 -- …}}; all strings. Leases that have expired are included until they are dropped. For an upgrade, `wants` is
 -- '^'.
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 if redis.call('exists', KEYS[1]) == 1 and not redis.call('zscore', KEYS[1], '#weight') then
   return redis.error_reply('WRONGTYPE a sorted set that is not a read-write lock')
 end
@@ -22,6 +24,8 @@ for i = 1, #ends, 2 do
   local holder, mode = string.match(ends[i], '^(%S+) (%a)$')
   local tokens = redis.call('zmscore', KEYS[1], '=' .. holder, '^' .. holder)
   local upgraded = tokens[2] and string.sub(tokens[2], 2) or ''
-  for _, field in ipairs({ string.sub(holder, 27), mode, string.sub(tokens[1], 2), upgraded, ends[i + 1] }) do leases[#leases + 1] = field end
+  for _, field in ipairs({ string.sub(holder, 27), mode, string.sub(tokens[1], 2), upgraded, ends[i + 1] }) do
+    leases[#leases + 1] = field
+  end
 end
 return { string.format('%.0f', nowUs), tostring(redis.call('zcard', KEYS[2])), waiters, leases }

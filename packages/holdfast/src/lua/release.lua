@@ -52,8 +52,6 @@ end
 
 -- From here on somebody waits. The functions are defined only now, because a definition takes time even if it
 -- is not called.
---! fence
---! offers
 --! hand-off
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
@@ -61,7 +59,7 @@ if ARGV[2] and ARGV[2] ~= '' then
   --! mark-active
   markActive(KEYS[3], KEYS[4], ARGV[2], now + 0)
 end
-local served, message = handOff(first, now, nil, ARGV[4] ~= '' and ARGV[4], ARGV[2])
+local served, message = handOff(KEYS[1], KEYS[2], KEYS[3], KEYS[4], now, nil, ARGV[4] ~= '' and ARGV[4], ARGV[2], first)
 -- After a pop, the script may write even if the server is out of memory. The DEL comes last, so that the lock
 -- stays held if the reply is 'more'.
 if served == 'empty' or served == 'mute' then redis.call('del', KEYS[1]) end

@@ -14,8 +14,12 @@ if ARGV[2] == '' then
   redis.call('set', KEYS[3], token .. final, 'px', tostring(RESULT_MIN_TTL_MS))
   return 1
 end
---! now-ms
-redis.call('set', KEYS[3], string.format('%s %s %.3f ', token, token, nowMs) .. ARGV[2], 'px', tostring(RESULT_MIN_TTL_MS))
+--! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
+local nowMs = nowUs / 1000
+local failure = string.format('%s %s %.3f ', token, token, nowMs) .. ARGV[2]
+redis.call('set', KEYS[3], failure, 'px', tostring(RESULT_MIN_TTL_MS))
 --! ask-waiters
 askWaiters(KEYS[2])
 return 1

@@ -9,7 +9,10 @@ local holder = string.match(redis.call('get', KEYS[1]) or '', '^hf1%-[^:]*:(%d+)
 local stored = redis.call('get', KEYS[2]) or ''
 local hidden, token, keepMs, ttlMs, start = string.match(stored, '^(!?)(%d+) (%d+) (%d+) ()')
 if not holder and not token then return 0 end
---! now-ms
+--! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
+local nowMs = nowUs / 1000
 local latest = holder or token
 local mark = redis.call('get', KEYS[3])
 if not mark or string.match(mark, '^%d+') ~= latest then mark = string.format('%s %.3f', latest, nowMs) end

@@ -10,7 +10,10 @@
 -- ARGV[5] payload
 -- Returns {'lost'} if the lease is gone, {'stored'}, or {'stored', forgottenAtMs}
 if redis.call('get', KEYS[1]) ~= ARGV[1] then return { 'lost' } end
---! now-ms
+--! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
+local nowMs = nowUs / 1000
 local token = string.match(ARGV[1], '%d+$')
 local forgottenAtMs = string.match(redis.call('get', KEYS[4]) or '', '^' .. token .. ' (%S+)$')
 local validUntilMs = math.min(nowMs, tonumber(ARGV[2])) + tonumber(ARGV[3])

@@ -9,7 +9,10 @@
 -- and forgottenAtMs is about the current holder's run. '' means none. A final failure that was forgotten has
 -- the time of the forget.
 local expiresMs = redis.call('pttl', KEYS[2])
---! now-ms
+--! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
+local nowMs = nowUs / 1000
 local stored = redis.call('get', KEYS[2]) or ''
 local token, keepMs, ttlMs, start = string.match(stored, '^!?(%d+) (%d+) (%d+) ()')
 local forgotten, forgottenAtMs = string.match(redis.call('get', KEYS[3]) or '', '^(%d+) (%S+)$')

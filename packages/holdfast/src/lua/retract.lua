@@ -14,4 +14,5 @@ if ours then redis.call('del', KEYS[1]) end
 --! join
 join(KEYS[3], ARGV[2], ARGV[3], '', ARGV[4])
 --! mark-queued
+markQueued(KEYS[2])
 return ours and 'retracted' or 'not ours'

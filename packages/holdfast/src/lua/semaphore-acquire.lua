@@ -16,33 +16,42 @@
 -- token, leaseMs, slots}, {'busy', limit, remainingMs}, {'no limit'}, {'too many', limit}, {'more'} (call
 -- again) or {'queued', limit, remainingMs, ticket, rank, isNew, nowUs}; large numbers are strings
 
--- `+ 0` parses a string once, and `tonumber` twice.
+-- `+ 0` is faster than `tonumber`, which parses a string twice.
 local holder, permits = ARGV[1], ARGV[2] + 0
---! now-text
+-- This is parts/now-text.lua written out, so that a free semaphore does not pay for defining a function.
+local time = redis.pcall('time')
+if time.err then return redis.error_reply('ERR TIME failed in a script: ' .. time.err) end
+local now = time[1] .. string.sub('00000' .. time[2], -6)
 local nowUs = now + 0
---! limit-version
+if ARGV[9] then
+  --! limit-version
+  applyVersionedLimit(KEYS[1], ARGV[4], ARGV[9])
+end
 local meta = redis.call('zmscore', KEYS[1], '#limit', '#held', '#token', holder .. ' ' .. ARGV[2])
-local limit, held, lastToken, endsUs = meta[1] and meta[1] + 0, (meta[2] or 0) + 0, -(meta[3] or 0), meta[4] and meta[4] + 0
-local fresh = not limit
-if fresh then
-  if redis.call('exists', KEYS[1]) == 1 then return redis.error_reply('WRONGTYPE a sorted set that is not a semaphore') end
+local limit, lastToken, endsUs = meta[1] and meta[1] + 0, -(meta[3] or 0), meta[4] and meta[4] + 0
+if not limit then
+  if redis.call('exists', KEYS[1]) == 1 then
+    return redis.error_reply('WRONGTYPE a sorted set that is not a semaphore')
+  end
   limit = tonumber(ARGV[4])
   if not limit then return { 'no limit' } end
 end
 --! take-permits
+local semaphore = {
+  key = KEYS[1], now = now, nowUs = nowUs,
+  limit = limit, held = (meta[2] or 0) + 0, lastToken = lastToken, isNew = not meta[1],
+}
 -- The common case. Expired leases that block no request are dropped by the first grant of each second, up to
 -- 500.
 local queued = redis.call('exists', KEYS[2]) == 1
-local simple = not queued and not endsUs and ARGV[5] == '0' and held + permits <= limit
+local simple = not queued and not endsUs and ARGV[5] == '0' and semaphore.held + permits <= limit
 if simple and nowUs - nowUs % 1000000 == lastToken - lastToken % 1000000 then
-  return 'granted ' .. meta[1] .. ' ' .. take(holder, ARGV[2], ARGV[3]) .. ' ' .. ARGV[3]
+  return 'granted ' .. meta[1] .. ' ' .. take(semaphore, holder, ARGV[2], ARGV[3]) .. ' ' .. ARGV[3]
 end
 
 --! leave
---! wake-waiters
 --! wake-on-cooldown
---! offers
---! serve
+--! semaphore-serve
 local waits = ARGV[6] ~= ''
 --! mark-alive
 if waits then markAlive(KEYS[3], ARGV[6]) end
@@ -59,36 +68,37 @@ if endsUs and endsUs > nowUs then
   local token = string.sub(redis.call('zscore', KEYS[1], '=' .. holder), 2)
   return { 'yours', limit, token, ARGV[3], table.concat(taken, ',') }
 end
-if endsUs then leave(holder, permits, ARGV[5] == '1') end
+if endsUs then semaphore.held = leave(KEYS[1], holder, permits, ARGV[5] == '1') end
 if ARGV[7] == 'last' then
   redis.call('zrem', KEYS[2], ARGV[6])
   waits = false
 end
 
-local more = dropExpired()
+local more = dropExpired(semaphore)
 if permits > limit then
-  if waits and redis.call('zrem', KEYS[2], ARGV[6]) == 1 then serve() end
+  if waits and redis.call('zrem', KEYS[2], ARGV[6]) == 1 then servePermits(semaphore, KEYS[2], KEYS[3]) end
   return { 'too many', limit }
 end
 
 --! join
 local ticket, isNew, rank
-if waits and (queued or held + permits > limit) then
+if waits and (queued or semaphore.held + permits > limit) then
   ticket, isNew, rank = join(KEYS[2], ARGV[6], ARGV[7], now, ARGV[8])
 end
-local served = queued and serve(holder)
+local served = queued and servePermits(semaphore, KEYS[2], KEYS[3], holder)
 if served == 'more' then return { 'more' } end
-local free = held + permits <= limit
+local free = semaphore.held + permits <= limit
 if free and served ~= 'full' then
   if ticket then redis.call('zrem', KEYS[2], ARGV[6]) end
-  local token, taken = take(holder, permits, ARGV[3], ARGV[5])
-  if queued then wakeOnCooldown() end
-  return table.concat({ 'granted', limit, token, ARGV[3], taken ~= '' and taken or nil }, ' ')
+  local token, slots = take(semaphore, holder, permits, ARGV[3], ARGV[5])
+  if queued then wakeOnCooldown(KEYS[1], KEYS[2]) end
+  return table.concat({ 'granted', limit, token, ARGV[3], slots and table.concat(slots, ',') }, ' ')
 end
 if more then return { 'more' } end
 if not waits then return { 'busy', limit, '-1' } end
 
-local first = redis.call('zrange', KEYS[1], tostring(MIN_LEASE_SCORE), '+inf', 'byscore', 'limit', '0', '1', 'withscores')
+local first = redis.call('zrange', KEYS[1], tostring(MIN_LEASE_SCORE), '+inf', 'byscore',
+  'limit', '0', '1', 'withscores')
 local remainingMs = first[2] and math.ceil((first[2] - nowUs) / 1000) or -1
 -- The first waiter needs more permits than are free, and may die unnoticed.
 if free then remainingMs = math.min(remainingMs, 1000) end

@@ -8,6 +8,8 @@
 -- Returns {nowUs, limit or '', queueLength, {clientId, permits, ticket, …}, {holder, permits, token, slots,
 -- endsUs, …}}; all strings
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local limit, slots = unpack(redis.call('zmscore', KEYS[1], '#limit', '#slots'))
 if not limit and redis.call('exists', KEYS[1]) == 1 then
   return redis.error_reply('WRONGTYPE a sorted set that is not a semaphore')
@@ -28,6 +30,8 @@ for i = 1, #ends, 2 do
     if score then taken[n] = score - TAKEN_SLOT_SCORE end
   end
   local token = string.sub(redis.call('zscore', KEYS[1], '=' .. holder), 2)
-  for _, field in ipairs({ string.sub(holder, 27), count, token, table.concat(taken, ','), ends[i + 1] }) do leases[#leases + 1] = field end
+  for _, field in ipairs({ string.sub(holder, 27), count, token, table.concat(taken, ','), ends[i + 1] }) do
+    leases[#leases + 1] = field
+  end
 end
 return { string.format('%.0f', nowUs), limit or '', tostring(redis.call('zcard', KEYS[2])), waiters, leases }

@@ -11,9 +11,13 @@
 -- ARGV[6] takenMs    the permits stay reserved for this long, without a holder; '0' = no reservation
 -- ARGV[7] own        the caller's channel, if waiters there are notified through the reply; '' = none
 -- ARGV[8] tickets    optional; as for release.lua
--- Returns 'released' or 'expired'. If it has served the queue: {that, the status of `serve`, the number of
--- grants, the messages for the caller's own channel…}
---! now-us
+-- Returns 'released' or 'expired'. If it has served the queue: {that, the status of parts/serve.lua, the
+-- number of grants, the messages for the caller's own channel…}
+
+-- This is parts/now-us.lua written out, so that a free semaphore does not pay for defining a function.
+local time = redis.pcall('time')
+if time.err then return redis.error_reply('ERR TIME failed in a script: ' .. time.err) end
+local nowUs = time[1] * 1000000 + time[2]
 if ARGV[5] ~= '' then
   --! mark-alive
   redis.call('zrem', KEYS[2], ARGV[5])
@@ -26,27 +30,22 @@ if ARGV[6] ~= '0' and status == 'released' then
   local cooling = ARGV[1] .. ' 0' .. ARGV[2]
   redis.call('zrem', KEYS[1], ARGV[1] .. ' ' .. ARGV[2])
   redis.call('zadd', KEYS[1], nowUs + ARGV[6] * 1000, cooling)
-  --! wake-waiters
   --! wake-on-cooldown
-  wakeOnCooldown()
+  wakeOnCooldown(KEYS[1], KEYS[2])
   return status
 end
-local held
 --! leave
-if mine then leave(ARGV[1], ARGV[2], ARGV[4] == '1') end
+if mine then leave(KEYS[1], ARGV[1], ARGV[2], ARGV[4] == '1') end
 if redis.call('exists', KEYS[2]) == 0 then return status end
 
 -- From here on there are waiters. Without a limit (the key is gone), they have to poll.
 local meta = redis.call('zmscore', KEYS[1], '#limit', '#token', '#held')
-local limit, lastToken, fresh = tonumber(meta[1]), -(tonumber(meta[2]) or 0), false
-if not limit then return status end
-held = tonumber(meta[3]) or 0
-local now = time[1] .. string.sub('00000' .. time[2], -6)
---! take-permits
---! wake-waiters
---! wake-on-cooldown
---! offers
---! serve
+if not meta[1] then return status end
+--! semaphore-serve
+local semaphore = {
+  key = KEYS[1], now = time[1] .. string.sub('00000' .. time[2], -6), nowUs = nowUs,
+  limit = meta[1] + 0, held = (meta[3] or 0) + 0, lastToken = -(meta[2] or 0),
+}
 if mine and ARGV[7] ~= '' then
   --! mark-active
   markActive(KEYS[2], KEYS[3], ARGV[7], nowUs)
@@ -55,7 +54,7 @@ if mine and ARGV[8] then
   --! pass-over
   passOver(KEYS[2], ARGV[8])
 end
-local more = dropExpired()
+local more = dropExpired(semaphore)
 local own = { channel = ARGV[7] }
-local served, given = serve(nil, own)
+local served, given = servePermits(semaphore, KEYS[2], KEYS[3], nil, own)
 return { status, (more and served == 'full') and 'more' or served, given, unpack(own) }

@@ -9,6 +9,8 @@
 -- A '+' at the end means that the lease lasts over a second longer than requested, e.g. because the clock was
 -- set back.
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local member = ARGV[1] .. ' ' .. ARGV[2]
 local lease = redis.call('zmscore', KEYS[1], member, '=' .. ARGV[1])
 if not lease[1] or tonumber(lease[1]) <= nowUs or tonumber(lease[2]) ~= -ARGV[3] then return 'expired' end

@@ -9,6 +9,8 @@
 -- Returns the first reserved token, 'expired' (no holder), or 'lost' (the limit has been lowered, so no
 -- further turn may begin)
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local member = ARGV[1] .. ' ' .. ARGV[2]
 local lease = redis.call('zmscore', KEYS[1], member, '=' .. ARGV[1], '#token', '#held', '#limit')
 if not lease[1] or tonumber(lease[1]) <= nowUs or tonumber(lease[2]) ~= -ARGV[3] then return 'expired' end

@@ -8,9 +8,11 @@
 -- ARGV[6] cooldownMs  optional; the lease counts as expired if no more than this is left
 -- Returns {'granted' or 'stale', nowUs, slots, fence} or {'gone', nowUs, who}; all strings
 --! now-us
-local limit
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 --! slots
 --! used-tokens
+local node = { key = KEYS[1], nowUs = nowUs }
 local now = string.format('%.0f', nowUs)
 local from, fromToken = string.match(ARGV[1], '^([^:]+):?(%d*)$')
 -- An earlier attempt of this holder may not have been undone yet.
@@ -23,12 +25,14 @@ if not string.find(from, '.', 1, true) then
 end
 local found, fence = {}, 0
 for _, holder in ipairs(holders) do
-  for slot in slotsOf(holder) do
-    local _, slotToken, ends = slotAt(slot)
+  for slot in slotsOf(node, holder) do
+    local _, slotToken, ends = slotAt(node, slot)
     local isAdoptable = (fromToken == '' or slotToken == fromToken) and ends > nowUs + (ARGV[6] or 0) * 1000
     if isAdoptable or (holder == ARGV[2] and ends > nowUs) then
       found[#found + 1] = { slot, ends, holder == ARGV[2] }
-      if holder ~= ARGV[2] or slotToken ~= ARGV[3] then fence = math.max(fence, isUsed(tonumber(ARGV[3])) and topFence() or 0, fenceOf(slot)) end
+      if holder ~= ARGV[2] or slotToken ~= ARGV[3] then
+        fence = math.max(fence, isUsed(node, tonumber(ARGV[3])) and topFence(node) or 0, fenceOf(node, slot))
+      end
     end
   end
 end
@@ -42,6 +46,6 @@ local slots = {}
 for i, entry in ipairs(found) do
   slots[i] = entry[1]
   local keptMs = (isUndo or fromToken ~= '' or entry[3]) and (entry[2] - nowUs) / 1000 or 0
-  if status == 'granted' then take(entry[1], ARGV[2], ARGV[3], math.max(keptMs, tonumber(ARGV[4]) or 0)) end
+  if status == 'granted' then take(node, entry[1], ARGV[2], ARGV[3], math.max(keptMs, tonumber(ARGV[4]) or 0)) end
 end
 return { status, now, table.concat(slots, ','), string.format('%.0f', fence) }

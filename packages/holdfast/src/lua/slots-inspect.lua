@@ -4,6 +4,8 @@
 -- Returns {nowUs, limit or '', queueLength, {slot, holder, token, endsUs, …}, {clientId, permits, ticket, …}
 -- (the first 100)}
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local limit = string.match(redis.call('hget', KEYS[1], 'limit') or '', '^%d+')
 local held, waiters = {}, {}
 local all = redis.call('hgetall', KEYS[1])

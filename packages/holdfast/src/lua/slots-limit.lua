@@ -9,6 +9,8 @@
 --                   queue is not served
 -- Returns 'set', or the stamp of the later limit
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local stored, setAt = string.match(redis.call('hget', KEYS[1], 'limit') or '', '^(%d+) (%d+)$')
 local version = ARGV[3] and (tonumber(ARGV[3]) or -1) - tonumber(redis.call('hget', KEYS[1], 'version') or -1) or 0
 if version < 0 or (version == 0 and tonumber(setAt or -1) >= tonumber(ARGV[2])) then return setAt or '0' end
@@ -18,9 +20,7 @@ redis.call('hset', KEYS[1], 'limit', ARGV[1] .. ' ' .. ARGV[2], 'high', high)
 redis.call('pexpire', KEYS[1], LIMIT_TTL_MS)
 if version > 0 then redis.call('hset', KEYS[1], 'version', ARGV[3]) end
 if ARGV[3] then return 'set' end
---! slots
---! used-tokens
---! offers
 --! serve-slots
-serve('', tonumber(ARGV[2]))
+local node = { key = KEYS[1], nowUs = nowUs, limit = limit }
+serveSlots(node, KEYS[2], KEYS[3], '', tonumber(ARGV[2]))
 return 'set'

@@ -11,13 +11,14 @@
 -- ARGV[7] tickets     optional; as for release.lua
 -- Returns 'released', 'given', 'mute' or 'expired'
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local limit = tonumber(string.match(redis.call('hget', KEYS[1], 'limit') or '', '^%d+')) or 0
 --! slots
---! used-tokens
---! offers
 --! serve-slots
 --! placeholder-id
 --! wake-waiters
+local node = { key = KEYS[1], nowUs = nowUs, limit = limit }
 if ARGV[3] ~= '' then
   --! mark-alive
   redis.call('zrem', KEYS[2], ARGV[3])
@@ -25,10 +26,14 @@ if ARGV[3] ~= '' then
 end
 local holder, token = string.match(ARGV[1], '^([^:]+):?(%d*)$')
 local outcome, takenMs = 'expired', ARGV[6] ~= '' and ARGV[6]
-for slot in slotsOf(holder) do
-  local _, slotToken = slotAt(slot)
+for slot in slotsOf(node, holder) do
+  local _, slotToken = slotAt(node, slot)
   if token == '' or slotToken == token then
-    if takenMs then take(slot, placeholderId(holder, slotToken), slotToken, takenMs) else drop(slot, holder) end
+    if takenMs then
+      take(node, slot, placeholderId(holder, slotToken), slotToken, takenMs)
+    else
+      drop(node, slot, holder)
+    end
     outcome = 'released'
   end
 end
@@ -37,13 +42,13 @@ if outcome == 'released' and ARGV[7] then
   passOver(KEYS[2], ARGV[7])
 end
 if ARGV[2] ~= '' and limit > 0 then
-  local served, given = serve('', tonumber(ARGV[2]))
+  local served, given = serveSlots(node, KEYS[2], KEYS[3], '', tonumber(ARGV[2]))
   if outcome == 'released' and given > 0 then outcome = 'given' end
   if outcome == 'released' and served == 'mute' then outcome = 'mute' end
 end
 if takenMs then wakeWaiters(KEYS[2]) end
 if ARGV[4] ~= '' then
---! join
+  --! join
   join(KEYS[2], ARGV[3], ARGV[4], '', ARGV[5])
 end
 return outcome

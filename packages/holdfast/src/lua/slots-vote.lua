@@ -17,10 +17,13 @@
 -- Returns {'voted' or 'too many' or 'no limit', nowUs, limit, setting, accepted, free, fence, remainingMs,
 -- rank, isNew, reserved}; the setting is 'limit stamp version' as this node had it, or '' when it had none
 --! now-us
+local nowUs, clockError = clockUs()
+if clockError then return clockError end
 local setting, version, storedHigh = unpack(redis.call('hmget', KEYS[1], 'limit', 'version', 'high'))
 local hadSetting = setting
 if ARGV[10] and tonumber(version or -1) < tonumber(ARGV[10]) then
-  local high = math.max(tonumber(ARGV[4]), tonumber(string.match(setting or '', '^%d+') or 0), tonumber(storedHigh or 0))
+  local high = math.max(tonumber(ARGV[4]), tonumber(string.match(setting or '', '^%d+') or 0),
+    tonumber(storedHigh or 0))
   -- A node without a stored limit uses stamp 0, so that a limit set on any other node counts as newer.
   setting, version = ARGV[4] .. ' ' .. (hadSetting and ARGV[3] or '0'), ARGV[10]
   redis.call('hset', KEYS[1], 'limit', setting, 'high', high, 'version', version)
@@ -30,21 +33,22 @@ local stored = string.match(setting or '', '^%d+')
 local limit = tonumber(stored or ARGV[4])
 local permits = tonumber(ARGV[5])
 local nowText = string.format('%.0f', nowUs)
-local reply = { 'voted', nowText, tostring(limit or ''), hadSetting and setting .. ' ' .. (version or '') or '', '', '', '0', '-1', '0', '0', '' }
+local reply = { 'voted', nowText, tostring(limit or ''), hadSetting and setting .. ' ' .. (version or '') or '',
+  '', '', '0', '-1', '0', '0', '' }
 if not limit or permits > limit then
   reply[1] = limit and 'too many' or 'no limit'
   return reply
 end
 --! slots
 --! used-tokens
---! offers
 --! serve-slots
+local node = { key = KEYS[1], nowUs = nowUs, limit = limit }
 -- Slots from an earlier attempt or hand-off have won no majority, or the caller would not be retrying.
 local kept, isLate = 0, false
-for slot in slotsOf(ARGV[1]) do
-  local _, slotToken, ends = slotAt(slot)
+for slot in slotsOf(node, ARGV[1]) do
+  local _, slotToken, ends = slotAt(node, slot)
   if tonumber(slotToken) < tonumber(ARGV[3]) then
-    drop(slot, ARGV[1])
+    drop(node, slot, ARGV[1])
     if ends > nowUs and string.find(',' .. ARGV[6] .. ',', ',' .. slot .. ',', 1, true) then kept = kept + 1 end
   else
     isLate = true
@@ -60,31 +64,31 @@ if kept < permits and redis.call('exists', KEYS[2]) == 1 then
     --! mark-active
     markActive(KEYS[2], KEYS[3], string.match(ARGV[7], ' (%S+)$'), nowUs)
   end
-  served = serve(ARGV[1], ARGV[3] + 1)
+  served = serveSlots(node, KEYS[2], KEYS[3], ARGV[1], ARGV[3] + 1)
 end
 
 if not stored then
   redis.call('hset', KEYS[1], 'limit', limit .. ' 0', 'high', limit)
-  refreshTtl()
+  refreshTtl(node)
 end
 local high = tonumber(redis.call('hget', KEYS[1], 'high'))
 local mayVote = served ~= 'full' and served ~= 'more'
-if mayVote and high > limit then mayVote = #freeFor(ARGV[1]) > 0 end
-local isDuplicate = mayVote and isUsed(tonumber(ARGV[3]))
+if mayVote and high > limit then mayVote = #freeFor(node, ARGV[1]) > 0 end
+local isDuplicate = mayVote and isUsed(node, tonumber(ARGV[3]))
 local accepted, reserved, fence = {}, {}, 0
 local function reserve(slot)
   if isDuplicate or isLate then return end
-  fence = math.max(fence, fenceOf(slot))
-  take(slot, ARGV[1], ARGV[3], math.min(tonumber(ARGV[2]), RESERVATION_MS))
+  fence = math.max(fence, fenceOf(node, slot))
+  take(node, slot, ARGV[1], ARGV[3], math.min(tonumber(ARGV[2]), RESERVATION_MS))
   reserved[#reserved + 1] = slot
 end
 for slot in string.gmatch(mayVote and ARGV[6] or '', '%d+') do
-  local holder, _, ends = slotAt(slot)
+  local holder, _, ends = slotAt(node, slot)
   if tonumber(slot) < limit and (not holder or holder == ARGV[1] or ends <= nowUs) then
     -- Adding the slot keeps voters that have collided from all retrying with the same stamp.
-    local last = isDuplicate and topFence() + slot or fenceOf(slot)
+    local last = isDuplicate and topFence(node) + slot or fenceOf(node, slot)
     if tonumber(ARGV[3]) > last then
-      take(slot, ARGV[1], ARGV[3], ARGV[2])
+      take(node, slot, ARGV[1], ARGV[3], ARGV[2])
       accepted[#accepted + 1] = slot
     else
       fence = math.max(fence, last)
@@ -99,7 +103,7 @@ if #accepted == permits then
   return reply
 end
 
-local free, remainingMs = freeFor(ARGV[1])
+local free, remainingMs = freeFor(node, ARGV[1])
 if ARGV[6] == '*' and mayVote and #free >= permits then
   for i = 1, permits do reserve(free[i]) end
 end

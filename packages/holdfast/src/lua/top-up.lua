@@ -8,8 +8,8 @@
 -- Returns 'topped up' or 'held'
 --! fence
 if redis.call('exists', KEYS[1]) == 1 then return 'held' end
-local last, member = lastToken()
-if tonumber(ARGV[3]) > last then keepToken(ARGV[3], 'queued', member) end
+local last, member = lastToken(KEYS[2])
+if tonumber(ARGV[3]) > last then keepToken(KEYS[2], ARGV[3], 'queued', member) end
 redis.call('pexpire', KEYS[2], QUORUM_FENCE_TTL_MS)
 redis.call('set', KEYS[1], ARGV[1], 'px', ARGV[2])
 return 'topped up'

@@ -12,8 +12,8 @@ if value ~= ARGV[1] then return value and 'lost' or 'expired' end
 -- The order matters: a server that is out of memory refuses a ZADD, but not after another write of the same
 -- script.
 redis.call('pexpire', KEYS[1], string.format('%.0f', math.max(tonumber(ARGV[2]), redis.call('pttl', KEYS[1]))))
-local last, member = lastToken()
+local last, member = lastToken(KEYS[2])
 -- The fence may have expired, so the token in the lease's value counts too.
 local first = math.max(last, tonumber(string.match(value, '%d+$'))) + 1
-keepToken(string.format('%.0f', first + ARGV[3] - 1), member or 'queued', member)
+keepToken(KEYS[2], string.format('%.0f', first + ARGV[3] - 1), member or 'queued', member)
 return string.format('%.0f', first)

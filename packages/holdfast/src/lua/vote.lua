@@ -16,20 +16,22 @@
 -- Returns {'yes', nowUs, wasReserved}, {'stale', nowUs, fence} or {'held', nowUs, who, remainingMs, foreign,
 -- rank, isNew}; all strings
 --! fence
---! offers
---! hand-off
 local waits = ARGV[4] ~= ''
 --! mark-alive
 if waits then markAlive(KEYS[4], ARGV[4]) end
 --! now-text
+local now, clockError = clockText()
+if clockError then return clockError end
 local value = redis.call('get', KEYS[1])
 -- The value belongs to an attempt of the same acquire, or is a reservation for it.
 local mine = value and string.sub(value, 1, #ARGV[1] + 1) == ARGV[1] .. ':'
 
 if mine and tonumber(string.sub(value, #ARGV[1] + 2)) >= tonumber(ARGV[3]) then
-  local fence = lastToken()
+  local fence = lastToken(KEYS[2])
   -- A delayed or duplicated vote may arrive while the caller holds the lease, so it changes nothing.
-  if tonumber(ARGV[3]) <= fence or value ~= ARGV[1] .. ':' .. ARGV[3] then return { 'stale', now, string.format('%.0f', fence) } end
+  if tonumber(ARGV[3]) <= fence or value ~= ARGV[1] .. ':' .. ARGV[3] then
+    return { 'stale', now, string.format('%.0f', fence) }
+  end
   -- take.lua has set the value without raising the fence or checking the queue.
   redis.call('del', KEYS[1])
   value, mine = false, false
@@ -38,12 +40,13 @@ end
 local served
 if not value and redis.call('exists', KEYS[3]) == 1 then
   if waits then redis.call('zadd', KEYS[3], 'nx', ARGV[5], ARGV[4]) end
-  served = handOff(nil, now, ARGV[1], ARGV[3])
+  --! hand-off
+  served = handOff(KEYS[1], KEYS[2], KEYS[3], KEYS[4], now, ARGV[1], ARGV[3])
   if served == 'given' or served == 'more' then value = redis.call('get', KEYS[1]) or '' end
 end
 
 if not value or mine then
-  local fence, member = lastToken()
+  local fence, member = lastToken(KEYS[2])
   -- Strictly greater: any two majorities have a node in common, and there the later one has the greater
   -- stamp.
   if tonumber(ARGV[3]) <= fence then
@@ -55,13 +58,13 @@ if not value or mine then
     if tonumber(ARGV[3]) < fence then
       redis.call('set', KEYS[1], ARGV[1] .. ':' .. ARGV[3], 'px', math.min(tonumber(ARGV[2]), RESERVATION_MS))
       -- While the fence is 'alone', the plain ZADD of an earlier version raises it even if the lock is taken.
-      keepToken(string.format('%.0f', fence), 'queued', member)
+      keepToken(KEYS[2], string.format('%.0f', fence), 'queued', member)
       redis.call('pexpire', KEYS[2], tostring(QUORUM_FENCE_TTL_MS))
     end
     return { 'stale', now, string.format('%.0f', fence) }
   end
   if waits then redis.call('zrem', KEYS[3], ARGV[4]) end
-  keepToken(ARGV[3], redis.call('exists', KEYS[3]) == 1 and 'queued' or 'alone', member)
+  keepToken(KEYS[2], ARGV[3], redis.call('exists', KEYS[3]) == 1 and 'queued' or 'alone', member)
   -- Two days: longer than any lease and the time for which a client trusts that the fence is there (see
   -- known-fences.ts).
   redis.call('pexpire', KEYS[2], tostring(QUORUM_FENCE_TTL_MS))
@@ -82,5 +85,6 @@ if isNew == 1 and rank >= LONG_QUEUE then
   markActive(KEYS[3], KEYS[4], string.match(ARGV[4], ' (%S+)$'), now + 0)
 end
 --! mark-queued
+markQueued(KEYS[2])
 held[6], held[7] = rank, isNew
 return held

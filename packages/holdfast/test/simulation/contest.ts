@@ -209,26 +209,26 @@ export const CONTESTS = {
     // Reserves no tokens for the turns after the first.
     control: [
       'turnsRenew',
-      "keepToken(string.format('%.0f', first + ARGV[3] - 1), member or 'queued', member)",
+      "keepToken(KEYS[2], string.format('%.0f', first + ARGV[3] - 1), member or 'queued', member)",
       '',
     ],
   },
   semaphore: {
     ...SEMAPHORE,
     ways: [seats(1, false), seats(1, true), seats(2, false)],
-    control: ['semaphoreAcquire', 'held = held + permits', 'held = held + 0'],
+    control: ['semaphoreAcquire', 'semaphore.held = semaphore.held + permits', ''],
   },
   'semaphore with local turns': {
     ...SEMAPHORE,
     ways: [seats(1, false, true), seats(1, true, true), seats(2, false, true), seats(1, true)],
     forceRelease: async () => {},
-    control: ['semaphoreAcquire', 'held = held + permits', 'held = held + 0'],
+    control: ['semaphoreAcquire', 'semaphore.held = semaphore.held + permits', ''],
   },
   'read-write lock': {
     capacities: { [NAME]: WRITE },
     ways: [reader, reader, writer, upgrader],
     forceRelease: (one, fencingToken) => one.readWrite(NAME).forceRelease(fencingToken),
-    control: ['readWriteAcquire', 'weight + weights[mode] <= weights.w', 'weight <= weights.w'],
+    control: ['readWriteAcquire', 'lock.weight + weightOf(mode) <=', 'lock.weight <='],
   },
   'lock over three servers': {
     ...LOCK,

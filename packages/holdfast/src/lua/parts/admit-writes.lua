@@ -1,30 +1,40 @@
--- Needs `reviveExpired`.
+--! expired-keys
 
 -- Valkey 9.1 crashes if some commands are checked with fewer than three words, and the caller cannot know the
 -- arity of every command. So a short one is filled up with a key of ours, unless the server checks that.
 local function checkPermission(command, ownKey)
   if #command >= 3 then return pcall(redis.acl_check_cmd, unpack(command)) end
   local isKnown, reply = pcall(redis.acl_check_cmd, command[1], command[2] or ownKey, ownKey)
-  if isKnown or not string.find(type(reply) == 'table' and reply.err or reply, 'number of arg', 1, true) then return isKnown, reply end
+  if isKnown or not string.find(type(reply) == 'table' and reply.err or reply, 'number of arg', 1, true) then
+    return isKnown, reply
+  end
   return pcall(redis.acl_check_cmd, unpack(command))
 end
 
 -- Makes the checks that only the server can make, before the first write of a transaction: whether it knows
 -- each command, and allows it for this user (Redis 7.0 or later), and whether a key has expired. Returns an
 -- error reply, or nil and the function to call after the writes.
-local function admitWrites(commands, ownKey, firstKey)
+local function admitWrites(commands, ownKey, keys, firstKey)
   for i, command in ipairs(redis.acl_check_cmd and commands or {}) do
     local isKnown, reply = checkPermission(command, ownKey)
     if reply ~= true then
       local which = 'command ' .. i .. ' of ' .. #commands .. ' (' .. string.sub(command[1], 1, 40) .. ')'
       local why = not isKnown and tostring(type(reply) == 'table' and reply.err or reply) or ''
-      if isKnown and not reply then return redis.error_reply('NOPERM this user lacks the permission for ' .. which .. ', or for one of its keys or channels') end
-      if string.find(why, 'Invalid command', 1, true) then return redis.error_reply('EXECABORT ' .. which .. ' is unknown') end
-      if string.find(why, 'number of arg', 1, true) then return redis.error_reply('EXECABORT ' .. which .. ' has the wrong number of arguments') end
+      if isKnown and not reply then
+        return redis.error_reply('NOPERM this user lacks the permission for ' .. which
+          .. ', or for one of its keys or channels')
+      end
+      if string.find(why, 'Invalid command', 1, true) then
+        return redis.error_reply('EXECABORT ' .. which .. ' is unknown')
+      end
+      if string.find(why, 'number of arg', 1, true) then
+        return redis.error_reply('EXECABORT ' .. which .. ' has the wrong number of arguments')
+      end
     end
   end
-  local expireAgain, expired = reviveExpired(commands.expiring, firstKey)
+  local expireAgain, expired = reviveExpired(commands.expiring, keys, firstKey)
   if not expired then return nil, expireAgain end
   expireAgain()
-  return redis.error_reply('EXECABORT the key "' .. string.sub(expired, 1, 100) .. '" has expired since it was read; run the transaction again')
+  return redis.error_reply('EXECABORT the key "' .. string.sub(expired, 1, 100)
+    .. '" has expired since it was read; run the transaction again')
 end

@@ -16,16 +16,16 @@ local function restore(key, copy)
   return redis.call('exists', key) == 1
 end
 
--- Call this before the writes, whose keys begin at `firstKey`. Returns the function to call after them, and a
--- key that has expired and whose writes cannot be applied without its value, if there is one.
-local function reviveExpired(expiring, firstKey)
+-- Call this before the writes, whose keys begin at `keys[firstKey]`. Returns the function to call after them,
+-- and a key that has expired and whose writes cannot be applied without its value, if there is one.
+local function reviveExpired(expiring, keys, firstKey)
   local dropped, isAnyRestored, soonMs = {}, false, nil
   local function expireAgain()
     for _, key in ipairs(dropped) do redis.call('del', key) end
     -- A write may have renamed or copied a restored key, together with its expiry.
-    for i = firstKey, isAnyRestored and #KEYS or 0 do
-      local leftMs = redis.call('pttl', KEYS[i])
-      if leftMs >= 0 and leftMs <= RESTORED_TTL_MS then redis.call('del', KEYS[i]) end
+    for i = firstKey, isAnyRestored and #keys or 0 do
+      local leftMs = redis.call('pttl', keys[i])
+      if leftMs >= 0 and leftMs <= RESTORED_TTL_MS then redis.call('del', keys[i]) end
     end
   end
   for _, one in ipairs(expiring) do

@@ -2,18 +2,18 @@
 -- the score of its only member. If that member is 'alone', nobody waits, and a plain ZADD may raise it, as
 -- take.lua and version 1.0 do. If it is 'queued', somebody may wait. The key expires 20 minutes after the
 -- last grant by a script, so it does no harm if the clock is set back by less than that.
-local function lastToken()
-  local fence = redis.call('zrange', KEYS[2], '0', '0', 'withscores')
-  return tonumber(fence[2]) or 0, fence[1]
+local function lastToken(fence)
+  local entry = redis.call('zrange', fence, '0', '0', 'withscores')
+  return tonumber(entry[2]) or 0, entry[1]
 end
 
 -- `before` is the member that `lastToken` returned. GT is redundant, since tokens increase. But a server that
 -- is too old for a hand-off does not support GT, so it rejects the first acquire instead of a later,
 -- contended release.
-local function keepToken(token, member, before)
-  redis.call('zadd', KEYS[2], 'gt', token, member)
-  if before and before ~= member then redis.call('zrem', KEYS[2], before) end
-  redis.call('pexpire', KEYS[2], tostring(FENCE_TTL_MS))
+local function keepToken(fence, token, member, before)
+  redis.call('zadd', fence, 'gt', token, member)
+  if before and before ~= member then redis.call('zrem', fence, before) end
+  redis.call('pexpire', fence, tostring(FENCE_TTL_MS))
 end
 
 -- Returns a token above the last one. `now` is the time in µs, as text.

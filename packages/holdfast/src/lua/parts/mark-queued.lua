@@ -1,6 +1,7 @@
--- There is a waiter now, so a plain ZADD may no longer raise the fence.
-local alone = redis.call('zscore', KEYS[2], 'alone')
-if alone then
-  redis.call('zadd', KEYS[2], alone, 'queued')
-  redis.call('zrem', KEYS[2], 'alone')
+-- There is a waiter now, so a plain ZADD may no longer raise the fence: see fence.lua.
+local function markQueued(fence)
+  local alone = redis.call('zscore', fence, 'alone')
+  if not alone then return end
+  redis.call('zadd', fence, alone, 'queued')
+  redis.call('zrem', fence, 'alone')
 end

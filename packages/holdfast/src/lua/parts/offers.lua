@@ -13,7 +13,9 @@
 -- is dropped, and told to rejoin.
 local function termsFor(offers, channel, ticket, leaseMs, nowUs)
   local isModerate = tonumber(leaseMs) <= MAX_UNCONFIRMED_LEASE_MS
-  if (isModerate and math.abs(nowUs - ticket) < JUST_JOINED_US) or string.sub(channel, -2) ~= ':c' then return 'grant' end
+  if (isModerate and math.abs(nowUs - ticket) < JUST_JOINED_US) or string.sub(channel, -2) ~= ':c' then
+    return 'grant'
+  end
   local dueUs = redis.call('zscore', offers, channel)
   if dueUs and tonumber(dueUs) > 0 and nowUs - dueUs >= 0 then return 'skip' end
   local active = isModerate and redis.call('zscore', offers, 'active ' .. channel)
@@ -26,7 +28,8 @@ local function offer(offers, channel, leaseMs, nowUs)
   local isSlow = tonumber(redis.call('zscore', offers, channel)) == 0
   if isSlow then redis.call('zrem', offers, channel) end
   local offerMs = math.min(tonumber(leaseMs), isSlow and SLOW_OFFER_MS or OFFER_MS)
-  local stale = redis.call('zrange', offers, '0', string.format('%.0f', nowUs - QUEUE_TTL_US), 'byscore', 'limit', '0', '1')[1]
+  local stale = redis.call('zrange', offers, '0', string.format('%.0f', nowUs - QUEUE_TTL_US), 'byscore',
+    'limit', '0', '1')[1]
   if stale then redis.call('zrem', offers, stale) end
   redis.call('zadd', offers, 'nx', string.format('%.0f', nowUs + offerMs * 950), channel)
   redis.call('pexpire', offers, tostring(QUEUE_TTL_MS))

@@ -7,6 +7,7 @@ local function passOver(queue, tickets)
   local ticket, from = string.match(tickets, '^(%d+) (%d+)$')
   local first = redis.call('zrange', queue, '0', '0', 'withscores')
   if not first[1] or first[2] + 0 < ticket + 0 then return end
-  local later = redis.call('zrange', queue, from, '+inf', 'byscore', 'limit', '0', '1')[1] or redis.call('zrange', queue, '-1', '-1')[1]
+  local later = redis.call('zrange', queue, from, '+inf', 'byscore',
+    'limit', '0', '1')[1] or redis.call('zrange', queue, '-1', '-1')[1]
   if later ~= first[1] then redis.call('zadd', queue, string.format('%.0f', first[2] - 1), later) end
 end

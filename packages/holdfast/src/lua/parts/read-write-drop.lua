@@ -1,15 +1,16 @@
--- Needs `read-write-state`.
+--! read-write-state
 
 -- Drops up to 500 expired leases. Returns whether there may be more.
-local function dropExpired()
-  local expired = redis.call('zrange', KEYS[1], tostring(MIN_LEASE_SCORE), nowUs, 'byscore', 'limit', 0, MAX_PER_CALL)
-  for _, member in ipairs(expired) do leave(string.match(member, '^(%S+) (%a)$')) end
+local function dropExpired(lock)
+  local expired = redis.call('zrange', lock.key, tostring(MIN_LEASE_SCORE), lock.nowUs, 'byscore',
+    'limit', 0, MAX_PER_CALL)
+  for _, member in ipairs(expired) do leave(lock, string.match(member, '^(%S+) (%a)$')) end
   return #expired == MAX_PER_CALL
 end
 
 -- Returns the ms until the next lease other than `except` expires, or -1 if there is none.
-local function nextExpiryMs(except)
-  local ends = redis.call('zrange', KEYS[1], tostring(MIN_LEASE_SCORE), '+inf', 'byscore', 'limit', 0, 2, 'withscores')
+local function nextExpiryMs(lock, except)
+  local ends = redis.call('zrange', lock.key, tostring(MIN_LEASE_SCORE), '+inf', 'byscore', 'limit', 0, 2, 'withscores')
   local i = ends[1] == except and 4 or 2
-  return ends[i] and math.ceil((ends[i] - nowUs) / 1000) or -1
+  return ends[i] and math.ceil((ends[i] - lock.nowUs) / 1000) or -1
 end

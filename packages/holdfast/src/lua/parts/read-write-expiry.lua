@@ -7,42 +7,52 @@
 --                  setting the expiry.
 --   KEY_LEGACY     Stored as minus the last token, and also 26 hours. An old process may hold a lease, or
 --                  the clock has not passed the last token.
--- Needs `nowUs`, and `meta`, which starts with the scores of #weight, #token and #last.
-local weight, state = tonumber(meta[1]) or 0, tonumber(meta[2]) or -1
-local lastToken = -math.min(state, tonumber(meta[3]) or 0)
-if state < 0 then state = KEY_LEGACY end
 
--- The tokens of one call may run ahead of the clock, by fewer µs than the call takes.
-local function isClockBehind()
-  return lastToken - nowUs >= (weight == 0 and 0 or MAX_PER_CALL)
+-- Returns what a script knows about the key. Every function of the read-write parts takes this as `lock`, and
+-- keeps it up to date. `scores` starts with those of #weight, #token and #last.
+local function readWriteLock(key, nowUs, scores)
+  local state = tonumber(scores[2]) or -1
+  return {
+    key = key,
+    nowUs = nowUs,
+    weight = tonumber(scores[1]) or 0,
+    state = state < 0 and KEY_LEGACY or state,
+    lastToken = -math.min(state, tonumber(scores[3]) or 0),
+  }
 end
 
-local function marginMs()
-  return state == KEY_SHORT and READ_WRITE_TTL_MS or TABLE_TTL_MS
+-- The tokens of one call may run ahead of the clock, by fewer µs than the call takes.
+local function isClockBehind(lock)
+  return lock.lastToken - lock.nowUs >= (lock.weight == 0 and 0 or MAX_PER_CALL)
+end
+
+local function marginMs(lock)
+  return lock.state == KEY_SHORT and READ_WRITE_TTL_MS or TABLE_TTL_MS
 end
 
 -- Returns the scores of #token and #last.
-local function tokenScores(token)
-  return state == KEY_LEGACY and '-' .. token or state == KEY_SHORT and tostring(KEY_SHORT) or tostring(KEY_UPGRADING), '-' .. token
+local function tokenScores(lock, token)
+  if lock.state == KEY_LEGACY then return '-' .. token, '-' .. token end
+  return lock.state == KEY_SHORT and tostring(KEY_SHORT) or tostring(KEY_UPGRADING), '-' .. token
 end
 
 -- Sets the expiry from the lease that ends last, which is looked up unless `endsUs` is given.
-local function setExpiry(endsUs)
-  endsUs = endsUs or tonumber(redis.call('zrange', KEYS[1], '-1', '-1', 'withscores')[2])
-  local leftMs = math.ceil((math.max(endsUs, lastToken, nowUs) - nowUs) / 1000)
-  redis.call('pexpire', KEYS[1], string.format('%.0f', leftMs + marginMs()))
+local function setExpiry(lock, endsUs)
+  endsUs = endsUs or tonumber(redis.call('zrange', lock.key, '-1', '-1', 'withscores')[2])
+  local leftMs = math.ceil((math.max(endsUs, lock.lastToken, lock.nowUs) - lock.nowUs) / 1000)
+  redis.call('pexpire', lock.key, string.format('%.0f', leftMs + marginMs(lock)))
 end
 
 -- Makes the key outlive a lease of this length. It is always a write, and never shortens the expiry.
-local function extendExpiry(leaseMs)
-  redis.call('pexpire', KEYS[1], math.max(leaseMs + marginMs(), redis.call('pttl', KEYS[1])))
+local function extendExpiry(lock, leaseMs)
+  redis.call('pexpire', lock.key, math.max(leaseMs + marginMs(lock), redis.call('pttl', lock.key)))
 end
 
 -- Stores the state, the last token and the expiry. The order matters: a server that is out of memory refuses
 -- a ZADD, but not after another write of the same script.
-local function saveState(wanted)
-  state = isClockBehind() and KEY_LEGACY or wanted
-  setExpiry()
-  local tokenScore, lastScore = tokenScores(string.format('%.0f', lastToken))
-  redis.call('zadd', KEYS[1], tokenScore, '#token', lastScore, '#last')
+local function saveState(lock, wanted)
+  lock.state = isClockBehind(lock) and KEY_LEGACY or wanted
+  setExpiry(lock)
+  local tokenScore, lastScore = tokenScores(lock, string.format('%.0f', lock.lastToken))
+  redis.call('zadd', lock.key, tokenScore, '#token', lastScore, '#last')
 end

@@ -1,12 +1,13 @@
--- Needs `read-write-expiry`.
-local function isUpgradeQueued()
-  return string.find(redis.call('zrange', KEYS[2], '0', '0')[1] or '', '^%S+ %d+ %S+/%d+ ') ~= nil
+--! read-write-expiry
+
+local function isUpgradeQueued(queue)
+  return string.find(redis.call('zrange', queue, '0', '0')[1] or '', '^%S+ %d+ %S+/%d+ ') ~= nil
 end
 
--- Returns the key to its short expiry once nothing needs the long one. `hasChanged`: the lease that ends last
--- may be another one now.
-local function settle(hasChanged)
-  local isShort = weight == 0 or (state == KEY_UPGRADING and not isUpgradeQueued())
-  local wanted = isClockBehind() and KEY_LEGACY or isShort and KEY_SHORT or state
-  if hasChanged or wanted ~= state then saveState(wanted) end
+-- Returns the key to its short expiry once nothing needs the long one. `hasChanged` says that the lease that
+-- ends last may be another one now.
+local function settle(lock, queue, hasChanged)
+  local isShort = lock.weight == 0 or (lock.state == KEY_UPGRADING and not isUpgradeQueued(queue))
+  local wanted = isClockBehind(lock) and KEY_LEGACY or isShort and KEY_SHORT or lock.state
+  if hasChanged or wanted ~= lock.state then saveState(lock, wanted) end
 end

@@ -1,54 +1,65 @@
--- A read-write lock's key: one sorted set, so that it is lost as a whole or not at all.
---   holderId mode  the lease's expiry, in µs of server time (at least 1e12); r = read, u = upgradeable,
---                  w = write
---   =holderId      minus its fencing token
---   ^holderId      minus the token of its upgrade, if it had one
---   +holderId      the number of its last upgrade attempt, plus 0.5 once that has ended
---   #weight        the total of all leases
---   #token, #last  minus the last fencing token is the lower of the two: see read-write-expiry.lua
+-- A read-write lock's key is one sorted set, so that it is lost as a whole or not at all.
+--
+--   member             score
+--   <holderId> <mode>  the lease's expiry, in µs of server time (at least 1e12). The mode is r (read),
+--                      u (upgradeable) or w (write)
+--   =<holderId>        minus its fencing token
+--   ^<holderId>        minus the token of its upgrade, if it had one
+--   +<holderId>        the number of its last upgrade attempt, plus 0.5 once that has ended
+--   #weight            the total weight of all leases
+--   #last              minus the last fencing token
+--   #token             the key's state: see read-write-expiry.lua. Versions up to 1.1.0 store minus their
+--                      token here and leave #last alone, so the lower of the two scores counts
+--
 -- A reader weighs 1, an upgradeable reader M and a writer 2M-1, and the total is at most 2M-1. So one
 -- comparison decides, without iterating over readers. Every change to a lease updates #weight atomically.
--- Needs `read-write-expiry`.
-local weights = { r = 1, u = UPGRADEABLE_WEIGHT, w = WRITE_WEIGHT }
+--! read-write-expiry
 
-local function fits(mode)
-  return weight + weights[mode] <= weights.w
+-- Returns false for anything but a mode.
+local function weightOf(mode)
+  return mode == 'r' and 1 or mode == 'u' and UPGRADEABLE_WEIGHT or mode == 'w' and WRITE_WEIGHT
+end
+
+local function fits(lock, mode)
+  return lock.weight + weightOf(mode) <= WRITE_WEIGHT
 end
 
 -- Returns the mode, expiry and token of a holder's lease.
-local function find(holder)
-  local scores = redis.call('zmscore', KEYS[1], holder .. ' r', holder .. ' u', holder .. ' w', '=' .. holder)
+local function find(lock, holder)
+  local scores = redis.call('zmscore', lock.key, holder .. ' r', holder .. ' u', holder .. ' w', '=' .. holder)
   for i, mode in ipairs({ 'r', 'u', 'w' }) do
     if scores[i] then return mode, tonumber(scores[i]), string.format('%.0f', -scores[4]) end
   end
 end
 
 -- Fencing token: max(last + 1, microseconds since the epoch).
-local function nextToken()
-  lastToken = math.max(nowUs, lastToken + 1)
-  return string.format('%.0f', lastToken)
+local function nextToken(lock)
+  lock.lastToken = math.max(lock.nowUs, lock.lastToken + 1)
+  return string.format('%.0f', lock.lastToken)
 end
 
-local function isSameSecond()
-  return math.floor(nowUs / 1000000) == math.floor(lastToken / 1000000)
+local function isSameSecond(lock)
+  return math.floor(lock.nowUs / 1000000) == math.floor(lock.lastToken / 1000000)
 end
 
--- The expiry that the first grant of a second has set also covers that second's other short leases.
-local function take(holder, mode, leaseMs, mayBeOld)
-  local isAlone, before = weight == 0, state
-  local isCovered = isSameSecond() and tonumber(leaseMs) <= SHORT_LEASE_MS
-  local token, endsUs = nextToken(), nowUs + leaseMs * 1000
-  weight = weight + weights[mode]
-  state = (mayBeOld or isClockBehind()) and KEY_LEGACY or isAlone and KEY_SHORT or state
-  local tokenScore, lastScore = tokenScores(token)
-  redis.call('zadd', KEYS[1], endsUs, holder .. ' ' .. mode, lastScore, '=' .. holder, tokenScore, '#token', lastScore, '#last', weight, '#weight')
-  if state ~= before or not isCovered then setExpiry(isAlone and endsUs) end
+-- Writes a lease, and returns its token. `mayBeOld` says that the holder may run version 1.1.0 or earlier.
+local function take(lock, holder, mode, leaseMs, mayBeOld)
+  local isAlone, before = lock.weight == 0, lock.state
+  -- The expiry that the first grant of a second has set also covers that second's other short leases.
+  local isCovered = isSameSecond(lock) and tonumber(leaseMs) <= SHORT_LEASE_MS
+  local token, endsUs = nextToken(lock), lock.nowUs + leaseMs * 1000
+  lock.weight = lock.weight + weightOf(mode)
+  lock.state = (mayBeOld or isClockBehind(lock)) and KEY_LEGACY or isAlone and KEY_SHORT or before
+  local tokenScore, lastScore = tokenScores(lock, token)
+  redis.call('zadd', lock.key, endsUs, holder .. ' ' .. mode, lastScore, '=' .. holder,
+    tokenScore, '#token', lastScore, '#last', lock.weight, '#weight')
+  if lock.state ~= before or not isCovered then setExpiry(lock, isAlone and endsUs) end
   return token
 end
 
 -- Remove first: a server that is out of memory allows a removal, and then any later write of the same script.
-local function leave(holder, mode)
-  redis.call('zrem', KEYS[1], holder .. ' ' .. mode, '=' .. holder, '^' .. holder, '+' .. holder)
-  weight = weight - weights[mode]
-  redis.call('zadd', KEYS[1], weight, '#weight')
+local function leave(lock, holder, mode)
+  redis.call('zrem', lock.key, holder .. ' ' .. mode, '=' .. holder, '^' .. holder, '+' .. holder)
+  lock.weight = lock.weight - weightOf(mode)
+  redis.call('zadd', lock.key, lock.weight, '#weight')
 end

@@ -1,4 +1,4 @@
--- Needs `runCommands`.
+--! run-commands
 
 -- Returns a key's value as 's' and the string or 'd' and its DUMP, or nothing if it is large or the user
 -- lacks the permission. Each byte becomes one character, so that it passes through a client as UTF-8.
@@ -17,23 +17,25 @@ local function copyOf(key)
   end)
 end
 
--- Runs the reads of a transaction, whose keys begin at `key`, and appends their results to `replies`. Then
--- appends a list with three fields for each of those keys that has an expiry: its index among them, the
+-- Runs the reads of a transaction, whose keys begin at `keys[key]`, and appends their results to `replies`.
+-- Then appends a list with three fields for each of those keys that has an expiry: its index among them, the
 -- server time in ms at which it expires and, if that is soon, a copy of its value. See expired-keys.lua.
-local function runReads(commands, key, replies)
+local function runReads(commands, keys, key, replies)
   runCommands(commands, replies)
   local expiring, seen, nowMs, bytes = {}, {}, nil, 0
-  for i = key, #KEYS do
-    local leftMs = not seen[KEYS[i]] and redis.pcall('pttl', KEYS[i])
-    seen[KEYS[i]] = true
+  for i = key, #keys do
+    local leftMs = not seen[keys[i]] and redis.pcall('pttl', keys[i])
+    seen[keys[i]] = true
     if type(leftMs) == 'number' and leftMs >= 0 then
       if not nowMs then
         local time = redis.call('time')
         nowMs = time[1] * 1000 + math.floor(time[2] / 1000)
       end
-      local copy = leftMs <= COPY_WITHIN_MS and bytes < MAX_COPIES_BYTES and copyOf(KEYS[i]) or ''
+      local copy = leftMs <= COPY_WITHIN_MS and bytes < MAX_COPIES_BYTES and copyOf(keys[i]) or ''
       bytes = bytes + #copy
-      for _, field in ipairs({ i - key, string.format('%.0f', nowMs + leftMs), copy }) do expiring[#expiring + 1] = field end
+      for _, field in ipairs({ i - key, string.format('%.0f', nowMs + leftMs), copy }) do
+        expiring[#expiring + 1] = field
+      end
     end
   end
   replies[#replies + 1] = expiring

@@ -1,33 +1,41 @@
--- Writes a lease. Needs `now` (µs, as a string), `nowUs`, `limit`, `held`, `lastToken`, and `fresh` (the key
--- did not exist). Fencing token: max(last + 1, microseconds since the epoch). The key lives 26 hours from the
--- first grant of each hour, so it outlives every lease, which lasts 24 at most. Returns the token and the
--- slots.
-local function take(holder, permits, leaseMs, slotted)
-  local token = nowUs > lastToken and now or string.format('%.0f', lastToken + 1)
-  held = held + permits
+-- Writes a lease in the format of leave.lua. Returns its token and, if `slotted` is '1', the list of its
+-- slots. The token is max(last + 1, microseconds since the epoch). The key lives 26 hours from the first
+-- grant of each hour, so it outlives every lease, which lasts 24 at most.
+--
+-- `semaphore` is what the script knows about the key. This function keeps it up to date:
+--   key
+--   now, nowUs   the time in µs, as text and as a number
+--   limit, held  numbers of permits
+--   lastToken    a number; 0 if there is none
+--   isNew        true if the key does not exist yet
+local function take(semaphore, holder, permits, leaseMs, slotted)
+  local key, nowUs, lastToken = semaphore.key, semaphore.nowUs, semaphore.lastToken
+  local token = nowUs > lastToken and semaphore.now or string.format('%.0f', lastToken + 1)
+  semaphore.held = semaphore.held + permits
   local negatedToken = '-' .. token
   -- Redis would format numbers as floats, which is slow. Each %d fits into 32 bits.
   local endsUs = nowUs + leaseMs * 1000
   local ends = string.format('%d%09d', (endsUs - endsUs % 1e9) / 1e9, endsUs % 1e9)
-  redis.call('zadd', KEYS[1], ends, holder .. ' ' .. permits, negatedToken, '=' .. holder, negatedToken, '#token', string.format('%d', held), '#held')
-  if fresh then
-    redis.call('zadd', KEYS[1], limit, '#limit')
-    redis.call('pexpire', KEYS[1], tostring(TABLE_TTL_MS))
-    fresh = false
+  redis.call('zadd', key, ends, holder .. ' ' .. permits, negatedToken, '=' .. holder, negatedToken, '#token',
+    string.format('%d', semaphore.held), '#held')
+  if semaphore.isNew then
+    redis.call('zadd', key, semaphore.limit, '#limit')
+    redis.call('pexpire', key, tostring(TABLE_TTL_MS))
+    semaphore.isNew = false
   elseif nowUs - nowUs % HOUR_US ~= lastToken - lastToken % HOUR_US then
-    redis.call('pexpire', KEYS[1], math.max(TABLE_TTL_MS, redis.call('pttl', KEYS[1])))
+    redis.call('pexpire', key, math.max(TABLE_TTL_MS, redis.call('pttl', key)))
   end
-  lastToken = nowUs > lastToken and nowUs or lastToken + 1
-  if slotted ~= '1' then return token, '' end
+  semaphore.lastToken = nowUs > lastToken and nowUs or lastToken + 1
+  if slotted ~= '1' then return token end
   -- The lowest free slots: if N permits are free, so are N slots below the limit.
-  local taken, slots = {}, tonumber(redis.call('zscore', KEYS[1], '#slots')) or 0
+  local taken, slots = {}, tonumber(redis.call('zscore', key, '#slots')) or 0
   for i = 1, permits do
-    local free = redis.call('zrange', KEYS[1], FREE_SLOT_SCORE, LAST_FREE_SLOT_SCORE, 'byscore', 'limit', 0, 1)[1]
+    local free = redis.call('zrange', key, FREE_SLOT_SCORE, LAST_FREE_SLOT_SCORE, 'byscore', 'limit', 0, 1)[1]
     local slot = free and tonumber(string.sub(free, 2)) or slots
-    if free then redis.call('zrem', KEYS[1], free) else slots = slots + 1 end
-    redis.call('zadd', KEYS[1], TAKEN_SLOT_SCORE + slot, '^' .. holder .. ' ' .. i)
+    if free then redis.call('zrem', key, free) else slots = slots + 1 end
+    redis.call('zadd', key, TAKEN_SLOT_SCORE + slot, '^' .. holder .. ' ' .. i)
     taken[i] = slot
   end
-  redis.call('zadd', KEYS[1], slots, '#slots')
-  return token, table.concat(taken, ',')
+  redis.call('zadd', key, slots, '#slots')
+  return token, taken
 end
