@@ -142,12 +142,14 @@ function checkHeader(file) {
 }
 
 const scripts = filesIn('');
+/** Only the command line and the dashboard load these. */
+const adminScripts = filesIn('admin/');
 for (const file of filesIn('parts/').filter((one) => one !== CONSTANTS_FILE && one !== PRELUDE_FILE)) {
   definedBy(file);
   checkOnItsOwn(file);
 }
 checkNames(PRELUDE_FILE, read(PRELUDE_FILE), { isPart: true, known: [] });
-for (const file of scripts) {
+for (const file of [...scripts, ...adminScripts]) {
   checkOnItsOwn(file);
   checkHeader(file);
   // This finds a function that is used before its include, or outside the block of it.
@@ -188,6 +190,13 @@ function entryOf(file) {
   return `  ${nameOf(file)}: {\n    sha: '${sha}',\n    body: \`${text}\` as string,\n${once}  },\n`;
 }
 
+/** A constant of its own, so that a bundler can leave it out. It shares no part with the library. */
+function adminEntryOf(file) {
+  const body = bodyOf(file);
+  const prelude = needsPrelude(body) ? REDIS_6_PRELUDE : '';
+  return `export const ${nameOf(file)}: string = \`${escaped(prelude + body)}\`;\n`;
+}
+
 const BANNER = '// Made by scripts/generate-lua.mjs from the .lua files in this folder. Do not edit.\n';
 const modules = {
   'generated.ts': `${BANNER}
@@ -207,6 +216,7 @@ export const scripts = {
   ...ofLocks,
 ${others.map(entryOf).join('')}} as const;
 `,
+  'admin/generated.ts': `${BANNER}\n${adminScripts.map(adminEntryOf).join('')}`,
 };
 
 for (const [file, text] of Object.entries(modules)) {

@@ -19,7 +19,7 @@ const GOOD = {
 async function generate(changed: Readonly<Record<string, string>>): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-lua-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  mkdirSync(join(folder, 'parts'));
+  for (const subfolder of ['parts', 'admin']) mkdirSync(join(folder, subfolder));
   for (const file of ['parts/constants.lua', 'parts/redis-6.lua'])
     copyFileSync(new URL(`../src/lua/${file}`, import.meta.url), join(folder, file));
   for (const [name, text] of Object.entries({ ...GOOD, ...changed }))

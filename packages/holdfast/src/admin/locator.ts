@@ -4,6 +4,7 @@
  * proxy.
  */
 import type { Client, Command } from '../clients/client.ts';
+import { locate } from '../lua/admin/generated.ts';
 import { lockKeys } from '../protocol/keys.ts';
 import { type FoundProcess, findProcess } from './find-process.ts';
 import { isKeyDenied } from './keyspace.ts';
@@ -33,29 +34,6 @@ interface Probe {
   readonly taken: boolean;
   readonly clientIds: readonly string[];
 }
-
-/*
- * KEYS     the main key, then helper keys
- * Returns  {one digit for each helper key: whether it exists, '1' if the name is taken, clientId, …}
- * It tries the read of each type, since the documented ACL rule need not allow TYPE.
- */
-const SCRIPT = [
-  'local function read(...)',
-  '  local reply = redis.pcall(...)',
-  "  return not (type(reply) == 'table' and reply.err) and reply",
-  'end',
-  "local reply = { '', '0' }",
-  "for i = 2, #KEYS do reply[1] = reply[1] .. redis.call('exists', KEYS[i]) end",
-  "local value = read('get', KEYS[1])",
-  "if value then reply[2] = '1' end",
-  "local texts = value and { value } or read('zrange', KEYS[1], -100, -1)",
-  "  or read('hget', KEYS[1], 'limit') and read('hgetall', KEYS[1]) or {}",
-  'for _, text in ipairs(texts) do',
-  "  local clientId = string.match(text, '^hf1%-[%w_-]+%.([%w_-]+)[: ]')",
-  "  if clientId and #reply < 102 then reply[2], reply[#reply + 1] = '1', clientId end",
-  'end',
-  'return reply',
-].join('\n');
 
 /** One listing meets the same few processes again and again. */
 const PROCESS_CACHE_MS = 5_000;
@@ -124,7 +102,7 @@ export class Locator {
     // The main key comes first, because proxies route by it.
     const keys = [key, ...locations.flatMap((one) => helperKeysAt(one, this.ownPrefix))];
     try {
-      const replies = await this.fromMajority({ name: 'EVAL', head: [SCRIPT, String(keys.length)], keys });
+      const replies = await this.fromMajority({ name: 'EVAL', head: [locate, String(keys.length)], keys });
       return parseProbe(locations, replies as unknown[][]);
     } catch (error) {
       if (!isKeyDenied(error)) throw error;

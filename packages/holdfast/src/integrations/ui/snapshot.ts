@@ -4,7 +4,7 @@
  */
 
 import type { Kind } from '../../admin/keyspace.ts';
-import { REDIS_6_PRELUDE } from '../../lua/generated.ts';
+import { snapshot } from '../../lua/admin/generated.ts';
 import { HOLDER_MARK, type PublicHolder, publicHolder } from '../../protocol/holder-id.ts';
 import { inBatches, type Sender } from './sender.ts';
 
@@ -38,64 +38,6 @@ export interface Snapshot {
 /** How late a renewal may be before it counts as missed. */
 export const LATE_MS = 1_000;
 
-/*
- * KEYS     main keys, and keys of queues
- * Returns  {nowUs, {index, kind, holder, token, endsUs, held, limit, oldest holder, its token, …}}, all
- * strings; kind: l(ock), s(emaphore), r(ead-write lock), q(ueue of `held` waiters). The oldest holder is ''
- * for a lock, or if none was found.
- *
- * The members `=holderId` are scored with minus their token, so the oldest has the highest negative score.
- * `oldest` goes down from there by rank, since Redis 6.0 and the ACL rule have no reverse range. It skips
- * expired leases and cooldowns (see lua/parts/leave.lua and placeholder-id.lua), up to 2,000 of them.
- */
-const SCRIPT = [
-  REDIS_6_PRELUDE,
-  "local time = redis.call('time')",
-  'local now = time[1] * 1000000 + time[2]',
-  'local rows = {}',
-  "local function text(us) return string.format('%.0f', us) end",
-  "local function add(...) for _, field in ipairs({ ... }) do rows[#rows + 1] = tostring(field or '') end end",
-  'local function oldest(key, ended)',
-  "  for _, lease in ipairs(redis.call('zrange', key, text(now), '+inf', 'byscore', 'limit', 0, 2000)) do",
-  "    if string.find(lease, ' 0', 1, true) then ended[string.match(lease, '^%S+')] = true end",
-  '  end',
-  "  local above = redis.call('zrank', key, redis.call('zrange', key, 0, '+inf', 'byscore', 'limit', 0, 1)[1])",
-  '  for last = above - 1, math.max(0, above - 2000), -50 do',
-  "    local members = redis.call('zrange', key, math.max(0, last - 49), last)",
-  '    for at = #members, 1, -1 do',
-  "      local whose = string.match(members[at], '^=(.+)')",
-  "      if whose and not ended[whose] and string.sub(whose, 27, 28) ~= '0.' then return whose end",
-  '    end',
-  '  end',
-  'end',
-  "local function tokenOf(key, whose) return whose and text(-redis.call('zscore', key, '=' .. whose)) or 0 end",
-  'for i, key in ipairs(KEYS) do',
-  "  local kind = redis.call('type', key).ok",
-  "  if kind == 'string' then",
-  "    local value = redis.call('getrange', key, 0, 150)",
-  "    local whose, token = string.match(value, '^(hf1%-[%w_-]+%.[%w_-]+):(%d+)$')",
-  "    if whose then add(i, 'l', string.sub(whose, 27), token, text(now + redis.call('pttl', key) * 1000), 1, 1, '', 0) end",
-  "  elseif kind == 'zset' then",
-  "    local limit, held, weight = unpack(redis.call('zmscore', key, '#limit', '#held', '#weight'))",
-  '    if limit or weight then',
-  "      local first = redis.call('zrange', key, '(' .. text(now), '+inf', 'byscore', 'limit', 0, 1, 'withscores')",
-  "      local whose = string.match(first[1] or '', '^(hf1%-%S+) ')",
-  '      local expired = {}',
-  "      if weight then held = redis.call('zcount', key, '(' .. text(now), '+inf') end",
-  // #held still includes expired leases until the next acquire or release removes them.
-  "      for _, lease in ipairs(whose and redis.call('zrange', key, '1e12', text(now), 'byscore') or {}) do",
-  "        expired[string.match(lease, '^%S+')] = true",
-  "        if limit then held = held - string.match(lease, '%d+$') end",
-  '      end',
-  '      local old = whose and oldest(key, expired)',
-  "      add(i, limit and 's' or 'r', string.sub(whose or '', 27), tokenOf(key, whose), first[2] or 0, whose and held or 0, limit)",
-  "      add(string.sub(old or '', 27), tokenOf(key, old))",
-  "    elseif string.find(key, 'holdfast:{', 1, true) then add(i, 'q', '', 0, 0, redis.call('zcard', key), '', '', 0) end",
-  '  end',
-  'end',
-  'return { text(now), rows }',
-].join('\n');
-
 const FIELDS = 9;
 const KINDS: Readonly<Record<string, Kind>> = { l: 'lock', s: 'semaphore', r: 'read-write lock' };
 
@@ -104,7 +46,7 @@ export async function readSnapshot(sender: Sender, keys: readonly string[]): Pro
   const queues = new Map<string, number>();
   let nowMs = 0;
   await inBatches(sender, keys, async (batch) => {
-    const reply = await sender.send({ name: 'EVAL', head: [SCRIPT, String(batch.length)], keys: batch });
+    const reply = await sender.send({ name: 'EVAL', head: [snapshot, String(batch.length)], keys: batch });
     const [nowUs, rows] = reply as [unknown, readonly unknown[]];
     nowMs = Number(nowUs) / 1000;
     for (let at = 0; at < rows.length; at += FIELDS) {

@@ -1,0 +1,21 @@
+-- Tells which helper keys of a name exist, and which processes hold it: see admin/locator.ts. Read-only.
+-- KEYS[1] main  followed by the helper keys
+-- Returns {one digit for each helper key, which is 1 if it exists; '1' if the name is taken; clientId, …}
+
+-- The script tries the read of each type, since the documented ACL rule need not allow TYPE.
+local function read(...)
+  local reply = redis.pcall(...)
+  return not (type(reply) == 'table' and reply.err) and reply
+end
+
+local reply = { '', '0' }
+for i = 2, #KEYS do reply[1] = reply[1] .. redis.call('exists', KEYS[i]) end
+local value = read('get', KEYS[1])
+if value then reply[2] = '1' end
+local texts = value and { value } or read('zrange', KEYS[1], -100, -1)
+  or read('hget', KEYS[1], 'limit') and read('hgetall', KEYS[1]) or {}
+for _, text in ipairs(texts) do
+  local clientId = string.match(text, '^hf1%-[%w_-]+%.([%w_-]+)[: ]')
+  if clientId and #reply < 102 then reply[2], reply[#reply + 1] = '1', clientId end
+end
+return reply
