@@ -1,9 +1,12 @@
 // Runs Spin on each model and variant of expected.json, and compares the verdict and the number of states
-// with the recorded values. npm run spec                    all, two at a time: about two minutes npm run
-// spec -- --quick         a few of each: half a minute npm run spec -- --only MODEL    the variants of one
-// model npm run spec -- --update        writes what was found into expected.json npm run spec --
-// --if-available  skips with a notice if Spin or a C compiler is missing Also checks that every piece of a
-// script that README.md quotes is still in that script.
+// with the recorded values. Also checks that every piece of a script that README.md quotes is still in that
+// script.
+//
+//   npm run spec                    all, two at a time: about two minutes
+//   npm run spec -- --quick         a few of each: half a minute
+//   npm run spec -- --only MODEL    the variants of one model
+//   npm run spec -- --update        writes what was found into expected.json
+//   npm run spec -- --if-available  skips with a notice if Spin or a C compiler is missing
 import { execFile } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
