@@ -247,7 +247,7 @@ export class Semaphore {
     const { name } = this;
     const why =
       this.#limitVersion === undefined
-        ? `is stored and takes precedence; change it with setLimit(), or with limitVersion`
+        ? `is stored and takes precedence; unless that is intended, change it with setLimit(), or with limitVersion`
         : `takes precedence: a later version, or setLimit(), has set it since version ${this.#limitVersion}`;
     const message = `semaphore ${JSON.stringify(name)}: the limit ${this.#limit} was requested, but ${stored} ${why}`;
     this.#context.session.events.warn('HOLDFAST_LIMIT_DIFFERS', message, name);
