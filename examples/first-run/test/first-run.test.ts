@@ -10,7 +10,7 @@ const run = (args: string[] = [], env: Record<string, string> = {}) => start(arg
 beforeAll(() => findServer(), 200_000);
 
 describe('the first run', () => {
-  test('oversells without a lock and not with one, in plain text', async () => {
+  test('oversells without a lock and not with one, in plain text', { tags: ['extended'] }, async () => {
     const { code, stdout, stderr } = await run();
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(Number(/without a lock.*sold \d+: oversold (\d+)/.exec(stdout)?.[1])).toBeGreaterThan(0);

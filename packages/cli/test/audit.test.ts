@@ -303,7 +303,7 @@ describe('detection', () => {
     await check({ ...row, fill });
   });
 
-  test('finds locks among 1,000 ordinary keys without false positives', async () => {
+  test('finds locks among 1,000 ordinary keys without false positives', { tags: ['extended'] }, async () => {
     await fillCache(redis, 1_000);
     const clean = await audit();
     expect(summarize(clean.findings)).toEqual([]);
@@ -322,7 +322,7 @@ describe('detection', () => {
   });
 });
 
-test('--all includes persistent keys that only have a lock-like name', async () => {
+test('--all includes persistent keys that only have a lock-like name', { tags: ['extended'] }, async () => {
   await redis.set('lock:deploy', 'the deployment of Monday runs, please wait until it is over');
   await redis.hset('deploy:lock', { reason: 'a deployment', since: 'Monday' });
   await redis.sadd('lock:users', 'alice');
@@ -392,7 +392,7 @@ describe('scanning and output', () => {
     expect(stdout).toMatch(/Scanned 1 key: 1 hand-written[\s\S]*1 will never expire\.\n$/);
   });
 
-  test('links to the migration guide only for libraries that it covers', async () => {
+  test('links to the migration guide only for libraries that it covers', { tags: ['extended'] }, async () => {
     await new Holdfast(redis).lock('order:1').acquire();
     await redis.set('unacked_mutex', '1', 'EX', 300);
     expect((await run(server.url, ['audit'])).stdout).not.toContain('migrating');
@@ -422,7 +422,7 @@ describe('scanning and output', () => {
     );
   });
 
-  test('omits the idle time of shared integer values', async () => {
+  test('omits the idle time of shared integer values', { tags: ['extended'] }, async () => {
     await redis.mset('lock:numbered', '1', 'lock:named', '10000');
     const { findings } = await audit();
     const idle = (key: string) =>
@@ -431,7 +431,7 @@ describe('scanning and output', () => {
     expect(new Set(idle('lock:named'))).toEqual(new Set(['number']));
   });
 
-  test('reports a lock that has been idle for hours', async () => {
+  test('reports a lock that has been idle for hours', { tags: ['extended'] }, async () => {
     await redis.set('lock:import', randomUUID(), 'EX', 7_200);
     const dump = await redis.dumpBuffer('lock:import');
     await redis.call('RESTORE', 'lock:import', '7200000', dump, 'REPLACE', 'IDLETIME', '7200');

@@ -56,7 +56,7 @@ test('fails an evicting policy, and warns about missing persistence', async () =
   expect(checks.persistence).toMatchObject({ status: 'warn', found: 'none' });
 });
 
-test('warns near maxmemory, and fails above it', async () => {
+test('warns near maxmemory, and fails above it', { tags: ['extended'] }, async () => {
   const server = await started({ args: ['--maxmemory', '200mb'] });
   await server.command('SETRANGE', 'big', '20000000', 'x');
   const info = String(await server.command('INFO', 'memory'));
@@ -152,7 +152,9 @@ test('lists missing permissions, and prints an ACL rule that grants them', {
   expect(url).not.toContain('app');
 });
 
-test('names each command of its own ACL rule when only that one is denied', async () => {
+test('names each command of its own ACL rule when only that one is denied', {
+  tags: ['extended'],
+}, async () => {
   const server = await started({ aclLines: ['user app on >pw ~* &* +@all'] });
   const client = new Redis(server.port, '127.0.0.1', { username: 'app', password: 'pw' });
   onTestFinished(() => client.disconnect());
@@ -217,7 +219,7 @@ test('reports unknown settings and the ACL rule for a user without permissions',
   expect((await doctor(mine)).missing).toEqual([]);
 });
 
-test('reports missing key and channel patterns', async () => {
+test('reports missing key and channel patterns', { tags: ['extended'] }, async () => {
   const { port } = await started({ aclLines: ['user app on >pw ~mine:* resetchannels +@all'] });
   const { missing } = await doctor(`redis://app:pw@127.0.0.1:${port}`);
   expect(missing).toEqual(['~*', '&holdfast:*']);
@@ -273,7 +275,7 @@ test.for(['~* +@read +@connection', '~* &* +@all -@write', '%R~* &* +@all'])(
   },
 );
 
-test('does not claim that snapshots are enabled if CONFIG is denied', async () => {
+test('does not claim that snapshots are enabled if CONFIG is denied', { tags: ['extended'] }, async () => {
   const server = await started();
   await server.command('ACL', 'SETUSER', 'app', 'on', '>pw', '~*', '&*', '+@all', '-config');
   const { checks } = await doctor(`redis://app:pw@127.0.0.1:${server.port}`);

@@ -35,7 +35,7 @@ test('rows, wait chains and show begin with the oldest holder, and JSON with the
   ]);
 });
 
-test('release --holder takes a label, or the whole HOLDER column', async () => {
+test('release --holder takes a label, or the whole HOLDER column', { tags: ['extended'] }, async () => {
   for (const label of ['pdf worker', 'pdf', 'mail\tworker']) await pdf(label).acquire();
   expect(await run(server.url, ['release', 'pdf', '--holder', 'pdf'])).toMatchObject({ code: 0 });
   expect(await labels()).toEqual(['mail\tworker', 'pdf worker']);
@@ -44,7 +44,9 @@ test('release --holder takes a label, or the whole HOLDER column', async () => {
   expect(await labels()).toEqual(['pdf worker']);
 });
 
-test('release refuses a label that several holders share, and prefers a token to a label', async () => {
+test('release refuses a label that several holders share, and prefers a token to a label', {
+  tags: ['extended'],
+}, async () => {
   const { fencingToken } = await pdf('worker', 900_000).acquire();
   await pdf('worker').acquire();
   await pdf(String(fencingToken)).acquire();

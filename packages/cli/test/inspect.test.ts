@@ -31,7 +31,7 @@ const json = async (...args: string[]) => JSON.parse((await run(server.url, [...
 const queueOf = (name: string, length: number) =>
   eventually(async () => (await holdfast.inspect(name)).queueLength === length);
 
-test('limit sets the number of permits and reports the effect', async () => {
+test('limit sets the number of permits and reports the effect', { tags: ['extended'] }, async () => {
   const three = await holdfast.semaphore('api', { limit: 4 }).acquire(3);
   const set = await run(server.url, ['limit', 'api', '2']);
   expect(set.stdout).toBe(

@@ -113,7 +113,9 @@ test('a scan that stops early names the prefixes in use', { tags: ['extended'] }
   expect((await run(server.url, ['ls', '--prefix', 'eu'])).stdout).toMatch(/^prod:lock:a +lock +1\/1 \S*/m);
 });
 
-test('a prefix that matches nothing names those in use, and counts no more keys than exist', async () => {
+test('a prefix that matches nothing names those in use, and counts no more keys than exist', {
+  tags: ['extended'],
+}, async () => {
   await instanceOn(server.url, { prefix: 'billing' }).lock('a').acquire();
   const commands = [
     ['ls'],

@@ -74,7 +74,7 @@ test('notes only the locks that have waiters and are held far longer than usual'
   expect(found[2]).not.toHaveProperty('usualMs');
 });
 
-test('names the oldest live lease, with a command that releases it', async () => {
+test('names the oldest live lease, with a command that releases it', { tags: ['extended'] }, async () => {
   const pdf = (label: string, options = {}) => app(label).semaphore('pdf', { limit: 3, ...options });
   const cooling = await pdf('done', { minHoldMs: 10 * MINUTE }).acquire();
   await cooling.release();

@@ -83,7 +83,9 @@ async function expectServed(url: string, flags: string[], key: string, next: Pro
   expect((await next).signal.aborted).toBe(false);
 }
 
-test('without --prefix, ls, show and release reach the queue of a prefixed lock', async () => {
+test('without --prefix, ls, show and release reach the queue of a prefixed lock', {
+  tags: ['extended'],
+}, async () => {
   const { next } = await contend(app('lock'), 'invoice:42');
   await expectServed(server.url, [], 'lock:invoice:42', next);
 });
@@ -105,7 +107,9 @@ test.for([
   },
 );
 
-test('the search for the prefix of a lock does not grow with the length of its name', async () => {
+test('the search for the prefix of a lock does not grow with the length of its name', {
+  tags: ['extended'],
+}, async () => {
   const keysProbed = async (name: string) => {
     // A holder that has left neither process info nor a fence, so that every prefix is a candidate.
     await server.command('SET', name, 'hf1-AAAAAAAAAAAAAAAAAAAAAA.BBBBBBBBBBBB:1');

@@ -183,7 +183,9 @@ COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(
     expect(completer({ holdfast, sleep: '' })('show', '')).toEqual(['']);
   });
 
-  test('completes subcommands, options, lock names and commands in bash, without evaluating names', async () => {
+  test('completes subcommands, options, lock names and commands in bash, without evaluating names', {
+    tags: ['extended'],
+  }, async () => {
     const trap = join(folder(), 'ran');
     const redis = new Redis(server.url);
     // The synchronous shell calls below block renewals.

@@ -72,7 +72,7 @@ describe('the command', () => {
     expect(await redis.exists(name)).toBe(0);
   });
 
-  test('keeps the lock renewed until it exits', async () => {
+  test('keeps the lock renewed until it exits', { tags: ['extended'] }, async () => {
     const name = fresh();
     const file = freshFile();
     const held = await holder(name, ['--ttl', '4s'], `ready; ${untilExists(file)}`);

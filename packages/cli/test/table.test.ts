@@ -64,7 +64,7 @@ test('at 80 columns, the live view keeps the figures, the end of a name and a mi
   expect(linesAt(200)[1]).toMatch(/read-write lock.*pdf-worker.* 1798305358903555$/);
 });
 
-test('formats 50,000 rows', () => {
+test('formats 50,000 rows', { tags: ['extended'] }, () => {
   const rows = Array.from({ length: 50_000 }, (_, i) => [`invoice:${i}`, 'lock', '1/1', 'web-1/4242', '0']);
   expect(table(['NAME', 'KIND', 'HELD', 'HOLDER', 'WAITING'], rows).split('\n')).toHaveLength(50_002);
 });

@@ -1,4 +1,8 @@
-/** Files in nine languages whose bugs were labelled by a language model before the reviewer saw them. */
+/**
+ * Files in nine languages whose bugs were labelled by a language model before the reviewer saw them.
+ *
+ * @module-tag extended
+ */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';

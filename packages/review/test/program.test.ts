@@ -63,7 +63,7 @@ test('a missing path is a usage error', async () => {
   expect(stderr).toBe('holdfast: nowhere: no such file or directory\n');
 });
 
-test('findings do not depend on encoding or line endings', async () => {
+test('findings do not depend on encoding or line endings', { tags: ['extended'] }, async () => {
   const place = join(folder, 'saved');
   mkdirSync(place);
   const text = `# \u00e9t\u00e9\n${BLIND}`;
@@ -88,7 +88,7 @@ test('findings do not depend on encoding or line endings', async () => {
   expect(stderr).toContain('skipped 1, too large');
 });
 
-test('a comment silences a finding if it gives a reason', async () => {
+test('a comment silences a finding if it gives a reason', { tags: ['extended'] }, async () => {
   const [take, release] = ['    if not r.set(', '        r.delete('];
   const silent = BLIND.replace(take, `    # holdfast-ignore no-owner: one process only\n${take}`);
   writeFileSync(
@@ -104,7 +104,9 @@ test('a comment silences a finding if it gives a reason', async () => {
   ]);
 });
 
-test('the HTML report has a diagram per kind of bug and escapes source code', async () => {
+test('the HTML report has a diagram per kind of bug and escapes source code', {
+  tags: ['extended'],
+}, async () => {
   writeFileSync(
     join(folder, 'page.py'),
     `${BLIND.replace('try:', 'try:  # <script>').replace('finally:', 'finally:  # <b>')}
@@ -128,7 +130,7 @@ function project(name: string, files: Readonly<Record<string, string>>): string 
 
 const ORPHAN = "return redis.call('set', KEYS[1], ARGV[1], 'NX')";
 
-test('there is no all-clear while a possible lock is not understood', async () => {
+test('there is no all-clear while a possible lock is not understood', { tags: ['extended'] }, async () => {
   const path = project('unclear', { 'grab.lua': ORPHAN });
   const { code, stdout } = await review(path, '--exit-code');
   expect(code).toBe(0);
@@ -143,7 +145,9 @@ test('there is no all-clear while a possible lock is not understood', async () =
   expect(readFileSync(join(folder, 'unclear.html'), 'utf8')).toContain('1 possible lock of medium or low');
 });
 
-test('the inventory gives each place a status and a timeout, also without a caller or a release', async () => {
+test('the inventory gives each place a status and a timeout, also without a caller or a release', {
+  tags: ['extended'],
+}, async () => {
   const path = project('places', {
     'a.py': [
       'def lock_a(redis, me): return redis.set("a", me, nx=True, ex=9)',
@@ -165,7 +169,9 @@ test('the inventory gives each place a status and a timeout, also without a call
   expect(stdout).toContain('3 locks reviewed, 1 has no timeout, 1 has an unknown timeout.');
 });
 
-test('findings in tests and examples are reported separately, and count only on request', async () => {
+test('findings in tests and examples are reported separately, and count only on request', {
+  tags: ['extended'],
+}, async () => {
   const path = project('apart', { 'examples/a.py': BLIND, 'test_b.py': BLIND });
   const { code, stdout } = await review(path, '--exit-code');
   expect(code).toBe(0);
@@ -178,7 +184,7 @@ test('findings in tests and examples are reported separately, and count only on 
   );
 });
 
-test('--exclude skips names at any depth, and paths', async () => {
+test('--exclude skips names at any depth, and paths', { tags: ['extended'] }, async () => {
   const files = ['a/old/x.py', 'a/x.gen.py', 'b/c/x.py', 'src/main/com/example/older.py'];
   const path = project('some', Object.fromEntries(files.map((file) => [file, BLIND])));
   const { stdout } = await review(
@@ -194,7 +200,9 @@ test('--exclude skips names at any depth, and paths', async () => {
   expect(JSON.parse(stdout)).toMatchObject(Array(2).fill({ file: `some/${files[3]}` }));
 });
 
-test('SARIF has help, regions, escaped paths, and fingerprints that survive an edit above', async () => {
+test('SARIF has help, regions, escaped paths, and fingerprints that survive an edit above', {
+  tags: ['extended'],
+}, async () => {
   const run = async (text: string) =>
     JSON.parse((await review('--sarif', project('C#', { 'a b.py': text }))).stdout).runs[0];
   const [before, after] = [await run(BLIND), await run(`\n${BLIND}`)];
@@ -207,7 +215,7 @@ test('SARIF has help, regions, escaped paths, and fingerprints that survive an e
   expect(before.results[0].partialFingerprints).not.toEqual(before.results[1].partialFingerprints);
 });
 
-test('the closing hint works when it is pasted into a shell', async () => {
+test('the closing hint works when it is pasted into a shell', { tags: ['extended'] }, async () => {
   const { stdout } = await review(project(`it's here/${"it's far away/".repeat(30)}`, { 'a.py': BLIND }));
   const [, command = ''] = /run:\n(.*)\n$/s.exec(stdout) ?? [];
   await promisify(exec)(command, { cwd: folder });
