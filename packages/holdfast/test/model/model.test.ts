@@ -6,8 +6,6 @@
  * - `HOLDFAST_MODEL_SOAK_SECONDS`: run new seeds for this long.
  * - `HOLDFAST_MODEL_SHRINK_SECONDS`: how long to shrink the violations. Default 60.
  * - `HOLDFAST_MODEL_COMMIT`: test the library of this commit instead of the working copy.
- *
- * @module-tag extended
  */
 import { randomInt } from 'node:crypto';
 import { beforeAll, expect, test } from 'vitest';
@@ -24,6 +22,8 @@ const SOAK_MS = Number(process.env.HOLDFAST_MODEL_SOAK_SECONDS ?? 0) * 1_000;
 const SHRINK_MS = Number(process.env.HOLDFAST_MODEL_SHRINK_SECONDS ?? 60) * 1_000;
 const COMMIT = process.env.HOLDFAST_MODEL_COMMIT;
 const timeout = SOAK_MS + SHRINK_MS + 600_000;
+/** `npm test` runs only the scenarios in memory. */
+const ON_SERVERS = { timeout, tags: ['extended'] };
 
 let library: Library = workingCopy;
 
@@ -75,7 +75,7 @@ test.concurrent.for([
   ['server', 1_000],
   ['cluster', 2_000],
   ['quorum', 3_000],
-] as const)('random scenarios keep the guarantees: %s', { timeout }, ([topology, first]) =>
+] as const)('random scenarios keep the guarantees: %s', ON_SERVERS, ([topology, first]) =>
   check(LEASES, topology, seeds({ first, count: 80, soakShare: 0.6 })),
 );
 
@@ -86,7 +86,7 @@ test('random recipes keep the guarantees: memory', { timeout }, () =>
 test.concurrent.for([
   ['server', 5_000],
   ['cluster', 6_000],
-] as const)('random recipes keep the guarantees: %s', { timeout }, ([topology, first]) =>
+] as const)('random recipes keep the guarantees: %s', ON_SERVERS, ([topology, first]) =>
   check(RECIPES, topology, seeds({ first, count: 40, soakShare: 0.3 })),
 );
 
@@ -94,6 +94,6 @@ test.concurrent.for([
 test.skipIf(COMMIT !== undefined).concurrent.for([
   ['server', 7_000],
   ['cluster', 8_000],
-] as const)('random transactions keep the guarantees: %s', { timeout }, ([topology, first]) =>
+] as const)('random transactions keep the guarantees: %s', ON_SERVERS, ([topology, first]) =>
   check(TRANSACTIONS, topology, seeds({ first, count: 40, soakShare: 0.3 })),
 );
