@@ -1,11 +1,10 @@
-import { expect, test } from 'vitest';
+/** The contract in real time, where the memory server takes a turn of the event loop for each step. */
+import { describe, expect, test } from 'vitest';
 import { Holdfast, MemoryServer } from '../../src/index.ts';
 import { contract } from '../suites/contract.ts';
+import { memoryBackend } from '../suites/memory-backend.ts';
 
-contract('in memory', async () => {
-  const server = new MemoryServer();
-  return { open: async (options = {}) => Holdfast.inMemory({ ...options, server }), end: async () => {} };
-});
+describe('in real time', { tags: ['extended'] }, () => contract('in memory', memoryBackend));
 
 test('in memory a waiter that polls while its grant is in flight keeps the lock', async () => {
   // A waiter polls as soon as it has subscribed, a few microtasks after joining the queue.

@@ -20,7 +20,7 @@ export const sleep = (ms: number): Promise<void> => new Promise((resolve) => set
 /** Like `AbortSignal.timeout`, which ignores fake timers. */
 export function abortAfter(ms: number): AbortSignal {
   const controller = new AbortController();
-  setTimeout(() => controller.abort(), ms);
+  setTimeout(() => controller.abort(new DOMException('timed out', 'TimeoutError')), ms);
   return controller.signal;
 }
 

@@ -7,6 +7,7 @@ import { readWriteContract } from './read-write-contract.ts';
 import { recipesContract } from './recipes-contract.ts';
 import { semaphoreContract } from './semaphore-contract.ts';
 import { severalContract } from './several-contract.ts';
+import { wakeUpContract } from './wake-up-contract.ts';
 
 export function contract(
   title: string,
@@ -22,4 +23,5 @@ export function contract(
   recipesContract(title, start, slots === 'any');
   // A quorum has no read-write lock.
   if (slots !== 'any' && readsAndWrites) readWriteContract(title, start);
+  wakeUpContract(title, start, slots !== 'any' && readsAndWrites);
 }

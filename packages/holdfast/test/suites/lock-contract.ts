@@ -8,7 +8,15 @@ import {
   type Lease,
   LeaseLostError,
 } from '../../src/index.ts';
-import { type Backend, fresh, NAMES, SHORT_TTL_MS, SHORT_WAIT_MS, withInstances } from './backend.ts';
+import {
+  type Backend,
+  fresh,
+  NAMES,
+  SHORT_TTL_MS,
+  SHORT_WAIT_MS,
+  stopwatch,
+  withInstances,
+} from './backend.ts';
 
 export function lockContract(title: string, start: () => Promise<Backend>, overQuorum: boolean): void {
   describe.concurrent(`lock contract: ${title}`, () => {
@@ -202,6 +210,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
     });
 
     it('inspect reports who holds, since when, and how many wait', async () => {
+      const elapsedMs = stopwatch();
       const name = fresh('inspect');
       const labelled = await another({ label: 'the worker' });
       expect(await here.inspect(name)).toMatchObject({ state: 'free', queueLength: 0, holder: undefined });
@@ -212,7 +221,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       const { fencingToken } = lease;
       expect(seen).toMatchObject({ name, state: 'held', foreign: false, fencingToken, ttlMs: 12_345 });
       expect(seen.holder).toMatchObject({ pid: process.pid, label: 'the worker' });
-      expect(seen.heldForMs).toBeLessThan(30_000);
+      expect(seen.heldForMs).toBeLessThan(elapsedMs());
       expect(seen.remainingMs).toBeGreaterThan(1_000);
       expect(JSON.stringify(seen)).not.toContain(lease.holderId.split('.')[0]);
       await lease.release();

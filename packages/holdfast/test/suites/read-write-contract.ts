@@ -18,8 +18,10 @@ import {
   FOREVER_MS,
   fresh,
   NAMES,
+  nextMoment,
   SHORT_TTL_MS,
   SHORT_WAIT_MS,
+  stopwatch,
   withInstances,
 } from './backend.ts';
 
@@ -495,26 +497,8 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('a crashed reader blocks writers for only one ttl', async () => {
-      const [one, two] = both('dead');
-      await one.read.acquire({ ttlMs: 600, renew: false });
-      const live = await two.read.acquire();
-      const writing = two.write.acquire({ waitMs: 5_000 });
-      await queueOf(one, 1);
-      await live.release();
-      const askedAt = performance.now();
-      const writer = await writing;
-      // Without a poll when the dead reader's lease expires, it would be served after 5 s.
-      expect(performance.now() - askedAt).toBeLessThan(4_000);
-      await writer.release();
-      const upgradeable = await one.upgradeable.acquire();
-      await two.read.acquire({ ttlMs: SHORT_TTL_MS, renew: false });
-      await upgradeable.upgrade({ waitMs: 5_000 });
-      await upgradeable.release();
-      await nothingLeft(one);
-    });
-
     it('inspect reports who holds in which mode, and who waits for what', async () => {
+      const elapsedMs = stopwatch();
       const labelled = await another({ label: 'the worker' });
       const name = fresh('inspect');
       const lease = await labelled.readWrite(name).read.acquire();
@@ -525,10 +509,10 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       expect(seen.leases).toHaveLength(1);
       expect(seen.leases[0]).toMatchObject({ mode: 'read', fencingToken: lease.fencingToken });
       expect(seen.leases[0]?.holder).toMatchObject({ pid: process.pid, label: 'the worker' });
-      expect(seen.leases[0]?.heldForMs).toBeLessThan(30_000);
+      expect(seen.leases[0]?.heldForMs).toBeLessThan(elapsedMs());
       expect(seen.leases[0]?.remainingMs).toBeGreaterThan(1_000);
       expect(seen.queue).toMatchObject([{ wants: 'write', waiter: { pid: process.pid } }]);
-      expect(seen.queue[0]?.waitedMs).toBeLessThan(30_000);
+      expect(seen.queue[0]?.waitedMs).toBeLessThan(elapsedMs());
       expect(JSON.stringify(seen)).not.toContain(lease.holderId.split('.')[0]);
       await lease.release();
       const writer = await waiting;
@@ -542,7 +526,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await queueOf(here.readWrite(name), 1);
       const { queue } = await here.readWrite(name).inspect();
       expect(queue).toMatchObject([{ wants: 'upgrade', waiter: { label: 'the worker' } }]);
-      expect(queue[0]?.waitedMs).toBeLessThan(30_000);
+      expect(queue[0]?.waitedMs).toBeLessThan(elapsedMs());
       await reader.release();
       await upgraded;
       await upgradeable.release();
@@ -577,7 +561,9 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
     it('detects a cycle of readers, writers and upgrades, and rejects the youngest holder', async () => {
       const [one, two] = both('circle');
       const [mine, theirs] = both('crossing');
-      const [written, alsoWritten] = [await one.write.acquire(), await theirs.write.acquire()];
+      const written = await one.write.acquire();
+      await nextMoment();
+      const alsoWritten = await theirs.write.acquire();
       const first = mine.read.acquire({ within: written });
       await queueOf(mine, 1);
       const error = await caught(two.read.acquire({ within: alsoWritten }));
@@ -593,6 +579,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       // An upgrade waits for a reader, which waits for a lock that the upgrader holds.
       const key = fresh('key');
       const reader = await two.read.acquire();
+      await nextMoment();
       let freed: Promise<Lease> | undefined;
       await here.lock(key).use(async () => {
         const lease = await one.upgradeable.acquire();
@@ -608,6 +595,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
 
       // A reader that requests the write lock waits for the upgrade, which waits for that reader.
       const lease = await one.upgradeable.acquire();
+      await nextMoment();
       const newer = await two.read.acquire();
       const upgraded = lease.upgrade();
       await queueOf(one, 1);

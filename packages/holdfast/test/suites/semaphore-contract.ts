@@ -17,6 +17,7 @@ import {
   NAMES,
   SHORT_TTL_MS,
   SHORT_WAIT_MS,
+  stopwatch,
   withInstances,
 } from './backend.ts';
 
@@ -436,6 +437,7 @@ export function semaphoreContract(
     }
 
     it('inspect reports the limit, who holds how many since when, and who waits', async () => {
+      const elapsedMs = stopwatch();
       const labelled = await another({ label: 'the worker' });
       const name = fresh('inspect');
       const lease = await labelled.semaphore(name, { limit: 3 }).acquire(2);
@@ -447,7 +449,7 @@ export function semaphoreContract(
       expect(seen.leases[0]).toMatchObject({ permits: 2, fencingToken: lease.fencingToken });
       expect(seen.leases[0]?.slots).toEqual(slots === 'lowest' ? [] : slotsOf(lease));
       expect(seen.leases[0]?.holder).toMatchObject({ pid: process.pid, label: 'the worker' });
-      expect(seen.leases[0]?.heldForMs).toBeLessThan(30_000);
+      expect(seen.leases[0]?.heldForMs).toBeLessThan(elapsedMs());
       expect(seen.leases[0]?.remainingMs).toBeGreaterThan(1_000);
       expect(seen.queue).toHaveLength(1);
       expect(seen.queue[0]).toMatchObject({ permits: 2, waiter: { pid: process.pid } });

@@ -1,0 +1,16 @@
+/** The contract in memory and in simulated time. `contract/memory.test.ts` runs it in real time. */
+import { aroundAll, vi } from 'vitest';
+import { abortAfter, inSimulatedTime } from '../model/time.ts';
+import { contract } from '../suites/contract.ts';
+import { memoryBackend } from '../suites/memory-backend.ts';
+
+// `eventually` and `AbortSignal.timeout` would otherwise wait in real time, while the simulated clock races on.
+vi.mock('node:timers/promises', async (original) => ({
+  ...(await original()),
+  setTimeout: (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),
+}));
+vi.spyOn(AbortSignal, 'timeout').mockImplementation(abortAfter);
+
+aroundAll(inSimulatedTime);
+
+contract('in memory', memoryBackend);
