@@ -113,10 +113,11 @@ describe.each(['Express', 'Fastify'])('a lock per request in %s', (FRAMEWORK) =>
     const [a] = app.replicas;
     for (const fault of ['READONLY', 'OOM'] as const) {
       const heal = await app.fault(fault);
-      // A short wait may end before the server's refusal arrives.
-      const refused = await app.checkOut(a, { job: fault, options: { waitMs: 2_000 } });
-      expect(refused).toMatchObject({ status: 503 });
-      await eventually(() => a.worker.stderr.includes(fault));
+      // A wait may end before the server's refusal arrives. The answer is the same, but not the logged cause.
+      do {
+        const refused = await app.checkOut(a, { job: fault, options: { waitMs: 2_000 } });
+        expect(refused).toMatchObject({ status: 503 });
+      } while (!a.worker.stderr.includes(fault));
       await heal();
     }
 
