@@ -3,6 +3,9 @@ import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { withoutExtraCaCerts } from './packages/testkit/src/extra-ca-certs.ts';
 
+const TEST_FILES = ['packages', 'examples']
+  .flatMap((root) => readdirSync(root, { recursive: true }).map((file) => `${root}/${file}`))
+  .filter((file) => file.endsWith('.test.ts'));
 /** These start many busy processes: they run last, so that they do not delay other tests' timers. */
 const PROGRAMS =
   '{examples/{first-run,game-company,streaming,soft-cap}/test/**/*,packages/cli/test/contention}.test.ts';
@@ -10,12 +13,23 @@ const RECIPES = 'examples/recipes/test/**/*.test.ts';
 const STRESS = 'packages/holdfast/test/{stress/**/*,quorum/stress}.test.ts';
 const LAB = 'packages/lab/test/{cli,market,page,steps-locks,steps-semaphores,step-8}.test.ts';
 const BENCH = 'packages/bench/test/main.test.ts';
+const CLI_SETUP = './packages/cli/test/support/setup.ts';
 const INSTALL = 'packages/holdfast/test/install/*.test.ts';
 /**
  * These files run without isolation, since reloading the library and the clients takes longer than many of
  * them. They must not leak state.
  */
 const UNISOLATED = 'packages/holdfast/test/{adapters,behaviour,contract,quorum,ui,unit}/**/*.test.ts';
+/** The same for the integrations and tools, which have workers of their own. */
+const UNISOLATED_TOOLS =
+  /^packages\/(holdfast\/test\/(integrations|simulation|differential)|(bench|cli|gauntlet|review)\/test)\//;
+/** Files that mock or reload modules, or that load a framework with global state. */
+const NEEDS_ISOLATION = /vi\.(mock|doMock|resetModules)\(|@nestjs\/|@opentelemetry\//;
+const EXTENDED = /@module-tag extended/;
+/** Files that are extended as a whole run for so long that isolation costs them nothing. */
+const SHARING_WORKERS = testFiles(
+  (text, file) => UNISOLATED_TOOLS.test(file) && !NEEDS_ISOLATION.test(text) && !EXTENDED.test(text),
+);
 const ALL = ['packages/*/test/**/*.test.ts', 'examples/*/test/**/*.test.ts'];
 /**
  * To filter by tag, vitest has to load a file. `npm test` saves that time for files that are extended as a
@@ -23,15 +37,11 @@ const ALL = ['packages/*/test/**/*.test.ts', 'examples/*/test/**/*.test.ts'];
  */
 const EXCLUDED = [
   '**/node_modules/**',
-  ...(process.argv.includes('--tags-filter=!extended') ? extendedFiles() : []),
+  ...(process.argv.includes('--tags-filter=!extended') ? testFiles((text) => EXTENDED.test(text)) : []),
 ];
 
-function extendedFiles(): string[] {
-  return ['packages', 'examples']
-    .flatMap((root) => readdirSync(root, { recursive: true }).map((file) => `${root}/${file}`))
-    .filter(
-      (file) => file.endsWith('.test.ts') && readFileSync(file, 'utf8').includes('@module-tag extended'),
-    );
+function testFiles(matches: (text: string, file: string) => boolean): string[] {
+  return TEST_FILES.filter((file) => matches(readFileSync(file, 'utf8'), file));
 }
 
 /**
@@ -50,6 +60,8 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     env: withoutExtraCaCerts(),
+    // Node loads built code as it is, which saves transforming the bundles.
+    server: { deps: { external: [/\/packages\/[^/]+\/bundle\//] } },
     globalSetup: './scripts/require-server.ts',
     reporters: ['default', './packages/testkit/src/vitest-reporter.ts'],
     testTimeout: 60_000,
@@ -64,8 +76,19 @@ export default defineConfig({
         // three quarters. More would delay timers.
         test: {
           name: 'tests',
+          setupFiles: CLI_SETUP,
           include: ALL,
-          exclude: [...EXCLUDED, UNISOLATED, PROGRAMS, RECIPES, STRESS, BENCH, LAB, INSTALL],
+          exclude: [
+            ...EXCLUDED,
+            UNISOLATED,
+            ...SHARING_WORKERS,
+            PROGRAMS,
+            RECIPES,
+            STRESS,
+            BENCH,
+            LAB,
+            INSTALL,
+          ],
           maxWorkers: 4,
           sequence: { groupOrder: 0 },
         },
@@ -84,7 +107,20 @@ export default defineConfig({
       {
         extends: true,
         test: {
+          name: 'unisolated tools',
+          setupFiles: CLI_SETUP,
+          include: SHARING_WORKERS,
+          exclude: [...EXCLUDED, PROGRAMS, BENCH],
+          isolate: false,
+          maxWorkers: 4,
+          sequence: { groupOrder: 0 },
+        },
+      },
+      {
+        extends: true,
+        test: {
           name: 'programs',
+          setupFiles: CLI_SETUP,
           include: [PROGRAMS],
           exclude: EXCLUDED,
           maxWorkers: 1,

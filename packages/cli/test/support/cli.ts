@@ -32,7 +32,7 @@ export interface StartOptions {
 const running = new Set<number>();
 
 /** Kills the programs that are still running, with their commands. */
-afterAll(() => {
+export function killLeftovers(): void {
   for (const root of running) {
     for (const pid of [root, ...descendantsOf(root).map((child) => child.pid)]) {
       try {
@@ -42,7 +42,7 @@ afterAll(() => {
       }
     }
   }
-});
+}
 
 export function start(url: string, args: readonly string[], { env, input }: StartOptions = {}): Started {
   const { FORCE_COLOR, NO_COLOR, ...own } = process.env;
