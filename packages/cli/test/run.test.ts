@@ -53,6 +53,7 @@ async function holder(name: string, options: readonly string[] = [], script = 'r
 
 describe('the command', () => {
   test('receives the lease variables, inherits stdio and sets the exit code', async () => {
+    const startedAt = performance.now();
     const name = fresh();
     const script =
       'cat; printf "%s|%s|%s" "$HOLDFAST_NAME" "$HOLDFAST_FENCING_TOKEN" "$HOLDFAST_EXPIRES_IN_MS"; printf err >&2; exit 7';
@@ -64,11 +65,12 @@ describe('the command', () => {
       },
     );
     expect({ code, stderr }).toEqual({ code: 7, stderr: 'err' });
-    const [text, token, ms] = stdout.split('|');
+    const [text, token, expiresIn] = stdout.split('|');
     expect(text).toBe(`in\u0000put ${name}`);
     expect(Number(token)).toBeGreaterThan(1.7e15);
-    expect(Number(ms)).toBeGreaterThan(15_000);
-    expect(Number(ms)).toBeLessThanOrEqual(20_000);
+    const remainingMs = Number(expiresIn);
+    expect(remainingMs).toBeGreaterThan(19_900 - (performance.now() - startedAt));
+    expect(remainingMs).toBeLessThanOrEqual(20_000);
     expect(await redis.exists(name)).toBe(0);
   });
 

@@ -9,6 +9,9 @@ import { waitChains } from '../src/top/waits.ts';
 import { run } from './support/cli.ts';
 import { hasTmux, Terminal } from './support/tmux.ts';
 
+/** Outlasts the file. */
+const FOREVER_MS = 600_000;
+
 let server: RedisProcess;
 let redis: Redis;
 let a: Holdfast;
@@ -18,19 +21,22 @@ beforeAll(async () => {
   redis = new Redis(server.url);
   a = new Holdfast(redis, { label: 'worker a' });
   b = new Holdfast(redis, { label: 'worker b' });
-  const orders = await a.lock('orders', { ttlMs: 120_000 }).acquire();
-  const stock = await b.lock('stock', { ttlMs: 120_000 }).acquire();
+  const orders = await a.lock('orders', { ttlMs: FOREVER_MS }).acquire();
+  const stock = await b.lock('stock', { ttlMs: FOREVER_MS }).acquire();
   await a.semaphore('seats', { limit: 3 }).acquire(2);
   // Each waits for what the other holds.
   a.lock('stock')
-    .acquire({ waitMs: 120_000 })
+    .acquire({ waitMs: FOREVER_MS })
     .catch(() => {});
   b.lock('orders')
-    .acquire({ waitMs: 120_000 })
+    .acquire({ waitMs: FOREVER_MS })
     .catch(() => {});
-  // `top` reads the two locks at slightly different times, so the renewals must come clearly after the waits.
-  for (const name of ['stock', 'orders'])
-    await eventually(async () => ((await a.inspect(name)).queue[0]?.waitedMs ?? 0) > 1_000);
+  // `top` reads the two locks at different times, so the waits are backdated to long before the renewals.
+  for (const name of ['stock', 'orders']) {
+    const queue = `holdfast:{${name}}:queue:`;
+    const waiter = await eventually(async () => (await redis.zrange(queue, 0, 0))[0]);
+    await redis.zincrby(queue, -FOREVER_MS * 1_000, waiter);
+  }
   // A renewal during the wait proves that the lease is still in use.
   await Promise.all([orders.renew(), stock.renew()]);
 });

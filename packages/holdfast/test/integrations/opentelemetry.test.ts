@@ -86,6 +86,7 @@ const named = (name: string) =>
   eventually(() => started.some((span) => span.name === name && 'holdfast.holder.token' in span.attributes));
 
 test('exports holds, waits, hand-offs, renewals and losses with one series per template', async () => {
+  const startedAt = performance.now();
   const lease = await here.holdfast.lock('order:1:pay').acquire();
   await lease.renew();
   const waiting = other.holdfast.lock('order:1:pay').acquire();
@@ -118,7 +119,8 @@ test('exports holds, waits, hand-offs, renewals and losses with one series per t
   expect(of('holdfast_renewals_total')).toBeGreaterThanOrEqual(1);
   const slow = of('holdfast_hold_duration_sum') ?? 0;
   expect(slow).toBeGreaterThan(0);
-  expect(slow).toBeLessThan(30);
+  // In seconds. The three holds follow one another.
+  expect(slow).toBeLessThan((performance.now() - startedAt) / 1_000);
 });
 
 test('groups names by a custom template', async () => {

@@ -4,6 +4,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { closedPort, startServer } from '../../../testkit/src/index.ts';
 import { Holdfast, type HoldfastEvents, QuorumError } from '../../src/index.ts';
+import { paceClock } from '../behaviour/support/paced-clock.ts';
 import { freshName, Nodes, openQuorum } from './support/nodes.ts';
 import { expectNoSecrets, failureOf } from './support/outcomes.ts';
 
@@ -38,6 +39,7 @@ describe('an invalid list of clients', () => {
   });
 
   it('with two clients of one server is refused by the first call of any kind', async () => {
+    paceClock(...nodes.servers);
     const name = freshName();
     const uses: ((holdfast: Holdfast) => Promise<unknown>)[] = [
       (holdfast) => holdfast.lock(name).tryAcquire(),
@@ -56,6 +58,7 @@ describe('an invalid list of clients', () => {
   });
 
   it('with two clients of one server is refused when another server does not answer either', async () => {
+    paceClock(nodes.server(0));
     const list = [...addresses(0, 0), { port: await closedPort() }];
     await using one = await openQuorum(list, { commandTimeoutMs: DEADLINE_MS });
     const { error } = await failureOf(one.holdfast.lock(freshName()).tryAcquire());
@@ -76,6 +79,7 @@ describe('a read-write lock', () => {
 
 describe('servers that cannot be used', () => {
   it('all down: a QuorumError within the deadline names each with its own reason', async () => {
+    paceClock();
     const ports = await Promise.all([closedPort(), closedPort(), closedPort()]);
     await using one = await openQuorum(
       ports.map((port) => ({ port })),
@@ -108,6 +112,7 @@ describe('servers that cannot be used', () => {
       await using closed = new Nodes(
         await Promise.all([0, 1, 2].map(() => startServer({ password: PASSWORD }))),
       );
+      paceClock(...closed.servers);
       const right = closed.servers.map(({ port }) => ({ port, password: PASSWORD }));
       const wrong = right.map(({ port }) => ({ port, password: `not-${PASSWORD}` }));
       const of = (flags: readonly boolean[]) =>

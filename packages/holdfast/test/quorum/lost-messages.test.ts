@@ -5,6 +5,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Direction, eventually } from '../../../testkit/src/index.ts';
 import { QuorumError } from '../../src/index.ts';
+import { paceSuiteClock } from '../behaviour/support/paced-clock.ts';
 import { extendedUnless } from '../suites/tiers.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 import { failureOf, took } from './support/outcomes.ts';
@@ -13,7 +14,7 @@ import { failureOf, took } from './support/outcomes.ts';
 const DEADLINE_MS = 1_000;
 const GRACE_MS = 600;
 /** No lease expires during a test. */
-const TTL_MS = 60_000;
+const TTL_MS = 600_000;
 
 const LOST = { none: undefined, requests: 'up', replies: 'down', both: 'both' } as const;
 type Lost = keyof typeof LOST;
@@ -37,6 +38,7 @@ describe.each([
   ['permanently', 'drop'],
   ['temporarily', 'hold'],
 ] as const)('lost %s', (_, how) => {
+  paceSuiteClock(() => nodes.servers);
   for (const lost of COMBINATIONS)
     it.concurrent(`at the three nodes: ${lost.join(', ')}`, extendedUnless(isQuick(lost)), async () => {
       await using one = await nodes.openFar({ commandTimeoutMs: DEADLINE_MS, ttlMs: TTL_MS });

@@ -1,6 +1,7 @@
 /** One node of three returns an error before the others reply. Their majority still decides. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
+import { paceClock } from '../behaviour/support/paced-clock.ts';
 import { withoutLongTimers } from '../suites/long-timers.mjs';
 import { fenceKey, freshName, Nodes, type Peer } from './support/nodes.ts';
 import { failureOf } from './support/outcomes.ts';
@@ -89,6 +90,7 @@ describe.each(['OOM', 'WRONGTYPE'] as const)('with %s', (what) => {
 });
 
 it('a refusal by a majority is reported with its reason, and the third vote is released', async () => {
+  paceClock(...nodes.servers);
   const name = freshName();
   for (const i of [0, 1]) await nodes.server(i).command('LPUSH', name, 'something else');
   expect((await failureOf(near.holdfast.lock(name).tryAcquire())).error).toMatchObject({

@@ -1,9 +1,10 @@
 /** A lease lasts while a majority renews it. Otherwise its holder is notified in time. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
 import { type HoldfastEventName, type Lease, LeaseLostError, QuorumError } from '../../src/index.ts';
+import { paceClock } from '../behaviour/support/paced-clock.ts';
+import { pass } from '../behaviour/support/time.ts';
 import { withoutLongTimers } from '../suites/long-timers.mjs';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 import { failureOf } from './support/outcomes.ts';
@@ -29,6 +30,7 @@ afterAll(async () => {
   await nodes[Symbol.asyncDispose]();
 });
 beforeEach(async () => {
+  paceClock(...nodes.servers);
   far = await nodes.openFar({ ttlMs: TTL_MS, commandTimeoutMs: DEADLINE_MS });
   seen = [];
   for (const name of ['renewed', 'renewalUnknown', 'lost'] as const)
@@ -99,8 +101,8 @@ describe('a majority that cannot be reached', () => {
     const { signal } = lease;
     expect(lease.remainingMs()).toBeLessThan(SHORT_TTL_MS);
     // Timers fire in the order in which they are due, however late.
-    await sleep(lease.remainingMs());
-    await sleep(25);
+    await pass(lease.remainingMs());
+    await pass(25);
     expect(signal.aborted).toBe(true);
     expect(lease.signal.reason).toMatchObject({ reason: 'expired' });
     expect(count('renewalUnknown')).toBeGreaterThan(0);

@@ -7,6 +7,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { DeadlockError, Holdfast, type Lease } from '../../../src/index.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
+import { stoppedClock, TTL } from '../support/controlled.ts';
 import { type Instance, KINDS, open } from '../support/instance.ts';
 import { callsDuring, freshName, queued } from '../support/server.ts';
 import { expectGrowing } from '../support/tokens.ts';
@@ -251,6 +252,11 @@ describe('a lock with local turns', () => {
 
 describe('a semaphore with local turns', () => {
   test('passes each permit on locally, and never exceeds the limit', async () => {
+    // A local turn is confirmed with the server every 20 ms, so the count would depend on the machine.
+    stoppedClock();
+    await using first = await open(server.port, { kind: KINDS[0], localTurns: true, ttlMs: TTL });
+    await using second = await open(server.port, { kind: KINDS[1], localTurns: true, ttlMs: TTL });
+    await using blocker = await open(server.port, { ttlMs: TTL });
     const name = freshName('semaphore');
     const tokens: number[] = [];
     const order: string[] = [];
@@ -261,11 +267,11 @@ describe('a semaphore with local turns', () => {
         expect(held).toBeLessThanOrEqual(2);
         tokens.push(fencingToken);
         order.push(who);
-        await new Promise((resolve) => setTimeout(resolve, 2));
+        await server.command('PING');
         held--;
       });
-    const before = await other.holdfast.semaphore(name, { limit: 2 }).acquire(2);
-    const all = Array.from({ length: 40 }, (_, i) => (i % 2 === 0 ? use(a, 'a') : use(b, 'b')));
+    const before = await blocker.holdfast.semaphore(name, { limit: 2 }).acquire(2);
+    const all = Array.from({ length: 40 }, (_, i) => (i % 2 === 0 ? use(first, 'a') : use(second, 'b')));
     const calls = await callsDuring(server, ['evalsha', 'eval'], async () => {
       await before.release();
       await Promise.all(all);

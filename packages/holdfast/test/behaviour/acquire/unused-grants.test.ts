@@ -4,6 +4,7 @@ import { eventually } from '../../../../testkit/src/index.ts';
 import type { Holdfast } from '../../../src/index.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
 import { intercepted } from '../support/intercept.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { freshName, queued, queueKey } from '../support/server.ts';
 
 const server = sharedServer();
@@ -16,6 +17,7 @@ const kinds = {
 test.each(Object.entries(kinds))(
   '%s: a late grant is released although NOSCRIPT is late too',
   async (_, of) => {
+    paceClock(server);
     await using slow = intercepted(server.port, { ttlMs: 600_000, commandTimeoutMs: 200 });
     await using other = intercepted(server.port);
     const { wire, holdfast } = slow;
@@ -45,6 +47,7 @@ test.each(Object.entries(kinds))(
 );
 
 test('a waiter whose poll was granted late releases the lock, although its first attempt is lost', async () => {
+  paceClock(server);
   await using slow = intercepted(server.port, { ttlMs: 600_000, waitMs: 600_000, commandTimeoutMs: 200 });
   await using other = intercepted(server.port);
   const { wire, holdfast } = slow;

@@ -1,6 +1,5 @@
 /** `waitMs: Infinity`, `maxOutageMs`, and a `waitMs` below one round trip. */
 import { mkdirSync, rmdirSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import {
   eventually,
@@ -23,6 +22,7 @@ import { scripts } from '../../../src/lua/generated.ts';
 import { ioredis, nodeRedis, open } from '../support/instance.ts';
 import { intercepted } from '../support/intercept.ts';
 import { paceClock } from '../support/paced-clock.ts';
+import { pass } from '../support/time.ts';
 
 /** Each takes another path through the acquire. */
 const CALLS = [
@@ -243,13 +243,14 @@ it('names ttlMs too if every grant may have expired in transit', async () => {
 
 it('never rejects tryAcquire for contention, even if the server refuses and then falls silent', async () => {
   await using server = await startServer();
+  paceClock(server);
   await using one = intercepted(server.port, { commandTimeoutMs: 1_000 });
   const lock = one.holdfast.lock('job', { ttlMs: 600_000 });
   await lock.acquire();
   let resume = () => {};
   one.wire.forward = async (command) => {
     const reply = await one.wire.deliver(command);
-    await sleep(300); // a slow link
+    await pass(300); // a slow link
     resume = one.wire.pause();
     return reply;
   };

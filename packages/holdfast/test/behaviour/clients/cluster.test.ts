@@ -10,6 +10,7 @@ import {
 } from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError, ConnectionError, type Lease } from '../../../src/index.ts';
 import { clients, clusters } from '../../suites/clients.ts';
+import { withoutLongTimers } from '../../suites/long-timers.mjs';
 import { type Instance, instanceOf } from '../support/instance.ts';
 import { freshName } from '../support/server.ts';
 import { pass } from '../support/time.ts';
@@ -93,22 +94,17 @@ describe('in a cluster', () => {
   test.each([0, 1])('a hand-off goes by sharded pub/sub, not by a timer, client %i', async (i) => {
     const [here, there] = [instances[i], instances[1 - i]];
     if (!here || !there) throw new Error('two clients');
-    const times: number[] = [];
-    for (let round = 0; round < 20; round++) {
+    const handOff = async () => {
       // Each in another slot, on any node.
       const name = freshName('hand-off');
-      const lease = await there.holdfast.lock(name, { ttlMs: 60_000 }).acquire();
+      const lease = await there.holdfast.lock(name, { ttlMs: 600_000 }).acquire();
       const waiting = here.holdfast.lock(name).acquire();
       await eventually(async () => (await there.holdfast.inspect(name)).queueLength === 1, { everyMs: 2 });
-      const from = performance.now();
-      await lease.release();
-      const next = await waiting;
-      times.push(performance.now() - from);
-      await next.release();
-    }
-    // A waiter that gets no message polls after a second. One deaf node would delay a third of the rounds, a
-    // pause of the machine one.
-    expect(times.filter((ms) => ms > 800).length).toBeLessThan(3);
+      expect(await lease.release()).toBe('released');
+      expect(await (await waiting).release()).toBe('released');
+    };
+    // A waiter that gets no message would poll after a second.
+    for (let round = 0; round < 20; round++) await withoutLongTimers(handOff, 800);
   });
 
   test.each(['ioredis 5', 'node-redis 6'] as const)(

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { eventually, type SentinelGroup, startSentinel } from '../../../../testkit/src/index.ts';
 import { nextEvent } from '../support/events.ts';
 import { type Instance, instanceOf, ioredis } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { queueKey } from '../support/server.ts';
 import { pass } from '../support/time.ts';
 
@@ -33,10 +34,11 @@ function followers(group: SentinelGroup) {
 
 test('after a failover the lease survives, and every waiter is served by the new master, one at a time', async () => {
   await using group = await startSentinel({ downAfterMs: 500 });
+  paceClock(group.replica);
   await using all = followers(group);
   const [holder, ...waiters] = all.instances;
   const name = 'fail-over';
-  const lease = await holder.holdfast.lock(name, { ttlMs: 30_000 }).acquire();
+  const lease = await holder.holdfast.lock(name, { ttlMs: 600_000 }).acquire();
   let inside = 0;
   const tokens: number[] = [];
   const served = waiters.map(({ holdfast }) =>

@@ -4,6 +4,7 @@ import { hostname } from 'node:os';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, startWorker } from '../../../../testkit/src/index.ts';
 import type { HoldfastEventName, HoldfastEvents } from '../../../src/index.ts';
+import { stopwatch } from '../../suites/backend.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
 import { type Instance, KINDS, open } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
@@ -149,6 +150,7 @@ test('a listener that throws, on an instance or a channel, changes nothing for t
 });
 
 test('inspect shows host, process id and label of a holder in another process, and how long it has held', async () => {
+  const elapsedMs = stopwatch();
   const name = freshName();
   await using here = await open(server.port);
   const worker = startWorker(LABELLED, { args: [String(server.port), name, 'the night shift'] });
@@ -164,7 +166,7 @@ test('inspect shows host, process id and label of a holder in another process, a
     pid: worker.pid,
     label: 'the night shift',
   });
-  expect(seen.heldForMs).toBeLessThan(20_000);
+  expect(seen.heldForMs).toBeLessThan(elapsedMs());
   const waiting = here.holdfast.lock(name).acquire();
   await queued(server, name, 1);
   expect(await here.holdfast.inspect(name)).toMatchObject({ queueLength: 1 });

@@ -138,10 +138,11 @@ test('a release waits for the calls that were made before it', async () => {
 
 test('an expired lease cannot write during its cooldown', async () => {
   await using instance = await open(server.port);
-  const lock = instance.holdfast.lock(freshName(), { ttlMs: 1_500, renew: false, cooldownMs: 5_000 });
+  const lock = instance.holdfast.lock(freshName(), { ttlMs: 600_000, renew: false, cooldownMs: 600_000 });
   const lease = await lock.acquire();
   const key = freshName('key');
   await lease.guard([['SET', key, 'in time']]);
+  await lease.renew(100);
   await aborted(lease.signal);
   await expect(lease.guard([['SET', key, 'late']])).rejects.toMatchObject({ reason: 'expired' });
   expect(await server.command('GET', key)).toBe('in time');

@@ -5,6 +5,7 @@ import type { HoldfastOptions, Lock, LockSet } from '../../../src/index.ts';
 import { withResolvers } from '../../../src/util/resolvers.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
 import { ioredis, KINDS, open } from '../support/instance.ts';
+import { paceClock } from '../support/paced-clock.ts';
 import { allKeys, freshName, isFree, queued } from '../support/server.ts';
 
 const server = sharedServer();
@@ -124,6 +125,7 @@ describe.each(KINDS.map((kind, i) => ({ kind, count: i + 1 })))(
     });
 
     test('reports an unknown outcome after a timeout, and frees the lock once the link is back', async () => {
+      paceClock(server);
       const { proxy, name, key, lock, reconnect } = await behindProxy({
         commandTimeoutMs: 500,
         ttlMs: 600_000,
@@ -212,6 +214,7 @@ test('neither reads nor runs the function if the lease is gone before reads that
 test.each(['the same lock', 'a set'])(
   'under reentrant locks, a late copy of the writes of %s cannot land after the next reads',
   async (kind) => {
+    paceClock(server);
     await using instance = ioredis(server.port, { commandTimeoutMs: 1_000 });
     const { holdfast, client } = instance;
     const [first, lock] = ['a', 'b'].map((name) => holdfast.lock(freshName(name), { reentrant: true })) as [

@@ -2,7 +2,7 @@
  * A clock for tests of timeouts, which stands still while the machine keeps this process or its servers from
  * running.
  */
-import { onTestFinished, vi } from 'vitest';
+import { beforeAll, onTestFinished, vi } from 'vitest';
 import type { RedisProcess } from '../../../../testkit/src/index.ts';
 import { DEFAULT_SETTINGS } from '../../../src/options/settings.ts';
 
@@ -20,6 +20,16 @@ const realSetTimeout = setTimeout;
  * in concurrent tests.
  */
 export function paceClock(...servers: readonly RedisProcess[]): void {
+  onTestFinished(startPacing(servers));
+}
+
+/** The same for all tests of a file or suite, which may be concurrent. Call it after the servers' hook. */
+export function paceSuiteClock(servers: () => readonly RedisProcess[]): void {
+  beforeAll(() => startPacing(servers()));
+}
+
+/** Returns a function that restores the real clock. */
+function startPacing(servers: readonly RedisProcess[]): () => Promise<void> {
   const defaultTtl = vi.spyOn(DEFAULT_SETTINGS, 'ttlMs', 'get').mockReturnValue(600_000);
   const startAt = Math.floor(performance.now());
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
@@ -34,11 +44,11 @@ export function paceClock(...servers: readonly RedisProcess[]): void {
       await step;
     }
   })();
-  onTestFinished(async () => {
+  return async () => {
     isOver = true;
     defaultTtl.mockRestore();
     await running.finally(() => vi.useRealTimers());
-  });
+  };
 }
 
 /** A server that the test has shut down does not hold up the clock. */

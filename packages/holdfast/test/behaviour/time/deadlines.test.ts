@@ -5,6 +5,7 @@
  */
 import { beforeEach, expect, test } from 'vitest';
 import { eventually, startProxy, startServer } from '../../../../testkit/src/index.ts';
+import { withResolvers } from '../../../src/util/resolvers.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
 import { UNCONNECTED } from '../support/instance.ts';
 import { paceClock } from '../support/paced-clock.ts';
@@ -185,19 +186,22 @@ describeUnconnected(({ open }) => {
 });
 
 test('while the server loads its data, an acquire settles by its deadline, and succeeds after loading', async () => {
+  // Loading would take two minutes, so it lasts until the test ends it. The server replies after each key.
   await using loading = await startServer({
-    appendonly: true,
-    lines: ['key-load-delay 2000', 'loading-process-events-interval-bytes 1024'],
+    lines: ['key-load-delay 20000', 'rdbcompression no', 'loading-process-events-interval-bytes 1024'],
   });
-  await loading.pipeline(Array.from({ length: 1_500 }, (_, i) => ['SET', `filler:${i}`, 'x'.repeat(100)]));
+  await loading.pipeline(Array.from({ length: 6_000 }, (_, i) => ['SET', `filler:${i}`, 'x'.repeat(1_024)]));
+  await loading.command('SAVE');
   await loading.restart({ until: 'answer' });
-  paceClock();
-  const withKind = async ({ name, open }: (typeof UNCONNECTED)[number]) => {
+  paceClock(loading);
+  const failures = UNCONNECTED.map(() => withResolvers<void>());
+  const withKind = async ({ name, open }: (typeof UNCONNECTED)[number], i: number) => {
     await using instance = await open(loading.port, { commandTimeoutMs: 200 });
     const early = await settled(() => instance.holdfast.lock(`early ${name}`).acquire({ waitMs: 300 }));
     const error = { name: expect.stringMatching(/^(ServerRefused|Connection)Error$/) };
     expect(early.result).toMatchObject({ status: 'rejected', reason: error });
     expect(early.ms).toBeLessThan(650);
+    failures[i]?.resolve();
     await using lease = await instance.holdfast.lock(`late ${name}`).acquire({ waitMs: 15_000 });
     expect(await isHeldBy(loading, lease)).toBe(true);
     await eventually(() => isFree(loading, `early ${name}`), {
@@ -205,5 +209,10 @@ test('while the server loads its data, an acquire settles by its deadline, and s
       what: `early ${name} is free`,
     });
   };
-  await Promise.all(UNCONNECTED.map(withKind));
+  const finishLoading = async () => {
+    await Promise.all(failures.map(({ promise }) => promise));
+    await pass(1_000);
+    await loading.command('CONFIG', 'SET', 'key-load-delay', 0);
+  };
+  await Promise.all([...UNCONNECTED.map(withKind), finishLoading()]);
 });
