@@ -20,11 +20,13 @@ const INSTALL = 'packages/holdfast/test/install/*.test.ts';
  * them. They must not leak state.
  */
 const UNISOLATED = 'packages/holdfast/test/{adapters,behaviour,contract,quorum,ui,unit}/**/*.test.ts';
-/** The same for the integrations and tools, which have workers of their own. */
+/**
+ * The same for the tools and the HTTP helpers, which have workers of their own. The simulations need a
+ * process without real timers, and the tests of the drop-ins leave locks that throw when they are lost.
+ */
 const UNISOLATED_TOOLS =
-  /^packages\/(holdfast\/test\/(integrations|simulation|differential)|(bench|cli|gauntlet|review)\/test)\//;
-/** Files that mock or reload modules, or that load a framework with global state. */
-const NEEDS_ISOLATION = /vi\.(mock|doMock|resetModules)\(|@nestjs\/|@opentelemetry\//;
+  /^packages\/(holdfast\/test\/(integrations\/http|differential)|(bench|cli|gauntlet|review)\/test)\//;
+const NEEDS_ISOLATION = /vi\.(mock|doMock|resetModules)\(/;
 const EXTENDED = /@module-tag extended/;
 /** Files that are extended as a whole run for so long that isolation costs them nothing. */
 const SHARING_WORKERS = testFiles(
