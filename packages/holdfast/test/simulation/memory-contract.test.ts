@@ -4,7 +4,7 @@ import { abortAfter, inSimulatedTime } from '../model/time.ts';
 import { contract } from '../suites/contract.ts';
 import { memoryBackend } from '../suites/memory-backend.ts';
 
-// `eventually` and `AbortSignal.timeout` would otherwise wait in real time, while the simulated clock races on.
+// `eventually` and `AbortSignal.timeout` would wait in real time, while the simulated clock races on.
 vi.mock('node:timers/promises', async (original) => ({
   ...(await original()),
   setTimeout: (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),

@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { DeadlockError, Holdfast, type Lease } from '../../../src/index.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
-import { stoppedClock, TTL } from '../support/controlled.ts';
+import { controlled, stoppedClock, TTL } from '../support/controlled.ts';
 import { type Instance, KINDS, open } from '../support/instance.ts';
 import { callsDuring, freshName, queued } from '../support/server.ts';
 import { expectGrowing } from '../support/tokens.ts';
@@ -180,18 +180,32 @@ describe('a lock with local turns', () => {
   });
 
   test('each turn has its own maxHoldMs', async () => {
-    const name = freshName();
-    const { first, others } = await contended(name, 2, { maxHoldMs: 1_500 });
-    await new Promise((resolve) => setTimeout(resolve, 120));
-    const passedOnAt = performance.now();
+    const clock = stoppedClock();
+    const { holdfast, idle } = await controlled(server, { localTurns: true, maxHoldMs: TTL });
+    const lock = holdfast.lock(freshName());
+    const before = await other.holdfast.lock(lock.name, { ttlMs: TTL }).acquire();
+    const turns = [lock.acquire(), lock.acquire(), lock.acquire()] as const;
+    await queued(server, lock.name, 1);
+    await before.release();
+    const first = await turns[0];
+    clock.advance(TTL / 10);
+    await idle();
     await first.release();
-    const second = (await others[0]) as Lease;
+    const second = await turns[1];
+    // The time of the first turn is over, but not that of the second.
+    for (let step = 0; step < 19; step++) {
+      clock.advance(TTL / 20);
+      await idle();
+    }
     expect(second.remainingMs()).toBeGreaterThan(0);
-    await eventually(() => second.signal.aborted, { what: 'the end' });
+    clock.advance(TTL / 20);
     expect(second.lost?.reason).toBe('max-hold');
-    expect(performance.now() - passedOnAt).toBeGreaterThan(1_500 - 60);
-    // Nobody has to release it.
-    await ((await others[1]) as Lease).release();
+    // Nobody has to release it: the key expires, which the test brings forward.
+    await idle();
+    expect(await server.command('PTTL', lock.name)).toSatisfy((ms) => ms > 0 && ms <= TTL);
+    await server.command('DEL', lock.name);
+    clock.advance(TTL / 20);
+    await (await turns[2]).release();
   });
 
   test('each turn has its own guarded writes', async () => {

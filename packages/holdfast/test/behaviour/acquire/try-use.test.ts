@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Holdfast, Lock } from '../../../src/index.ts';
 import { withResolvers } from '../../../src/util/resolvers.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
+import { stoppedClock, TTL } from '../support/controlled.ts';
 import { abortedAt } from '../support/events.ts';
 import { open } from '../support/instance.ts';
 import { freshName } from '../support/server.ts';
@@ -41,8 +42,15 @@ describe.each(Object.entries(KINDS))('tryUse of a %s', (_, make) => {
   });
 
   it('rejects if the lease was lost before the function ended', async () => {
+    const clock = stoppedClock();
     await using one = await open(server.port);
-    const hanging = lockOf(one.holdfast).tryUse(({ signal }) => abortedAt(signal), { maxHoldMs: 1_000 });
+    const hanging = lockOf(one.holdfast).tryUse(
+      ({ signal }) => {
+        clock.advance(TTL);
+        return abortedAt(signal);
+      },
+      { ttlMs: 2 * TTL, maxHoldMs: TTL },
+    );
     await expect(hanging).rejects.toMatchObject({ name: 'LeaseLostError', reason: 'max-hold' });
   });
 

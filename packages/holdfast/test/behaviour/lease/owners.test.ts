@@ -47,7 +47,7 @@ describe('a release that comes too late', () => {
     await using instance = ioredis(server.port);
     const lock = instance.holdfast.lock(freshName(), { ttlMs: 100, renew: false });
     const first = await lock.acquire();
-    await using second = await lock.acquire({ ttlMs: 5_000 });
+    await using second = await lock.acquire({ ttlMs: 600_000 });
     expect(await first.release()).toBe('lost');
     expect(await isHeldBy(server, second)).toBe(true);
   });

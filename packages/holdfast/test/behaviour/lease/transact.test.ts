@@ -447,8 +447,9 @@ test.each<[string, (lock: Lock) => Promise<unknown>]>([
   [
     'guard() under a lease that expires',
     async (lock) => {
-      const lease = await lock.acquire({ renew: false, ttlMs: 1_500 });
+      const lease = await lock.acquire({ renew: false, ttlMs: 600_000 });
       await lease.guard([['INCR', 'count']]);
+      await lease.renew(100);
       await aborted(lease.signal);
     },
   ],
