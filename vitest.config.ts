@@ -124,6 +124,7 @@ export default defineConfig({
           name: 'programs',
           setupFiles: CLI_SETUP,
           include: [PROGRAMS],
+          isolate: false,
           exclude: EXCLUDED,
           maxWorkers: 1,
           sequence: { groupOrder: 1 },

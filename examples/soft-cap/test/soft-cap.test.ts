@@ -89,8 +89,7 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     expect(survivors(below)).toEqual([]);
   }
 
-  test.each(['1  The limit is 4'])('Ctrl-C at "%s" exits with 130 and leaves no process behind', interruptAt);
-  test.each(['3  The operator lowers it'])(
+  test.each(['1  The limit is 4', '3  The operator lowers it'])(
     'Ctrl-C at "%s" exits with 130 and leaves no process behind',
     { tags: ['extended'] },
     interruptAt,

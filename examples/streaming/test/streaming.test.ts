@@ -81,8 +81,7 @@ describe('the streaming example', { timeout: 120_000 }, () => {
     expect(survivors(below)).toEqual([]);
   }
 
-  test.each(['1  The slots fill'])('Ctrl-C at "%s" exits with 130 and leaves no process behind', interruptAt);
-  test.each(['Nothing gets through', 'SIGKILL'])(
+  test.each(['1  The slots fill', 'Nothing gets through', 'SIGKILL'])(
     'Ctrl-C at "%s" exits with 130 and leaves no process behind',
     { tags: ['extended'] },
     interruptAt,
