@@ -6,9 +6,6 @@ import { type Backend, FOREVER_MS, fresh, SHORT_TTL_MS, withInstances } from './
 import { between, MIN_HOLD_MS } from './cooldown-contract.ts';
 import { withoutLongTimers } from './long-timers.mjs';
 
-/** A regular poll comes after five seconds. */
-const LONG_MS = 3_000;
-
 export function wakeUpContract(title: string, start: () => Promise<Backend>, readsAndWrites: boolean): void {
   // Not concurrent with the other contracts, whose timers have to fire.
   describe(`waking up: ${title}`, () => {
@@ -19,7 +16,7 @@ export function wakeUpContract(title: string, start: () => Promise<Backend>, rea
     });
 
     describe.concurrent('without a regular poll', () => {
-      aroundAll((runTests) => withoutLongTimers(runTests, LONG_MS));
+      aroundAll((runTests) => withoutLongTimers(runTests));
 
       it('a lock that was released early stays taken, held by nobody, until minHoldMs after its grant', async () => {
         const name = fresh('tick');
