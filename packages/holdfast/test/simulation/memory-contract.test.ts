@@ -11,6 +11,15 @@ vi.mock('node:timers/promises', async (original) => ({
 }));
 vi.spyOn(AbortSignal, 'timeout').mockImplementation(abortAfter);
 
-aroundAll(inSimulatedTime);
+aroundAll((runTests) =>
+  inSimulatedTime(() => {
+    // As in real time, no two events have the same time, so the contract can tell which came first.
+    const simulatedNow = performance.now.bind(performance);
+    let last = 0;
+    // Not a spy, which would record every call.
+    performance.now = () => (last = Math.max(last + 0.001, simulatedNow()));
+    return runTests();
+  }),
+);
 
 contract('in memory', memoryBackend);

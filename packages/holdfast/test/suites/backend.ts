@@ -41,9 +41,6 @@ export const SHORT_TTL_MS = 500;
 /** The contracts run on healthy servers, so only a slow machine could make the default timeouts expire. */
 const LONG_TIMEOUTS = { waitMs: 45_000, commandTimeoutMs: 30_000 };
 
-/** Makes the next lease younger than the last, since simulated time stands still between two calls. */
-export const nextMoment = () => new Promise((resolve) => setTimeout(resolve, 1));
-
 /**
  * Returns the longest duration that a server can report for something that begins from now on. The margin is
  * for rounding, and for the server's clock, which may be cached or adjusted.

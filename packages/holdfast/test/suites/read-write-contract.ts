@@ -18,7 +18,6 @@ import {
   FOREVER_MS,
   fresh,
   NAMES,
-  nextMoment,
   SHORT_TTL_MS,
   SHORT_WAIT_MS,
   stopwatch,
@@ -561,9 +560,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
     it('detects a cycle of readers, writers and upgrades, and rejects the youngest holder', async () => {
       const [one, two] = both('circle');
       const [mine, theirs] = both('crossing');
-      const written = await one.write.acquire();
-      await nextMoment();
-      const alsoWritten = await theirs.write.acquire();
+      const [written, alsoWritten] = [await one.write.acquire(), await theirs.write.acquire()];
       const first = mine.read.acquire({ within: written });
       await queueOf(mine, 1);
       const error = await caught(two.read.acquire({ within: alsoWritten }));
@@ -579,7 +576,6 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       // An upgrade waits for a reader, which waits for a lock that the upgrader holds.
       const key = fresh('key');
       const reader = await two.read.acquire();
-      await nextMoment();
       let freed: Promise<Lease> | undefined;
       await here.lock(key).use(async () => {
         const lease = await one.upgradeable.acquire();
@@ -595,7 +591,6 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
 
       // A reader that requests the write lock waits for the upgrade, which waits for that reader.
       const lease = await one.upgradeable.acquire();
-      await nextMoment();
       const newer = await two.read.acquire();
       const upgraded = lease.upgrade();
       await queueOf(one, 1);
