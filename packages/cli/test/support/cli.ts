@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll } from 'vitest';
-import { descendantsOf, eventually } from '../../../testkit/src/index.ts';
+import { eventually } from '../../../testkit/src/index.ts';
+import { running } from './leftovers.ts';
 
 export const PROGRAM = fileURLToPath(new URL('../../bin/holdfast.js', import.meta.url));
 
@@ -27,21 +28,6 @@ export interface Started {
 export interface StartOptions {
   readonly env?: Record<string, string>;
   readonly input?: string;
-}
-
-const running = new Set<number>();
-
-/** Kills the programs that are still running, with their commands. */
-export function killLeftovers(): void {
-  for (const root of running) {
-    for (const pid of [root, ...descendantsOf(root).map((child) => child.pid)]) {
-      try {
-        process.kill(pid, 'SIGKILL');
-      } catch {
-        // It has exited since it was listed.
-      }
-    }
-  }
 }
 
 export function start(url: string, args: readonly string[], { env, input }: StartOptions = {}): Started {
