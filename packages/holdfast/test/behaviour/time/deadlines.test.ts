@@ -211,7 +211,7 @@ test('while the server loads its data, an acquire settles by its deadline, and s
   };
   const finishLoading = async () => {
     await Promise.all(failures.map(({ promise }) => promise));
-    await pass(1_000);
+    await pass(300);
     await loading.command('CONFIG', 'SET', 'key-load-delay', 0);
   };
   await Promise.all([...UNCONNECTED.map(withKind), finishLoading()]);
