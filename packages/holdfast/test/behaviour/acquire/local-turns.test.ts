@@ -7,6 +7,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { DeadlockError, Holdfast, type Lease } from '../../../src/index.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
+import { controlled, stoppedClock, TTL } from '../support/controlled.ts';
 import { type Instance, KINDS, open } from '../support/instance.ts';
 import { callsDuring, freshName, queued } from '../support/server.ts';
 import { expectGrowing } from '../support/tokens.ts';
@@ -179,18 +180,32 @@ describe('a lock with local turns', () => {
   });
 
   test('each turn has its own maxHoldMs', async () => {
-    const name = freshName();
-    const { first, others } = await contended(name, 2, { maxHoldMs: 1_500 });
-    await new Promise((resolve) => setTimeout(resolve, 120));
-    const passedOnAt = performance.now();
+    const clock = stoppedClock();
+    const { holdfast, idle } = await controlled(server, { localTurns: true, maxHoldMs: TTL });
+    const lock = holdfast.lock(freshName());
+    const before = await other.holdfast.lock(lock.name, { ttlMs: TTL }).acquire();
+    const turns = [lock.acquire(), lock.acquire(), lock.acquire()] as const;
+    await queued(server, lock.name, 1);
+    await before.release();
+    const first = await turns[0];
+    clock.advance(TTL / 10);
+    await idle();
     await first.release();
-    const second = (await others[0]) as Lease;
+    const second = await turns[1];
+    // The time of the first turn is over, but not that of the second.
+    for (let step = 0; step < 19; step++) {
+      clock.advance(TTL / 20);
+      await idle();
+    }
     expect(second.remainingMs()).toBeGreaterThan(0);
-    await eventually(() => second.signal.aborted, { what: 'the end' });
+    clock.advance(TTL / 20);
     expect(second.lost?.reason).toBe('max-hold');
-    expect(performance.now() - passedOnAt).toBeGreaterThan(1_500 - 60);
-    // Nobody has to release it.
-    await ((await others[1]) as Lease).release();
+    // Nobody has to release it: the key expires, which the test brings forward.
+    await idle();
+    expect(await server.command('PTTL', lock.name)).toSatisfy((ms) => ms > 0 && ms <= TTL);
+    await server.command('DEL', lock.name);
+    clock.advance(TTL / 20);
+    await (await turns[2]).release();
   });
 
   test('each turn has its own guarded writes', async () => {
@@ -251,6 +266,11 @@ describe('a lock with local turns', () => {
 
 describe('a semaphore with local turns', () => {
   test('passes each permit on locally, and never exceeds the limit', async () => {
+    // A local turn is confirmed with the server every 20 ms, so the count would depend on the machine.
+    stoppedClock();
+    await using first = await open(server.port, { kind: KINDS[0], localTurns: true, ttlMs: TTL });
+    await using second = await open(server.port, { kind: KINDS[1], localTurns: true, ttlMs: TTL });
+    await using blocker = await open(server.port, { ttlMs: TTL });
     const name = freshName('semaphore');
     const tokens: number[] = [];
     const order: string[] = [];
@@ -261,11 +281,11 @@ describe('a semaphore with local turns', () => {
         expect(held).toBeLessThanOrEqual(2);
         tokens.push(fencingToken);
         order.push(who);
-        await new Promise((resolve) => setTimeout(resolve, 2));
+        await server.command('PING');
         held--;
       });
-    const before = await other.holdfast.semaphore(name, { limit: 2 }).acquire(2);
-    const all = Array.from({ length: 40 }, (_, i) => (i % 2 === 0 ? use(a, 'a') : use(b, 'b')));
+    const before = await blocker.holdfast.semaphore(name, { limit: 2 }).acquire(2);
+    const all = Array.from({ length: 40 }, (_, i) => (i % 2 === 0 ? use(first, 'a') : use(second, 'b')));
     const calls = await callsDuring(server, ['evalsha', 'eval'], async () => {
       await before.release();
       await Promise.all(all);
