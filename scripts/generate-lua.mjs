@@ -22,9 +22,10 @@ const NOT_FOR_LOCKS =
 /**
  * A retry after NOSCRIPT may be too late for these, so their source is sent until the server has cached it: a
  * program may release without waiting for the reply and then disconnect, or block the event loop before it
- * reads the reply to its first renewal. A distant node's vote has to arrive within the ttl.
+ * reads the reply to its first renewal. An adoption is undone when no reply arrives at all. A distant node's
+ * vote has to arrive within the ttl.
  */
-const isSentOnce = (file) => /(^|-)(release|commit|guard-end|renew|vote)\.lua$/.test(file);
+const isSentOnce = (file) => /(^|-)(release|undo|commit|guard-end|renew|vote)\.lua$/.test(file);
 
 const read = (file) => readFileSync(join(folder, file), 'utf8');
 const filesIn = (subfolder) =>

@@ -34,6 +34,7 @@ export const scripts = {
   adoptUndo: {
     sha: '9c094b5d3f395128c4e6e7454dd1a4ae6f2563ed',
     body: `local value = redis.call('get', KEYS[1])\nif not value then return 'expired' end\nif string.sub(value, 1, #ARGV[1]) ~= ARGV[1] then return 'lost' end\nredis.call('set', KEYS[1], ARGV[2], 'keepttl')\nreturn 'released'` as string,
+    once: true,
   },
   adopt: {
     sha: '9bda46c587943f999829cdeaa85045132ff95c01',
