@@ -4,9 +4,9 @@ import { bundleSize } from '../packages/bench/dist/bundle-size.js';
 
 /** In kB of 1,000 bytes. */
 const BUDGET = {
-  'holdfast, minified': 502,
-  'holdfast, gzipped': 127,
-  'holdfast/lock, minified': 233,
+  'holdfast, minified': 390,
+  'holdfast, gzipped': 123,
+  'holdfast/lock, minified': 208,
   'holdfast/lock, gzipped': 69,
   installed: 3_480,
 };

@@ -124,7 +124,7 @@ export const PAGES = [
     title: 'Error classes',
     summary: 'what a call can reject with, and the fields of each error',
     guides:
-      '[Errors and warnings](../errors.md) has the remedy for each code. To construct an error in a test, see its signature in [API.md](../../API.md).',
+      '[Errors and warnings](../errors.md) has the remedy for each code.',
     exports: {
       holdfast: [
         'HoldfastError',
