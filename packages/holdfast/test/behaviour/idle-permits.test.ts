@@ -42,7 +42,9 @@ describe.concurrent.each([
     },
   );
 
-  it("a tenant's backlog holds nothing while the total is used up, and does not fill its queue", async () => {
+  it("a tenant's backlog holds nothing while the total is used up, and does not fill its queue", {
+    tags: ['extended'],
+  }, async () => {
     await using one = await open(server.port, OPTIONS);
     const { holdfast } = one;
     const { total, tenant, quiet } = limits(holdfast, freshName());
@@ -67,21 +69,25 @@ describe.concurrent.each([
     await Promise.all(jobs);
   });
 
-  it.for([3, 4])('a tenant with a limit of %d cannot fill the queue of the total either', async (limit) => {
-    await using one = await open(server.port, OPTIONS);
-    const { holdfast } = one;
-    const { total, quiet } = limits(holdfast, freshName());
-    const large = holdfast.semaphore(`${quiet.name}:large`, { limit });
-    let started = 0;
-    const others = await total.acquire(3);
-    const jobs = Array.from({ length: 60 }, () => holdfast.all([total, large]).use(() => started++));
-    await untilState(total, { queueLength: 3 });
-    const other = holdfast.all([total, quiet]).use(() => started);
-    await untilState(total, { queueLength: 4 });
-    await others.release();
-    expect(await other).toBeLessThan(20);
-    await Promise.all(jobs);
-  });
+  it.for([3, 4])(
+    'a tenant with a limit of %d cannot fill the queue of the total either',
+    { tags: ['extended'] },
+    async (limit) => {
+      await using one = await open(server.port, OPTIONS);
+      const { holdfast } = one;
+      const { total, quiet } = limits(holdfast, freshName());
+      const large = holdfast.semaphore(`${quiet.name}:large`, { limit });
+      let started = 0;
+      const others = await total.acquire(3);
+      const jobs = Array.from({ length: 60 }, () => holdfast.all([total, large]).use(() => started++));
+      await untilState(total, { queueLength: 3 });
+      const other = holdfast.all([total, quiet]).use(() => started);
+      await untilState(total, { queueLength: 4 });
+      await others.release();
+      expect(await other).toBeLessThan(20);
+      await Promise.all(jobs);
+    },
+  );
 
   it('a drain rejects the callers that wait in the process', async () => {
     await using one = await open(server.port, OPTIONS);

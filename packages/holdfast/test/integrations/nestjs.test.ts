@@ -191,6 +191,7 @@ function suite({ peers, platforms }: (typeof INSTALLATIONS)[number]): void {
     });
 
   test('across processes: methods exclude each other, a tick runs once, and SIGTERM lets a method finish', {
+    tags: ['extended'],
     timeout: 120_000,
   }, async () => {
     const start = () => startWorker(join(folder, 'app.mjs'), { args: [server.url] });

@@ -116,36 +116,41 @@ test.concurrent.each([
     { noOverlap: true },
     ['HOLDFAST_CRON_OVERLAP'],
   ],
-])('noOverlap on %s applies across replicas', async (name, { schedule }, options, taskOptions, expected) => {
-  const redis = new Redis(server.url);
-  const holdfast = new Holdfast(redis);
-  const warnings: string[] = [];
-  holdfast.on('warning', ({ code }) => code.includes('CRON') && warnings.push(code));
-  const finish: (() => void)[] = [];
-  const job = () => new Promise<void>((resolve) => finish.push(resolve));
-  const logger = { info() {}, warn() {}, error() {}, debug() {} };
-  const tasks = [1, 2].map(() =>
-    schedule('* * * * * *', job, {
-      ...taskOptions,
-      name,
-      logger,
-      distributed: true,
-      runCoordinator: runCoordinator(holdfast, options),
-    }),
-  );
-  const skippedTicks = new Set<number>();
-  for (const task of tasks) task.on('execution:skipped', ({ date }) => void skippedTicks.add(date.getTime()));
-  await eventually(() => finish.length > 1 || (finish.length === 1 && skippedTicks.size >= 2));
-  expect(finish).toHaveLength(1);
-  expect((await holdfast.inspect(`${name}:running`)).state).toBe('held');
-  finish[0]?.();
-  await eventually(() => finish.length === 2);
-  expect(warnings).toEqual(expected);
-  finish[1]?.();
-  for (const task of tasks) await task.destroy();
-  await holdfast.close();
-  redis.disconnect();
-});
+])(
+  'noOverlap on %s applies across replicas',
+  { tags: ['extended'] },
+  async (name, { schedule }, options, taskOptions, expected) => {
+    const redis = new Redis(server.url);
+    const holdfast = new Holdfast(redis);
+    const warnings: string[] = [];
+    holdfast.on('warning', ({ code }) => code.includes('CRON') && warnings.push(code));
+    const finish: (() => void)[] = [];
+    const job = () => new Promise<void>((resolve) => finish.push(resolve));
+    const logger = { info() {}, warn() {}, error() {}, debug() {} };
+    const tasks = [1, 2].map(() =>
+      schedule('* * * * * *', job, {
+        ...taskOptions,
+        name,
+        logger,
+        distributed: true,
+        runCoordinator: runCoordinator(holdfast, options),
+      }),
+    );
+    const skippedTicks = new Set<number>();
+    for (const task of tasks)
+      task.on('execution:skipped', ({ date }) => void skippedTicks.add(date.getTime()));
+    await eventually(() => finish.length > 1 || (finish.length === 1 && skippedTicks.size >= 2));
+    expect(finish).toHaveLength(1);
+    expect((await holdfast.inspect(`${name}:running`)).state).toBe('held');
+    finish[0]?.();
+    await eventually(() => finish.length === 2);
+    expect(warnings).toEqual(expected);
+    finish[1]?.();
+    for (const task of tasks) await task.destroy();
+    await holdfast.close();
+    redis.disconnect();
+  },
+);
 
 test.concurrent.each([true, false])(
   'a drain waits for the running job (noOverlap: %s)',

@@ -1,4 +1,8 @@
-/** A short semaphore stress test with the two main clients and every kind of fault. */
+/**
+ * A short semaphore stress test with the two main clients and every kind of fault.
+ *
+ * @module-tag extended
+ */
 import { semaphoreStress } from '../suites/semaphore-stress.ts';
 import { serverTarget } from '../suites/stress/targets.ts';
 

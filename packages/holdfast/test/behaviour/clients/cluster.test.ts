@@ -132,7 +132,7 @@ describe('in a cluster', () => {
     expect(client.options.enableAutoPipelining).toBe(true);
   });
 
-  test('the error for a removed node names the remedy', async () => {
+  test('the error for a removed node names the remedy', { tags: ['extended'] }, async () => {
     await using removed = await startServer({ lines: ['cluster-enabled yes'] });
     await using one = instanceOf(await clients['node-redis 6'](removed));
     const asked = one.holdfast.lock('any').acquire({ waitMs: 1_000 });

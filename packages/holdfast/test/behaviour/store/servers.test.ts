@@ -103,7 +103,7 @@ describeUnconnected(({ open }) => {
     }
   });
 
-  test('a lease survives a server that is temporarily read-only', async () => {
+  test('a lease survives a server that is temporarily read-only', { tags: ['extended'] }, async () => {
     await using instance = await open(server.port);
     await using lease = await instance.holdfast
       .lock(freshName(), { ttlMs: 60_000, renewEveryMs: 300 })
