@@ -31,51 +31,45 @@ const run = (...[command = '', ...args]: string[]) =>
     env: { ...process.env, ...AUTHOR, GITHUB_REPOSITORY: '' },
   });
 
-test(
-  'a release has its version everywhere, a heading in the changelog, and a manifest that may be published',
-  { tags: ['extended'] },
-  () => {
-    run('git', 'clone', '--quiet', ROOT, '.');
-    expect(() => run('node', 'scripts/release.mjs', '1.x')).toThrow(/expected a version such as 1\.2\.3/);
-    const changelog = join(copy, 'CHANGELOG.md');
-    writeFileSync(
-      changelog,
-      readFileSync(changelog, 'utf8').replace('### New\n', '### New\n\n- Something.\n'),
-    );
-    run('git', 'commit', '--quiet', '--all', '--message', 'Something new');
-    run('node', 'scripts/release.mjs', '9.8.7', '--no-check');
-    expect(run('git', 'describe')).toBe('v9.8.7\n');
-    expect(run('git', 'status', '--porcelain')).toBe('');
-    expect(readFileSync(changelog, 'utf8')).toMatch(
-      /^## Unreleased\n\n### New\n\n### Fixed\n\n## 9\.8\.7\n\n/m,
-    );
-    expect(() => run('node', 'scripts/release.mjs', '9.8.8', '--no-check')).toThrow(
-      /nothing under "Unreleased"/,
-    );
+test('a release has its version everywhere, a heading in the changelog, and a manifest that may be published', {
+  tags: ['extended'],
+}, () => {
+  run('git', 'clone', '--quiet', ROOT, '.');
+  expect(() => run('node', 'scripts/release.mjs', '1.x')).toThrow(/expected a version such as 1\.2\.3/);
+  const changelog = join(copy, 'CHANGELOG.md');
+  writeFileSync(changelog, readFileSync(changelog, 'utf8').replace('### New\n', '### New\n\n- Something.\n'));
+  run('git', 'commit', '--quiet', '--all', '--message', 'Something new');
+  run('node', 'scripts/release.mjs', '9.8.7', '--no-check');
+  expect(run('git', 'describe')).toBe('v9.8.7\n');
+  expect(run('git', 'status', '--porcelain')).toBe('');
+  expect(readFileSync(changelog, 'utf8')).toMatch(
+    /^## Unreleased\n\n### New\n\n### Fixed\n\n## 9\.8\.7\n\n/m,
+  );
+  expect(() => run('node', 'scripts/release.mjs', '9.8.8', '--no-check')).toThrow(
+    /nothing under "Unreleased"/,
+  );
 
-    expect(() => run('node', 'scripts/publish-manifest.mjs', 'v9.8.7')).toThrow(/git remote set-url origin/);
-    expect(run('git', 'status', '--porcelain')).toBe('');
-    for (const remote of REMOTES) {
-      run('git', 'remote', 'set-url', 'origin', remote);
-      run('node', 'scripts/publish-manifest.mjs', 'v9.8.7');
-      expect(JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')), remote).toMatchObject({
-        repository: { type: 'git', url: 'git+https://github.com/owner/name.js.git' },
-        bugs: { url: 'https://github.com/owner/name.js/issues' },
-        homepage: 'https://github.com/owner/name.js#readme',
-      });
-      run('git', 'checkout', '--quiet', '.');
-    }
-
-    expect(() => run('node', 'scripts/publish-manifest.mjs', 'v9.8.6')).toThrow(/does not match/);
+  expect(() => run('node', 'scripts/publish-manifest.mjs', 'v9.8.7')).toThrow(/git remote set-url origin/);
+  expect(run('git', 'status', '--porcelain')).toBe('');
+  for (const remote of REMOTES) {
+    run('git', 'remote', 'set-url', 'origin', remote);
     run('node', 'scripts/publish-manifest.mjs', 'v9.8.7');
-    const manifest = JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')) as Record<string, unknown>;
-    expect(manifest).toMatchObject({ name: 'holdfast', version: '9.8.7', type: 'module', license: 'MIT' });
-    for (const key of ['private', 'scripts', 'workspaces', 'dependencies', 'devDependencies'])
-      expect(manifest).not.toHaveProperty(key);
-    const reviewer: unknown = JSON.parse(readFileSync(join(copy, 'packages/review/package.json'), 'utf8'));
-    expect(reviewer).toMatchObject({ name: '@holdfast/review', version: '9.8.7' });
-    expect(reviewer).toHaveProperty('repository.directory', 'packages/review');
-    expect(reviewer).not.toHaveProperty('private');
-  },
-  60_000,
-);
+    expect(JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')), remote).toMatchObject({
+      repository: { type: 'git', url: 'git+https://github.com/owner/name.js.git' },
+      bugs: { url: 'https://github.com/owner/name.js/issues' },
+      homepage: 'https://github.com/owner/name.js#readme',
+    });
+    run('git', 'checkout', '--quiet', '.');
+  }
+
+  expect(() => run('node', 'scripts/publish-manifest.mjs', 'v9.8.6')).toThrow(/does not match/);
+  run('node', 'scripts/publish-manifest.mjs', 'v9.8.7');
+  const manifest = JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')) as Record<string, unknown>;
+  expect(manifest).toMatchObject({ name: 'holdfast', version: '9.8.7', type: 'module', license: 'MIT' });
+  for (const key of ['private', 'scripts', 'workspaces', 'dependencies', 'devDependencies'])
+    expect(manifest).not.toHaveProperty(key);
+  const reviewer: unknown = JSON.parse(readFileSync(join(copy, 'packages/review/package.json'), 'utf8'));
+  expect(reviewer).toMatchObject({ name: '@holdfast/review', version: '9.8.7' });
+  expect(reviewer).toHaveProperty('repository.directory', 'packages/review');
+  expect(reviewer).not.toHaveProperty('private');
+});

@@ -1,6 +1,7 @@
 /** What the callers of one process are told while the server is silent, in virtual time. */
 import { describe, expect, test, vi } from 'vitest';
 import * as library from '../../src/index.ts';
+import type { Connection } from './connection.ts';
 import { type Call, type Caller, pause, Spike } from './spike.ts';
 
 // The library bypasses fake timers through this module. Here it has to get the virtual ones.
@@ -64,7 +65,7 @@ describe.each(Object.entries(CALLS))('a %s', (_, call) => {
 
 test('maxOutageMs on a set of locks reports the outage, although the shard probe has failed', () =>
   Spike.play(1, [library], { call: CALLS['set of locks'], roundTripMs: 2, holdMs: 5 }, async (spike) => {
-    const client = spike.processes[0]?.clients[0];
+    const client = spike.processes[0]?.clients[0] as Connection;
     const send = vi.spyOn(client, 'send').mockRejectedValue(new Error('Connection is closed.'));
     // The probe is repeated after a lost connection.
     Object.defineProperty(client, 'drops', { value: 1 });

@@ -104,21 +104,16 @@ describe.each([
     expect(await second).toBe('second try');
   });
 
-  it(
-    'a run that hangs until maxHoldMs counts as a failure',
-    { tags: ['extended'] },
-    async () => {
-      const all = await replicas(4);
-      const name = fresh('flight');
-      const hang = vi.fn(() => new Promise(() => {}));
-      const errors = await Promise.all(
-        all.map((one) => outcomeOf(one.singleFlight(name, hang, { maxHoldMs: 1_500 }))),
-      );
-      expect(errors.map((error) => error.name)).toEqual(Array(4).fill('LeaseLostError'));
-      expect(hang).toHaveBeenCalledTimes(2);
-    },
-    60_000,
-  );
+  it('a run that hangs until maxHoldMs counts as a failure', { tags: ['extended'] }, async () => {
+    const all = await replicas(4);
+    const name = fresh('flight');
+    const hang = vi.fn(() => new Promise(() => {}));
+    const errors = await Promise.all(
+      all.map((one) => outcomeOf(one.singleFlight(name, hang, { maxHoldMs: 1_500 }))),
+    );
+    expect(errors.map((error) => error.name)).toEqual(Array(4).fill('LeaseLostError'));
+    expect(hang).toHaveBeenCalledTimes(2);
+  });
 
   it('forget drops a kept result, and does nothing without one', async () => {
     const [reader, writer] = [await replica(), await replica()];
