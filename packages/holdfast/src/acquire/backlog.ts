@@ -38,6 +38,10 @@ export class Backlog {
     private readonly onEmpty: () => void,
   ) {}
 
+  get hasWaiters(): boolean {
+    return this.waiting.size > 0;
+  }
+
   /**
    * Returns false if the caller has to be deferred.
    * @param capacity how many of the callers whose first request is in flight can become holders

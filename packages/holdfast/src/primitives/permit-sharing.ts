@@ -136,8 +136,9 @@ export class PermitSharing {
   ): unknown {
     const { session, partsForCall } = this.context;
     const part = obstacle ?? first;
-    // Without a backlog, none of them is queued, so they wait for replies.
-    const outage = partsForCall().backlogs.find(part.key)?.outage;
+    const backlog = partsForCall().backlogs.find(part.key);
+    // If none of them is queued, they wait for replies.
+    const outage = backlog?.hasWaiters ? backlog.outage : undefined;
     const isOutage = outage?.isLong ?? session.clock.now() - Math.max(createdAt, repliedAt) > MAX_SILENT_MS;
     return isOutage
       ? withTotalElapsed(outage?.error, part, waitedMs)

@@ -51,6 +51,13 @@ describe.each(Object.entries(CALLS))('a %s', (_, call) => {
       expect(errorsOf(await calls(20))).toEqual(['ConnectionError']);
     }));
 
+  test('does so too if the instance has used maxWaiters, and so tracks every call', () =>
+    inAnOutage(call, async (calls) => {
+      await calls(1, { maxWaiters: 1, waitMs: 100 });
+      const [first, second] = [calls(2), pause(5).then(() => calls(18))];
+      expect(errorsOf([...(await first), ...(await second)])).toEqual(['ConnectionError']);
+    }));
+
   test('reports the outage to a caller that comes while others are retrying', () =>
     inAnOutage(call, async (calls) => {
       const earlier = calls(2, { waitMs: 20_000 });
