@@ -162,27 +162,31 @@ for (const by of ['waitMs', 'signal'] as const)
       );
 
     for (const name of ['lock', 'set of locks'] as const)
-      test(`leave a ${name} serving when they need more commands than the server can run`, EXTENDED, () =>
-        Spike.play(
-          SEED,
-          libraries,
-          { ...USUAL, call: CALLS[name], roundTripMs: 2, commandMs: 1 },
-          async (spike) => {
-            const start = spike.time.now;
-            const patience = () => (by === 'signal' ? spike.abortsAfter(1_000) : { waitMs: 1_000 });
-            const crowd = spike.openLoop(750, 7_000, patience);
-            await pause(4_000);
-            const patient = await spike.call();
-            const errors = new Set((await crowd).map(({ error }) => error?.name ?? 'none'));
-            // A set needs two round trips for each hold.
-            const least = name === 'lock' ? 4 : 2;
-            expect(spike.servedPerSecond(start + 4_000, start + 7_000)).toBeGreaterThan(least);
-            expect((patient.servedAt as number) - patient.calledAt).toBeLessThan(1_500);
-            expect([errors.has('ConnectionError'), spike.mostHolders]).toEqual([false, 1]);
-            await pause(1_000);
-            expect(spike.queueKeys).toEqual([]);
-          },
-        ),
+      test(
+        `leave a ${name} serving when they need more commands than the server can run`,
+        EXTENDED,
+        async () => {
+          const setup = { ...USUAL, call: CALLS[name], roundTripMs: 2, commandMs: 1 };
+          // A set needs two round trips for each hold. So few calls are served that one run says little.
+          const [least, runs] = name === 'lock' ? [4, 1] : [2, 3];
+          let [perSecond, patientMs] = [0, 0];
+          for (let run = 0; run < runs; run++)
+            await Spike.play(SEED + run, libraries, setup, async (spike) => {
+              const start = spike.time.now;
+              const patience = () => (by === 'signal' ? spike.abortsAfter(1_000) : { waitMs: 1_000 });
+              const crowd = spike.openLoop(750, 7_000, patience);
+              await pause(4_000);
+              const patient = await spike.call();
+              const errors = new Set((await crowd).map(({ error }) => error?.name ?? 'none'));
+              perSecond += spike.servedPerSecond(start + 4_000, start + 7_000) / runs;
+              patientMs += ((patient.servedAt as number) - patient.calledAt) / runs;
+              expect([errors.has('ConnectionError'), spike.mostHolders]).toEqual([false, 1]);
+              await pause(1_000);
+              expect(spike.queueKeys).toEqual([]);
+            });
+          expect(perSecond).toBeGreaterThan(least);
+          expect(patientMs).toBeLessThan(1_500);
+        },
       );
 
     test('do not keep a patient waiter from its turn', () =>

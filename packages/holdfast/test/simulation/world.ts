@@ -23,6 +23,8 @@ const BUSY_MS = 400;
  * Covers the lease of a dead or paused holder, or a waiter's one-second polling interval, plus a slow reply.
  */
 const IDLE_MS = 1_100;
+/** A waiter finds a lost queue at its next poll, which each rank after 1 delays by 100 ms, up to rank 8. */
+const LOST_QUEUE_MS = 700;
 const CALM_IDLE_MS = 150;
 /** A caller that still waits after this long is stuck. */
 const STUCK_MS = 60_000;
@@ -94,6 +96,7 @@ class World {
   private grants = 0;
   /** For how long a process with long leases was stopped. It may have been granted one just before. */
   private stoppedMs = 0;
+  private lostQueueMs = 0;
   /** The trace, for debugging one seed. */
   private readonly trace: string[] = [];
 
@@ -153,7 +156,7 @@ class World {
     else if (time.now > STUCK_MS) believed.violations.push(`somebody still waits after ${STUCK_MS} ms`);
     // A caller that holds only some of its locks blocks others until the deadlock is detected.
     const isCalm = this.faults === 0 && this.contest.endings?.includes('DeadlockError') !== true;
-    if (believed.longestIdleMs > (isCalm ? CALM_IDLE_MS : IDLE_MS + this.stoppedMs))
+    if (believed.longestIdleMs > (isCalm ? CALM_IDLE_MS : IDLE_MS + this.stoppedMs + this.lostQueueMs))
       believed.violations.push(`nobody had it for ${believed.longestIdleMs} ms, and somebody waited`);
     if (this.trace.length > 0) console.log(this.trace.join('\n'));
     const run = { grants: this.grants, violations: [...believed.violations, ...this.expiries.violations] };
@@ -404,6 +407,7 @@ class World {
       'silence messages': () => connection.subscribers.at(-1)?.silence(random() * 300),
       'no messages': () => connection.cutSubscribers(random() * 600),
       'lose the queue': () => {
+        this.lostQueueMs = LOST_QUEUE_MS;
         for (const server of this.servers)
           for (const key of server.keys()) if (/:(queue|waiters|turns):/.test(key)) server.call('DEL', key);
       },
