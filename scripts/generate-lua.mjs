@@ -188,7 +188,8 @@ function entryOf(file) {
   const text =
     (prelude && reference('REDIS_6_PRELUDE')) + (isIncluded ? reference(constantOf(file)) : templateOf(file));
   const once = isSentOnce(file) ? '    once: true,\n' : '';
-  return `  ${nameOf(file)}: {\n    sha: '${sha}',\n    body: \`${text}\` as string,\n${once}  },\n`;
+  const acquires = /(^|-)acquire\b/.test(file) ? '    acquires: true,\n' : '';
+  return `  ${nameOf(file)}: {\n    sha: '${sha}',\n    body: \`${text}\` as string,\n${once}${acquires}  },\n`;
 }
 
 /** A constant of its own, so that a bundler can leave it out. It shares no part with the library. */

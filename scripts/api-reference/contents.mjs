@@ -123,8 +123,7 @@ export const PAGES = [
     file: 'errors.md',
     title: 'Error classes',
     summary: 'what a call can reject with, and the fields of each error',
-    guides:
-      '[Errors and warnings](../errors.md) has the remedy for each code.',
+    guides: '[Errors and warnings](../errors.md) has the remedy for each code.',
     exports: {
       holdfast: [
         'HoldfastError',

@@ -26,10 +26,12 @@ export const scripts = {
   acquireRead: {
     sha: '8722c855ed482c690240052159d46d9f8d7d9963',
     body: `${REDIS_6_PRELUDE}local function acquire(KEYS, ARGV)\n${acquireScript}\nend\nlocal reply = acquire(KEYS, ARGV)\nif type(reply) == 'table' and reply[1] ~= 'yours' then return { reply } end\n${readCommandsPart}\n${runCommandsPart}\n${runReadsPart}\nreturn runReads(readCommands(KEYS, 5, ARGV, 5), KEYS, 5, { reply })` as string,
+    acquires: true,
   },
   acquire: {
     sha: '85c703385203228c6e694b461241c9b9509ee0fa',
     body: `${REDIS_6_PRELUDE}${acquireScript}` as string,
+    acquires: true,
   },
   adoptUndo: {
     sha: '9c094b5d3f395128c4e6e7454dd1a4ae6f2563ed',

@@ -16,6 +16,7 @@ import { crypto } from '../../util/crypto.ts';
 import { Deferred } from '../../util/deadline.ts';
 import { nextTick } from '../../util/real-timers.ts';
 import { CALLS_SHARE_WORK } from '../../util/runtime.ts';
+import { LoadedScripts } from './loaded-scripts.ts';
 import type { Sharding } from './sharding.ts';
 
 export interface Script {
@@ -26,6 +27,11 @@ export interface Script {
    * known to have the script, its text is sent.
    */
   readonly once?: true;
+  /**
+   * True for scripts that acquire. The first call of each on a connection carries its text, since later calls
+   * would overtake one that is sent again after NOSCRIPT.
+   */
+  readonly acquires?: true;
 }
 
 /**
@@ -110,6 +116,7 @@ interface QueuedCall {
 export class Batcher {
   /** How many replies have arrived, including errors of the server. */
   replies = 0;
+  readonly loaded: LoadedScripts<Script>;
   private waiting: QueuedCall[] = [];
   /**
    * Batches that wait for the shard probe. Any call that cannot wait sends them first, which keeps the order.
@@ -126,7 +133,9 @@ export class Batcher {
     private readonly client: Client,
     private readonly batchable: Batchable,
     private readonly sharding: Sharding,
-  ) {}
+  ) {
+    this.loaded = new LoadedScripts(client);
+  }
 
   /** Sends a command, or calls a script by its SHA. */
   send(call: ScriptCall | Command, reply: Recipient, dequeued = false): void {
@@ -148,12 +157,18 @@ export class Batcher {
     };
     const { client } = this;
     try {
-      client
-        .send('script' in call ? bySha(call.script.sha, call.keys, call.args) : call)
-        .then(resolve, reject);
+      client.send('script' in call ? this.commandOf(call) : call).then(resolve, reject);
     } catch (error) {
       reject(error);
     }
+  }
+
+  private commandOf({ script, keys, args }: ScriptCall): Command {
+    const loaded = script.acquires && this.loaded.at(keys[0]);
+    if (loaded === undefined || loaded.has(script)) return bySha(script.sha, keys, args);
+    // Even if the client may reorder commands, so that a burst does not send the text with each call.
+    loaded.add(script);
+    return byBody(script.body, keys, args);
   }
 
   /** Adds the call to the next batch. Returns false if it has to be sent on its own. */

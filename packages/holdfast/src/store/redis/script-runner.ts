@@ -6,7 +6,6 @@ import { keepsOrder } from '../../clients/keeps-order.ts';
 import { ClosedError, GivenUpError, type Subject, WrongTypeError } from '../../errors.ts';
 import { ClusterNeededError, classify, describeTlsFailure, failureError } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
-import { keySlot } from '../../protocol/hash-slot.ts';
 import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';
 import { Deferred, pause } from '../../util/deadline.ts';
@@ -28,9 +27,6 @@ export interface ScriptRequest extends ScriptCall, Call {}
 const asIs = (raw: unknown): unknown => raw;
 
 export class ScriptRunner {
-  /** The scripts that each node has loaded. */
-  private readonly known = new Map<string | number, Set<Script>>();
-  private knownAtDrops = 0;
   /**
    * True if the client is made for one server but has reached a node of a Cluster, so that other nodes have
    * some of the names.
@@ -46,18 +42,15 @@ export class ScriptRunner {
   ) {}
 
   /**
-   * One round trip if the server knows the script. Otherwise two, or one for scripts with `once`. A script
-   * that grants leases also has its text sent at first: later acquires would overtake one that is resent.
+   * One round trip if the server knows the script. Otherwise two, or one for scripts with `once`.
    * @param read maps the reply, without the additional promise of a `then`
    */
   run<T = unknown>(request: ScriptRequest, read = asIs as (raw: unknown) => T | Promise<T>): Promise<T> {
     const { script, keys, args } = request;
-    const grants = request.lateGrant !== undefined;
-    const known = script.once || grants ? this.loadedAt(keys[0] ?? '') : undefined;
+    const known = script.once && this.batcher.loaded.at(keys[0]);
     if (known === undefined || known.has(script)) return this.send(request, request, read);
     // If the client keeps the order, the next calls on this connection reach the server after this one.
-    // Acquires take that chance with any client, so that a burst does not send the text with each of them.
-    if (grants || keepsOrder(this.client)) known.add(script);
+    if (keepsOrder(this.client)) known.add(script);
     return this.send(byBody(script.body, keys, args), request, (raw) => {
       known.add(script);
       return read(raw);
@@ -83,20 +76,6 @@ export class ScriptRunner {
     { limits, subject, late }: Call,
   ): Promise<unknown> {
     return this.run({ script, keys, args, limits, subject, late });
-  }
-
-  /**
-   * The scripts that the node of this key has loaded, as far as we know. A server that restarts has forgotten
-   * them.
-   */
-  private loadedAt(key: string): Set<Script> {
-    const { client } = this;
-    if (this.knownAtDrops !== client.drops) this.known.clear();
-    this.knownAtDrops = client.drops;
-    const node = client.cluster ? (client.nodeOf?.(key) ?? keySlot(client.keyPrefix + key)) : '';
-    const loaded = this.known.get(node) ?? new Set();
-    if (loaded.size === 0) this.known.set(node, loaded);
-    return loaded;
   }
 
   command(command: Command, call: Pick<Call, 'limits' | 'subject'>): Promise<unknown> {

@@ -266,7 +266,7 @@ it('reports an outage during a takeover by identifier as an outage, not as conte
   await other.holdfast.lock('job').acquire();
   let resume = () => {};
   one.wire.forward = (command) => {
-    if (command.head?.[0] !== scripts.adopt.body) return one.wire.deliver(command);
+    if (command.head?.[0] !== scripts.adopt.sha) return one.wire.deliver(command);
     resume = one.wire.pause();
     return one.wire.forward(command);
   };
