@@ -137,9 +137,10 @@ export class PermitSharing {
     const { session, partsForCall } = this.context;
     const part = obstacle ?? first;
     const backlog = partsForCall().backlogs.find(part.key);
-    // If none of them is queued, they wait for replies.
-    const outage = backlog?.hasWaiters ? backlog.outage : undefined;
-    const isOutage = outage?.isLong ?? session.clock.now() - Math.max(createdAt, repliedAt) > MAX_SILENT_MS;
+    const outage = backlog?.outage;
+    // Unless one of them is queued, they wait for replies.
+    const silentMs = backlog?.isContended ? 0 : session.clock.now() - Math.max(createdAt, repliedAt);
+    const isOutage = outage?.isLong || silentMs > MAX_SILENT_MS;
     return isOutage
       ? withTotalElapsed(outage?.error, part, waitedMs)
       : new AcquireTimeoutError(part, waitedMs);

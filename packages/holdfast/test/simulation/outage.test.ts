@@ -99,3 +99,16 @@ describe.each(Object.entries(ONE_NAME))('maxWaiters on a %s', (_, call) => {
       await earlier;
     }));
 });
+
+test('callers that wait locally behind a long holder get a timeout, since the server is up', () =>
+  Spike.play(
+    1,
+    [library],
+    { call: CALLS['set with a semaphore'], roundTripMs: 2, holdMs: 5 },
+    async (spike) => {
+      const lease = await spike.processes[0]?.holdfast.lock('tickets').acquire();
+      const callers = await Promise.all(Array.from({ length: 20 }, () => spike.call({ waitMs: 8_000 })));
+      expect(errorsOf(callers)).toEqual(['AcquireTimeoutError']);
+      await lease?.release();
+    },
+  ));
