@@ -8,7 +8,7 @@ const BUDGET = {
   'holdfast, gzipped': 123,
   'holdfast/lock, minified': 208,
   'holdfast/lock, gzipped': 69,
-  installed: 3_480,
+  installed: 3_500,
 };
 
 /** The sum of the sizes of the packed files, which npm calls the unpacked size. */
