@@ -26,7 +26,7 @@ import { Run, type RunHost, type Runner } from './run.ts';
 const MAX_WATCHED = 100;
 /** How often a caller whose time is up checks whether an overdue runner has renewed after all. */
 const RECHECK_MS = 250;
-/** A timer that is only a little late can hide a long block, and the first requests take a few round trips. */
+/** A slightly late timer can hide a long block, and the first requests take a few round trips. */
 const MIN_EXTENSION_MS = 500;
 const NO_RESULT_YET = 'the wait ended before there was a result; raise waitMs, or retry later';
 const OWN_NAME = 'give the flight a name of its own, and do not call it recursively';
