@@ -55,7 +55,7 @@ export interface RequestDetails {
   readonly ownLease?: boolean | undefined;
   /** Whether the permits of a semaphore are numbered. */
   readonly slots?: boolean | undefined;
-  /** How many can hold a semaphore or a side of a read-write lock, if this process knows it. */
+  /** The limit of a semaphore, if this process knows it. */
   readonly limit?: number | undefined;
   /** An adoption cannot start over, since an unanswered attempt may have replaced the detached lease. */
   readonly adopts?: true;

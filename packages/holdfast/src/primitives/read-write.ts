@@ -161,8 +161,7 @@ export class ReadWriteSide<L extends ReadWriteLease> {
     const side = stored.side(this.#mode);
     const settings = withLeaseOptions(this.#place.settings, options);
     const target = cooling(side, settings, context.session.clock);
-    const limit = this.#mode === 'read' ? undefined : 1;
-    const request = prepare(context, target, settings, options, { mode, limit });
+    const request = prepare(context, target, settings, options, { mode });
     // A later upgrade waits for the `waitMs` of the lock, not for that of this acquire. It goes first, so a
     // full queue does not stop it.
     const { waitMs } = this.#place.settings;

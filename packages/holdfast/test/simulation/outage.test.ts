@@ -14,16 +14,17 @@ vi.mock('node:timers', () => ({
 
 const OUTAGE_MS = 30_000;
 
-const ONE_NAME = {
+/** The calls that `maxWaiters` bounds even before the server has replied. */
+const BOUNDED = {
   lock: (holdfast, work, options) => holdfast.lock('tickets').use(work, options),
   semaphore: (holdfast, work, options) => holdfast.semaphore('tickets', { limit: 1 }).use(work, options),
-  'write lock': (holdfast, work, options) => holdfast.readWrite('tickets').write.use(work, options),
   'lock with local turns': (holdfast, work, options) =>
     holdfast.lock('tickets', { localTurns: true }).use(work, options),
 } satisfies Record<string, Call>;
 
 const CALLS = {
-  ...ONE_NAME,
+  ...BOUNDED,
+  'write lock': (holdfast, work, options) => holdfast.readWrite('tickets').write.use(work, options),
   'set of locks': (holdfast, work, options) => holdfast.all(['tickets', 'till']).use(work, options),
   'set with a semaphore': (holdfast, work, options) =>
     holdfast.all(['tickets', holdfast.semaphore('total', { limit: 2 })]).use(work, options),
@@ -81,7 +82,17 @@ test('maxOutageMs on a set of locks reports the outage, although the shard probe
     expect(errorsOf(callers)).toEqual(['ConnectionError']);
   }));
 
-describe.each(Object.entries(ONE_NAME))('maxWaiters on a %s', (_, call) => {
+test('maxWaiters does not reject a writer during a stall because of readers that are not waiting', () =>
+  Spike.play(1, [library], { call: CALLS.lock, roundTripMs: 2, holdMs: 5 }, async (spike) => {
+    const [{ holdfast, clients }] = spike.processes as [(typeof spike.processes)[0]];
+    const { read, write } = holdfast.readWrite('prices', { maxWaiters: 3 });
+    clients[0]?.silence(1_500);
+    const sides = [...Array.from({ length: 50 }, () => read), write, read];
+    const served = await Promise.all(sides.map((side) => side.use(() => 'served')));
+    expect(served).toEqual(sides.map(() => 'served'));
+  }));
+
+describe.each(Object.entries(BOUNDED))('maxWaiters on a %s', (_, call) => {
   const rejected = (callers: Caller[]) => callers.filter(({ error }) => error?.name === 'QueueFullError');
 
   test('bounds a burst', () =>
