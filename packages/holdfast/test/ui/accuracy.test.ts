@@ -118,7 +118,9 @@ describe.concurrent('the dashboard', () => {
           if (held > 0) truth.set(key, { kind, held, waiting: count - held, label: `<${label}>` });
         }
       // Semaphores have no fence, and a lock loses its fence after 20 minutes.
-      if (seed === 1) await redis.del(await redis.keys('*holdfast:{*}:fence:*'));
+      // A glob would also match the queues of a name that contains "}:fence:".
+      const fences = (await redis.keys('*')).filter((key) => /holdfast:\{[^}]*\}:fence:/.test(key));
+      if (seed === 1) await redis.del(fences);
       const listed = async (subcommand: string) => {
         const args = [CLI, subcommand, '--json', '--url', server.url];
         const { stdout } = await promisify(execFile)(process.execPath, args, { maxBuffer: 1e8 });
