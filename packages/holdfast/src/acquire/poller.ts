@@ -3,8 +3,8 @@
  * message has come. Only the first waiter polls: if the lock is free, the server then serves the whole queue,
  * and each poll keeps the queue from expiring.
  *
- * Its only state is the timer, which runs while it has waiters. "The front" is the first waiter and any
- * upgrade. A waiter has at most one request in flight. `poll-delay.ts` computes the delays.
+ * Its timer runs while it has waiters. "The front" is the first waiter and any upgrade. A waiter has at most
+ * one request in flight. `poll-delay.ts` computes the delays.
  *
  *     event                                            who polls now                  the timer
  *     `add`: the waiter is in the queue                nobody                         by its position
@@ -12,10 +12,10 @@
  *     the timer fires, or `pollIfDue`                  the front, and the missing     `GUARD_MS`
  *     `pollAgain`: an offer, a hint, a last request    that waiter, after any reply
  *     `pollAll`: messages may have been missed         all, each after any reply
- *     `pollFront`: messages begin to arrive            the front and the second
+ *     `subscribed`: messages begin to arrive           the front; all if `hasDropped`
  *     a poll returns a position                        nobody                         by that position
  *       but was outdated in flight                     that waiter
- *       and its place was lost, while subscribed       all others                     by that position
+ *       and the first lost its place, subscribed       all others                     by that position
  *       and the first lost its place, unsubscribed     those that have just begun     by that position
  *     a poll fails or returns no position              nobody                         backs off
  *     a poll gets the lease                            the new first waiter
@@ -40,7 +40,7 @@ export interface Messages {
   ensureSubscribed(target: Requestable): boolean;
   /** The server has replied to a waiter that no message would reach. */
   unsubscribed(target: Requestable): void;
-  /** A waiter that could receive messages was in the queue at that time, and is not any more. */
+  /** A waiter was in the queue at that time, and is not any more. This may renew the subscription. */
   lostPlace(target: Requestable, joinedAt: number): void;
   /**
    * A poller that no message reaches polls now. Other such pollers poll with it, so that their commands are
@@ -71,6 +71,8 @@ export class Poller {
   private round = 0;
   /** A poll has failed, so its waiter may be missing from the queue. The timer must not be postponed. */
   private isRetryDue = false;
+  /** Waiters may have been dropped from the queue while no message could reach this process. */
+  private hasDropped = false;
 
   constructor(
     private readonly clock: Clock,
@@ -112,14 +114,13 @@ export class Poller {
   }
 
   /**
-   * Called when messages begin to arrive. Until now, releases have dropped our waiters from the queue, and
-   * only the first one has joined again by polling. The second one now finds out whether it was dropped, too;
-   * if so, all poll.
+   * Called when messages begin to arrive. Until now, the server may have dropped our waiters from the queue.
+   * It drops them from the front, so the first one finds that out, unless it has already.
    */
-  pollFront(): void {
-    const [first, second] = this.waiters;
-    for (const waiter of this.waiters)
-      if ((waiter === second || isInFront(waiter, first)) && !waiter.inFlight) void this.poll(waiter);
+  subscribed(): void {
+    const { first, hasDropped } = this;
+    this.hasDropped = false;
+    for (const waiter of this.waiters) if (hasDropped || isInFront(waiter, first)) this.pollAgain(waiter);
   }
 
   /** Polls now if the next poll is due within `ms` and no message can reach this process. */
@@ -138,16 +139,18 @@ export class Poller {
   }
 
   private async poll(waiter: Waiter): Promise<void> {
-    const before = waiter.joined ? waiter.seen : undefined;
+    const { joined, seen: before } = waiter;
     const hasPosition = await inRootContext(() => waiter.poll());
     if (waiter.state === 'settled') return this.served(waiter);
     if (!hasPosition || waiter.seen === undefined) return this.scheduleRetry();
-    // It was invalidated in the meantime, and this reply may be older than the reason.
-    if (!waiter.joined) return this.poll(waiter);
     const { position } = waiter.seen;
-    this.schedulePoll(waiter, position);
-    // The queue was lost, or a release has skipped it. The other waiters may have been dropped, too.
-    if (before !== undefined && position.isNew) this.placeLost(waiter, before.at);
+    // It was invalidated in the meantime, and this reply may be older than the reason.
+    if (!waiter.joined) void this.poll(waiter);
+    else this.schedulePoll(waiter, position);
+    if (before === undefined || !position.isNew || waiter !== this.first) return;
+    // Nothing else explains why it was dropped.
+    if (joined) this.messages.lostPlace(this.target, before.at);
+    this.placeLost(waiter);
   }
 
   private schedulePoll(waiter: Waiter, position: QueuePosition): void {
@@ -169,27 +172,20 @@ export class Poller {
     else if (!first.inFlight) void this.poll(first);
   }
 
-  private placeLost(polled: Waiter, seenAt: number): void {
-    // While no message can reach this process, every release by another process passes its waiters over.
-    if (!this.messages.ensureSubscribed(this.target)) {
-      this.pollRecent(polled);
-      return;
-    }
-    this.messages.lostPlace(this.target, seenAt);
-    for (const waiter of this.waiters) {
-      if (waiter !== polled) this.pollAgain(waiter);
-    }
-  }
-
   /**
-   * The release that skipped the first waiter may have reserved the lock for one that had only begun to wait
-   * (see `lua/parts/hand-off.lua`).
+   * The first waiter was missing from the queue, so the others may be, too. While no message can reach this
+   * process, the server would drop them again, so they rejoin when that has changed.
    */
-  private pollRecent(polled: Waiter): void {
-    if (polled !== this.first) return;
+  private placeLost(first: Waiter): void {
+    const subscribed = this.messages.ensureSubscribed(this.target);
+    this.hasDropped = !subscribed;
+    // But a release may have reserved the lock for one that had only begun to wait (`lua/parts/hand-off.lua`).
     const since = this.clock.now() - RESERVED_MS;
-    for (const waiter of this.waiters)
-      if (waiter !== polled && waiter.startedAt > since && !waiter.inFlight) void this.poll(waiter);
+    for (const waiter of this.waiters) {
+      if (waiter === first) continue;
+      if (subscribed && waiter.joined) this.pollAgain(waiter);
+      else if (!subscribed && waiter.startedAt > since && !waiter.inFlight) void this.poll(waiter);
+    }
   }
 
   private scheduleFrom(position: QueuePosition): void {

@@ -100,6 +100,7 @@ export class SubscriberConnection {
   refresh(target: Requestable, joinedAt: number): void {
     const known = this.channels.get(target.channel);
     if (known?.state !== 'subscribed' || joinedAt < known.subscribedAt) return;
+    known.state = 'opening';
     void inRootContext(async () => {
       await this.leave(target.channel);
       // The connection may have been closed in the meantime.

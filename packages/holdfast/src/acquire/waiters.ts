@@ -63,7 +63,7 @@ export class Waiters implements WaiterHost {
       message: (text) => this.onMessage(text),
       subscribed: (channel) => {
         this.subscribeError = undefined;
-        for (const poller of this.pollersOn(channel)) poller.pollFront();
+        for (const poller of this.pollersOn(channel)) poller.subscribed();
       },
       missed: (channel) => {
         for (const poller of this.pollersOn(channel)) poller.pollAll();
