@@ -8,6 +8,8 @@ export interface Claim {
   readonly ttlMs: number;
   readonly minHoldMs?: number;
   readonly deadlineAt: number;
+  /** It takes the place in the queue of a caller that arrived at this earlier time. */
+  readonly arrivedAt?: number | undefined;
   readonly waitedMs: number;
   /** Whether contention can end it with an `AcquireTimeoutError`. */
   readonly mayTimeOut: boolean;

@@ -38,6 +38,8 @@ export interface WaitHooks {
   /** Called before each further request. */
   onPoll?(): void;
   readonly prefersToBeVictim?: boolean;
+  /** See `Claim`. */
+  readonly arrivedAt?: number | undefined;
   /** See `RequestDetails`. */
   readonly ownLease?: boolean | undefined;
 }
@@ -104,6 +106,10 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
 
   get minHoldMs(): number {
     return this.settings.minHoldMs;
+  }
+
+  get arrivedAt(): number | undefined {
+    return this.details.hooks?.arrivedAt;
   }
 
   get obstacles(): Obstacles {

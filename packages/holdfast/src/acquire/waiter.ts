@@ -181,18 +181,27 @@ export class Waiter implements Grantee {
   /** For its `Admission`. */
   async join(): Promise<boolean> {
     if (this.isDeferred) {
-      const ticket = ticketAt(this.host?.clocks.of(this.target.channel), this.startedAt);
+      const arrivedAt = this.arrivedAt ?? this.startedAt;
       this.startedAt = this.session.clock.now();
       this.claim.obstacles.othersWait(this.startedAt, this.claim.outage);
-      inRootContext(() => this.sendFirstRequest(ticket));
+      inRootContext(() => this.sendFirstRequest(arrivedAt));
     } else this.sendFirstRequest();
     await this.inFlight;
     // A caller that has given up in the meantime says nothing about the queue.
     return this.isInLongQueue || (this.state === 'settled' && this.grant === undefined);
   }
 
-  private sendFirstRequest(ticket?: string): void {
-    const { holderId, claim } = this;
+  /**
+   * Over a quorum, each node has its own clock for the ticket. Without a subscription, an old ticket would
+   * make the waiter count as dead.
+   */
+  private get arrivedAt(): number | undefined {
+    return this.beganUnsubscribed || this.hasManyQueues ? undefined : this.claim.arrivedAt;
+  }
+
+  private sendFirstRequest(arrivedAt = this.arrivedAt): void {
+    const { holderId, claim, host, target } = this;
+    const ticket = arrivedAt === undefined ? undefined : ticketAt(host?.clocks.of(target.channel), arrivedAt);
     this.state = 'requesting';
     const request = { holderId, ttlMs: claim.ttlMs, entry: this.firstEntry, ticket };
     this.inFlight = this.sendOrPause(request, Math.min(claim.callTimeoutMs, this.maxSilenceMs)).then(

@@ -11,6 +11,9 @@
  * The first step is a wait, unless a script has named the busy lock. Callers of the same set thus line up at
  * its first part, and do not take the later ones from whoever has just won it.
  *
+ * After one wait, a call joins further queues at the place of its own start. At the tail, it would block the
+ * parts that it holds for as long as it takes to serve a whole queue.
+ *
  * After the deadline, only a sweep that could complete the set begins, and has until `REPLY_GRACE_MS` after
  * it. Under overload, every call wins its busy lock at the last moment; if it gave up then, none would be
  * served.
@@ -153,10 +156,11 @@ export class Gathering {
       hooks?.onBlocked();
       unwatch = this.held.watchWaitFor(part, hooks);
     };
+    const arrivedAt = this.hasWaited && this.sharing === undefined ? this.call.startedAt : undefined;
     try {
       const lease = await part.acquire(
         { ...this.options, waitMs: this.waitMs },
-        { ...hooks, onBlocked, ownLease: this.call.ownLeases },
+        { ...hooks, onBlocked, arrivedAt, ownLease: this.call.ownLeases },
       );
       if (unwatch === undefined) lastReply.measure(clock.now() - sentAt);
       lastReply.record(clock.now());

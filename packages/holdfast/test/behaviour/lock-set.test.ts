@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { sharedServer } from '../suites/shared-server.ts';
 import { open } from './support/instance.ts';
-import { callsDuring, freshName } from './support/server.ts';
+import { callsDuring, freshName, queued } from './support/server.ts';
 
 const server = sharedServer();
 
@@ -18,6 +18,28 @@ test('a held part costs one round trip, and no other part is acquired', async ()
     await expect(all.acquire({ waitMs: 0 })).rejects.toMatchObject({ lockName: held.name });
   };
   expect(await callsDuring(server, ['evalsha', 'eval', 'set', 'publish'], twice)).toBe(2);
+});
+
+test('a call that has waited for one lock joins the next queue in the order of the calls', async () => {
+  await using one = await open(server.port);
+  await using other = await open(server.port);
+  const name = freshName();
+  const [first, second] = [`${name}:1`, `${name}:2`];
+  const [onFirst, onSecond] = await Promise.all(
+    [first, second].map((its) => other.holdfast.lock(its).acquire()),
+  );
+  const order: string[] = [];
+  const calls: Promise<unknown>[] = [other.holdfast.lock(second).use(() => order.push('earlier'))];
+  await queued(server, second, 1);
+  calls.push(one.holdfast.all([first, second]).use(() => order.push('set')));
+  await queued(server, first, 1);
+  calls.push(other.holdfast.lock(second).use(() => order.push('later')));
+  await queued(server, second, 2);
+  await onFirst?.release();
+  await queued(server, second, 3);
+  await onSecond?.release();
+  await Promise.all(calls);
+  expect(order).toEqual(['earlier', 'set', 'later']);
 });
 
 test('plain locks among others are tried in one step, and none is held when one of them is taken', async () => {

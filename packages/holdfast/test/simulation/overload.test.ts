@@ -243,6 +243,43 @@ for (const name of ['lock', 'semaphore', 'read-write lock'] as const)
     );
   });
 
+describe('sets that need several overloaded locks', () => {
+  const link = { roundTripMs: 2, holdMs: 10 };
+  const anyOf = (count: number) => Math.floor(Math.random() * count);
+
+  test('keep serving if all callers use sets', EXTENDED, () => {
+    const transfer: Call = (holdfast, work, patience) => {
+      const from = anyOf(4);
+      return holdfast.all([`wallet:${from}`, `wallet:${(from + 1 + anyOf(3)) % 4}`]).use(work, patience);
+    };
+    return Spike.play(SEED, libraries, { ...link, call: transfer }, async (spike) => {
+      const capacity = await spike.closedLoop(600);
+      const start = spike.time.now;
+      await spike.openLoop(3 * capacity, 2_500, () => ({ waitMs: 500 }));
+      expect(spike.servedPerSecond(start + 1_000, start + 2_500) / capacity).toBeGreaterThan(0.7);
+    });
+  });
+
+  test('are all served among callers of single locks if their waitMs is a little longer', EXTENDED, () => {
+    const SET_WAIT_MS = 600;
+    const call: Call = (holdfast, work, patience) =>
+      (patience.waitMs === SET_WAIT_MS
+        ? holdfast.all(['wallet:0', 'wallet:1'])
+        : holdfast.lock(`wallet:${anyOf(2)}`)
+      ).use(work, patience);
+    return Spike.play(SEED, libraries, { ...link, call }, async (spike) => {
+      const crowd = spike.openLoop(500, 5_000, () => ({ waitMs: 500 }));
+      await pause(1_000);
+      const start = spike.time.now;
+      const sets = await spike.openLoop(10, 2_500, () => ({ waitMs: SET_WAIT_MS }));
+      expect(new Set(sets.map(({ error }) => error?.name ?? 'served'))).toEqual(new Set(['served']));
+      // Each lock can serve about 85 calls a second.
+      expect(spike.servedPerSecond(start + 1_000, start + 2_500)).toBeGreaterThan(130);
+      expect((await crowd).some(({ error }) => error?.name === 'AcquireTimeoutError')).toBe(true);
+    });
+  });
+});
+
 test('an outage during a spike is reported as contention for no more than a few seconds', () =>
   Spike.play(SEED, libraries, USUAL, async (spike) => {
     const crowd = spike.openLoop(160, 6_000, () => ({ waitMs: 500 }));
