@@ -2,7 +2,6 @@
 // inlines constants, strips comments and indentation, adds the prelude for Redis 6.0, and checks names and
 // headers. Each part is written once, and the scripts are joined when the module loads.
 // Usage: generate-lua.mjs [--check] [FOLDER]. `--check` writes nothing, and fails if a module is out of date.
-import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -181,15 +180,12 @@ const declare = (file) =>
   `${exported.includes(file) ? 'export ' : ''}const ${constantOf(file)}: string = \`${templateOf(file)}\`;\n`;
 
 function entryOf(file) {
-  const body = bodyOf(file);
-  const prelude = needsPrelude(body) ? REDIS_6_PRELUDE : '';
-  const sha = createHash('sha1').update(prelude).update(body).digest('hex');
+  const prelude = needsPrelude(bodyOf(file)) ? reference('REDIS_6_PRELUDE') : '';
   const isIncluded = inLocks.includes(file) || inOthers.includes(file);
-  const text =
-    (prelude && reference('REDIS_6_PRELUDE')) + (isIncluded ? reference(constantOf(file)) : templateOf(file));
-  const once = isSentOnce(file) ? '    once: true,\n' : '';
-  const acquires = /(^|-)acquire\b/.test(file) ? '    acquires: true,\n' : '';
-  return `  ${nameOf(file)}: {\n    sha: '${sha}',\n    body: \`${text}\` as string,\n${once}${acquires}  },\n`;
+  const text = prelude + (isIncluded ? reference(constantOf(file)) : templateOf(file));
+  const flags = [isSentOnce(file) && 'once: true', /(^|-)acquire\b/.test(file) && 'acquires: true'];
+  const options = flags.some(Boolean) ? `, { ${flags.filter(Boolean).join(', ')} }` : '';
+  return `  ${nameOf(file)}: new Script(\`${text}\`${options}),\n`;
 }
 
 /** A constant of its own, so that a bundler can leave it out. It shares no part with the library. */
@@ -202,6 +198,8 @@ function adminEntryOf(file) {
 const BANNER = '// Made by scripts/generate-lua.mjs from the .lua files in this folder. Do not edit.\n';
 const modules = {
   'generated.ts': `${BANNER}
+import { Script } from './script.ts';
+
 export const REDIS_6_PRELUDE: string = \`${escaped(REDIS_6_PRELUDE)}\`;
 ${inLocks.map(declare).join('')}
 export const scripts = {
@@ -209,6 +207,7 @@ ${forLocks.map(entryOf).join('')}} as const;
 `,
   'generated-all.ts': `${BANNER}
 import { ${exported.map(constantOf).join(', ')}, REDIS_6_PRELUDE, scripts as ofLocks } from './generated.ts';
+import { Script } from './script.ts';
 
 ${inOthers
   .filter((file) => !inLocks.includes(file))

@@ -34,7 +34,7 @@ test('a part is written once, and included again only where it is out of scope',
     other: 'if KEYS[1] then\n  --! inner\n  inner(1)\nend\n--! outer\nreturn outer(2)',
   });
   expect(module.match(/local function inner\(key\).*86400000/g)).toHaveLength(1);
-  const bodies = [...module.matchAll(/body: `(.*)`/g)].map(([, body]) => body?.match(/\w+Part/g));
+  const bodies = [...module.matchAll(/new Script\(`(.*)`/g)].map(([, body]) => body?.match(/\w+Part/g));
   expect(bodies).toEqual([
     ['innerPart', 'outerPart'],
     ['innerPart', 'innerPart', 'outerPart'],

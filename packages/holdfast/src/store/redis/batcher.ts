@@ -11,28 +11,13 @@
 import type { Client, Command } from '../../clients/client.ts';
 import { keepsOrder } from '../../clients/keeps-order.ts';
 import { classify } from '../../failure.ts';
+import { Script } from '../../lua/script.ts';
 import { inRootContext } from '../../util/background.ts';
-import { crypto } from '../../util/crypto.ts';
 import { Deferred } from '../../util/deadline.ts';
 import { nextTick } from '../../util/real-timers.ts';
 import { CALLS_SHARE_WORK } from '../../util/runtime.ts';
 import { LoadedScripts } from './loaded-scripts.ts';
 import type { Sharding } from './sharding.ts';
-
-export interface Script {
-  readonly sha: string;
-  readonly body: string;
-  /**
-   * True for scripts that may be sent only once, since a second try might come too late. Until the server is
-   * known to have the script, its text is sent.
-   */
-  readonly once?: true;
-  /**
-   * True for scripts that acquire. The first call of each on a connection carries its text, since later calls
-   * would overtake one that is sent again after NOSCRIPT.
-   */
-  readonly acquires?: true;
-}
 
 /**
  * How many renewals one batch may contain. The server does nothing else in that time, about a fifth of a
@@ -69,8 +54,7 @@ return replies`;
 
 /** The scripts whose calls can be batched, as one script. Made once for all instances. */
 export class Batchable {
-  readonly body: string;
-  private sha: string | undefined;
+  readonly script: Script;
   private readonly numbers: ReadonlyMap<Script, number>;
   private readonly atOnce: ReadonlyMap<Script, number>;
 
@@ -79,7 +63,7 @@ export class Batchable {
     const all = [...renewals, ...others];
     this.numbers = new Map(all.map((script, i) => [script, i]));
     this.atOnce = new Map(all.map((one) => [one, renewals.includes(one) ? MAX_RENEWALS : MAX_OTHERS]));
-    this.body = batchScript(all);
+    this.script = new Script(batchScript(all));
   }
 
   most(script: Script): number {
@@ -88,11 +72,6 @@ export class Batchable {
 
   numberOf(script: Script): number {
     return this.numbers.get(script) ?? 0;
-  }
-
-  bySha(keys: readonly string[], args: readonly string[]): Command {
-    this.sha ??= crypto().createHash('sha1').update(this.body).digest('hex');
-    return bySha(this.sha, keys, args);
   }
 }
 
@@ -246,7 +225,8 @@ export class Batcher {
     args[0] = plan;
     const { drops } = this.client;
     const isLoaded = this.loadedAtDrops === drops;
-    const command = isLoaded ? this.batchable.bySha(keys, args) : byBody(this.batchable.body, keys, args);
+    const { script } = this.batchable;
+    const command = isLoaded ? bySha(script.sha, keys, args) : byBody(script.body, keys, args);
     // If the client keeps the order, the next batches reach the server after this one.
     if (keepsOrder(this.client)) this.loadedAtDrops = drops;
     const batch = new Deferred(undefined);

@@ -5,6 +5,7 @@
 
 import type { Subject } from '../../errors.ts';
 import { scripts } from '../../lua/generated-all.ts';
+import type { Script } from '../../lua/script.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
 import { valueParts } from '../../protocol/holder-id.ts';
 import { type EntryKind, entryText, passOverText } from '../../protocol/wire-format.ts';
@@ -17,7 +18,6 @@ import type {
   ReplacedLease,
 } from '../target.ts';
 import { BaseTarget } from '../target.ts';
-import type { Script } from './batcher.ts';
 import type { LocalDelivery } from './local-delivery.ts';
 import { rows, sharedReply, texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';

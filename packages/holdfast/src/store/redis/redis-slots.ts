@@ -2,12 +2,12 @@
 
 import type { Subject } from '../../errors.ts';
 import { scripts } from '../../lua/generated-all.ts';
+import type { Script } from '../../lua/script.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
 import { type PublicHolder, publicHolder, valueParts } from '../../protocol/holder-id.ts';
 import type { SemaphoreKeys } from '../../protocol/keys.ts';
 import { type EntryKind, entryText, parseSlots, passOverText } from '../../protocol/wire-format.ts';
 import type { CallLimits, ReleaseReply, ReplacedLease } from '../target.ts';
-import type { Script } from './batcher.ts';
 import { type Ballot, notThere, type Vote } from './redis-voter.ts';
 import { QUEUE_TTL_MS, rows, texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';

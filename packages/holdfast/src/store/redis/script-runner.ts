@@ -6,11 +6,12 @@ import { keepsOrder } from '../../clients/keeps-order.ts';
 import { ClosedError, GivenUpError, type Subject, WrongTypeError } from '../../errors.ts';
 import { ClusterNeededError, classify, describeTlsFailure, failureError } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
+import type { Script } from '../../lua/script.ts';
 import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';
 import { Deferred, pause } from '../../util/deadline.ts';
 import { type CallLimits, postpone } from '../target.ts';
-import { type Batcher, byBody, type Script, type ScriptCall } from './batcher.ts';
+import { type Batcher, byBody, type ScriptCall } from './batcher.ts';
 import type { DeadConnectionWatch } from './dead-connection.ts';
 import { type Call, PendingCall, type Trial } from './pending-call.ts';
 
