@@ -4,10 +4,10 @@ import { bundleSize } from '../packages/bench/dist/bundle-size.js';
 
 /** In kB of 1,000 bytes. */
 const BUDGET = {
-  'holdfast, minified': 390,
-  'holdfast, gzipped': 123,
-  'holdfast/lock, minified': 208,
-  'holdfast/lock, gzipped': 69,
+  'holdfast, minified': 365,
+  'holdfast, gzipped': 113,
+  'holdfast/lock, minified': 190,
+  'holdfast/lock, gzipped': 65,
   installed: 3_500,
 };
 
