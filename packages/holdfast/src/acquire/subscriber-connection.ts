@@ -27,6 +27,8 @@ export interface ConnectionEvents {
   subscribed(channel: string): void;
   /** Messages on this channel may have been missed until now, so all who wait for one have to poll. */
   missed(channel: string): void;
+  /** No message arrives here yet, and a release may have served a waiter without telling it. */
+  untold(channel: string): void;
   /** Messages do not arrive, for this reason. The connection tries again. */
   unsubscribed(reason: unknown): void;
 }
@@ -198,10 +200,11 @@ export class SubscriberConnection {
       message: (_channel, text) => this.events.message(text),
       resubscribed: () => {
         for (const [channel, its] of this.channels) {
-          if (its.state !== 'subscribed' && its.state !== 'interrupted') continue;
-          its.state = 'subscribed';
-          its.subscribedAt = this.session.clock.now();
-          this.events.missed(channel);
+          if (its.state === 'subscribed' || its.state === 'interrupted') {
+            its.state = 'subscribed';
+            its.subscribedAt = this.session.clock.now();
+            this.events.missed(channel);
+          } else this.events.untold(channel);
         }
       },
       failing: (channel, reason) => {

@@ -68,6 +68,9 @@ export class Waiters implements WaiterHost {
       missed: (channel) => {
         for (const poller of this.pollersOn(channel)) poller.pollAll();
       },
+      untold: (channel) => {
+        for (const poller of this.pollersOn(channel)) poller.pollFront();
+      },
       unsubscribed: (reason) => this.unsubscribed(reason),
     });
   }

@@ -4,6 +4,7 @@
  */
 
 import type { Client, Subscriber, SubscriberEvents } from '../../clients/client.ts';
+import { realImmediate } from '../../util/real-timers.ts';
 import type { CallLimits, ReleaseReply } from '../target.ts';
 import { texts } from './replies.ts';
 
@@ -49,11 +50,26 @@ export class LocalDelivery {
     for (const text of texts) this.events?.message(channel, text);
   }
 
-  /** Reads the reply to a lock's release. One of several words is a grant to a waiter of this process. */
-  released(channel: string, reply: string): ReleaseReply | 'more' {
-    if (!reply.includes(' ')) return reply as ReleaseReply | 'more';
-    this.tell(channel, [reply]);
-    return 'given';
+  /**
+   * Follows a release that named no channel. Callers whose first requests were in flight may have joined the
+   * queue before it, and it has then served or dropped them without a message. Their replies may be in the
+   * same read as that of the release, so they become waiters only later in this turn of the event loop.
+   */
+  private releasedUnannounced(reply: string): void {
+    if (reply === 'given' || this.events) realImmediate(() => this.events?.resubscribed());
+  }
+
+  /**
+   * Reads the reply to a lock's release. One of several words is a grant to a waiter of this process.
+   * @param channel the channel that the release has named, if any
+   */
+  released(reply: string, channel?: string): ReleaseReply | 'more' {
+    if (!channel) this.releasedUnannounced(reply);
+    else if (reply.includes(' ')) {
+      this.tell(channel, [reply]);
+      return 'given';
+    }
+    return reply as ReleaseReply | 'more';
   }
 
   /**
@@ -89,7 +105,12 @@ export class LocalDelivery {
     release: (own: string, limits: CallLimits, late?: (raw: unknown) => void) => Promise<unknown>,
   ): Promise<Served> {
     // Usually this process has no waiters.
-    if (!this.mayHaveWaiters) return release('', limits).then((raw) => servedAs(texts(raw)));
+    if (!this.mayHaveWaiters)
+      return release('', limits).then((raw) => {
+        const served = servedAs(texts(raw));
+        this.releasedUnannounced(served.reply);
+        return served;
+      });
     const deliver = (raw: unknown): Served => {
       const fields = texts(raw);
       this.tell(channel, fields.slice(3));

@@ -158,7 +158,7 @@ export class RedisGuard implements StoredGuard {
     const [word, releases, ...fields] = raw as unknown[];
     const status = String(word);
     const released = texts(releases).map((text) => {
-      const reply = this.localDelivery.released(own, text);
+      const reply = this.localDelivery.released(text, own);
       // The earlier copy has released it.
       return isGone(reply) ? 'released' : reply;
     });

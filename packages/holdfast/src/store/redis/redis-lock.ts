@@ -104,7 +104,7 @@ export class RedisLock extends BaseTarget implements StoredLock, Passable {
       passOverText(entry),
     ]);
     if (!localDelivery.mayHaveWaiters) return this.sendRelease(args, limits);
-    const late = (reply: unknown) => void this.deliver(String(reply));
+    const late = (reply: unknown) => void localDelivery.released(String(reply), args[1]);
     const sendRelease = (its: CallLimits) => this.sendRelease(args, its, late);
     // Over a quorum, the other nodes reply even if this reply is lost.
     return stamp === undefined ? localDelivery.watchRelease(limits, sendRelease) : sendRelease(limits);
@@ -117,14 +117,10 @@ export class RedisLock extends BaseTarget implements StoredLock, Passable {
   ): Promise<ReleaseReply> {
     const call = { script: scripts.release, keys: this.scriptKeys, args, limits, subject: this, late };
     return this.runner.run(call, (raw) => {
-      const reply = this.deliver(String(raw));
+      const reply = this.localDelivery.released(String(raw), args[1]);
       // Each call that replies 'more' has dropped 500 dead waiters, so this ends.
       return reply === 'more' ? this.sendRelease(args, limits, late) : reply;
     });
-  }
-
-  private deliver(reply: string): ReleaseReply | 'more' {
-    return this.localDelivery.released(reply.includes(' ') ? this.channel : '', reply);
   }
 
   async adopt(

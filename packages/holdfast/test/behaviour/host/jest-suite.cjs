@@ -64,6 +64,12 @@ describe.each(Object.keys(stores))('%s', (store) => {
     },
   );
 
+  test('so do the first waiters of an instance that has been used', async () => {
+    const lock = holdfast.lock('e');
+    await lock.use(() => {});
+    expect(await Promise.all([1, 2, 3].map((n) => lock.use(() => n)))).toEqual([1, 2, 3]);
+  });
+
   test('a deadlock is detected', async () => {
     const lock = holdfast.lock('c');
     await expect(lock.use(() => lock.acquire())).rejects.toMatchObject({ name: 'DeadlockError' });

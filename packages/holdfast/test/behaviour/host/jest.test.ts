@@ -37,7 +37,7 @@ test.each([
     const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 170_000 });
     expect(JSON.parse(stdout)).toMatchObject({
       success: true,
-      numPassedTests: legacy ? 9 : 14,
+      numPassedTests: legacy ? 12 : 17,
       openHandles: [],
     });
   },
