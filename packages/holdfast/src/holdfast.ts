@@ -159,9 +159,10 @@ export class Holdfast extends HoldfastLocks {
    * trips in the process that runs `fn`, and one for a result that `keepMs` has kept.
    *
    * Rejects with `fn`'s error or a `LeaseLostError` if this process ran it, and with an `Error` of the same
-   * name and message if the second try failed elsewhere. Rejects with `ResultError` if `fn` has returned but
-   * its result is above 1 MiB or cannot be encoded, with `AcquireTimeoutError` after `waitMs`, with a
-   * `TypeError` over a quorum, and otherwise as `acquire` does.
+   * name and message if the second try failed elsewhere; only `AcquireTimeoutError` and `QueueFullError` keep
+   * their class. Rejects with `ResultError` if `fn` has returned but its result is above 1 MiB or cannot be
+   * encoded, with `AcquireTimeoutError` after `waitMs`, with a `TypeError` over a quorum, and otherwise as
+   * `acquire` does.
    * @example
    * const rates = await holdfast.singleFlight('rates', ({ signal }) => work(signal), {
    *   keepMs: 60_000,

@@ -4,7 +4,14 @@
  * it may quote the result.
  */
 import { isUint8Array } from 'node:util/types';
-import { argumentError, ResultError, type Subject, withoutSecrets } from '../errors.ts';
+import {
+  AcquireTimeoutError,
+  argumentError,
+  QueueFullError,
+  ResultError,
+  type Subject,
+  withoutSecrets,
+} from '../errors.ts';
 
 const MAX_RESULT_BYTES = 1024 * 1024;
 const MAX_MESSAGE_LENGTH = 2_000;
@@ -124,9 +131,21 @@ export function encodeError(error: unknown): string {
 
 export function decodeError(text: string): Error {
   const [name, message] = JSON.parse(text) as [string, string];
-  const error = Object.assign(new Error(message), { name });
-  error.stack = `${name}: ${message}\n    at the singleFlight function of another process`;
-  return error;
+  const stack = `${name}: ${message}\n    at the singleFlight function of another process`;
+  return Object.assign(busyError(name, message) ?? new Error(message), { name, message, stack });
+}
+
+/**
+ * Restores the two errors that mean "busy", since their messages contain all their fields. Holdfast's other
+ * errors would lack theirs, or are about the other process: a `ClosedError` would tell this one to stop.
+ */
+function busyError(name: string, message: string): Error | undefined {
+  const Type =
+    name === 'QueueFullError' ? QueueFullError : name === 'AcquireTimeoutError' && AcquireTimeoutError;
+  const [, quoted, number] =
+    /^(?:lock|semaphore|read-write lock) ("(?:\\.|[^"\\])*"): \D+(\d+)/.exec(message) ?? [];
+  // The kind only appears in the message, which the caller replaces.
+  return Type && quoted ? new Type({ kind: 'lock', name: JSON.parse(quoted) }, Number(number)) : undefined;
 }
 
 function kindOf(error: unknown): string {

@@ -5,7 +5,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { eventually, startServer } from '../../../../testkit/src/index.ts';
 import { internalsOf } from '../../../src/holdfast-locks.ts';
-import { Holdfast, MemoryServer, ResultError, type SingleFlightOptions } from '../../../src/index.ts';
+import {
+  AcquireTimeoutError,
+  ClosedError,
+  Holdfast,
+  HoldfastError,
+  MemoryServer,
+  QueueFullError,
+  ResultError,
+  type SingleFlightOptions,
+} from '../../../src/index.ts';
 import { scripts } from '../../../src/lua/generated-all.ts';
 import { withResolvers } from '../../../src/util/resolvers.ts';
 import { FOREVER_MS, fresh } from '../../suites/backend.ts';
@@ -102,6 +111,69 @@ describe.each([
     await queued(first, name);
     retry.gate.reject(new Error('once more'));
     expect(await second).toBe('second try');
+  });
+
+  /** The errors of the process in which the second attempt fails, and of one that only waits. */
+  async function secondFailure(fn: (runner: Holdfast) => unknown) {
+    const [first, runner, waiter] = [await replica(), await replica(), await replica()];
+    const { name, gate } = await running(first);
+    const [started, proceed] = [withResolvers<void>(), withResolvers<void>()];
+    const local = outcomeOf(
+      runner.singleFlight(name, async () => {
+        started.resolve();
+        await proceed.promise;
+        return await fn(runner);
+      }),
+    );
+    await queued(first, name);
+    gate.reject(new Error('first'));
+    await started.promise;
+    const waits = recorded(waiter, 'waited');
+    const again = vi.fn();
+    const remote = outcomeOf(waiter.singleFlight(name, again));
+    await queued(first, name);
+    proceed.resolve();
+    const errors = { local: await local, remote: await remote };
+    expect(again).not.toHaveBeenCalled();
+    expect(waits).toMatchObject([{ name, outcome: 'shared' }]);
+    expect(errors.remote).toMatchObject({ name: errors.local.name, message: errors.local.message });
+    return errors;
+  }
+
+  describe.each([
+    ['lock', (one: Holdfast, name: string) => one.lock(name)],
+    ['semaphore', (one: Holdfast, name: string) => one.semaphore(name, { limit: 1 })],
+    ['read-write lock', (one: Holdfast, name: string) => one.readWrite(name).write],
+  ])('when a %s inside the function is busy', (_, targetOf) => {
+    it.each([
+      { type: AcquireTimeoutError, options: { waitMs: 0 } },
+      { type: QueueFullError, options: { maxWaiters: 0 } },
+    ])('other processes get a $type.name too', async ({ type, options }) => {
+      const name = fresh('a "7": \\ \n');
+      await targetOf(await replica(), name).acquire();
+      const { local, remote } = await secondFailure((one) => targetOf(one, name).acquire(options));
+      expect(local).toBeInstanceOf(type);
+      expect(remote).toBeInstanceOf(type);
+      const rounded = local.waitedMs === undefined ? {} : { waitedMs: Math.round(local.waitedMs) };
+      expect({ ...remote }).toEqual({ ...local, ...rounded, lockName: name });
+      expect(remote.stack).toContain('another process');
+    });
+  });
+
+  it('such an error has the name of the lock as its message shortens it', async () => {
+    const error = new QueueFullError({ kind: 'lock', name: 'x'.repeat(5_000) }, 25);
+    const { remote } = await secondFailure(() => Promise.reject(error));
+    expect(remote).toBeInstanceOf(QueueFullError);
+    expect(remote).toMatchObject({ lockName: `${'x'.repeat(77)}…`, maxWaiters: 25 });
+  });
+
+  it.each([
+    ['a namesake from another library', Object.assign(new Error('10 jobs wait'), { name: 'QueueFullError' })],
+    ['a wrapper', new Error(new QueueFullError({ kind: 'lock', name: 'a' }, 1).message)],
+    ['the shutdown of another instance', new ClosedError('closed after 5 ms', { kind: 'lock', name: 'a' })],
+  ])('%s does not become an error of Holdfast in other processes', async (_, error) => {
+    const { remote } = await secondFailure(() => Promise.reject(error));
+    expect(remote).not.toBeInstanceOf(HoldfastError);
   });
 
   it('a run that hangs until maxHoldMs counts as a failure', { tags: ['extended'] }, async () => {
