@@ -31,6 +31,7 @@ for (const { format, extension, input } of FORMATS) {
     // Clients and frameworks are peer dependencies.
     external: (id) => !isInternal(id),
     plugins: [shortLua, hashMembers, inAscii],
+    checks: { pluginTimings: false },
   });
   const { output } = await build.generate({
     format,

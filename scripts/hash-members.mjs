@@ -20,13 +20,14 @@ export const hashMembers = {
 
 /** @param source the TypeScript from which `code` was compiled, since only that says what is private */
 export function withHashMembers(code, source) {
+  if (!source.includes('private ')) return code;
   const declared = classesOf('source.ts', source);
   const edits = classesOf('code.js', code).flatMap((one, i) => editsOf(one, privateNamesOf(declared[i])));
   return edited(code, edits);
 }
 
 const classesOf = (file, text) =>
-  [...nodesOf(parseSync(file, text).program)].filter(({ type }) => type === 'ClassBody');
+  nodesOf(parseSync(file, text).program).filter(({ type }) => type === 'ClassBody');
 
 function privateNamesOf({ body }) {
   const ownConstructor = body.find(({ kind }) => kind === 'constructor');
@@ -44,10 +45,10 @@ const hasItsOwnThis = ({ type }) => type === 'FunctionExpression' || type === 'F
  * in the class might be the member of an instance, so such a member stays as it is.
  */
 function editsOf(classBody, privateNames) {
-  const nodes = [...nodesOf(classBody)];
+  const nodes = nodesOf(classBody);
   const methods = classBody.body.map(({ value }) => value);
   const nested = nodes.filter((node) => hasItsOwnThis(node) && !methods.includes(node));
-  const foreign = new Set(nested.flatMap((node) => [...nodesOf(node)]));
+  const foreign = new Set(nested.flatMap((node) => nodesOf(node)));
   const isInstance = (node) => isThis(node) && !foreign.has(node);
 
   const accesses = nodes.filter(({ type, computed }) => type === 'MemberExpression' && !computed);

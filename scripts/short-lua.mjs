@@ -18,7 +18,7 @@ export const shortLua = {
     filter: { id: /[\\/]lua[\\/]generated(-all)?\.js$/ },
     handler(code, id) {
       const shared = sharedNames(MODULES.map((file) => readFileSync(join(id, '..', file), 'utf8')).join());
-      const templates = [...nodesOf(parseSync(id, code).program)].filter(({ quasis }) => quasis);
+      const templates = nodesOf(parseSync(id, code).program).filter(({ quasis }) => quasis);
       const edits = templates.map((template) => ({ ...template, text: shortTemplate(template, shared) }));
       return edited(code, edits);
     },

@@ -1,9 +1,10 @@
 // Walks and edits syntax trees, of Lua and of JavaScript alike.
 
 /** `node` and all that it contains. */
-export function* nodesOf(node) {
-  if (node.type) yield node;
-  for (const child of Object.values(node)) if (child && typeof child === 'object') yield* nodesOf(child);
+export function nodesOf(node, found = []) {
+  if (node.type) found.push(node);
+  for (const child of Object.values(node)) if (child && typeof child === 'object') nodesOf(child, found);
+  return found;
 }
 
 /** @param {{ start: number, end: number, text: string }[]} edits They must not overlap. */

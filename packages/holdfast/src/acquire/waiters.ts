@@ -69,7 +69,7 @@ export class Waiters implements WaiterHost {
         for (const poller of this.pollersOn(channel)) poller.pollAll();
       },
       untold: (channel) => {
-        for (const poller of this.pollersOn(channel)) poller.pollFront();
+        for (const poller of this.pollersOn(channel)) poller.pollIfDue(Infinity);
       },
       unsubscribed: (reason) => this.unsubscribed(reason),
     });

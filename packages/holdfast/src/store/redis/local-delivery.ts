@@ -17,6 +17,8 @@ export interface Served {
 
 export class LocalDelivery {
   private events: SubscriberEvents | undefined;
+  /** One notice covers all releases of a turn of the event loop, since each visits all waiters. */
+  private isNoticeDue = false;
 
   constructor(private readonly client: Client) {}
 
@@ -56,7 +58,12 @@ export class LocalDelivery {
    * same read as that of the release, so they become waiters only later in this turn of the event loop.
    */
   private releasedUnannounced(reply: string): void {
-    if (reply === 'given' || this.events) realImmediate(() => this.events?.resubscribed());
+    if (this.isNoticeDue || !(reply === 'given' || this.events)) return;
+    this.isNoticeDue = true;
+    realImmediate(() => {
+      this.isNoticeDue = false;
+      this.events?.resubscribed();
+    });
   }
 
   /**
