@@ -1,10 +1,11 @@
 /** What hosted services do: they fail over behind one endpoint, and their passwords expire. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { eventually, type RedisProcess, startReplica, startServer } from '../../../../testkit/src/index.ts';
 import { internalsOf } from '../../../src/holdfast-locks.ts';
 import { Holdfast, ServerRefusedError } from '../../../src/index.ts';
+import { monotonicClock } from '../../../src/util/clock.ts';
 import { recorded } from '../support/events.ts';
 import { ioredis } from '../support/instance.ts';
 import { queued, queueKey } from '../support/server.ts';
@@ -107,12 +108,19 @@ describe.each([
   { word: 'NOAUTH', stale: undefined },
 ])('while the server replies $word', ({ word, stale }) => {
   test('an infinite wait warns and goes on, and its subscriber comes back', { timeout: 90_000 }, async () => {
+    let skippedMs = 0;
+    using _clock = vi.spyOn(monotonicClock, 'now').mockImplementation(() => performance.now() + skippedMs);
     await using server = await startServer({ password: 'first' });
     await server.command('ACL', 'SETUSER', 'holder', 'on', '>secret', '~*', '&*', '+@all');
     await using holder = ioredis(server.port, {}, { username: 'holder', password: 'secret' });
     await using one = ioredis(server.port, {}, { password: 'first' });
     const channels = async () => (await holder.client.pubsub('CHANNELS')).length;
     const warnings = recorded(one.holdfast, 'warning');
+    // A poll that is in flight when its connection is killed gets no reply. The first warning then says that,
+    // and the next is due only 30 s later.
+    one.holdfast.on('warning', ({ code, message }) => {
+      if (code === 'HOLDFAST_STILL_TRYING' && !message.includes(word)) skippedMs += 30_000;
+    });
     const lease = await holder.holdfast.lock('migrate', { ttlMs: 600_000 }).acquire();
     const boot = one.holdfast
       .lock('migrate')
