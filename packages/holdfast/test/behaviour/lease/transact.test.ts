@@ -117,23 +117,29 @@ describe('round trips', () => {
 
 test('a burst is batched, and each call gets its own replies or error', async () => {
   await using instance = await open(server.port, { commandTimeoutMs: 30_000 });
-  const keys = Array.from({ length: 400 }, () => freshName('key'));
-  await server.command('MSET', ...keys.flatMap((key, i) => [key, i === 7 ? 'text' : i]));
-  let outcomes: unknown[] = [];
-  const scripts = await callsDuring(server, ['evalsha', 'eval'], async () => {
-    const calls = keys.map((key, i) => {
-      // Some have more arguments than a batch can describe.
-      const reads = Array.from({ length: i % 50 === 0 ? 100 : 1 }, () => ['GET', key] as const);
-      return instance.holdfast.lock(freshName()).transact(reads, (replies, tx) => {
-        tx.write(...reads.map(() => ['INCR', key]));
-        return Number(replies.at(-1));
+  const count = 400;
+  async function scriptsOfBurst(): Promise<number> {
+    const keys = Array.from({ length: count }, () => freshName('key'));
+    await server.command('MSET', ...keys.flatMap((key, i) => [key, i === 7 ? 'text' : i]));
+    let outcomes: unknown[] = [];
+    const scripts = await callsDuring(server, ['evalsha', 'eval'], async () => {
+      const calls = keys.map((key, i) => {
+        // Some have more arguments than a batch can describe.
+        const reads = Array.from({ length: i % 50 === 0 ? 100 : 1 }, () => ['GET', key] as const);
+        return instance.holdfast.lock(freshName()).transact(reads, (replies, tx) => {
+          tx.write(...reads.map(() => ['INCR', key]));
+          return Number(replies.at(-1));
+        });
       });
+      outcomes = await Promise.all(calls.map((call) => call.catch(({ name }) => name)));
     });
-    outcomes = await Promise.all(calls.map((call) => call.catch(({ name }) => name)));
-  });
-  expect(outcomes).toEqual(keys.map((_, i) => (i === 7 ? 'GuardedWriteError' : i)));
-  expect(await server.command('MGET', ...keys.slice(49, 52))).toEqual(['50', '150', '52']);
-  expect(scripts).toBeLessThan(keys.length);
+    expect(outcomes).toEqual(keys.map((_, i) => (i === 7 ? 'GuardedWriteError' : i)));
+    expect(await server.command('MGET', ...keys.slice(49, 52))).toEqual(['50', '150', '52']);
+    return scripts;
+  }
+  // Until the shard probe has replied, calls are sent alone, so the first count depends on timing.
+  await scriptsOfBurst();
+  expect(await scriptsOfBurst()).toBeLessThan(count);
 });
 
 test('a write among the reads does not run while another holds the lock', async () => {
