@@ -57,13 +57,21 @@ async function connected(client: NodeLike): Promise<Made> {
   return { client, end: async () => client.destroy() };
 }
 
+/**
+ * node-redis builds a class with all of its commands whenever the options differ, as JSON, from the previous
+ * ones. That takes longer than most tests, and does not depend on the socket, so this hides it from JSON.
+ */
+export function reusingClientClass<Socket extends object>(socket: Socket): Socket {
+  return Object.defineProperty(socket, 'toJSON', { value: () => undefined });
+}
+
 function node(create: (options: object) => unknown): Make {
   return ({ port, password, ca }, options) => {
-    const socket = {
+    const socket = reusingClientClass({
       port,
       host: '127.0.0.1',
       ...(ca !== undefined && { tls: true, ca, servername: 'localhost' }),
-    };
+    });
     return connected(create({ socket, ...(password && { password }), ...options }) as NodeLike);
   };
 }

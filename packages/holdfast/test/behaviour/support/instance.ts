@@ -3,7 +3,7 @@ import { Redis, type RedisOptions } from 'ioredis';
 import { Redis as Redis6 } from 'ioredis6';
 import { createClient, type RedisClientOptions } from 'redis';
 import { Holdfast, type HoldfastOptions } from '../../../src/index.ts';
-import { type Address, type ClientName, clients } from '../../suites/clients.ts';
+import { type Address, type ClientName, clients, reusingClientClass } from '../../suites/clients.ts';
 import { glide } from '../../suites/glide.ts';
 
 export interface Instance<Client = object> extends AsyncDisposable {
@@ -65,7 +65,8 @@ function ioredis6(port: number, options?: HoldfastOptions): Instance<Redis6> {
 
 /** Does not wait for the server, which may be unresponsive or down. */
 export function nodeRedis(port: number, options?: HoldfastOptions, clientOptions: RedisClientOptions = {}) {
-  const client = createClient({ socket: { host: '127.0.0.1', port }, ...clientOptions });
+  const socket = reusingClientClass({ host: '127.0.0.1', port });
+  const client = createClient({ socket, ...clientOptions });
   client.on('error', () => {});
   // Its commands wait for the connection; a failure is the test's subject or shows in them.
   client.connect().catch(() => {});
