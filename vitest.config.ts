@@ -1,11 +1,21 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { withoutExtraCaCerts } from './packages/testkit/src/extra-ca-certs.ts';
+import { COMPILED_FILES, compiledSources } from './scripts/compiled-sources.ts';
+
+const IS_STANDARD_TIER = process.argv.includes('--tags-filter=!extended');
+/** Only scripts that have just built everything set this, so that no test runs against stale output. */
+const USES_COMPILED = Boolean(process.env.HOLDFAST_TEST_COMPILED);
+const plugins = USES_COMPILED ? [compiledSources()] : [];
+const BUNDLES = /\/packages\/[^/]+\/bundle\//;
 
 const TEST_FILES = ['packages', 'examples']
-  .flatMap((root) => readdirSync(root, { recursive: true }).map((file) => `${root}/${file}`))
-  .filter((file) => file.endsWith('.test.ts'));
+  .flatMap((root) => readdirSync(root).map((workspace) => `${root}/${workspace}/test`))
+  .filter((folder) => existsSync(folder))
+  .flatMap((folder) => readdirSync(folder, { recursive: true }).map((file) => `${folder}/${file}`))
+  .filter((file) => file.endsWith('.test.ts'))
+  .map((file) => ({ file, text: readFileSync(file, 'utf8') }));
 /** These start many busy processes: they run last, so that they do not delay other tests' timers. */
 const PROGRAMS =
   '{examples/{first-run,game-company,streaming,soft-cap}/test/**/*,packages/cli/test/contention}.test.ts';
@@ -24,14 +34,20 @@ const UNISOLATED = 'packages/holdfast/test/{adapters,behaviour,contract,quorum,u
  * The same for the tools and the HTTP helpers, which have workers of their own. The simulations need a
  * process without real timers, and the tests of the drop-ins leave locks that throw when they are lost.
  */
-const UNISOLATED_TOOLS =
-  /^packages\/(holdfast\/test\/(integrations\/http|differential)|(bench|cli|gauntlet|review)\/test)\//;
-const NEEDS_ISOLATION = /vi\.(mock|doMock|resetModules)\(/;
+const UNISOLATED_TOOLS = [
+  /^packages\/holdfast\/test\/(integrations\/http|differential)\//,
+  /^packages\/holdfast\/test\/(error-codes|generate-lua|layering|links|package|protocol)\.test\.ts$/,
+  /^packages\/(bench|cli|gauntlet|lab|review|site)\/test\//,
+];
+const MOCKS_MODULES = /vi\.(mock|doMock|resetModules)\(/;
 const EXTENDED = /@module-tag extended/;
 /** Files that are extended as a whole run for so long that isolation costs them nothing. */
 const SHARING_WORKERS = testFiles(
-  (text, file) => UNISOLATED_TOOLS.test(file) && !NEEDS_ISOLATION.test(text) && !EXTENDED.test(text),
+  (text, file) =>
+    UNISOLATED_TOOLS.some((path) => path.test(file)) && !MOCKS_MODULES.test(text) && !EXTENDED.test(text),
 );
+/** vitest can mock or reload only the modules that it has transformed, so these always get the sources. */
+const MOCKING = testFiles((text) => MOCKS_MODULES.test(text));
 const ALL = ['packages/*/test/**/*.test.ts', 'examples/*/test/**/*.test.ts'];
 /**
  * To filter by tag, vitest has to load a file. `npm test` saves that time for files that are extended as a
@@ -39,11 +55,18 @@ const ALL = ['packages/*/test/**/*.test.ts', 'examples/*/test/**/*.test.ts'];
  */
 const EXCLUDED = [
   '**/node_modules/**',
-  ...(process.argv.includes('--tags-filter=!extended') ? testFiles((text) => EXTENDED.test(text)) : []),
+  ...(IS_STANDARD_TIER ? testFiles((text) => EXTENDED.test(text)) : []),
 ];
 
 function testFiles(matches: (text: string, file: string) => boolean): string[] {
-  return TEST_FILES.filter((file) => matches(readFileSync(file, 'utf8'), file));
+  return TEST_FILES.filter(({ file, text }) => matches(text, file)).map(({ file }) => file);
+}
+
+/** The standard tier has only a few quick tests in these projects, so they share one phase there. */
+function laterPhase(groupOrder: number, { maxWorkers }: { maxWorkers: number }) {
+  return IS_STANDARD_TIER
+    ? { maxWorkers: 2, sequence: { groupOrder: 1 } }
+    : { maxWorkers, sequence: { groupOrder } };
 }
 
 /**
@@ -63,7 +86,7 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     env: withoutExtraCaCerts(),
     // Node loads built code as it is, which saves transforming the bundles.
-    server: { deps: { external: [/\/packages\/[^/]+\/bundle\//] } },
+    server: { deps: { external: USES_COMPILED ? [BUNDLES, COMPILED_FILES] : [BUNDLES] } },
     globalSetup: './scripts/require-server.ts',
     reporters: ['default', './packages/testkit/src/vitest-reporter.ts'],
     testTimeout: 60_000,
@@ -74,6 +97,7 @@ export default defineConfig({
     projects: [
       {
         extends: true,
+        plugins,
         // Four, since the tests mostly wait: two kept two cores busy for less than half of the time, four for
         // three quarters. More would delay timers.
         test: {
@@ -84,6 +108,7 @@ export default defineConfig({
             ...EXCLUDED,
             UNISOLATED,
             ...SHARING_WORKERS,
+            ...MOCKING,
             PROGRAMS,
             RECIPES,
             STRESS,
@@ -98,9 +123,21 @@ export default defineConfig({
       {
         extends: true,
         test: {
+          name: 'mocking',
+          setupFiles: CLI_SETUP,
+          include: MOCKING,
+          exclude: EXCLUDED,
+          maxWorkers: 4,
+          sequence: { groupOrder: 0 },
+        },
+      },
+      {
+        extends: true,
+        plugins,
+        test: {
           name: 'unisolated',
           include: [UNISOLATED],
-          exclude: [...EXCLUDED, STRESS],
+          exclude: [...EXCLUDED, ...MOCKING, STRESS],
           isolate: false,
           maxWorkers: 4,
           sequence: { groupOrder: 0 },
@@ -108,11 +145,12 @@ export default defineConfig({
       },
       {
         extends: true,
+        plugins,
         test: {
           name: 'unisolated tools',
           setupFiles: CLI_SETUP,
           include: SHARING_WORKERS,
-          exclude: [...EXCLUDED, PROGRAMS, BENCH],
+          exclude: [...EXCLUDED, PROGRAMS, BENCH, LAB],
           isolate: false,
           maxWorkers: 4,
           sequence: { groupOrder: 0 },
@@ -120,46 +158,46 @@ export default defineConfig({
       },
       {
         extends: true,
+        plugins,
         test: {
           name: 'programs',
           setupFiles: CLI_SETUP,
           include: [PROGRAMS],
           isolate: false,
           exclude: EXCLUDED,
-          maxWorkers: 1,
-          sequence: { groupOrder: 1 },
+          ...laterPhase(1, { maxWorkers: 1 }),
         },
       },
       {
         extends: true,
+        plugins,
         test: {
           name: 'stress',
           include: [STRESS],
           exclude: EXCLUDED,
-          maxWorkers: 2,
-          sequence: { groupOrder: 2 },
+          ...laterPhase(2, { maxWorkers: 2 }),
         },
       },
       {
         extends: true,
+        plugins,
         test: {
           name: 'tools',
           include: [LAB, BENCH, INSTALL],
           exclude: EXCLUDED,
-          maxWorkers: 2,
-          sequence: { groupOrder: 3 },
+          ...laterPhase(3, { maxWorkers: 2 }),
         },
       },
       {
         extends: true,
+        plugins,
         // Each test starts a server and three processes, and the tests of one file run concurrently.
         test: {
           name: 'recipes',
           include: [RECIPES],
           exclude: EXCLUDED,
-          maxWorkers: 1,
           testTimeout: 300_000,
-          sequence: { groupOrder: 4 },
+          ...laterPhase(4, { maxWorkers: 1 }),
         },
       },
     ],
