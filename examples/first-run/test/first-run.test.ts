@@ -81,7 +81,9 @@ describe('startup errors', () => {
     expect(stderr).not.toMatch(/hush/);
   });
 
-  test('a REDIS_URL with the wrong password gives a one-line error without the password', async () => {
+  test('a REDIS_URL with the wrong password gives a one-line error without the password', {
+    tags: ['extended'],
+  }, async () => {
     await using server = await startServer({ password: 'right' });
     const { code, stderr } = await run([], { REDIS_URL: server.url.replace('right', 'wrong-one') });
     expect(code).toBe(1);
@@ -90,7 +92,7 @@ describe('startup errors', () => {
     expect(stderr).not.toContain('wrong-one');
   });
 
-  test('a malformed REDIS_URL gives a one-line error without the text', async () => {
+  test('a malformed REDIS_URL gives a one-line error without the text', { tags: ['extended'] }, async () => {
     const { code, stderr } = await run([], {
       REDIS_URL: `redis://me:hush hush@127.0.0.1 :${await closedPort()}`,
     });
@@ -121,11 +123,7 @@ describe('Ctrl-C', () => {
     expect(survivors(below)).toEqual([]);
   }
 
-  test.each(['Without a lock'])(
-    'at "%s" exits with 130 and leaves no worker and no server behind',
-    interruptAt,
-  );
-  test.each(['A holder is killed', 'SIGSTOP'])(
+  test.each(['Without a lock', 'A holder is killed', 'SIGSTOP'])(
     'at "%s" exits with 130 and leaves no worker and no server behind',
     { tags: ['extended'] },
     interruptAt,
@@ -140,7 +138,7 @@ describe('Ctrl-C', () => {
     expect(await server.command('KEYS', '*')).toEqual([]);
   });
 
-  test('right at the start exits with 130 too', async () => {
+  test('right at the start exits with 130 too', { tags: ['extended'] }, async () => {
     const program = start();
     await eventually(() => program.descendants().length > 0, { what: 'a first child' });
     const below = program.interrupt();

@@ -59,7 +59,9 @@ describe('startup errors', () => {
     expect(stderr).toMatch(/^This example needs a Redis or Valkey server, but none was found [^\n]+\.\n$/);
   });
 
-  test('an unreachable REDIS_URL gives a one-line error without the password', async () => {
+  test('an unreachable REDIS_URL gives a one-line error without the password', {
+    tags: ['extended'],
+  }, async () => {
     const url = `redis://me:hush%21@127.0.0.1:${await closedPort()}/2`;
     const { code, stdout, stderr } = await run([], { REDIS_URL: url });
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });

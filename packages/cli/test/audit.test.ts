@@ -357,7 +357,7 @@ describe('scanning and output', () => {
     expect(called).not.toContain('keys');
   });
 
-  test('counts Holdfast locks but not their helper keys', async () => {
+  test('counts Holdfast locks but not their helper keys', { tags: ['extended'] }, async () => {
     const holdfast = new Holdfast(redis);
     await holdfast.lock('mine:lock').acquire();
     await holdfast.lock('order:1').acquire();
@@ -373,7 +373,7 @@ describe('scanning and output', () => {
     await waiting;
   });
 
-  test('never prints values', async () => {
+  test('never prints values', { tags: ['extended'] }, async () => {
     const secret = randomBytes(16).toString('hex');
     await redis.setnx('lock:import', secret);
     const { stdout } = await run(server.url, ['audit', '--all']);

@@ -47,7 +47,7 @@ test('passes a well-configured server', async () => {
     expect(Math.min(means.length, found.length)).toBeGreaterThan(1);
 });
 
-test('fails an evicting policy, and warns about missing persistence', async () => {
+test('fails an evicting policy, and warns about missing persistence', { tags: ['extended'] }, async () => {
   const { url } = await started({ args: ['--maxmemory', '64mb', '--maxmemory-policy', 'volatile-lru'] });
   const { code, checks } = await doctor(url);
   expect(code).toBe(1);
@@ -238,7 +238,7 @@ test.runIf(canShiftClock())(
   },
 );
 
-test.for([1, 3])('leaves no keys behind on %i server(s)', async (count) => {
+test.for([1, 3])('leaves no keys behind on %i server(s)', { tags: ['extended'] }, async (count) => {
   const nodes = await Promise.all(Array.from({ length: count }, () => started()));
   const { checks } = await doctor(
     '',
@@ -251,7 +251,7 @@ test.for([1, 3])('leaves no keys behind on %i server(s)', async (count) => {
   for (const node of nodes) expect(await node.command('KEYS', '*')).toEqual([]);
 });
 
-test.for(['EVAL', 'ZADD'])('fails a server with %s disabled', async (command) => {
+test.for(['EVAL', 'ZADD'])('fails a server with %s disabled', { tags: ['extended'] }, async (command) => {
   const { url } = await started({ lines: [`rename-command ${command} ""`] });
   expect(await doctor(url)).toMatchObject({
     code: 1,
@@ -285,7 +285,7 @@ test('does not claim that snapshots are enabled if CONFIG is denied', { tags: ['
   });
 });
 
-test('prints each check with an explanation, then the ACL rule', async () => {
+test('prints each check with an explanation, then the ACL rule', { tags: ['extended'] }, async () => {
   const { url } = await started();
   const { code, stdout } = await run(url, ['doctor']);
   expect(code).toBe(0);
@@ -295,7 +295,7 @@ test('prints each check with an explanation, then the ACL rule', async () => {
   );
 });
 
-test('reports each key collision once, whichever helper keys reveal it', async () => {
+test('reports each key collision once, whichever helper keys reveal it', { tags: ['extended'] }, async () => {
   const { url } = await started();
   const redis = new Redis(url);
   for (const prefix of ['', 'app:'])

@@ -58,7 +58,10 @@ test('release refuses a label that several holders share, and prefers a token to
   expect(await labels()).toEqual([String(fencingToken), 'worker']);
 });
 
-test('no subcommand prints the control characters of a label or a name', { timeout: 60_000 }, async () => {
+test('no subcommand prints the control characters of a label or a name', {
+  tags: ['extended'],
+  timeout: 60_000,
+}, async () => {
   const odd = 'red\u001b[31m\nsecond';
   await instanceOn(server.url, { label: odd, ttlMs: 600_000 }).lock(odd).acquire();
   const results = await Promise.all(

@@ -1,4 +1,8 @@
-/** What `ls` and `top` say when they cannot read everything, and that `top` shows every wait. */
+/**
+ * What `ls` and `top` say when they cannot read everything, and that `top` shows every wait.
+ *
+ * @module-tag extended
+ */
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';

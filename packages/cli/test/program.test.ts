@@ -46,7 +46,7 @@ describe('help', () => {
       expect(text.match(/holdfast run nightly-report.*/g)).toEqual([expect.stringContaining('--at-least')]);
   });
 
-  test('`help COMMAND` equals `COMMAND --help`', async () => {
+  test('`help COMMAND` equals `COMMAND --help`', { tags: ['extended'] }, async () => {
     const asked = await run(NOWHERE, ['help', 'run']);
     expect(asked).toEqual(await run(NOWHERE, ['run', '--help']));
     expect((await run(NOWHERE, ['help'])).stdout).toContain('Examples:');

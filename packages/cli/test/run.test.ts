@@ -249,7 +249,7 @@ describe('busy', () => {
     expect(await ttlOf(job)).toBeGreaterThan(10_000);
   });
 
-  test('--json prints the message as JSON on stderr', async () => {
+  test('--json prints the message as JSON on stderr', { tags: ['extended'] }, async () => {
     const { stderr } = await run(server.url, ['run', name, '--no-wait', '--json', '--', 'true']);
     expect(JSON.parse(stderr)).toEqual({ note: expect.stringContaining('is busy') });
   });
@@ -264,7 +264,7 @@ describe('busy', () => {
   });
 });
 
-test('a waiter starts with a full lease when the holder exits', async () => {
+test('a waiter starts with a full lease when the holder exits', { tags: ['extended'] }, async () => {
   const name = fresh();
   const first = await holder(name, ['--ttl', '20s']);
   const next = start(server.url, [
@@ -470,7 +470,7 @@ describe('kill -9 of holdfast itself', () => {
 });
 
 describe('a semaphore', () => {
-  test('admits commands up to its limit', async () => {
+  test('admits commands up to its limit', { tags: ['extended'] }, async () => {
     const name = fresh();
     const first = await holder(name, ['--limit', '3', '--permits', '2']);
     await holder(name, ['--limit', '3']);

@@ -131,10 +131,16 @@ test.for([
 test.for([
   ['too large', LARGE],
   ['minified', MINIFIED],
-])('a file that is %s prevents the all-clear, and is reviewed if it is named', async ([why, text = '']) => {
-  expect((await review({ 'a.js': text })).text).toMatch(new RegExp(`inconclusive.*\n1 file skipped: ${why}`));
-  expect((await review({ 'a.js': text }, ['a.js'])).findings).toHaveLength(1);
-});
+])(
+  'a file that is %s prevents the all-clear, and is reviewed if it is named',
+  { tags: ['extended'] },
+  async ([why, text = '']) => {
+    expect((await review({ 'a.js': text })).text).toMatch(
+      new RegExp(`inconclusive.*\n1 file skipped: ${why}`),
+    );
+    expect((await review({ 'a.js': text }, ['a.js'])).findings).toHaveLength(1);
+  },
+);
 
 test('vendored folders are skipped unless they are named, but a feature called vendor is not', async () => {
   const files = { 'vendor/x/a.js': BUG, 'lib/third_party/b.js': BUG, 'src/modules/vendor/c.js': BUG };
