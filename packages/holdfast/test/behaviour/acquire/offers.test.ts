@@ -62,7 +62,12 @@ describe.concurrent.each(CASES)('a $kind on $nodes server(s)', ({ of, serverMs, 
     const name = freshName();
     const order: (number | 'newcomer')[] = [];
     const held = await of(healthy.holdfast, name).acquire();
-    const calls = Array.from({ length: count }, (_, i) => of(silent.holdfast, name).use(() => order.push(i)));
+    const call = (i: number) => of(silent.holdfast, name).use(() => order.push(i));
+    // One caller goes ahead: a burst from a process that is still connecting may not reach every queue.
+    const calls = [call(0)];
+    for (const server of servers())
+      await eventually(() => isWaitedIn(server, `holdfast:{${name}}:${queue}:`, 1));
+    for (let i = 1; i < count; i++) calls.push(call(i));
     await queued(name, count);
     for (const proxy of proxies) proxy.silence('both');
     await held.release();
