@@ -64,7 +64,7 @@ const GUARD_MS = 10_000;
 
 export class Poller {
   readonly lead: Lead;
-  private readonly waiters = new Set<Waiter>();
+  private waiters = new Set<Waiter>();
   private timer: NodeJS.Timeout | undefined;
   private dueAt = Infinity;
   /** The step of the back-off; see `nextPollMs`. */
@@ -88,9 +88,14 @@ export class Poller {
 
   /** Adds a waiter whose first request has got its reply. */
   add(waiter: Waiter): void {
-    this.waiters.add(waiter);
-    if (!waiter.joined || waiter.seen === undefined) void this.poll(waiter);
-    else this.schedulePoll(waiter, waiter.seen.position);
+    const { first } = this;
+    const position = waiter.seen?.position;
+    // With a pool, replies may come out of order, and `all()` may join at an earlier place.
+    if (position?.rank === 0 && Number(position.ticket) < Number(first?.seen?.position.ticket))
+      this.waiters = new Set([waiter, ...this.waiters]);
+    else this.waiters.add(waiter);
+    if (!waiter.joined || position === undefined) void this.poll(waiter);
+    else this.schedulePoll(waiter, position);
   }
 
   remove(waiter: Waiter): void {

@@ -13,7 +13,6 @@ import { keepsOrder } from '../../clients/keeps-order.ts';
 import { classify } from '../../failure.ts';
 import { Script } from '../../lua/script.ts';
 import { inRootContext } from '../../util/background.ts';
-import { Deferred } from '../../util/deadline.ts';
 import { nextTick } from '../../util/real-timers.ts';
 import { CALLS_SHARE_WORK } from '../../util/runtime.ts';
 import { LoadedScripts } from './loaded-scripts.ts';
@@ -229,11 +228,11 @@ export class Batcher {
     const command = isLoaded ? bySha(script.sha, keys, args) : byBody(script.body, keys, args);
     // If the client keeps the order, the next batches reach the server after this one.
     if (keepsOrder(this.client)) this.loadedAtDrops = drops;
-    const batch = new Deferred(undefined);
-    this.send(command, batch, true);
-    batch.promise
-      .then((replies) => this.settleBatch(replies as readonly unknown[], calls))
-      .catch((error) => this.failed(error, calls));
+    // With a promise in between, the reply to a later single call in the same read would be handled first.
+    const reject = (error: unknown) => this.failed(error, calls);
+    const resolve = (replies: unknown) =>
+      Array.isArray(replies) ? this.settleBatch(replies, calls) : reject(refusal(String(replies)));
+    this.send(command, { resolve, reject }, true);
   }
 
   private settleBatch(replies: readonly unknown[], calls: readonly QueuedCall[]): void {

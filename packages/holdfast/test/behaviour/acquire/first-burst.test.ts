@@ -10,6 +10,7 @@ import { serversForFile, stoppedClock, TTL } from '../support/controlled.ts';
 import { freshName } from '../support/server.ts';
 
 const server = serversForFile();
+const BATCH_AND_ONE = Array.from({ length: 17 }, (_, i) => i + 1);
 
 type Use = (holdfast: Holdfast, name: string, work: () => unknown) => Promise<unknown>;
 const USES: Record<string, Use> = {
@@ -49,15 +50,15 @@ async function setUp() {
     redis.disconnect();
   });
   /** Lets the server run the commands that `act` causes. The returned function delivers their replies. */
-  async function withoutReplies(act: () => void): Promise<() => void> {
+  async function withoutReplies(act: () => void): Promise<(isReversed?: boolean) => void> {
     const replies: typeof held = [];
     held = replies;
     act();
     await new Promise(setImmediate);
     held = undefined;
     const deliveries = await Promise.all(replies);
-    return () => {
-      for (const deliver of deliveries) deliver();
+    return (isReversed) => {
+      for (const deliver of isReversed ? deliveries.toReversed() : deliveries) deliver();
     };
   }
   return { holdfast, send, withoutReplies };
@@ -77,32 +78,37 @@ describe.each(Object.entries(USES))('with %s', (_, use) => {
     { when: 'before that of the release', isOneRead: false, ticketMs: TTL, waiters: [1, 2, 3, 4] },
     { when: 'together with that of the release', isOneRead: true, ticketMs: TTL, waiters: [1, 2, 3, 4] },
     { when: 'after the release dropped them', isOneRead: false, ticketMs: -1_000, waiters: [1, 2] },
-  ])('waiters are served if their replies are read $when', async ({ isOneRead, ticketMs, waiters }) => {
-    const { holdfast, withoutReplies } = await setUp();
-    const name = freshName();
-    await use(holdfast, name, () => {});
-    const [started, work] = [withResolvers<void>(), withResolvers<void>()];
-    const served: number[] = [];
-    const calls = [
-      use(holdfast, name, () => {
-        started.resolve();
-        return work.promise;
-      }),
-    ];
-    await started.promise;
-    // As in a burst, a call in flight puts the next ones into a batch, whose reply takes longer to handle.
-    const readQueued = await withoutReplies(() => {
-      calls.push(holdfast.inspect(freshName()));
-      for (const n of waiters) calls.push(use(holdfast, name, () => served.push(n)));
-    });
-    await moveTickets(name, ticketMs);
-    const readReleased = await withoutReplies(work.resolve);
-    readQueued();
-    if (!isOneRead) await new Promise(setImmediate);
-    readReleased();
-    await Promise.all(calls);
-    expect(served).toEqual(waiters);
-  });
+    { when: 'as a full batch and a single call', isOneRead: false, ticketMs: TTL, waiters: BATCH_AND_ONE },
+    { when: 'in reverse order', isOneRead: false, ticketMs: TTL, waiters: BATCH_AND_ONE, isReversed: true },
+  ])(
+    'waiters are served if their replies are read $when',
+    async ({ isOneRead, ticketMs, waiters, isReversed }) => {
+      const { holdfast, withoutReplies } = await setUp();
+      const name = freshName();
+      await use(holdfast, name, () => {});
+      const [started, work] = [withResolvers<void>(), withResolvers<void>()];
+      const served: number[] = [];
+      const calls = [
+        use(holdfast, name, () => {
+          started.resolve();
+          return work.promise;
+        }),
+      ];
+      await started.promise;
+      // As in a burst, a call in flight puts the next ones into a batch.
+      const readQueued = await withoutReplies(() => {
+        calls.push(holdfast.inspect(freshName()));
+        for (const n of waiters) calls.push(use(holdfast, name, () => served.push(n)));
+      });
+      await moveTickets(name, ticketMs);
+      const readReleased = await withoutReplies(work.resolve);
+      readQueued(isReversed);
+      if (!isOneRead) await new Promise(setImmediate);
+      readReleased();
+      await Promise.all(calls);
+      expect(served).toEqual(waiters);
+    },
+  );
 });
 
 test('only the front of a long burst polls', async () => {
