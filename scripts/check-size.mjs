@@ -2,7 +2,7 @@
 import { execSync } from 'node:child_process';
 import { bundleSize } from '../packages/bench/dist/bundle-size.js';
 
-/** In kB of 1,000 bytes. */
+/** In whole kB of 1,000 bytes, since the output of gzip depends a little on the build of zlib. */
 const BUDGET = {
   'holdfast, minified': 365,
   'holdfast, gzipped': 113,
@@ -26,7 +26,7 @@ for (const entry of ['holdfast', 'holdfast/lock']) {
 }
 measured.installed = installedKb();
 
-const exceeded = Object.keys(BUDGET).filter((what) => measured[what] > BUDGET[what]);
+const exceeded = Object.keys(BUDGET).filter((what) => Math.round(measured[what]) > BUDGET[what]);
 for (const [what, budget] of Object.entries(BUDGET)) {
   const verdict = exceeded.includes(what) ? ': over budget' : '';
   console.log(`${what.padEnd(24)}${measured[what].toFixed(1).padStart(7)} of ${budget} kB${verdict}`);
