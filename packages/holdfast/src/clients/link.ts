@@ -10,7 +10,7 @@ export interface Link {
   subscribe(channel: string): Promise<unknown>;
   unsubscribe(channel: string): Promise<unknown>;
   ping(): Promise<unknown>;
-  /** Closes the connection at once, even while it is connecting. Never throws, and may be called again. */
+  /** Closes the connection, even while it is connecting. Never throws, and may be called again. */
   destroy(): void;
 }
 

@@ -52,19 +52,32 @@ export function openNodeRedisLink(
   return (events: LinkEvents): Link => {
     let client: NodeRedisConnection | undefined;
     let destroyed = false;
+    // Until its socket has connected, node-redis 4 and 5 only mark the client as closed in `destroy`. The
+    // socket then connects all the same, and nothing can close it any more.
+    let canDestroy = false;
     const listener: Listener = (message, channel) => events.message(channel, message);
+
+    function destroyIfDue(): void {
+      if (destroyed && canDestroy) quietly(() => client?.destroy());
+    }
+
+    function socketSettled(): void {
+      canDestroy = true;
+      // Not within the event: node-redis goes on to use the socket.
+      if (destroyed) queueMicrotask(destroyIfDue);
+    }
 
     async function connect(): Promise<void> {
       const created = await make();
       if (destroyed) return quietly(() => created.destroy());
       client = created;
+      client.on('connect', socketSettled);
+      client.on('error', socketSettled);
       client.on('error', events.lost); // without a listener, a lost connection would end the process
       client.on('end', () => events.lost(new Error('the connection was closed')));
       client.on('sharded-channel-moved', events.dropped);
       client.unref();
       await client.connect();
-      // node-redis sometimes ignores a `destroy` while it is connecting.
-      if (destroyed) quietly(() => created.destroy());
     }
 
     const usable = () => {
@@ -82,7 +95,7 @@ export function openNodeRedisLink(
       ping: async () => usable().sendCommand(['PING']),
       destroy() {
         destroyed = true;
-        quietly(() => client?.destroy());
+        destroyIfDue();
       },
     };
   };

@@ -10,6 +10,7 @@ import { seededRandom } from '../../../testkit/src/random.ts';
 import type { Client } from '../../src/clients/client.ts';
 import { glide } from '../suites/glide.ts';
 import { tierOf } from '../suites/tiers.ts';
+import { expectNoLeakAfterEarlyClose } from './early-close.ts';
 import { KINDS, type Kind, type Opened, recorder, type Wish } from './kinds.ts';
 
 for (const kind of KINDS) describe(kind.name, tierOf(kind.name), () => adapterContract(kind));
@@ -225,6 +226,12 @@ function adapterContract({ open, connect, prefixes }: Kind): void {
     await expect(subscriber.subscribe('d')).rejects.toThrow(/closed/);
     await subscriber.close();
     server.cont();
+  });
+
+  test('leaves no connection when closed while it is connecting', async () => {
+    await using own = await startServer();
+    await using one = await opened({ port: own.port });
+    await expectNoLeakAfterEarlyClose(one.client, own);
   });
 
   test('reports its state', async () => {

@@ -2,8 +2,10 @@
 import { createRequire } from 'node:module';
 import { beforeAll, expect, test } from 'vitest';
 import { eventually, installPackages, startServer } from '../../../testkit/src/index.ts';
+import { recogniseClient } from '../../src/clients/index.ts';
 import { instanceOf } from '../behaviour/support/instance.ts';
 import { queued } from '../behaviour/support/server.ts';
+import { expectNoLeakAfterEarlyClose } from './early-close.ts';
 
 const VERSIONS = ['redis@2.8.0', 'redis@4.0.0', 'redis@4.0.6', 'redis@4.1.1', 'redis@4.5.1', 'ioredis@3.2.2'];
 const alias = (version: string) => version.replace('@', '-');
@@ -16,15 +18,17 @@ beforeAll(async () => {
   load = createRequire(`${directory}/`);
 }, 300_000);
 
-async function open(version: string, port: number) {
+async function connect(version: string, port: number) {
   const Library = load(alias(version));
   const url = `redis://127.0.0.1:${port}`;
   const client = version.startsWith('io') ? new Library(url) : Library.createClient({ url });
   client.on('error', () => {});
   if (version.startsWith('redis@4')) await client.connect();
-  const end = () => (client.disconnect ? client.disconnect() : client.end(true));
-  return instanceOf({ client, end }, { waitMs: 45_000, commandTimeoutMs: 30_000 });
+  return { client, end: () => (client.disconnect ? client.disconnect() : client.end(true)) };
 }
+
+const open = async (version: string, port: number) =>
+  instanceOf(await connect(version, port), { waitMs: 45_000, commandTimeoutMs: 30_000 });
 
 test.each(VERSIONS)('%s serves waiters in order, resubscribes, and leaves no connection', async (version) => {
   await using server = await startServer();
@@ -56,4 +60,11 @@ test.each(VERSIONS)('%s serves waiters in order, resubscribes, and leaves no con
     await waiting;
   }
   await eventually(async () => (await connections()) === before, { what: 'all connections are closed' });
+});
+
+test.each(VERSIONS)('%s leaves no connection when closed while it is connecting', async (version) => {
+  await using server = await startServer();
+  const { client, end } = await connect(version, server.port);
+  await expectNoLeakAfterEarlyClose(recogniseClient(client), server);
+  await end();
 });
