@@ -6,7 +6,7 @@ import { Cluster as Cluster6 } from 'ioredis6';
 import { Cluster as ValkeyCluster } from 'iovalkey';
 import * as redis6 from 'redis';
 import * as redis5 from 'redis5';
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, eventually, keySlot, startCluster } from '../../../testkit/src/index.ts';
 import type { Client } from '../../src/clients/client.ts';
 import {
@@ -107,19 +107,16 @@ const KINDS: ClusterKind[] = [
   ...(glide ? [viaGlide(glide)] : []),
 ];
 
-let cluster: Cluster;
-beforeAll(async () => {
-  cluster = await startCluster({ nodeTimeoutMs: 1_000 });
-}, 60_000);
-afterAll(async () => {
-  await cluster?.shutdown();
-});
-
 describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
-  beforeEach(async () => {
-    for (const { server } of cluster.nodes) if (!server.running) await server.start();
-    await cluster.settled();
+  // Each client gets a new cluster. For some seconds after a failover, Redis may silently drop the next one:
+  // the masters deny their votes, or a replica counts those of its last election.
+  let cluster: Cluster;
+  beforeAll(async () => {
+    cluster = await startCluster({ nodeTimeoutMs: 1_000 });
   }, 60_000);
+  afterAll(async () => {
+    await cluster?.shutdown();
+  });
 
   async function opened(keyPrefix = ''): Promise<Opened & AsyncDisposable> {
     const one = await open(cluster, keyPrefix);
@@ -221,12 +218,7 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
       await expectEachOnce('migrated back');
 
       const told = log.resubscribed;
-      const shard = cluster.nodes.filter(
-        ({ masterIndex }) => (masterIndex ?? -1) === (from.masterIndex ?? cluster.nodes.indexOf(from)),
-      );
-      const replica = [...shard, cluster.node(from.masterIndex ?? cluster.nodes.indexOf(from))].find(
-        (node) => node !== from,
-      );
+      const [replica] = cluster.replicasOf(cluster.nodes.indexOf(from));
       if (!replica) throw new Error('no replica');
       await cluster.failover(replica);
       await eventually(async () => (await cluster.nodeForSlot(slot)) === replica);
