@@ -29,7 +29,7 @@ const INSTALL = 'packages/holdfast/test/install/*.test.ts';
  * These files run without isolation, since reloading the library and the clients takes longer than many of
  * them. They must not leak state.
  */
-const UNISOLATED = 'packages/holdfast/test/{adapters,behaviour,contract,quorum,ui,unit}/**/*.test.ts';
+const UNISOLATED_LIBRARY = /^packages\/holdfast\/test\/(adapters|behaviour|contract|quorum|ui|unit)\//;
 /**
  * The same for the tools and the HTTP helpers, which have workers of their own. The simulations need a
  * process without real timers, and the tests of the drop-ins leave locks that throw when they are lost.
@@ -40,11 +40,21 @@ const UNISOLATED_TOOLS = [
   /^packages\/(bench|cli|gauntlet|lab|review|site)\/test\//,
 ];
 const MOCKS_MODULES = /vi\.(mock|doMock|resetModules)\(/;
+/**
+ * What counts or runs all timers of the process, or watches its warnings, output, heap or channels. Such a
+ * file needs a process of its own: the timeouts of an earlier file go on for a moment after `close()`.
+ */
+const WATCHES_PROCESS = [
+  /getTimerCount|run(All|OnlyPending)Timers|ToNextTimer/,
+  /spyOn\((globalThis|process|console)\b|process\.on(ce)?\(/,
+  /memoryUsage|getActiveResourcesInfo|createHook|from 'node:diagnostics_channel'/,
+];
 const EXTENDED = /@module-tag extended/;
+const UNISOLATED = testFiles((text, file) => UNISOLATED_LIBRARY.test(file) && canShareWorker(text));
 /** Files that are extended as a whole run for so long that isolation costs them nothing. */
 const SHARING_WORKERS = testFiles(
   (text, file) =>
-    UNISOLATED_TOOLS.some((path) => path.test(file)) && !MOCKS_MODULES.test(text) && !EXTENDED.test(text),
+    UNISOLATED_TOOLS.some((path) => path.test(file)) && canShareWorker(text) && !EXTENDED.test(text),
 );
 /** vitest can mock or reload only the modules that it has transformed, so these always get the sources. */
 const MOCKING = testFiles((text) => MOCKS_MODULES.test(text));
@@ -60,6 +70,10 @@ const EXCLUDED = [
 
 function testFiles(matches: (text: string, file: string) => boolean): string[] {
   return TEST_FILES.filter(({ file, text }) => matches(text, file)).map(({ file }) => file);
+}
+
+function canShareWorker(text: string): boolean {
+  return ![MOCKS_MODULES, ...WATCHES_PROCESS].some((pattern) => pattern.test(text));
 }
 
 /** The standard tier has only a few quick tests in these projects, so they share one phase there. */
@@ -106,7 +120,7 @@ export default defineConfig({
           include: ALL,
           exclude: [
             ...EXCLUDED,
-            UNISOLATED,
+            ...UNISOLATED,
             ...SHARING_WORKERS,
             ...MOCKING,
             PROGRAMS,
@@ -136,8 +150,8 @@ export default defineConfig({
         plugins,
         test: {
           name: 'unisolated',
-          include: [UNISOLATED],
-          exclude: [...EXCLUDED, ...MOCKING, STRESS],
+          include: UNISOLATED,
+          exclude: [...EXCLUDED, STRESS],
           isolate: false,
           maxWorkers: 4,
           sequence: { groupOrder: 0 },
