@@ -1,4 +1,5 @@
 /** @module-tag extended */
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import pg from 'pg';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -42,6 +43,15 @@ async function start(options: FleetOptions = {}) {
       await db.end();
     },
   };
+}
+
+/** `pool.end()` resolves before its connections have closed, and the server's shutdown would fail them. */
+function poolForTest(): pg.Pool {
+  const pool = new pg.Pool({ connectionString: (postgres as Postgres).url });
+  const closed: Promise<unknown>[] = [];
+  pool.on('connect', (client) => closed.push(once(client, 'end')));
+  onTestFinished(async () => void (await Promise.all([pool.end(), ...closed])));
+  return pool;
 }
 
 describe.concurrent('a lock around a PostgreSQL transaction', () => {
@@ -131,8 +141,7 @@ describe.concurrent('a lock around a PostgreSQL transaction', () => {
 it('the single statement of docs/postgres.md reads a write in flight, and refuses a later stale one', async () => {
   const page = readFileSync(new URL('../../../docs/postgres.md', import.meta.url), 'utf8');
   const [, statement = ''] = /^```sql\n(.*?)^```$/ms.exec(page) ?? [];
-  const pool = new pg.Pool({ connectionString: (postgres as Postgres).url });
-  onTestFinished(() => pool.end());
+  const pool = poolForTest();
   for (const [table] of page.matchAll(/CREATE TABLE [^']+/g)) await pool.query(table);
   const run = async (db: pg.Pool | pg.PoolClient, token: number, balance: number | null) =>
     (await db.query(statement, ['wallet:7', token, 7, balance])).rows;
