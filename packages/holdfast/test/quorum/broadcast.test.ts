@@ -153,8 +153,6 @@ describe('the deadline', () => {
   it('leaves no timer behind once all have answered', async () => {
     send({ deadlineAt: monotonicClock.now() + DEADLINE_MS });
     for (const node of [0, 1, 2]) await says(node, true);
-    // The shared timer of LazyTimeout.
-    vi.advanceTimersByTime(20);
     expect(vi.getTimerCount()).toBe(0);
   });
 
