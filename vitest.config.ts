@@ -41,8 +41,8 @@ const UNISOLATED_TOOLS = [
 ];
 const MOCKS_MODULES = /vi\.(mock|doMock|resetModules)\(/;
 /**
- * What counts or runs all timers of the process, or watches its warnings, output, heap or channels. Such a
- * file needs a process of its own: the timeouts of an earlier file go on for a moment after `close()`.
+ * Calls that observe process-wide state: timers, warnings, output, the heap or diagnostics channels. A file
+ * that uses one runs in isolation, because timers from an earlier file can still fire after its `close()`.
  */
 const WATCHES_PROCESS = [
   /getTimerCount|run(All|OnlyPending)Timers|ToNextTimer/,
