@@ -1,13 +1,11 @@
 // Bundles the compiled library into a few files, since resolving a hundred modules would dominate the import
-// time. The output is ASCII without comments (the declarations have them), and only its Lua is minified.
+// time. The output is ASCII without comments (the declarations have them), and is not minified.
 // Entry points share their modules, and so their state. The declarations go into bundle/types/.
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
 import { bundleTypes } from './bundle-types.mjs';
 import { bundleName, CLI_ENTRY, ENTRIES } from './entries.mjs';
-import { hashMembers } from './hash-members.mjs';
 import { inAscii } from './in-ascii.mjs';
-import { shortLua } from './short-lua.mjs';
 import { syncFolder } from './sync-folder.mjs';
 
 const root = fileURLToPath(new URL('../packages/holdfast/', import.meta.url));
@@ -30,7 +28,7 @@ for (const { format, extension, input } of FORMATS) {
     platform: 'node',
     // Clients and frameworks are peer dependencies.
     external: (id) => !isInternal(id),
-    plugins: [shortLua, hashMembers, inAscii],
+    plugins: [inAscii],
     checks: { pluginTimings: false },
   });
   const { output } = await build.generate({

@@ -2,13 +2,13 @@
 import { execSync } from 'node:child_process';
 import { bundleSize } from '../packages/bench/dist/bundle-size.js';
 
-/** In whole kB of 1,000 bytes, since the output of gzip depends a little on the build of zlib. */
+/** In kB of 1,000 bytes. An alarm for accidental growth, about a tenth above the real size. */
 const BUDGET = {
-  'holdfast, minified': 365,
-  'holdfast, gzipped': 113,
-  'holdfast/lock, minified': 190,
-  'holdfast/lock, gzipped': 65,
-  installed: 3_500,
+  'holdfast, minified': 420,
+  'holdfast, gzipped': 132,
+  'holdfast/lock, minified': 225,
+  'holdfast/lock, gzipped': 75,
+  installed: 3_800,
 };
 
 /** The sum of the sizes of the packed files, which npm calls the unpacked size. */
@@ -26,7 +26,7 @@ for (const entry of ['holdfast', 'holdfast/lock']) {
 }
 measured.installed = installedKb();
 
-const exceeded = Object.keys(BUDGET).filter((what) => Math.round(measured[what]) > BUDGET[what]);
+const exceeded = Object.keys(BUDGET).filter((what) => measured[what] > BUDGET[what]);
 for (const [what, budget] of Object.entries(BUDGET)) {
   const verdict = exceeded.includes(what) ? ': over budget' : '';
   console.log(`${what.padEnd(24)}${measured[what].toFixed(1).padStart(7)} of ${budget} kB${verdict}`);

@@ -1,12 +1,16 @@
 // Checks which names a Lua file defines and uses, for generate-lua.mjs. Each function throws on a fault.
 import luaparse from 'luaparse';
-import { nodesOf } from './syntax.mjs';
 
 /** What Redis gives a script, and Lua 5.4 servers do too. Add a name when a script needs it. */
 export const BUILT_IN = 'ipairs math pcall redis select string table tonumber tostring type unpack'.split(
   ' ',
 );
-export const INPUTS = ['KEYS', 'ARGV'];
+const INPUTS = ['KEYS', 'ARGV'];
+
+function* nodesOf(node) {
+  if (node.type) yield node;
+  for (const child of Object.values(node)) if (child && typeof child === 'object') yield* nodesOf(child);
+}
 
 function parse(file, source) {
   try {
