@@ -12,7 +12,7 @@ import {
   startServer,
   whyMissing,
 } from '../../testkit/src/index.ts';
-import type { Entry } from '../src/inspect/overview.ts';
+import type { Entry } from '../src/inspect/entry.ts';
 import { run } from './support/cli.ts';
 
 const extended = { tags: ['extended'], timeout: 120_000 };

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { printable } from '../src/format/printable.ts';
 import { table } from '../src/format/table.ts';
 import { truncate, widthOf } from '../src/format/width.ts';
-import type { Entry } from '../src/inspect/overview.ts';
+import type { Entry } from '../src/inspect/entry.ts';
 import { screen } from '../src/top/screen.ts';
 import { START } from '../src/top/state.ts';
 

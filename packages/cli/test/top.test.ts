@@ -3,7 +3,7 @@ import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../testkit/src/index.ts';
-import type { Entry } from '../src/inspect/overview.ts';
+import type { Entry } from '../src/inspect/entry.ts';
 import { press, START, type State, splitKeystrokes } from '../src/top/state.ts';
 import { waitChains } from '../src/top/waits.ts';
 import { run } from './support/cli.ts';

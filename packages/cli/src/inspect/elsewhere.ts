@@ -6,7 +6,8 @@ import type { AdminSession } from '../connect/session.ts';
 import { visible } from '../format/printable.ts';
 import { suggest } from '../format/suggest.ts';
 import { escapeGlob, keyPattern } from '../internal.ts';
-import { findAll, type InspectedEntry, isIdle, lookUp } from './overview.ts';
+import { type InspectedEntry, isIdle, lookUp } from './entry.ts';
+import { findAll } from './overview.ts';
 
 export interface Elsewhere {
   /** Each is named by its whole key. */

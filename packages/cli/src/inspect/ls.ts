@@ -7,18 +7,8 @@ import { note } from '../format/report.ts';
 import { jsonDocument, table } from '../format/table.ts';
 import { cooldownText, formatProcess } from '../run/busy.ts';
 import { patternHint } from './elsewhere.ts';
-import {
-  deniedText,
-  type Entry,
-  findAll,
-  type Holder,
-  heldText,
-  type Overview,
-  oldestHolder,
-  overview,
-  requireAccess,
-  requireReadable,
-} from './overview.ts';
+import { type Entry, type Holder, heldText, oldestHolder } from './entry.ts';
+import { deniedText, findAll, type Overview, overview, requireAccess, requireReadable } from './overview.ts';
 import { passPrefixText, wrongPrefixHint } from './prefixes.ts';
 
 export interface LsOptions extends ConnectionOptions {

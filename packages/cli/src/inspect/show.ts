@@ -11,8 +11,8 @@ import type { Kind } from '../internal.ts';
 import { cooldownText, formatProcess } from '../run/busy.ts';
 import { type ForcedRelease, readForcedReleases } from './audit-log.ts';
 import { type Elsewhere, incompleteHint, nameElsewhere, nameHint } from './elsewhere.ts';
+import { type Entry, type Holder, heldText, type InspectedEntry, lookUp, oldestFirst } from './entry.ts';
 import { adviceOf, adviceText, type HoldTimes, readHoldTimes } from './hold-times.ts';
-import { type Entry, type Holder, heldText, type InspectedEntry, lookUp, oldestFirst } from './overview.ts';
 import { wrongPrefixHint } from './prefixes.ts';
 
 export async function show(name: string, options: ConnectionOptions): Promise<number> {

@@ -5,7 +5,7 @@ import { visible } from '../format/printable.ts';
 import { note } from '../format/report.ts';
 import { jsonDocument } from '../format/table.ts';
 import { incompleteHint, nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
-import { INSPECT } from '../inspect/overview.ts';
+import { INSPECT } from '../inspect/entry.ts';
 
 /** Sets a semaphore's stored limit, and prints the effect on its holders and waiters. */
 export async function limit(name: string, permits: number, options: ConnectionOptions): Promise<number> {

@@ -12,7 +12,7 @@ import { suggest } from '../format/suggest.ts';
 import { jsonDocument } from '../format/table.ts';
 import { logForcedRelease } from '../inspect/audit-log.ts';
 import { incompleteHint, nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
-import { type Entry, type Holder, type InspectedEntry, lookUp, oldestFirst } from '../inspect/overview.ts';
+import { type Entry, type Holder, type InspectedEntry, lookUp, oldestFirst } from '../inspect/entry.ts';
 import { wrongPrefixHint } from '../inspect/prefixes.ts';
 import type { Kind } from '../internal.ts';
 import { cooldownText, formatProcess } from '../run/busy.ts';

@@ -2,8 +2,8 @@
 import { visible } from '../format/printable.ts';
 import { table } from '../format/table.ts';
 import { truncate, truncateMiddle, widthOf } from '../format/width.ts';
+import type { Entry } from '../inspect/entry.ts';
 import { HEAD, row } from '../inspect/ls.ts';
-import type { Entry } from '../inspect/overview.ts';
 
 /** The columns that are left out, in this order. The details of a lock have both. */
 const OPTIONAL = ['TOKEN', 'KIND'];

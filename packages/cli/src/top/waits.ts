@@ -1,6 +1,6 @@
 /** Builds wait chains: from a waiter to the lock's holder, and on to whatever that holder is waiting for. */
 import type { ProcessCard } from 'holdfast';
-import { type Entry, type Holder, oldestHolder } from '../inspect/overview.ts';
+import { type Entry, type Holder, oldestHolder } from '../inspect/entry.ts';
 import { sinceRenewalMs } from '../inspect/renewal.ts';
 import { formatProcess } from '../run/busy.ts';
 

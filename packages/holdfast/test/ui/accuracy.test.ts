@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { Cluster, Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
-import type { Entry } from '../../../cli/src/inspect/overview.ts';
+import type { Entry } from '../../../cli/src/inspect/entry.ts';
 import { eventually, startCluster } from '../../../testkit/src/index.ts';
 import { recogniseClient } from '../../src/clients/recognise.ts';
 import { Holdfast, type Lease } from '../../src/index.ts';
