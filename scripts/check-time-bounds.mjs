@@ -18,7 +18,7 @@ const files = execFileSync('git', ['ls-files', '*.test.ts', '*-contract.ts', ':!
 
 for (const file of files) {
   const source = readFileSync(file, 'utf8');
-  if (!source.includes('toBeLessThan') || source.includes('@module-tag extended')) continue;
+  if (!source.includes('toBeLessThan') || file.endsWith('.extended.test.ts')) continue;
   for (const { start } of boundsOnRealTime(source)) {
     const line = source.slice(0, start).split('\n').length;
     console.error(

@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { describe, expect, it } from 'vitest';
 import { eventually, startProxy } from '../../../packages/testkit/src/index.ts';
 import { SHORT_TTL, startFleet } from './harness/fleet.ts';

@@ -1,8 +1,4 @@
-/**
- * `holdfast/http` and its recipes in real frameworks, behind Lambda adapters, and with WebSockets.
- *
- * @module-tag extended
- */
+/** `holdfast/http` and its recipes in real frameworks, behind Lambda adapters, and with WebSockets. */
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import fastify from 'fastify';

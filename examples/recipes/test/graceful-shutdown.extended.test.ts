@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { once } from 'node:events';
 import { Agent, createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -15,7 +15,7 @@ const blocks = filesIn('../../../docs/', /\.md$/).flatMap(({ text }) =>
   [...text.matchAll(/^```(?:js|ts)\n(.*?)^```$/gms)].map(([, code = '']) => code),
 );
 
-// A page adds a few lines that call the recipe, so its imports may differ. docs.test.ts checks those.
+// A page adds a few lines that call the recipe, so its imports may differ. docs.extended.test.ts checks those.
 it.for(filesIn('../src/', /\.[cm]?[jt]s$/))('$file appears verbatim in a page under docs/', ({ text }) => {
   const code = text.replace(/^(import [^;]*;\n+)*/, '');
   const signature = /^export .*/m.exec(code)?.[0] ?? code;

@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { describe, expect, it } from 'vitest';
 import { startFleet } from './harness/fleet.ts';
 import { burst, trafficDuring } from './harness/traffic.ts';

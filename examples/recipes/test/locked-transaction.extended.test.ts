@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import pg from 'pg';

@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../packages/testkit/src/index.ts';
 import { type Fleet, type Plan, SHORT_TTL, startFleet } from './harness/fleet.ts';

@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { rmSync } from 'node:fs';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';

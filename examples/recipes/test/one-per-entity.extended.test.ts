@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { describe, expect, it } from 'vitest';
 import { type Fleet, SHORT_TTL, startFleet } from './harness/fleet.ts';
 import type { Replica } from './harness/replica.ts';

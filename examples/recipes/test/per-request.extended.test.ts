@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../packages/testkit/src/index.ts';

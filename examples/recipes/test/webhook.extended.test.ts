@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { describe, expect, it } from 'vitest';
 import { SHORT_TTL, startFleet } from './harness/fleet.ts';
 import { burst, tally, trafficDuring } from './harness/traffic.ts';

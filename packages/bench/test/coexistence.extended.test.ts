@@ -1,8 +1,6 @@
 /**
  * During a migration, Holdfast and the previous library share locks: they exclude each other, and neither
  * starves.
- *
- * @module-tag extended
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';

@@ -1,8 +1,4 @@
-/**
- * End-to-end tests of the built program. They assert no speed.
- *
- * @module-tag extended
- */
+/** End-to-end tests of the built program. They assert no speed. */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';

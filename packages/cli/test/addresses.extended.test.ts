@@ -1,8 +1,4 @@
-/**
- * Every URL format connects, and passwords are never printed.
- *
- * @module-tag extended
- */
+/** Every URL format connects, and passwords are never printed. */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';

@@ -1,8 +1,4 @@
-/**
- * Many concurrent `holdfast run` processes.
- *
- * @module-tag extended
- */
+/** Many concurrent `holdfast run` processes. */
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

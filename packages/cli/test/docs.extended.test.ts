@@ -1,8 +1,4 @@
-/**
- * Runs every shell example in docs/cli.md against a real server.
- *
- * @module-tag extended
- */
+/** Runs every shell example in docs/cli.md against a real server. */
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';

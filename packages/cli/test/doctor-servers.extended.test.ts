@@ -1,8 +1,4 @@
-/**
- * The command line on Redis 6, and `doctor` on servers that behave like hosted services.
- *
- * @module-tag extended
- */
+/** The command line on Redis 6, and `doctor` on servers that behave like hosted services. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { Holdfast } from 'holdfast';

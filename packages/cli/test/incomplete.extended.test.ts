@@ -1,8 +1,4 @@
-/**
- * What `ls` and `top` say when they cannot read everything, and that `top` shows every wait.
- *
- * @module-tag extended
- */
+/** What `ls` and `top` say when they cannot read everything, and that `top` shows every wait. */
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';

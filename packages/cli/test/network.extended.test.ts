@@ -1,8 +1,4 @@
-/**
- * `holdfast run` on unreliable networks and servers.
- *
- * @module-tag extended
- */
+/** `holdfast run` on unreliable networks and servers. */
 
 import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,8 +1,4 @@
-/**
- * Installs the packed tarball into an empty project.
- *
- * @module-tag extended
- */
+/** Installs the packed tarball into an empty project. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';

@@ -1,8 +1,4 @@
-/**
- * Output reaches slow readers in full, and a closed pipe is not an error.
- *
- * @module-tag extended
- */
+/** Output reaches slow readers in full, and a closed pipe is not an error. */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';

@@ -1,7 +1,5 @@
 /**
  * Whatever a message or the help tells the user to paste is pasted into a shell, and has to do what it says.
- *
- * @module-tag extended
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

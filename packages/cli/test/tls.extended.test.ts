@@ -1,8 +1,4 @@
-/**
- * Client certificates, and the messages for each way in which TLS can fail.
- *
- * @module-tag extended
- */
+/** Client certificates, and the messages for each way in which TLS can fail. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';

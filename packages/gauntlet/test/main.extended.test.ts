@@ -1,8 +1,4 @@
-/**
- * Tests only the command line; `npm run gauntlet` runs the scenarios.
- *
- * @module-tag extended
- */
+/** Tests only the command line; `npm run gauntlet` runs the scenarios. */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';

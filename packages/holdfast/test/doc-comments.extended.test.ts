@@ -1,8 +1,6 @@
 /**
  * The `@example` blocks that an editor shows on hover. They are read from the built declarations, and
  * compiled against the package with `Holdfast`, `holdfast`, `redis` and `work(signal?)` in scope.
- *
- * @module-tag extended
  */
 import { execFile } from 'node:child_process';
 import {

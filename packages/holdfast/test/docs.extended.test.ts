@@ -3,8 +3,6 @@
  * checked, and it is run against a real server. JavaScript runs as it is written, on the Node version that
  * runs the tests. An example that imports an on-demand package gets a folder that has it. One that imports
  * Next.js is part of an application, so only its types are checked.
- *
- * @module-tag extended
  */
 import { execFile } from 'node:child_process';
 import {

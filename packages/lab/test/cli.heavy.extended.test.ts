@@ -1,5 +1,4 @@
 /**
- * @module-tag extended
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,5 +1,4 @@
 /**
- * @module-tag extended
  */
 import { startServer } from '@holdfast/testkit';
 import { Redis, type RedisKey } from 'ioredis';

@@ -1,8 +1,4 @@
-/**
- * The page in a browser.
- *
- * @module-tag extended
- */
+/** The page in a browser. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,4 @@
 /**
- * @module-tag extended
  */
 import { beforeAll, expect, test, vi } from 'vitest';
 import { explore } from '../src/explore/explore.ts';

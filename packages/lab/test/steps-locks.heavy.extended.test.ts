@@ -1,7 +1,5 @@
 /**
  * Steps 1, 2, 3, 9 and 10: every bug is found, and its shortest interleaving is the textbook counterexample.
- *
- * @module-tag extended
  */
 import { describe, expect, test, vi } from 'vitest';
 import { listServers, newerServers, startServer } from '../../testkit/src/index.ts';

@@ -1,8 +1,4 @@
-/**
- * Steps 4 to 7: every interleaving of every scenario, and its shortest failure.
- *
- * @module-tag extended
- */
+/** Steps 4 to 7: every interleaving of every scenario, and its shortest failure. */
 import { describe, expect, test, vi } from 'vitest';
 import { explore } from '../src/explore/explore.ts';
 import type { Exploration, Scenario } from '../src/explore/scenario.ts';

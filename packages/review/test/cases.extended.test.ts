@@ -1,8 +1,4 @@
-/**
- * Files in nine languages whose bugs were labelled by a language model before the reviewer saw them.
- *
- * @module-tag extended
- */
+/** Files in nine languages whose bugs were labelled by a language model before the reviewer saw them. */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -4,8 +4,6 @@
  * In `forms/*.txt`, `=== title` starts a project and `--- path` a file. `<- lock` marks a line that must be
  * judged, `<- possible` one that must be listed as not understood, and `<- FAULT` a finding. The marks are
  * removed before the review, and nothing else may be reported.
- *
- * @module-tag extended
  */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,7 +1,4 @@
-/**
- * Builds the site with one lab step, under a base path as on GitHub Pages.
- * @module-tag extended
- */
+/** Builds the site with one lab step, under a base path as on GitHub Pages. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,4 @@
 /**
- * @module-tag extended
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Cluster } from '../src/cluster.ts';

@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * The number of words of the built-in data commands. With it, the usual transaction is checked without asking
- * the server, and so is that of a user who may not run COMMAND. `test/platforms/commands.test.ts` compares
+ * the server, and so is that of a user who may not run COMMAND. `test/platforms/commands.extended.test.ts` compares
  * it with real servers.
  */
 import type { Guarded } from './command-keys.ts';

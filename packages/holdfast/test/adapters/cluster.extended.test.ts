@@ -1,5 +1,4 @@
 /**
- * @module-tag extended
  */
 import { Cluster as Cluster5 } from 'ioredis';
 import { Cluster as Cluster6 } from 'ioredis6';

@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { expect, test } from 'vitest';

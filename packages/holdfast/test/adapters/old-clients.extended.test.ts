@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { createRequire } from 'node:module';
 import { beforeAll, expect, test } from 'vitest';
 import { eventually, installPackages, startServer } from '../../../testkit/src/index.ts';

@@ -1,8 +1,4 @@
-/**
- * A client that keeps failing its TLS handshake only queues commands. The error names the cause anyway.
- *
- * @module-tag extended
- */
+/** A client that keeps failing its TLS handshake only queues commands. The error names the cause anyway. */
 import { type EventEmitter, errorMonitor } from 'node:events';
 import { readFileSync } from 'node:fs';
 import nodeTls from 'node:tls';
@@ -23,7 +19,7 @@ beforeAll(async () => {
 });
 
 // A refused socket can emit two errors, and the clients listen for only one (docs/adapters.md). This adds the
-// listener for the second; an unhandled first error still fails the run. contract.test.ts checks Holdfast's
+// listener for the second; an unhandled first error still fails the run. contract.isolated.test.ts checks Holdfast's
 // own connections without it.
 beforeAll(() => {
   const { connect } = nodeTls;

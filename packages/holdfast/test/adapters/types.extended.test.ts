@@ -1,5 +1,4 @@
 /**
- * @module-tag extended
  */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,4 @@
-/** Real clients are accepted without a cast. Compiled by `types.test.ts`, never run. */
+/** Real clients are accepted without a cast. Compiled by `types.extended.test.ts`, never run. */
 import type { GlideClient, GlideClusterClient } from '@valkey/valkey-glide';
 import { Cluster as Cluster5, Redis as Redis5 } from 'ioredis';
 import { Cluster as Cluster6, Redis as Redis6 } from 'ioredis6';

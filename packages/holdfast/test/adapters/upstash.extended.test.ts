@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';

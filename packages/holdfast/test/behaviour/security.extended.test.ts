@@ -1,8 +1,4 @@
-/**
- * Forged messages, and secrets that must not leak (SECURITY.md).
- *
- * @module-tag extended
- */
+/** Forged messages, and secrets that must not leak (SECURITY.md). */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { startServer, startWorker } from '../../../testkit/src/index.ts';
 import { AcquireTimeoutError, ServerRefusedError } from '../../src/index.ts';

@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { describe, test } from 'vitest';
 import { startCluster } from '../../../testkit/src/index.ts';
 import { backendOf, shared } from '../suites/backends.ts';

@@ -1,8 +1,4 @@
-/**
- * The contract with common client options.
- *
- * @module-tag extended
- */
+/** The contract with common client options. */
 import { serverBackend, sharedServer } from '../suites/backends.ts';
 import type { ClientName } from '../suites/clients.ts';
 import { contract } from '../suites/contract.ts';

@@ -1,8 +1,4 @@
-/**
- * The contract on Redis 6.0 and 6.2: alone, with Sentinel and as a quorum.
- *
- * @module-tag extended
- */
+/** The contract on Redis 6.0 and 6.2: alone, with Sentinel and as a quorum. */
 import { describe, test } from 'vitest';
 import { olderServers, startSentinel, startServers } from '../../../testkit/src/index.ts';
 import { backendOf, serverBackend, shared, sharedServer } from '../suites/backends.ts';

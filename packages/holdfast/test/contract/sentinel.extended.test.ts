@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { describe } from 'vitest';
 import { startSentinel } from '../../../testkit/src/index.ts';
 import { backendOf, shared } from '../suites/backends.ts';

@@ -1,8 +1,6 @@
 /**
  * The contract on every available server version: the installed one (in the other files), and those that
  * HOLDFAST_TEST_SERVERS names (`all` for Debian's newer suites).
- *
- * @module-tag extended
  */
 import { expect, it } from 'vitest';
 import { listServers } from '../../../testkit/src/index.ts';

@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { beforeEach } from 'vitest';
 import { backendOf, shared } from '../suites/backends.ts';
 import { contract } from '../suites/contract.ts';

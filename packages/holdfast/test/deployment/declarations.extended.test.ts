@@ -1,7 +1,4 @@
-/**
- * Strict programs compile against the declarations of each released version, and of this one.
- * @module-tag extended
- */
+/** Strict programs compile against the declarations of each released version, and of this one. */
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,8 +1,4 @@
-/**
- * Processes of 1.1.0, the first version with `singleFlight`, share flights with those of this one.
- *
- * @module-tag extended
- */
+/** Processes of 1.1.0, the first version with `singleFlight`, share flights with those of this one. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, RELEASES, whyMissing } from '../../../testkit/src/index.ts';
 import { fresh } from '../suites/backend.ts';

@@ -1,8 +1,6 @@
 /**
  * Released versions refresh the expiry of a read-write lock's key only with the first grant of each hour.
  * Their longest leases are still safe on a key to which this version has given a short expiry.
- *
- * @module-tag extended
  */
 import { pathToFileURL } from 'node:url';
 import { Redis } from 'ioredis';

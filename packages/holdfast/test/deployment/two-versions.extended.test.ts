@@ -1,8 +1,4 @@
-/**
- * During a deployment, processes of a released version and of this one share locks, whichever came first.
- *
- * @module-tag extended
- */
+/** During a deployment, processes of a released version and of this one share locks, whichever came first. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, RELEASES, whyMissing } from '../../../testkit/src/index.ts';
 import { type Both, startBoth } from './support/processes.ts';

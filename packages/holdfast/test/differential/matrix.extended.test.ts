@@ -1,8 +1,4 @@
-/**
- * The comparison of `differential.test.ts` with every client, on every server, and in a Cluster.
- *
- * @module-tag extended
- */
+/** The comparison of `differential.test.ts` with every client, on every server, and in a Cluster. */
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import {
   type Cluster,

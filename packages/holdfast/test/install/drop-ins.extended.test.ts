@@ -1,8 +1,4 @@
-/**
- * Real dependents of redlock run on the packed drop-in, swapped in by the recipe of docs/migrating.md.
- *
- * @module-tag extended
- */
+/** Real dependents of redlock run on the packed drop-in, swapped in by the recipe of docs/migrating.md. */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

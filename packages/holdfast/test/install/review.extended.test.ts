@@ -1,8 +1,4 @@
-/**
- * `holdfast review` works from the packed packages, in a project that has nothing else.
- *
- * @module-tag extended
- */
+/** `holdfast review` works from the packed packages, in a project that has nothing else. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';

@@ -1,8 +1,4 @@
-/**
- * Bun and Deno, from their makers' npm packages.
- *
- * @module-tag extended
- */
+/** Bun and Deno, from their makers' npm packages. */
 import { copyFileSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

@@ -1,8 +1,4 @@
-/**
- * The installed package under test runners, and in bundles.
- *
- * @module-tag extended
- */
+/** The installed package under test runners, and in bundles. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

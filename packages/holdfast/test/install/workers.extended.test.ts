@@ -1,8 +1,4 @@
-/**
- * Cloudflare Workers, on real `workerd`.
- *
- * @module-tag extended
- */
+/** Cloudflare Workers, on real `workerd`. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { withResolvers } from '../../src/util/resolvers.ts';

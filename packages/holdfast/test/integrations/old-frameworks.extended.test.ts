@@ -1,8 +1,4 @@
-/**
- * The entries name the version that they need, instead of misbehaving with an older one.
- *
- * @module-tag extended
- */
+/** The entries name the version that they need, instead of misbehaving with an older one. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';

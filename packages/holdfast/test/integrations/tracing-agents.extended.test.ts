@@ -1,8 +1,4 @@
-/**
- * The settings of docs/telemetry.md keep the values of scripts out of what real tracing agents export.
- *
- * @module-tag extended
- */
+/** The settings of docs/telemetry.md keep the values of scripts out of what real tracing agents export. */
 import { execFile } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

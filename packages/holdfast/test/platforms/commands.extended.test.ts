@@ -1,8 +1,4 @@
-/**
- * What the library knows about commands in advance, and what it asks for, on every available server.
- *
- * @module-tag extended
- */
+/** What the library knows about commands in advance, and what it asks for, on every available server. */
 import { describe, expect, test } from 'vitest';
 import { listServers } from '../../../testkit/src/index.ts';
 import { scripts } from '../../src/lua/generated.ts';

@@ -1,8 +1,6 @@
 /**
  * The library with all its scripts running in Lua 5.4. Each command of a script takes a round trip here,
  * which is too slow for the short leases of the contract.
- *
- * @module-tag extended
  */
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';

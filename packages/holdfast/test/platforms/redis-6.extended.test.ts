@@ -1,8 +1,4 @@
-/**
- * Redis 6.0 and 6.2 beyond the contract: drop-ins, ACL rules, a Cluster, and failovers between versions.
- *
- * @module-tag extended
- */
+/** Redis 6.0 and 6.2 beyond the contract: drop-ins, ACL rules, a Cluster, and failovers between versions. */
 import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';

@@ -1,8 +1,4 @@
-/**
- * Repeats the tests of single scripts, which reach the rare branches, in Lua 5.4 and on Redis 6.
- *
- * @module-tag extended
- */
+/** Repeats the tests of single scripts, which reach the rare branches, in Lua 5.4 and on Redis 6. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, test } from 'vitest';

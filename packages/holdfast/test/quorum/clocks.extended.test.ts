@@ -1,8 +1,6 @@
 /**
  * Clock skew on one node of three is harmless, since it is a minority. (A clock that jumps forward during a
- * lease expires its keys, which amounts to data loss: see restarting.test.ts.)
- *
- * @module-tag extended
+ * lease expires its keys, which amounts to data loss: see restarting.extended.test.ts.)
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,8 +1,4 @@
-/**
- * One node of three is stopped or unreachable. It delays each process at most once.
- *
- * @module-tag extended
- */
+/** One node of three is stopped or unreachable. It delays each process at most once. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { isWaitedIn } from '../suites/listening.ts';

@@ -1,8 +1,6 @@
 /**
  * A caller that gives up or releases leaves no key and no queue entry at any node, however late its messages
  * arrive. The leases here would last a minute.
- *
- * @module-tag extended
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { eventually, type TcpProxy } from '../../../testkit/src/index.ts';

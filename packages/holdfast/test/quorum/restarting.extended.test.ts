@@ -1,8 +1,4 @@
-/**
- * Nodes that restart with and without their data, on which the guarantee depends.
- *
- * @module-tag extended
- */
+/** Nodes that restart with and without their data, on which the guarantee depends. */
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import type { Lease } from '../../src/index.ts';

@@ -5,8 +5,6 @@
  * write of an earlier holder after that of a later one.
  *
  * HOLDFAST_QUORUM_GRANTS sets the minimum number of grants.
- *
- * @module-tag extended
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,8 +1,6 @@
 /**
  * Simultaneous callers, also on an even number of nodes, where votes can tie: one wins, and nobody waits
  * for long.
- *
- * @module-tag extended
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';

@@ -1,6 +1,6 @@
 /**
  * The README's guarantees for every primitive, with each option that changes a lease, with and without a
- * wait. Spikes are in `overload.test.ts`, and what needs a real server is in the model-based test.
+ * wait. Spikes are in `overload.mocking.test.ts`, and what needs a real server is in the model-based test.
  */
 import RedisMock from 'ioredis-mock';
 import { describe, expect, test } from 'vitest';

@@ -1,8 +1,4 @@
-/**
- * Holds that last hours, in virtual time.
- *
- * @module-tag extended
- */
+/** Holds that last hours, in virtual time. */
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../../testkit/src/random.ts';
 import { Holdfast } from '../../src/index.ts';

@@ -2,8 +2,6 @@
  * Small scenarios in virtual time: the unmodified library and scripts run against a model server, with
  * network delays, partitions and disconnects, in processes that are paused and killed. Each is generated from
  * a seed: `HOLDFAST_SEED=123` runs only that one, and `HOLDFAST_SEEDS=5000` sets how many run.
- *
- * @module-tag extended
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { scripts } from '../../src/lua/generated-all.ts';

@@ -1,8 +1,4 @@
-/**
- * The semaphore stress test with each client, on the installed server.
- *
- * @module-tag extended
- */
+/** The semaphore stress test with each client, on the installed server. */
 
 import { test } from 'vitest';
 import { type ClientName, clients } from '../suites/clients.ts';

@@ -1,8 +1,4 @@
-/**
- * The semaphore stress test in a Cluster, with names spread across the nodes.
- *
- * @module-tag extended
- */
+/** The semaphore stress test in a Cluster, with names spread across the nodes. */
 import { clusters } from '../suites/clients.ts';
 import { FEW_ROUNDS, semaphoreStress } from '../suites/semaphore-stress.ts';
 import { clusterTarget } from '../suites/stress/targets.ts';

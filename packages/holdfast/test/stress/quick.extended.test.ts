@@ -1,8 +1,4 @@
-/**
- * A short semaphore stress test with the two main clients and every kind of fault.
- *
- * @module-tag extended
- */
+/** A short semaphore stress test with the two main clients and every kind of fault. */
 import { semaphoreStress } from '../suites/semaphore-stress.ts';
 import { serverTarget } from '../suites/stress/targets.ts';
 

@@ -1,8 +1,4 @@
-/**
- * The semaphore stress test with four different clients, on every additional server version available.
- *
- * @module-tag extended
- */
+/** The semaphore stress test with four different clients, on every additional server version available. */
 import { it } from 'vitest';
 import { listServers } from '../../../testkit/src/index.ts';
 import { FEW_ROUNDS, semaphoreStress } from '../suites/semaphore-stress.ts';

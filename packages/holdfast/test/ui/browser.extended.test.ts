@@ -1,8 +1,4 @@
-/**
- * The mounted dashboard in a real browser, behind proxies.
- *
- * @module-tag extended
- */
+/** The mounted dashboard in a real browser, behind proxies. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,8 +1,4 @@
-/**
- * A process that is too busy to read replies and hand-offs in time.
- *
- * @module-tag extended
- */
+/** A process that is too busy to read replies and hand-offs in time. */
 import { describe, expect, test, vi } from 'vitest';
 import { eventually, startServer } from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError } from '../../../src/index.ts';

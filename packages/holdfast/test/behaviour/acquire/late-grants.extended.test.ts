@@ -1,8 +1,4 @@
-/**
- * Grants that arrive late, and waiters that are served by polling.
- *
- * @module-tag extended
- */
+/** Grants that arrive late, and waiters that are served by polling. */
 import { Redis } from 'ioredis';
 import { afterAll, describe, expect, test } from 'vitest';
 import { eventually, startProxy } from '../../../../testkit/src/index.ts';

@@ -1,4 +1,3 @@
-/** @module-tag extended */
 import { test } from 'vitest';
 import { eventually, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { open } from '../support/instance.ts';

@@ -1,8 +1,4 @@
-/**
- * Waiters poll rarely, but never stop polling.
- *
- * @module-tag extended
- */
+/** Waiters poll rarely, but never stop polling. */
 import { describe, expect, test } from 'vitest';
 import type { Lease } from '../../../src/index.ts';
 import { waitedForAWhile } from '../../suites/listening.ts';

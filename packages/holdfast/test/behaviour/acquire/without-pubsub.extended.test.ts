@@ -1,8 +1,4 @@
-/**
- * Waiters without pub/sub poll, and still get the lock.
- *
- * @module-tag extended
- */
+/** Waiters without pub/sub poll, and still get the lock. */
 import { createServer, type Server } from 'node:net';
 import { Redis } from 'ioredis';
 import { afterAll, beforeEach, describe, expect, test } from 'vitest';

@@ -1,8 +1,6 @@
 /**
  * A Cluster client that reads from replicas marks its connections READONLY. On such a connection, a demoted
  * master runs a script instead of redirecting it.
- *
- * @module-tag extended
  */
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';

@@ -1,4 +1,4 @@
-/** A user's tests, which jest.test.ts runs in Jest with several configurations of fake timers. */
+/** A user's tests, which jest.extended.test.ts runs in Jest with several configurations of fake timers. */
 const { afterEach, beforeEach, describe, expect, jest: timers, test } = require('@jest/globals');
 const { Holdfast } = require('../../../bundle/index.cjs');
 const Redis = require('ioredis');

@@ -1,7 +1,4 @@
-/**
- * The bundle under the fake timers of Jest 29, in memory and on a real server.
- * @module-tag extended
- */
+/** The bundle under the fake timers of Jest 29, in memory and on a real server. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';

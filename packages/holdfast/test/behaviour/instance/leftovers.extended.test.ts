@@ -1,8 +1,4 @@
-/**
- * However a call ends, it leaks no key, queue entry, channel, connection, listener or timer.
- *
- * @module-tag extended
- */
+/** However a call ends, it leaks no key, queue entry, channel, connection, listener or timer. */
 import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, describe, expect, test } from 'vitest';

@@ -1,8 +1,4 @@
-/**
- * Holdfast neither ends a program nor keeps it alive.
- *
- * @module-tag extended
- */
+/** Holdfast neither ends a program nor keeps it alive. */
 import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
 import { eventually, startProxy, startWorker } from '../../../../testkit/src/index.ts';

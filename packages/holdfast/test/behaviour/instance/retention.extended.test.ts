@@ -1,8 +1,6 @@
 /**
  * Nothing outlives its call. A new public call gets a case in workers/retention.mjs.
  * `HOLDFAST_MODEL_COMMIT` tests the library of that commit instead of the working copy's build.
- *
- * @module-tag extended
  */
 import { expect, test } from 'vitest';
 import { releaseOf, startServer, startWorker } from '../../../../testkit/src/index.ts';

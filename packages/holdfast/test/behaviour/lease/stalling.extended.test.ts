@@ -1,8 +1,4 @@
-/**
- * A process that stalls for longer than its lease.
- *
- * @module-tag extended
- */
+/** A process that stalls for longer than its lease. */
 import { describe, expect, test } from 'vitest';
 import { startWorker } from '../../../../testkit/src/index.ts';
 import { sharedServer } from '../../suites/shared-server.ts';

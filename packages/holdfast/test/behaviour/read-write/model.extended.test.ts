@@ -2,8 +2,6 @@
  * Model-based test with thousands of random commands, including late and duplicate ones: the scripts and the
  * in-memory store match the model's replies and state. A writer is always the only holder, and there is at
  * most one upgradeable lease.
- *
- * @module-tag extended
  */
 import fc from 'fast-check';
 import { Redis } from 'ioredis';

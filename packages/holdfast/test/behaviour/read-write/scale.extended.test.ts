@@ -1,8 +1,4 @@
-/**
- * Read-write locks on a server: many readers, work that exceeds one script call, and lost leases.
- *
- * @module-tag extended
- */
+/** Read-write locks on a server: many readers, work that exceeds one script call, and lost leases. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { LeaseLostError, type ReadWrite } from '../../../src/index.ts';

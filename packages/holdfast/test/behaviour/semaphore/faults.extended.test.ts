@@ -1,8 +1,4 @@
-/**
- * Semaphores under crashes, lost replies, data loss and server errors.
- *
- * @module-tag extended
- */
+/** Semaphores under crashes, lost replies, data loss and server errors. */
 import { getEventListeners } from 'node:events';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { aborted, eventually, seededRandom, startProxy, startWorker } from '../../../../testkit/src/index.ts';

@@ -1,8 +1,6 @@
 /**
  * Model-based test with thousands of random commands: the scripts and the in-memory store match the model's
  * replies and state.
- *
- * @module-tag extended
  */
 import fc from 'fast-check';
 import { Redis } from 'ioredis';

@@ -1,8 +1,4 @@
-/**
- * Four processes call a rate-limited API as often as they may, and some are killed.
- *
- * @module-tag extended
- */
+/** Four processes call a rate-limited API as often as they may, and some are killed. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

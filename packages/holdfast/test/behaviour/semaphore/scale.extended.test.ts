@@ -1,8 +1,6 @@
 /**
  * Semaphores with many permits, leases and waiters: each script call is bounded, and the remaining work still
  * gets done.
- *
- * @module-tag extended
  */
 import { Redis } from 'ioredis';
 import { beforeEach, describe, expect, test } from 'vitest';

@@ -1,7 +1,5 @@
 /**
  * Steps of the server's wall clock: a lease may expire immediately, but the queue survives steps of minutes.
- *
- * @module-tag extended
  */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';

@@ -1,8 +1,4 @@
-/**
- * What an ACL user with a missing permission can still do.
- *
- * @module-tag extended
- */
+/** What an ACL user with a missing permission can still do. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError, ServerRefusedError } from '../../../src/index.ts';

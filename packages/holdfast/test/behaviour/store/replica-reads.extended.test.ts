@@ -1,8 +1,4 @@
-/**
- * A Cluster client that reads from a replica, which is behind.
- *
- * @module-tag extended
- */
+/** A Cluster client that reads from a replica, which is behind. */
 import { Cluster } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually, startCluster } from '../../../../testkit/src/index.ts';

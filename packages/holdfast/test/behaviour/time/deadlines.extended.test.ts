@@ -1,8 +1,4 @@
-/**
- * Every call settles by its deadline.
- *
- * @module-tag extended
- */
+/** Every call settles by its deadline. */
 import { beforeEach, expect, test } from 'vitest';
 import { eventually, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import { withResolvers } from '../../../src/util/resolvers.ts';

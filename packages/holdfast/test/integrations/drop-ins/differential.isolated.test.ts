@@ -1,4 +1,4 @@
-/** Runs the same calls on each original library and on our entry. differences.test.ts has what may differ. */
+/** Runs the same calls on each original library and on our entry. differences.isolated.test.ts has what may differ. */
 import { setTimeout } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';

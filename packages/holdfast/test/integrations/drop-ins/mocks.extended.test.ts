@@ -1,8 +1,4 @@
-/**
- * Users' unit tests with ioredis-mock give the same results on our entries.
- *
- * @module-tag extended
- */
+/** Users' unit tests with ioredis-mock give the same results on our entries. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';

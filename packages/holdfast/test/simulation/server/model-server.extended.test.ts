@@ -1,8 +1,4 @@
-/**
- * Differential test: the model and a real server get the same commands and must give the same replies.
- *
- * @module-tag extended
- */
+/** Differential test: the model and a real server get the same commands and must give the same replies. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { sharedServer } from '../../suites/shared-server.ts';
