@@ -61,5 +61,10 @@ export default defineConfig({
     // The tests mostly wait, so two cores can serve four at a time. More would delay their timers.
     maxWorkers: 4,
     maxConcurrency: 4,
+    coverage: {
+      include: ['packages/holdfast/src/**/*.ts'],
+      reporter: ['text-summary', 'html', 'json'],
+      reportOnFailure: true,
+    },
   },
 });
