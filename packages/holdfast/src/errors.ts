@@ -4,6 +4,7 @@
  * read-write lock, and `cause` is the error of the client or the server, if there was one. No error contains
  * a holderId or a password, in its message, its properties or when it is printed.
  */
+import { prefixed, quote, withoutSecrets } from './util/messages.ts';
 
 /** The lock, semaphore or read-write lock that an error is about. */
 export interface Subject {
@@ -454,43 +455,6 @@ const CODES = new Map<unknown, HoldfastErrorCode>([
   [ClosedError, 'HOLDFAST_CLOSED'],
 ]);
 
-/** For an object whose private state this copy of the package cannot read. */
-export function otherCopyText(what: string): string {
-  return `${what} was created by another copy of the holdfast package. Load only one: keep the package out of your bundle (Next.js: serverExternalPackages: ['holdfast']), or run "npm dedupe" if two versions are installed`;
-}
-
-/** A `TypeError` about an argument, with a stable code. */
-export function argumentError(message: string): TypeError & { code: string } {
-  return Object.assign(new TypeError(message), { code: 'ERR_HOLDFAST_ARGUMENT' });
-}
-
-/** A `RangeError` about an argument, with a stable code. */
-export function rangeError(message: string): RangeError & { code: string } {
-  return Object.assign(new RangeError(message), { code: 'ERR_HOLDFAST_RANGE' });
-}
-
-/**
- * The text of a warning about a script that runs for long, since the server does nothing else in the
- * meantime.
- */
-export function longScriptText(what: string): string {
-  return `${what} blocks the server for 20 ms or more; use smaller batches`;
-}
-
-/** A name for use in messages: quoted, with control characters escaped, and shortened. */
-export function quote(name: string): string {
-  return JSON.stringify(name.length > 80 ? `${name.slice(0, 77)}…` : name);
-}
-
-/** `what`, after the name of the lock that it is about. */
-export function prefixed(subject: Subject | undefined, what: string): string {
-  return subject === undefined ? what : `${subject.kind} ${quote(subject.name)}: ${what}`;
-}
-
-export function noLimitText(): string {
-  return 'limit: none has been set for this name on the server (or it was not used for more than a day); pass { limit }, or call setLimit()';
-}
-
 /** The method of `Holdfast` for each kind. */
 const CALLS: Readonly<Record<string, string>> = {
   lock: 'lock',
@@ -511,18 +475,6 @@ function advice(found: string): string {
 }
 
 /**
- * The text of an error of a client or server, without secrets: it removes the user info in URLs, holderIds,
- * and the arguments that a server repeats if it does not know a command, since a password or a holderId may
- * be among them.
- */
-export function withoutSecrets(text: string): string {
-  return text
-    .replace(/\/\/[^/@\s]*@/g, '//***@')
-    .replace(/, with args beginning with: .*/s, '')
-    .replace(/hf1-[\w-]+/g, '***');
-}
-
-/**
  * Clients attach the command that failed to their errors (ioredis: `command.args`), and with it the holderId,
  * or the password of an AUTH. So only the name and the message of such an error are passed on, without
  * secrets.
@@ -533,9 +485,4 @@ function redacted(cause: unknown): unknown {
   copy.name = cause.name;
   copy.stack = `${copy.name}: ${copy.message}`;
   return copy;
-}
-
-/** Changes the message of an error that only one caller gets. */
-export function withMessage<E extends Error>(error: E, message: string): E {
-  return Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
 }

@@ -4,8 +4,9 @@
  */
 import { type Channel, channel } from 'node:diagnostics_channel';
 import { EventEmitter } from 'node:events';
-import { type LeaseLostReason, quote } from './errors.ts';
+import type { LeaseLostReason } from './errors.ts';
 import type { ForceReleaseOutcome, ReleaseOutcome } from './protocol/grant.ts';
+import { quote } from './util/messages.ts';
 
 /**
  * The events that `holdfast.on()` can listen to, with their payloads. `name` is the name of the lock or

@@ -10,9 +10,9 @@ import {
   ServerRefusedError,
   type Subject,
   WrongTypeError,
-  withoutSecrets,
 } from './errors.ts';
 import { DeadlineError } from './util/deadline.ts';
+import { withoutSecrets } from './util/messages.ts';
 
 /**
  * - `no script`: the server does not know the script of this digest, so send its text

@@ -8,7 +8,6 @@ import { Context } from './acquire/context.ts';
 import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
 import { close } from './close.ts';
-import { argumentError } from './errors.ts';
 import { Events, type HoldfastEventName, type HoldfastEvents } from './events.ts';
 import { checkCloseOptions, checkHoldfastOptions, checkLockOptions } from './options/checks.ts';
 import {
@@ -24,6 +23,7 @@ import { newClientId } from './protocol/holder-id.ts';
 import { Session } from './session/session.ts';
 import { RedisStore } from './store/redis/redis-store.ts';
 import type { Store } from './store/store.ts';
+import { argumentError } from './util/argument-errors.ts';
 import { type Clock, monotonicClock } from './util/clock.ts';
 
 /** What every store needs, on Redis, over a quorum or in memory. */

@@ -3,7 +3,6 @@
 import type { Context } from './acquire/context.ts';
 import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
-import { argumentError, quote } from './errors.ts';
 import { adviceOn, type HoldAdvice } from './hold-times/advice.ts';
 import { HoldTimes } from './hold-times/hold-times.ts';
 import { HoldfastLocks, internalsOf, type StoreSettings } from './holdfast-locks.ts';
@@ -28,6 +27,8 @@ import { MockData } from './store/memory/mock-data.ts';
 import { QuorumStore } from './store/quorum/quorum-store.ts';
 import { notWithReplicas } from './store/redis/redis-store.ts';
 import type { Store } from './store/store.ts';
+import { argumentError } from './util/argument-errors.ts';
+import { quote } from './util/messages.ts';
 
 /** The options of `Holdfast.inMemory()`. */
 export interface InMemoryOptions extends HoldfastOptions {

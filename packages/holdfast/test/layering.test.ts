@@ -22,7 +22,8 @@ const LAYERS = [
   ['store'],
   ['clients', 'events'],
   ['protocol', 'options', 'failure'],
-  ['util', 'lua', 'errors'],
+  ['errors'],
+  ['util', 'lua'],
 ].flatMap((names, depth) => names.map((name) => ({ name, depth })));
 
 interface File {

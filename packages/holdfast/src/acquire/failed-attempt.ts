@@ -1,7 +1,8 @@
 /** What follows when a stage of an acquire has failed: another attempt, or the caller's error. */
-import { ConnectionError, QuorumError, withMessage } from '../errors.ts';
+import { ConnectionError, QuorumError } from '../errors.ts';
 import { isRecoverable } from '../failure.ts';
 import type { LeaseSettings } from '../options/settings.ts';
+import { withMessage } from '../util/messages.ts';
 import { pollAfterFailureMs } from './poll-delay.ts';
 import type { Request } from './request.ts';
 

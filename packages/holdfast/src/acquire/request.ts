@@ -4,7 +4,7 @@
  * cohort, the wait for replicas).
  */
 import { watchForDeadlock } from '../deadlock/deadlock-watch.ts';
-import { AcquireTimeoutError, ClosedError, DeadlockError, rangeError } from '../errors.ts';
+import { AcquireTimeoutError, ClosedError, DeadlockError } from '../errors.ts';
 import type { HoldfastEvents } from '../events.ts';
 import { withTotalElapsed } from '../failure.ts';
 import type { Hold } from '../lease/hold.ts';
@@ -16,6 +16,7 @@ import type { WaitEnd } from '../session/observer.ts';
 import type { PendingAcquire, Session } from '../session/session.ts';
 import type { Requestable } from '../store/target.ts';
 import { onAbort } from '../util/abort.ts';
+import { rangeError } from '../util/argument-errors.ts';
 import { afterPendingIo } from '../util/deadline.ts';
 import type { Backlog, Backlogs } from './backlog.ts';
 import type { Claim } from './claim.ts';

@@ -4,7 +4,6 @@
  * the server as well (`Poller`).
  */
 
-import { withoutSecrets } from '../errors.ts';
 import { isPermissionMissing } from '../failure.ts';
 import { undo } from '../lease/undo.ts';
 import { leaseValue } from '../protocol/holder-id.ts';
@@ -13,6 +12,7 @@ import type { Session } from '../session/session.ts';
 import type { Requestable } from '../store/target.ts';
 import { backgroundTimeout } from '../util/background.ts';
 import { setBounded } from '../util/bounded-map.ts';
+import { withoutSecrets } from '../util/messages.ts';
 import { CALLS_SHARE_WORK } from '../util/runtime.ts';
 import { Admission } from './admission.ts';
 import type { Lead } from './long-queue.ts';

@@ -1,4 +1,4 @@
-import { otherCopyText } from '../errors.ts';
+import { otherCopyText } from '../util/messages.ts';
 import { type BunRedisLike, fromBun } from './bun.ts';
 import type { Client } from './client.ts';
 import { clientError } from './client-error.ts';

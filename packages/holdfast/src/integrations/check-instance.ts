@@ -1,6 +1,7 @@
-import { argumentError, otherCopyText } from '../errors.ts';
 import { HoldfastLocks } from '../holdfast-locks.ts';
 import { shown } from '../options/values.ts';
+import { argumentError } from '../util/argument-errors.ts';
+import { otherCopyText } from '../util/messages.ts';
 
 /** Catches a Redis client that is passed instead of the instance, and an instance of another copy. */
 export function checkInstance(holdfast: unknown): void {

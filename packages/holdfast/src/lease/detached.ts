@@ -1,7 +1,9 @@
 /** The text of a detached lease, with all that another process needs to adopt it. Format 1. */
 
-import { argumentError, quote, type Subject } from '../errors.ts';
+import type { Subject } from '../errors.ts';
 import { checkName } from '../options/values.ts';
+import { argumentError } from '../util/argument-errors.ts';
+import { quote } from '../util/messages.ts';
 import type { Hold } from './hold.ts';
 
 export interface Detached extends Subject {

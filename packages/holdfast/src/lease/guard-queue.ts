@@ -2,8 +2,6 @@
 import {
   ConnectionError,
   type LeaseLostError,
-  longScriptText,
-  quote,
   ServerRefusedError,
   type Subject,
   WrongTypeError,
@@ -14,6 +12,7 @@ import type { Session } from '../session/session.ts';
 import { featureOf, unsupported } from '../store/capabilities.ts';
 import { type Applied, type GuardedLease, type GuardedLeases, isRefusal, type Role } from '../store/guard.ts';
 import type { Target, TrackedLimits } from '../store/target.ts';
+import { longScriptText, quote } from '../util/messages.ts';
 import { cooldownOf, takenMsOf } from './wrapper.ts';
 
 /** What the queue needs of a hold. */

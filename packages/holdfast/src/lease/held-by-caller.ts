@@ -2,9 +2,10 @@
  * Finds out what the calling code holds already: the leases of the `use` calls around it, and those that it
  * names in `within`.
  */
-import { argumentError } from '../errors.ts';
+
 import type { HeldLease } from '../options/types.ts';
 import type { Session } from '../session/session.ts';
+import { argumentError } from '../util/argument-errors.ts';
 import { enclosingHolds, runWithHolds } from './async-context.ts';
 import type { Hold } from './hold.ts';
 import { Lease } from './lease.ts';

@@ -32,7 +32,7 @@
  * it is lost or detached, or when the first attempt of its release has settled.
  */
 
-import { argumentError, LeaseLostError, type LeaseLostReason, prefixed } from '../errors.ts';
+import { LeaseLostError, type LeaseLostReason } from '../errors.ts';
 import { isTransient } from '../failure.ts';
 import type { LeaseSettings } from '../options/settings.ts';
 import type { Granted, QueueEntry, ReleaseOutcome } from '../protocol/grant.ts';
@@ -44,6 +44,8 @@ import type { Endable, Session } from '../session/session.ts';
 import type { Applied, Role } from '../store/guard.ts';
 import type { Held, Releasable, ReleaseReply, TrackedLimits } from '../store/target.ts';
 import { withCheckOnRead } from '../util/abort.ts';
+import { argumentError } from '../util/argument-errors.ts';
+import { prefixed } from '../util/messages.ts';
 import { GuardQueue } from './guard-queue.ts';
 import { LastRenewal } from './last-renewal.ts';
 import { LeakCheck } from './leak-check.ts';

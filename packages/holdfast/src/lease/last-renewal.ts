@@ -3,13 +3,13 @@
  * it, so it is retried while the lease lasts, a shutdown waits for it, and a failure becomes a warning.
  */
 
-import { prefixed } from '../errors.ts';
 import { isRecoverable } from '../failure.ts';
 import type { RenewReply } from '../protocol/grant.ts';
 import type { Endable, Session } from '../session/session.ts';
 import type { Target } from '../store/target.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { atMost, pause } from '../util/deadline.ts';
+import { prefixed } from '../util/messages.ts';
 
 /** The pauses between the tries. Each try lasts up to `commandTimeoutMs`. */
 const RETRY = { firstMs: 20, maxMs: 500 };

@@ -3,12 +3,13 @@
  * time.
  */
 
-import { argumentError, type LeaseLostError } from '../errors.ts';
+import type { LeaseLostError } from '../errors.ts';
 import { checkDetachOptions } from '../options/checks.ts';
 import type { DetachOptions } from '../options/types.ts';
 import { checkTtlMs } from '../options/values.ts';
 import type { ReleaseOutcome } from '../protocol/grant.ts';
 import { checkGuarded, type GuardedCommand } from '../protocol/guard.ts';
+import { argumentError } from '../util/argument-errors.ts';
 import { detachedText, termsOf } from './detached.ts';
 import { guardedReplies, warnIfMany, warnIfUnprefixed } from './guard-queue.ts';
 import type { Hold } from './hold.ts';

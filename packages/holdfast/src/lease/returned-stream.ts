@@ -1,6 +1,7 @@
 /** Warns when the function of `use` returns work that has yet to happen, and so will run without the lock. */
-import { prefixed } from '../errors.ts';
+
 import type { HeldLease } from '../options/types.ts';
+import { prefixed } from '../util/messages.ts';
 import { streamKindOf } from '../util/stream-kind.ts';
 import { holdsOf } from './held-by-caller.ts';
 

@@ -3,14 +3,8 @@
  * the acquire, and the writes with the release. `docs/decisions/0011-transact.md` lists what each step does
  * when something fails.
  */
-import {
-  argumentError,
-  ConnectionError,
-  prefixed,
-  quote,
-  ServerRefusedError,
-  type Subject,
-} from '../errors.ts';
+
+import { ConnectionError, ServerRefusedError, type Subject } from '../errors.ts';
 import { classify } from '../failure.ts';
 import { expiringWrites } from '../protocol/expiring-keys.ts';
 import { assertContained, checkCommands, type Guarded, type TransactionCommand } from '../protocol/guard.ts';
@@ -18,6 +12,8 @@ import { withNothingWritten } from '../protocol/nothing-written.ts';
 import type { Session } from '../session/session.ts';
 import { unsupported } from '../store/capabilities.ts';
 import { isRefusal, type Results, type Snapshot, type StoredGuard, UNDECODABLE } from '../store/guard.ts';
+import { argumentError } from '../util/argument-errors.ts';
+import { prefixed, quote } from '../util/messages.ts';
 import { commit } from './commit.ts';
 import { guardedLeases, guardedReplies, warnIfMany } from './guard-queue.ts';
 import { holdsOf, runAsHolder } from './held-by-caller.ts';

@@ -1,8 +1,11 @@
 /** What the function of `transact` sees: the replies to its reads, and `tx`, which collects its writes. */
-import { argumentError, prefixed, quote, rangeError, type Subject } from '../errors.ts';
+
+import type { Subject } from '../errors.ts';
 import { keysOf } from '../protocol/command-keys.ts';
 import { checkCommands, type Guarded, MOST_COMMANDS, type TransactionCommand } from '../protocol/guard.ts';
 import { markNothingWritten } from '../protocol/nothing-written.ts';
+import { argumentError, rangeError } from '../util/argument-errors.ts';
+import { prefixed, quote } from '../util/messages.ts';
 
 /**
  * The reply to a read, as the server sends it and the same with every client: a string, an integer, `null`

@@ -1,6 +1,8 @@
 /** Runs a function under a lease: the body of every `use`. */
-import { argumentError, type LeaseLostError } from '../errors.ts';
+
+import type { LeaseLostError } from '../errors.ts';
 import type { HeldLease } from '../options/types.ts';
+import { argumentError } from '../util/argument-errors.ts';
 import { runAsHolder, sessionOf } from './held-by-caller.ts';
 import { warnIfStream } from './returned-stream.ts';
 

@@ -1,5 +1,7 @@
 /** Checks the options object of each call. An unknown option throws, with a list of the valid ones. */
-import { argumentError, rangeError, type Subject } from '../errors.ts';
+
+import type { Subject } from '../errors.ts';
+import { argumentError, rangeError } from '../util/argument-errors.ts';
 import type { LockRules } from './settings.ts';
 import { DEFAULT_SETTINGS } from './settings.ts';
 import type {

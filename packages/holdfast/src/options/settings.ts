@@ -1,5 +1,7 @@
 /** The options of a lease with their defaults, and how one level inherits from another. */
-import { argumentError, type Subject } from '../errors.ts';
+
+import type { Subject } from '../errors.ts';
+import { argumentError } from '../util/argument-errors.ts';
 import type { LeaseOptions, MinHoldFrom, TurnOptions } from './types.ts';
 import {
   boolean,

@@ -1,5 +1,8 @@
 /** Checks of single values. A wrong one throws at once, with a message that says what to pass. */
-import { argumentError, quote, rangeError, type Subject } from '../errors.ts';
+
+import type { Subject } from '../errors.ts';
+import { argumentError, rangeError } from '../util/argument-errors.ts';
+import { quote } from '../util/messages.ts';
 
 export const MAX_TTL_MS = 24 * 60 * 60 * 1000;
 /**

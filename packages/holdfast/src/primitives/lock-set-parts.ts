@@ -1,11 +1,13 @@
 import type { Context } from '../acquire/context.ts';
 import type { WaitHooks } from '../acquire/request.ts';
-import { argumentError, quote, type Subject } from '../errors.ts';
+import type { Subject } from '../errors.ts';
 import type { Lease } from '../lease/lease.ts';
 import { checkPartOptions } from '../options/checks.ts';
 import type { LeaseSettings } from '../options/settings.ts';
 import type { AcquireOptions } from '../options/types.ts';
 import { MAX_LIMIT } from '../options/values.ts';
+import { argumentError } from '../util/argument-errors.ts';
+import { quote } from '../util/messages.ts';
 import { Lock, type LockPart } from './lock.ts';
 import { Semaphore } from './semaphore.ts';
 

@@ -9,7 +9,7 @@
 import { warnIfWaiting } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
-import { AcquireTimeoutError, DeadlockError, LeaseLostError, rangeError } from '../errors.ts';
+import { AcquireTimeoutError, DeadlockError, LeaseLostError } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import { LeaseSet } from '../lease/lease-set.ts';
 import { transact } from '../lease/transact.ts';
@@ -21,6 +21,7 @@ import type { AcquireOptions, LeaseOptions } from '../options/types.ts';
 import type { TransactionCommand } from '../protocol/guard.ts';
 import { unsupported } from '../store/capabilities.ts';
 import type { Snapshot } from '../store/guard.ts';
+import { rangeError } from '../util/argument-errors.ts';
 import { LastReply } from '../util/last-reply.ts';
 import { Gathering, type SetCall } from './gathering.ts';
 import type { Lock } from './lock.ts';

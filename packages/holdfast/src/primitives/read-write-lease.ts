@@ -2,7 +2,7 @@
 
 import { acquire, prepare, timedOut } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
-import { argumentError, LeaseLostError, prefixed } from '../errors.ts';
+import { LeaseLostError } from '../errors.ts';
 import { Hold } from '../lease/hold.ts';
 import { assertBound, Lease } from '../lease/lease.ts';
 import { checkUpgradeOptions } from '../options/checks.ts';
@@ -12,6 +12,8 @@ import type { Granted, ReleaseOutcome } from '../protocol/grant.ts';
 import type { ReadWriteMode, StoredReadWrite, StoredSide } from '../store/read-write.ts';
 import type { Acquirable } from '../store/target.ts';
 import { firstOf } from '../util/abort.ts';
+import { argumentError } from '../util/argument-errors.ts';
+import { prefixed } from '../util/messages.ts';
 
 /** A grant of one side of a read-write lock, with what its lease needs to renew, upgrade and downgrade. */
 export interface ReadWriteGrant {

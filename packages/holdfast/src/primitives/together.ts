@@ -1,7 +1,7 @@
 /** Acquires several locks with one script, all or none. The request joins no queue. */
 import { acquire, noLease, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
-import { longScriptText, WrongTypeError } from '../errors.ts';
+import { WrongTypeError } from '../errors.ts';
 import { isAcrossShards } from '../failure.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
@@ -9,6 +9,7 @@ import { withLeaseOptions } from '../options/settings.ts';
 import type { AcquireOptions } from '../options/types.ts';
 import type { Granted } from '../protocol/grant.ts';
 import type { Snapshot } from '../store/guard.ts';
+import { longScriptText } from '../util/messages.ts';
 import type { Part } from './lock-set-parts.ts';
 
 /** Acquiring this many takes the server about 20 ms. */

@@ -2,7 +2,10 @@
  * The user's commands in `guard()` and `transact()`, which the server runs only while the lease is held. They
  * are checked here, and run by `lua/parts/run-commands.lua`.
  */
-import { argumentError, GuardedWriteError, quote, rangeError, type Subject } from '../errors.ts';
+
+import { GuardedWriteError, type Subject } from '../errors.ts';
+import { argumentError, rangeError } from '../util/argument-errors.ts';
+import { quote } from '../util/messages.ts';
 import { type Guarded, misplacedKey } from './command-keys.ts';
 
 /**

@@ -1,5 +1,5 @@
 /** A failed `transact()` says in its error, exactly once, when it is certain that nothing was written. */
-import { withMessage } from '../errors.ts';
+import { withMessage } from '../util/messages.ts';
 
 const stated = new WeakSet<Error>();
 

@@ -4,14 +4,9 @@
  * it may quote the result.
  */
 import { isUint8Array } from 'node:util/types';
-import {
-  AcquireTimeoutError,
-  argumentError,
-  QueueFullError,
-  ResultError,
-  type Subject,
-  withoutSecrets,
-} from '../errors.ts';
+import { AcquireTimeoutError, QueueFullError, ResultError, type Subject } from '../errors.ts';
+import { argumentError } from '../util/argument-errors.ts';
+import { withoutSecrets } from '../util/messages.ts';
 
 const MAX_RESULT_BYTES = 1024 * 1024;
 const MAX_MESSAGE_LENGTH = 2_000;

@@ -1,6 +1,6 @@
 /** `holdfast.lead()`: leader election as a loop around `lock.use()`. */
 import type { Context } from '../acquire/context.ts';
-import { ClosedError, prefixed, withoutSecrets } from '../errors.ts';
+import { ClosedError } from '../errors.ts';
 import type { Lease } from '../lease/lease.ts';
 import { checkFunction } from '../lease/use.ts';
 import { checkAcquireOptions, checkLockOptions } from '../options/checks.ts';
@@ -11,6 +11,7 @@ import type { Session } from '../session/session.ts';
 import { firstOf, onAbort, withCheckOnRead } from '../util/abort.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { pause } from '../util/deadline.ts';
+import { prefixed, withoutSecrets } from '../util/messages.ts';
 
 /** One period of leadership, which `holdfast.lead()` passes to your function. */
 export interface Term {

@@ -1,5 +1,6 @@
 /** One run of a `singleFlight` function, and the publication of its outcome to the other processes. */
-import { prefixed, ServerRefusedError } from '../errors.ts';
+
+import { ServerRefusedError } from '../errors.ts';
 import { isRecoverable } from '../failure.ts';
 import { Lease } from '../lease/lease.ts';
 import { runUnder } from '../lease/use.ts';
@@ -11,6 +12,7 @@ import type { CallLimits } from '../store/target.ts';
 import { onAbort } from '../util/abort.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { pause } from '../util/deadline.ts';
+import { prefixed } from '../util/messages.ts';
 import { type Codec, encode, encodeError } from './codec.ts';
 import type { FlightView } from './flight-view.ts';
 import { type Arrival, type Ending, isFor, latestCall, type Outcome } from './outcome.ts';

@@ -1,6 +1,6 @@
 /** What the parts of one Holdfast instance share. */
 
-import { ClosedError, GivenUpError, type LeaseLostReason, prefixed, quote, type Subject } from '../errors.ts';
+import { ClosedError, GivenUpError, type LeaseLostReason, type Subject } from '../errors.ts';
 import type { Events } from '../events.ts';
 import type { QueueEntry } from '../protocol/grant.ts';
 import type { Store } from '../store/store.ts';
@@ -13,6 +13,7 @@ import type {
   TrackedLimits,
 } from '../store/target.ts';
 import type { Clock } from '../util/clock.ts';
+import { prefixed, quote } from '../util/messages.ts';
 import type { Registered } from '../util/registry.ts';
 import { CALLS_SHARE_WORK, outliveRequest, registryOfCalls, sharedByCalls } from '../util/runtime.ts';
 import type { Observer } from './observer.ts';

@@ -1,5 +1,5 @@
 /** What differs between the stores, in one place. A feature that a store lacks is `undefined`. */
-import { argumentError } from '../errors.ts';
+import { argumentError } from '../util/argument-errors.ts';
 import type { Snapshot, StoredGuard } from './guard.ts';
 import type { StoredReadWrite } from './read-write.ts';
 import type { StoredResult } from './results.ts';

@@ -1,9 +1,10 @@
 /** What the functions of this entry need of a lock. It may come from another copy of the library. */
-import { argumentError } from '../../errors.ts';
+
 import { checkFunction } from '../../lease/use.ts';
 import { checkAcquireOptions } from '../../options/checks.ts';
 import type { AcquireOptions } from '../../options/types.ts';
 import { shown } from '../../options/values.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 
 /** Anything that has `use`: a lock, a semaphore, one side of a read-write lock, or `holdfast.all()`. */
 export interface Usable<Lease, Options> {

@@ -1,9 +1,9 @@
 /** A lease that lasts as long as a request of a Node server. */
 import type { ServerResponse } from 'node:http';
 import type { Http2ServerResponse } from 'node:http2';
-import { argumentError } from '../../errors.ts';
 import { shown } from '../../options/values.ts';
 import { firstOf, onAbort } from '../../util/abort.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import { cutOff, onResponseEnd } from '../streams/response-end.ts';
 import { checkCall, signalOf, type Usable, withSignal } from './usable.ts';
 

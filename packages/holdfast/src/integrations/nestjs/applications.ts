@@ -2,8 +2,9 @@
  * Finds the Holdfast instance for an object with decorated methods. One process may run several Nest
  * applications.
  */
-import { argumentError } from '../../errors.ts';
+
 import type { Holdfast } from '../../holdfast.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import type { Shutdown } from './shutdown.ts';
 
 interface Application {

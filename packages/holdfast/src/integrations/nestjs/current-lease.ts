@@ -1,7 +1,7 @@
 /** Gives a decorated method access to its lease. */
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
-import { argumentError } from '../../errors.ts';
 import type { Lease } from '../../lease/lease.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import type { LeaseScope } from '../streams/open-lease.ts';
 
 const storage = new AsyncLocalStorage<Lease>();

@@ -1,5 +1,5 @@
 /** Decorators for methods of providers and controllers. */
-import { argumentError } from '../../errors.ts';
+
 import {
   checkAcquireOptions,
   checkLockOptions,
@@ -9,6 +9,7 @@ import {
 import { DEFAULT_SETTINGS, withLeaseOptions } from '../../options/settings.ts';
 import type { AcquireOptions, LockOptions, SemaphoreOptions } from '../../options/types.ts';
 import { MAX_TTL_MS } from '../../options/values.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import type { NameOf } from './names.ts';
 import { type Site, wrapMethod } from './wrap-method.ts';
 

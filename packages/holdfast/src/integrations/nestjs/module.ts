@@ -1,11 +1,11 @@
 /** The NestJS module, with one `Holdfast` for the whole application. */
 import type { DynamicModule, InjectionToken, OptionalFactoryDependency } from '@nestjs/common';
 import * as nest from '@nestjs/common';
-import { argumentError } from '../../errors.ts';
 import { Holdfast } from '../../holdfast.ts';
 import { checkCloseOptions } from '../../options/checks.ts';
 import type { HoldfastOptions } from '../../options/types.ts';
 import { checkKeys, shown } from '../../options/values.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import { applications } from './applications.ts';
 import { lifecycleParts } from './lifecycle.ts';
 import { Shutdown } from './shutdown.ts';

@@ -1,6 +1,8 @@
 /** Builds a lock name from the arguments of a call. */
-import { argumentError, quote } from '../../errors.ts';
+
 import { checkName } from '../../options/values.ts';
+import { argumentError } from '../../util/argument-errors.ts';
+import { quote } from '../../util/messages.ts';
 
 /**
  * The name of a lock. In `'invoice:{0.id}'`, `{0}` is the method's first argument, and `{0.id}` its property

@@ -2,10 +2,11 @@
 import { isAsyncFunction, isGeneratorFunction } from 'node:util/types';
 import { Inject } from '@nestjs/common';
 import { EMPTY, isObservable, Observable, of } from 'rxjs';
-import { AcquireTimeoutError, argumentError, ClosedError } from '../../errors.ts';
+import { AcquireTimeoutError, ClosedError } from '../../errors.ts';
 import { Holdfast } from '../../holdfast.ts';
 import { internalsOf } from '../../holdfast-locks.ts';
 import type { Lease } from '../../lease/lease.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import { closeAndThrow, openLease } from '../streams/open-lease.ts';
 import { addStartupCheck, applications, HOLDFAST, holdfastOf } from './applications.ts';
 import { withScope } from './current-lease.ts';

@@ -1,9 +1,9 @@
 /** `holdfast/node-cron`: a task with `distributed: true` runs on one replica per scheduled time. */
 import type { RunCoordinator } from 'node-cron';
-import { quote } from '../../errors.ts';
 import { type HoldfastLocks, internalsOf } from '../../holdfast-locks.ts';
 import type { Lease } from '../../lease/lease.ts';
 import { boolean, checkKeys } from '../../options/values.ts';
+import { quote } from '../../util/messages.ts';
 import { checkInstance } from '../check-instance.ts';
 import { checkNodeCronVersion, hasNoOverlap } from './tasks.ts';
 

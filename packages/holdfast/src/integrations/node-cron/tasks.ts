@@ -1,7 +1,7 @@
 /** Inspects the installed node-cron. */
 import { createRequire } from 'node:module';
 import * as cron from 'node-cron';
-import { argumentError } from '../../errors.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 
 /**
  * Private fields of node-cron's inline and background tasks. It does not pass a task's options to the

@@ -5,10 +5,10 @@ import type { MeterProvider, TracerProvider } from '@opentelemetry/api';
 // A named import of `metrics` would be a syntax error with an old version, before the check below.
 import * as api from '@opentelemetry/api';
 import type { Context } from '../../acquire/context.ts';
-import { argumentError } from '../../errors.ts';
 import { templatesOf } from '../../hold-times/templates.ts';
 import { type HoldfastLocks, internalsOf } from '../../holdfast-locks.ts';
 import { checkKeys, shown } from '../../options/values.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import { checkInstance } from '../check-instance.ts';
 import { metricsOf } from './metrics.ts';
 import { Spans } from './spans.ts';

@@ -3,7 +3,8 @@
  * since programs rely on them.
  */
 import { randomUUID } from 'node:crypto';
-import { argumentError, LeaseLostError } from '../../errors.ts';
+import { LeaseLostError } from '../../errors.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import { type DropInFailure, type Handle, isFailure, Refused, succeeds } from '../drop-in/handle.ts';
 import { KeepAlive } from '../drop-in/keep-alive.ts';
 import { withRetries } from '../drop-in/retry.ts';

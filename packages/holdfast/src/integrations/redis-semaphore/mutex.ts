@@ -1,5 +1,5 @@
 /** The mutexes. They use redis-semaphore's keys, so mutexes of both libraries exclude each other. */
-import { argumentError } from '../../errors.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import { type Backend, mutexBackend } from './backends.ts';
 import { Lock, type LockOptions } from './lock.ts';
 import { required } from './options.ts';

@@ -1,5 +1,5 @@
 /** The timeout options, and the checks of the constructors. Their messages are redis-semaphore's. */
-import { argumentError } from '../../errors.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 
 /** The options that set how long a lock lasts, and how long a call waits for it. */
 export interface TimeoutOptions {

@@ -3,7 +3,7 @@
  * behind proxies and as copies.
  */
 import { EventEmitter } from 'node:events';
-import { argumentError } from '../../errors.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import type { Evaluate } from '../drop-in/connection.ts';
 import { type Handle, isFailure, Refused } from '../drop-in/handle.ts';
 import { KeepAlive } from '../drop-in/keep-alive.ts';

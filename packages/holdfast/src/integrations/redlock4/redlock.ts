@@ -3,7 +3,7 @@
  * redlock's, since programs compare them.
  */
 import { EventEmitter } from 'node:events';
-import { argumentError } from '../../errors.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import type { Evaluate } from '../drop-in/connection.ts';
 import { type DropInFailure, isFailure, Refused, Unavailable } from '../drop-in/handle.ts';
 import { LOCK_SCRIPTS } from '../drop-in/plain.ts';

@@ -2,9 +2,10 @@
  * Notices a stream that the program has dropped. The hold's own leak check cannot: the listener on the
  * lease's signal keeps the lease reachable, so that a loss can still cancel the source.
  */
-import { prefixed } from '../../errors.ts';
+
 import { holdsOf } from '../../lease/held-by-caller.ts';
 import type { Lease } from '../../lease/lease.ts';
+import { prefixed } from '../../util/messages.ts';
 import { HAS_FINALIZERS } from '../../util/runtime.ts';
 import type { Losable } from './open-lease.ts';
 

@@ -4,7 +4,7 @@ import type { Client } from '../../clients/client.ts';
 import { fromIoredis, type IoredisLike } from '../../clients/ioredis.ts';
 import { fromNodeRedis, type NodeRedisLike } from '../../clients/node-redis.ts';
 import { recogniseClient } from '../../clients/recognise.ts';
-import { argumentError } from '../../errors.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 
 interface Cluster {
   readonly kind?: string;

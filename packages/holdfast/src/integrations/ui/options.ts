@@ -1,6 +1,7 @@
 /** The dashboard's options. Invalid ones throw at startup, so that a typo never grants access. */
-import { argumentError } from '../../errors.ts';
+
 import { boolean, checkKeys, integer, shown } from '../../options/values.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 
 /** The options of `dashboard()`. */
 export interface DashboardOptions {

@@ -1,10 +1,12 @@
 /** `guard()` and `transact()` in memory. It mirrors `lua/guard.lua`, and no call is ever repeated. */
-import { quote, ServerRefusedError } from '../../errors.ts';
+
+import { ServerRefusedError } from '../../errors.ts';
 import { keysOf } from '../../protocol/command-keys.ts';
 import type { Guarded } from '../../protocol/guard.ts';
 import { type KeyRules, mainKey } from '../../protocol/keys.ts';
 import { markNothingWritten } from '../../protocol/nothing-written.ts';
 import { monotonicClock } from '../../util/clock.ts';
+import { quote } from '../../util/messages.ts';
 import {
   type Applied,
   type Committed,

@@ -1,7 +1,8 @@
 /** A semaphore in memory: its limit and its permits. */
 
-import { argumentError, noLimitText, prefixed } from '../../errors.ts';
 import { tooManyPermits } from '../../options/checks.ts';
+import { argumentError } from '../../util/argument-errors.ts';
+import { noLimitText, prefixed } from '../../util/messages.ts';
 import type { SemaphoreRules, StoredSemaphore } from '../stored.ts';
 import type { AcquireReply, AcquireRequest, Reserved } from '../target.ts';
 import { MemoryAcquirable, type MemoryName } from './memory-acquirable.ts';

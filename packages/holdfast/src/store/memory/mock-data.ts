@@ -2,8 +2,9 @@
  * Runs the user's commands on an ioredis-mock instance. The mock implements them. This file only asks it
  * which commands a server would refuse, and gives its replies the shapes that a server sends.
  */
-import { argumentError } from '../../errors.ts';
+
 import type { Guarded } from '../../protocol/guard.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 
 type Mock = Readonly<Record<string, ((...words: string[]) => Promise<unknown>) | undefined>>;
 /** An entry of the reply to `COMMAND`. The arity includes the name, and is negative if it is a minimum. */

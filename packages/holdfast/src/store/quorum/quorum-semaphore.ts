@@ -4,9 +4,10 @@
  * nodes and a limit of 2, messages in the wrong order would admit 3 holders.
  */
 
-import { argumentError, noLimitText, prefixed } from '../../errors.ts';
 import { tooManyPermits } from '../../options/checks.ts';
 import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
+import { argumentError } from '../../util/argument-errors.ts';
+import { noLimitText, prefixed } from '../../util/messages.ts';
 import type { LimitSetting, RedisSlots, SlotsBallot, SlotsVote } from '../redis/redis-slots.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
 import type { SemaphoreRules, SemaphoreState, StoredSemaphore } from '../stored.ts';

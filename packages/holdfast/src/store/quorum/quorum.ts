@@ -1,7 +1,8 @@
 /** The nodes of one instance, which are queried in parallel until a majority has decided. */
 
-import { argumentError, NO_REPLY, QuorumError, type Subject, WrongTypeError } from '../../errors.ts';
+import { NO_REPLY, QuorumError, type Subject, WrongTypeError } from '../../errors.ts';
 import { isTransient } from '../../failure.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';
 import { atMost, pause } from '../../util/deadline.ts';

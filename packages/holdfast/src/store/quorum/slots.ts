@@ -1,6 +1,7 @@
 /** Combines the nodes' replies about the slots of a semaphore. Pure functions. */
-import { rangeError } from '../../errors.ts';
+
 import type { PublicHolder } from '../../protocol/holder-id.ts';
+import { rangeError } from '../../util/argument-errors.ts';
 import type { SlotsBallot, SlotsState, SlotsVote } from '../redis/redis-slots.ts';
 import type { SemaphoreLeaseState, SemaphoreState } from '../stored.ts';
 import { countingLimit } from './stored-limits.ts';

@@ -1,11 +1,13 @@
 /** Runs the user's commands on a real server. See `lua/guard.lua` and `lua/commit.lua`. */
-import { argumentError, quote } from '../../errors.ts';
+
 import { scripts } from '../../lua/generated.ts';
 import { keysOf } from '../../protocol/command-keys.ts';
 import { isGone } from '../../protocol/grant.ts';
 import type { Guarded } from '../../protocol/guard.ts';
 import { keySlot } from '../../protocol/hash-slot.ts';
 import { commitKey, guardKey, type KeyRules, lockKeys, mainKey } from '../../protocol/keys.ts';
+import { argumentError } from '../../util/argument-errors.ts';
+import { quote } from '../../util/messages.ts';
 import type {
   Applied,
   Committed,

@@ -1,12 +1,13 @@
 /** The semaphore on a real server: one script per operation. */
 
-import { argumentError, noLimitText, prefixed } from '../../errors.ts';
 import { scripts } from '../../lua/generated-all.ts';
 import { tooManyPermits } from '../../options/checks.ts';
 import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import { NOBODY, publicHolder, valueParts } from '../../protocol/holder-id.ts';
 import type { SemaphoreKeys } from '../../protocol/keys.ts';
 import { parseSlots, ticketText } from '../../protocol/wire-format.ts';
+import { argumentError } from '../../util/argument-errors.ts';
+import { noLimitText, prefixed } from '../../util/messages.ts';
 import type { SemaphoreLeaseState, SemaphoreRules, SemaphoreState, StoredSemaphore } from '../stored.ts';
 import type {
   AcquireReply,

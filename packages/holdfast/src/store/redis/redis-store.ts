@@ -6,11 +6,12 @@
 import type { Client, Subscriber, SubscriberEvents } from '../../clients/client.ts';
 import type { ClientCache } from '../../clients/client-cache.ts';
 import { keepsOrder } from '../../clients/keeps-order.ts';
-import { argumentError, type Subject } from '../../errors.ts';
+import type { Subject } from '../../errors.ts';
 import { ClusterNeededError } from '../../failure.ts';
 import { scripts } from '../../lua/generated.ts';
 import { grantChannel, type KeyRules, lockKeys, probeKey, processKey } from '../../protocol/keys.ts';
 import { entryKind } from '../../protocol/wire-format.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import type { Clock } from '../../util/clock.ts';
 import { CALLS_SHARE_WORK } from '../../util/runtime.ts';
 import type { Capabilities } from '../capabilities.ts';

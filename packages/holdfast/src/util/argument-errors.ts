@@ -1,0 +1,11 @@
+/** The errors for invalid arguments, which are not `HoldfastError`s. */
+
+/** A `TypeError` about an argument, with a stable code. */
+export function argumentError(message: string): TypeError & { code: string } {
+  return Object.assign(new TypeError(message), { code: 'ERR_HOLDFAST_ARGUMENT' });
+}
+
+/** A `RangeError` about an argument, with a stable code. */
+export function rangeError(message: string): RangeError & { code: string } {
+  return Object.assign(new RangeError(message), { code: 'ERR_HOLDFAST_RANGE' });
+}

@@ -1,0 +1,45 @@
+/** Builds the text of errors and warnings. */
+
+/** A name for use in messages: quoted, with control characters escaped, and shortened. */
+export function quote(name: string): string {
+  return JSON.stringify(name.length > 80 ? `${name.slice(0, 77)}…` : name);
+}
+
+/** `what`, after the name of the lock that it is about. */
+export function prefixed(subject: { kind: string; name: string } | undefined, what: string): string {
+  return subject === undefined ? what : `${subject.kind} ${quote(subject.name)}: ${what}`;
+}
+
+/**
+ * The text of an error of a client or server, without secrets: it removes the user info in URLs, holderIds,
+ * and the arguments that a server repeats if it does not know a command, since a password or a holderId may
+ * be among them.
+ */
+export function withoutSecrets(text: string): string {
+  return text
+    .replace(/\/\/[^/@\s]*@/g, '//***@')
+    .replace(/, with args beginning with: .*/s, '')
+    .replace(/hf1-[\w-]+/g, '***');
+}
+
+/** Changes the message of an error that only one caller gets. */
+export function withMessage<E extends Error>(error: E, message: string): E {
+  return Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
+}
+
+/** For an object whose private state this copy of the package cannot read. */
+export function otherCopyText(what: string): string {
+  return `${what} was created by another copy of the holdfast package. Load only one: keep the package out of your bundle (Next.js: serverExternalPackages: ['holdfast']), or run "npm dedupe" if two versions are installed`;
+}
+
+/**
+ * The text of a warning about a script that runs for long, since the server does nothing else in the
+ * meantime.
+ */
+export function longScriptText(what: string): string {
+  return `${what} blocks the server for 20 ms or more; use smaller batches`;
+}
+
+export function noLimitText(): string {
+  return 'limit: none has been set for this name on the server (or it was not used for more than a day); pass { limit }, or call setLimit()';
+}
