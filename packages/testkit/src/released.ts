@@ -13,6 +13,7 @@ export const RELEASES = {
   '1.0.0': 'b4f2a27',
   '1.1.0': '2079df8',
   '1.2.0': '4d5cd64',
+  '1.3.0': 'c4eabd1',
 } as const;
 
 export interface Release extends Disposable {

@@ -1,19 +1,24 @@
-/** Processes of 1.1.0, the first version with `singleFlight`, share flights with those of this one. */
+/** Processes of each released version with `singleFlight` share flights with those of this one. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, RELEASES, whyMissing } from '../../../testkit/src/index.ts';
 import { fresh } from '../suites/backend.ts';
 import { type Both, type Program, startBoth } from './support/processes.ts';
 
-const COMMIT = RELEASES['1.1.0'];
+const WITH_FLIGHTS = Object.entries(RELEASES).filter(([version]) => version >= '1.1.0');
 const DIRECTIONS = [
   ['released', 'new'],
   ['new', 'released'],
 ] as const;
 
-describe.skipIf(whyMissing(COMMIT))('flights of 1.1.0 and of this version', () => {
+for (const [version, commit] of WITH_FLIGHTS)
+  describe.skipIf(whyMissing(commit))(`flights of ${version} and of this version`, () =>
+    sharingWith(commit, { sharesFailures: version >= '1.2.0' }),
+  );
+
+function sharingWith(commit: string, { sharesFailures }: { sharesFailures: boolean }): void {
   let both: Both;
   beforeAll(async () => {
-    both = await startBoth(COMMIT);
+    both = await startBoth(commit);
   });
   afterAll(() => both?.[Symbol.asyncDispose]());
 
@@ -59,7 +64,8 @@ describe.skipIf(whyMissing(COMMIT))('flights of 1.1.0 and of this version', () =
       const old = flight.join(both.released[0], 'its own');
       await flight.queued(2);
       await flight.spoil('throws');
-      expect([await second, await old]).toEqual([{ error: 'RangeError' }, { value: 'its own' }]);
+      expect(await second).toEqual({ error: 'RangeError' });
+      expect(await old).toEqual(sharesFailures ? { error: 'RangeError' } : { value: 'its own' });
     });
 
     describe.each(['unencodable', 'too large'])('a result that is %s', (how) => {
@@ -68,8 +74,8 @@ describe.skipIf(whyMissing(COMMIT))('flights of 1.1.0 and of this version', () =
         const waiting = flight.join(both.released[0], 'its own');
         await flight.queued();
         expect(await flight.spoil(how)).toBe('ResultError');
-        // It can only be told that the work is done by a payload that fails to parse.
-        const expected = codec === 'JSON' ? { error: 'ResultError' } : { value: 'its own' };
+        // 1.1.0 can only be told that the work is done by a payload that fails to parse.
+        const expected = sharesFailures || codec === 'JSON' ? { error: 'ResultError' } : { value: 'its own' };
         expect(await waiting).toEqual(expected);
         expect(await flight.join(both.released[1], 'later')).toEqual(expected);
       });
@@ -79,7 +85,7 @@ describe.skipIf(whyMissing(COMMIT))('flights of 1.1.0 and of this version', () =
         const waiting = flight.join(both.new[0], 'its own');
         await flight.queued();
         expect(await flight.spoil(how)).toBe('ResultError');
-        expect(await waiting).toEqual({ value: 'its own' });
+        expect(await waiting).toEqual(sharesFailures ? { error: 'ResultError' } : { value: 'its own' });
       });
     });
   });
@@ -113,4 +119,4 @@ describe.skipIf(whyMissing(COMMIT))('flights of 1.1.0 and of this version', () =
       if (early) expect(await early).toEqual({ value: 'old' });
     },
   );
-});
+}
