@@ -1,6 +1,6 @@
 // The pages of the API reference, and the order of the exports on each: what most users need comes first.
 
-export const INTRODUCTION = `Every export of the package, with the comment and example that your editor shows. If you are new to Holdfast, read the guide to [locks](../locks.md) first. Most programs need only these calls:
+export const INTRODUCTION = `Every export of the package, with the comment and example that your editor shows. If you are new to Holdfast, read the guide to [locks](../start/locks.md) first. Most programs need only these calls:
 
 | call | what it does |
 |---|---|
@@ -11,7 +11,7 @@ export const INTRODUCTION = `Every export of the package, with the comment and e
 | [\`lock.tryUse(fn)\`](locks.md#locktryuse) | Does the same, but skips \`fn\` if the lock is taken. |
 | [\`holdfast.close()\`](holdfast.md#holdfastclose) | Releases all leases at shutdown. |
 
-All durations are in milliseconds. A *round trip* is one request to the server and its reply. [Concepts](../concepts.md) defines the other terms.
+All durations are in milliseconds. A *round trip* is one request to the server and its reply. [Concepts](../start/concepts.md) defines the other terms.
 
 The examples assume that \`Holdfast\` is imported, \`redis\` is an ioredis client, \`holdfast\` is an instance on it, and \`work(signal)\` is an asynchronous function of yours.`;
 
@@ -40,7 +40,7 @@ export const PAGES = [
     title: 'The instance',
     summary: '`new Holdfast`, its options, `close()`, and the methods that create locks and semaphores',
     guides:
-      '[Options](../options.md) explains how options combine, and [Testing your code](../testing.md) how to run without a server.',
+      '[Options](../reference/options.md) explains how options combine, and [Testing your code](../guides/testing.md) how to run without a server.',
     exports: {
       holdfast: [
         'Holdfast',
@@ -61,7 +61,7 @@ export const PAGES = [
     summary:
       '`use`, `tryUse` and `acquire`, the lease that they give you, and options such as `ttlMs` and `waitMs`',
     guides:
-      'Start with the guide to [locks](../locks.md). [Leases](../leases.md) has the rules for rare cases.',
+      'Start with the guide to [locks](../start/locks.md). [Leases](../reference/leases.md) has the rules for rare cases.',
     exports: {
       holdfast: [
         'Lock',
@@ -83,7 +83,7 @@ export const PAGES = [
     file: 'semaphores.md',
     title: 'Semaphores and read-write locks',
     summary: 'limits on concurrency, and locks for many readers or one writer',
-    guides: 'The guides are [Semaphores](../semaphores.md) and [Read-write locks](../read-write.md).',
+    guides: 'The guides are [Semaphores](../start/semaphores.md) and [Read-write locks](../guides/read-write.md).',
     exports: {
       holdfast: [
         'Semaphore',
@@ -105,7 +105,7 @@ export const PAGES = [
     title: 'Several locks and transactions',
     summary: 'the result of `holdfast.all()`, and the commands and replies of `transact()` and `guard()`',
     guides:
-      'The guides are [More than one lock](../several-locks.md) and [Read-modify-write in Redis](../transactions.md).',
+      'The guides are [More than one lock](../guides/several-locks.md) and [Read-modify-write in Redis](../guides/transactions.md).',
     exports: {
       holdfast: [
         'LockSet',
@@ -123,7 +123,7 @@ export const PAGES = [
     file: 'errors.md',
     title: 'Error classes',
     summary: 'what a call can reject with, and the fields of each error',
-    guides: '[Errors and warnings](../errors.md) has the remedy for each code.',
+    guides: '[Errors and warnings](../reference/errors.md) has the remedy for each code.',
     exports: {
       holdfast: [
         'HoldfastError',
@@ -151,7 +151,7 @@ export const PAGES = [
     file: 'monitoring.md',
     title: 'Events and inspection',
     summary: 'the events of an instance, and the results of `inspect()` and `advice()`',
-    guides: 'The guides are [Operating](../operating.md) and [Metrics and traces](../telemetry.md).',
+    guides: 'The guides are [Operating](../operations/operating.md) and [Metrics and traces](../operations/telemetry.md).',
     exports: {
       holdfast: [
         'HoldfastEvents',
@@ -178,7 +178,7 @@ export const PAGES = [
     summary:
       '`holdfast/http`, `holdfast/nestjs`, `holdfast/node-cron`, `holdfast/opentelemetry` and `holdfast/ui`',
     guides:
-      'The guides are [HTTP requests and streams](../http.md), [NestJS](../nestjs.md), [Scheduled jobs](../scheduled-jobs.md), [Metrics and traces](../telemetry.md) and [Dashboard](../ui.md).',
+      'The guides are [HTTP requests and streams](../stack/http.md), [NestJS](../stack/nestjs.md), [Scheduled jobs](../guides/scheduled-jobs.md), [Metrics and traces](../operations/telemetry.md) and [Dashboard](../tools/ui.md).',
     exports: {
       'holdfast/http': ['useForRequest', 'useForStream'],
       'holdfast/nestjs': [
@@ -204,7 +204,7 @@ export const PAGES = [
     title: 'A smaller import',
     summary: '`holdfast/lock`, for programs that need only locks',
     guides:
-      'It also exports the errors, adapters and types that locks need. [Installing](../install.md) compares the sizes.',
+      'It also exports the errors, adapters and types that locks need. [Installing](../start/install.md) compares the sizes.',
     exports: {
       'holdfast/lock': ['Holdfast'],
     },
@@ -214,7 +214,7 @@ export const PAGES = [
     title: 'Client adapters',
     summary: 'the built-in adapters, and the interface for writing your own',
     guides:
-      'Most programs need none of this, because `new Holdfast(client)` recognises the client. A parameter type whose name ends in `Like` stands for the client of that library. The guide is [Clients and adapters](../adapters.md).',
+      'Most programs need none of this, because `new Holdfast(client)` recognises the client. A parameter type whose name ends in `Like` stands for the client of that library. The guide is [Clients and adapters](../stack/adapters.md).',
     onlyExports: true,
     exports: {
       holdfast: [
@@ -242,7 +242,7 @@ export const PAGES = [
     file: 'redlock.md',
     title: 'Replacement for redlock 5',
     summary: '`holdfast/redlock`, which has the interface of redlock 5 and `@sesamecare-oss/redlock`',
-    guides: '[Migrating](../migrating.md) lists the differences, and explains the roll-out.',
+    guides: '[Migrating](../stack/migrating.md) lists the differences, and explains the roll-out.',
     exports: {
       'holdfast/redlock': [
         'Redlock',
@@ -263,7 +263,7 @@ export const PAGES = [
     file: 'redlock4.md',
     title: 'Replacement for redlock 4',
     summary: '`holdfast/redlock4`, which has the interface of redlock 3 and 4',
-    guides: '[Migrating](../migrating.md) lists the differences, and explains the roll-out.',
+    guides: '[Migrating](../stack/migrating.md) lists the differences, and explains the roll-out.',
     exports: {
       'holdfast/redlock4': [
         'Redlock',
@@ -281,7 +281,7 @@ export const PAGES = [
     file: 'redis-semaphore.md',
     title: 'Replacement for redis-semaphore',
     summary: '`holdfast/redis-semaphore`, which has the interface of redis-semaphore',
-    guides: '[Migrating](../migrating.md) lists the differences, and explains the roll-out.',
+    guides: '[Migrating](../stack/migrating.md) lists the differences, and explains the roll-out.',
     exports: {
       'holdfast/redis-semaphore': [
         'Mutex',

@@ -19,7 +19,7 @@ server, a FLUSHDB, a restart and a failover.
 `;
 
 const NEXT = `* The server lost its lock state. Two holders may overlap until the old one
-  next renews, which is why each write has a fencing token: see docs/safety.md.
+  next renews, which is why each write has a fencing token: see docs/reference/safety.md.
 The code to copy is in examples/company/src/roles.ts and worker.ts.`;
 
 function minutesOf(text: string): number {

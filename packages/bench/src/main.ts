@@ -31,12 +31,12 @@ const program = new Command('bench')
   .addOption(
     new Option('--only <part>', 'run only this part (repeatable; see --list)')
       .argParser(collect)
-      .default([] as string[], 'the parts in docs/benchmarks.md'),
+      .default([] as string[], 'the parts in docs/internals/benchmarks.md'),
   )
   .option('--all', 'also run the other parts (over half an hour)')
   .option('--quick', 'run a smoke test; its figures are not meaningful')
   .option('--json', 'print the results as JSON')
-  .option('--save', 'save the results in packages/bench/results and update docs/benchmarks.md')
+  .option('--save', 'save the results in packages/bench/results and update docs/internals/benchmarks.md')
   .option('--list', 'list the parts')
   .addHelpText('after', CODES)
   .showHelpAfterError('(see --help)')
@@ -75,7 +75,7 @@ const result = await runParts(chosen, { quick: options.quick === true, progress 
 });
 console.log(options.json ? JSON.stringify(result, null, 2) : textOf(result));
 if (options.save)
-  process.stderr.write('written: packages/bench/results, docs/benchmarks.md, docs/benchmarks/\n');
+  process.stderr.write('written: packages/bench/results, docs/internals/benchmarks.md, docs/internals/benchmarks/\n');
 const code = result.parts.some(({ failed }) => failed !== undefined) ? 1 : 0;
 // Exit even if a library has left a connection open, but flush stdout first.
 process.stdout.write('', () => process.exit(code));

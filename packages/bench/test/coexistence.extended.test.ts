@@ -135,7 +135,7 @@ function handMade(): Locks {
   });
 }
 
-/** As docs/migrating.md recommends while both run. */
+/** As docs/stack/migrating.md recommends while both run. */
 function ownApi(): Locks {
   const holdfast = new Holdfast(connect());
   return polling(async (name) => {

@@ -25,7 +25,7 @@ Environment:
   NO_COLOR   disable coloured output
 
 Exit status: 75 lock busy, 76 lease lost, 64 usage error, 69 server unavailable.
-See "man holdfast" or docs/cli.md for the full list.`;
+See "man holdfast" or docs/tools/cli.md for the full list.`;
 
 /** Runs the program with these arguments. Resolves with the exit code. */
 export async function cli(argv: readonly string[]): Promise<number> {

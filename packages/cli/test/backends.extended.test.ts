@@ -1,4 +1,4 @@
-/** Verifies the table of tested servers and proxies in docs/platforms.md. */
+/** Verifies the table of tested servers and proxies in docs/stack/platforms.md. */
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';

@@ -16,7 +16,7 @@ import { folder, PROGRAM, run } from './support/cli.ts';
 const subcommands = listSubcommands(createProgram(async () => {}));
 const NOWHERE = `redis://127.0.0.1:${await closedPort()}`;
 const page = readFileSync(fileURLToPath(new URL('../man/holdfast.1', import.meta.url)), 'utf8');
-const docs = readFileSync(fileURLToPath(new URL('../../../docs/cli.md', import.meta.url)), 'utf8');
+const docs = readFileSync(fileURLToPath(new URL('../../../docs/tools/cli.md', import.meta.url)), 'utf8');
 
 let server: RedisProcess;
 beforeAll(async () => {
@@ -130,7 +130,7 @@ describe('the man page', () => {
     }
   });
 
-  test('lists every exit code, as does docs/cli.md', () => {
+  test('lists every exit code, as does docs/tools/cli.md', () => {
     for (const code of Object.values(EXIT)) {
       expect(plain).toMatch(new RegExp(`^\\.B ${code}\\b`, 'm'));
       expect(docs).toMatch(new RegExp(`^\\| ${code}\\b`, 'm'));

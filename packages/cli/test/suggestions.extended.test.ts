@@ -277,7 +277,7 @@ describe('examples', () => {
 
   test('all use the prefix "lock"', async () => {
     const docs = ['cli', 'ui'].flatMap(
-      (page) => read(`../../../docs/${page}.md`).match(/^holdfast (?:run|release|limit) .*/gm) ?? [],
+      (page) => read(`../../../docs/tools/${page}.md`).match(/^holdfast (?:run|release|limit) .*/gm) ?? [],
     );
     const all = [...(await helpExamples()), ...manExamples(), ...docs].filter(
       (one) => !/^holdfast audit/.test(one),

@@ -58,7 +58,7 @@ export interface HoldfastEvents {
   forceReleased: { name: string; fencingToken: number | undefined; outcome: ForceReleaseOutcome };
   /**
    * Something works, but not as well as it should. If nobody listens, it becomes a process warning, for most
-   * codes only once. The codes are listed in docs/errors.md.
+   * codes only once. The codes are listed in docs/reference/errors.md.
    */
   warning: { code: string; message: string };
 }

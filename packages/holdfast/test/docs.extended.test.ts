@@ -16,7 +16,7 @@ import {
 } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -36,8 +36,8 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const run = promisify(execFile);
 const pages = [
   'README.md',
-  ...readdirSync(join(ROOT, 'docs'))
-    .filter((f) => f.endsWith('.md'))
+  ...readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
+    .filter((f) => f.endsWith('.md') && !f.startsWith('api/'))
     .map((f) => `docs/${f}`),
 ];
 
@@ -45,7 +45,7 @@ const examples = pages.flatMap((page) => {
   const blocks = readFileSync(join(ROOT, page), 'utf8').matchAll(/^```(js|ts)\n(import .*?)^```$/gms);
   return [...blocks].map((match, i) => ({
     title: `${page}, example ${i + 1}`,
-    file: `${basename(page, '.md')}-${i}.${match[1]}`,
+    file: `${page.replace(/^docs\/|\.md$/g, '').replaceAll('/', '-')}-${i}.${match[1]}`,
     code: match[2] ?? '',
     needsPostgres: /from 'pg'/.test(match[2] ?? ''),
     onDemand: onDemandIn(match[2] ?? ''),
@@ -53,7 +53,7 @@ const examples = pages.flatMap((page) => {
 });
 type Example = (typeof examples)[number];
 /** This example runs until it gets a signal, so it has tests of its own. */
-const SERVICE = 'before-production-0';
+const SERVICE = 'start-before-production-0';
 
 describe('examples', () => {
   let folder: string;
@@ -133,7 +133,7 @@ describe('examples', () => {
     );
     expect(stderr).toBe('');
     // The stale holder's write falls between the next holder's read and write.
-    if (title.startsWith('docs/fencing.md')) expect(stdout).toMatch(/refused|^409$/m);
+    if (title.startsWith('docs/guides/fencing.md')) expect(stdout).toMatch(/refused|^409$/m);
   }
 
   for (const example of examples.filter(({ needsPostgres }) => !needsPostgres)) {
@@ -193,7 +193,7 @@ describe('examples', () => {
     });
   });
 
-  describe('docs/before-production.md', () => {
+  describe('docs/start/before-production.md', () => {
     const compiled = async (name: string) =>
       readFileSync(join((await built(undefined)).project, `compiled/${name}.js`), 'utf8');
 
@@ -231,7 +231,7 @@ describe('examples', () => {
       await using proxy = await startProxy({ port: servers[1]?.port ?? 0 });
       // A lease left by the previous test must not hold this one up.
       await servers[1]?.command('FLUSHALL');
-      const page = await compiled(client === 'ioredis' ? SERVICE : 'before-production-1');
+      const page = await compiled(client === 'ioredis' ? SERVICE : 'start-before-production-1');
       expect(page).toContain(`from '${client}'`);
       const goesOn = `for (;;) await holdfast.lock('x').use((lease) => process.send(lease.fencingToken)).catch(() => {});`;
       const code = page
@@ -248,10 +248,10 @@ describe('examples', () => {
     });
   });
 
-  describe('docs/platforms.md', () => {
+  describe('docs/stack/platforms.md', () => {
     it('systemd understands the unit', async ({ skip }) => {
       const [, unit = ''] =
-        /^```ini\n(.*?)^```$/ms.exec(readFileSync(join(ROOT, 'docs/platforms.md'), 'utf8')) ?? [];
+        /^```ini\n(.*?)^```$/ms.exec(readFileSync(join(ROOT, 'docs/stack/platforms.md'), 'utf8')) ?? [];
       const file = join(folder, 'worker.service');
       writeFileSync(file, unit.replace('/usr/bin/node', process.execPath));
       const verified = await run('systemd-analyze', ['verify', '--man=no', file]).catch((error) => error);

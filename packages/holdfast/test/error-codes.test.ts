@@ -1,9 +1,9 @@
-/** Keeps docs/errors.md in sync with the error and warning codes in the source. */
+/** Keeps docs/reference/errors.md in sync with the error and warning codes in the source. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
 const SOURCE = new URL('../src/', import.meta.url);
-const PAGE = new URL('../../../docs/errors.md', import.meta.url);
+const PAGE = new URL('../../../docs/reference/errors.md', import.meta.url);
 const QUOTED_CODE = /(?<=['"`])(?:ERR_)?HOLDFAST_\w+(?=['"`])/g;
 const COMMENT_LINE = /^\s*(?:\/\/|\/?\*).*$/gm;
 

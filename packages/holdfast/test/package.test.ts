@@ -101,13 +101,13 @@ describe('the packed library', () => {
 
     it('so that every relative link and image in its pages leads to an installed file', () => {
       const links = found(/\.md$/, /(?:\]\(|\bsrc(?:set)?=")(?!\w+:)([\w./-]+)[#)"]/g);
-      expect(links).toContainEqual({ file: 'README.md', path: 'docs/locks.md' });
+      expect(links).toContainEqual({ file: 'README.md', path: 'docs/start/locks.md' });
       expect(links.filter(({ file, path }) => !existsSync(installed(dirname(file), path)))).toEqual([]);
     });
 
     it('so that every page that a message or a doc comment names is installed', () => {
       const mentions = found(/\.(c?js|d\.c?ts|1)$/, /(?<![\w/])(docs\/[\w/-]+\.md)/g);
-      expect(mentions.map(({ path }) => path)).toContain('docs/adapters.md');
+      expect(mentions.map(({ path }) => path)).toContain('docs/stack/adapters.md');
       expect(mentions.filter(({ path }) => !existsSync(installed(path)))).toEqual([]);
     });
   });

@@ -1,5 +1,5 @@
 /**
- * A client that follows docs/protocol.md literally, beside a real instance. It uses neither the generator nor
+ * A client that follows docs/internals/protocol.md literally, beside a real instance. It uses neither the generator nor
  * the library's source, and takes its formats and the order of keys and arguments from the page.
  */
 import { randomBytes } from 'node:crypto';
@@ -9,13 +9,13 @@ import { connectResp, eventually, type RespClient } from '../../testkit/src/inde
 import { type Instance, open } from './behaviour/support/instance.ts';
 import { sharedServer } from './suites/shared-server.ts';
 
-const DOCS = new URL('../../../docs/', import.meta.url);
+const DOCS = new URL('../../../docs/internals/', import.meta.url);
 const page = readFileSync(new URL('protocol.md', DOCS), 'utf8');
 
 /** Returns the first group of a passage that the page has to contain. */
 function fromPage(passage: RegExp): string {
   const found = passage.exec(page)?.[1];
-  if (found === undefined) throw new Error(`docs/protocol.md no longer matches ${passage}`);
+  if (found === undefined) throw new Error(`docs/internals/protocol.md no longer matches ${passage}`);
   return found;
 }
 

@@ -102,7 +102,7 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     const { tab, problems, visit } = await open(390, 'dark');
     const width = () => tab.evaluate('document.documentElement.scrollWidth');
     // The pages with the widest tables, images and signatures.
-    for (const page of ['index', 'docs/benchmarks', 'docs/cli', 'docs/api/holdfast', 'CONTRIBUTING']) {
+    for (const page of ['index', 'docs/internals/benchmarks', 'docs/tools/cli', 'docs/api/holdfast', 'CONTRIBUTING']) {
       await visit(`${page}.html`);
       expect(await width(), page).toBe(390);
     }
@@ -117,7 +117,7 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     const cutOff = `[...document.querySelectorAll('.vp-doc table, .vp-doc div:not(.language-text) > pre')]
       .filter((block) => block.scrollWidth > block.clientWidth)
       .map((block) => block.textContent.slice(0, 60))`;
-    for (const page of ['index', 'docs/locks', 'docs/options', 'docs/errors', 'docs/scheduled-jobs']) {
+    for (const page of ['index', 'docs/start/locks', 'docs/reference/options', 'docs/reference/errors', 'docs/guides/scheduled-jobs']) {
       await visit(`${page}.html`);
       expect(await tab.evaluate(cutOff), page).toEqual([]);
     }
@@ -125,19 +125,19 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
 
   test('on a phone, a table cell shows the name of its column', async () => {
     const { tab, visit } = await open(375, 'light');
-    await visit('docs/locks.html');
+    await visit('docs/start/locks.html');
     const label = `getComputedStyle(document.querySelector('td:nth-child(2)'), '::before').content`;
     expect(await tab.evaluate(label)).toContain('default');
   });
 
   test.each([
-    ['timeout', 'docs/locks.html#timeouts'],
-    ['webhook', 'docs/recipes.html#idempotent-webhook'],
-    ['Express', 'docs/http.html'],
-    ['Next.js', 'docs/nextjs.html'],
-    ['rate limit', 'docs/recipes.html#rate-limiting'],
-    ['NestJS', 'docs/nestjs.html'],
-    ['shutdown', 'docs/before-production.html#shutdown'],
+    ['timeout', 'docs/start/locks.html#timeouts'],
+    ['webhook', 'docs/recipes/README.html#idempotent-webhook'],
+    ['Express', 'docs/stack/http.html'],
+    ['Next.js', 'docs/stack/nextjs.html'],
+    ['rate limit', 'docs/recipes/README.html#rate-limiting'],
+    ['NestJS', 'docs/stack/nestjs.html'],
+    ['shutdown', 'docs/start/before-production.html#shutdown'],
   ])('a search for "%s" finds %s first', async (query, page) => {
     const { tab } = await open(1280, 'light');
     await tab.getByRole('button', { name: 'Search' }).click();

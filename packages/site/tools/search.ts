@@ -16,9 +16,7 @@ export const search: NonNullable<DefaultTheme.Config['search']> = {
         boostDocument(id: string, _term, section) {
           // Every export and method in the API reference has a heading, which would outrank the manual's.
           if (/\/api\/[^/]*$/.test(id)) return 0.1;
-          if (!/\/docs\/[^/]*$/.test(id)) return 0.5;
-          // Other guides have a section on shutdown or overload too, but this page is their home.
-          if (id.includes('/docs/before-production.')) return 2;
+          if (!/\/docs\/(?!decisions|internals)\w+\/[^/]*$/.test(id)) return 0.5;
           const isPageTitle = (section?.titles as string[] | undefined)?.length === 0;
           return isPageTitle ? 2 : 1;
         },

@@ -13,7 +13,7 @@ import { singleFlight } from './single-flight.ts';
 import { otherClients, uncontended } from './uncontended.ts';
 import { weight } from './weight.ts';
 
-/** These measure all targets, and everything in docs/benchmarks.md. */
+/** These measure all targets, and everything in docs/internals/benchmarks.md. */
 export const defaultParts: readonly Part[] = [
   uncontended,
   arrivals,

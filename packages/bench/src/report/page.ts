@@ -1,5 +1,5 @@
 /**
- * Fills the blocks of docs/benchmarks.md between `<!-- generated: NAME -->` and `<!-- end -->`. The prose is
+ * Fills the blocks of docs/internals/benchmarks.md between `<!-- generated: NAME -->` and `<!-- end -->`. The prose is
  * left alone.
  */
 import { bestOther, type Row, type Table } from '../part.ts';
@@ -37,7 +37,7 @@ export function fillPage(page: string, results: readonly Result[]): string {
     /(<!-- generated: (\S+) -->).*?(<!-- end -->)/gs,
     (_, start: string, name: string, end: string) => {
       const block = BLOCKS[name];
-      if (block === undefined) throw new Error(`docs/benchmarks.md: unknown block ${name}`);
+      if (block === undefined) throw new Error(`docs/internals/benchmarks.md: unknown block ${name}`);
       return [start, block(results), end].join('\n\n');
     },
   );

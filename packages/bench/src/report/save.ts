@@ -8,7 +8,7 @@ import { fullReport } from './markdown.ts';
 import { fillPage, tableIn } from './page.ts';
 
 const RESULTS = new URL('../../results/', import.meta.url);
-const PAGE = new URL('../../../../docs/benchmarks.md', import.meta.url);
+const PAGE = new URL('../../../../docs/internals/benchmarks.md', import.meta.url);
 
 const fileOf = (part: string) => new URL(`${part}.json`, RESULTS);
 

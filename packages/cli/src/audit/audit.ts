@@ -166,7 +166,7 @@ function summary({ looked, complete, locks, findings, hidden, notes }: Report, n
   return [
     `Scanned ${looked} ${looked === 1 ? 'key' : 'keys'}${more}: ${libraries || 'no locks found'}.`,
     ...([...locks.keys()].some(canMigrate)
-      ? ['To migrate these locks to Holdfast, see docs/migrating.md.']
+      ? ['To migrate these locks to Holdfast, see docs/stack/migrating.md.']
       : []),
     ...(hidden > 0
       ? [

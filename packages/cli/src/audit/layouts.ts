@@ -48,7 +48,7 @@ export function isRedisson(fields: readonly string[] | undefined): boolean {
   return fields?.some((field) => REDISSON_FIELD.test(field)) === true;
 }
 
-/** Whether docs/migrating.md covers this library. */
+/** Whether docs/stack/migrating.md covers this library. */
 export function canMigrate(library: string): boolean {
   return /^(?:Redlock|redis-semaphore|redis-py|hand-written)/.test(library);
 }

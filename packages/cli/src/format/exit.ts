@@ -1,4 +1,4 @@
-/** Exit codes follow sysexits.h, and shell conventions for the command of `run`. docs/cli.md lists them. */
+/** Exit codes follow sysexits.h, and shell conventions for the command of `run`. docs/tools/cli.md lists them. */
 export const EXIT = {
   ok: 0,
   /** `audit`: a lock never expires; `doctor`: a check failed; `release`: nothing was released. */

@@ -1,6 +1,6 @@
 import type { Interval } from './intervals.ts';
 
-/** C1 to C14, as docs/gauntlet.md numbers them. */
+/** C1 to C14, as docs/internals/gauntlet.md numbers them. */
 export type Check = `C${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14}`;
 
 /** The checks that say nothing about speed or progress. */

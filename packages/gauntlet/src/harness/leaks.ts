@@ -14,7 +14,7 @@ import type { Subject } from '../worker/settings.ts';
 const WITHIN_MS = 2_000;
 /**
  * Keys that may remain until they expire: fences, unanswered offers, the records of guarded calls and of
- * commits, and process info. See docs/protocol.md.
+ * commits, and process info. See docs/internals/protocol.md.
  */
 const LONG_LIVED = /^holdfast:(\{.*\}:(fence|offers|guard|commit-\d+):|process:)/;
 

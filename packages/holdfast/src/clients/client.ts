@@ -1,6 +1,6 @@
 /**
  * The interface to a Redis client: all that Holdfast needs of one. The other files of this folder implement
- * it, one for each client library, and the rest of Holdfast knows only these types. `docs/adapters.md` shows
+ * it, one for each client library, and the rest of Holdfast knows only these types. `docs/stack/adapters.md` shows
  * the smallest adapter.
  */
 
@@ -62,7 +62,7 @@ export class PollingOnlyError extends Error {}
 
 /**
  * What Holdfast needs from a Redis client. To use a client that is not supported, implement this interface,
- * and pass the object to `new Holdfast()`. See docs/adapters.md for an example.
+ * and pass the object to `new Holdfast()`. See docs/stack/adapters.md for an example.
  */
 export interface Client {
   /** The name of the client library, for error messages: `ioredis`, `node-redis`, … */

@@ -190,7 +190,7 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
     expect(await one.client.send({ name: 'TIME', keys: [] })).toHaveLength(2);
   });
 
-  // With GLIDE a subscription took more than five seconds to come back in one of ten runs: docs/adapters.md
+  // With GLIDE a subscription took more than five seconds to come back in one of ten runs: docs/stack/adapters.md
   // says so.
   const inTime = test.skipIf(name === 'GLIDE');
   inTime(

@@ -18,7 +18,7 @@ beforeAll(async () => {
   await server.command('CONFIG', 'SET', 'tls-auth-clients', 'yes');
 });
 
-// A refused socket can emit two errors, and the clients listen for only one (docs/adapters.md). This adds the
+// A refused socket can emit two errors, and the clients listen for only one (docs/stack/adapters.md). This adds the
 // listener for the second; an unhandled first error still fails the run. contract.isolated.test.ts checks Holdfast's
 // own connections without it.
 beforeAll(() => {

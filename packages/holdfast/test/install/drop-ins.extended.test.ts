@@ -1,4 +1,4 @@
-/** Real dependents of redlock run on the packed drop-in, swapped in by the recipe of docs/migrating.md. */
+/** Real dependents of redlock run on the packed drop-in, swapped in by the recipe of docs/stack/migrating.md. */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -99,7 +99,7 @@ beforeAll(async () => {
   await install();
   const vendor = join(project, 'vendor/redlock');
   mkdirSync(vendor, { recursive: true });
-  const guide = readFileSync(join(ROOT, 'docs/migrating.md'), 'utf8');
+  const guide = readFileSync(join(ROOT, 'docs/stack/migrating.md'), 'utf8');
   for (const [, file = '', text = ''] of guide.matchAll(/`([\w./]+)`:\n\n```\w+\n(.*?)```/gs))
     write(file, text);
   for (const file of ['index.d.ts', 'index.d.mts']) cpSync(join(vendor, 'index.mjs'), join(vendor, file));

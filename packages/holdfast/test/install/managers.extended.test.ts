@@ -1,4 +1,4 @@
-/** The package is installed in each way that docs/install.md has, and README's first page works there. */
+/** The package is installed in each way that docs/start/install.md has, and README's first page works there. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

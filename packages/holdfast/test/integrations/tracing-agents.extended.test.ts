@@ -1,4 +1,4 @@
-/** The settings of docs/telemetry.md keep the values of scripts out of what real tracing agents export. */
+/** The settings of docs/operations/telemetry.md keep the values of scripts out of what real tracing agents export. */
 import { execFile } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -91,7 +91,7 @@ const WORK = `
   });`;
 
 const server = sharedServer();
-const page = readFileSync(join(ROOT, 'docs/telemetry.md'), 'utf8');
+const page = readFileSync(join(ROOT, 'docs/operations/telemetry.md'), 'utf8');
 
 async function exported(agent: Agent, setting: string): Promise<string> {
   using project = createProject(await installPackages(agent.packages));

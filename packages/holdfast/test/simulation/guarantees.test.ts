@@ -227,7 +227,7 @@ describe.each(CELLS)('%s', (_, primitive, options, waits) => {
       }
       await Promise.all(calls);
       const [callers, tokens] = [starts.map(({ caller }) => caller), starts.map(({ token }) => token)];
-      // These exceptions to FIFO order are listed in docs/safety.md.
+      // These exceptions to FIFO order are listed in docs/reference/safety.md.
       const mayOvertake = options.localTurns || primitive.name === 'all() with a semaphore';
       const expected = primitive.name === 'singleFlight' ? [0] : [0, 1, 2];
       expect(mayOvertake ? callers.toSorted() : callers).toEqual(expected);

@@ -1,5 +1,5 @@
 /**
- * The figures of the chapter that docs/lab.md names, for 5 listers and 5 buyers in 60 seconds. Its argument
+ * The figures of the chapter that docs/tools/lab.md names, for 5 listers and 5 buyers in 60 seconds. Its argument
  * is based on them.
  */
 import type { StrategyName } from './strategies/index.ts';

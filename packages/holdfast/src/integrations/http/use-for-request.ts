@@ -16,7 +16,7 @@ import { checkCall, signalOf, type Usable, withSignal } from './usable.ts';
  * `ConnectionError` in an outage, and with `fn`'s error. Then the lock is released without waiting for the
  * response, which is yours to send.
  *
- * It settles after the response, so do not await it before your framework sends that; see docs/http.md.
+ * It settles after the response, so do not await it before your framework sends that; see docs/stack/http.md.
  * @example
  * import { createServer } from 'node:http';
  * import { useForRequest } from 'holdfast/http';

@@ -1,6 +1,6 @@
 /**
  * How mutexes and semaphores are stored. A mutex has the same key as in redis-semaphore. A semaphore does
- * not, since that library would delete Holdfast's entries; docs/migrating.md says what to do while both are
+ * not, since that library would delete Holdfast's entries; docs/stack/migrating.md says what to do while both are
  * in use.
  */
 import { WrongTypeError } from '../../errors.ts';

@@ -94,7 +94,7 @@ export class Lock {
 }
 
 /**
- * Replaces the `Redlock` class of redlock 5. See docs/migrating.md before you change the import.
+ * Replaces the `Redlock` class of redlock 5. See docs/stack/migrating.md before you change the import.
  * @example
  * import { Redlock } from 'holdfast/redlock';
  *

@@ -93,7 +93,7 @@ export class Lock {
 }
 
 /**
- * Replaces the `Redlock` class of redlock 3 and 4. See docs/migrating.md before you change the import.
+ * Replaces the `Redlock` class of redlock 3 and 4. See docs/stack/migrating.md before you change the import.
  * `require('holdfast/redlock4')` returns this class.
  * @example
  * import Redlock from 'holdfast/redlock4';

@@ -1,6 +1,6 @@
 /**
  * The allowed differences from the originals. Each is shown on both libraries, and the list is the one in
- * docs/migrating.md.
+ * docs/stack/migrating.md.
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -150,7 +150,7 @@ test.for(Object.entries(DIFFERENCES))('%s', async ([, { run, original, ours }]) 
 });
 
 test('the guide lists exactly these differences', () => {
-  const guide = readFileSync(new URL('../../../../../docs/migrating.md', import.meta.url), 'utf8');
+  const guide = readFileSync(new URL('../../../../../docs/stack/migrating.md', import.meta.url), 'utf8');
   const section = guide.split(/^## /m).find((text) => text.startsWith('Differences')) ?? '';
   const titles = [...section.matchAll(/^- (?:\*\*(.+?)\.\*\*)?/gm)].map(([, title]) => title);
   expect(titles).toEqual(Object.keys(DIFFERENCES));
