@@ -168,7 +168,7 @@ test('names each command of its own ACL rule when only that one is denied', {
     expect(found.split(' ')).toContain(denied);
     checks.set(denied, status);
   }
-  // The library's own rule in docs/reference/safety.md has no +scan.
+  // The library's own rule in docs/operations/permissions.md has no +scan.
   expect([checks.get('+zadd'), checks.get('+scan')]).toEqual(['bad', 'ok']);
   await server.command(...rule);
   await server.command('FLUSHALL');

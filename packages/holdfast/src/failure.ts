@@ -145,7 +145,7 @@ const ADVICE: Record<string, string> = {
   OOM: 'the server is out of memory (maxmemory), so nothing new can be acquired; release and renewal still work',
   MISCONF:
     'the server cannot write to its disk, and refuses writes until it can; check its log and free space',
-  NOPERM: 'permission denied; `docs/reference/safety.md` lists the ACL permissions that Holdfast needs',
+  NOPERM: 'permission denied; `docs/operations/permissions.md` lists the ACL permissions that Holdfast needs',
   NOAUTH: 'the server requires a password; pass a client that has one',
   WRONGPASS: 'the server rejected the password; pass a client with the right username and password',
   READONLY:

@@ -14,17 +14,17 @@ test('the sidebar lists every page of docs/', () => {
   const pages = readPages(ROOT);
   const sidebar = readSidebar(pages.get('docs/README.md') ?? '', { pages: [...pages.keys()], repository });
   const links = sidebar.flatMap(({ items }) => items.map(({ link }) => link));
-  const expected = [...pages.keys()].filter((file) => /^docs\/(?!README)[^/]+$/.test(file));
+  const expected = [...pages.keys()].filter((file) => /^docs\/(?!api|decisions)\w+\/(?!README)/.test(file));
   expect(expected.filter((file) => !links.includes(`/${file.replace(/md$/, 'html')}`))).toEqual([]);
 });
 
-test('the sidebar opens with the two pages that a mutex needs, and collapses the rest', () => {
+test('the sidebar opens with the pages that a newcomer needs, and collapses the rest', () => {
   const pages = readPages(ROOT);
   const sidebar = readSidebar(pages.get('docs/README.md') ?? '', { pages: [...pages.keys()], repository });
   const shown = sidebar
     .filter(({ collapsed }) => !collapsed)
     .map(({ items }) => items.map(({ text }) => text));
-  expect(shown).toEqual([['Locks', 'Before production']]);
+  expect(shown).toEqual([['Locks', 'Semaphores', 'Before production']]);
 });
 
 test.each([

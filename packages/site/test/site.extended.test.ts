@@ -132,12 +132,12 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
 
   test.each([
     ['timeout', 'docs/start/locks.html#timeouts'],
-    ['webhook', 'docs/recipes/README.html#idempotent-webhook'],
+    ['webhook', 'docs/recipes/handle-a-webhook-once.html'],
     ['Express', 'docs/stack/http.html'],
     ['Next.js', 'docs/stack/nextjs.html'],
-    ['rate limit', 'docs/recipes/README.html#rate-limiting'],
+    ['rate limit', 'docs/recipes/limit-a-rate.html'],
     ['NestJS', 'docs/stack/nestjs.html'],
-    ['shutdown', 'docs/start/before-production.html#shutdown'],
+    ['shutdown', 'docs/guides/shutdown.html'],
   ])('a search for "%s" finds %s first', async (query, page) => {
     const { tab } = await open(1280, 'light');
     await tab.getByRole('button', { name: 'Search' }).click();

@@ -1,9 +1,9 @@
 /** The commands that the restricted users may run. */
 import { readFileSync } from 'node:fs';
 
-const page = readFileSync(new URL('../../../../docs/reference/safety.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../../docs/operations/permissions.md', import.meta.url), 'utf8');
 const [, documented] = /^ACL SETUSER app .*? (-@all .*)$/m.exec(page) ?? [];
-if (documented === undefined) throw new Error('docs/reference/safety.md has no ACL rule');
+if (documented === undefined) throw new Error('docs/operations/permissions.md has no ACL rule');
 
 const DATA = '+@string +@list +@set +@hash +@sortedset +@stream +@geo +@bitmap +@hyperloglog';
 const DENIED = '-incrby -sadd -hdel -lpush -rename -zunionstore -xgroup -llen -mset';

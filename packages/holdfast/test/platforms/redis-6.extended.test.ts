@@ -96,8 +96,8 @@ describe.each(binaries)('$label', (binary) => {
     }
   });
 
-  test('the ACL rule in docs/reference/safety.md is sufficient', async () => {
-    const page = readFileSync(new URL('../../../../docs/reference/safety.md', import.meta.url), 'utf8');
+  test('the ACL rule in docs/operations/permissions.md is sufficient', async () => {
+    const page = readFileSync(new URL('../../../../docs/operations/permissions.md', import.meta.url), 'utf8');
     const rule = page.match(/^ACL SETUSER app .*/gm)?.[binary.version.startsWith('6.0') ? 1 : 0] ?? '';
     const server = await startServer({ binary });
     onTestFinished(() => server.shutdown());

@@ -11,7 +11,7 @@ import type { Servers } from './servers.ts';
 const RECHECK_MS = 60_000;
 const NO_TIME = 'this server refuses TIME in scripts';
 const REMEDY =
-  "grant the Redis user ~holdfast:* ~holdfast-semaphore:* (after the client's keyPrefix), &holdfast:* and the commands in `docs/reference/safety.md`";
+  "grant the Redis user ~holdfast:* ~holdfast-semaphore:* (after the client's keyPrefix), &holdfast:* and the commands in `docs/operations/permissions.md`";
 
 const plainUntil = new WeakMap<Servers, number>();
 
