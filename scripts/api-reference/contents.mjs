@@ -83,7 +83,8 @@ export const PAGES = [
     file: 'semaphores.md',
     title: 'Semaphores and read-write locks',
     summary: 'limits on concurrency, and locks for many readers or one writer',
-    guides: 'The guides are [Semaphores](../start/semaphores.md) and [Read-write locks](../guides/read-write.md).',
+    guides:
+      'The guides are [Semaphores](../start/semaphores.md) and [Read-write locks](../guides/read-write.md).',
     exports: {
       holdfast: [
         'Semaphore',
@@ -151,7 +152,8 @@ export const PAGES = [
     file: 'monitoring.md',
     title: 'Events and inspection',
     summary: 'the events of an instance, and the results of `inspect()` and `advice()`',
-    guides: 'The guides are [Operating](../operations/operating.md) and [Metrics and traces](../operations/telemetry.md).',
+    guides:
+      'The guides are [Operating](../operations/operating.md) and [Metrics and traces](../operations/telemetry.md).',
     exports: {
       holdfast: [
         'HoldfastEvents',

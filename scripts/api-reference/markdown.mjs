@@ -74,7 +74,7 @@ function linksFrom(file, pages, places) {
   function prose({ blocks }, self) {
     const linked = new Set([self]);
     return blocks.map((block) =>
-      block.replace(/`([^`]+)`|\bdocs\/([\w-]+\.md)/g, (text, code, page) => {
+      block.replace(/`([^`]+)`|\bdocs\/([\w/-]+\.md)/g, (text, code, page) => {
         if (page) return `[${page}](../${page})`;
         const key = named.get(code.replace(/\(\)$/, '').replace(/^(holdfast|lease)\./, capitalised));
         if (!key || linked.has(key)) return text;

@@ -75,7 +75,9 @@ const result = await runParts(chosen, { quick: options.quick === true, progress 
 });
 console.log(options.json ? JSON.stringify(result, null, 2) : textOf(result));
 if (options.save)
-  process.stderr.write('written: packages/bench/results, docs/internals/benchmarks.md, docs/internals/benchmarks/\n');
+  process.stderr.write(
+    'written: packages/bench/results, docs/internals/benchmarks.md, docs/internals/benchmarks/\n',
+  );
 const code = result.parts.some(({ failed }) => failed !== undefined) ? 1 : 0;
 // Exit even if a library has left a connection open, but flush stdout first.
 process.stdout.write('', () => process.exit(code));

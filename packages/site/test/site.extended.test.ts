@@ -102,7 +102,13 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     const { tab, problems, visit } = await open(390, 'dark');
     const width = () => tab.evaluate('document.documentElement.scrollWidth');
     // The pages with the widest tables, images and signatures.
-    for (const page of ['index', 'docs/internals/benchmarks', 'docs/tools/cli', 'docs/api/holdfast', 'CONTRIBUTING']) {
+    for (const page of [
+      'index',
+      'docs/internals/benchmarks',
+      'docs/tools/cli',
+      'docs/api/holdfast',
+      'CONTRIBUTING',
+    ]) {
       await visit(`${page}.html`);
       expect(await width(), page).toBe(390);
     }
@@ -117,7 +123,13 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     const cutOff = `[...document.querySelectorAll('.vp-doc table, .vp-doc div:not(.language-text) > pre')]
       .filter((block) => block.scrollWidth > block.clientWidth)
       .map((block) => block.textContent.slice(0, 60))`;
-    for (const page of ['index', 'docs/start/locks', 'docs/reference/options', 'docs/reference/errors', 'docs/guides/scheduled-jobs']) {
+    for (const page of [
+      'index',
+      'docs/start/locks',
+      'docs/reference/options',
+      'docs/reference/errors',
+      'docs/guides/scheduled-jobs',
+    ]) {
       await visit(`${page}.html`);
       expect(await tab.evaluate(cutOff), page).toEqual([]);
     }
