@@ -398,7 +398,7 @@ describe('scanning and output', () => {
     expect((await run(server.url, ['audit'])).stdout).not.toContain('migrating');
     await redlockOn(redis).acquire(['locks:account:1'], 10_000);
     expect((await run(server.url, ['audit'])).stdout).toMatch(
-      /1 Redlock.*\nTo migrate these locks to Holdfast, see docs\/migrating\.md\.\n/,
+      /1 Redlock.*\nTo migrate these locks to Holdfast, see docs\/stack\/migrating\.md\.\n/,
     );
   });
 
