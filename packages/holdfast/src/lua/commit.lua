@@ -19,7 +19,7 @@ local replies = { 'done', released }
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
 if not gone and redis.call('set', record, 'again', 'px', tostring(COMMIT_TTL_MS), 'nx') then
   local commands = readCommands(KEYS, 4 * count + 2, ARGV, 3)
-  local refusal, afterWrites = admitWrites(commands, record, KEYS, 4 * count + 2)
+  local refusal, afterWrites = admitWrites(commands, record)
   if refusal then
     redis.call('del', record)
     return refusal

@@ -24,7 +24,7 @@ end
 if gone then return gone end
 local commands, replies = readCommands(KEYS, 2 * count + 1, ARGV, 3), { 'done' }
 local refusal, afterWrites
-if commands.role == 'writes' then refusal, afterWrites = admitWrites(commands, KEYS[count], KEYS, 2 * count + 1) end
+if commands.role == 'writes' then refusal, afterWrites = admitWrites(commands, KEYS[count]) end
 if refusal then return refusal end
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
 for i, value in ipairs(values) do

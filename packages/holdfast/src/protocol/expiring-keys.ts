@@ -8,31 +8,25 @@ export interface ExpiringKey {
   readonly key: string;
   /** When it expires, in ms of the server's clock. */
   readonly atMs: string;
-  /** Its value, encoded by the server; `''` unless it is small and expires soon. */
-  readonly copy: string;
 }
 
 export interface ExpiringWrite extends ExpiringKey {
   /** Its position among the keys of all writes. */
-  readonly index: number;
-  /** Whether the writes change nothing but its value, which expires with it. */
-  mayDrop: boolean;
+  index: number;
+  /** False if a write is meant to remove its expiry, as a plain SET is. */
+  keepsExpiry: boolean;
+  /** Whether a write moves or combines data between it and another key, which its expiry would spoil. */
+  isCombined: boolean;
 }
 
-const IN_PLACE =
-  /^(INCR|DECR|INCRBY|DECRBY|H?INCRBYFLOAT|APPEND|SETRANGE|SETBIT|BITFIELD|HM?SET|HSETNX|HINCRBY|HDEL|[LR]PUSHX?|[LR]POP|LTRIM|LREM|[SZX]ADD|[SZ]REM|SPOP|ZINCRBY|ZREMRANGEBY\w+|ZPOP\w+|PFADD|GEOADD|XTRIM|XDEL)$/i;
-const REPLACING = /^(P?SETEX|MSET|GETSET|DEL|UNLINK)$/i;
-
-const isSet = ({ command }: Guarded): boolean => command.toUpperCase() === 'SET';
-const hasOption = ({ args }: Guarded, option: RegExp): boolean =>
-  args.slice(1).some((one) => option.test(one));
-
-function replaces(write: Guarded): boolean {
-  return isSet(write) ? !hasOption(write, /^(NX|XX|KEEPTTL|IF\w+)$/i) : REPLACING.test(write.command);
-}
-
-function changesInPlace(write: Guarded): boolean {
-  return isSet(write) ? hasOption(write, /^KEEPTTL$/i) : IN_PLACE.test(write.command);
+/** Whether the write removes or replaces the expiry of its key at this position, whatever that key holds. */
+function resetsExpiry({ command, args }: Guarded, position: number): boolean {
+  const name = command.toUpperCase();
+  if (name === 'SET') return args.slice(1).every((option) => /^(XX|GET)$/i.test(option));
+  if (name === 'GETEX') return /^PERSIST$/i.test(args[0] ?? '');
+  if (/STORE$|^BITOP$/.test(name)) return position === 0;
+  if (/^(RENAME|COPY|SORT|GEORADIUS)/.test(name)) return position === 1;
+  return /^(MSET|GETSET|DEL|UNLINK|GETDEL|PERSIST)$/.test(name);
 }
 
 /**
@@ -44,24 +38,18 @@ export function expiringWrites(
   writes: readonly Guarded[],
 ): ExpiringWrite[] {
   if (expiring.length === 0) return [];
-  const unwritten = new Map(expiring.map((one) => [one.key, one]));
-  const written = new Map<string, ExpiringWrite>();
-  const setAnew = new Set<string>();
-  let index = 0;
+  const byKey = new Map<string, ExpiringWrite>(
+    expiring.map(({ key, atMs }) => [key, { key, atMs, index: -1, keepsExpiry: true, isCombined: false }]),
+  );
+  let index = -1;
   for (const write of writes)
-    for (const key of write.keys) {
-      const first = unwritten.get(key);
-      unwritten.delete(key);
-      if (first !== undefined && !replaces(write))
-        written.set(key, { ...first, index, mayDrop: !setAnew.has(key) });
-      // A SET may fail, and then a later write finds the old value.
-      else if (first?.copy && /SET/i.test(write.command)) {
-        unwritten.set(key, first);
-        setAnew.add(key);
-      }
-      const one = written.get(key);
-      if (one !== undefined && !changesInPlace(write)) one.mayDrop = false;
+    for (const [position, key] of write.keys.entries()) {
       index++;
+      const one = byKey.get(key);
+      if (one === undefined) continue;
+      one.index = index;
+      if (resetsExpiry(write, position)) one.keepsExpiry = false;
+      else if (write.keys.length > 1) one.isCombined = true;
     }
-  return [...written.values()];
+  return [...byKey.values()].filter((one) => one.index >= 0 && (one.keepsExpiry || one.isCombined));
 }

@@ -1,14 +1,9 @@
 /** Runs one transaction through MULTI and through `transact`, from the same data, and compares the two. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { eventually } from '../../../testkit/src/index.ts';
 import { ConnectionError, GuardedWriteError, type Holdfast } from '../../src/index.ts';
-import {
-  AFTER_AN_EXPIRY,
-  ALWAYS_REFUSED,
-  hasKeyWithoutExpiry,
-  type Setting,
-  TOLERATED,
-} from './differences.ts';
+import { ALWAYS_REFUSED, type Setting, TOLERATED } from './differences.ts';
 import { asWritten, type Command, nameOf, TAG, type Transaction } from './generate.ts';
 import type { Answer, Result } from './reference.ts';
 
@@ -23,16 +18,22 @@ export interface Comparison {
 const SHORT_LIFE_MS = 25;
 /** Stands for that short life under MULTI. No generated command sets this expiry. */
 const LONG_LIFE = { seconds: 99 * 3_600, dumped: 'in 99 h' };
+const MAY_REMOVE_KEY = /^(RENAME|COPY|DELIFEQ|H\w*DEL|\w+(POP|REM|TRIM|MOVE)|EXPIRE \S+ 0)/i;
 
 export async function compare(holdfast: Holdfast, tx: Transaction, setting: Setting): Promise<Comparison> {
   if (tx.expiring !== undefined) return compareExpiring(holdfast, tx, tx.expiring, setting);
   const { reference } = setting;
   const expected = await throughMulti(tx, setting);
   await reference.reset(tx.initial);
-  const actual = { ...(await throughTransact(holdfast, tx)), ...(await reference.dump()) };
-  if (!isTolerated(expected, actual, tx, setting)) return against(tx, expected, actual);
+  const actual = {
+    ...(await throughTransact(holdfast, tx, () => reference.interfere(tx.meanwhile))),
+    ...(await reference.dump()),
+  };
+  if (!isTolerated(expected, actual, tx, setting))
+    return against(tx, await withKeptExpiries(tx, expected, actual, setting), actual);
   if (actual.outcome !== 'refused') return { expected, actual, difference: undefined };
-  const untouched = await throughMulti({ ...tx, reads: actual.replies ? tx.reads : [], writes: [] }, setting);
+  const started = actual.replies ? tx : { ...tx, reads: [], meanwhile: [] };
+  const untouched = await throughMulti({ ...started, writes: [] }, setting);
   return against(
     tx,
     { ...untouched, outcome: 'refused', replies: actual.replies && untouched.replies },
@@ -48,7 +49,34 @@ function against(tx: Transaction, expected: Result, actual: Result): Comparison 
   return { expected, actual, difference: differenceOf(tx, expected, actual) };
 }
 
-/** The result has to be that of a MULTI just before the expiry, or just after it if the reads came late. */
+/**
+ * MULTI leaves a key without an expiry if it was deleted after the reads, and a write has created it again.
+ * `transact` has to give it the old expiry if the key would have had an expiry without the deletion.
+ */
+async function withKeptExpiries(
+  tx: Transaction,
+  multi: Result,
+  actual: Result,
+  setting: Setting,
+): Promise<Result> {
+  if (tx.meanwhile.length === 0) return multi;
+  const atReads = await throughMulti({ ...tx, meanwhile: [], writes: [] }, setting);
+  const atWrites = await throughMulti({ ...tx, writes: [] }, setting);
+  const undisturbed = await throughMulti({ ...tx, meanwhile: [] }, setting);
+  // Either result will do if a write fails on the old value, or if that value decides whether the key survives.
+  const isGuide =
+    undisturbed.outcome === 'applied' &&
+    !tx.writes.some(({ words }) => MAY_REMOVE_KEY.test(words.map(({ text }) => text).join(' ')));
+  const expiries = { ...multi.expiries };
+  for (const [key, old] of Object.entries(atReads.expiries)) {
+    if (key in atWrites.data || !(key in multi.data) || key in expiries) continue;
+    const isKept = isGuide ? key in undisturbed.expiries : actual.expiries[key] === old;
+    if (isKept) expiries[key] = old;
+  }
+  return { ...multi, expiries };
+}
+
+/** An expiry counts as a deletion, and a key that keeps its short expiry is gone in the end. */
 async function compareExpiring(
   holdfast: Holdfast,
   tx: Transaction,
@@ -56,41 +84,37 @@ async function compareExpiring(
   setting: Setting,
 ): Promise<Comparison> {
   const { reference } = setting;
-  const after = await throughMulti({ ...tx, initial: [] }, setting);
-  const words = [{ text: 'EXPIRE' }, { text: key, role: 'key' as const }, { text: LONG_LIFE.seconds }];
-  const initial = [...tx.initial, { words, kind: 'valid' as const, isObject: false }];
-  const early = await throughMulti({ ...tx, initial }, setting);
-  const hasExpired = Object.values(early.expiries).includes(LONG_LIFE.dumped);
-  const before = hasExpired ? { ...early, data: {}, expiries: {} } : early;
-
+  const expiry = () => sleep(SHORT_LIFE_MS + 5);
   await reference.reset(tx.initial);
   await reference.send('PEXPIRE', key, SHORT_LIFE_MS);
-  const expiry = () =>
-    eventually(async () => (await reference.send('EXISTS', key)) === 0, { withinMs: 60_000 });
-  const answer = await throughTransact(holdfast, tx, expiry);
-  // An expiry that was restored may be a moment away.
-  await eventually(
-    async () => {
-      const ttlMs = Number(await reference.send('PTTL', key));
-      return ttlMs < 0 || ttlMs > SHORT_LIFE_MS;
-    },
-    { withinMs: 60_000 },
+  const answer = await throughTransact(
+    holdfast,
+    tx,
+    tx.meanwhile.length > 0 ? () => reference.interfere(tx.meanwhile) : expiry,
   );
+  await expiry();
   const actual = { ...answer, ...(await reference.dump()) };
 
-  if (isTolerated(before, actual, tx, setting)) return { expected: before, actual, difference: undefined };
-  if (isDeepStrictEqual(actual.replies, after.replies)) return against(tx, after, actual);
-  for (const alternative of Object.values(AFTER_AN_EXPIRY)) {
-    const result = alternative(before, after, setting);
-    const comparison = result && against(tx, { ...result, replies: before.replies }, actual);
-    if (comparison && comparison.difference === undefined) return comparison;
-  }
-  if (actual.outcome === before.outcome && hasKeyWithoutExpiry(actual) && !hasKeyWithoutExpiry(before))
-    return { expected: before, actual, difference: 'an expired key has come back without an expiry' };
-  return against(tx, before, actual);
+  const onKey = (name: string, ...args: number[]): Command => ({
+    words: [{ text: name }, { text: key, role: 'key' }, ...args.map((text) => ({ text }))],
+    kind: 'valid',
+    isObject: false,
+  });
+  const initial = actual.replies?.[0] === 0 ? [] : [...tx.initial, onKey('EXPIRE', LONG_LIFE.seconds)];
+  const slow = { ...tx, initial, meanwhile: [onKey('DEL')] };
+  const multi = await throughMulti(slow, setting);
+  if (isTolerated(multi, actual, tx, setting)) return { expected: multi, actual, difference: undefined };
+  const gone = Object.keys(multi.data).filter((one) => !(one in actual.data));
+  const expiries = Object.fromEntries(gone.map((one) => [one, LONG_LIFE.dumped]));
+  const expected = await withKeptExpiries(slow, multi, { ...actual, expiries }, setting);
+  const hasExpired = Object.values(expected.expiries).includes(LONG_LIFE.dumped);
+  return against(tx, hasExpired ? { ...expected, data: {}, expiries: {} } : expected, actual);
 }
 
-async function throughMulti({ initial, reads, writes }: Transaction, setting: Setting): Promise<Result> {
+async function throughMulti(
+  { initial, reads, meanwhile, writes }: Transaction,
+  setting: Setting,
+): Promise<Result> {
   const { reference } = setting;
   const [forReads, forWrites] = [
     await refusalOf(reads, setting, false),
@@ -98,7 +122,8 @@ async function throughMulti({ initial, reads, writes }: Transaction, setting: Se
   ];
   await reference.reset(initial);
   let answer: Answer = { outcome: 'refused', error: forReads };
-  if (!forReads) answer = await reference.run(reads, forWrites ? [] : writes);
+  if (!forReads)
+    answer = await reference.run(reads, () => reference.interfere(meanwhile), forWrites ? [] : writes);
   if (forWrites && answer.replies) answer = { ...answer, outcome: 'refused', error: forWrites };
   return { ...answer, ...(await reference.dump()) };
 }
@@ -117,7 +142,7 @@ async function refusalOf(
 async function throughTransact(
   holdfast: Holdfast,
   { reads, writes, under }: Transaction,
-  pause?: () => Promise<unknown>,
+  pause: () => Promise<unknown>,
 ): Promise<Answer> {
   let replies: readonly unknown[] | undefined;
   const lock = holdfast.lock(`${TAG}:a`, { reentrant: under === 'reentrant' });
@@ -126,7 +151,7 @@ async function throughTransact(
       reads.map(asWritten),
       async (read, tx) => {
         replies = read;
-        await pause?.();
+        await pause();
         tx.write(...writes.map(asWritten));
       },
     );
@@ -175,9 +200,10 @@ export function describeComparison(tx: Transaction, { expected, actual }: Compar
   const show = (value: unknown) => inspect(value, { depth: null, breakLength: Infinity, compact: true });
   const result = ({ error, ...rest }: Result) => show({ ...rest, ...(error && { error: String(error) }) });
   return [
-    `seed ${tx.seed}, under: ${tx.under}${tx.expiring ? `, ${tx.expiring} expires after the reads` : ''}`,
+    `seed ${tx.seed}, under: ${tx.under}${tx.expiring ? `, ${tx.expiring} has a short life` : ''}`,
     `initial:  ${tx.initial.map(({ words }) => words.map(({ text }) => text).join(' ')).map(show)}`,
     `reads:    ${show(tx.reads.map(asWritten))}`,
+    `others:   ${show(tx.meanwhile.map(asWritten))}`,
     `writes:   ${show(tx.writes.map(asWritten))}`,
     `expected: ${result(expected)}`,
     `transact: ${result(actual)}`,

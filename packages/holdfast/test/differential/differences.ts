@@ -1,9 +1,9 @@
 /**
- * Every known difference between `transact` and MULTI. The manual has to list each of them, and any other
- * difference fails the test.
+ * Every known difference between `transact` and MULTI, apart from the expiries that `compare.ts` expects it
+ * to keep. The manual has to list each of them, and any other difference fails the test.
  */
 import { type Command, TAG, type Transaction } from './generate.ts';
-import type { Answer, Reference, Result, State } from './reference.ts';
+import type { Answer, Reference } from './reference.ts';
 
 export interface Setting {
   readonly reference: Reference;
@@ -57,29 +57,4 @@ export const TOLERATED: Record<string, Tolerates> = {
     multi.outcome === 'refused' &&
     /unknown command|wrong number|scripts cannot run/.test(multi.error?.message ?? '') &&
     transact.outcome === 'partial',
-};
-
-const NOTHING = { data: {}, expiries: {} };
-
-export const hasKeyWithoutExpiry = ({ data, expiries }: State): boolean =>
-  Object.keys(data).length > Object.keys(expiries).length;
-
-/**
- * A key has expired between the reads and the writes. Each function gets the results of a MULTI just before
- * and just after the expiry, and returns a result that will do in place of the former.
- */
-export const AFTER_AN_EXPIRY: Record<
-  string,
-  (before: Result, after: Result, setting: Setting) => Result | false
-> = {
-  'it refuses if the writes would have kept the key alive, or for lack of permissions': (
-    before,
-    _,
-    setting,
-  ) =>
-    (Object.keys(before.data).length > 0 || setting.isMinimalUser) && {
-      outcome: 'refused',
-      ...NOTHING,
-      messages: [],
-    },
 };

@@ -1,7 +1,7 @@
 /**
  * `transact` against MULTI: random transactions, valid and invalid, go through both on a real server. The
  * outcomes, the replies of the reads, the data, the expiries and the published messages have to be the same,
- * except as listed in `differences.ts`.
+ * except as listed in `differences.ts`. In some, another client deletes or writes keys after the reads.
  *
  * To replay a failure, set HOLDFAST_DIFFERENTIAL_SEED and select its test with `-t`. For a soak,
  * HOLDFAST_DIFFERENTIAL_TIMES multiplies the number of transactions.

@@ -23,7 +23,9 @@ export interface Transaction {
   readonly writes: readonly Command[];
   /** One lock, `all()` of two, or a reentrant lock that is already held. Each takes its own path. */
   readonly under: 'lock' | 'all' | 'reentrant';
-  /** A key of the reads that expires before the writes. */
+  /** What another client sends between the reads and the writes, without the lock. */
+  readonly meanwhile: readonly Command[];
+  /** A key of the reads with a short life. It is gone before the writes: `meanwhile` deletes it, or it expires. */
   readonly expiring?: string;
 }
 
@@ -60,6 +62,9 @@ const VALUES: Record<string, readonly (string | number)[]> = {
   $seconds: [3_600, 7_200, 86_400],
   $date: [Date.UTC(2100, 0), Date.UTC(2101, 0)],
 };
+
+const writesFor = (type: Type): string[] =>
+  templates.SIMPLE_WRITES.filter((one) => new RegExp(`@(${type}|any)`).test(one));
 
 /** @param oddKeys used now and then in place of any key, such as those that the user may not access */
 export function generate(seed: number, oddKeys: readonly string[]): Transaction {
@@ -108,13 +113,13 @@ export function generate(seed: number, oddKeys: readonly string[]): Transaction 
   const create = (key: string, type: Type) => templates.INITIAL[type].map((one) => fill(one, 'valid', key));
   const under = pick(['lock', 'lock', 'lock', 'all', 'reentrant'] as const);
 
-  if (chance(0.03)) {
+  if (chance(0.08)) {
     const type = pick(['string', 'number', 'list', 'set', 'hash', 'zset'] as const);
     const expiring = `${TAG}:${type}1`;
-    const fitting = templates.SIMPLE_WRITES.filter((one) => new RegExp(`@(${type}|any)`).test(one));
-    const writes = some(1, 2, () => fill(pick(fitting), 'valid', expiring));
+    const writes = some(1, 2, () => fill(pick(writesFor(type)), 'valid', expiring));
     const reads = [fill('EXISTS @', 'valid', expiring)];
-    return { seed, initial: create(expiring, type), reads, writes, under, expiring };
+    const meanwhile = chance(0.5) ? [fill('DEL @', 'valid', expiring)] : [];
+    return { seed, initial: create(expiring, type), reads, meanwhile, writes, under, expiring };
   }
 
   const reads = withFault(
@@ -130,7 +135,12 @@ export function generate(seed: number, oddKeys: readonly string[]): Transaction 
     if (chance(0.15)) return [];
     return [...create(key, type), ...(chance(0.4) ? [fill('EXPIRE @ 36000', 'valid', key)] : [])];
   });
-  return { seed, initial, reads, writes, under };
+  const disturbed = chance(0.3) ? [...used].filter(() => chance(0.6)) : [];
+  const meanwhile = disturbed.flatMap(([key, type]) =>
+    some(1, 2, () => fill(chance(0.5) ? 'DEL @' : pick(writesFor(type)), 'valid', key)),
+  );
+  reads.push(...disturbed.map(([key]) => fill('EXISTS @', 'valid', key)));
+  return { seed, initial, reads, meanwhile, writes, under };
 }
 
 export const nameOf = ({ words }: Command): string => String(words[0]?.text).toUpperCase();

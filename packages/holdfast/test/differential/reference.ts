@@ -99,6 +99,11 @@ export class Reference implements Disposable {
     return this.admin.command(name, this.keyPrefix + key, ...args);
   }
 
+  /** Sends commands as another client, and ignores their errors. */
+  async interfere(commands: readonly Command[]): Promise<void> {
+    if (commands.length > 0) await this.admin.pipeline(this.wire(commands));
+  }
+
   /** Tries the command, so it may change the data. */
   async isBarredFromScripts(command: Command): Promise<boolean> {
     const words = onTheWire(command, this.keyPrefix);
@@ -107,10 +112,15 @@ export class Reference implements Disposable {
   }
 
   /** Reads, and writes unless a read has failed, as a program with WATCH does. */
-  async run(reads: readonly Command[], writes: readonly Command[]): Promise<Answer> {
+  async run(
+    reads: readonly Command[],
+    pause: () => Promise<unknown>,
+    writes: readonly Command[],
+  ): Promise<Answer> {
     const replies = await this.multi(reads);
     if (isError(replies)) return { outcome: 'refused', error: replies };
     if (replies.some(isError)) return { outcome: 'refused', error: replies.find(isError) };
+    await pause();
     const results = await this.multi(writes);
     if (isError(results)) return { outcome: 'refused', replies, error: results };
     const failed = results.flatMap((reply, i) => (isError(reply) ? [i] : []));

@@ -14,7 +14,7 @@ end
 -- Makes the checks that only the server can make, before the first write of a transaction: whether it knows
 -- each command, and allows it for this user (Redis 7.0 or later), and whether a key has expired. Returns an
 -- error reply, or nil and the function to call after the writes.
-local function admitWrites(commands, ownKey, keys, firstKey)
+local function admitWrites(commands, ownKey)
   for i, command in ipairs(redis.acl_check_cmd and commands or {}) do
     local isKnown, reply = checkPermission(command, ownKey)
     if reply ~= true then
@@ -32,9 +32,8 @@ local function admitWrites(commands, ownKey, keys, firstKey)
       end
     end
   end
-  local expireAgain, expired = reviveExpired(commands.expiring, keys, firstKey)
-  if not expired then return nil, expireAgain end
-  expireAgain()
+  local afterWrites, expired = keepExpiries(commands.expiring)
+  if afterWrites then return nil, afterWrites end
   return redis.error_reply('EXECABORT the key "' .. string.sub(expired, 1, 100)
     .. '" has expired since it was read; run the transaction again')
 end

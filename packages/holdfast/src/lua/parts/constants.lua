@@ -29,12 +29,6 @@ local RESULT_MIN_TTL_MS = 10000
 local COMMIT_TTL_MS = 30000
 local FINISHED_GUARD_TTL_MS = 300000
 
--- A transaction takes a copy of each small key that it reads and that expires soon: see expired-keys.lua.
-local COPY_WITHIN_MS = 10000
-local MAX_COPY_BYTES = 16384
-local MAX_COPIES_BYTES = 262144
-local RESTORED_TTL_MS = 10
-
 -- A waiter that joined before its process had subscribed counts as alive for this long, and gets a short
 -- lease.
 local SUBSCRIBE_GRACE_US = 500000

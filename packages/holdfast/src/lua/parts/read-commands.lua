@@ -11,8 +11,8 @@ local function readCommands(keys, key, args, arg)
     commands.expiring[#commands.expiring + 1] = {
       key = keys[key + args[arg + 1]],
       atMs = args[arg + 2] + 0,
-      mayDrop = args[arg + 3] == '1',
-      copy = args[arg + 4],
+      keepsExpiry = args[arg + 3] == '1',
+      isCombined = args[arg + 4] == '1',
     }
     arg = arg + 5
   end

@@ -16,8 +16,8 @@ export function appendCommands(
 ): void {
   if (role.of !== 'guard') args.push(role.of);
   if (role.of === 'writes')
-    for (const { index, atMs, mayDrop, copy } of role.expiring)
-      args.push('expiring', String(index), atMs, mayDrop ? '1' : '0', copy);
+    for (const { index, atMs, keepsExpiry, isCombined } of role.expiring)
+      args.push('expiring', String(index), atMs, keepsExpiry ? '1' : '0', isCombined ? '1' : '0');
   for (const one of commands) {
     keys.push(...one.keys);
     args.push(`${one.keys.length} ${one.args.length}${one.layout ?? ''} ${one.command}`, ...one.args);
@@ -50,11 +50,7 @@ function untyped(reply: unknown, found: { hasReplacement: boolean }): unknown {
 function expiringKeys(fields: unknown, reads: readonly Guarded[]): ExpiringKey[] {
   if (!Array.isArray(fields) || fields.length === 0) return [];
   const keys = reads.flatMap((read) => read.keys);
-  return rows(fields, 3).map(([index, atMs = '', copy = '']) => ({
-    key: keys[Number(index)] ?? '',
-    atMs,
-    copy,
-  }));
+  return rows(fields, 2).map(([index, atMs = '']) => ({ key: keys[Number(index)] ?? '', atMs }));
 }
 
 const READS: Role = { of: 'reads' };

@@ -1,4 +1,5 @@
 /** What `transact()` makes of the commands themselves: refusals, keys, expiries and replies. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import type { Holdfast, Transaction, TransactionCommand } from '../../../src/index.ts';
@@ -73,7 +74,7 @@ describe.for(Object.entries(WAYS))('a transaction with %s', ([, run]) => {
       const outcome = await run(holdfast, freshName(), [['EXISTS', key]], async (replies, tx) => {
         // On a busy machine, the key may expire even before the read.
         if ((replies as number[])[0] === 0) return 'too late';
-        await eventually(async () => (await command('EXISTS', key)) === 0, { everyMs: 5 });
+        await sleep(ttlMs + 5);
         tx.write(...writes.split(';').map(words));
       }).catch(String);
       if (outcome !== 'too late')
@@ -88,53 +89,47 @@ describe.for(Object.entries(WAYS))('a transaction with %s', ([, run]) => {
     { setUp: 'HSET @ a 1', writes: 'HINCRBY @ a 1', ttl: GONE },
     { setUp: 'SET @ 7', writes: 'SET @ 8', ttl: PERMANENT, read: ['GET'], value: '8' },
     { setUp: 'SET @ 7', writes: 'DEL @; INCR @', ttl: PERMANENT, read: ['GET'], value: '1' },
-    { setUp: 'SET @ 100', writes: 'DECRBY @ 30; EXPIRE @ 600', ttl: EXPIRES, read: ['GET'], value: '70' },
-    {
-      setUp: 'SET @ größe€',
-      writes: 'APPEND @ !; PERSIST @',
-      ttl: PERMANENT,
-      read: ['GET'],
-      value: 'größe€!',
-    },
-    {
-      setUp: 'HSET @ a é b 2',
-      writes: 'HSET @ b 3; EXPIRE @ 600',
-      ttl: EXPIRES,
-      read: ['HVALS'],
-      value: ['é', '3'],
-    },
-  ])('applies $writes as if the key had not yet expired', async ({ setUp, writes, ttl, read, value }) => {
-    await using instance = await open(server.port);
-    const { key, ...found } = await acrossExpiry(instance.holdfast, setUp, writes);
-    expect(found).toEqual({ outcome: undefined, ttl });
-    if (read !== undefined) expect(await command(read[0] as string, key)).toEqual(value);
-  });
-
-  test('lets the expiry of a key follow it through a RENAME', async () => {
-    await using instance = await open(server.port);
-    const { key, outcome } = await acrossExpiry(instance.holdfast, 'SET @ 7', 'RENAME @ @:new');
-    expect([outcome, await command('EXISTS', key, `${key}:new`)]).toEqual([undefined, 0]);
-  });
-
-  test.for(['dump', 'restore'])(
-    'without %s, refuses only writes that need the expired value',
-    async (denied) => {
-      await using instance = await userWithout(denied);
-      expect(await acrossExpiry(instance.holdfast, 'HSET @ a 1', 'HINCRBY @ a 1')).toMatchObject({
-        outcome: undefined,
-        ttl: GONE,
-      });
-      const { key, outcome } = await acrossExpiry(
-        instance.holdfast,
-        'HSET @ a 1',
-        'INCR @:n; HSET @ b 2; EXPIRE @ 60',
-      );
-      expect(outcome).toMatch(/has expired since it was read.*nothing was written/);
-      expect(await command('EXISTS', key, `${key}:n`)).toBe(0);
+    { setUp: 'SET @ 7', writes: 'EXPIRE @ 600', ttl: GONE },
+    { setUp: 'SET @ 7', writes: 'INCR @; EXPIRE @ 600', ttl: EXPIRES, read: ['GET'], value: '1' },
+    { setUp: 'SET @ 7', writes: 'SET @ 0 EX 600 NX; INCR @', ttl: EXPIRES, read: ['GET'], value: '1' },
+    { setUp: 'SET @ a', writes: 'APPEND @ b; PERSIST @', ttl: PERMANENT, read: ['GET'], value: 'b' },
+    { setUp: 'SET @ 7', writes: 'SET @:new 8; RENAME @:new @', ttl: PERMANENT, read: ['GET'], value: '8' },
+    { setUp: 'SADD @ a', writes: 'SADD @:s b; SUNIONSTORE @ @:s', ttl: PERMANENT },
+  ])(
+    'applies $writes to a key that has expired since the reads',
+    async ({ setUp, writes, ttl, read, value }) => {
+      await using instance = await open(server.port);
+      const { key, ...found } = await acrossExpiry(instance.holdfast, setUp, writes);
+      expect(found).toEqual({ outcome: undefined, ttl });
+      if (read !== undefined) expect(await command(read[0] as string, key)).toEqual(value);
     },
   );
 
-  test('keeps a write to a key that somebody has deleted long before its expiry', async () => {
+  test.for(['RENAME @ @:new', 'SMOVE @ @:new a', 'SUNIONSTORE @ @ @:new'])(
+    'writes nothing if %s needs a key that has expired since the reads',
+    async (write) => {
+      await using instance = await open(server.port);
+      const { key, outcome } = await acrossExpiry(instance.holdfast, 'SADD @ a', `INCR @:n; ${write}`);
+      expect(outcome).toMatch(/has expired since it was read.*nothing was written/);
+      expect(await command('EXISTS', key, `${key}:n`, `${key}:new`)).toBe(0);
+    },
+  );
+
+  test.for(['EXPIRE @ 600', 'PERSIST @', 'SET @ ann XX EX 600'])(
+    '%s does not bring back a key that was deleted just before its expiry',
+    async (write) => {
+      await using instance = await open(server.port);
+      const key = freshName('key');
+      await command('SET', key, 'ann', 'PX', 900);
+      await run(instance.holdfast, freshName(), [['GET', key]], async (_, tx) => {
+        await command('DEL', key);
+        tx.write(write.replace('@', key).split(' '));
+      });
+      expect(await command('EXISTS', key)).toBe(0);
+    },
+  );
+
+  test('a counter that somebody has deleted starts again, and keeps its expiry', async () => {
     await using instance = await open(server.port);
     const key = freshName('key');
     await command('SET', key, 7, 'EX', 600);
@@ -143,6 +138,7 @@ describe.for(Object.entries(WAYS))('a transaction with %s', ([, run]) => {
       tx.write(['INCR', key]);
     });
     expect(await command('GET', key)).toBe('1');
+    expect(await command('TTL', key)).toBeGreaterThan(0);
   });
 
   test('rejects a value that is not UTF-8 before the function runs, but not U+FFFD itself', async () => {
@@ -154,6 +150,25 @@ describe.for(Object.entries(WAYS))('a transaction with %s', ([, run]) => {
     await command('SET', key, '\ufffd');
     expect(await read()).toEqual(['\ufffd']);
   });
+});
+
+test('reads no more of a key that expires soon', async () => {
+  await using instance = await open(server.port);
+  const [bits, hash] = [freshName('key'), freshName('key')];
+  const reads = [
+    ['GETBIT', bits, 1],
+    ['HLEN', hash],
+  ];
+  const callsWith = async (seconds: number) => {
+    await command('SET', bits, 'a', 'EX', seconds);
+    await command('HSET', hash, 'a', 1);
+    await command('EXPIRE', hash, seconds);
+    return await callsDuring(server, ['get', 'dump'], () =>
+      instance.holdfast.lock(freshName()).transact(reads, (_, tx) => tx.write(['SETBIT', bits, 1, 1])),
+    );
+  };
+  await callsWith(3_600);
+  expect(await callsWith(5)).toBe(await callsWith(3_600));
 });
 
 test('asks the server about an unusual command once, and never about a usual one', async () => {
