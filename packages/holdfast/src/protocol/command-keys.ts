@@ -73,8 +73,8 @@ export function misplacedKey(command: Guarded): string | undefined {
 
 /** Includes the keys among the arguments, like `b` in `['DEL', 'a', 'b']`. */
 export function keysOf(command: Guarded): readonly string[] {
-  const { keys, args } = command;
-  const isKey = keyTestOf(command);
+  const { keys, args, layout } = command;
+  const isKey = layout === undefined && keyTestOf(command);
   return isKey ? [...keys, ...args.filter((_, i) => isKey(keys.length + i))] : keys;
 }
 

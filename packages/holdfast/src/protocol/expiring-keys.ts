@@ -2,7 +2,7 @@
  * Keys that a transaction has read, and that may expire before it writes them. `lua/parts/expired-keys.lua`
  * says what the server does then.
  */
-import type { Guarded } from './command-keys.ts';
+import { type Guarded, keysOf } from './command-keys.ts';
 
 export interface ExpiringKey {
   readonly key: string;
@@ -29,10 +29,7 @@ function resetsExpiry({ command, args }: Guarded, position: number): boolean {
   return /^(MSET|GETSET|DEL|UNLINK|GETDEL|PERSIST)$/.test(name);
 }
 
-/**
- * The keys whose expiry would change what the writes do.
- * @param writes with all of their keys in `keys`
- */
+/** The keys whose expiry would change what the writes do. */
 export function expiringWrites(
   expiring: readonly ExpiringKey[],
   writes: readonly Guarded[],
@@ -42,14 +39,16 @@ export function expiringWrites(
     expiring.map(({ key, atMs }) => [key, { key, atMs, index: -1, keepsExpiry: true, isCombined: false }]),
   );
   let index = -1;
-  for (const write of writes)
-    for (const [position, key] of write.keys.entries()) {
+  for (const write of writes) {
+    const keys = keysOf(write);
+    for (const [position, key] of keys.entries()) {
       index++;
       const one = byKey.get(key);
       if (one === undefined) continue;
       one.index = index;
       if (resetsExpiry(write, position)) one.keepsExpiry = false;
-      else if (write.keys.length > 1) one.isCombined = true;
+      else if (keys.length > 1) one.isCombined = true;
     }
+  }
   return [...byKey.values()].filter((one) => one.index >= 0 && (one.keepsExpiry || one.isCombined));
 }

@@ -13,12 +13,17 @@ import {
   type GuardedLeases,
   isRefusal,
   type Refusal,
+  type Role,
   type StoredGuard,
 } from '../guard.ts';
+import { assertAccepted } from '../redis/command-catalog.ts';
 import { assertNoLockAmong } from '../redis/redis-guard.ts';
 import type { StoredLock } from '../stored.ts';
+import type { CallLimits } from '../target.ts';
 import type { MemoryServer } from './memory-server.ts';
 import type { MockData } from './mock-data.ts';
+import { runStrictly } from './mock-errors.ts';
+import { expiriesOf, keepExpiries } from './mock-expiries.ts';
 
 export class MemoryGuard implements StoredGuard {
   constructor(
@@ -28,6 +33,10 @@ export class MemoryGuard implements StoredGuard {
   ) {}
 
   assertReachable(): void {}
+
+  assertAccepted(name: string, writes: readonly Guarded[]): void {
+    assertAccepted(writes, { kind: 'lock', name }, () => '');
+  }
 
   /** The mock adds its own `keyPrefix`. A lock's key is refused here too, so that a unit test notices it. */
   forTransaction(names: readonly string[], commands: readonly Guarded[]): readonly Guarded[] {
@@ -40,17 +49,28 @@ export class MemoryGuard implements StoredGuard {
     leases: GuardedLeases,
     _number: number | undefined,
     commands: readonly Guarded[],
+    _limits: CallLimits,
+    role: Role,
   ): Promise<Applied | Refusal> {
-    const check = await this.data.commandCheck();
+    const { data } = this;
+    const subject = { kind: 'lock', name: leases[0].name } as const;
+    const check = await data.commandCheck();
     for (const [i, command] of commands.entries()) {
       const why = check(command);
       if (why === undefined) continue;
       const what = `command ${i + 1} of ${commands.length} (${quote(command.command)}) ${why}, so none of them ran and nothing was written`;
-      const subject = { kind: 'lock', name: leases[0].name } as const;
       throw markNothingWritten(new ServerRefusedError(what, subject, 'EXECABORT'));
     }
+    const afterWrites = await keepExpiries(data, role.of === 'writes' ? role.expiring : [], subject);
     // Nothing awaits between this check and the commands.
-    return this.firstEnded(leases) ?? { status: 'done', results: await this.data.run(commands) };
+    const ended = this.firstEnded(leases);
+    if (ended !== undefined) return ended;
+    const [results, expiring] = await Promise.all([
+      runStrictly(data, commands),
+      expiriesOf(data, role.of === 'reads' ? commands.flatMap(keysOf) : []),
+    ]);
+    await afterWrites();
+    return { status: 'done', results, expiring };
   }
 
   async end(): Promise<void> {}
@@ -61,8 +81,13 @@ export class MemoryGuard implements StoredGuard {
   }
 
   /** Leaves the leases to their ordinary release. */
-  async commit(leases: GuardedLeases, commands: readonly Guarded[]): Promise<Committed | Refusal> {
-    const reply = await this.run(leases, undefined, commands);
+  async commit(
+    leases: GuardedLeases,
+    commands: readonly Guarded[],
+    limits: CallLimits,
+    role: Role,
+  ): Promise<Committed | Refusal> {
+    const reply = await this.run(leases, undefined, commands, limits, role);
     return isRefusal(reply) ? reply : { ...reply, hadFailed: false, released: leases.map(() => 'more') };
   }
 

@@ -19,17 +19,38 @@ const REFUSALS: Readonly<Record<string, string>> = {
 };
 
 /**
- * For a user who may not run COMMAND. Only some servers run the blocking commands in a script, and checking
- * the permission for a MIGRATE that is too short crashes Valkey 9.1.
+ * These two stand in for the answer of COMMAND. Checking the permission for a MIGRATE that is too short
+ * crashes Valkey 9.1, and only some servers run the blocking commands in a script.
  */
 const NOT_IN_SCRIPTS =
-  /^((EVAL|EVALSHA|FCALL)(_RO)?|SCRIPT|FUNCTION|CONFIG|ACL|(BG)?SAVE|SHUTDOWN|MIGRATE|WAIT\w*|B[LRZ]M?(POP|MOVE)\w*)$/i;
+  /^((EVAL|EVALSHA|FCALL)(_RO)?|SCRIPT|FUNCTION|CONFIG|ACL|(BG)?SAVE|SHUTDOWN|MIGRATE)$/i;
+const BLOCKING = /^(WAIT\w*|B[LRZ]M?(POP|MOVE)\w*)$/i;
 
 /** Servers before Redis 7.2 refuse this option in a script, and their COMMAND does not say so. */
 function readsWithBlock({ command, keys, args }: Guarded): boolean {
   if (!/^XREAD(GROUP)?$/i.test(command)) return false;
   const words = [...keys, ...args].slice(/GROUP$/i.test(command) ? 3 : 0);
   return words.find((word) => /^(BLOCK|STREAMS)$/i.test(word))?.toUpperCase() === 'BLOCK';
+}
+
+/** What the server has said about a command; `''` if nothing. */
+type AnswerFor = (command: Guarded) => string;
+
+/** @throws ServerRefusedError if MULTI would refuse one of them, or a script could not run it */
+export function assertAccepted(commands: readonly Guarded[], subject: Subject, answerFor: AnswerFor): void {
+  commands.forEach((command, i) => {
+    const why = refusalOf(command, answerFor);
+    if (why === undefined) return;
+    const which = `command ${i + 1} of ${commands.length} (${command.command.slice(0, 40)})`;
+    throw new ServerRefusedError(`${which} ${why}`, subject, 'EXECABORT');
+  });
+}
+
+function refusalOf(command: Guarded, answerFor: AnswerFor): string | undefined {
+  const verdict = arityVerdict(command);
+  if (verdict !== 'unknown') return verdict === 'invalid' ? REFUSALS.arity : undefined;
+  if (readsWithBlock(command)) return `${REFUSALS.noscript} with BLOCK`;
+  return REFUSALS[answerFor(command) || (NOT_IN_SCRIPTS.test(command.command) ? 'noscript' : '')];
 }
 
 export class CommandCatalog {
@@ -56,12 +77,11 @@ export class CommandCatalog {
 
   /** @throws ServerRefusedError if MULTI would refuse one of them, or a script could not run it */
   assertAccepted(commands: readonly Guarded[], subject: Subject): void {
-    commands.forEach((command, i) => {
-      const why = this.refusalOf(command);
-      if (why === undefined) return;
-      const which = `command ${i + 1} of ${commands.length} (${command.command.slice(0, 40)})`;
-      throw new ServerRefusedError(`${which} ${why}`, subject, 'EXECABORT');
-    });
+    assertAccepted(
+      commands,
+      subject,
+      (one) => this.answerFor(one) || (BLOCKING.test(one.command) ? 'noscript' : ''),
+    );
   }
 
   /** The same command, with all of its keys in `keys`. */
@@ -88,14 +108,6 @@ export class CommandCatalog {
       layout[given + i] === 'k' && word.startsWith(clientPrefix) ? word.slice(clientPrefix.length) : word,
     );
     return withLayout({ ...command, args }, 'k'.repeat(given) + layout.slice(given));
-  }
-
-  private refusalOf(command: Guarded): string | undefined {
-    const verdict = arityVerdict(command);
-    if (verdict !== 'unknown') return verdict === 'invalid' ? REFUSALS.arity : undefined;
-    if (readsWithBlock(command)) return `${REFUSALS.noscript} with BLOCK`;
-    const answer = this.answerFor(command) || (NOT_IN_SCRIPTS.test(command.command) ? 'noscript' : '');
-    return REFUSALS[answer];
   }
 
   private answerFor(command: Guarded): string | undefined {

@@ -95,23 +95,40 @@ describe('compared with a real server', () => {
     },
   );
 
-  test.for(commandsIn('INCR s | LSET none 0 a | LPUSH s a | GET h'))(
-    'a command that fails does not stop the others: %s',
-    async (bad) => {
-      await using real = ioredis(server.port, { prefix: 'lock' });
-      await using mocked = inMemory();
-      for (const lock of [real.holdfast.lock('a'), mocked.lock]) {
-        const call = lock.transact([], (_, tx) => tx.write(...INITIAL, bad, ['INCR', 'n']));
-        await expect(call).rejects.toThrow(GuardedWriteError);
-        expect(await lock.transact([['GET', 'n']], ([n]) => n)).toBe('11');
-      }
-    },
-  );
+  test.for(
+    commandsIn('HSET h a 1 b | hmset h a 1 b | MSET a 1 b | MSETNX a 1 b | XREAD BLOCK 1 STREAMS x 0'),
+  )('what transact refuses in advance gets the same error: %s', async (bad) => {
+    await using real = ioredis(server.port, { prefix: 'lock' });
+    await using mocked = inMemory();
+    const [expected, actual] = await Promise.all(
+      [real.holdfast.lock('a'), mocked.lock].map((lock) =>
+        lock.transact([], (_, tx) => tx.write(['SET', 'paid', 1], bad)).catch(String),
+      ),
+    );
+    expect(expected).toMatch(/nothing was written$/);
+    expect([actual, await mocked.data.get('paid')]).toEqual([expected, null]);
+  });
+
+  const FAILING = commandsIn(`
+    INCR s | LSET none 0 a | LPUSH s a | GET h | HSET s a 1 | SADD z a | ZADD set 1 a | APPEND l x
+    INCRBY n 1.5 | HINCRBY h a 0.5 | INCRBYFLOAT n much | EXPIRE s 1.5 | SET s x EX 0 | SETEX s -1 x
+    ZADD z NX high a | ZADD z 1 a 2`);
+
+  test.for(FAILING)('a command that fails does not stop the others: %s', async (bad) => {
+    await using real = ioredis(server.port, { prefix: 'lock' });
+    await using mocked = inMemory();
+    for (const lock of [real.holdfast.lock('a'), mocked.lock]) {
+      const call = lock.transact([], (_, tx) => tx.write(...INITIAL, bad, ['INCR', 'n']));
+      await expect(call).rejects.toThrow(GuardedWriteError);
+      expect(await lock.transact([['GET', 'n']], ([n]) => n)).toBe('11');
+    }
+  });
 });
 
 test.for([
   ['COPY s t', 'is not implemented by ioredis-mock'],
   ['SELECT 1', 'would affect other calls'],
+  ['CONFIG GET port', 'is not allowed in a script'],
   ['EVAL script 0', 'is not allowed in a script'],
 ] as const)('%s applies nothing, and says why', async ([text, why]) => {
   await using mocked = inMemory();
@@ -204,6 +221,24 @@ test('a key expires by the fake clock', async () => {
   expect(await read()).toBe('1');
   await vi.advanceTimersByTimeAsync(60_000);
   expect(await read()).toBeNull();
+});
+
+test.for([
+  { writes: 'INCR x', values: [null, null] },
+  { writes: 'INCR x | EXPIRE x 60', values: ['1', null] },
+  { writes: 'MSET y 1 x 2', values: ['2', '1'] },
+  { writes: 'SET y 1 | RENAME x y', values: [null, null], says: /has expired .* nothing was written$/ },
+])('as on a server, a key may expire before $writes', async ({ writes, values, says = /^applied$/ }) => {
+  vi.useFakeTimers();
+  await using mocked = inMemory();
+  await mocked.data.set('x', 7, 'EX', 1);
+  const call = mocked.lock.transact([['GET', 'x']], async (_, tx) => {
+    await vi.advanceTimersByTimeAsync(1_001);
+    tx.write(...commandsIn(writes));
+    return 'applied';
+  });
+  expect(await call.catch(String)).toMatch(says);
+  expect(await mocked.data.mget('x', 'y')).toEqual(values);
 });
 
 test("the lock's own key is refused, as on a server", async () => {
