@@ -70,6 +70,7 @@ export const PAGES = [
         'LockOptions',
         'AcquireOptions',
         'LockAcquireOptions',
+        'UseOptions',
         'TryUseResult',
         'ReleaseOutcome',
         'RenewOutcome',

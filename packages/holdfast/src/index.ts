@@ -67,6 +67,7 @@ export type {
   SemaphoreAcquireOptions,
   SemaphoreOptions,
   UpgradeOptions,
+  UseOptions,
 } from './options/types.ts';
 export type { Lock } from './primitives/lock.ts';
 export type { LockSet } from './primitives/lock-set.ts';

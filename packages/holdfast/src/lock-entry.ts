@@ -46,6 +46,7 @@ export type {
   HoldfastOptions,
   LeaseOptions,
   LockOptions,
+  UseOptions,
 } from './options/types.ts';
 export type { Lock } from './primitives/lock.ts';
 export type { ForceReleaseOutcome, ReleaseOutcome } from './protocol/grant.ts';

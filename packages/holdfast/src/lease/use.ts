@@ -1,7 +1,8 @@
 /** Runs a function under a lease: the body of every `use`. */
 
 import type { LeaseLostError } from '../errors.ts';
-import type { HeldLease } from '../options/types.ts';
+import type { HeldLease, UseOptions } from '../options/types.ts';
+import { boolean } from '../options/values.ts';
 import { argumentError } from '../util/argument-errors.ts';
 import { runAsHolder, sessionOf } from './held-by-caller.ts';
 import { warnIfStream } from './returned-stream.ts';
@@ -16,16 +17,25 @@ export function checkFunction(fn: unknown, call = 'use(fn)'): void {
     throw argumentError(`${call}: expected a function to run under the lease, got ${typeof fn}`);
 }
 
+/** Checks and removes `keepResult`. The acquire checks the other options. */
+function forAcquire<Options>(options: Options): Options {
+  if (typeof options !== 'object' || options === null || !('keepResult' in options)) return options;
+  const { keepResult, ...rest } = options as UseOptions;
+  if (keepResult !== undefined) boolean('keepResult', keepResult);
+  return rest as Options;
+}
+
 /**
  * Acquires, runs `fn` and releases the lease. Rejects with `fn`'s error if it has one, and otherwise with
- * `LeaseLostError` if the lease was lost before `fn` settled.
+ * `LeaseLostError` if the lease was lost before `fn` settled, unless `keepResult` is set.
  */
-export async function runUnder<L extends Usable, T>(
-  acquire: () => L | Promise<L>,
+export async function runUnder<L extends Usable, T, Options>(
+  acquire: (options?: Options) => L | Promise<L>,
   fn: (lease: L) => T | PromiseLike<T>,
+  options?: Options,
 ): Promise<T> {
   checkFunction(fn);
-  const lease = await acquire();
+  const lease = await acquire(forAcquire(options));
   const { running } = sessionOf(lease);
   running.begin();
   try {
@@ -37,7 +47,7 @@ export async function runUnder<L extends Usable, T>(
     }
     // After the release, `lost` is certain: it checks the validity, and the server's reply shows whether the
     // lease was still there.
-    if (lease.lost !== undefined) throw lease.lost;
+    if (lease.lost !== undefined && !(options as UseOptions | undefined)?.keepResult) throw lease.lost;
     warnIfStream(lease, result);
     return result;
   } finally {
@@ -51,12 +61,13 @@ export type TryUseResult<T> =
   | { readonly acquired: false; readonly value?: undefined };
 
 /** The body of every `tryUse`. */
-export async function tryRunUnder<L extends Usable, T>(
-  tryAcquire: () => Promise<L | undefined>,
+export async function tryRunUnder<L extends Usable, T, Options>(
+  tryAcquire: (options?: Options) => Promise<L | undefined>,
   fn: (lease: L) => T | PromiseLike<T>,
+  options?: Options,
 ): Promise<TryUseResult<T>> {
   checkFunction(fn, 'tryUse(fn)');
-  const lease = await tryAcquire();
+  const lease = await tryAcquire(forAcquire(options));
   if (lease === undefined) return { acquired: false };
-  return { acquired: true, value: await runUnder(() => lease, fn) };
+  return { acquired: true, value: await runUnder(() => lease, fn, options) };
 }

@@ -110,6 +110,17 @@ export interface AcquireOptions extends LeaseOptions {
   readonly within?: HeldLease | readonly HeldLease[] | undefined;
 }
 
+/** The option that only a call of `use` or `tryUse` has. It is never inherited. */
+export interface UseOptions {
+  /**
+   * With `true`, a function that succeeds has its result returned even if the lease was lost while it ran.
+   * Use it for work that must not be repeated, such as a sent email or a committed transaction. The lease's
+   * `signal` still aborts, and `lost` is still emitted. Default false: the call rejects with a
+   * `LeaseLostError`, since another holder may have worked at the same time.
+   */
+  readonly keepResult?: boolean | undefined;
+}
+
 /** The options of a single call on a `Lock`. */
 export interface LockAcquireOptions extends AcquireOptions {
   /**

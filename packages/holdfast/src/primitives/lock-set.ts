@@ -17,7 +17,7 @@ import type { ReadReplies, Transaction } from '../lease/transaction.ts';
 import { runUnder, type TryUseResult, tryRunUnder } from '../lease/use.ts';
 import { checkAcquireOptions } from '../options/checks.ts';
 import { type LeaseSettings, withLeaseOptions } from '../options/settings.ts';
-import type { AcquireOptions, LeaseOptions } from '../options/types.ts';
+import type { AcquireOptions, LeaseOptions, UseOptions } from '../options/types.ts';
 import type { TransactionCommand } from '../protocol/guard.ts';
 import { unsupported } from '../store/capabilities.ts';
 import type { Snapshot } from '../store/guard.ts';
@@ -163,8 +163,8 @@ export class LockSet {
    * @example
    * const result = await holdfast.all(['wallet:3', 'wallet:7']).use(({ signal }) => work(signal));
    */
-  use<T>(fn: (leases: LeaseSet) => T | PromiseLike<T>, options?: AcquireOptions): Promise<T> {
-    return runUnder(() => this.acquire(options), fn);
+  use<T>(fn: (leases: LeaseSet) => T | PromiseLike<T>, options?: AcquireOptions & UseOptions): Promise<T> {
+    return runUnder((rest) => this.acquire(rest), fn, options);
   }
 
   /**
@@ -177,9 +177,9 @@ export class LockSet {
    */
   tryUse<T>(
     fn: (leases: LeaseSet) => T | PromiseLike<T>,
-    options?: AcquireOptions,
+    options?: AcquireOptions & UseOptions,
   ): Promise<TryUseResult<T>> {
-    return tryRunUnder(() => this.tryAcquire(options), fn);
+    return tryRunUnder((rest) => this.tryAcquire(rest), fn, options);
   }
 
   /**

@@ -14,7 +14,7 @@ import type { ReadReplies, Transaction } from '../lease/transaction.ts';
 import { runUnder, type TryUseResult, tryRunUnder } from '../lease/use.ts';
 import { checkLockAcquireOptions } from '../options/checks.ts';
 import { type LeaseSettings, type LockRules, withLeaseOptions } from '../options/settings.ts';
-import type { LockAcquireOptions } from '../options/types.ts';
+import type { LockAcquireOptions, UseOptions } from '../options/types.ts';
 import { checkToken } from '../options/values.ts';
 import type { ForceReleaseOutcome, Granted } from '../protocol/grant.ts';
 import type { TransactionCommand } from '../protocol/guard.ts';
@@ -108,11 +108,12 @@ export class Lock {
    * Rejects as `Lock.acquire` does, for example with an `AcquireTimeoutError`. Once `fn` has run, it rejects
    * with the error of `fn` if there is one, and otherwise with a `LeaseLostError` if the lease was lost
    * before `fn` settled, since somebody else may have worked at the same time. Watch `lease.signal` in `fn`.
+   * With `keepResult`, it resolves with the result in spite of the loss.
    * @example
    * const result = await holdfast.lock('invoice:42').use(({ signal }) => work(signal));
    */
-  use<T>(fn: (lease: Lease) => T | PromiseLike<T>, options?: LockAcquireOptions): Promise<T> {
-    return runUnder(() => this.acquire(options), fn);
+  use<T>(fn: (lease: Lease) => T | PromiseLike<T>, options?: LockAcquireOptions & UseOptions): Promise<T> {
+    return runUnder((rest) => this.acquire(rest), fn, options);
   }
 
   /**
@@ -125,9 +126,9 @@ export class Lock {
    */
   tryUse<T>(
     fn: (lease: Lease) => T | PromiseLike<T>,
-    options?: LockAcquireOptions,
+    options?: LockAcquireOptions & UseOptions,
   ): Promise<TryUseResult<T>> {
-    return tryRunUnder(() => this.tryAcquire(options), fn);
+    return tryRunUnder((rest) => this.tryAcquire(rest), fn, options);
   }
 
   /**

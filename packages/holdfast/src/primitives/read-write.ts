@@ -10,7 +10,7 @@ import { inspectReadWrite, type ReadWriteInspection } from '../inspect/inspect-r
 import { runUnder, type TryUseResult, tryRunUnder } from '../lease/use.ts';
 import { checkAcquireOptions } from '../options/checks.ts';
 import { type LeaseSettings, withLeaseOptions } from '../options/settings.ts';
-import type { AcquireOptions } from '../options/types.ts';
+import type { AcquireOptions, UseOptions } from '../options/types.ts';
 import { checkToken } from '../options/values.ts';
 import type { ForceReleaseOutcome, Granted } from '../protocol/grant.ts';
 import type { ReadWriteMode, StoredReadWrite } from '../store/read-write.ts';
@@ -135,8 +135,8 @@ export class ReadWriteSide<L extends ReadWriteLease> {
    * @example
    * const result = await holdfast.readWrite('index').read.use(({ signal }) => work(signal));
    */
-  use<T>(fn: (lease: L) => T | PromiseLike<T>, options?: AcquireOptions): Promise<T> {
-    return runUnder(() => this.acquire(options), fn);
+  use<T>(fn: (lease: L) => T | PromiseLike<T>, options?: AcquireOptions & UseOptions): Promise<T> {
+    return runUnder((rest) => this.acquire(rest), fn, options);
   }
 
   /**
@@ -147,8 +147,11 @@ export class ReadWriteSide<L extends ReadWriteLease> {
    * const { acquired } = await holdfast.readWrite('index').write.tryUse(() => work());
    * if (!acquired) console.log('busy; skipped');
    */
-  tryUse<T>(fn: (lease: L) => T | PromiseLike<T>, options?: AcquireOptions): Promise<TryUseResult<T>> {
-    return tryRunUnder(() => this.tryAcquire(options), fn);
+  tryUse<T>(
+    fn: (lease: L) => T | PromiseLike<T>,
+    options?: AcquireOptions & UseOptions,
+  ): Promise<TryUseResult<T>> {
+    return tryRunUnder((rest) => this.tryAcquire(rest), fn, options);
   }
 
   async #acquire<T>(

@@ -10,7 +10,7 @@ import { SemaphoreLease } from '../lease/semaphore-lease.ts';
 import { runUnder, type TryUseResult, tryRunUnder } from '../lease/use.ts';
 import { checkLimit, checkPermitOptions, checkPermits, checkSemaphoreOptions } from '../options/checks.ts';
 import { type LeaseSettings, withLeaseOptions } from '../options/settings.ts';
-import type { SemaphoreAcquireOptions, SemaphoreOptions } from '../options/types.ts';
+import type { SemaphoreAcquireOptions, SemaphoreOptions, UseOptions } from '../options/types.ts';
 import { checkToken } from '../options/values.ts';
 import type { ForceReleaseOutcome, Granted } from '../protocol/grant.ts';
 import { identityOf } from '../protocol/holder-id.ts';
@@ -123,9 +123,9 @@ export class Semaphore {
    */
   use<T>(
     fn: (lease: SemaphoreLease) => T | PromiseLike<T>,
-    options?: number | SemaphoreAcquireOptions,
+    options?: number | (SemaphoreAcquireOptions & UseOptions),
   ): Promise<T> {
-    return runUnder(() => this.acquire(options), fn);
+    return runUnder((rest) => this.acquire(rest), fn, options);
   }
 
   /**
@@ -138,9 +138,9 @@ export class Semaphore {
    */
   tryUse<T>(
     fn: (lease: SemaphoreLease) => T | PromiseLike<T>,
-    options?: number | SemaphoreAcquireOptions,
+    options?: number | (SemaphoreAcquireOptions & UseOptions),
   ): Promise<TryUseResult<T>> {
-    return tryRunUnder(() => this.tryAcquire(options), fn);
+    return tryRunUnder((rest) => this.tryAcquire(rest), fn, options);
   }
 
   /**
