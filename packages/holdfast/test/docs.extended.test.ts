@@ -1,8 +1,9 @@
 /**
- * Every example in the README and in docs/ that begins with an import is a whole program: its types are
- * checked, and it is run against a real server. JavaScript runs as it is written, on the Node version that
- * runs the tests. An example that imports an on-demand package gets a folder that has it. One that imports
- * Next.js is part of an application, so only its types are checked.
+ * Checks the types of every example in the README and in docs/, and runs it against a real server. An example
+ * is a block that begins with an import, or that calls the supplied `holdfast` and names no file of its own.
+ * JavaScript runs uncompiled, on the Node version that runs the tests. An example that imports an on-demand
+ * package gets a folder that has it. One that imports Next.js is part of an application, so only its types
+ * are checked.
  */
 import { execFile } from 'node:child_process';
 import {
@@ -41,16 +42,37 @@ const pages = [
     .map((f) => `docs/${f}`),
 ];
 
-const examples = pages.flatMap((page) => {
-  const blocks = readFileSync(join(ROOT, page), 'utf8').matchAll(/^```(js|ts)\n(import .*?)^```$/gms);
-  return [...blocks].map((match, i) => ({
-    title: `${page}, example ${i + 1}`,
-    file: `${page.replace(/^docs\/|\.md$/g, '').replaceAll('/', '-')}-${i}.${match[1]}`,
-    code: match[2] ?? '',
-    needsPostgres: /from 'pg'/.test(match[2] ?? ''),
-    onDemand: onDemandIn(match[2] ?? ''),
-  }));
-});
+const CONNECTS = /^(export )?const (holdfast|redis)\b|new Holdfast\(|Holdfast\.inMemory\(/m;
+const FILE_NAME = /^\/\/ \S+\.\w+\n/;
+
+const isExample = (code: string): boolean =>
+  code.startsWith('import ') ||
+  (/\bholdfast\.\w+\(/.test(code) && !CONNECTS.test(code) && !FILE_NAME.test(code));
+
+/** Supplies `redis` and `holdfast` as docs/start/locks.md sets them up, unless the example connects itself. */
+function asProgram(code: string): string {
+  if (CONNECTS.test(code)) return code;
+  return [
+    "const redis = new (await import('ioredis')).Redis(process.env.REDIS_URL ?? '');",
+    "const holdfast = new (await import('holdfast')).Holdfast(redis, { prefix: 'lock' });",
+    code,
+    'await holdfast.close();',
+    'redis.disconnect();',
+    'export {};',
+  ].join('\n');
+}
+
+const examples = pages.flatMap((page) =>
+  [...readFileSync(join(ROOT, page), 'utf8').matchAll(/^```(js|ts)\n(.*?)^```$/gms)]
+    .filter(([, , code = '']) => isExample(code))
+    .map(([, language, code = ''], i) => ({
+      title: `${page}, example ${i + 1}`,
+      file: `${page.replace(/^docs\/|\.md$/g, '').replaceAll('/', '-')}-${i}.${language}`,
+      code: page === 'README.md' ? code : asProgram(code),
+      needsPostgres: /from 'pg'/.test(code),
+      onDemand: onDemandIn(code),
+    })),
+);
 type Example = (typeof examples)[number];
 /** This example runs until it gets a signal, so it has tests of its own. */
 const SERVICE = 'start-before-production-0';
@@ -121,6 +143,7 @@ describe('examples', () => {
     database: { DATABASE_URL?: string } = {},
   ): Promise<void> {
     const { project } = await built(onDemand);
+    await Promise.all(servers.map((server) => server.command('FLUSHALL')));
     const urls = servers.map(({ url }) => url);
     const env = { ...process.env, REDIS_URL: urls[0], REDIS_URLS: urls.join(','), ...database };
     const { stdout, stderr } = await run(
