@@ -40,7 +40,7 @@ body:
     attributes:
       label: Redis client and its version
       description: If you use only the command line, write "CLI".
-      placeholder: ioredis 5.11.1
+      placeholder: ioredis 6.2.0
     validations:
       required: true
   - type: input

@@ -4,11 +4,11 @@
  */
 import type { Redis } from 'ioredis';
 
-export type ClientId = 'ioredis5' | 'ioredis6' | 'node-redis';
-export const CLIENT_IDS: readonly ClientId[] = ['ioredis5', 'ioredis6', 'node-redis'];
+export type ClientId = 'ioredis6' | 'ioredis5' | 'node-redis';
+export const CLIENT_IDS: readonly ClientId[] = ['ioredis6', 'ioredis5', 'node-redis'];
 export const CLIENT_LABELS: Readonly<Record<ClientId, string>> = {
-  ioredis5: 'ioredis 5',
   ioredis6: 'ioredis 6',
+  ioredis5: 'ioredis 5',
   'node-redis': 'node-redis 6',
 };
 
@@ -38,9 +38,9 @@ export async function connect(id: ClientId, port: number): Promise<Client> {
   return { kind: 'ioredis', port, redis, close: () => redis.disconnect() };
 }
 
-/** The methods that we use have the same types in ioredis 6. */
+/** The methods that we use have the same types in ioredis 5. */
 async function ioredis(id: ClientId): Promise<typeof Redis> {
-  if (id === 'ioredis6') return (await import('ioredis6')).Redis as unknown as typeof Redis;
+  if (id === 'ioredis5') return (await import('ioredis5')).Redis as unknown as typeof Redis;
   return (await import('ioredis')).Redis;
 }
 

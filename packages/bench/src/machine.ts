@@ -23,7 +23,7 @@ const require = createRequire(import.meta.url);
 
 export async function machine(): Promise<Machine> {
   const others = contenders.flatMap((one) => (one.package ? [one.package] : []));
-  const names = [...new Set(['ioredis', 'ioredis6', 'redis', ...others])];
+  const names = [...new Set(['ioredis', 'ioredis5', 'redis', ...others])];
   return {
     cores: availableParallelism(),
     cpu: cpus()[0]?.model.trim() || 'unknown',

@@ -26,5 +26,5 @@ async function countsCommands(id: ClientId): Promise<void> {
 }
 
 const TITLE = '%s: counts commands and socket writes';
-test.each<ClientId>(['ioredis5', 'node-redis'])(TITLE, countsCommands);
-test.each<ClientId>(['ioredis6'])(TITLE, { tags: ['extended'] }, countsCommands);
+test.each<ClientId>(['ioredis6', 'node-redis'])(TITLE, countsCommands);
+test.each<ClientId>(['ioredis5'])(TITLE, { tags: ['extended'] }, countsCommands);

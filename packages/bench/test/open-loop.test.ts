@@ -40,7 +40,7 @@ test('a schedule is reproducible, and its names follow Zipf’s law', () => {
 test('the link delays every command, and keeps their order', { tags: ['extended'] }, async () => {
   await using server = await startServer();
   await using link = await startLink(server.port, 20);
-  const client = await connect('ioredis5', link.ports.lan);
+  const client = await connect('ioredis6', link.ports.lan);
   onTestFinished(client.close);
   const calls = Array.from({ length: 50 }, async (_, i) => {
     const sentAt = performance.now();

@@ -90,7 +90,7 @@ const head: RunInfo = {
 
 function versions(): string[] {
   const require = createRequire(import.meta.url);
-  return ['ioredis', 'ioredis6', 'iovalkey', 'redis', 'redis5', '@valkey/valkey-glide'].map((name) => {
+  return ['ioredis', 'ioredis5', 'iovalkey', 'redis', 'redis5', '@valkey/valkey-glide'].map((name) => {
     // Read the file, since some packages do not allow importing their package.json.
     const files = (require.resolve.paths(name) ?? []).map((folder) => join(folder, name, 'package.json'));
     const text = readFileSync(files.find((file) => existsSync(file)) ?? '', 'utf8');

@@ -4,9 +4,9 @@
  */
 
 export const CLIENTS = [
-  'ioredis 5',
-  'node-redis 6',
   'ioredis 6',
+  'node-redis 6',
+  'ioredis 5',
   'node-redis 5',
   'iovalkey',
   'GLIDE',

@@ -24,7 +24,7 @@ export const installNext = (): Promise<string> =>
   installPackages({
     '@types/node': '20.19.43',
     '@types/react': '19.3.4',
-    ioredis: '5.11.1',
+    ioredis: '6.2.0',
     next: '16.5.3',
     react: '19.3.1',
     'react-dom': '19.3.1',

@@ -32,7 +32,7 @@ async function open(): Promise<Lock> {
     await Promise.all(nodes.map((node) => node.ping()));
     return await required(one.quorum?.(nodes));
   }
-  const client = await connect(one.on[0] ?? 'ioredis5', ports[0] ?? 0);
+  const client = await connect(one.on[0] ?? 'ioredis6', ports[0] ?? 0);
   if (kind === 'semaphore') return await required(one.semaphore?.(client, { ttlMs, limit, renew: true }));
   return await required(one.lock?.(client, { ttlMs }));
 }

@@ -95,7 +95,7 @@ export const baseline: Contender = {
   id: 'floor',
   label: 'bare commands',
   role: 'floor',
-  on: ['ioredis5', 'ioredis6', 'node-redis'],
+  on: ['ioredis6', 'ioredis5', 'node-redis'],
   commands: { set: 1, evalsha: 1 },
   lock: (client, { ttlMs }) => lock(client, ttlMs, false),
   quorum: (nodes) => quorum(nodes, 10_000),
@@ -108,7 +108,7 @@ export const polling: Contender = {
   label: 'bare commands, polling every 1 ms',
   role: 'floor',
   tuned: true,
-  on: ['ioredis5', 'ioredis6', 'node-redis'],
+  on: ['ioredis6', 'ioredis5', 'node-redis'],
   commands: { set: 1, evalsha: 1 },
   lock: (client, { ttlMs }) => lock(client, ttlMs, true),
 };

@@ -6,7 +6,7 @@ import { adaptRedlock } from './redlock-adapter.ts';
 const common = {
   role: 'holdfast',
   package: 'holdfast',
-  on: ['ioredis5'],
+  on: ['ioredis6'],
   commands: { evalsha: 1 },
 } as const;
 

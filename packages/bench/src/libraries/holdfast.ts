@@ -39,7 +39,7 @@ const withOptions = (options: HoldfastOptions): Pick<Contender, 'lock' | 'semaph
 const about = {
   role: 'holdfast',
   package: 'holdfast',
-  on: ['ioredis5', 'ioredis6', 'node-redis'],
+  on: ['ioredis6', 'ioredis5', 'node-redis'],
   commands: { evalsha: 1 },
 } as const;
 

@@ -6,7 +6,7 @@ export const nodeRedisson: Contender = {
   label: 'node-redisson',
   role: 'rival',
   package: 'node-redisson',
-  on: ['ioredis5'],
+  on: ['ioredis6'],
   commands: { evalsha: 1, del: 0.5 },
   async lock({ port }, { ttlMs }) {
     const { Redisson } = await import('node-redisson');

@@ -13,7 +13,7 @@ export interface OpenOptions {
 /** The connection stays open until the process exits. */
 export async function openUse(port: number, { contender, client, limit = 1 }: OpenOptions): Promise<Use> {
   const library = contenderOf(contender);
-  const connection = await connect(client ?? library.on[0] ?? 'ioredis5', port);
+  const connection = await connect(client ?? library.on[0] ?? 'ioredis6', port);
   const lock = await (limit > 1
     ? library.semaphore?.(connection, { ttlMs: TTL_MS, limit, renew: true })
     : library.lock?.(connection, { ttlMs: TTL_MS }));

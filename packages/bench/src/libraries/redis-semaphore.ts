@@ -54,7 +54,7 @@ const withOptions = (options: LockOptions) =>
   ({
     role: 'rival',
     package: 'redis-semaphore',
-    on: ['ioredis5', 'ioredis6'],
+    on: ['ioredis6', 'ioredis5'],
     commands: { set: 1, evalsha: 1 },
     semaphoreCommands: { evalsha: 1, zrem: 1 },
     lock: (client, { ttlMs }) => lock(client, ttlMs, options),

@@ -43,7 +43,7 @@ const withRetries = (retries?: Retries) =>
   ({
     role: 'rival',
     package: 'redlock-universal',
-    on: ['ioredis5', 'ioredis6', 'node-redis'],
+    on: ['ioredis6', 'ioredis5', 'node-redis'],
     commands: { set: 1, evalsha: 1, eval: 1 },
     lock: (client, { ttlMs }) => open(client, ttlMs, retries),
     quorum: (nodes) => openQuorum(nodes, retries),

@@ -19,7 +19,7 @@ async function open(clients: readonly Redis[], ttlMs: number, settings?: Partial
 const common = {
   role: 'rival',
   package: 'redlock',
-  on: ['ioredis5', 'ioredis6'],
+  on: ['ioredis6', 'ioredis5'],
   commands: { evalsha: 1 },
 } as const;
 

@@ -13,7 +13,7 @@ async function open(clients: readonly Redis[], ttlMs: number, settings?: Partial
 const common = {
   role: 'rival',
   package: '@sesamecare-oss/redlock',
-  on: ['ioredis5', 'ioredis6'],
+  on: ['ioredis6', 'ioredis5'],
   commands: { evalsha: 1 },
 } as const;
 

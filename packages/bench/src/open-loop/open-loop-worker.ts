@@ -22,7 +22,7 @@ const WARM_UP_LANES = 8;
 const WARM_UP_NAMES = 64;
 /** From the start of the process. It stops the libraries that sleep for a ttl. */
 const WARM_UP_MAX_MS = 25_000;
-const probe = ioredisOf(await connect('ioredis5', port));
+const probe = ioredisOf(await connect('ioredis6', port));
 // The libraries share this process, so one must not crash it.
 recordUnhandled();
 

@@ -39,7 +39,7 @@ async function freeLock(server: RedisProcess, rounds: number, pairs: number) {
   const clients: { close(): void }[] = [];
   const contenders = [holdfast, ...all, ...PAIRS.map(({ original }) => original)];
   const runners = await inRounds(contenders, rounds, async (contender) => {
-    const client = await connect('ioredis5', server.port);
+    const client = await connect('ioredis6', server.port);
     clients.push(client);
     const lock = await contender.lock?.(client, { ttlMs: TTL_MS });
     if (lock === undefined) throw new Error('has no lock on one server');

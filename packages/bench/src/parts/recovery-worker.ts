@@ -10,7 +10,7 @@ const { port, contender, name, ttlMs } = JSON.parse(process.env.ASSIGNMENT ?? '{
 process.once('disconnect', () => process.exit());
 recordUnhandled();
 const one = contenderOf(contender);
-const client = await connect(one.on[0] ?? 'ioredis5', port);
+const client = await connect(one.on[0] ?? 'ioredis6', port);
 const lock = await one.lock?.(client, { ttlMs });
 let release: Release | undefined;
 

@@ -58,7 +58,7 @@ async function failFastTable(server: RedisProcess, rounds: number, runMs: number
   const clients: Client[] = [];
   const chosen = withDefaults.filter(hasSemaphore).filter(({ role }) => role !== 'floor');
   const runners = await inRounds(chosen, rounds, async (contender) => {
-    const client = await connect('ioredis5', server.port);
+    const client = await connect('ioredis6', server.port);
     clients.push(client);
     const semaphore = await openSemaphore(contender, client);
     return () => failFast(semaphore, `bench:fast:${contender.id}`, runMs);

@@ -20,7 +20,7 @@ export interface Report {
 }
 
 const sent = countSent();
-const holdfast = new Holdfast((await connect('ioredis5', assignment<number>())).redis);
+const holdfast = new Holdfast((await connect('ioredis6', assignment<number>())).redis);
 
 serve(async ({ name, callers, computeMs }: Job): Promise<Report> => {
   const before = sent.commands;

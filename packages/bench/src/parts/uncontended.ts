@@ -114,7 +114,7 @@ const lockTargets = (rows: readonly Row[]): Target[] => [
 
 const semaphoreTable = (rows: Row[]): Table => ({
   id: 'uncontended-semaphore',
-  title: 'A free semaphore with ioredis 5',
+  title: 'A free semaphore with ioredis 6',
   columns: COLUMNS,
   rows,
   aims: [atMost('free semaphore: server time / redis-semaphore', ratioToBest(rows, 'serverUs', 'less'), 2)],
@@ -127,21 +127,21 @@ export const uncontended: Part = {
   async run({ quick, progress }) {
     const size = quick ? QUICK : FULL;
     progress('lock');
-    const rows = await measure('ioredis5', 1, size);
+    const rows = await measure('ioredis6', 1, size);
     progress('semaphore');
     return [
-      lockTable('ioredis5', rows, lockTargets(rows)),
-      semaphoreTable(await measure('ioredis5', 5, size)),
+      lockTable('ioredis6', rows, lockTargets(rows)),
+      semaphoreTable(await measure('ioredis6', 5, size)),
     ];
   },
 };
 
 export const otherClients: Part = {
   id: 'clients',
-  what: 'a free lock with ioredis 6 and node-redis',
+  what: 'a free lock with ioredis 5 and node-redis',
   async run({ quick, progress }) {
     const tables: Table[] = [];
-    for (const client of CLIENT_IDS.filter((id) => id !== 'ioredis5')) {
+    for (const client of CLIENT_IDS.filter((id) => id !== 'ioredis6')) {
       progress(CLIENT_LABELS[client]);
       tables.push(lockTable(client, await measure(client, 1, quick ? QUICK : FULL)));
     }

@@ -25,7 +25,12 @@ const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> =
   },
   'market-ratios': marketRatios,
   'free-lock': (results) =>
-    excerpt(tableIn(results, 'uncontended-ioredis5'), ['pairUs', 'lanUs', 'newPerSecond', 'serverUs']),
+    excerpt(results.flatMap(({ parts }) => parts).find(({ id }) => id === 'uncontended')?.tables[0], [
+      'pairUs',
+      'lanUs',
+      'newPerSecond',
+      'serverUs',
+    ]),
   'tight-loop': (results) => excerpt(tableIn(results, 'tight-loop'), ['perSecond', 'max', 'jain']),
   'single-flight': (results) => excerpt(tableIn(results, 'single-flight'), ['runs', 'lastMs', 'commands']),
   costs,
@@ -178,7 +183,7 @@ function machine(results: readonly Result[]): string {
   for (const { date, commit, machine, parts } of results) {
     const { cores, cpu, os, server, node, versions } = machine;
     const packages = Object.entries(versions)
-      .filter(([name]) => !['holdfast', 'ioredis6'].includes(name))
+      .filter(([name]) => !/^(holdfast|ioredis\d)$/.test(name))
       .map(([name, version]) => `${name.replace(/\d$/, '')} ${version}`);
     const setup = `Measured ${date}${atCommit(commit)} on ${cores} cores (${cpu}), shared by the server and all clients: ${[`Node ${node}`, os, server, ...packages].join(', ')}.`;
     topics.set(setup, [...(topics.get(setup) ?? []), ...parts.map(({ id }) => TOPICS[id] ?? id)]);

@@ -12,6 +12,9 @@ import { ignoreLaterTlsErrors } from './tls-sockets.ts';
 
 export type Client = Redis | Cluster;
 
+/** `replyMapping` would change the type of the client. */
+type Options = Omit<RedisOptions, 'replyMapping'>;
+
 export interface Connection {
   readonly address: Address;
   readonly client: Client;
@@ -33,7 +36,7 @@ export async function connect(address: Address, tlsOptions: TlsOptions): Promise
 async function connectOnce(
   address: Address,
   tlsOptions: TlsOptions,
-  overrides?: RedisOptions,
+  overrides?: Options,
 ): Promise<Connection> {
   const attempt = open(address, tlsOptions, overrides);
   try {
@@ -130,7 +133,7 @@ interface Attempt {
   lastError(): Error | undefined;
 }
 
-function open(address: Address, tlsOptions: TlsOptions, overrides: RedisOptions = {}): Attempt {
+function open(address: Address, tlsOptions: TlsOptions, overrides: Options = {}): Attempt {
   if (address.tls) ignoreLaterTlsErrors();
   let last: Error | undefined;
   let reconnects = false;
@@ -152,14 +155,10 @@ function open(address: Address, tlsOptions: TlsOptions, overrides: RedisOptions 
   };
 }
 
-function create(
-  address: Address,
-  retryDelay: (times: number) => number | null,
-  overrides: RedisOptions,
-): Client {
+function create(address: Address, retryDelay: (times: number) => number | null, overrides: Options): Client {
   const { kind, hosts, db, path, tls, username, password, master } = address;
   const [first] = hosts;
-  const common: RedisOptions = {
+  const common: Options = {
     ...(username !== undefined && { username }),
     ...(password !== undefined && { password }),
     db,
@@ -169,7 +168,8 @@ function create(
     commandTimeout: TIMEOUT_MS,
     // A server that is loading refuses commands with LOADING, and Holdfast then waits for it.
     enableReadyCheck: false,
-    // twemproxy closes the connection on CLIENT SETINFO.
+    // twemproxy closes the connection on HELLO and on CLIENT SETINFO.
+    protocol: 2,
     disableClientInfo: true,
     maxRetriesPerRequest: null,
     retryStrategy: retryDelay,

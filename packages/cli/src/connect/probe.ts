@@ -29,6 +29,7 @@ export class Probe implements Disposable {
   constructor({ options }: Redis) {
     this.#redis = new Redis({
       ...options,
+      replyMapping: 'legacy',
       lazyConnect: true,
       retryStrategy: () => null,
       sentinelRetryStrategy: () => null,

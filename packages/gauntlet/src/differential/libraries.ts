@@ -64,7 +64,7 @@ function holdfastOn(client: ClientKind, Class: typeof Holdfast): Library {
 const redisSemaphore: Library = {
   name: 'redis-semaphore',
   isBaseline: true,
-  client: 'ioredis 5',
+  client: 'ioredis 6',
   open: (client) => ({
     async use({ name, ttlMs, waitMs }, work) {
       const lost = new AbortController();
@@ -92,7 +92,7 @@ const redisSemaphore: Library = {
 const redlock: Library = {
   name: 'redlock',
   isBaseline: true,
-  client: 'ioredis 5',
+  client: 'ioredis 6',
   open(client) {
     const instance = new Redlock([client].flat() as Redis[], { retryCount: 0 });
     return {
@@ -116,5 +116,5 @@ const redlock: Library = {
 
 /** The baselines support only ioredis. */
 export function librariesWith(Class: typeof Holdfast): Library[] {
-  return [holdfastOn('ioredis 5', Class), holdfastOn('node-redis 6', Class), redisSemaphore, redlock];
+  return [holdfastOn('ioredis 6', Class), holdfastOn('node-redis 6', Class), redisSemaphore, redlock];
 }

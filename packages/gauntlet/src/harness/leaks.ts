@@ -50,7 +50,7 @@ async function waitForDisconnects(server: RedisProcess, { shared }: LeakScope): 
 }
 
 async function drainQueues({ topology, names, subject, ttlMs }: LeakScope): Promise<void> {
-  const { client, end } = await connectTo(topology, 'ioredis 5');
+  const { client, end } = await connectTo(topology, 'ioredis 6');
   const holdfast = new Holdfast(client, { ttlMs });
   try {
     for (const name of names) {

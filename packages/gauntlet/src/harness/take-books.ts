@@ -5,7 +5,7 @@ import type { Topology } from '../topology.ts';
 import { connectTo } from '../worker/connect.ts';
 
 export async function takeBooks(topology: Topology, wallets: readonly string[]): Promise<Books> {
-  const { client, end } = await connectTo(topology, 'ioredis 5');
+  const { client, end } = await connectTo(topology, 'ioredis 6');
   const redis = client as Redis;
   try {
     const accounts = wallets.flatMap(accountsOf);

@@ -16,7 +16,7 @@ import { connectTo } from '../worker/connect.ts';
 import type { Outcome, Scenario } from './scenario.ts';
 
 const SCHEDULES = { fast: 300, full: 1_000 };
-const CLIENTS = ['ioredis 5', 'node-redis 6'] as const satisfies readonly ClientKind[];
+const CLIENTS = ['ioredis 6', 'node-redis 6'] as const satisfies readonly ClientKind[];
 /** How long the next caller may take to get the lock. */
 const FREE_MS = 250;
 const TTL_MS = 2_000;

@@ -52,7 +52,7 @@ async function partitioned(
   name: string,
 ): Promise<string[]> {
   const proxies = await Promise.all(servers.map(({ port }) => startProxy({ port })));
-  const client = (['ioredis 5', 'node-redis 6'] as const)[name.length % 2] ?? 'ioredis 5';
+  const client = (['ioredis 6', 'node-redis 6'] as const)[name.length % 2] ?? 'ioredis 6';
   await using far = await peer({ kind: 'quorum', ports: proxies.map(({ port }) => port) }, client);
   await far.holdfast.lock(`${name}:met`).use(() => {});
   cut(proxies, links);
@@ -93,7 +93,7 @@ async function free({ holdfast }: Peer, name: string, links: readonly LinkState[
 
 async function partitions(): Promise<Outcome> {
   await using testbed = await startTestbed({ nodes: NODES });
-  await using near = await peer(testbed.direct, 'ioredis 5');
+  await using near = await peer(testbed.direct, 'ioredis 6');
   const problems: string[] = [];
   const left = [...COMBINATIONS.entries()];
   const worker = async () => {

@@ -37,8 +37,8 @@ function load<Library>(libraries: Libraries, kind: ClientKind): Promise<Library>
 }
 
 const IO: Libraries = {
-  'ioredis 5': () => import('ioredis'),
-  'ioredis 6': () => import('ioredis6'),
+  'ioredis 6': () => import('ioredis'),
+  'ioredis 5': () => import('ioredis5'),
   iovalkey: () => import('iovalkey'),
 };
 

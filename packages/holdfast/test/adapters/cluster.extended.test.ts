@@ -1,7 +1,8 @@
 /**
  */
-import { Cluster as Cluster5 } from 'ioredis';
-import { Cluster as Cluster6 } from 'ioredis6';
+
+import { Cluster as Cluster6 } from 'ioredis';
+import { Cluster as Cluster5 } from 'ioredis5';
 import { Cluster as ValkeyCluster } from 'iovalkey';
 import * as redis6 from 'redis';
 import * as redis5 from 'redis5';

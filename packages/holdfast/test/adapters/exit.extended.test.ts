@@ -30,7 +30,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-const libraries = ['ioredis', 'ioredis4', 'ioredis6', 'iovalkey', 'redis', 'redis3', 'redis4', 'redis5'];
+const libraries = ['ioredis', 'ioredis4', 'ioredis5', 'iovalkey', 'redis', 'redis3', 'redis4', 'redis5'];
 if (glide) libraries.push('@valkey/valkey-glide');
 
 describe.each(libraries)('%s', (library) => {

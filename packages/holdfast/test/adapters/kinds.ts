@@ -1,7 +1,7 @@
 import { promisify } from 'node:util';
-import { Redis as Redis5 } from 'ioredis';
+import { Redis as Redis6 } from 'ioredis';
 import Redis4 from 'ioredis4';
-import { Redis as Redis6 } from 'ioredis6';
+import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Valkey } from 'iovalkey';
 import * as redis6 from 'redis';
 import * as redis3 from 'redis3';
@@ -151,8 +151,8 @@ export const KINDS: Kind[] = [
   ioredis('ioredis 5', Redis5),
   ioredis('ioredis 6', Redis6),
   ioredis('ioredis 6 RESP2', Redis6, { protocol: 2 }),
-  ioredis('ioredis 5 pipelining', Redis5, { enableAutoPipelining: true }),
-  ioredis('ioredis 5 lazy', Redis5, { lazyConnect: true }),
+  ioredis('ioredis 6 pipelining', Redis6, { enableAutoPipelining: true }),
+  ioredis('ioredis 6 lazy', Redis6, { lazyConnect: true }),
   ioredis('iovalkey', Valkey),
   nodeRedis('node-redis 6', redis6, 3, true),
   nodeRedis('node-redis 6', redis6, 2, true),

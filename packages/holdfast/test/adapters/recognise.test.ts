@@ -1,5 +1,5 @@
-import { Cluster, Redis } from 'ioredis';
-import { Redis as Redis6 } from 'ioredis6';
+import { Redis as Redis6 } from 'ioredis';
+import { Cluster, Redis } from 'ioredis5';
 import { Redis as Valkey } from 'iovalkey';
 import * as redis6 from 'redis';
 import * as redis4 from 'redis4';

@@ -1,5 +1,5 @@
-import { Redis as Redis5 } from 'ioredis';
-import { Redis as Redis6 } from 'ioredis6';
+import { Redis as Redis6 } from 'ioredis';
+import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Valkey } from 'iovalkey';
 import * as redis6 from 'redis';
 import * as redis5 from 'redis5';

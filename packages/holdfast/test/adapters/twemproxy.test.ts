@@ -21,7 +21,7 @@ import { clients } from '../suites/clients.ts';
 
 /** What each client needs to connect to twemproxy at all. */
 const OPTIONS = {
-  'ioredis 5': { enableReadyCheck: false, disableClientInfo: true },
+  'ioredis 6': { protocol: 2, enableReadyCheck: false, disableClientInfo: true },
   'node-redis 6': { RESP: 2, disableClientInfo: true },
 };
 

@@ -1,7 +1,7 @@
 /** Real clients are accepted without a cast. Compiled by `types.extended.test.ts`, never run. */
 import type { GlideClient, GlideClusterClient } from '@valkey/valkey-glide';
-import { Cluster as Cluster5, Redis as Redis5 } from 'ioredis';
-import { Cluster as Cluster6, Redis as Redis6 } from 'ioredis6';
+import { Cluster as Cluster6, Redis as Redis6 } from 'ioredis';
+import { Cluster as Cluster5, Redis as Redis5 } from 'ioredis5';
 import { Redis as Valkey, Cluster as ValkeyCluster } from 'iovalkey';
 import * as redis6 from 'redis';
 import * as redis4 from 'redis4';

@@ -5,12 +5,12 @@ import { contract } from '../suites/contract.ts';
 
 const VARIANTS: readonly (readonly [ClientName, string, object])[] = [
   [
-    'ioredis 5',
+    'ioredis 6',
     'keyPrefix, database 3, lazy, no offline queue',
     { keyPrefix: 'app:', db: 3, lazyConnect: true, enableOfflineQueue: true },
   ],
-  ['ioredis 5', 'automatic pipelines', { enableAutoPipelining: true, stringNumbers: true }],
-  ['ioredis 6', 'keyPrefix with a tag', { keyPrefix: '{app}:', db: 2 }],
+  ['ioredis 6', 'automatic pipelines', { enableAutoPipelining: true, stringNumbers: true }],
+  ['ioredis 5', 'keyPrefix with a tag', { keyPrefix: '{app}:', db: 2 }],
   ['iovalkey', 'keyPrefix', { keyPrefix: 'app:' }],
   ['node-redis 5', 'RESP 3, database 3', { RESP: 3, database: 3 }],
   [
@@ -30,7 +30,7 @@ for (const [name, what, options] of VARIANTS)
 
 const password = 'secret word';
 const guarded = sharedServer({ tls: true, password });
-for (const name of ['ioredis 5', 'node-redis 6'] as const) {
+for (const name of ['ioredis 6', 'node-redis 6'] as const) {
   const start = () => serverBackend(name, guarded(), {}, password);
   contract(`${name}: TLS and a password`, start, undefined, { readsAndWrites: false });
 }

@@ -27,8 +27,8 @@ async function quorumBackend(names: readonly ClientName[]): Promise<Backend> {
 }
 
 const QUORUMS: readonly (readonly ClientName[])[] = [
-  ['ioredis 5', 'ioredis 5', 'node-redis 6'],
-  ['ioredis 6', 'iovalkey', glide ? 'GLIDE' : 'iovalkey'],
+  ['ioredis 6', 'ioredis 6', 'node-redis 6'],
+  ['ioredis 5', 'iovalkey', glide ? 'GLIDE' : 'iovalkey'],
 ];
 
 for (const [i, names] of QUORUMS.entries())

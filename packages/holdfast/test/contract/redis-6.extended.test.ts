@@ -14,10 +14,10 @@ describe.each(binaries)('$label', (binary) => {
   contract('node-redis 6', () => serverBackend('node-redis 6', server()));
 
   const group = shared(() => startSentinel({ replicas: 1, sentinels: 1, server: { binary } }));
-  contract('ioredis 5 with Sentinel', async () => {
+  contract('ioredis 6 with Sentinel', async () => {
     const { masterName, sentinelPorts } = await group();
     return backendOf(
-      () => sentinels['ioredis 5 with Sentinel']?.(masterName, sentinelPorts) as Promise<Made>,
+      () => sentinels['ioredis 6 with Sentinel']?.(masterName, sentinelPorts) as Promise<Made>,
     );
   });
 
@@ -26,7 +26,7 @@ describe.each(binaries)('$label', (binary) => {
     return { servers, shutdown: () => Promise.all(servers.map((one) => one.shutdown())) };
   });
   const quorum = async (): Promise<Made> => {
-    const made = await Promise.all((await nodes()).servers.map(({ port }) => clients['ioredis 5']({ port })));
+    const made = await Promise.all((await nodes()).servers.map(({ port }) => clients['ioredis 6']({ port })));
     return {
       client: made.map(({ client }) => client),
       end: async () => void (await Promise.all(made.map((one) => one.end()))),

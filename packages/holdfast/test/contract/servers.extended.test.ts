@@ -18,7 +18,7 @@ it('reports which servers were tested', () => {
 
 for (const binary of servers.slice(1)) {
   const server = sharedServer({ binary });
-  for (const client of ['ioredis 5', 'node-redis 6', 'iovalkey'] as const) {
+  for (const client of ['ioredis 6', 'node-redis 6', 'iovalkey'] as const) {
     contract(`${client} on ${binary.label}`, () => serverBackend(client, server()));
   }
 }

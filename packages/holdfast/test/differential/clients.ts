@@ -53,19 +53,19 @@ function custom(what: string, commandOptions: object): Variant {
   };
 }
 
-export const IOREDIS: Variant = variant('ioredis 5');
+export const IOREDIS: Variant = variant('ioredis 6');
 export const NODE_REDIS: Variant = variant('node-redis 6');
-export const PREFIXED: Variant = variant('ioredis 5', 'keyPrefix', { keyPrefix });
-export const STRING_NUMBERS: Variant = variant('ioredis 5', 'stringNumbers', { stringNumbers: true });
+export const PREFIXED: Variant = variant('ioredis 6', 'keyPrefix', { keyPrefix });
+export const STRING_NUMBERS: Variant = variant('ioredis 6', 'stringNumbers', { stringNumbers: true });
 
 /** Its default of 250 ms is too short for a busy machine. */
 const PATIENT = { requestTimeout: 60_000 };
 
 export const OTHERS: Variant[] = [
-  variant('ioredis 5', 'automatic pipelines', { enableAutoPipelining: true }),
-  variant('ioredis 6'),
+  variant('ioredis 6', 'automatic pipelines', { enableAutoPipelining: true }),
+  variant('ioredis 5'),
   variant('ioredis 6', 'RESP2 and keyPrefix', { protocol: 2, keyPrefix }),
-  variant('ioredis 6', 'stringNumbers', { stringNumbers: true }),
+  variant('ioredis 5', 'stringNumbers', { stringNumbers: true }),
   variant('ioredis 6', 'RESP3 replies', { protocol: 3, replyMapping: 'resp3' }),
   variant('iovalkey'),
   variant('iovalkey', 'stringNumbers and keyPrefix', { stringNumbers: true, keyPrefix }),
@@ -122,7 +122,7 @@ export const CLUSTER_CLIENTS: Variant[] = [
     open: (port: number) => (name.startsWith('GLIDE') ? glideCluster([port], PATIENT) : open([port])),
   })),
   {
-    name: 'ioredis 5 Cluster with stringNumbers and keyPrefix',
+    name: 'ioredis 6 Cluster with stringNumbers and keyPrefix',
     keyPrefix,
     async open(port) {
       const client = new Cluster([{ host, port }], { keyPrefix, redisOptions: { stringNumbers: true } });

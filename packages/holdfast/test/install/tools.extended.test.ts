@@ -61,7 +61,7 @@ beforeAll(async () => {
   folder = newFolder();
   project = newProject(folder, 'tools', FILES);
   server = await startServer();
-  const packages = [await pack(folder), 'ioredis@5.11.1', ...TOOLS];
+  const packages = [await pack(folder), 'ioredis@6.2.0', ...TOOLS];
   await execute(project, ['npm', 'install', '--no-audit', '--no-fund', ...packages]);
 }, 900_000);
 afterAll(async () => {

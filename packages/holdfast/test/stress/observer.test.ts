@@ -12,7 +12,7 @@ const ROUNDS = 8;
 describe('a stress test detects violations', { tags: ['extended'] }, () => {
   let target: Target;
   beforeAll(async () => {
-    target = await serverTarget(['ioredis 5', 'ioredis 5', 'ioredis 5', 'ioredis 5']);
+    target = await serverTarget(['ioredis 6', 'ioredis 6', 'ioredis 6', 'ioredis 6']);
   });
   afterAll(() => target.end());
 

@@ -3,6 +3,6 @@ import { semaphoreStress } from '../suites/semaphore-stress.ts';
 import { serverTarget } from '../suites/stress/targets.ts';
 
 const ROUNDS = 12;
-const CLIENTS = ['ioredis 5', 'node-redis 6', 'ioredis 5', 'node-redis 6'] as const;
+const CLIENTS = ['ioredis 6', 'node-redis 6', 'ioredis 6', 'node-redis 6'] as const;
 
-semaphoreStress('ioredis 5 and node-redis 6', () => serverTarget(CLIENTS), ROUNDS);
+semaphoreStress('ioredis 6 and node-redis 6', () => serverTarget(CLIENTS), ROUNDS);

@@ -6,7 +6,7 @@ import { serverTarget } from '../suites/stress/targets.ts';
 
 const { servers, missing } = await listServers();
 const further = servers.slice(1);
-const titles = ['ioredis 6', 'node-redis 6', 'iovalkey', 'node-redis 5'] as const;
+const titles = ['ioredis 5', 'node-redis 6', 'iovalkey', 'node-redis 5'] as const;
 
 for (const binary of further)
   semaphoreStress(`four clients on ${binary.label}`, () => serverTarget(titles, { binary }), FEW_ROUNDS);

@@ -1,6 +1,7 @@
 /** Factories for the supported clients, with typical options and complete cleanup. */
-import Redis5, { Cluster as Cluster5, type ClusterOptions } from 'ioredis';
-import Redis6 from 'ioredis6';
+
+import Redis6 from 'ioredis';
+import Redis5, { Cluster as Cluster5, type ClusterOptions } from 'ioredis5';
 import Valkey from 'iovalkey';
 import {
   createClient as create6,

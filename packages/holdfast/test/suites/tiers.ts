@@ -6,7 +6,7 @@ export interface Tier {
 
 export const extendedUnless = (quick: boolean): Tier => ({ tags: quick ? [] : ['extended'] });
 
-const MAIN_CLIENTS = ['ioredis 5', 'node-redis 6', 'node-redis 6 RESP3'];
+const MAIN_CLIENTS = ['ioredis 6', 'node-redis 6', 'node-redis 6 RESP3'];
 
 /** `npm test` covers the two main clients with their default options. */
 export const tierOf = (client: string): Tier => extendedUnless(MAIN_CLIENTS.includes(client));

@@ -22,7 +22,7 @@ interface Holding {
 const nameOf = ({ id }: Contender, size: number) => `bench:leases:${id}:${size}`;
 
 async function open(server: RedisProcess, contender: Contender): Promise<Holding> {
-  const client = await connect('ioredis5', server.port);
+  const client = await connect('ioredis6', server.port);
   const semaphore = await contender.semaphore?.(client, { ttlMs: TTL_MS, limit: LIMIT, renew: false });
   if (semaphore === undefined) throw new Error('has no semaphore');
   return { contender, semaphore, client, serverUs: new Map() };

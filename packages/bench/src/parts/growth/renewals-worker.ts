@@ -30,7 +30,7 @@ const BATCH = 500;
 process.once('disconnect', () => process.exit());
 recordUnhandled();
 const sent = countSent();
-const client = await connect('ioredis5', port);
+const client = await connect('ioredis6', port);
 const lock = await contenderOf(contender).lock?.(client, { ttlMs });
 if (lock === undefined) throw new Error(`${contender} has no lock`);
 for (let held = 0; held < leases; held += BATCH) {

@@ -17,7 +17,7 @@ let stock: string[] = [];
 let delivered = 0;
 
 async function open(port: number): Promise<{ redis: Redis; make: Technique }> {
-  const redis = ioredisOf(await connect('ioredis5', port));
+  const redis = ioredisOf(await connect('ioredis6', port));
   return { redis, make: await openTechnique(contender, redis) };
 }
 

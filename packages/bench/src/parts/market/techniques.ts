@@ -11,7 +11,7 @@ export const transact: Contender = {
   id: 'holdfast-transact',
   label: 'Holdfast, transact()',
   role: 'holdfast',
-  on: ['ioredis5'],
+  on: ['ioredis6'],
   commands: { evalsha: 1 },
 };
 
@@ -19,7 +19,7 @@ export const watch: Contender = {
   id: 'watch',
   label: 'WATCH/MULTI, no lock',
   role: 'floor',
-  on: ['ioredis5'],
+  on: ['ioredis6'],
   commands: {},
 };
 
@@ -27,7 +27,7 @@ export const script: Contender = {
   id: 'script',
   label: 'one Lua script, no lock',
   role: 'floor',
-  on: ['ioredis5'],
+  on: ['ioredis6'],
   commands: { evalsha: 1 },
 };
 

@@ -19,7 +19,7 @@ interface Order {
 /** Resolves with `false` if the caller gave up waiting. Rejects for any other failure. */
 export type Sell = (order: Order) => Promise<boolean>;
 
-const open = async (port: number): Promise<Redis> => ioredisOf(await connect('ioredis5', port));
+const open = async (port: number): Promise<Redis> => ioredisOf(await connect('ioredis6', port));
 const lockOf = ({ key }: Order): string => `lock:${key}`;
 
 /** Resolves with the counter's next value. */

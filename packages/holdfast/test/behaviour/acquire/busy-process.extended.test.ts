@@ -60,7 +60,7 @@ test.each(KINDS)(
 );
 
 /** The initial ttl of a handed-off lease, until the waiter renews it. */
-const CLAIMS = { 'ioredis 5': 1_000, 'node-redis 6': 3_000 };
+const CLAIMS = { 'ioredis 6': 1_000, 'node-redis 6': 3_000 };
 
 describe.each(KINDS)('a release that makes a waiter with %s the holder', (kind) => {
   test('a holder that works at once, and for longer than its first lease, keeps the lock', async () => {

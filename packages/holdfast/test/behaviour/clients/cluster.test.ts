@@ -16,7 +16,7 @@ import { freshName } from '../support/server.ts';
 import { pass } from '../support/time.ts';
 import { expectGrowing } from '../support/tokens.ts';
 
-const KINDS = ['ioredis 5 Cluster', 'node-redis 6 createCluster'];
+const KINDS = ['ioredis 6 Cluster', 'node-redis 6 createCluster'];
 
 let cluster: Cluster;
 let instances: Instance[];
@@ -107,7 +107,7 @@ describe('in a cluster', () => {
     for (let round = 0; round < 20; round++) await withoutLongTimers(handOff, 800);
   });
 
-  test.each(['ioredis 5', 'node-redis 6'] as const)(
+  test.each(['ioredis 6', 'node-redis 6'] as const)(
     'a client for one server is refused at the first call, %s',
     async (kind) => {
       for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) {

@@ -1,8 +1,9 @@
 /**
  * Many leases in one process: the commands of one tick share a few socket writes, and renewals are batched.
  */
-import { Redis } from 'ioredis';
-import { Redis as Redis6 } from 'ioredis6';
+
+import { Redis as Redis6 } from 'ioredis';
+import { Redis } from 'ioredis5';
 import Valkey from 'iovalkey';
 import { expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';

@@ -122,7 +122,7 @@ describe('a workload', { timeout: 90_000 }, () => {
     const member = (title: string, options: { ttlMs: number; rounds: number }) =>
       startWorker(CONTENDERS, { args: [JSON.stringify({ ...places, title, members: 9, ...options })] });
     const workers = TITLES.map((title) => member(title, { ttlMs: 10_000, rounds: 9 }));
-    await using dying = member('ioredis 5', { ttlMs: TTL_MS, rounds: 10_000 });
+    await using dying = member('ioredis 6', { ttlMs: TTL_MS, rounds: 10_000 });
     const all = [...workers, dying];
     onTestFinished(async () => void (await Promise.all(workers.map((worker) => worker.kill9()))));
     await Promise.all(all.map((worker) => worker.waitFor((message) => message === 'ready', 60_000)));

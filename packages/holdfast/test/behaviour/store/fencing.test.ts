@@ -134,7 +134,7 @@ describe('over a Sentinel failover', { tags: ['extended'] }, () => {
       if (!made) throw new Error(`there is no client ${kind}`);
       return instanceOf(made, { commandTimeoutMs: 1_000 });
     };
-    instances = await Promise.all([open('ioredis 5 with Sentinel'), open('node-redis 6 createSentinel')]);
+    instances = await Promise.all([open('ioredis 6 with Sentinel'), open('node-redis 6 createSentinel')]);
   });
   afterAll(async () => {
     await Promise.all(instances.map((instance) => instance[Symbol.asyncDispose]()));

@@ -1,6 +1,6 @@
 /** One "process" of the tests: a Holdfast instance with a client of its own. */
 import { Redis, type RedisOptions } from 'ioredis';
-import { Redis as Redis6 } from 'ioredis6';
+import { Redis as Redis5 } from 'ioredis5';
 import { createClient, type RedisClientOptions } from 'redis';
 import { Holdfast, type HoldfastOptions } from '../../../src/index.ts';
 import { type Address, type ClientName, clients, reusingClientClass } from '../../suites/clients.ts';
@@ -14,13 +14,13 @@ export interface Instance<Client = object> extends AsyncDisposable {
 }
 
 /** The two clients with which most tests run. */
-export const KINDS = ['ioredis 5', 'node-redis 6'] as const satisfies readonly ClientName[];
+export const KINDS = ['ioredis 6', 'node-redis 6'] as const satisfies readonly ClientName[];
 
 /** Opens an instance with a connected client. */
 export async function open(
   where: number | Address,
   {
-    kind = 'ioredis 5',
+    kind = 'ioredis 6',
     client = {},
     ...options
   }: HoldfastOptions & { kind?: ClientName; client?: object } = {},
@@ -50,15 +50,15 @@ export function instanceOf<Client extends object>(
 export function ioredis(
   port: number,
   options?: HoldfastOptions,
-  clientOptions: RedisOptions = {},
+  clientOptions: Omit<RedisOptions, 'replyMapping'> = {},
 ): Instance<Redis> {
   const client = new Redis({ host: '127.0.0.1', port, ...clientOptions });
   client.on('error', () => {});
   return instanceOf({ client, end: () => client.disconnect() }, options);
 }
 
-function ioredis6(port: number, options?: HoldfastOptions): Instance<Redis6> {
-  const client = new Redis6({ host: '127.0.0.1', port });
+function ioredis5(port: number, options?: HoldfastOptions): Instance<Redis5> {
+  const client = new Redis5({ host: '127.0.0.1', port });
   client.on('error', () => {});
   return instanceOf({ client, end: () => client.disconnect() }, options);
 }
@@ -88,7 +88,7 @@ export const UNCONNECTED: readonly {
   open(port: number, options?: HoldfastOptions): Instance | Promise<Instance>;
 }[] = [
   { name: 'ioredis', open: ioredis },
-  { name: 'ioredis 6', open: ioredis6 },
+  { name: 'ioredis 5', open: ioredis5 },
   { name: 'node-redis', open: nodeRedis },
   ...(glide ? [{ name: 'GLIDE', open: viaGlide }] : []),
 ];

@@ -1,4 +1,4 @@
-/** One suite per client: ioredis 5 and node-redis 6 run in `npm test`, the others in the extended tier. */
+/** One suite per client: ioredis 6 and node-redis 6 run in `npm test`, the others in the extended tier. */
 import { describe } from 'vitest';
 import { KINDS, UNCONNECTED } from './instance.ts';
 

@@ -1,7 +1,7 @@
 /** The clients of suites/clients.ts by their titles there; a process loads only its own one's library. */
 const PACKAGES = {
-  'ioredis 5': 'ioredis',
-  'ioredis 6': 'ioredis6',
+  'ioredis 6': 'ioredis',
+  'ioredis 5': 'ioredis5',
   iovalkey: 'iovalkey',
   'node-redis 3': 'redis3',
   'node-redis 5': 'redis5',

@@ -47,14 +47,17 @@ export interface World extends AsyncDisposable {
 /** Starts three servers for the test file. */
 export function useWorlds(
   serverOptions: ServerOptions = {},
-): (serverCount?: number, options?: RedisOptions) => Promise<World> {
+): (serverCount?: number, options?: Omit<RedisOptions, 'replyMapping'>) => Promise<World> {
   let servers: RedisProcess[] = [];
   let worlds = 0;
   beforeAll(async () => {
     servers = await startServers(3, serverOptions);
   });
   afterAll(() => Promise.all(servers.map((server) => server.shutdown())));
-  return async function newWorld(serverCount = 1, options: RedisOptions = {}): Promise<World> {
+  return async function newWorld(
+    serverCount = 1,
+    options: Omit<RedisOptions, 'replyMapping'> = {},
+  ): Promise<World> {
     const keyPrefix = `world${++worlds}:`;
     const proxies = await Promise.all(servers.slice(0, serverCount).map(startProxy));
     const clients = proxies.map(

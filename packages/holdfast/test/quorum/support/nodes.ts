@@ -46,7 +46,7 @@ const DRAIN_ROUND_TRIPS = 6;
 /** Opens an instance on these servers, in this order. */
 export async function openQuorum(
   addresses: readonly Address[],
-  { kind = 'ioredis 5', ...options }: PeerOptions = {},
+  { kind = 'ioredis 6', ...options }: PeerOptions = {},
 ): Promise<Peer> {
   const clientOptions = kind.startsWith('node') ? {} : RECONNECT;
   const made = await Promise.all(addresses.map((address) => clients[kind](address, clientOptions)));
