@@ -1,6 +1,7 @@
 /** Keys that vanish during a transaction in memory. It mirrors `run-reads.lua` and `expired-keys.lua`. */
-import { quote, ServerRefusedError, type Subject } from '../../errors.ts';
+import { ServerRefusedError, type Subject } from '../../errors.ts';
 import type { ExpiringKey, ExpiringWrite } from '../../protocol/expiring-keys.ts';
+import { quote } from '../../util/messages.ts';
 import type { MockData } from './mock-data.ts';
 
 async function ask(data: MockData, command: string, key: string, ...args: string[]): Promise<number> {
