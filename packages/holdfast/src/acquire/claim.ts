@@ -10,6 +10,7 @@ export interface Claim {
   readonly deadlineAt: number;
   /** It takes the place in the queue of a caller that arrived at this earlier time. */
   readonly arrivedAt?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
   readonly waitedMs: number;
   /** Whether contention can end it with an `AcquireTimeoutError`. */
   readonly mayTimeOut: boolean;
@@ -25,6 +26,4 @@ export interface Claim {
   beforePoll?(): void;
   /** The first request has not got the lease. From now on, the claim enforces its own deadline. */
   beginWait(isBlocked: boolean): void;
-  /** Sets how long after its deadline it times out. Without this, a waiter sends no last request. */
-  allowGrace?(ms: number): void;
 }

@@ -10,7 +10,7 @@
  *     `add`: the waiter is in the queue                nobody                         by its position
  *     `add`: it may be missing from the queue          that waiter
  *     the timer fires, or `pollIfDue`                  the front, and the missing     `GUARD_MS`
- *     `pollAgain`: an offer, a hint, a last request    that waiter, after any reply
+ *     `pollAgain`: an offer or a hint                  that waiter, after any reply
  *     `pollAll`: messages may have been missed         all, each after any reply
  *     `subscribed`: messages begin to arrive           the front; all if `hasDropped`
  *     a poll returns a position                        nobody                         by that position
@@ -19,9 +19,9 @@
  *       and the first lost its place, unsubscribed     those that have just begun     by that position
  *     a poll fails or returns no position              nobody                         backs off
  *     a poll gets the lease                            the new first waiter
- *       for an offer or a last request                 nobody                         by that lease
+ *       for an offer                                   nobody                         by that lease
  *     `remove`: the waiter is now the only holder      nobody                         postponed by its lease
- *     `remove`: the first gave up during its poll      nobody                         at once, or soon
+ *     `remove`: the first gave up during its poll      nobody                         at once
  *     `remove`: no waiter is left                      nobody                         stopped
  *
  * Only the first waiter's position, a new sole holder and a firing can move the timer to a later time.
@@ -30,7 +30,6 @@
 import type { Requestable } from '../store/target.ts';
 import { backgroundTimeout, inRootContext } from '../util/background.ts';
 import type { Clock } from '../util/clock.ts';
-import { Lead } from './long-queue.ts';
 import { nextPollMs, pollAfterFailureMs } from './poll-delay.ts';
 import type { QueuePosition, Waiter } from './waiter.ts';
 
@@ -54,8 +53,6 @@ export interface Messages {
  * second.
  */
 const RESERVED_MS = 1_000;
-/** A waiter's last request has served the queue like a poll. Under overload, there are thousands a second. */
-const AFTER_LAST_REQUEST_MS = 100;
 /**
  * Even if a poll neither succeeded nor failed, which its deadline should prevent, the poller polls again
  * after this.
@@ -63,7 +60,6 @@ const AFTER_LAST_REQUEST_MS = 100;
 const GUARD_MS = 10_000;
 
 export class Poller {
-  readonly lead: Lead;
   private waiters = new Set<Waiter>();
   private timer: NodeJS.Timeout | undefined;
   private dueAt = Infinity;
@@ -78,9 +74,7 @@ export class Poller {
     private readonly clock: Clock,
     readonly target: Requestable,
     private readonly messages: Messages,
-  ) {
-    this.lead = new Lead(clock);
-  }
+  ) {}
 
   get size(): number {
     return this.waiters.size;
@@ -104,7 +98,7 @@ export class Poller {
     if (this.waiters.size === 0) this.stop();
     else if (waiter.grant !== undefined) this.progressed(waiter.grant.leaseMs);
     // It gave up while it was polling, and the reply would have set the next timer.
-    else if (polledForAll) this.schedule(waiter.leaving === 'done' ? AFTER_LAST_REQUEST_MS : 0);
+    else if (polledForAll) this.schedule(0);
   }
 
   /** Polls for this waiter now, or as soon as its current poll gets a reply. */
@@ -167,12 +161,12 @@ export class Poller {
    * The waiter got its lease by polling, not by a message. The queue may have been lost together with those
    * behind it, which would then wait in vain. So the next waiter polls.
    */
-  private served({ grant, offer, leaving }: Waiter): void {
+  private served({ grant, offer }: Waiter): void {
     const { first } = this;
     if (grant === undefined || first === undefined) return;
     this.round = 0;
-    // An offer shows that the queue is intact, and so does a grant that crossed a last request.
-    if (offer !== undefined || leaving !== undefined)
+    // An offer shows that the queue is intact.
+    if (offer !== undefined)
       this.schedule(nextPollMs({ remainingMs: grant.leaseMs, foreign: false, rank: 0 }, 0, 0));
     else if (!first.inFlight) void this.poll(first);
   }

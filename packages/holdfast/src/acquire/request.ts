@@ -9,8 +9,8 @@ import type { HoldfastEvents } from '../events.ts';
 import { withTotalElapsed } from '../failure.ts';
 import type { Hold } from '../lease/hold.ts';
 import type { LeaseSettings } from '../options/settings.ts';
-import { MAX_WAIT_MS, MAX_WAITERS } from '../options/values.ts';
-import { newHolderId } from '../protocol/holder-id.ts';
+import { MAX_WAITERS } from '../options/values.ts';
+import { newHolderId, patienceClass } from '../protocol/holder-id.ts';
 import { leaseToCover } from '../protocol/validity.ts';
 import type { WaitEnd } from '../session/observer.ts';
 import type { PendingAcquire, Session } from '../session/session.ts';
@@ -80,7 +80,6 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
   private cancelStage: ((error: unknown) => void) | undefined;
   /** Set while it waits. */
   private stopWaiting: ((end: WaitEnd) => void) | undefined;
-  private timer: NodeJS.Timeout | undefined;
   private forgetSignal: (() => void) | undefined;
   private backlog: Backlog | undefined;
   /** Set until it has to wait, if it needs no backlog before. */
@@ -143,11 +142,12 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
   }
 
   newHolderId(): string {
-    const { renew, maxHoldMs, renewEveryMs, ttlMs } = this.settings;
+    const { renew, maxHoldMs, renewEveryMs, ttlMs, waitMs } = this.settings;
     // The ttl in the holderId tells others when a renewal is overdue, which only holds for the default
     // schedule.
     const isRegular = renew && (maxHoldMs ?? renewEveryMs) === undefined;
-    return newHolderId(this.session.clientId, isRegular ? ttlMs : undefined, this.details.identity);
+    const patience = patienceClass(waitMs, this.signal !== undefined);
+    return newHolderId(this.session.clientId, isRegular ? ttlMs : undefined, this.details.identity, patience);
   }
 
   /**
@@ -212,29 +212,18 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
     if (this.stopWaiting !== undefined) return;
     const { session, target } = this;
     this.hasWaited = true;
-    this.setTimer(0);
+    const leftMs = Math.min(this.settings.waitMs, this.deadlineAt - session.clock.now());
+    const timer =
+      leftMs < Infinity ? setTimeout(afterPendingIo, Math.max(0, leftMs), () => this.timeOut()) : undefined;
     const unwatch = this.details.unwatched
       ? undefined
       : watchForDeadlock(this, (error) => this.cancel(error));
     const observers = session.observers.map((observer) => observer.waitBegan?.(target));
     this.stopWaiting = (end) => {
-      clearTimeout(this.timer);
+      clearTimeout(timer);
       unwatch?.();
       for (const ended of observers) ended?.(end);
     };
-  }
-
-  allowGrace(ms: number): void {
-    if (this.stopWaiting !== undefined) this.setTimer(ms);
-  }
-
-  private setTimer(graceMs: number): void {
-    clearTimeout(this.timer);
-    const leftMs = Math.min(this.settings.waitMs, this.deadlineAt - this.session.clock.now()) + graceMs;
-    if (leftMs < Infinity)
-      this.timer = setTimeout(afterPendingIo, Math.min(MAX_WAIT_MS, Math.max(0, leftMs)), () =>
-        this.timeOut(),
-      );
   }
 
   /** Only the first call counts. */

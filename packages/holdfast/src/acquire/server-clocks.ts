@@ -29,4 +29,10 @@ export class ServerClocks {
   of(channel: string): ClockPair | undefined {
     return this.readings.get(channel);
   }
+
+  /** The ticket that a request would have got if it had been sent at that time, on the monotonic clock. */
+  ticketAt(channel: string, at: number): string | undefined {
+    const clocks = this.of(channel);
+    return clocks && String(Math.round(clocks.serverUs + (at - clocks.ours) * 1000));
+  }
 }

@@ -3,7 +3,7 @@
  * server grants it. `grants.ts` decides whether a grant is fresh, stale or an offer.
  *
  * States:
- * - `new`: nothing has been sent. In a spike, its `Admission` may keep it here.
+ * - `new`: nothing has been sent.
  * - `requesting`: the first request is in flight.
  * - `queued`: it waits for a message, and polls when its `Poller` says so. It may be missing from the
  *   server's queue (see `joined`), and may have an offer to confirm.
@@ -22,8 +22,6 @@
  *     queued      a poll is refused, or fails and is outlasted     queued
  *     queued      an offer, or the late reply of a request         queued, and polls at once
  *     queued      a grant, as a message or in a poll's reply       accepting
- *     queued      in a long queue, its deadline is near            queued, and polls for the last time
- *     queued      that poll is refused, and has left the queue     settled; the claim's timeout rejects it
  *     queued      a poll fails for good                            settled, with the error
  *     accepting   the release has settled, the grant is fresh      settled, with the grant
  *     accepting   the release has settled, the grant is stale      queued, and confirms it like an offer
@@ -41,6 +39,7 @@
 import { AcquireTimeoutError, ServerRefusedError } from '../errors.ts';
 import { isOutOfMemory, isRecoverable, isTransient, withTotalElapsed } from '../failure.ts';
 import { undo } from '../lease/undo.ts';
+import { gaveUpText } from '../protocol/giving-up.ts';
 import type { Granted, QueueEntry } from '../protocol/grant.ts';
 import { leaseValue } from '../protocol/holder-id.ts';
 import type { GrantMessage } from '../protocol/wire-format.ts';
@@ -53,13 +52,10 @@ import {
   isGrant,
   type Requestable,
 } from '../store/target.ts';
-import { inRootContext } from '../util/background.ts';
 import { nextTick } from '../util/real-timers.ts';
 import { withResolvers } from '../util/resolvers.ts';
-import type { Admission } from './admission.ts';
 import type { Claim } from './claim.ts';
 import { type Grantee, grantFromMessage, grantFromReply, isOffer, isStale } from './grants.ts';
-import { givingUp, type Lead, LONG_QUEUE, ticketAt } from './long-queue.ts';
 import { FOREIGN_VALUE } from './obstacles.ts';
 import type { ServerClocks } from './server-clocks.ts';
 
@@ -76,9 +72,6 @@ export interface WaiterHost {
   isSubscribed(channel: string): boolean;
   isContended(target: Requestable): boolean;
   add(waiter: Waiter): void;
-  /** `undefined` if this process has no waiter for it. */
-  leadOf(target: Requestable): Lead | undefined;
-  admissionOf(key: string): Admission | undefined;
   /** A waiter that was in the queue at `joinedAt` has found the lock free before any lease was to expire. */
   foundFreeEarly(target: Requestable, joinedAt: number): void;
   /** Sends another request for this waiter, as soon as none is in flight. */
@@ -103,7 +96,7 @@ export function waiterFor(
 export class Waiter implements Grantee {
   readonly holderId: string;
   /** When its first request was sent, or a moment before. */
-  startedAt: number;
+  readonly startedAt: number;
   readonly beganUnsubscribed: boolean;
   state: 'new' | 'requesting' | 'queued' | 'accepting' | 'settled' = 'new';
   /** Resolves when the reply to the request in flight has been handled. */
@@ -114,12 +107,6 @@ export class Waiter implements Grantee {
   offer: Granted | undefined;
   /** The grant with which it has settled. */
   grant: Granted | undefined;
-  /** In a long queue: whether its next request is the last, or that request has left the queue. */
-  leaving: 'due' | 'done' | undefined;
-  isInLongQueue = false;
-  private isDeferred = false;
-  private cancelLastRequest: (() => void) | undefined;
-  private learnLead: (() => void) | undefined;
   /** Grows whenever it may have lost its place, which outdates the reply to a request in flight. */
   private epoch = 0;
   /** Since when its requests have gone unanswered, and the latest error. */
@@ -164,31 +151,8 @@ export class Waiter implements Grantee {
       void afterMicrotasks()
         .then(afterMicrotasks)
         .then(() => void this.start(false));
-      return outcome.promise;
-    }
-    const admission = this.host?.admissionOf(this.target.key);
-    // A cohort has only one waiter, and over a quorum, each node has its own clock for the ticket.
-    if (admission === undefined || !claim.allowGrace || this.hasManyQueues || this.target.goesFirst)
-      this.sendFirstRequest();
-    else if (!admission.admit(this)) {
-      this.isDeferred = true;
-      claim.obstacles.othersWait(startedAt, claim.outage);
-      claim.beginWait(true);
-    }
-    return outcome.promise;
-  }
-
-  /** For its `Admission`. */
-  async join(): Promise<boolean> {
-    if (this.isDeferred) {
-      const arrivedAt = this.arrivedAt ?? this.startedAt;
-      this.startedAt = this.session.clock.now();
-      this.claim.obstacles.othersWait(this.startedAt, this.claim.outage);
-      inRootContext(() => this.sendFirstRequest(arrivedAt));
     } else this.sendFirstRequest();
-    await this.inFlight;
-    // A caller that has given up in the meantime says nothing about the queue.
-    return this.isInLongQueue || (this.state === 'settled' && this.grant === undefined);
+    return outcome.promise;
   }
 
   /**
@@ -199,9 +163,9 @@ export class Waiter implements Grantee {
     return this.beganUnsubscribed || this.hasManyQueues ? undefined : this.claim.arrivedAt;
   }
 
-  private sendFirstRequest(arrivedAt = this.arrivedAt): void {
-    const { holderId, claim, host, target } = this;
-    const ticket = arrivedAt === undefined ? undefined : ticketAt(host?.clocks.of(target.channel), arrivedAt);
+  private sendFirstRequest(): void {
+    const { holderId, claim, host, target, arrivedAt } = this;
+    const ticket = arrivedAt === undefined ? undefined : host?.clocks.ticketAt(target.channel, arrivedAt);
     this.state = 'requesting';
     const request = { holderId, ttlMs: claim.ttlMs, entry: this.firstEntry, ticket };
     this.inFlight = this.sendOrPause(request, Math.min(claim.callTimeoutMs, this.maxSilenceMs)).then(
@@ -220,22 +184,18 @@ export class Waiter implements Grantee {
     claim.beforePoll?.();
     const sentAt = session.clock.now();
     const ticket = this.seen?.position.ticket;
-    const isLast = this.leaving !== undefined;
-    const request = { holderId, ttlMs: claim.ttlMs, entry, ticket, offer, isLast };
+    const request = { holderId, ttlMs: claim.ttlMs, entry, ticket, offer };
     const handled = this.sendOrPause(request, Math.min(session.commandTimeoutMs, claim.callTimeoutMs)).then(
       async (reply) => {
         // The reply to a local release may have come in the same read, and its caller goes first.
         if (isGrant(reply)) await afterMicrotasks();
-        const hasPosition = this.onPollReply(reply, sentAt, epoch);
-        if (isLast && !isGrant(reply)) this.onLastRefusal(reply);
-        return hasPosition;
+        return this.onPollReply(reply, sentAt, epoch);
       },
       (error: unknown) => this.onPollFailure(error, sentAt),
     );
     this.inFlight = handled;
     const hasPosition = await handled;
     this.inFlight = undefined;
-    if (isLast) this.learnLead?.();
     return hasPosition;
   }
 
@@ -258,7 +218,6 @@ export class Waiter implements Grantee {
   cancel(error: unknown): void {
     const { state, inFlight } = this;
     const reject = () => this.outcome.reject(error);
-    if (this.leaving === 'done') reject();
     if (state === 'settled') return;
     this.settle();
     // `close()` waits for the reply, since it may bring a grant that has to be released.
@@ -268,36 +227,14 @@ export class Waiter implements Grantee {
       reject();
       return;
     }
-    const { claim, entry, seen } = this;
-    const leaves = this.isInLongQueue && seen ? givingUp(entry, seen.position.ticket, claim.waitedMs) : entry;
-    // The last request has used up the grace.
-    const grace = setTimeout(reject, this.leaving === undefined ? REPLY_GRACE_MS : 0);
-    void this.undo(undefined, leaves).then(() => {
+    const { signal, waitedMs } = this.claim;
+    const hasGivenUp = error instanceof AcquireTimeoutError || signal?.aborted;
+    const gaveUp = hasGivenUp && !this.target.goesFirst ? gaveUpText(error, waitedMs) : undefined;
+    const grace = setTimeout(reject, REPLY_GRACE_MS);
+    void this.undo(undefined, this.entry, gaveUp).then(() => {
       clearTimeout(grace);
       reject();
     });
-  }
-
-  /** See `long-queue.ts`. Over a quorum, a request is a new attempt, which would invalidate a grant. */
-  private planLastRequest(host: WaiterHost): void {
-    const { claim } = this;
-    const lead = host.leadOf(this.target);
-    if (claim.deadlineAt === Infinity || !claim.allowGrace || !lead || this.hasManyQueues) return;
-    claim.allowGrace(REPLY_GRACE_MS);
-    this.cancelLastRequest = lead.plan(claim.deadlineAt, (dueAt) => {
-      this.leaving = 'due';
-      this.learnLead = () => lead.learn(dueAt);
-      if (this.state === 'queued') host.pollAgain(this);
-    });
-  }
-
-  private onLastRefusal({ status }: AcquireReply): void {
-    if (this.state !== 'queued') return;
-    if (status === 'busy') {
-      this.leaving = 'done';
-      this.settle();
-    }
-    this.claim.allowGrace?.(0);
   }
 
   /** Over a quorum, joining every queue costs more than first finding out whether the lock is free. */
@@ -352,8 +289,7 @@ export class Waiter implements Grantee {
 
   private limitsFor(timeoutMs: number): CallLimits {
     const { claim, session } = this;
-    const graceFrom = this.cancelLastRequest === undefined ? this.startedAt : claim.deadlineAt;
-    const atLeast = graceFrom + Math.min(REPLY_GRACE_MS, session.commandTimeoutMs);
+    const atLeast = this.startedAt + Math.min(REPLY_GRACE_MS, session.commandTimeoutMs);
     return {
       deadlineAt: Math.min(Math.max(claim.deadlineAt, atLeast), session.clock.now() + timeoutMs),
       isCancelled: () => this.state === 'settled',
@@ -426,11 +362,7 @@ export class Waiter implements Grantee {
     this.state = state;
     this.claim.beginWait(state === 'queued');
     // A caller that only wanted to know whether it would have to wait has cancelled by now.
-    if (this.state !== state) return;
-    this.isInLongQueue = !this.target.goesFirst && (this.seen?.position.rank ?? 0) >= LONG_QUEUE;
-    this.host.add(this);
-    // A message that came before the reply may have settled it.
-    if (this.isInLongQueue && this.grant === undefined) this.planLastRequest(this.host);
+    if (this.state === state) this.host.add(this);
   }
 
   private onPollReply(reply: AcquireReply, sentAt: number, epoch: number): boolean {
@@ -553,7 +485,6 @@ export class Waiter implements Grantee {
   private settle(): void {
     const wasQueued = this.state === 'queued' || this.state === 'accepting';
     this.state = 'settled';
-    this.cancelLastRequest?.();
     this.host?.remove(this, wasQueued);
   }
 
@@ -561,7 +492,7 @@ export class Waiter implements Grantee {
    * Releases the lease with that token, or without a token any lease that it may have. With an entry, it also
    * leaves the queue.
    */
-  private undo(token: number | undefined, entry?: QueueEntry): Promise<void> {
+  private undo(token: number | undefined, entry?: QueueEntry, gaveUp?: string): Promise<void> {
     const { holderId, session, target } = this;
     const { minHoldMs = 0, ttlMs } = this.claim;
     const value = token === undefined ? holderId : leaseValue(holderId, token);
@@ -569,6 +500,7 @@ export class Waiter implements Grantee {
     // Most failed requests have won nothing, and retrying them all would add load to an outage. But a lease
     // that may exist must not block a job that never ran for its minimum hold time.
     const retryMs = isGranted || minHoldMs > ttlMs ? Math.max(minHoldMs, ttlMs) : 0;
-    return undo(session, target, value, retryMs, entry);
+    // Under overload, some caller is always leaving, and must not hold up the grants of the others.
+    return undo(session, target, value, retryMs, entry, { gaveUp, isUnawaited: gaveUp !== undefined });
   }
 }

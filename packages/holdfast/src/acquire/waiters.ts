@@ -14,8 +14,6 @@ import { backgroundTimeout } from '../util/background.ts';
 import { setBounded } from '../util/bounded-map.ts';
 import { withoutSecrets } from '../util/messages.ts';
 import { CALLS_SHARE_WORK } from '../util/runtime.ts';
-import { Admission } from './admission.ts';
-import type { Lead } from './long-queue.ts';
 import { Poller } from './poller.ts';
 import { ServerClocks } from './server-clocks.ts';
 import { SubscriberConnection } from './subscriber-connection.ts';
@@ -47,8 +45,6 @@ export class Waiters implements WaiterHost {
   /** Messages that arrived before the reply to the waiter's first request, by holderId; the oldest first. */
   private readonly early = new Map<string, Message>();
   private readonly pollers = new Map<string, Poller>();
-  /** For the keys on which a waiter has recently given up in a long queue. */
-  private readonly admissions = new Map<string, Admission>();
   private readonly connection: SubscriberConnection;
   /** When a wait for each key last ended; the oldest first. */
   private readonly lastWaits = new Map<string, number>();
@@ -99,16 +95,6 @@ export class Waiters implements WaiterHost {
     this.connection.verify(target, joinedAt);
   }
 
-  leadOf({ key }: Requestable): Lead | undefined {
-    return this.pollers.get(key)?.lead;
-  }
-
-  /** `undefined` unless the name is overloaded. */
-  admissionOf(key: string): Admission | undefined {
-    const admission = this.admissions.size === 0 ? undefined : this.admissions.get(key);
-    return admission?.isOverloaded ? admission : undefined;
-  }
-
   pollerOf(key: string): Poller | undefined {
     return this.pollers.get(key);
   }
@@ -116,7 +102,7 @@ export class Waiters implements WaiterHost {
   async close(): Promise<void> {
     await this.connection.close();
     clearTimeout(this.forgetTimer);
-    for (const notes of [this.past, this.lastWaits, this.early, this.admissions]) notes.clear();
+    for (const notes of [this.past, this.lastWaits, this.early]) notes.clear();
   }
 
   private poller(target: Requestable): Poller {
@@ -187,7 +173,9 @@ export class Waiters implements WaiterHost {
   /** Gives back a grant whose wait is over, unless it is the grant that ended the wait. */
   private giveBack({ target, token }: PastWait, { holderId, fencingToken, leaseMs }: GrantMessage): void {
     if (token === fencingToken) return;
-    void undo(this.session, target, leaseValue(holderId, fencingToken), leaseMs, undefined, true);
+    void undo(this.session, target, leaseValue(holderId, fencingToken), leaseMs, undefined, {
+      isUnawaited: true,
+    });
   }
 
   private pollersOn(channel: string): Poller[] {
@@ -205,13 +193,6 @@ export class Waiters implements WaiterHost {
     if (poller?.size === 0) this.pollers.delete(key);
     // A waiter that has only seen failures says nothing about the lock.
     if (waiter.seen !== undefined || waiter.grant !== undefined) this.noteWait(key);
-    if (waiter.isInLongQueue && waiter.grant === undefined) this.noteOverload(key);
-  }
-
-  private noteOverload(key: string): void {
-    const admission = this.admissions.get(key) ?? new Admission(this.session.clock);
-    this.admissions.set(key, admission);
-    admission.gaveUp();
   }
 
   private noteWait(key: string): void {
@@ -240,7 +221,6 @@ export class Waiters implements WaiterHost {
 
   private readonly onForgetTimer = (): void => {
     this.forgetTimer = undefined;
-    for (const [key, { isOverloaded }] of this.admissions) if (!isOverloaded) this.admissions.delete(key);
     this.forgetOld();
   };
 }

@@ -35,6 +35,7 @@
 import { LeaseLostError, type LeaseLostReason } from '../errors.ts';
 import { isTransient } from '../failure.ts';
 import type { LeaseSettings } from '../options/settings.ts';
+import { AbortWatch } from '../protocol/giving-up.ts';
 import type { Granted, QueueEntry, ReleaseOutcome } from '../protocol/grant.ts';
 import { isGone } from '../protocol/grant.ts';
 import type { Guarded } from '../protocol/guard.ts';
@@ -42,7 +43,7 @@ import { leaseValue } from '../protocol/holder-id.ts';
 import type { HoldEnd, HoldEnded, ObservedHold } from '../session/observer.ts';
 import type { Endable, Session } from '../session/session.ts';
 import type { Applied, Role } from '../store/guard.ts';
-import type { Held, Releasable, ReleaseReply, TrackedLimits } from '../store/target.ts';
+import type { Held, Releasable, ReleaseOptions, ReleaseReply, TrackedLimits } from '../store/target.ts';
 import { withCheckOnRead } from '../util/abort.ts';
 import { argumentError } from '../util/argument-errors.ts';
 import { prefixed } from '../util/messages.ts';
@@ -88,6 +89,7 @@ export class Hold implements Endable, ObservedHold {
   readonly startedAt: number;
   readonly waitedMs: number;
   private readonly watchdog: Watchdog;
+  private readonly callerAbort: AbortWatch | undefined;
   private abort: AbortController | undefined;
   /** Set by `async-context.ts` while an async context refers to the hold, and called when it ends. */
   untrack: (() => void) | undefined;
@@ -120,6 +122,8 @@ export class Hold implements Endable, ObservedHold {
     this.startedAt = startedAt;
     this.receivedAt = session.clock.now();
     this.waitedMs = granted.waitedMs ?? 0;
+    this.callerAbort =
+      granted.signal && new AbortWatch(granted.signal, session.clock, this.receivedAt - this.waitedMs);
     const maxHoldMs = settings.maxHoldMs ?? Infinity;
     const watch = {
       ttlMs: settings.ttlMs,
@@ -342,6 +346,7 @@ export class Hold implements Endable, ObservedHold {
    */
   private stopTracking(): void {
     this.watchdog.stop();
+    this.callerAbort?.stop();
     this.session.leases.delete(this);
     this.wrapper?.onHoldEnded();
     if (this.guards !== undefined) void this.session.inBackground(this.guards.end());
@@ -382,7 +387,8 @@ export class Hold implements Endable, ObservedHold {
 
   private release(through: Releasable, deadlineAt: number): Promise<ReleaseOutcome> {
     const { session } = this;
-    const limits = session.trackResends(deadlineAt);
+    const limits: TrackedLimits & ReleaseOptions = session.trackResends(deadlineAt);
+    if (this.callerAbort !== undefined) limits.gaveUp = this.callerAbort.report;
     const sent = { at: session.clock.now(), validUntil: this.watchdog.validUntil, limits };
     // Send the release before everything else: a waiter is waiting for it.
     const replying = session.release(through, this.value, this.entry, limits);

@@ -4,13 +4,12 @@
 import { isRecoverable } from '../failure.ts';
 import type { QueueEntry } from '../protocol/grant.ts';
 import type { Session } from '../session/session.ts';
-import type { CallLimits, Target } from '../store/target.ts';
+import type { CallLimits, ReleaseOptions, Target } from '../store/target.ts';
 import { StuckRelease } from './stuck-release.ts';
 
 /**
  * Resolves after the first attempt, and never rejects.
  * @param retryMs for how long it is retried in the background if that attempt fails
- * @param isUnawaited see `ReleaseOptions`
  */
 export function undo(
   session: Session,
@@ -18,10 +17,10 @@ export function undo(
   value: string,
   retryMs: number,
   entry?: QueueEntry,
-  isUnawaited = entry?.passOver !== undefined,
+  { isUnawaited, gaveUp }: Pick<ReleaseOptions, 'isUnawaited' | 'gaveUp'> = {},
 ): Promise<void> {
   const endsAt = session.clock.now() + retryMs;
-  const first = { deadlineAt: session.limits().deadlineAt, isUnawaited };
+  const first = { deadlineAt: session.limits().deadlineAt, isUnawaited, gaveUp };
   const undone = session.release(target, value, entry, first).catch((error: unknown) => {
     if (retryMs === 0 || !isRecoverable(error) || session.closed) return;
     const send = (limits: CallLimits) => target.release(value, limits, entry);

@@ -8,8 +8,7 @@
 -- ARGV[1] holderId      the lock's value is holderId:token
 -- ARGV[2] ttlMs
 -- ARGV[3] member        the waiter's queue entry; '' = does not wait
--- ARGV[4] ticket        optional; its queue position, from an earlier reply. 'last' = unless it has been
---                       granted the lock, the waiter leaves the queue
+-- ARGV[4] ticket        optional; its queue position, from an earlier reply
 -- Returns the token if it has granted the lock; otherwise {'yours', token, leaseMs}, {'busy', remainingMs,
 -- foreign} or {'queued', remainingMs, foreign, ticket, rank, isNew, nowUs}; large numbers are strings.
 -- foreign: '1' if another library holds it, '2' if the holder uses another prefix, so that its release serves
@@ -48,10 +47,6 @@ if mine then
   local token = string.sub(value, #ARGV[1] + 2)
   return waits and { 'yours', token, ARGV[2] } or token
 end
-if ticket == 'last' then
-  redis.call('zrem', KEYS[3], ARGV[3])
-  waits = false
-end
 
 if not value then
   --! fence
@@ -79,10 +74,6 @@ if not waits then return { 'busy', remainingMs, foreign } end
 
 --! join
 local place, isNew, rank = join(KEYS[3], ARGV[3], ticket, now, tostring(QUEUE_TTL_MS))
-if isNew == 1 and rank >= LONG_QUEUE then
-  --! mark-active
-  markActive(KEYS[3], KEYS[4], string.match(ARGV[3], ' (%S+)$'), now + 0)
-end
 -- If others wait already, the fence is marked.
 if rank == 0 then
   --! mark-queued

@@ -7,7 +7,7 @@
 -- ARGV[2] mode       'r' = read, 'u' = upgradeable, 'w' = write
 -- ARGV[3] ttlMs
 -- ARGV[4] member     the waiter's queue entry; '' = does not wait
--- ARGV[5] ticket     its queue position; '' = the tail; 'last' = see acquire.lua
+-- ARGV[5] ticket     its queue position; '' = the tail
 -- ARGV[6] queueTtlMs
 -- Returns {'granted' or 'yours', token, leaseMs}, {'busy', remainingMs}, {'more'} (call again) or
 -- {'queued', remainingMs, ticket, rank, isNew, nowUs}; all strings
@@ -45,10 +45,6 @@ if heldMode and endsUs > nowUs then
   return { 'yours', token, ARGV[3] }
 end
 if heldMode then leave(lock, holder, heldMode) end
-if ARGV[5] == 'last' then
-  redis.call('zrem', KEYS[2], ARGV[4])
-  waits = false
-end
 
 local more = dropExpired(lock)
 --! join
@@ -71,8 +67,4 @@ local remainingMs = nextExpiryMs(lock)
 -- The first waiter may die unnoticed.
 if free then remainingMs = math.min(remainingMs, 1000) end
 local rank = redis.call('zrank', KEYS[2], ARGV[4])
-if isNew == 1 and (rank or 0) >= LONG_QUEUE then
-  --! mark-active
-  markActive(KEYS[2], KEYS[3], string.match(ARGV[4], ' (%S+)$'), nowUs)
-end
 return { 'queued', tostring(remainingMs), ticket, rank, isNew, now }

@@ -8,7 +8,7 @@
 -- ARGV[3] member     '' = was not in the queue
 -- ARGV[4] takenMs    the lease stays reserved for this long, without a holder; '0' = no reservation
 -- ARGV[5] own        the caller's channel, if waiters there are notified through the reply; '' = none
--- ARGV[6] tickets    optional; as for release.lua
+-- ARGV[6] report     optional; as for release.lua
 -- Returns {'released' or 'expired'} if the queue is empty; otherwise also the status of parts/serve.lua, the
 -- number of grants, and the messages for the caller's own channel
 --! now-us
@@ -18,6 +18,10 @@ if ARGV[3] ~= '' then
   --! mark-alive
   redis.call('zrem', KEYS[2], ARGV[3])
   markAlive(KEYS[3], ARGV[3])
+end
+if ARGV[6] then
+  --! gave-up
+  gaveUp(KEYS[2], KEYS[3], ARGV[1], ARGV[6])
 end
 local meta = redis.call('zmscore', KEYS[1], '#weight', '#token', '#last')
 if not meta[1] then return { 'expired' } end
@@ -48,14 +52,6 @@ end
 
 --! read-write-drop
 --! read-write-serve
-if mine and ARGV[5] ~= '' then
-  --! mark-active
-  markActive(KEYS[2], KEYS[3], ARGV[5], nowUs)
-end
-if mine and ARGV[6] then
-  --! pass-over
-  passOver(KEYS[2], ARGV[6])
-end
 local more = dropExpired(lock)
 local own = { channel = ARGV[5] }
 local served, given = serveTurns(lock, KEYS[2], KEYS[3], nil, own)

@@ -12,7 +12,7 @@
 -- ARGV[5] takenMs  optional; the lock stays reserved for this long, without a holder
 -- ARGV[6] next     optional; the queue entry of a waiter in the caller's process, which is served ahead of
 --                  the queue
--- ARGV[7] tickets  optional; from a waiter that gives up in a long queue: see parts/pass-over.lua
+-- ARGV[7] report   optional; from a caller that has given up: see parts/gave-up.lua
 -- Returns 'released', 'given', 'mute', 'more' (still held: call again), 'lost' (somebody else holds it) or
 -- 'expired' (nobody holds it). If it was handed to a waiter on the caller's own channel, returns the message
 -- that would have been published
@@ -20,6 +20,10 @@ if ARGV[3] and ARGV[3] ~= '' then
   --! mark-alive
   redis.call('zrem', KEYS[3], ARGV[3])
   markAlive(KEYS[4], ARGV[3])
+end
+if ARGV[7] then
+  --! gave-up
+  gaveUp(KEYS[3], KEYS[4], ARGV[1], ARGV[7])
 end
 local value = redis.call('get', KEYS[1])
 -- A holderId without a token matches its lease. Any other value, also that of another library, has to match
@@ -38,10 +42,6 @@ if ARGV[5] and ARGV[5] ~= '' then
   wakeWaiters(KEYS[3])
   return 'released'
 end
-if ARGV[7] then
-  --! pass-over
-  passOver(KEYS[3], ARGV[7])
-end
 local ticket = ARGV[6] and redis.call('zscore', KEYS[3], ARGV[6])
 if ticket then redis.call('zrem', KEYS[3], ARGV[6]) end
 local first = ticket and { ARGV[6], ticket } or redis.call('zpopmin', KEYS[3])
@@ -55,10 +55,6 @@ end
 --! hand-off
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6)
-if ARGV[2] and ARGV[2] ~= '' then
-  --! mark-active
-  markActive(KEYS[3], KEYS[4], ARGV[2], now + 0)
-end
 local served, message = handOff(KEYS[1], KEYS[2], KEYS[3], KEYS[4], now, nil, ARGV[4] ~= '' and ARGV[4], ARGV[2], first)
 -- After a pop, the script may write even if the server is out of memory. The DEL comes last, so that the lock
 -- stays held if the reply is 'more'.

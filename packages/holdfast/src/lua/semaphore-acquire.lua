@@ -9,7 +9,7 @@
 -- ARGV[4] limit      the caller's limit; a stored one takes precedence; '' = unknown
 -- ARGV[5] slotted    '1' = each permit gets a slot
 -- ARGV[6] member     the waiter's queue entry; '' = does not wait
--- ARGV[7] ticket     its queue position; '' = the tail; 'last' = see acquire.lua
+-- ARGV[7] ticket     its queue position; '' = the tail
 -- ARGV[8] queueTtlMs
 -- ARGV[9] version    optional; of the caller's limit
 -- Returns the text 'granted limit token leaseMs [slots]', which is cheaper than a list; or {'yours', limit,
@@ -69,10 +69,6 @@ if endsUs and endsUs > nowUs then
   return { 'yours', limit, token, ARGV[3], table.concat(taken, ',') }
 end
 if endsUs then semaphore.held = leave(KEYS[1], holder, permits, ARGV[5] == '1') end
-if ARGV[7] == 'last' then
-  redis.call('zrem', KEYS[2], ARGV[6])
-  waits = false
-end
 
 local more = dropExpired(semaphore)
 if permits > limit then
@@ -103,8 +99,4 @@ local remainingMs = first[2] and math.ceil((first[2] - nowUs) / 1000) or -1
 -- The first waiter needs more permits than are free, and may die unnoticed.
 if free then remainingMs = math.min(remainingMs, 1000) end
 if served then rank = redis.call('zrank', KEYS[2], ARGV[6]) end
-if isNew == 1 and (rank or 0) >= LONG_QUEUE then
-  --! mark-active
-  markActive(KEYS[2], KEYS[3], string.match(ARGV[6], ' (%S+)$'), nowUs)
-end
 return { 'queued', limit, remainingMs, ticket, rank, isNew, now }

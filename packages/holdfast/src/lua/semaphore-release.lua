@@ -10,7 +10,7 @@
 -- ARGV[5] member     '' = was not in the queue
 -- ARGV[6] takenMs    the permits stay reserved for this long, without a holder; '0' = no reservation
 -- ARGV[7] own        the caller's channel, if waiters there are notified through the reply; '' = none
--- ARGV[8] tickets    optional; as for release.lua
+-- ARGV[8] report     optional; as for release.lua
 -- Returns 'released' or 'expired'. If it has served the queue: {that, the status of parts/serve.lua, the
 -- number of grants, the messages for the caller's own channel…}
 
@@ -22,6 +22,10 @@ if ARGV[5] ~= '' then
   --! mark-alive
   redis.call('zrem', KEYS[2], ARGV[5])
   markAlive(KEYS[3], ARGV[5])
+end
+if ARGV[8] then
+  --! gave-up
+  gaveUp(KEYS[2], KEYS[3], ARGV[1], ARGV[8])
 end
 local lease = redis.call('zmscore', KEYS[1], ARGV[1] .. ' ' .. ARGV[2], '=' .. ARGV[1])
 local mine = lease[1] and (ARGV[3] == '' or lease[2] == '-' .. ARGV[3] or tonumber(lease[2]) == -ARGV[3])
@@ -46,14 +50,6 @@ local semaphore = {
   key = KEYS[1], now = time[1] .. string.sub('00000' .. time[2], -6), nowUs = nowUs,
   limit = meta[1] + 0, held = (meta[3] or 0) + 0, lastToken = -(meta[2] or 0),
 }
-if mine and ARGV[7] ~= '' then
-  --! mark-active
-  markActive(KEYS[2], KEYS[3], ARGV[7], nowUs)
-end
-if mine and ARGV[8] then
-  --! pass-over
-  passOver(KEYS[2], ARGV[8])
-end
 local more = dropExpired(semaphore)
 local own = { channel = ARGV[7] }
 local served, given = servePermits(semaphore, KEYS[2], KEYS[3], nil, own)

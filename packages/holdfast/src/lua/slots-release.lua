@@ -8,7 +8,7 @@
 -- ARGV[4] ticket      requeues the entry at this position instead; '' = do not
 -- ARGV[5] queueTtlMs
 -- ARGV[6] takenMs     optional; the slots stay reserved for this long, without a holder; '' = they do not
--- ARGV[7] tickets     optional; as for release.lua
+-- ARGV[7] report      optional; as for release.lua
 -- Returns 'released', 'given', 'mute' or 'expired'
 --! now-us
 local nowUs, clockError = clockUs()
@@ -24,6 +24,10 @@ if ARGV[3] ~= '' then
   redis.call('zrem', KEYS[2], ARGV[3])
   markAlive(KEYS[3], ARGV[3])
 end
+if ARGV[7] then
+  --! gave-up
+  gaveUp(KEYS[2], KEYS[3], ARGV[1], ARGV[7])
+end
 local holder, token = string.match(ARGV[1], '^([^:]+):?(%d*)$')
 local outcome, takenMs = 'expired', ARGV[6] ~= '' and ARGV[6]
 for slot in slotsOf(node, holder) do
@@ -36,10 +40,6 @@ for slot in slotsOf(node, holder) do
     end
     outcome = 'released'
   end
-end
-if outcome == 'released' and ARGV[7] then
-  --! pass-over
-  passOver(KEYS[2], ARGV[7])
 end
 if ARGV[2] ~= '' and limit > 0 then
   local served, given = serveSlots(node, KEYS[2], KEYS[3], '', tonumber(ARGV[2]))

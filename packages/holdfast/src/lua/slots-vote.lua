@@ -60,10 +60,7 @@ if waits then markAlive(KEYS[3], ARGV[7]) end
 local served = 'empty'
 -- A caller that already had all of its slots is ahead of the queue.
 if kept < permits and redis.call('exists', KEYS[2]) == 1 then
-  if waits and redis.call('zadd', KEYS[2], 'nx', ARGV[8], ARGV[7]) == 1 then
-    --! mark-active
-    markActive(KEYS[2], KEYS[3], string.match(ARGV[7], ' (%S+)$'), nowUs)
-  end
+  if waits then redis.call('zadd', KEYS[2], 'nx', ARGV[8], ARGV[7]) end
   served = serveSlots(node, KEYS[2], KEYS[3], ARGV[1], ARGV[3] + 1)
 end
 

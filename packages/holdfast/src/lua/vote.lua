@@ -80,10 +80,6 @@ if not waits then return held end
 
 --! join
 local _, isNew, rank = join(KEYS[3], ARGV[4], ARGV[5], now, ARGV[6])
-if isNew == 1 and rank >= LONG_QUEUE then
-  --! mark-active
-  markActive(KEYS[3], KEYS[4], string.match(ARGV[4], ' (%S+)$'), now + 0)
-end
 --! mark-queued
 markQueued(KEYS[2])
 held[6], held[7] = rank, isNew

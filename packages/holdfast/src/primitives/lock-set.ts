@@ -95,10 +95,7 @@ export class LockSet {
     const { clock } = this.#context.session;
     const startedAt = clock.now();
     const waitMs = all.waitMs ?? this.#defaultWaitMs();
-    const { waiters } = this.#context.partsForCall();
-    // The script would be refused, and would add to the load.
-    const isOverloaded = waitMs > 0 && this.#parts.some(({ key }) => waiters.admissionOf(key));
-    const script = isOverloaded ? undefined : together(this.#context, this.#parts, all, snapshot);
+    const script = together(this.#context, this.#parts, all, snapshot);
     const atOnce = script && (await script(waitMs));
     if (Array.isArray(atOnce)) return new LeaseSet(atOnce);
     const lastReply = new LastReply();

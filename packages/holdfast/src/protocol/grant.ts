@@ -9,11 +9,6 @@ export interface QueueEntry {
   readonly channel: string;
   /** True if no message could reach its process when it joined. */
   readonly unsubscribed?: boolean;
-  /**
-   * Set when the waiter gives up in a long queue. If a grant to it is in flight, the lock goes to the first
-   * waiter that joined at `laterUs` or after. See `lua/parts/pass-over.lua`.
-   */
-  readonly passOver?: { readonly ticket: string; readonly laterUs: number } | undefined;
 }
 
 /** One of several holds that use the same lease on the server, one after the other (`localTurns`). */
@@ -45,6 +40,8 @@ export interface Granted {
   readonly handedOff: boolean;
   /** How long its acquire took. */
   waitedMs?: number;
+  /** The signal of a caller that had to wait. If it aborts during the hold, the release reports that. */
+  signal?: AbortSignal | undefined;
   /** The waiter's entry, if the queue of some server may still contain it. */
   readonly entry?: QueueEntry | undefined;
   /** For a semaphore with slots. */

@@ -1,8 +1,9 @@
 /**
- * A holderId proves ownership of a lease. Each acquisition makes a new one: `hf1-`, 128 random bits, the ttl
- * to which the lease is renewed (in base 36; empty if it is not renewed), a dot, and the client id. A grant
- * appends the fencing token, and `holderId:token` is the lock's value on the server. By the mark `hf1-`,
- * Holdfast knows its own leases from those of other libraries, whose releases hand over nothing.
+ * A holderId proves ownership of a lease. Each acquisition makes a new one: `hf1-`, 126 random bits, the
+ * caller's class of patience, the ttl to which the lease is renewed (in base 36; empty if it is not renewed),
+ * a dot, and the client id. A grant appends the fencing token, and `holderId:token` is the lock's value on
+ * the server. By the mark `hf1-`, Holdfast knows its own leases from those of other libraries, whose releases
+ * hand over nothing.
  */
 import { crypto } from '../util/crypto.ts';
 import { HAS_RANDOM_BYTES_AT_MODULE_SCOPE } from '../util/runtime.ts';
@@ -50,14 +51,39 @@ export function tokenIn(value: string): number | undefined {
 }
 
 /**
+ * Versions up to 1.3.0 have two more random bits in this place, which encode as A, Q, g or w. Those are left
+ * out, so that their waiters belong to no class.
+ */
+const PATIENCE_CLASSES = 'BCDEFGHIJKLMNOPRSTUVWXYZabcdefhijklmnopqrstuvxyz0123456789-_';
+const NO_PATIENCE_CLASS = 'A';
+const INFINITE_STEP = PATIENCE_CLASSES.length / 2 - 1;
+
+/**
+ * Under overload, only callers of the same class change places (`lua/parts/overload.lua`). They all have a
+ * signal or none, and their `waitMs` differ by less than a factor of 1.5, between 30 ms and 15 minutes.
+ */
+export function patienceClass(waitMs: number, hasSignal: boolean): string {
+  const finiteStep = Math.min(
+    INFINITE_STEP - 1,
+    Math.max(0, Math.floor(Math.log(waitMs / 20) / Math.log(1.5))),
+  );
+  return PATIENCE_CLASSES.charAt(2 * (waitMs === Infinity ? INFINITE_STEP : finiteStep) + Number(hasSignal));
+}
+
+/**
  * @param renewedToMs how long the lease lasts after each renewal, so that `inspect` can show whether one was
  *   missed
  * @param identity replaces the mark and the first random bits, see `identityOf`
  */
-export function newHolderId(clientId: string, renewedToMs?: number, identity = HOLDER_MARK): string {
+export function newHolderId(
+  clientId: string,
+  renewedToMs?: number,
+  identity = HOLDER_MARK,
+  patience = NO_PATIENCE_CLASS,
+): string {
   const ttl = renewedToMs === undefined ? '' : Math.round(renewedToMs).toString(36);
-  const random = randomText(RANDOM_BYTES).slice(identity.length - HOLDER_MARK.length);
-  return `${identity}${random}${ttl}.${clientId}`;
+  const random = randomText(RANDOM_BYTES).slice(identity.length - HOLDER_MARK.length, -1);
+  return `${identity}${random}${patience}${ttl}.${clientId}`;
 }
 
 /** The length of the mark and the secret bits. The scripts of `inspect` return only what comes after them. */

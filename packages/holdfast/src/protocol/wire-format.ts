@@ -25,16 +25,6 @@ export function entryText(entry: QueueEntry, kind: EntryKind, wants = ''): strin
   return `${holderId} ${markedMs} ${wants}${kind} ${channel}`;
 }
 
-/** The argument `tickets` of the release scripts; `''` if there is none. */
-export function passOverText(entry: QueueEntry | undefined): string {
-  return entry?.passOver === undefined ? '' : `${entry.passOver.ticket} ${entry.passOver.laterUs}`;
-}
-
-/** The argument `ticket` of the acquire scripts. */
-export function ticketText(request: { ticket?: string | undefined; isLast?: boolean | undefined }): string {
-  return request.isLast ? 'last' : (request.ticket ?? '');
-}
-
 /** Holdfast sends no longer messages, so what is longer is not parsed. */
 const MAX_MESSAGE_LENGTH = 8_200;
 

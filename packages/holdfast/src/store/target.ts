@@ -16,11 +16,6 @@ export interface AcquireRequest {
    * meanwhile.
    */
   readonly ticket?: string | undefined;
-  /**
-   * Unless the reply is a grant, the waiter leaves the queue, and the reply is `busy`. A store whose grants
-   * are never in flight may ignore this.
-   */
-  readonly isLast?: boolean | undefined;
   /** The offer that this request confirms. */
   readonly offer?: Pick<GrantedReply, 'fencingToken' | 'slots'> | undefined;
 }
@@ -105,6 +100,8 @@ export interface ReleaseOptions extends CallLimits {
   successor?: QueueEntry | undefined;
   /** It only cleans up after a wait, so a waiter of this process need not let its reply go first. */
   readonly isUnawaited?: boolean | undefined;
+  /** Set if the caller has given up: see `protocol/giving-up.ts`. */
+  gaveUp?: string | undefined;
 }
 
 export interface TrackedLimits extends CallLimits {

@@ -127,9 +127,20 @@ function* queueOrder(history: History): Violations {
     for (const second of queued) {
       if (second.name !== first.name || second.from >= first.from || compatible(history, [first, second]))
         continue;
+      if (mayBeOverloaded(history, first.attempt, second)) continue;
       if (history.healthyMs(first.attempt.from, second.attempt.from) > SETTLED_MS)
         yield ['a waiter was overtaken', `${ids(first)} by ${ids(second)}`];
     }
+}
+
+/** The newest caller goes first once four callers with the same `waitMs` have run out of time. */
+function mayBeOverloaded({ attempts }: History, overtaken: Attempt, { attempt, name, from }: Hold): boolean {
+  const isAlike = (one: Attempt) =>
+    one.options.waitMs === overtaken.options.waitMs && one.names.includes(name);
+  const gaveUp = (one: Attempt) => one.outcome === 'AcquireTimeoutError' || one.outcome === 'aborted';
+  return (
+    isAlike(attempt) && attempts.filter((one) => isAlike(one) && gaveUp(one) && one.from < from).length >= 4
+  );
 }
 
 function* progress(history: History): Violations {

@@ -1,6 +1,6 @@
-/** More callers than one name can serve, in virtual time. `HOLDFAST_SEED` sets another seed. */
+/** More callers than one name can serve, in virtual time. `HOLDFAST_SEED` sets a seed and prints the figures. */
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { type Call, type Caller, pause, type Setup, Spike } from './spike.ts';
+import { type Call, type Caller, type Patience, pause, type Setup, Spike } from './spike.ts';
 import type { Library } from './world.ts';
 
 // The library bypasses fake timers through this module. Here it has to get the virtual ones.
@@ -61,7 +61,13 @@ interface Load {
   readonly by: 'waitMs' | 'signal';
 }
 
-/** Returns the share of the capacity that is served once callers give up, and checks all else. */
+function report(share: number, waitMs: number): void {
+  if (process.env.HOLDFAST_SEED === undefined) return;
+  const name = expect.getState().currentTestName;
+  console.log(`${name}: finished ${share.toFixed(2)} of the capacity, median wait ${waitMs.toFixed(0)} ms`);
+}
+
+/** Returns the share of the capacity that is finished once callers give up, and checks all else. */
 function shareServed(setup: Setup, { times, waitMs, by }: Load): Promise<number> {
   return Spike.play(SEED, libraries, setup, async (spike) => {
     const { time } = spike;
@@ -85,13 +91,15 @@ function shareServed(setup: Setup, { times, waitMs, by }: Load): Promise<number>
     );
 
     await pause(1_000);
-    expect(spike.queueKeys).toEqual([]);
+    expect(spike.queueKeys.filter((key) => !key.includes(':offers:'))).toEqual([]);
     const { calledAt, servedAt = Infinity } = await spike.call();
     expect(servedAt - calledAt, 'a wait after the spike').toBeLessThan(3 * (setup.roundTripMs + stallMs));
-    const share = spike.servedPerSecond(from, until) / capacity;
-    if (process.env.HOLDFAST_SEED !== undefined)
-      console.log(expect.getState().currentTestName, capacity, share);
-    return share;
+    // The record of the overload expires with the offers.
+    await pause(300_000);
+    expect(spike.queueKeys).toEqual([]);
+    const finished = spike.finished(from, until);
+    report(finished.perSecond / capacity, finished.waitMs);
+    return finished.perSecond / capacity;
   });
 }
 
@@ -106,12 +114,10 @@ function overtakings(callers: readonly Caller[], roundTripMs: number): [Caller, 
   );
 }
 
-const LEAST_SHARE = { waitMs: 0.85, signal: 0.5 };
-
 for (const by of ['waitMs', 'signal'] as const)
   describe(`callers that give up by ${by}`, () => {
     const keepsServing = (setup: Setup, times: number, waitMs: number) => async () =>
-      expect(await shareServed(setup, { times, waitMs, by })).toBeGreaterThan(LEAST_SHARE[by]);
+      expect(await shareServed(setup, { times, waitMs, by })).toBeGreaterThan(0.85);
     const doesNotCollapse = (setup: Setup, times: number, waitMs: number) => async () =>
       expect(await shareServed(setup, { times, waitMs, by })).toBeGreaterThan(0.5);
 
@@ -161,60 +167,128 @@ for (const by of ['waitMs', 'signal'] as const)
         doesNotCollapse({ ...USUAL, call: CALLS[name], servers: 3 }, 4, 500),
       );
 
-    for (const name of ['lock', 'set of locks'] as const)
-      test(
-        `leave a ${name} serving when they need more commands than the server can run`,
-        EXTENDED,
-        async () => {
-          const setup = { ...USUAL, call: CALLS[name], roundTripMs: 2, commandMs: 1 };
-          // A set needs two round trips for each hold. So few calls are served that one run says little.
-          const [least, runs] = name === 'lock' ? [4, 1] : [2, 3];
-          let [perSecond, patientMs] = [0, 0];
-          for (let run = 0; run < runs; run++)
-            await Spike.play(SEED + run, libraries, setup, async (spike) => {
-              const start = spike.time.now;
-              const patience = () => (by === 'signal' ? spike.abortsAfter(1_000) : { waitMs: 1_000 });
-              const crowd = spike.openLoop(750, 7_000, patience);
-              await pause(4_000);
-              const patient = await spike.call();
-              const errors = new Set((await crowd).map(({ error }) => error?.name ?? 'none'));
-              perSecond += spike.servedPerSecond(start + 4_000, start + 7_000) / runs;
-              patientMs += ((patient.servedAt as number) - patient.calledAt) / runs;
-              expect([errors.has('ConnectionError'), spike.mostHolders]).toEqual([false, 1]);
-              await pause(1_000);
-              expect(spike.queueKeys).toEqual([]);
-            });
-          expect(perSecond).toBeGreaterThan(least);
-          expect(patientMs).toBeLessThan(1_500);
-        },
-      );
+    test(
+      'leave a lock with maxWaiters serving when they need more commands than the server can run',
+      EXTENDED,
+      () => {
+        const call: Call = (holdfast, work, patience) =>
+          holdfast.lock('tickets', { maxWaiters: 8 }).use(work, patience);
+        return Spike.play(
+          SEED,
+          libraries,
+          { ...USUAL, call, roundTripMs: 2, commandMs: 1 },
+          async (spike) => {
+            const capacity = await spike.closedLoop(500);
+            const start = spike.time.now;
+            await spike.openLoop(750, 3_000, () =>
+              by === 'signal' ? spike.abortsAfter(1_000) : { waitMs: 1_000 },
+            );
+            expect(spike.finished(start + 1_000, start + 3_000).perSecond / capacity).toBeGreaterThan(0.85);
+          },
+        );
+      },
+    );
 
-    test('do not keep a patient waiter from its turn', () =>
+    test('do not keep patient waiters from their turn or their order', () =>
       Spike.play(SEED, libraries, USUAL, async (spike) => {
         const patience = () => (by === 'signal' ? spike.abortsAfter(500) : { waitMs: 500 });
-        const crowd = spike.openLoop(160, 2_000, patience);
+        const crowd = spike.openLoop(160, 2_500, patience);
         await pause(800);
-        const patient = await spike.call();
-        const callers = await crowd;
-        expect((patient.servedAt as number) - patient.calledAt).toBeLessThan(600);
-        if (by === 'waitMs') expect(overtakings([...callers, patient], USUAL.roundTripMs)).toEqual([]);
+        const patient = await spike.openLoop(10, 1_000, () => ({ waitMs: 600_000 }));
+        await crowd;
+        for (const { calledAt, servedAt = Infinity } of patient)
+          expect(servedAt - calledAt).toBeLessThan(600);
+        expect(overtakings(patient, USUAL.roundTripMs)).toEqual([]);
       }));
   });
+
+describe('callers with one deadline for their wait and their work', () => {
+  const DEADLINE_MS = 1_500;
+  const ENDS = {
+    waitMs: () => ({ waitMs: DEADLINE_MS }),
+    'a timeout signal': (spike) => spike.abortsAfter(DEADLINE_MS, new DOMException('', 'TimeoutError')),
+    'a plain abort': (spike) => spike.abortsAfter(DEADLINE_MS),
+  } satisfies Record<string, (spike: Spike) => Patience>;
+  const ofFive: Call = (holdfast, work, patience) =>
+    holdfast.semaphore('api', { limit: 5 }).use(work, patience);
+
+  for (const [end, patience] of Object.entries(ENDS))
+    for (const { what, instances = 3, times = 2, permits = 1, ...setup } of [
+      { what: 'a lock', call: CALLS.lock },
+      { what: 'a lock at five times its capacity', call: CALLS.lock, times: 5 },
+      { what: 'a lock in 50 instances', call: CALLS.lock, instances: 50 },
+      { what: 'a lock over a quorum', call: CALLS.lock, servers: 3 },
+      { what: 'a semaphore', call: ofFive, permits: 5 },
+      { what: 'a semaphore over a quorum', call: ofFive, permits: 5, servers: 3 },
+      { what: 'a read-write lock', call: CALLS['read-write lock'] },
+      { what: 'a transaction', call: CALLS.transaction },
+    ])
+      test(`finish at the capacity of ${what}, with ${end}`, what === 'a lock' ? {} : EXTENDED, () => {
+        const all = Array.from({ length: instances }, (_, i) => libraries[i % libraries.length] as Library);
+        return Spike.play(SEED, all, { ...setup, roundTripMs: 4, holdMs: 150 }, async (spike) => {
+          const [start, capacity] = [spike.time.now, (permits * 1000) / 154];
+          await spike.openLoop(times * capacity, 12_000, () => ({
+            ...patience(spike),
+            deadlineMs: DEADLINE_MS,
+          }));
+          const { perSecond, waitMs } = spike.finished(start, start + 12_000);
+          report(perSecond / capacity, waitMs);
+          expect(perSecond / capacity).toBeGreaterThan(0.85);
+          expect(waitMs).toBeLessThan(DEADLINE_MS / 5);
+          expect(spike.mostHolders).toBe(permits);
+        });
+      });
+});
+
+test.for<[string, Call, Call]>([
+  [
+    'writers',
+    (holdfast, work, patience) => holdfast.readWrite('catalog').read.use(work, patience),
+    (holdfast, work, patience) => holdfast.readWrite('catalog').write.use(work, patience),
+  ],
+  [
+    'requests for all permits',
+    (holdfast, work, patience) => holdfast.semaphore('api', { limit: 4 }).use(work, patience),
+    (holdfast, work, patience) =>
+      holdfast.semaphore('api', { limit: 4 }).use(work, { ...patience, permits: 4 }),
+  ],
+])('%s get their share of an overloaded name', ([, light, heavy]) =>
+  Spike.play(SEED, libraries, { call: light, roundTripMs: 4, holdMs: 200 }, async (spike) => {
+    const start = spike.time.now;
+    const flow = async (call: Call, perSecond: number) => {
+      const callers = await spike.openLoop(perSecond, 15_000, () => ({ call, waitMs: 1_000 }));
+      return spike.finished(start + 3_000, start + 15_000, callers).perSecond / perSecond;
+    };
+    const [ofLight, ofHeavy] = await Promise.all([flow(light, 30), flow(heavy, 6)]);
+    expect(ofLight).toBeLessThan(0.7);
+    expect(ofHeavy / ofLight).toBeGreaterThan(0.7);
+  }),
+);
+
+test('a waiter whose signal outlasts those of the crowd is served soon after they would have given up', () =>
+  Spike.play(SEED, libraries, USUAL, async (spike) => {
+    const crowd = spike.openLoop(160, 2_500, () => spike.abortsAfter(500));
+    await pause(1_000);
+    const patient = await spike.openLoop(10, 600, () => spike.abortsAfter(60_000));
+    await crowd;
+    for (const { calledAt, servedAt = Infinity } of patient) expect(servedAt - calledAt).toBeLessThan(750);
+  }));
 
 for (const name of ['lock', 'semaphore', 'read-write lock'] as const)
   describe(`a long queue of a ${name}`, () => {
     const setup = { ...USUAL, call: CALLS[name] };
 
     test(
-      'is as fast as a short one, also after the last caller has joined',
+      'keeps its order, and needs at most one more round trip for each hand-off',
       name === 'lock' ? {} : EXTENDED,
       () =>
         Spike.play(SEED, libraries, setup, async (spike) => {
           const capacity = await spike.closedLoop(1_000);
           const start = spike.time.now;
           const callers = await spike.openLoop(2 * capacity, 3_500, () => ({ waitMs: 60_000 }));
-          expect(spike.servedPerSecond(start + 2_200, start + 3_500) / capacity).toBeGreaterThan(0.95);
-          expect(spike.servedPerSecond(start + 4_200, start + 5_500) / capacity).toBeGreaterThan(0.95);
+          const withOffers = 1000 / (1000 / capacity + setup.roundTripMs);
+          expect(spike.servedPerSecond(start + 2_200, start + 3_500)).toBeGreaterThan(withOffers);
+          expect(spike.servedPerSecond(start + 4_200, start + 5_500)).toBeGreaterThan(withOffers);
           expect(overtakings(callers, setup.roundTripMs)).toEqual([]);
         }),
     );

@@ -5,7 +5,7 @@ import { ModelServer } from './server/model-server.ts';
 import type { Owner, VirtualTime } from './virtual-time.ts';
 import { EPOCH_MS, type Library, seeded } from './world.ts';
 
-type Patience = { readonly waitMs: number; readonly signal?: AbortSignal };
+export type Patience = { readonly waitMs: number; readonly signal?: AbortSignal };
 export type Call = (holdfast: Holdfast, work: () => Promise<void>, patience: Patience) => Promise<unknown>;
 
 export interface Setup {
@@ -21,10 +21,17 @@ export interface Setup {
   readonly commandMs?: number;
 }
 
+/** What one caller does, where that differs from the setup. */
+export interface Job extends Patience, Partial<Pick<Setup, 'call' | 'holdMs'>> {
+  /** Its work stops unfinished this long after its call. */
+  readonly deadlineMs?: number;
+}
+
 export interface Caller {
   readonly calledAt: number;
   readonly process: Process;
   servedAt?: number;
+  finishedAt?: number;
   settledAt?: number;
   error?: Error;
 }
@@ -103,18 +110,21 @@ export class Spike {
   }
 
   /** Resolves when the call has settled. */
-  async call(patience: Patience = FOREVER, process = this.anyProcess()): Promise<Caller> {
+  async call(job: Job = FOREVER, process = this.anyProcess()): Promise<Caller> {
     const { time, setup } = this;
+    const { call = setup.call, holdMs = setup.holdMs, deadlineMs = Infinity, ...patience } = job;
     const caller: Caller = { calledAt: time.now, process };
     this.callers.push(caller);
     const work = async () => {
       caller.servedAt = time.now;
       this.mostHolders = Math.max(this.mostHolders, ++this.holders);
-      if (setup.holdMs > 0) await pause(setup.holdMs);
+      const leftMs = caller.calledAt + deadlineMs - time.now;
+      if (holdMs > 0) await pause(Math.min(holdMs, leftMs + 1));
+      if (holdMs <= leftMs) caller.finishedAt = time.now;
       this.holders--;
     };
     await time
-      .as(process, () => setup.call(process.holdfast, work, patience))
+      .as(process, () => call(process.holdfast, work, patience))
       .catch((error: Error) => {
         caller.error = error;
       });
@@ -137,22 +147,20 @@ export class Spike {
   }
 
   /** Callers arrive at random, whatever happens to the earlier ones. Resolves when all have settled. */
-  async openLoop(perSecond: number, ms: number, patience: () => Patience): Promise<Caller[]> {
+  async openLoop(perSecond: number, ms: number, job: () => Job): Promise<Caller[]> {
     const { time } = this;
     const calls: Promise<Caller>[] = [];
     const until = time.now + ms;
     for (let at = time.now; at < until; at += (-Math.log(1 - this.random()) * 1000) / perSecond)
-      calls.push(
-        new Promise((resolve) => time.at(at, 'check', undefined, () => resolve(this.call(patience())))),
-      );
+      calls.push(new Promise((resolve) => time.at(at, 'check', undefined, () => resolve(this.call(job())))));
     return await Promise.all(calls);
   }
 
   /** A caller that gives up by a signal, whose time the library cannot know. */
-  abortsAfter(ms: number): Patience {
+  abortsAfter(ms: number, reason?: unknown): Patience {
     const controller = new AbortController();
     this.time.at(this.time.now + ms, 'timer', undefined, () =>
-      this.time.as(OUTSIDE, () => controller.abort()),
+      this.time.as(OUTSIDE, () => controller.abort(reason)),
     );
     return { ...FOREVER, signal: controller.signal };
   }
@@ -160,6 +168,18 @@ export class Spike {
   servedPerSecond(from: number, until: number): number {
     const served = this.callers.filter(({ servedAt = -1 }) => servedAt >= from && servedAt < until);
     return (served.length * 1000) / (until - from);
+  }
+
+  /** The work that was finished in that time, and the median wait of its callers. */
+  finished(from: number, until: number, callers = this.callers): { perSecond: number; waitMs: number } {
+    const waits = callers
+      .filter(({ finishedAt = -1 }) => finishedAt >= from && finishedAt < until)
+      .map(({ calledAt, servedAt }) => (servedAt as number) - calledAt)
+      .sort((a, b) => a - b);
+    return {
+      perSecond: (waits.length * 1000) / (until - from),
+      waitMs: waits[waits.length >> 1] ?? Infinity,
+    };
   }
 
   /** The keys of queues and offers. */

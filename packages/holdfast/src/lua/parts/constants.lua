@@ -36,17 +36,19 @@ local SUBSCRIBE_GRACE_LEASE_MS = 500
 -- A waiter is granted its full lease without an offer if it has just joined, and its ttl is moderate.
 local JUST_JOINED_US = 1000000
 local MAX_UNCONFIRMED_LEASE_MS = 30001
--- So is any waiter of a process that has just joined or released, if more than this many are in the queue.
--- acquire/long-queue.ts has the same number.
-local LONG_QUEUE = 8
-local ACTIVE_MS = 500
-local ACTIVE_US = 500000
 local OFFER_MS = 1500
 local SLOW_OFFER_MS = 2800
 -- How long a node reserves a free lock for the next attempt of a caller whose stamp was stale.
 local RESERVATION_MS = 5000
 -- A renewal reports a lease that lasts this much longer than requested.
 local OVERLONG_MS = 1000
+
+-- Callers keep running out of time if they do so before four turns: see overload.lua.
+local OVERLOAD_STRIKES = 8
+-- The position of the class of patience in a holderId.
+local PATIENCE_CLASS_AT = 26
+-- A request that was sent this long before another has probably reached every node of a quorum first.
+local QUORUM_SETTLE_US = 10000
 
 -- The work of one call is bounded: waiters or expired leases, and slots.
 local MAX_PER_CALL = 500

@@ -1,5 +1,6 @@
 --! fence
 --! offers
+--! overload
 
 -- Returns the token of the next holder. For a quorum that is the stamp, or nothing if the stamp is not above
 -- the fence.
@@ -21,7 +22,8 @@ end
 -- The subscription is checked before the message is sent, because PUBLISH also reaches the subscribers of
 -- replicas without counting them, and they would believe that they hold the lock.
 --
--- A subscribed waiter gets its full lease or an offer, or is skipped: see offers.lua.
+-- A subscribed waiter gets its full lease or an offer, or is skipped: see offers.lua. Under overload, a newer
+-- waiter may go first: see overload.lua.
 --
 -- A waiter whose process was not subscribed when it joined has an odd `leaseMs`, and polls until it is
 -- subscribed. In its first half second it does not count as dead: it gets the lock for half a second without
@@ -48,6 +50,13 @@ local function handOff(lock, fence, queue, offers, now, self, stamp, own, first)
   for _ = 1, MAX_PER_CALL do
     first = first or redis.call('zpopmin', queue)
     if not first[1] then return 'empty' end
+    local chosen, record = nextInLine(queue, offers, first, now, nil, stamp)
+    if chosen ~= first then
+      redis.call('zadd', queue, first[2], first[1])
+      redis.call('zrem', queue, chosen[1])
+      first = chosen
+    end
+    if record then countTurn(offers, record, now) end
     local holder, leaseMs, kind, channel = string.match(first[1], '^(%S+) (%d+) ([psqr]) (.*)$')
     if holder == self then return 'self' end
     local sharded, isQuorum = kind == 's' or kind == 'r', kind == 'q' or kind == 'r'

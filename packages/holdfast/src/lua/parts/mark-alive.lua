@@ -8,10 +8,6 @@ local function markAlive(offers, member)
   local time = redis.call('time')
   if time[1] * 1000000 + time[2] < tonumber(dueUs) then
     redis.call('zrem', offers, channel)
-    -- Without an offer, the key is only needed for as long as a process counts as active.
-    if (redis.call('zrange', offers, '-1', '-1', 'withscores')[2] or 0) + 0 < 0 then
-      redis.call('pexpire', offers, tostring(ACTIVE_MS))
-    end
     return
   end
   redis.call('pexpire', offers, tostring(QUEUE_TTL_MS))

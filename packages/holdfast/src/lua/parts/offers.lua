@@ -1,13 +1,11 @@
--- A waiter is granted its full lease if it has just joined, or if its process has just been active in a long
--- queue. Any other may have fallen silent, and gets an offer: a short reservation, announced as a grant of
--- 0 ms, which the waiter confirms by calling the acquire script again. Only a process whose channel ends with
--- ':c' confirms offers; earlier versions put the length of a short first lease into their entry instead.
+-- A waiter is granted its full lease if it has just joined. Any other may have fallen silent, and gets an
+-- offer: a short reservation, announced as a grant of 0 ms, which the waiter confirms by calling the acquire
+-- script again. Only a process whose channel ends with ':c' confirms offers; earlier versions put the length
+-- of a short first lease into their entry instead.
 --
--- `offers` is a sorted set with two kinds of members:
---   channel          the time in µs from which its oldest unconfirmed offer counts as unanswered, or 0 if the
---                    process answered too late. Its next offer is then longer, or a distant process would
---                    miss them all.
---   active channel   minus the time in µs at which it last joined or released: see mark-active.lua
+-- `offers` is a sorted set of channels. The score is the time in µs from which the oldest unconfirmed offer
+-- counts as unanswered, or 0 if the process answered too late. Its next offer is then longer, or a distant
+-- process would miss them all. Members with negative scores are not about offers.
 
 -- Returns 'grant', 'offer', or 'skip' if the waiter's process has left an offer unanswered. A skipped waiter
 -- is dropped, and told to rejoin.
@@ -18,8 +16,7 @@ local function termsFor(offers, channel, ticket, leaseMs, nowUs)
   end
   local dueUs = redis.call('zscore', offers, channel)
   if dueUs and tonumber(dueUs) > 0 and nowUs - dueUs >= 0 then return 'skip' end
-  local active = isModerate and redis.call('zscore', offers, 'active ' .. channel)
-  return active and math.abs(nowUs + active) < ACTIVE_US and 'grant' or 'offer'
+  return 'offer'
 end
 
 -- Records an offer, and returns its length. It is due slightly before it expires, since keys expire by whole

@@ -25,5 +25,6 @@ local function serveTurns(lock, queue, offers, self, own)
     local leftMs = math.floor((endsUs - lock.nowUs) / 1000)
     return token, string.format('%.0f', leftMs), function() change(lock, holder, 'w', mode, endsUs) end
   end
-  return serve(assess, grant, queue, offers, lock.nowUs, self, own)
+  local function hasRoom() return fits(lock, 'r') end
+  return serve(assess, grant, hasRoom, queue, offers, lock.nowUs, self, own)
 end

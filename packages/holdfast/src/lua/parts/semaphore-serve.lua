@@ -35,7 +35,8 @@ local function servePermits(semaphore, queue, offers, self, own)
     local token, slots = take(semaphore, holder, tonumber(permits), leaseMs, slotted)
     return token, leaseMs, undo, slots
   end
-  local status, given = serve(assess, grant, queue, offers, semaphore.nowUs, self, own)
+  local function hasRoom() return semaphore.held < semaphore.limit end
+  local status, given = serve(assess, grant, hasRoom, queue, offers, semaphore.nowUs, self, own)
   if status == 'full' and given > 0 then wakeOnCooldown(semaphore.key, queue) end
   return status, given
 end

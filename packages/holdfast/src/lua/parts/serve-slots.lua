@@ -1,6 +1,7 @@
 --! slots
 --! used-tokens
 --! offers
+--! overload
 
 -- Returns the lowest of the `free` slots whose fences are below the stamp, or false if there are too few.
 local function choose(node, free, permits, stamp)
@@ -30,9 +31,12 @@ end
 -- does not mean that the caller's slots are free.
 local function serveSlots(node, queue, offers, self, stamp)
   local given = 0
+  local function hasRoom() return #freeFor(node, '') > 0 end
   for _ = 1, MAX_PER_CALL do
     local first = redis.call('zrange', queue, 0, 0, 'withscores')
     if not first[1] then return 'empty', given end
+    local record
+    first, record = nextInLine(queue, offers, first, node.nowUs, hasRoom, stamp)
     local holder, leaseMs, permits, kind, channel = string.match(first[1], '^(%S+) (%d+) (%d+) %d ([qr]) (.*)$')
     permits = tonumber(permits)
     if holder == self then return 'self', given end
@@ -56,6 +60,7 @@ local function serveSlots(node, queue, offers, self, stamp)
         terms == 'offer' and '0' or leaseMs, table.concat(chosen, ',') }, ' ')
     end
     redis.call('zrem', queue, first[1])
+    if record and given == 0 then countTurn(offers, record, node.nowUs) end
     local sent = not waits or redis.pcall(kind == 'r' and 'spublish' or 'publish', channel, message)
     if type(sent) == 'table' then
       for _, slot in ipairs(chosen or {}) do drop(node, slot, holder) end

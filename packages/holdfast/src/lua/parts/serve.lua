@@ -1,4 +1,5 @@
 --! offers
+--! overload
 
 -- Serves the queue of a semaphore or read-write lock: grants to waiters in FIFO order while their requests
 -- fit. As in hand-off.lua, the subscriber check and the write precede the message, and a new waiter need not
@@ -10,6 +11,7 @@
 --           "never"), for how many µs it has waited, and whether it may get an offer
 --   grant   function(holder, wants, leaseMs, requestedMs), which writes the lease. Returns its token, its
 --           length in ms, a function that undoes it, and optionally the list of its slots
+--   hasRoom function(), which returns whether the smallest request would fit: see overload.lua
 --   queue, offers   the keys
 --   nowUs   the time
 --   self    the caller's holderId, if it wants a lease itself
@@ -20,11 +22,13 @@
 --   'self'    the caller is first, and its request fits
 --   'more'    the bound on the work of one call is reached: call again
 --   'mute'    the user may not run PUBSUB or PUBLISH
-local function serve(assess, grant, queue, offers, nowUs, self, own)
+local function serve(assess, grant, hasRoom, queue, offers, nowUs, self, own)
   local given, slotCount = 0, 0
   for _ = 1, MAX_PER_CALL do
     local first = redis.call('zrange', queue, '0', '0', 'withscores')
     if not first[1] then return 'empty', given end
+    local record
+    first, record = nextInLine(queue, offers, first, nowUs, hasRoom)
     local holder, requestedMs, wants, kind, channel = string.match(first[1], '^(%S+) (%d+) (.-) ([ps]) (.*)$')
     local leaseMs = requestedMs
     local grantable, waitedUs, mayOffer = assess(wants, nowUs - first[2])
@@ -41,6 +45,7 @@ local function serve(assess, grant, queue, offers, nowUs, self, own)
     if terms == 'skip' then grantable = nil end
     if subscribed and grantable == false then return 'full', given end
     redis.call('zrem', queue, first[1])
+    if record and given == 0 then countTurn(offers, record, nowUs) end
     if holder == self then return 'self', given end
     local message = holder .. ' ask'
     local token, undo, slots

@@ -4,7 +4,7 @@ import type { QueueEntry } from '../../protocol/grant.ts';
 import { isGone } from '../../protocol/grant.ts';
 import { valueParts } from '../../protocol/holder-id.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
-import type { CallLimits, ReleaseReply } from '../target.ts';
+import type { ReleaseOptions, ReleaseReply } from '../target.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import { isDecided, valuesOf, verdict } from './votes.ts';
 
@@ -18,7 +18,7 @@ export async function releaseOnAllNodes<B extends Ballot, V>(
   { quorum, openBroadcasts, proposals }: QuorumParts,
   rules: Rules<B, V>,
   value: string,
-  limits: CallLimits,
+  limits: ReleaseOptions,
   entry: QueueEntry | undefined,
   takenMs: number | undefined,
 ): Promise<ReleaseReply> {
@@ -31,7 +31,7 @@ export async function releaseOnAllNodes<B extends Ballot, V>(
   const named = over ? holderId : value;
   openBroadcasts.end(named);
   const deadlineAt = quorum.nodeDeadline(limits);
-  const nodeLimits = { deadlineAt, untimed: true, resent: limits.resent };
+  const nodeLimits = { deadlineAt, untimed: true, resent: limits.resent, gaveUp: limits.gaveUp };
   const stamp = quorum.stamps.next(Number(token ?? 0));
   const replies = await quorum.broadcast({
     send: (i) => rules.release(i, named, stamp, nodeLimits, entry, takenMs),

@@ -8,12 +8,13 @@ import { scripts } from '../../lua/generated-all.ts';
 import type { Script } from '../../lua/script.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
 import { valueParts } from '../../protocol/holder-id.ts';
-import { type EntryKind, entryText, passOverText } from '../../protocol/wire-format.ts';
+import { type EntryKind, entryText } from '../../protocol/wire-format.ts';
 import type {
   AcquireReply,
   AcquireRequest,
   CallLimits,
   OnLateGrant,
+  ReleaseOptions,
   ReleaseReply,
   ReplacedLease,
 } from '../target.ts';
@@ -105,19 +106,17 @@ export class LeaseTable implements Subject {
 
   /**
    * Runs a script that frees capacity, and serves the queue. Appends the script's last arguments: the
-   * caller's own channel, and the tickets of an `entry` that gives up in a long queue.
+   * caller's own channel, and its report if it has given up.
    */
   release(
     args: readonly string[],
-    limits: CallLimits,
-    entry?: QueueEntry,
+    limits: ReleaseOptions,
     script = this.driver.scripts.release,
   ): Promise<ReleaseReply> {
-    const tickets = passOverText(entry);
     const { runner, localDelivery } = this.server;
     const served = localDelivery.served(this.channel, limits, (own, its, deliver) => {
       const late = deliver && ((raw: unknown) => deliver(fieldsOf(raw)));
-      const all = tickets === '' ? [...args, own] : [...args, own, tickets];
+      const all = limits.gaveUp === undefined ? [...args, own] : [...args, own, limits.gaveUp];
       const request = { script, keys: this.keys, args: all, limits: its, subject: this, late };
       return runner.run(request, fieldsOf);
     });

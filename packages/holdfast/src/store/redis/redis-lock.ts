@@ -5,7 +5,7 @@ import { scripts } from '../../lua/generated.ts';
 import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import { publicHolder, tokenIn } from '../../protocol/holder-id.ts';
 import type { LockKeys } from '../../protocol/keys.ts';
-import { type EntryKind, entryText, passOverText, ticketText } from '../../protocol/wire-format.ts';
+import { type EntryKind, entryText } from '../../protocol/wire-format.ts';
 import type { Snapshot } from '../guard.ts';
 import type { LockState, StoredLock } from '../stored.ts';
 import type {
@@ -64,8 +64,7 @@ export class RedisLock extends BaseTarget implements StoredLock, Passable {
   }
 
   acquire(request: AcquireRequest, limits: CallLimits, lateGrant: OnLateGrant): Promise<AcquireReply> {
-    const { holderId, ttlMs, entry } = request;
-    const ticket = ticketText(request);
+    const { holderId, ttlMs, entry, ticket = '' } = request;
     if (limits.isCancelled?.()) return Promise.reject(new GivenUpError(this));
     const member = entry === undefined ? '' : this.member(entry);
     const args = [holderId, String(ttlMs), member];
@@ -101,7 +100,7 @@ export class RedisLock extends BaseTarget implements StoredLock, Passable {
       stamp ?? '',
       takenMs > 0 ? String(takenMs) : '',
       next === undefined ? '' : this.member(next),
-      passOverText(entry),
+      limits.gaveUp ?? '',
     ]);
     if (!localDelivery.mayHaveWaiters) return this.sendRelease(args, limits);
     const late = (reply: unknown) => void localDelivery.released(String(reply), args[1]);

@@ -5,7 +5,6 @@ import { scripts } from '../../lua/generated-all.ts';
 import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import { publicHolder } from '../../protocol/holder-id.ts';
 import type { ReadWriteKeys } from '../../protocol/keys.ts';
-import { ticketText } from '../../protocol/wire-format.ts';
 import {
   attemptNumbers,
   type ReadWriteLeaseState,
@@ -91,7 +90,7 @@ export class RedisReadWrite extends LeaseTable implements StoredReadWrite {
   }
 
   async downgrade(value: string, limits: CallLimits): Promise<'done' | 'gone'> {
-    const reply = await this.release(stepDownArgs(value), limits, undefined, scripts.readWriteStepDown);
+    const reply = await this.release(stepDownArgs(value), limits, scripts.readWriteStepDown);
     return reply === 'expired' ? 'gone' : 'done';
   }
 
@@ -131,14 +130,14 @@ class Side extends TablePart<RedisReadWrite> implements StoredSide {
   async acquire(request: AcquireRequest, limits: CallLimits, late: OnLateGrant): Promise<AcquireReply> {
     const { holderId, ttlMs, entry } = request;
     const member = this.table.member(entry, this.letter);
-    const args = [holderId, this.letter, String(ttlMs), member, ticketText(request), String(QUEUE_TTL_MS)];
+    const args = [holderId, this.letter, String(ttlMs), member, request.ticket ?? '', String(QUEUE_TTL_MS)];
     return parseReply(await this.table.acquire(scripts.readWriteAcquire, args, limits, late)) as AcquireReply;
   }
 
   release(value: string, limits: CallLimits, entry?: QueueEntry, takenMs = 0): Promise<ReleaseReply> {
     const [holderId, token] = splitValue(value);
     const args = releaseArgs({ holderId, token, member: this.table.member(entry, this.letter), takenMs });
-    return this.table.release(args, limits, entry);
+    return this.table.release(args, limits);
   }
 
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
@@ -194,7 +193,7 @@ class Upgrade extends TablePart<RedisReadWrite> implements Requestable {
     const [holderId, upgraded] = splitValue(given);
     const number = String(this.numberOf(holderId));
     const args = stepDownArgs(this.value, { number, upgraded, member: this.member(entry) });
-    return await this.table.release(args, limits, undefined, scripts.readWriteStepDown);
+    return await this.table.release(args, limits, scripts.readWriteStepDown);
   }
 
   private member(entry: QueueEntry | undefined): string {

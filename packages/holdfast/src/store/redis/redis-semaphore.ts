@@ -5,7 +5,7 @@ import { tooManyPermits } from '../../options/checks.ts';
 import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import { NOBODY, publicHolder, valueParts } from '../../protocol/holder-id.ts';
 import type { SemaphoreKeys } from '../../protocol/keys.ts';
-import { parseSlots, ticketText } from '../../protocol/wire-format.ts';
+import { parseSlots } from '../../protocol/wire-format.ts';
 import { argumentError } from '../../util/argument-errors.ts';
 import { noLimitText, prefixed } from '../../util/messages.ts';
 import type { SemaphoreLeaseState, SemaphoreRules, SemaphoreState, StoredSemaphore } from '../stored.ts';
@@ -95,7 +95,7 @@ class Permits extends TablePart<RedisSemaphore> implements Adoptable, Passable {
       String(limit ?? ''),
       slots ? '1' : '0',
       this.member(request.entry),
-      ticketText(request),
+      request.ticket ?? '',
       String(QUEUE_TTL_MS),
     ];
     if (limitVersion !== undefined) args.push(String(limitVersion));
@@ -107,7 +107,7 @@ class Permits extends TablePart<RedisSemaphore> implements Adoptable, Passable {
     const permits = String(this.permits);
     const slotted = this.table.rules.slots;
     const args = releaseArgs({ holderId, permits, token, slotted, member: this.member(entry), takenMs });
-    return this.table.release(args, limits, entry);
+    return this.table.release(args, limits);
   }
 
   async renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {

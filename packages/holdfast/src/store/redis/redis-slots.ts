@@ -6,8 +6,8 @@ import type { Script } from '../../lua/script.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
 import { type PublicHolder, publicHolder, valueParts } from '../../protocol/holder-id.ts';
 import type { SemaphoreKeys } from '../../protocol/keys.ts';
-import { type EntryKind, entryText, parseSlots, passOverText } from '../../protocol/wire-format.ts';
-import type { CallLimits, ReleaseReply, ReplacedLease } from '../target.ts';
+import { type EntryKind, entryText, parseSlots } from '../../protocol/wire-format.ts';
+import type { CallLimits, ReleaseOptions, ReleaseReply, ReplacedLease } from '../target.ts';
 import { type Ballot, notThere, type Vote } from './redis-voter.ts';
 import { QUEUE_TTL_MS, rows, texts } from './replies.ts';
 import type { ScriptRunner } from './script-runner.ts';
@@ -120,14 +120,14 @@ export class RedisSlots implements Subject {
     value: string,
     stamp: number,
     permits: number,
-    limits: CallLimits,
+    limits: ReleaseOptions,
     entry?: QueueEntry,
     takenMs = 0,
   ): Promise<ReleaseReply> {
     const args = releaseArgs(value, { stamp: String(stamp), member: this.member(entry, permits) });
-    const tickets = passOverText(entry);
-    if (takenMs > 0) args.push(String(takenMs));
-    else if (tickets !== '') args.push('', tickets);
+    const taken = takenMs > 0 ? String(takenMs) : '';
+    if (limits.gaveUp !== undefined) args.push(taken, limits.gaveUp);
+    else if (taken !== '') args.push(taken);
     return String(await this.run(scripts.slotsRelease, args, limits)) as ReleaseReply;
   }
 

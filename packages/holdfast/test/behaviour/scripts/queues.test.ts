@@ -1,6 +1,6 @@
 /** The rules that all four loops which serve a queue have in common. */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { A, B, C, HOUR, LIVE, NOW, scriptServer } from '../support/scripts.ts';
+import { A, B, HOUR, LIVE, NOW, scriptServer } from '../support/scripts.ts';
 
 const { run, command, scores, messages } = scriptServer();
 const LOCK = ['main', 'fence', 'queue', 'offers'];
@@ -17,7 +17,8 @@ describe.each([
     what: 'a lock',
     wants: 'p',
     acquire: (who: string, entry = '', ticket = '') => run('acquire', LOCK, [who, HOUR, entry, ticket]),
-    release: (own = '', ...tickets: string[]) => run('release', LOCK, [A, own, '', '', '', '', ...tickets]),
+    release: (who: string = A, ...report: string[]) =>
+      run('release', LOCK, [who, '', '', '', '', '', ...report]),
     // Its expiry is in real time, so the server's log tells how long it is.
     async lease() {
       const log = (await command('SLOWLOG', 'GET', 100)) as [number, number, number, string[]][];
@@ -30,8 +31,8 @@ describe.each([
     wants: '1 0 p',
     acquire: (who: string, entry = '', ticket = '') =>
       run('semaphoreAcquire', SHARED, [who, 1, HOUR, 1, 0, entry, ticket, HOUR]),
-    release: (own = '', ...tickets: string[]) =>
-      run('semaphoreRelease', SHARED, [A, 1, '', 0, '', 0, own, ...tickets]),
+    release: (who: string = A, ...report: string[]) =>
+      run('semaphoreRelease', SHARED, [who, 1, '', 0, '', 0, '', ...report]),
     lease: leaseInSet,
   },
   {
@@ -39,8 +40,8 @@ describe.each([
     wants: 'w p',
     acquire: (who: string, entry = '', ticket = '') =>
       run('readWriteAcquire', SHARED, [who, 'w', HOUR, entry, ticket, HOUR]),
-    release: (own = '', ...tickets: string[]) =>
-      run('readWriteRelease', SHARED, [A, '', '', 0, own, ...tickets]),
+    release: (who: string = A, ...report: string[]) =>
+      run('readWriteRelease', SHARED, [who, '', '', 0, '', ...report]),
     lease: leaseInSet,
   },
   {
@@ -48,8 +49,8 @@ describe.each([
     wants: '1 0 q',
     acquire: (who: string, entry = '', _ticket = '') =>
       run('slotsVote', SHARED, [who, HOUR, who === A ? 100 : 200, 1, 1, 0, entry, NOW, HOUR]),
-    release: (_own = '', ...tickets: string[]) =>
-      run('slotsRelease', SHARED, [A, 101, '', '', HOUR, '', ...tickets]),
+    release: (who: string = A, ...report: string[]) =>
+      run('slotsRelease', SHARED, [who, NOW, '', '', HOUR, '', ...report]),
     async lease() {
       const [holder, , endsUs] = String(await command('HGET', 'main', 0)).split(/[: ]/);
       return endsUs && { holder, ms: (Number(endsUs) - NOW) / 1_000 };
@@ -104,76 +105,73 @@ describe.each([
     expect([await lease(), await queue()]).toEqual([undefined, { [entry]: NOW }]);
   });
 
-  /** Waiters `hf1-w0` and so on, which joined 2 s, 1.9 s, … ago. */
-  async function crowd(count: number, leaseMs = 10_000) {
+  test('makes an offer even to a process that version 1.3.0 has marked as active', async () => {
+    await behindHolder({ leaseMs: 10_000, waitedUs: 2_000_000 });
+    await command('ZADD', 'offers', -NOW, `active ${LIVE}`);
+    await release();
+    expect(await lease()).toEqual({ holder: B, ms: 1_500 });
+  });
+
+  /** A holderId whose class of patience is that letter. */
+  const id = (n: number, letter = 'B') => `hf1-${String(n).padStart(21, '0')}${letter}.one`;
+  /** One waiter of each letter's class. They joined 100 s, 90 s, … ago. */
+  async function crowd(letters: string) {
     await command('CONFIG', 'SET', 'slowlog-log-slower-than', 0);
     await acquire(A);
-    for (let i = 0; i < count; i++)
-      await command('ZADD', 'queue', NOW - 2_000_000 + i * 100_000, `hf1-w${i} ${leaseMs} ${wants} ${LIVE}`);
+    for (const [i, letter] of [...letters].entries())
+      await command('ZADD', 'queue', NOW - (100 - 10 * i) * 1e6, `${id(i, letter)} 10000 ${wants} ${LIVE}`);
   }
-  const join = () => acquire(C, `${C} 10000 ${wants} ${LIVE}`);
+  const record = ({ strikes = 8, forUs = 30e6, agoUs = 0, patienceUs = 100e6, last = 'timeout 0' }) =>
+    `overload 66 ${strikes} ${NOW - agoUs - forUs} ${NOW - agoUs} ${patienceUs} ${last}`;
+  const records = () => command('ZRANGEBYSCORE', 'offers', -1, '(0') as Promise<string[]>;
 
   test.each([
-    { waiters: 9, leaseMs: 10_000, ms: 10_000 },
-    { waiters: 7, leaseMs: 10_000, ms: 1_500 },
-    { waiters: 9, leaseMs: 30_002, ms: 1_500 },
-  ])('gives $ms of $leaseMs ms to the first of $waiters whose process has just joined', async (row) => {
-    await crowd(row.waiters, row.leaseMs);
-    await join();
+    { next: 2, when: 'callers keep running out of time' },
+    { next: 1, letters: 'BBCA', when: 'the newer ones differ in patience' },
+    { next: 0, letters: 'CBB', when: 'it differs in patience' },
+    { next: 0, letters: 'BCC', when: 'no other is like it' },
+    { next: 0, strikes: 7, when: 'too few have run out of time' },
+    { next: 0, forUs: 12e6, when: 'they all gave up within an eighth of their wait' },
+    { next: 0, agoUs: 200e6, when: 'that was long ago' },
+    { next: 0, patienceUs: 201e6, when: 'it has more than half of its time left' },
+    { next: 0, patienceUs: 79e6, when: 'it has outlasted the others' },
+  ])('serves waiter $next if $when', async ({ next, letters = 'BBB', ...state }) => {
+    await crowd(letters);
+    await command('ZADD', 'offers', '-0.66', record(state));
+    const others = Object.entries(await queue()).filter((_, i) => i !== next);
     await release();
-    expect(await lease()).toEqual({ holder: 'hf1-w0', ms: row.ms });
+    expect((await lease()) || {}).toMatchObject({ holder: id(next, letters[next]) });
+    expect(Object.entries(await queue())).toEqual(others);
+  });
+
+  test('moves nobody while there is no room', async () => {
+    await crowd('BBB');
+    await command('ZADD', 'offers', '-0.66', record({}));
+    const before = await queue();
+    await release(id(9), 'timeout 100000 0');
+    expect(await queue()).toEqual(before);
   });
 
   test.each([
-    { activeUs: 499_999, ms: 10_000 },
-    { activeUs: 500_000, ms: 1_500 },
-  ])('gives $ms ms to a waiter whose process was active $activeUs µs ago', async ({ activeUs, ms }) => {
-    await crowd(9);
-    await command('ZADD', 'offers', activeUs - NOW, `active ${LIVE}`);
+    { last: 'timeout 1', strikes: '6' },
+    { last: 'abort 1', strikes: '6' },
+    { last: 'timeout 0', strikes: '4' },
+    { last: 'abort 0', strikes: '3' },
+  ])('goes from 4 to $strikes strikes at a turn after "$last"', async ({ last, strikes }) => {
+    await crowd('BBB');
+    await command('ZADD', 'offers', '-0.66', record({ strikes: 4, last }));
     await release();
-    expect(await lease()).toEqual({ holder: 'hf1-w0', ms });
+    expect((await records()).map((text) => text.split(' ')[2])).toEqual([strikes]);
   });
 
-  test('does not count a poll as activity', async () => {
-    await crowd(12);
-    await acquire('hf1-w11', `hf1-w11 10000 ${wants} ${LIVE}`, String(NOW - 900_000));
-    expect(await scores('offers')).toEqual({});
+  test('records only callers that have waited about as long as the front, in a key that expires', async () => {
+    await crowd('BBB');
+    await release(id(9), 'abort 80000 0');
+    expect(await records()).toEqual([]);
+    await release(id(9), 'abort 100000 7');
+    expect(await records()).toEqual([record({ strikes: 0, forUs: 0, agoUs: 7_000, last: 'abort 1' })]);
+    expect(await command('PTTL', 'offers')).toBeGreaterThan(0);
   });
-
-  test('keeps the record of activity for as long as an offer, and drops old ones', async () => {
-    await crowd(9);
-    await command('ZADD', 'offers', NOW + 1_000_000, 'other:c', 500_000 - NOW, 'active old:c');
-    await command('PEXPIRE', 'offers', HOUR);
-    await join();
-    expect(await scores('offers')).toEqual({ [`active ${LIVE}`]: -NOW, 'other:c': NOW + 1_000_000 });
-    expect(await command('PTTL', 'offers')).toBeGreaterThan(HOUR / 2);
-  });
-
-  test.each([
-    { ticket: -2_100_000, later: -1_750_000, next: 'hf1-w3', why: 'the first waiter that joined later' },
-    { ticket: -2_100_000, later: 0, next: 'hf1-w4', why: 'the last waiter if none joined later' },
-    { ticket: -1_950_000, later: -1_750_000, next: 'hf1-w0', why: 'a waiter that was passed over before' },
-  ])('hands an unused grant to $why', async ({ ticket, later, next }) => {
-    await crowd(5);
-    await release('', `${NOW + ticket} ${NOW + later}`);
-    expect((await lease()) || {}).toMatchObject({ holder: next });
-    const others = [0, 1, 2, 3, 4].map((i) => `hf1-w${i}`).filter((one) => one !== next);
-    expect(Object.keys(await queue()).map((entry) => entry.split(' ')[0])).toEqual(others);
-  });
-
-  if (!isQuorum) {
-    test('takes a waiter out at its last request', async () => {
-      const entry = await behindHolder();
-      expect(await acquire(B, entry, 'last')).toMatch(/^busy/);
-      expect(await queue()).toEqual({});
-    });
-
-    test('returns a grant to a last request, with the whole lease', async () => {
-      const entry = await behindHolder();
-      await release();
-      expect(await acquire(B, entry, 'last')).toMatch(new RegExp(`^yours .* ${HOUR}$`));
-    });
-  }
 
   test('gives the first waiter its whole lease, without a message, if it polls', async () => {
     await command('CONFIG', 'SET', 'slowlog-log-slower-than', 0);

@@ -1,0 +1,91 @@
+/**
+ * Random mixes of callers against a plain FIFO queue. Nobody runs out of time, so no abort, cancelled batch,
+ * shutdown, stall or silent process may change the order. `HOLDFAST_SEED` runs one seed.
+ */
+import { beforeAll, expect, test, vi } from 'vitest';
+import type { Holdfast } from '../../src/index.ts';
+import { type Call, type Caller, type Patience, pause, Spike } from './spike.ts';
+import type { Library } from './world.ts';
+
+// The library bypasses fake timers through this module. Here it has to get the virtual ones.
+vi.mock('node:timers', () => ({
+  default: {
+    setImmediate: (run: () => void) => setImmediate(run),
+    setTimeout: (run: () => void, ms: number) => setTimeout(run, ms),
+  },
+}));
+
+const { HOLDFAST_SEED } = process.env;
+const SEEDS = HOLDFAST_SEED ? [Number(HOLDFAST_SEED)] : Array.from({ length: 24 }, (_, i) => i + 1);
+const CALLERS = 120;
+
+const libraries: Library[] = [];
+beforeAll(async () => {
+  for (let i = 0; i < 4; i++) {
+    vi.resetModules();
+    libraries.push(await import('../../src/index.ts'));
+  }
+});
+
+/** `Math.random` is seeded while a scenario plays. */
+const oneOf = <T>(...values: T[]): T => values[Math.floor(Math.random() * values.length)] as T;
+
+function anyRequest(seed: number, holdfast: Holdfast, patience: Patience) {
+  if (seed % 3 === 0) return holdfast.lock('name').acquire(patience);
+  if (seed % 3 === 1) return holdfast.readWrite('name')[oneOf('read', 'write')].acquire(patience);
+  return holdfast.semaphore('name', { limit: 3 }).acquire({ ...patience, permits: oneOf(1, 1, 2, 3) });
+}
+
+for (const seed of SEEDS)
+  test(
+    `callers are served as by a FIFO queue (seed ${seed})`,
+    seed <= 3 ? {} : { tags: ['extended'] },
+    () => {
+      /** Tokens increase with each grant, so they show the order in which the server has served. */
+      const callWith =
+        (granted: (token: number) => void): Call =>
+        async (holdfast, work, patience) => {
+          await using lease = await anyRequest(seed, holdfast, patience);
+          granted(lease.fencingToken);
+          await work();
+        };
+      const setup = { call: callWith(() => {}), roundTripMs: 10, holdMs: 1 };
+      return Spike.play(seed, libraries, setup, async (spike) => {
+        type Process = Caller['process'];
+        const [, stalling, closing, silent] = spike.processes as [Process, Process, Process, Process];
+        const { time } = spike;
+        const batch: AbortController[] = [];
+        const sometime = (run: () => unknown) => pause(2_000 + Math.random() * 3_000).then(run);
+        const faults = [
+          sometime(() => batch.map((one) => one.abort())),
+          sometime(() => time.as(closing, () => closing.holdfast.close())),
+          sometime(() => (stalling.pausedUntil = time.now + 600)),
+          sometime(() => (silent.pausedUntil = time.now + 100_000)),
+        ];
+        const anySignal = oneOf(
+          () => undefined,
+          () => spike.abortsAfter(120_000).signal,
+        );
+
+        const fifo: { arrival: number; token?: number }[] = [];
+        const calls: Promise<Caller>[] = [];
+        for (let arrival = 0; arrival < CALLERS; arrival++) {
+          const process = oneOf(...spike.processes);
+          let signal = anySignal();
+          if (Math.random() < 0.3) signal = batch[batch.push(new AbortController()) - 1]?.signal;
+          else if (Math.random() < 0.1) signal = spike.abortsAfter(Math.random() * 5_000).signal;
+          const place: (typeof fifo)[number] = { arrival };
+          if (process !== silent) fifo.push(place);
+          const call = callWith((token) => Object.assign(place, { token }));
+          const job = { call, waitMs: oneOf(200_000, 200_000, Infinity), holdMs: oneOf(0, 20, 300) };
+          calls.push(spike.call(signal ? { ...job, signal } : job, process));
+          await pause(15);
+        }
+        await Promise.all([...calls, ...faults]);
+
+        const served = fifo.filter(({ token }) => token !== undefined);
+        expect(served.length).toBeGreaterThan(CALLERS / 5);
+        expect(served.toSorted((a, b) => (a.token as number) - (b.token as number))).toEqual(served);
+      });
+    },
+  );
