@@ -60,7 +60,7 @@ const INFINITE_STEP = PATIENCE_CLASSES.length / 2 - 1;
 
 /**
  * Under overload, only callers of the same class change places (`lua/parts/overload.lua`). They all have a
- * signal or none, and their `waitMs` differ by less than a factor of 1.5, between 30 ms and 15 minutes.
+ * signal or none, and their `waitMs` differ by less than a factor of 1.5, between 30 ms and 19 minutes.
  */
 export function patienceClass(waitMs: number, hasSignal: boolean): string {
   const finiteStep = Math.min(
