@@ -15,7 +15,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { get, type IncomingMessage } from 'node:http';
+import { type IncomingMessage, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -226,15 +226,20 @@ describe('examples', () => {
       const socketPath = join(directory, 'http');
       const file = join(folder, 'service.js');
       // Neither the wait nor the grace period may end on a slow machine.
-      writeFileSync(file, (await compiled(SERVICE)).replace(/\b(2|25)_000/g, '600_000'));
+      const patient = (await compiled(SERVICE)).replace(/\b(2|25)_000/g, '600_000');
+      writeFileSync(file, patient.replace(/listen\(.*\)/, 'listen({ path: process.env.SOCKET })'));
       await servers[2]?.command('SET', 'lock:cart:7', 'somebody else has it', 'PX', 600_000);
       await using service = startWorker(file, {
-        env: { REDIS_URL: servers[2]?.url ?? '', PORT: socketPath },
+        env: { REDIS_URL: servers[2]?.url ?? '', SOCKET: socketPath },
       });
 
       const checkOut = (cart: number) =>
         new Promise<IncomingMessage>((resolve, reject) => {
-          get({ socketPath, path: `/${cart}` }, (response) => resolve(response.resume())).on('error', reject);
+          request({ socketPath, method: 'POST', path: `/carts/${cart}` }, (response) =>
+            resolve(response.resume()),
+          )
+            .on('error', reject)
+            .end();
         });
       await eventually(() => checkOut(8).catch(() => false)); // until it listens
 
@@ -254,7 +259,7 @@ describe('examples', () => {
       await using proxy = await startProxy({ port: servers[1]?.port ?? 0 });
       // A lease left by the previous test must not hold this one up.
       await servers[1]?.command('FLUSHALL');
-      const page = await compiled(client === 'ioredis' ? SERVICE : 'start-before-production-1');
+      const page = await compiled(client === 'ioredis' ? SERVICE : 'stack-client-settings-0');
       expect(page).toContain(`from '${client}'`);
       const goesOn = `for (;;) await holdfast.lock('x').use((lease) => process.send(lease.fencingToken)).catch(() => {});`;
       const code = page
