@@ -8,7 +8,6 @@ import type { LeaseSettings } from '../options/settings.ts';
 import type { Clock } from '../util/clock.ts';
 import { afterPendingIo } from '../util/deadline.ts';
 import { SilenceTimer } from '../util/silence-timer.ts';
-import type { Obstacles } from './obstacles.ts';
 import { Outage } from './outage.ts';
 
 /** Deferred callers are rejected if no request before them is answered for this long. */
@@ -18,7 +17,6 @@ interface BacklogEntry {
   readonly target: Subject & { readonly shared: boolean };
   readonly settings: LeaseSettings;
   readonly queues: boolean;
-  readonly obstacles: Obstacles;
   cancel(error: unknown): void;
 }
 
@@ -39,12 +37,6 @@ export class Backlog {
     readonly outage: Outage,
     private readonly onEmpty: () => void,
   ) {}
-
-  /** Whether a caller waits for another holder, rather than to retry after a failure. */
-  get isContended(): boolean {
-    for (const { obstacles } of this.waiting) if (obstacles.wasRefused) return true;
-    return false;
-  }
 
   /**
    * Returns false if the caller has to be deferred.

@@ -4,7 +4,6 @@ import type { Session } from '../session/session.ts';
 import { sharedByCalls } from '../util/runtime.ts';
 import { Backlogs } from './backlog.ts';
 import { Cohorts } from './cohort/cohorts.ts';
-import { Turnstiles } from './turnstiles.ts';
 import { Waiters } from './waiters.ts';
 
 /** The parts through which one call works for others. */
@@ -12,7 +11,6 @@ interface SharedParts {
   readonly waiters: Waiters;
   readonly backlogs: Backlogs;
   readonly cohorts: Cohorts;
-  readonly turnstiles: Turnstiles;
 }
 
 export class Context {
@@ -27,7 +25,7 @@ export class Context {
     this.partsForCall = sharedByCalls(() => {
       const waiters = new Waiters(session);
       const cohorts = new Cohorts(session, waiters);
-      return { waiters, backlogs: new Backlogs(session.clock), cohorts, turnstiles: new Turnstiles() };
+      return { waiters, backlogs: new Backlogs(session.clock), cohorts };
     });
     this.heartbeat = new Heartbeat(session, label);
   }

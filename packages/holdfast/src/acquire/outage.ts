@@ -12,7 +12,7 @@ import { SilenceTimer } from '../util/silence-timer.ts';
 const GRACE_MS = 25;
 
 /** At the start of a spike, a saturated server may reply to nobody in time for a second or two. */
-export const MAX_SILENT_MS = 3_000;
+const MAX_SILENT_MS = 3_000;
 
 export class Outage {
   /** The last failure since the last reply. */

@@ -93,7 +93,7 @@ function kindOf(context: Context, { kind, name, mode, permits, slots }: Detached
   if (kind === 'lock')
     return { stored: session.store.lock(name), toLease: (...args) => new Lease(new Hold(session, ...args)) };
   if (kind === 'semaphore') {
-    const rules = { limit: undefined, slots: slots.length > 0, limitDiffers: () => {} };
+    const rules = { limit: undefined, slots: slots.length > 0, onLimit: () => {} };
     return {
       stored: featureOf(session.store, 'semaphore')(name, rules).permits(permits),
       toLease: (target, granted, settings) =>

@@ -5,14 +5,20 @@
  * - A *sweep* requests many missing parts in one round trip, without joining a queue, so it overtakes nobody.
  *   It keeps those before the first busy one, and releases the others.
  *
- * A sweep never waits for a holder, so a call still waits only while it holds the earlier parts of its order.
- * That is what rules out deadlocks, also with versions that take every part by a wait.
+ * The order is narrowest first, and a call keeps what it holds, as nested calls of `use` would. So a tenant's
+ * backlog waits for the tenant's own semaphore, and neither holds nor queues for permits of a total limit.
+ *
+ * A call only waits while it holds earlier parts of that order, by the limits that the server has reported.
+ * That rules out deadlocks between such calls. Others may take semaphores in another order: nested calls,
+ * released versions, or a call from before a change of a limit. So a set with a semaphore volunteers as the
+ * victim of a deadlock, and starts over.
  *
  * The first step is a wait, unless a script has named the busy lock. Callers of the same set thus line up at
  * its first part, and do not take the later ones from whoever has just won it.
  *
- * After one wait, a call joins further queues at the place of its own start. At the tail, it would block the
- * parts that it holds for as long as it takes to serve a whole queue.
+ * After one wait, a call in key order joins further queues at the place of its own start. At the tail, it
+ * would block the parts that it holds for as long as it takes to serve a whole queue. Narrowest first, it does
+ * join at the tail, or else a tenant's old backlog would be ahead of all other tenants.
  *
  * After the deadline, only a sweep that could complete the set begins, and has until `REPLY_GRACE_MS` after
  * it. Under overload, every call wins its busy lock at the last moment; if it gave up then, none would be
@@ -20,19 +26,16 @@
  */
 import type { Context } from '../acquire/context.ts';
 import { isUnanswered } from '../acquire/failed-attempt.ts';
-import type { WaitHooks } from '../acquire/request.ts';
 import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
-import { AcquireTimeoutError, reasonOf } from '../errors.ts';
-import type { Lease } from '../lease/lease.ts';
+import { AcquireTimeoutError, DeadlockError, LeaseLostError, reasonOf } from '../errors.ts';
 import type { LeaseSet } from '../lease/lease-set.ts';
 import type { AcquireOptions } from '../options/types.ts';
 import type { Clock } from '../util/clock.ts';
 import { afterPendingIo } from '../util/deadline.ts';
 import type { LastReply } from '../util/last-reply.ts';
 import { SilenceTimer } from '../util/silence-timer.ts';
-import type { Part } from './lock-set-parts.ts';
+import { keyOrder, narrowestFirst, type Order, type Part } from './lock-set-parts.ts';
 import { PartialSet } from './partial-set.ts';
-import type { PermitSharing } from './permit-sharing.ts';
 import { type Together, together } from './together.ts';
 
 /** Up to this many parts are acquired by waits while there is time, since a wait takes nothing in vain. */
@@ -49,7 +52,7 @@ const CREDIT_PER_PART = 8;
 const OUT_OF_TIME = 'the wait ended before all() had every part; raise waitMs or retry later';
 
 /** One call of `acquire`. */
-export interface SetCall {
+interface SetCall {
   readonly context: Context;
   /** In key order. */
   readonly parts: readonly Part[];
@@ -64,7 +67,19 @@ export interface SetCall {
   readonly lastReply: LastReply;
 }
 
-export class Gathering {
+/** @param busy the part that a script has found to be taken */
+export async function gather(call: SetCall, busy: Part | undefined): Promise<LeaseSet> {
+  const order = call.parts.every(({ lock }) => lock !== undefined) ? keyOrder : narrowestFirst;
+  for (let gathering = new Gathering(call, order, busy); ; ) {
+    try {
+      return await gathering.run();
+    } catch (error) {
+      gathering = gathering.startOverOrThrow(error);
+    }
+  }
+}
+
+class Gathering {
   private readonly clock: Clock;
   private readonly deadlineAt: number;
   private readonly held: PartialSet;
@@ -72,19 +87,21 @@ export class Gathering {
   /** How many parts the sweeps may still request. */
   private credit: number;
   private mayUseScript = true;
-  private hasWaited = false;
+  /** Set if the latest wait volunteers as the victim of a deadlock. */
+  private orderAfterDeadlock: Order | undefined;
   private graceTimer: SilenceTimer | undefined;
 
   /** @param busy the part that was last found to be taken, until the call has waited for it */
   constructor(
     private readonly call: SetCall,
-    private readonly sharing: PermitSharing | undefined,
-    private busy?: Part,
+    private readonly order: Order,
+    private busy: Part | undefined,
+    private hasWaited = false,
   ) {
     const { context, parts, options, startedAt, waitMs } = call;
     this.clock = context.session.clock;
     this.deadlineAt = startedAt + waitMs;
-    this.held = new PartialSet(context.session, sharing?.order ?? parts, options);
+    this.held = new PartialSet(context.session, parts.toSorted(order), options);
     this.options = { ...options, signal: this.held.signal };
     this.credit = FREE_SWEEPS * parts.length;
   }
@@ -107,8 +124,18 @@ export class Gathering {
       throw explained;
     } finally {
       this.graceTimer?.clear();
-      this.sharing?.end();
     }
+  }
+
+  startOverOrThrow(error: unknown): Gathering {
+    const { call, orderAfterDeadlock } = this;
+    if (error === call.options.signal?.reason) throw error;
+    if (error instanceof DeadlockError && orderAfterDeadlock !== undefined)
+      return new Gathering(call, orderAfterDeadlock, undefined, true);
+    // An outage ends the leases of the earlier parts, and an infinite wait has to survive it.
+    if (call.waitMs === Infinity && error instanceof LeaseLostError && error.reason !== 'closed')
+      return new Gathering(call, this.order, undefined);
+    throw error;
   }
 
   private step(next: Part): Promise<void> {
@@ -137,14 +164,6 @@ export class Gathering {
   }
 
   private async waitFor(part: Part): Promise<void> {
-    const { held, sharing } = this;
-    const acquire = (hooks?: WaitHooks) => this.queueFor(part, hooks);
-    held.add(await (sharing?.acquire(part, held, acquire) ?? acquire()));
-    if (part === this.busy) this.busy = undefined;
-    this.credit += CREDIT_PER_PART;
-  }
-
-  private async queueFor(part: Part, hooks: WaitHooks | undefined): Promise<Lease> {
     const { clock } = this;
     const { lastReply } = this.call;
     const sentAt = clock.now();
@@ -153,24 +172,36 @@ export class Gathering {
       if (unwatch !== undefined) return;
       this.hasWaited = true;
       lastReply.measure(clock.now() - sentAt);
-      hooks?.onBlocked();
+      if (this.order === narrowestFirst) this.avoidDeadlock(part);
+      hooks.prefersToBeVictim = this.orderAfterDeadlock !== undefined;
       unwatch = this.held.watchWaitFor(part, hooks);
     };
-    const arrivedAt = this.hasWaited && this.sharing === undefined ? this.call.startedAt : undefined;
+    const arrivedAt = this.hasWaited && this.order === keyOrder ? this.call.startedAt : undefined;
+    const hooks = { onBlocked, arrivedAt, ownLease: this.call.ownLeases, prefersToBeVictim: false };
     try {
-      const lease = await part.acquire(
-        { ...this.options, waitMs: this.waitMs },
-        { ...hooks, onBlocked, arrivedAt, ownLease: this.call.ownLeases },
-      );
+      this.held.add(await part.acquire({ ...this.options, waitMs: this.waitMs }, hooks));
       if (unwatch === undefined) lastReply.measure(clock.now() - sentAt);
       lastReply.record(clock.now());
-      return lease;
+      if (part === this.busy) this.busy = undefined;
+      this.credit += CREDIT_PER_PART;
     } catch (error) {
       if (error instanceof AcquireTimeoutError) lastReply.record(clock.now());
       throw error;
     } finally {
       unwatch?.();
     }
+  }
+
+  /** Called when a set with a semaphore has to wait for `wanted`. */
+  private avoidDeadlock(wanted: Part): void {
+    const { held } = this;
+    const { parts } = this.call;
+    // The call was planned with `limit` options, which the replies may have shown to be wrong.
+    held.release(parts.filter((part) => narrowestFirst(wanted, part) < 0));
+    // Released versions never give way in key order, so the call would lose against them again and again.
+    if (parts.some(({ name, key }) => key > wanted.key && held.has(name))) this.orderAfterDeadlock = keyOrder;
+    // Starting over would not end a cycle through a lease around the call.
+    else this.orderAfterDeadlock = held.isNested ? undefined : narrowestFirst;
   }
 
   /** @param script acquires the parts of `wanted` that are not in `separate` */

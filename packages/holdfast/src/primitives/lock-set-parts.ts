@@ -26,8 +26,8 @@ export interface Part extends Subject {
   readonly permits: number;
   /** @throws RangeError if it wants more permits than the semaphore has */
   assertPossible?(): void;
-  /** How many callers like this one can hold it at once, as far as this process knows. */
-  readonly capacity: number;
+  /** 1 for a lock. That of a semaphore may change with each reply of the server. */
+  limit(): number;
   acquire(options: AcquireOptions, hooks?: WaitHooks): Promise<Lease>;
   tryAcquire(options: AcquireOptions): Promise<Lease | undefined>;
   /** Joins no queue, but outlasts an outage for `waitMs`. */
@@ -54,12 +54,19 @@ export function inOrder(parts: readonly Part[]): Part[] {
       );
     byKey.set(part.key, twin ?? part);
   }
-  return [...byKey.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  return [...byKey.values()].sort(keyOrder);
 }
 
-export function narrowestFirst(parts: readonly Part[]): Part[] {
-  return parts.toSorted((a, b) => a.capacity - b.capacity);
-}
+/** Negative if `a` is acquired before `b`. */
+export type Order = (a: Part, b: Part) => number;
+
+export const keyOrder: Order = (a, b) => (a.key < b.key ? -1 : 1);
+
+/**
+ * For locks alone, this is the key order. It ignores how many permits a call wants, since callers with
+ * different weights would then disagree on the order, and deadlock.
+ */
+export const narrowestFirst: Order = (a, b) => a.limit() - b.limit() || keyOrder(a, b);
 
 export function partOf(one: AllPart, context: Context, lockOf: (name: string) => Lock): Part {
   if (typeof one === 'string') return partOf(lockOf(one), context, lockOf);
@@ -84,7 +91,7 @@ function lockPart(lock: Lock, context: Context): Part {
     key: part.stored.key,
     lock: part,
     permits: 1,
-    capacity: 1,
+    limit: () => 1,
     acquire: part.acquire,
     tryAcquire: (options) => lock.tryAcquire(options),
     acquireIfFree: part.acquireIfFree,
@@ -103,7 +110,7 @@ function semaphorePart(semaphore: Semaphore, permits: number, context: Context):
     permits,
     assertPossible: part.assertPossible,
     // A limit that only the server knows is usually a global one, which an operator has set.
-    capacity: Math.floor((part.limit ?? MAX_LIMIT) / permits),
+    limit: () => part.limit() ?? MAX_LIMIT,
     acquire: part.acquire,
     tryAcquire: (options) => semaphore.tryAcquire({ ...options, permits }),
     acquireIfFree: part.acquireIfFree,

@@ -1,15 +1,13 @@
 /**
  * Several locks and semaphores, all or none. One script acquires free plain locks on one server (in a
  * Cluster: in one slot). Otherwise a `Gathering` acquires the parts in order, and waits in the queue of each
- * busy one. Locks alone are acquired in key order, so two callers cannot block each other;
- * `permit-sharing.ts` has the rules for sets with semaphores. If one part cannot be acquired, the others are
- * released.
+ * busy one. If one part cannot be acquired, the others are released.
  */
 
 import { warnIfWaiting } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
-import { AcquireTimeoutError, DeadlockError, LeaseLostError } from '../errors.ts';
+import { AcquireTimeoutError } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import { LeaseSet } from '../lease/lease-set.ts';
 import { transact } from '../lease/transact.ts';
@@ -23,11 +21,10 @@ import { unsupported } from '../store/capabilities.ts';
 import type { Snapshot } from '../store/guard.ts';
 import { rangeError } from '../util/argument-errors.ts';
 import { LastReply } from '../util/last-reply.ts';
-import { Gathering, type SetCall } from './gathering.ts';
+import { gather } from './gathering.ts';
 import type { Lock } from './lock.ts';
 import { type AllPart, inOrder, narrowestFirst, type Part, partOf } from './lock-set-parts.ts';
 import { PartialSet } from './partial-set.ts';
-import { PermitSharing } from './permit-sharing.ts';
 import { together } from './together.ts';
 
 /**
@@ -68,8 +65,8 @@ export class LockSet {
   }
 
   /**
-   * Waits up to `waitMs` (default 10,000) for all of them together, in arrival order for each. A set with
-   * semaphores releases its other parts while it waits for one, so that no permits sit idle. It costs one
+   * Waits up to `waitMs` (default 10,000) for all of them together, in arrival order for each. It starts
+   * with the lowest limit (1 for a lock), and keeps what it holds while it waits for the next. It costs one
    * round trip for free plain locks (in a Cluster only if they share a slot), and up to three more for each
    * wait. Other parts take one for each thousand, or one each if they are few. Rejects as `Lock.acquire`
    * does, and with `LeaseLostError` if one of them was lost while it waited for another. After a rejection it
@@ -114,7 +111,7 @@ export class LockSet {
       lastReply,
       ownLeases,
     };
-    return await this.#gather(call, this.#kind === 'lock', atOnce?.taken);
+    return await gather(call, atOnce?.taken);
   }
 
   /**
@@ -136,7 +133,7 @@ export class LockSet {
     if (!Array.isArray(first)) return undefined;
     if (first.length === this.#parts.length) return new LeaseSet(first);
     // A caller that its own limit refuses must not take a permit of a wider one, even for a moment.
-    const held = new PartialSet(session, narrowestFirst(this.#parts), all);
+    const held = new PartialSet(session, this.#parts.toSorted(narrowestFirst), all);
     for (const lease of first) held.add(lease);
     try {
       for (;;) {
@@ -225,40 +222,6 @@ export class LockSet {
     for (const part of this.#parts) part.assertPossible?.();
     const said = Object.entries(options ?? {}).filter(([, value]) => value !== undefined);
     return { ...this.#options, ...Object.fromEntries(said) };
-  }
-
-  async #gather(call: SetCall, inKeyOrder: boolean, busy?: Part): Promise<LeaseSet> {
-    const { options, startedAt, waitMs, lastReply } = call;
-    const sharing = inKeyOrder
-      ? undefined
-      : new PermitSharing(
-          this.#context,
-          this.#parts,
-          startedAt + waitMs,
-          this.#mayWaitLocally(options, waitMs),
-          lastReply,
-        );
-    try {
-      return await new Gathering(call, sharing, busy).run();
-    } catch (error) {
-      if (error === options.signal?.reason) throw error;
-      if (error instanceof DeadlockError && sharing?.isOutOfOrder) return this.#gather(call, true);
-      // An outage ends the leases of the earlier parts, and an infinite wait has to survive it.
-      if (waitMs === Infinity && error instanceof LeaseLostError && error.reason !== 'closed')
-        return this.#gather(call, inKeyOrder);
-      throw error;
-    }
-  }
-
-  /**
-   * Only waits that the server knows count for `maxWaiters` and `maxOutageMs`, and for deadlock detection.
-   */
-  #mayWaitLocally({ maxWaiters, maxOutageMs, within }: AcquireOptions, waitMs: number): boolean {
-    const isUnbounded = ({ settings }: Part) =>
-      (maxWaiters ?? settings.maxWaiters) === Infinity && (maxOutageMs ?? settings.maxOutageMs) === Infinity;
-    return (
-      waitMs > 0 && this.#parts.every(isUnbounded) && heldByCaller(this.#context.session, within).length === 0
-    );
   }
 }
 

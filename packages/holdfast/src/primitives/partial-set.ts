@@ -57,6 +57,11 @@ export class PartialSet {
     return this.byName.size;
   }
 
+  /** Whether the caller holds other leases around the call. */
+  get isNested(): boolean {
+    return this.outer.length > 0;
+  }
+
   cancel(error: unknown): void {
     this.ended.abort(error);
   }
@@ -87,7 +92,7 @@ export class PartialSet {
    * Cancels the call if its wait for `part` is the victim of a deadlock through the held parts. Returns a
    * function to call when that wait ends.
    */
-  watchWaitFor(part: Part, hooks: WaitHooks | undefined): () => void {
+  watchWaitFor(part: Part, hooks: WaitHooks): () => void {
     if (this.size === 0) return () => {};
     let unwatch: (() => void) | undefined;
     const watch = () => {

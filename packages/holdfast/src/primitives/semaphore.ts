@@ -23,8 +23,8 @@ export interface SemaphorePart {
   readonly context: Context;
   readonly key: string;
   readonly settings: LeaseSettings;
-  /** The `limit` option, if it was given. */
-  readonly limit: number | undefined;
+  /** The limit that the server last reported, or else the `limit` option. */
+  limit(): number | undefined;
   acquire(options: SemaphoreAcquireOptions, hooks: WaitHooks | undefined): Promise<SemaphoreLease>;
   acquireIfFree(options: SemaphoreAcquireOptions): Promise<SemaphoreLease | undefined>;
   /** @throws RangeError for more permits than there are */
@@ -53,6 +53,7 @@ export class Semaphore {
    * `setLimit`.
    */
   #overruled = false;
+  #reportedLimit: number | undefined;
 
   /** @internal */
   constructor(
@@ -68,12 +69,12 @@ export class Semaphore {
     this.#context = context;
     this.#limit = limit;
     this.#slots = slots;
-    const limitDiffers = (stored: number) => this.#limitDiffers(stored);
+    const onLimit = (stored: number) => this.#onLimit(stored);
     this.#stored = featureOf(context.session.store, 'semaphore')(name, {
       limit,
       limitVersion,
       slots,
-      limitDiffers,
+      onLimit,
     });
     assertTurns(this.#settings, context.session.store);
   }
@@ -192,7 +193,7 @@ export class Semaphore {
       context: semaphore.#context,
       key: semaphore.#stored.permits(permits).key,
       settings: semaphore.#settings,
-      limit: semaphore.#limit,
+      limit: () => semaphore.#reportedLimit ?? semaphore.#limit,
       acquire: async (options, hooks) => {
         const request = semaphore.#prepare({ ...options, permits }, 'wait', undefined, hooks);
         return await acquire(semaphore.#context, request, toLease, timedOut);
@@ -241,8 +242,9 @@ export class Semaphore {
     return checkPermits(permits, this.#overruled ? undefined : this.#limit, this.#slots);
   }
 
-  #limitDiffers(stored: number): void {
-    if (this.#overruled) return;
+  #onLimit(stored: number): void {
+    this.#reportedLimit = stored;
+    if (this.#overruled || this.#limit === undefined || this.#limit === stored) return;
     this.#overruled = true;
     const { name } = this;
     const why =

@@ -59,8 +59,8 @@ export interface SemaphoreRules {
   readonly limitVersion?: number | undefined;
   /** Each permit gets a slot of its own. */
   readonly slots: boolean;
-  /** Called when the stored limit is another one. */
-  readonly limitDiffers: (stored: number) => void;
+  /** Called with the stored limit whenever an acquire learns it. */
+  readonly onLimit: (stored: number) => void;
 }
 
 export interface StoredSemaphore extends Subject {

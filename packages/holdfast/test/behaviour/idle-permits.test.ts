@@ -35,61 +35,45 @@ describe.concurrent.each([
       const { total, tenant, quiet } = limits(holdfast, freshName());
       const work = withResolvers<void>();
       const jobs = Array.from({ length: 20 }, () => holdfast.all([total, tenant]).use(() => work.promise));
-      await untilState(tenant, { held: 1, queueLength: 1 });
+      await untilState(tenant, { held: 1, queueLength: 19 });
       await holdfast.all([total, quiet]).use(() => untilState(total, { held: 2, queueLength: 0 }));
       work.resolve();
       await Promise.all(jobs);
     },
   );
 
-  it("a tenant's backlog holds nothing while the total is used up, and does not fill its queue", {
-    tags: ['extended'],
-  }, async () => {
+  it.for([undefined, 9])('goes by the stored limit of a tenant whose limit option is %s', async (limit) => {
+    await using one = await open(server.port, OPTIONS);
+    const { holdfast } = one;
+    const { total, tenant } = limits(holdfast, freshName());
+    const running = await tenant.acquire();
+    const job = () => holdfast.all([total, holdfast.semaphore(tenant.name, { limit })]).use(() => {});
+    const jobs = Array.from({ length: 10 }, job);
+    await untilState(tenant, { queueLength: 10 });
+    await untilState(total, { held: 0, queueLength: 0 });
+    await running.release();
+    await Promise.all(jobs);
+  });
+
+  it("a tenant's backlog does not fill the queue of the total", async () => {
     await using one = await open(server.port, OPTIONS);
     const { holdfast } = one;
     const { total, tenant, quiet } = limits(holdfast, freshName());
     const others = await total.acquire(3);
     const work = withResolvers<void>();
-    const abort = new AbortController();
-    const call = (options = {}) => holdfast.all([total, tenant]).use(() => work.promise, options);
-    const jobs = Array.from({ length: 10 }, () => call());
-    const [late, aborted] = [call({ waitMs: 3_000 }), call({ signal: abort.signal })];
+    const jobs = Array.from({ length: 10 }, () => holdfast.all([total, tenant]).use(() => work.promise));
+    await untilState(tenant, { held: 1, queueLength: 9 });
     await untilState(total, { queueLength: 1 });
-    await untilState(tenant, { held: 0, queueLength: 0 });
-    abort.abort('gone');
-    await expect(aborted).rejects.toBe('gone');
-    await expect(late).rejects.toMatchObject({ name: 'AcquireTimeoutError', lockName: total.name });
     const other = holdfast.all([total, quiet]).use(() => 'served');
     await untilState(total, { queueLength: 2 });
     await others.release();
     expect(await other).toBe('served');
-    await untilState(tenant, { held: 1, queueLength: 1 });
     await untilState(total, { held: 1, queueLength: 0 });
     work.resolve();
     await Promise.all(jobs);
   });
 
-  it.for([3, 4])(
-    'a tenant with a limit of %d cannot fill the queue of the total either',
-    { tags: ['extended'] },
-    async (limit) => {
-      await using one = await open(server.port, OPTIONS);
-      const { holdfast } = one;
-      const { total, quiet } = limits(holdfast, freshName());
-      const large = holdfast.semaphore(`${quiet.name}:large`, { limit });
-      let started = 0;
-      const others = await total.acquire(3);
-      const jobs = Array.from({ length: 60 }, () => holdfast.all([total, large]).use(() => started++));
-      await untilState(total, { queueLength: 3 });
-      const other = holdfast.all([total, quiet]).use(() => started);
-      await untilState(total, { queueLength: 4 });
-      await others.release();
-      expect(await other).toBeLessThan(20);
-      await Promise.all(jobs);
-    },
-  );
-
-  it('a drain rejects the callers that wait in the process', async () => {
+  it('a drain rejects the callers in both queues', async () => {
     await using one = await open(server.port, OPTIONS);
     await using other = await open(server.port, OPTIONS);
     const id = freshName();
@@ -121,43 +105,30 @@ describe.concurrent.each([
     await untilState(total, { held: 0, queueLength: 0 });
   });
 
-  /** Makes a call lose its turn twice, so that it keeps the tenant's permit while it waits for the total. */
-  async function insisting(holdfast: Holdfast, other: Holdfast, id: string, signal?: AbortSignal) {
+  /** Starts a call that holds the tenant's permit and waits for the total. */
+  async function halfway(holdfast: Holdfast, other: Holdfast, id: string, signal?: AbortSignal) {
     const { total, tenant } = limits(other, id);
     const own = limits(holdfast, id);
-    let blocker = await total.acquire(3);
+    const blocker = await total.acquire(3);
     const call = holdfast.all([own.total, own.tenant]).use(() => 'ran', { signal });
-    for (const [waitsFor, next, permits] of [
-      [total, tenant, 1],
-      [tenant, total, 3],
-    ] as const) {
-      await untilState(waitsFor, { queueLength: 1 });
-      const previous = blocker;
-      blocker = await next.acquire(permits);
-      await previous.release();
-    }
     await untilState(total, { queueLength: 1 });
     return { call, blocker, tenant, total };
   }
 
-  it.for([true, false])(
-    'lets a caller pass that takes both in the other order (detectable: %s)',
-    async (isNoted) => {
-      await using one = await open(server.port, OPTIONS);
-      await using other = await open(server.port, OPTIONS);
-      const { call, blocker, tenant } = await insisting(one.holdfast, other.holdfast, freshName());
-      // In key order, it is the ordinary deadlock of two callers that disagree on the order.
-      await tenant.use(() => {}, { within: isNoted && word === 'global' ? blocker : [] });
-      await blocker.release();
-      expect(await call).toBe('ran');
-    },
-  );
+  it('lets a caller pass that takes both in the other order', async () => {
+    await using one = await open(server.port, OPTIONS);
+    await using other = await open(server.port, OPTIONS);
+    const { call, blocker, tenant } = await halfway(one.holdfast, other.holdfast, freshName());
+    await tenant.use(() => {}, { within: blocker });
+    await blocker.release();
+    expect(await call).toBe('ran');
+  });
 
   it.for(['abort', 'close'])('holds nothing after an %s', async (how) => {
     await using one = await open(server.port, OPTIONS);
     await using other = await open(server.port, OPTIONS);
     const abort = new AbortController();
-    const { call, tenant, total } = await insisting(one.holdfast, other.holdfast, freshName(), abort.signal);
+    const { call, tenant, total } = await halfway(one.holdfast, other.holdfast, freshName(), abort.signal);
     const failing = expect(call).rejects.toMatchObject({
       name: how === 'abort' ? 'AbortError' : 'ClosedError',
     });
@@ -174,6 +145,7 @@ describe.concurrent.each([
     const others = await total.acquire(3);
     const call = one.holdfast.all([total, tenant]).use(() => 'ran', { minHoldMs: 600_000 });
     await untilState(total, { queueLength: 1 });
+    await tenant.use(() => {}, { within: others });
     await others.release();
     expect(await call).toBe('ran');
     await untilState(tenant, { held: 1 });

@@ -207,6 +207,43 @@ function sharingWith(commit: string): void {
     },
   );
 
+  describe.each(['one server', 'a quorum'])('all() on %s', (where) => {
+    test('is served in both versions when each holds the part that the other needs next', async () => {
+      const name = freshName('crossed');
+      // Every released version begins with the pool, and this one with the lock.
+      const pool = { name: `${name}:pool`, limit: 2, permits: 2 };
+      const args = { where, lists: [[pool, { name: `${name}:task` }]] };
+      await both.new[1].call('take a permit', { where, name: pool.name, limit: 2 });
+      const released = both.released[0].call('run sets', args);
+      await queued(pool.name, where);
+      const current = both.new[0].call('run sets', args);
+      await queued(pool.name, where, 2);
+      await both.new[1].call('give permits back');
+      expect(await Promise.all([released, current])).toEqual([1, 1]);
+    });
+
+    test('does not deadlock with mixed weights, limit options and sets of locks', async () => {
+      const name = freshName('mixed');
+      const part = (id: string, permits?: number, limit?: number) => ({
+        name: `${name}:${id}`,
+        permits,
+        limit,
+      });
+      await both.new[0].call('set the limit', { where, ...part('a'), limit: 3 });
+      await both.new[0].call('set the limit', { where, ...part('b'), limit: 2 });
+      const lists = [
+        [part('a', 3, 3), part('b', 1, 2)],
+        [part('a', 1, 1), part('b', 2, 9), part('y')],
+        [part('a', 2), part('b', 1, 2), part('x')],
+        [part('y'), part('x')],
+      ];
+      const jobs = await Promise.all(
+        both.all.map((one) => one.call('run sets', { where, lists, rounds: 3 })),
+      );
+      expect(jobs).toEqual([12, 12, 12, 12]);
+    });
+  });
+
   test('all processes exit cleanly after close', async () => {
     for (const { worker } of both.all) worker.send({ command: 'end' });
     for (const { worker } of both.all) expect(await worker.exited).toEqual({ code: 0, signal: null });

@@ -1,6 +1,6 @@
 /** Which parts an `all()` with a semaphore holds, during its waits and after them. */
 import { expect, test } from 'vitest';
-import type { Holdfast, Lease } from '../../src/index.ts';
+import type { Holdfast } from '../../src/index.ts';
 import { sleep } from '../model/time.ts';
 import { inMemory } from './in-memory.ts';
 
@@ -14,51 +14,103 @@ async function heldParts(holdfast: Holdfast): Promise<string[]> {
   return [...(job.acquired ? [] : ['job']), ...(permits.acquired ? [] : ['pool'])];
 }
 
-/** Starts a call, and makes it wait `waits` times, for the pool and the lock in turn. */
-async function setBack(holdfast: Holdfast, rival: Holdfast, waits: number) {
-  let obstacle: Lease = await wholePool(rival);
-  const call = setOf(holdfast).acquire({ waitMs: 60_000 });
-  await sleep(50);
-  for (let wait = 2; wait <= waits; wait++) {
-    // Rejects unless the call has given this part back.
-    const next = await (wait % 2 === 0 ? rival.lock('job').acquire({ waitMs: 0 }) : wholePool(rival));
-    await obstacle.release();
-    obstacle = next;
-    await sleep(50);
-  }
-  return { call, obstacle };
-}
-
-test.each([1, 2, 3])('a set that has waited %d times holds every part until it is released', (waits) =>
+test('a set keeps the narrower part for its whole wait, and then holds every part until it is released', () =>
   inMemory(async (open) => {
     const rival = open();
-    const { call, obstacle } = await setBack(open(), rival, waits);
+    const obstacle = await wholePool(rival);
+    const call = setOf(open()).acquire({ waitMs: 60_000 });
+    await sleep(30_000);
+    expect(await rival.lock('job').tryAcquire()).toBeUndefined();
     await obstacle.release();
     const leases = await call;
     await sleep(5_000);
-    expect(leases.leases.map(({ isHeld }) => isHeld)).toEqual([true, true]);
     expect(await heldParts(rival)).toEqual(['job', 'pool']);
     await leases.release();
     expect(await heldParts(rival)).toEqual([]);
+  }));
+
+test("a tenant's jobs run in the order of their calls, and another tenant does not wait for them all", () =>
+  inMemory(async (open) => {
+    const instances = [open(), open(), open()];
+    const started: string[] = [];
+    const jobs: Promise<void>[] = [];
+    const backlog = Array.from({ length: 30 }, (_, i) => `${'abc'[i % 3]}:${i}`);
+    for (const job of [...backlog, 'q:0']) {
+      const holdfast = instances[(jobs.length >> 2) % 3] as Holdfast;
+      const tenant = holdfast.semaphore(`tenant:${job[0]}`, { limit: 1 });
+      jobs.push(
+        holdfast.all([pool(holdfast), tenant]).use(async () => {
+          started.push(job);
+          await sleep(500);
+        }),
+      );
+      await sleep(1);
+    }
+    await Promise.all(jobs);
+    expect(started.indexOf('q:0')).toBe(3);
+    const ofFirstTenant = (job: string) => job.startsWith('a');
+    expect(started.filter(ofFirstTenant)).toEqual(backlog.filter(ofFirstTenant));
+  }));
+
+test('sets with any weights and limit options never form a cycle, also beside sets of locks', () =>
+  inMemory(async (open) => {
+    const holdfast = open();
+    const outcomes = new Set<string>();
+    holdfast.on('waited', ({ outcome }) => outcomes.add(outcome));
+    await holdfast.semaphore('a').setLimit(4);
+    await holdfast.semaphore('b').setLimit(3);
+    const some = (name: string, permits: number, limit?: number) => ({
+      semaphore: holdfast.semaphore(name, { limit }),
+      permits,
+    });
+    const lists = () => [
+      [some('a', 4, 4), some('b', 1, 3)],
+      [some('a', 1, 4), some('b', 3, 3), 'y'],
+      [some('a', 2, 2), some('b', 2, 9)],
+      [some('a', 3), some('b', 3), 'x', 'y', 'z'],
+      ['y', 'x'],
+    ];
+    const sets = Array.from({ length: 10 }, lists).flat();
+    await Promise.all(sets.map((list) => holdfast.all(list).use(() => sleep(10))));
+    // A set that starts over aborts its wait.
+    expect([...outcomes]).toEqual(['acquired']);
+  }));
+
+test.each(['job', 'task'])(
+  'a set with %s gives way to nested calls, although it is the older holder',
+  (name) =>
+    inMemory(async (open) => {
+      const [holdfast, rival] = [open(), open()];
+      const obstacle = await wholePool(rival);
+      const nested = pool(rival).use(() => rival.lock(name).use(() => 'nested'), { permits: 2 });
+      const set = holdfast.all([name, pool(holdfast)]).use(() => 'set');
+      await sleep(5_000);
+      await obstacle.release();
+      expect(await Promise.all([nested, set])).toEqual(['nested', 'set']);
+    }),
+);
+
+test.each(['job', 'task'])('a set with %s reports a deadlock with a lease around the call', (name) =>
+  inMemory(async (open) => {
+    const holdfast = open();
+    const call = holdfast.all([name, pool(holdfast)]).acquire({ within: await wholePool(holdfast) });
+    await expect(call).rejects.toMatchObject({ name: 'DeadlockError' });
+    expect(await holdfast.lock(name).tryAcquire()).toBeDefined();
   }),
 );
 
-test('in its third wait, a set keeps the narrower part for a limited time, and takes it again', () =>
+test('two sets are both served if a new limit reverses the order between their calls', () =>
   inMemory(async (open) => {
-    const rival = open();
-    const { call, obstacle } = await setBack(open(), rival, 3);
-    await sleep(900);
-    expect(await rival.lock('job').tryAcquire()).toBeUndefined();
-    await sleep(500);
-    const job = await rival.lock('job').acquire({ waitMs: 0 });
+    const holdfast = open();
+    const [a, b] = [holdfast.semaphore('a', { limit: 2 }), holdfast.semaphore('b', { limit: 1 })];
+    const obstacle = await b.acquire();
+    const early = holdfast.all([a, b]).use(() => 'early');
+    await sleep(10);
+    await a.setLimit(1);
+    const late = holdfast.all([holdfast.semaphore('a', { limit: 1 }), b]).use(() => 'late');
+    await sleep(10);
     await obstacle.release();
-    expect(await Promise.race([call, sleep(500)])).toBeUndefined();
-    // Even now, it does not keep a wider part.
-    await (await wholePool(rival)).release();
-    await job.release();
-    await call;
-    await sleep(5_000);
-    expect(await heldParts(rival)).toEqual(['job', 'pool']);
+    expect(await Promise.all([early, late])).toEqual(['early', 'late']);
   }));
 
 test('a call that has ended lets the next one of its process go', () =>

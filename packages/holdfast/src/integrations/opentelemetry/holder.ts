@@ -30,6 +30,6 @@ async function leaseOf(session: Session, { kind, name }: Target) {
   }
   if (kind === 'read-write lock')
     return (await featureOf(store, 'readWrite')(name).inspect(session.limits())).leases[0];
-  const rules = { limit: undefined, slots: false, limitDiffers: () => {} };
+  const rules = { limit: undefined, slots: false, onLimit: () => {} };
   return (await featureOf(store, 'semaphore')(name, rules).inspect(session.limits())).leases[0];
 }

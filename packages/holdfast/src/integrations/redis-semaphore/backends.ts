@@ -86,7 +86,7 @@ export function semaphoreBackend(
   const target = featureOf(context.session.store, 'semaphore')(name, {
     limit,
     slots: false,
-    limitDiffers() {},
+    onLimit() {},
   }).permits(permits);
   return {
     servers,

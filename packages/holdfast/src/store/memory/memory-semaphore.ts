@@ -51,7 +51,7 @@ class MemoryPermits extends MemoryAcquirable {
     }
     const limit = state.limit ?? requested;
     if (limit === undefined) throw argumentError(prefixed(this, noLimitText()));
-    if (requested !== undefined && requested !== limit) rules.limitDiffers(limit);
+    rules.onLimit(limit);
     if (permits > limit && !state.leases.has(request.holderId)) {
       if (state.leave(request.holderId)) state.serve();
       throw tooManyPermits(permits, limit);

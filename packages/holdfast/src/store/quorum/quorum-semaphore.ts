@@ -248,6 +248,7 @@ class QuorumPermits implements Adoptable {
     if (valuesOf(replies).length < this.semaphore.parts.quorum.majority) return undefined;
     const limit = limitOf(replies);
     if (limit === undefined) return argumentError(prefixed(this, noLimitText()));
+    this.semaphore.semaphoreRules.onLimit(limit);
     return this.permits > limit ? tooManyPermits(this.permits, limit) : undefined;
   }
 
@@ -256,9 +257,8 @@ class QuorumPermits implements Adoptable {
     replies: readonly NodeReply<SlotsVote>[],
     startedAt: number,
   ): AcquireReply {
-    const { limit, limitDiffers } = this.semaphore.semaphoreRules;
     const stored = limitOf(replies);
-    if (stored !== undefined && limit !== undefined && stored !== limit) limitDiffers(stored);
+    if (stored !== undefined) this.semaphore.semaphoreRules.onLimit(stored);
     const slots = wonSlots(replies).slice(0, this.permits);
     return { status: 'granted', fencingToken: ballot.stamp, leaseMs: ballot.ttlMs, startedAt, slots };
   }

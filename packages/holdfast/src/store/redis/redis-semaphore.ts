@@ -136,11 +136,10 @@ class Permits extends TablePart<RedisSemaphore> implements Adoptable, Passable {
   }
 
   private read(fields: readonly string[]): AcquireReply {
-    const { limit, limitDiffers } = this.table.rules;
     const [status = ''] = fields;
     if (status === 'no limit') throw argumentError(prefixed(this, noLimitText()));
     const stored = Number(fields[1]);
-    if (limit !== undefined && stored !== limit) limitDiffers(stored);
+    this.table.rules.onLimit(stored);
     const reply = sharedReply(status, fields.slice(2));
     if (reply === undefined) throw tooManyPermits(this.permits, stored);
     return reply;

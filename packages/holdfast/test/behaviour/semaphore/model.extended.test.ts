@@ -210,7 +210,7 @@ class Run {
     return featureOf(this.subject.store, 'semaphore')(this.name, {
       limit: ASKED,
       slots,
-      limitDiffers: () => {},
+      onLimit: () => {},
     });
   }
 

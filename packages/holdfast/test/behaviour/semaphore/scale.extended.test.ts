@@ -105,7 +105,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
       commandTimeoutMs: 3_000,
     };
     const store = new CompleteStore({ client: fromIoredis(client), ...options });
-    const seats = store.semaphore('again', { limit: 1_000, slots: false, limitDiffers: () => {} });
+    const seats = store.semaphore('again', { limit: 1_000, slots: false, onLimit: () => {} });
     const limits = () => ({ deadlineAt: performance.now() + 5_000 });
     const take = (holderId: string) =>
       seats.permits(1).acquire({ holderId, ttlMs: 60_000 }, limits(), () => {});

@@ -21,7 +21,7 @@ afterAll(async () => {
 
 async function onServer(kind: 'lock' | 'semaphore') {
   const lock = opened.store.lock(freshName(kind));
-  const semaphore = opened.store.semaphore(freshName(kind), { limit: 1, slots: false, limitDiffers: ignore });
+  const semaphore = opened.store.semaphore(freshName(kind), { limit: 1, slots: false, onLimit: ignore });
   const target = kind === 'lock' ? lock : semaphore.permits(1);
   const { fencingToken } = (await target.acquire(OLD, limits(), ignore)) as GrantedReply;
   return {

@@ -73,6 +73,24 @@ const COMMANDS = {
     };
     return Math.max(...(await Promise.all(Array.from({ length: 4 }, loop))));
   },
+  /**
+   * Runs `rounds` jobs for each of the `lists` at once, and returns how many have run. An entry with `permits`
+   * is a semaphore. No wait times out, so a deadlock would last.
+   */
+  async 'run sets'({ where, lists, rounds = 1 }) {
+    const partOf = ({ name, limit, permits }) =>
+      permits === undefined ? name : { semaphore: on[where].semaphore(name, { limit }), permits };
+    let jobs = 0;
+    const loop = async (list) => {
+      for (let round = 0; round < rounds; round++, jobs++)
+        await on[where]
+          .all(list.map(partOf), { ttlMs: 60_000, waitMs: 600_000 })
+          .use(() => counter.client.ping());
+    };
+    await Promise.all(lists.map(loop));
+    return jobs;
+  },
+  'set the limit': ({ where, name, limit }) => on[where].semaphore(name).setLimit(limit),
   /** Resolves when the function of `singleFlight` starts. It runs until 'finish flight'. */
   'start flight': ({ where, name, ...options }) =>
     new Promise((started, failed) => {
