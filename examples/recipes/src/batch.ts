@@ -1,7 +1,8 @@
 import { ClosedError, type Semaphore } from 'holdfast';
 
 const MAX_PENDING = 20; // running or waiting in this process; at least the semaphore's limit
-const MAX_HOLD_MS = 30_000; // well above your slowest call
+const TIMEOUT_MS = 25_000; // well above your slowest call
+const MAX_HOLD_MS = 30_000; // for a call that ignores its timeout
 
 /** Calls `call` for each item under the semaphore's limit. Settles only when no call is running any more. */
 export async function runBatch<T>(
@@ -10,19 +11,14 @@ export async function runBatch<T>(
   call: (item: T, signal: AbortSignal) => Promise<void>, // does the work, and marks the item as done
   stop: AbortSignal, // lets running calls finish, and starts no further ones
 ) {
-  const options = { waitMs: Infinity, maxHoldMs: MAX_HOLD_MS, signal: stop };
+  const options = { waitMs: Infinity, maxHoldMs: MAX_HOLD_MS, keepResult: true, signal: stop };
   const result = { done: 0, failed: 0, stopped: false };
   const pending = new Set<Promise<void>>();
 
   async function run(item: T) {
-    let made: Promise<void> | undefined;
-    const start = () => {
-      made = call(item, AbortSignal.timeout(MAX_HOLD_MS));
-      return made;
-    };
     try {
       // A lost permit neither aborts a call nor makes it count as failed.
-      await semaphore.use(start, options).catch((error) => made ?? Promise.reject(error));
+      await semaphore.use(() => call(item, AbortSignal.timeout(TIMEOUT_MS)), options);
       result.done++;
     } catch (error) {
       if (error instanceof ClosedError || (stop.aborted && error === stop.reason)) {

@@ -1,7 +1,8 @@
 import { ConnectionError, type Holdfast, QuorumError, ServerRefusedError } from 'holdfast';
 
 const MAX_OUTAGE_MS = 500;
-const MAX_HOLD_MS = 20_000;
+const TIMEOUT_MS = 15_000;
+const MAX_HOLD_MS = 20_000; // for work that ignores its timeout
 const REDIS_FAULTS = [ConnectionError, ServerRefusedError, QuorumError];
 
 /** Runs `work` once: under the lock if Redis is available, and otherwise without it. */
@@ -11,17 +12,16 @@ export async function withLockIfPossible<T>(
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const lock = holdfast.lock(name, { waitMs: 30_000, maxOutageMs: MAX_OUTAGE_MS, maxHoldMs: MAX_HOLD_MS });
-  const start = async () => work(AbortSignal.timeout(MAX_HOLD_MS));
-  let run: Promise<T> | undefined;
+  let hasStarted = false;
+  const start = () => {
+    hasStarted = true;
+    return work(AbortSignal.timeout(TIMEOUT_MS));
+  };
   try {
-    await lock.use(() => {
-      run = start();
-      return run;
-    });
+    return await lock.use(start, { keepResult: true });
   } catch (error) {
-    if (run) return run; // the work has run, so its own result or error counts
-    if (!REDIS_FAULTS.some((fault) => error instanceof fault)) throw error;
+    if (hasStarted || !REDIS_FAULTS.some((fault) => error instanceof fault)) throw error;
     console.warn(`The lock is unavailable, so the work runs without it: ${error}`);
+    return await start();
   }
-  return run ?? start();
 }

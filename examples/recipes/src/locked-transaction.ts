@@ -1,4 +1,4 @@
-import type { Lock } from 'holdfast';
+import type { Lease, Lock } from 'holdfast';
 import type { Pool, PoolClient } from 'pg';
 
 const IDLE_MS = 10_000; // PostgreSQL rolls back a transaction that sends nothing for this long
@@ -12,32 +12,27 @@ export async function lockedTransaction<T>(
   pool: Pool,
   work: (client: PoolClient, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  let committed: { value: T } | undefined;
-  try {
-    return await lock.use(async ({ fencingToken, signal }) => {
-      const lost = new Promise((resolve) => signal.addEventListener('abort', resolve));
-      const client = await pool.connect();
-      const ignore = () => {}; // the next query reports a broken connection
-      client.on('error', ignore);
-      try {
-        await client.query(`BEGIN; SET LOCAL idle_in_transaction_session_timeout = ${IDLE_MS}`);
-        const { rowCount } = await client.query(FENCE, [lock.name, fencingToken]);
-        if (rowCount === 0)
-          throw new Error(`stale fencing token: a later holder of ${lock.name} has written`);
-        const result = work(client, signal);
-        await Promise.race([result, lost]);
-        signal.throwIfAborted();
-        const value = await result;
-        const { command } = await client.query('COMMIT');
-        if (command !== 'COMMIT') throw new Error('the transaction was rolled back after a failed statement');
-        committed = { value };
-        return value;
-      } finally {
-        client.off('error', ignore).release(!committed); // true closes the connection, which rolls back
-      }
-    });
-  } catch (error) {
-    if (committed) return committed.value; // the lease was lost, but the update is stored: do not retry it
-    throw error;
+  async function run({ fencingToken, signal }: Lease) {
+    let committed = false;
+    const lost = new Promise((resolve) => signal.addEventListener('abort', resolve));
+    const client = await pool.connect();
+    const ignore = () => {}; // the next query reports a broken connection
+    client.on('error', ignore);
+    try {
+      await client.query(`BEGIN; SET LOCAL idle_in_transaction_session_timeout = ${IDLE_MS}`);
+      const { rowCount } = await client.query(FENCE, [lock.name, fencingToken]);
+      if (rowCount === 0) throw new Error(`stale fencing token: a later holder of ${lock.name} has written`);
+      const result = work(client, signal);
+      await Promise.race([result, lost]);
+      signal.throwIfAborted();
+      const value = await result;
+      const { command } = await client.query('COMMIT');
+      if (command !== 'COMMIT') throw new Error('the transaction was rolled back after a failed statement');
+      committed = true;
+      return value;
+    } finally {
+      client.off('error', ignore).release(!committed); // true closes the connection, which rolls back
+    }
   }
+  return await lock.use(run, { keepResult: true }); // a committed update must not be retried
 }

@@ -1,4 +1,4 @@
-import { type Holdfast, HoldfastError } from 'holdfast';
+import { type Holdfast, HoldfastError, LeaseLostError } from 'holdfast';
 
 const WAIT_MS = 2_000;
 const MAX_HOLD_MS = 30_000;
@@ -7,8 +7,10 @@ const MAX_HOLD_MS = 30_000;
 export async function renderOrShed(holdfast: Holdfast, render: (signal: AbortSignal) => Promise<string>) {
   const renderer = holdfast.semaphore('renderer', { limit: 2, maxWaiters: 4, maxHoldMs: MAX_HOLD_MS });
   try {
-    return { status: 200, body: await renderer.use(({ signal }) => render(signal), { waitMs: WAIT_MS }) };
+    const body = await renderer.use(({ signal }) => render(signal), { waitMs: WAIT_MS, keepResult: true });
+    return { status: 200, body };
   } catch (error) {
+    if (error instanceof LeaseLostError) throw error; // the render had started, so do not invite a retry
     if (error instanceof HoldfastError) return { status: 503, body: error.code };
     throw error;
   }

@@ -16,7 +16,7 @@ export function limiterOf(holdfast: Holdfast, { id, limit, planChangedAt }: Tena
   const own = holdfast.semaphore(`tenant:${id}`, { limit, limitVersion: planChangedAt.getTime() });
   const total = holdfast.semaphore('total', TOTAL);
   return (work, waitMs) => {
-    const options = { waitMs, maxHoldMs: MAX_HOLD_MS };
+    const options = { waitMs, maxHoldMs: MAX_HOLD_MS, keepResult: true };
     return own.use(({ signal }) => {
       return total.use((lease) => work(AbortSignal.any([signal, lease.signal])), { ...options, signal });
     }, options);

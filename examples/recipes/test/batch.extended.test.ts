@@ -78,7 +78,7 @@ describe.concurrent('a batch under a limit', () => {
   });
 
   it('goes on past calls that throw or hang, and leaves them for the next run', async () => {
-    await using fleet = await startFleet('batch', { constants: { batch: { MAX_HOLD_MS: 3_000 } } });
+    await using fleet = await startFleet('batch', { constants: { batch: { TIMEOUT_MS: 3_000 } } });
     const [first, second] = fleet.replicas;
     const plans = { 3: { throws: 'bad request' }, 5: { until: 'never' } };
     expect(await first.call('batch', { count: 200, limit, plans })).toMatchObject({
@@ -93,7 +93,7 @@ describe.concurrent('a batch under a limit', () => {
   it('finishes the calls that lose their permits in an outage, and counts them as done', async () => {
     await using fleet = await startFleet('batch', {
       options: SHORT_TTL,
-      constants: { batch: { MAX_HOLD_MS: 600_000 } },
+      constants: { batch: { TIMEOUT_MS: 600_000, MAX_HOLD_MS: 600_000 } },
     });
     const results = threeBatches(fleet, 3, { limit, plan: { until: 'finish' } });
     await fleet.journal.started(9);

@@ -24,7 +24,7 @@ describe.concurrent('carrying on without Redis', () => {
   it('renders for callers that are waiting when the server dies, and lets the holder finish', async () => {
     await using fleet = await startFleet('carry-on', {
       options: SHORT_TTL,
-      constants: { 'carry-on': { MAX_OUTAGE_MS: 4_000, MAX_HOLD_MS: 60_000 } },
+      constants: { 'carry-on': { MAX_OUTAGE_MS: 4_000, TIMEOUT_MS: 60_000, MAX_HOLD_MS: 60_000 } },
     });
     const [first, ...rest] = fleet.replicas;
     const holding = first.call('render', { until: 'finish' });
@@ -60,7 +60,7 @@ describe.concurrent('carrying on without Redis', () => {
   );
 
   it('does not repeat work that throws a Holdfast error synchronously, or work that hangs', async () => {
-    await using fleet = await startFleet('carry-on', { constants: { 'carry-on': { MAX_HOLD_MS: 2_000 } } });
+    await using fleet = await startFleet('carry-on', { constants: { 'carry-on': { TIMEOUT_MS: 2_000 } } });
     const [first, second, third] = fleet.replicas;
     expect(await first.call('throwSynchronously')).toMatchObject({
       error: { message: 'thrown by the work' },

@@ -61,6 +61,13 @@ describe.concurrent('overload', () => {
     expect(await get(third)).toBe('200 page');
   });
 
+  it('serves a page that was finished after its permit was lost', async () => {
+    await using fleet = await startFleet('overload', {
+      constants: { overload: { MAX_HOLD_MS: 2_000, WAIT_MS: 60_000 } },
+    });
+    expect(await get(fleet.replicas[0], { ms: 3_000, ignoresSignal: true })).toBe('200 page');
+  });
+
   it.for(['READONLY', 'OOM'] as const)('responds with 503 during %s, and recovers', async (fault) => {
     await using fleet = await startFleet('overload');
     const heal = await fleet.fault(fault);

@@ -56,7 +56,7 @@ describe.concurrent('rate limiting', () => {
 
   it('counts calls that throw, and aborts calls that hang', async () => {
     await using fleet = await startFleet('rate-limit', {
-      constants: { 'rate-limit': { WINDOW_MS, MAX_HOLD_MS: 3_000 } },
+      constants: { 'rate-limit': { WINDOW_MS, TIMEOUT_MS: 3_000 } },
     });
     await burst(fleet, 5, (replica, n) => replica.call('request', n, { throws: '429' }));
     const hung = Array.from({ length: 5 }, (_, n) =>

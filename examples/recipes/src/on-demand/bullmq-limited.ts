@@ -12,19 +12,17 @@ export function limited(
 ): Processor {
   return async (job, token) => {
     const limit = await limiterOfJob(job);
-    let run: Promise<unknown> | undefined;
+    let permits: AbortSignal | undefined; // set once the job has started
     try {
-      await limit((signal) => {
-        run = Promise.resolve().then(() => work(job, signal));
-        return run.catch((error) => {
-          if (signal.aborted && signal.reason.reason !== 'max-hold') run = undefined; // it lost its permits
-          throw error;
-        });
+      return await limit((signal) => {
+        permits = signal;
+        return work(job, signal);
       }, 0);
     } catch (error) {
-      if (!run && !(error instanceof AcquireTimeoutError)) console.error(error); // not the job's fault
+      const wasInterrupted = permits?.aborted && permits.reason.reason !== 'max-hold';
+      if (permits && !wasInterrupted) throw error; // the job itself has failed
+      if (!(error instanceof AcquireTimeoutError)) console.error(error);
     }
-    if (run) return run; // a job that succeeded must not be retried, even if it lost its permits
     await job.moveToDelayed(Date.now() + Math.round(RETRY_MS * (1 + Math.random())), token);
     throw new DelayedError();
   };
