@@ -23,7 +23,10 @@ export interface SemaphoreInspection {
    * that was lowered.
    */
   readonly held: number;
-  /** How many permits the first waiter, or a newcomer if nobody waits, could acquire now. */
+  /**
+   * How many permits the first waiter, or a newcomer if nobody waits, could acquire now. Without a stored
+   * limit, it follows from the semaphore's `limit` option.
+   */
   readonly free: number;
   /**
    * The current leases, earliest expiry first. Up to 1,000 are read atomically; more are read in pages, so
@@ -90,9 +93,11 @@ export interface SemaphoreWaiter {
   readonly waitedMs: number;
 }
 
+/** @param ownLimit the limit that the next acquire would store if there is none */
 export async function inspectSemaphore(
   inspector: Inspector,
   semaphore: StoredSemaphore,
+  ownLimit = 0,
 ): Promise<SemaphoreInspection> {
   const { session, partsForCall } = inspector;
   const { serverUs, limit, held, ...seen } = await semaphore.inspect(session.limits());
@@ -109,7 +114,7 @@ export async function inspectSemaphore(
     name: semaphore.name,
     limit,
     held,
-    free: Math.max(0, (limit ?? 0) - held),
+    free: Math.max(0, (limit ?? ownLimit) - held),
     leases: leases.map(({ clientId, ...lease }) => {
       const turn = local.find(({ firstToken }) => firstToken === lease.fencingToken);
       return {

@@ -172,7 +172,7 @@ export class Semaphore {
   async inspect(): Promise<SemaphoreInspection> {
     const { session } = this.#context;
     session.assertOpen(this.#stored);
-    return await inspectSemaphore(this.#context, this.#stored);
+    return await inspectSemaphore(this.#context, this.#stored, this.#limit);
   }
 
   /** @internal Acquires under an identifier, by which another process can find the lease. */
