@@ -10,6 +10,9 @@
  * therefore counts only if a second reading finds the same waits and holders: the id of a wait is never
  * reused, so all of them existed between the two readings (a double collect: Afek et al., "Atomic Snapshots
  * of Shared Memory", 1993). All processes choose the same victim.
+ *
+ * Nothing tells whether the function of a `use` awaits the calls that it starts. Tasks under a semaphore often
+ * start further tasks under it and finish without them, so such a cycle counts only once it has lasted.
  */
 
 import { DeadlockError, type WaitLink } from '../errors.ts';
@@ -20,7 +23,7 @@ import type { Target } from '../store/target.ts';
 import { backgroundTimeout, inRootContext } from '../util/background.ts';
 import { TIME_ORIGIN } from '../util/clock.ts';
 import { sharedByCalls } from '../util/runtime.ts';
-import { cycleOf, type Graph, sameCycle, shortestCycle, victimOf } from './graph.ts';
+import { cycleOf, type Graph, hasNestedPermits, sameCycle, shortestCycle, victimOf } from './graph.ts';
 import { LeaseNote, warnIfForbidden } from './lease-note.ts';
 import { readGraph } from './look.ts';
 import { digestOf, type Wait, type WaitTarget, waitTargetKey } from './notes.ts';
@@ -28,6 +31,8 @@ import { digestOf, type Wait, type WaitTarget, waitTargetKey } from './notes.ts'
 const MIN_INTERVAL_MS = 20;
 const USUAL_INTERVAL_MS = 150;
 const MAX_INTERVAL_MS = 1_000;
+/** How long a cycle has to last if its waits may not be awaited. Half of `waitMs` applies if that is less. */
+const MAX_GRACE_MS = 5_000;
 
 /**
  * Most deadlocks arise soon after a wait began. The interval doubles up to the usual one, and later is a
@@ -46,6 +51,8 @@ interface MergedWait {
   readonly wait: Wait;
   readonly note: LeaseNote;
   readonly callers: Set<OnVictim>;
+  /** The shortest of its callers; see `MAX_GRACE_MS`. */
+  graceMs: number;
 }
 
 export interface Waiting {
@@ -53,6 +60,7 @@ export interface Waiting {
   readonly target: Pick<Target, 'kind' | 'name' | 'permits'>;
   /** The leases that the caller holds. */
   readonly within: readonly Hold[];
+  readonly settings?: { readonly waitMs: number };
   readonly details: {
     /** For an upgrade: the hold that it would change. */
     readonly upgrades?: Hold | undefined;
@@ -70,7 +78,7 @@ let lastWaitId = 0;
  * see a cycle that does not exist.
  */
 export function watchForDeadlock(
-  { session, target, within: holds, details: { upgrades, hooks } }: Waiting,
+  { session, target, within: holds, settings, details: { upgrades, hooks } }: Waiting,
   onDeadlock: (error: DeadlockError) => void,
 ): (() => void) | undefined {
   const within = holds.filter((hold) => hold.reference.hold !== undefined);
@@ -82,12 +90,14 @@ export function watchForDeadlock(
   const heldSince = hooks?.prefersToBeVictim
     ? Number.MAX_SAFE_INTEGER
     : TIME_ORIGIN + within.reduce((first, { startedAt }) => Math.min(first, startedAt), Infinity);
+  const isAwaited = hooks?.prefersToBeVictim || within.every((hold) => !hold.isInAsyncContext);
+  const graceMs = isAwaited ? 0 : Math.min(MAX_GRACE_MS, (settings?.waitMs ?? Infinity) / 2);
   const onVictim: OnVictim = (cycle) => {
     onDeadlock(new DeadlockError(target, cycle));
     stop();
   };
   const watch = watches().get(key) ?? new DeadlockWatch(session, wanted, key);
-  const joined = inRootContext(() => within.map((hold) => watch.join(hold, heldSince, onVictim)));
+  const joined = inRootContext(() => within.map((hold) => watch.join(hold, heldSince, onVictim, graceMs)));
   const stop = (): void =>
     inRootContext(() => {
       for (const merged of joined) watch.leave(merged, onVictim);
@@ -99,6 +109,10 @@ class DeadlockWatch {
   private readonly waits = new Map<string, MergedWait>();
   /** When the latest wait was added. */
   private changedAt = 0;
+  /** The first reading of the cycle whose grace is running. */
+  private suspected:
+    | { readonly graph: Graph; readonly cycle: readonly Wait[]; readonly at: number }
+    | undefined;
   /** `undefined` during a check. */
   private next: { readonly timer: NodeJS.Timeout; readonly at: number } | undefined;
 
@@ -110,11 +124,12 @@ class DeadlockWatch {
     watches().set(key, this);
   }
 
-  join(hold: Hold, heldSince: number, caller: OnVictim): MergedWait {
+  join(hold: Hold, heldSince: number, caller: OnVictim, graceMs: number): MergedWait {
     const note = LeaseNote.of(hold);
     const key = `${note.digest} ${heldSince}`;
     const merged = this.waits.get(key) ?? this.add(key, note, heldSince);
     merged.callers.add(caller);
+    merged.graceMs = Math.min(merged.graceMs, graceMs);
     return merged;
   }
 
@@ -136,7 +151,7 @@ class DeadlockWatch {
       since: Date.now(),
       heldSince,
     };
-    const merged = { key, wait, note, callers: new Set<OnVictim>() };
+    const merged = { key, wait, note, callers: new Set<OnVictim>(), graceMs: Infinity };
     this.waits.set(key, merged);
     note.add(wait);
     this.changedAt = clock.now();
@@ -178,11 +193,20 @@ class DeadlockWatch {
     const victimId = victimOf(cycle)?.id;
     const victim = this.find(({ wait }) => wait.id === victimId);
     if (victim === undefined) return;
+    if (hasNestedPermits(first, cycle) && this.unchangedMs(first, cycle) < victim.graceMs) return;
     const callers = [...victim.callers];
     const second = await this.read();
     if (!sameCycle(first, second, cycle) || cycleOf(second, victim.wait.id).length === 0) return;
     const links = await this.linksOf(shortestCycle(second, cycle, victim.wait.id));
     for (const caller of callers) if (victim.callers.has(caller)) caller(links);
+  }
+
+  /** For how long no wait and no holder of the cycle has finished. */
+  private unchangedMs(graph: Graph, cycle: readonly Wait[]): number {
+    const now = this.session.clock.now();
+    if (this.suspected === undefined || !sameCycle(this.suspected.graph, graph, this.suspected.cycle))
+      this.suspected = { graph, cycle, at: now };
+    return now - this.suspected.at;
   }
 
   private find(matches: (merged: MergedWait) => boolean): MergedWait | undefined {

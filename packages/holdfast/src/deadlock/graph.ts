@@ -44,6 +44,11 @@ function isStuck(edges: Edges | undefined, stuck: ReadonlySet<string>): boolean 
   );
 }
 
+/** Whether a caller in the cycle waits for a semaphore of which it holds permits. */
+export function hasNestedPermits(graph: Graph, cycle: readonly Wait[]): boolean {
+  return cycle.some(({ id, kind }) => kind === 'semaphore' && successors(graph, id).includes(id));
+}
+
 function successors(graph: Graph, id: string): string[] {
   return [...(graph.get(id)?.inTheWay.values() ?? [])].flat().map((wait) => wait.id);
 }

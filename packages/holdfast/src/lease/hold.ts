@@ -166,6 +166,11 @@ export class Hold implements Endable, ObservedHold {
     return this.watchdog.isRenewing;
   }
 
+  /** Whether calls count as its holder just because its function has started them. */
+  get isInAsyncContext(): boolean {
+    return this.untrack !== undefined;
+  }
+
   /** Neither released nor lost. */
   get isHeld(): boolean {
     return this.lost === undefined && this.releasing === undefined;

@@ -98,12 +98,13 @@ test.each([
 });
 
 test('of items that deadlock among themselves, only one is the victim', async () => {
-  await using holdfast = Holdfast.inMemory(LONG_TIMEOUTS);
+  await using holdfast = measured().holdfast;
   const pool = holdfast.semaphore('pool', { limit: 5 });
-  const ends = await holdfast
+  const ends = holdfast
     .lock('job')
     .use(() => Promise.allSettled(times(5, () => pool.use(() => pool.use(() => {})))));
-  expect(ends.filter(({ status }) => status === 'rejected')).toMatchObject([
+  await vi.advanceTimersByTimeAsync(6_000);
+  expect((await ends).filter(({ status }) => status === 'rejected')).toMatchObject([
     { reason: expect.any(DeadlockError) },
   ]);
 });
