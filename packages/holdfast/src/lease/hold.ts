@@ -97,6 +97,7 @@ export class Hold implements Endable, ObservedHold {
   private releasing: Promise<ReleaseOutcome> | undefined;
   private stuck: StuckRelease | undefined;
   private leases = 1;
+  private maxReleaseMs = Infinity;
   readonly leakCheck = new LeakCheck();
   /**
    * The transactions in progress under this hold, which add and remove themselves. Only a reentrant lock can
@@ -276,6 +277,11 @@ export class Hold implements Endable, ObservedHold {
     this.notifyObservers('detached', this.heldMs());
   }
 
+  /** For a release whose failure rejects no call: after `maxOutageMs`, it continues in the background. */
+  limitReleaseWait(): void {
+    this.maxReleaseMs = this.settings.maxOutageMs;
+  }
+
   /** For `await using` and `close()`: a failed release does not reject, but emits a `warning` event. */
   quietly(release: Promise<ReleaseOutcome>): Promise<void> {
     return release.then(ignore, (error: Error) => {
@@ -385,7 +391,7 @@ export class Hold implements Endable, ObservedHold {
 
   /** Earlier `guard()` calls finish first, unless the lease is lost: then the server refuses them anyway. */
   private releaseAfterGuards(through: Releasable): Promise<ReleaseOutcome> {
-    const { deadlineAt } = this.session.limits();
+    const deadlineAt = this.session.clock.now() + Math.min(this.session.commandTimeoutMs, this.maxReleaseMs);
     if (this.guards === undefined || this.whyLost !== undefined) return this.release(through, deadlineAt);
     return this.guards.finished().then(() => this.release(through, deadlineAt));
   }

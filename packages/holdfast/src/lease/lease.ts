@@ -170,10 +170,11 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Releases the lock at the end of an `await using` block. Never rejects: a release without a reply is
-   * retried in the background, and emits a `warning` event.
+   * Releases the lock at the end of an `await using` block. Never rejects: a release without a reply within
+   * `commandTimeoutMs` or `maxOutageMs` is retried in the background, and emits a `warning` event.
    */
   [Symbol.asyncDispose](): Promise<void> {
+    this.#hold.limitReleaseWait();
     return this.#hold.quietly(this.release());
   }
 

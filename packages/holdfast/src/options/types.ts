@@ -19,7 +19,8 @@ export interface LeaseOptions {
   /**
    * How long `acquire` keeps trying while the server does not answer, in ms: 1 to 2,147,483,647, or
    * `Infinity`. It then rejects with the last failure, usually a `ConnectionError`. Counts from the first
-   * unanswered request, so allow for several round trips. Default: all of `waitMs`.
+   * unanswered request, so allow for several round trips. It also limits how long `use` waits for the reply
+   * to its release. Default: all of `waitMs`.
    */
   readonly maxOutageMs?: number | undefined;
   /**
