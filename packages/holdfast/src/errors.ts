@@ -201,6 +201,12 @@ function processText({ clientId, host, pid, label }: WaitLink['process']): strin
  */
 export type LeaseLostReason = 'expired' | 'lost' | 'max-hold' | 'closed';
 
+interface LossDetails {
+  readonly ttlMs: number;
+  /** The cause and its remedy. */
+  readonly why?: string | undefined;
+}
+
 const LOST_TEXT: Record<LeaseLostReason, string> = {
   expired: 'it expired before a renewal was confirmed',
   lost: 'the server no longer has it (deleted, evicted, force-released, or lost in a restart or failover)',
@@ -221,15 +227,22 @@ const LOST_TEXT: Record<LeaseLostReason, string> = {
 export class LeaseLostError extends HoldfastError {
   override readonly name = 'LeaseLostError';
   readonly code = 'HOLDFAST_LEASE_LOST';
-  constructor(
-    subject: Subject,
-    /** Why the lease ended. */
-    readonly reason: LeaseLostReason,
-  ) {
+  /** Why the lease ended. */
+  readonly reason: LeaseLostReason;
+  constructor(subject: Subject, reason: LeaseLostReason);
+  /** @internal */
+  constructor(subject: Subject, reason: LeaseLostReason, details: LossDetails);
+  constructor(subject: Subject, reason: LeaseLostReason, details?: LossDetails) {
+    const ttl = details === undefined ? '' : ` (ttlMs: ${details.ttlMs})`;
+    const why = details?.why === undefined ? '' : `; ${details.why}`;
     super(
-      prefixed(subject, `the lease is lost: ${LOST_TEXT[reason]}; another caller may hold it now`),
+      prefixed(
+        subject,
+        `the lease is lost: ${LOST_TEXT[reason]}${ttl}${why}; another caller may hold it now`,
+      ),
       subject,
     );
+    this.reason = reason;
   }
 }
 

@@ -300,7 +300,7 @@ export class Hold implements Endable, ObservedHold {
    */
   refused(reason: 'expired' | 'lost'): LeaseLostError {
     if (this.whyLost === undefined && this.releasing === undefined) this.lose(reason);
-    return this.whyLost ?? new LeaseLostError(this.target, reason);
+    return this.whyLost ?? new LeaseLostError(this.target, reason, { ttlMs: this.ttlMs });
   }
 
   /** Ends the hold from this side: its signal aborts, then it is released. Never rejects. */
@@ -347,7 +347,7 @@ export class Hold implements Endable, ObservedHold {
           remainingMs: this.remainingMs(),
           error: error as Error,
         })),
-      lost: (reason: LeaseLostReason) => this.lose(reason),
+      lost: (reason, why) => this.lose(reason, why),
     };
   }
 
@@ -367,10 +367,10 @@ export class Hold implements Endable, ObservedHold {
     this.untrack = undefined;
   }
 
-  private lose(reason: LeaseLostReason): void {
+  private lose(reason: LeaseLostReason, why?: string): void {
     this.stopTracking();
     if (reason === 'closed' || reason === 'max-hold') this.wrapper?.onHoldCutOff();
-    this.whyLost = new LeaseLostError(this.target, reason);
+    this.whyLost = new LeaseLostError(this.target, reason, { ttlMs: this.ttlMs, why });
     this.abort?.abort(this.whyLost);
     if (reason === 'lost') this.session.suspectDataLoss();
     this.session.events.emit('lost', () => ({ ...this.nameAndToken(), heldMs: this.heldMs(), reason }));

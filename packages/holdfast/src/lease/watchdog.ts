@@ -19,6 +19,7 @@ import { backoffMs } from '../util/backoff.ts';
 import type { Clock } from '../util/clock.ts';
 import { afterPendingIo } from '../util/deadline.ts';
 import { LazyTimeout, type Timed } from '../util/lazy-timeout.ts';
+import { RenewalDelays } from './renewal-delays.ts';
 
 /** The pauses after renewals that got no reply. It is retried until the validity ends. */
 const RETRY = { firstMs: 20, maxMs: 500 };
@@ -27,6 +28,8 @@ const RETRY = { firstMs: 20, maxMs: 500 };
  * twentieth of the ttl.
  */
 const TIMER_SLACK_MS = 5;
+/** While a renewal is outstanding, the timer fires this often per ttl, to tell a block from a silent server. */
+const TICKS_PER_TTL = 10;
 
 /**
  * The result of `lease.renew()`.
@@ -42,7 +45,8 @@ export interface Watched {
   renew(ttlMs: number, limits: CallLimits, shortens: boolean): Promise<RenewReply>;
   renewed(tookMs: number): void;
   unknown(error: unknown): void;
-  lost(reason: LeaseLostReason): void;
+  /** @param why the cause and its remedy, if the reason does not say it all */
+  lost(reason: LeaseLostReason, why?: string): void;
 }
 
 export interface WatchdogSettings {
@@ -83,7 +87,12 @@ export class Watchdog implements Renewing, Timed {
   private endsAt: number;
   /** When the latest grant or successful renewal was requested, and when it arrived. */
   private confirmedFrom: number;
-  private confirmedAt: number;
+  confirmedAt: number;
+  /** Set from when a renewal is due until one is confirmed. */
+  private delays: RenewalDelays | undefined;
+  /** When the timer was set, and for when. */
+  private armedAt = 0;
+  private dueAt = 0;
 
   constructor(
     private readonly settings: WatchdogSettings,
@@ -100,7 +109,7 @@ export class Watchdog implements Renewing, Timed {
     this.renews = settings.renew;
     this.renewAt = this.renewalAfter(settings.startedAt, settings.leaseMs);
     renewals.add(this);
-    this.arm();
+    this.arm(this.confirmedAt);
   }
 
   remainingMs(): number {
@@ -275,6 +284,7 @@ export class Watchdog implements Renewing, Timed {
 
   private extended(sentAt: number, leaseMs: number): RenewOutcome {
     this.failures = 0;
+    this.delays = undefined;
     this.confirmedFrom = sentAt;
     this.confirmedAt = this.clock.now();
     this.renewAt = this.renewalAfter(sentAt, leaseMs);
@@ -289,6 +299,7 @@ export class Watchdog implements Renewing, Timed {
     if (this.stopped) return 'lost';
     // Somebody has replaced the key by a value of another type.
     if (error instanceof WrongTypeError) return this.lose('lost');
+    if (this.delays !== undefined) this.delays.lastError = error;
     if (this.renews) this.retryLater();
     this.watched().unknown(error);
     return 'unknown';
@@ -300,19 +311,45 @@ export class Watchdog implements Renewing, Timed {
     this.arm();
   }
 
-  private lose(reason: LeaseLostReason): RenewOutcome {
+  private lose(reason: LeaseLostReason, why?: string): RenewOutcome {
     this.stop();
-    this.watched().lost(reason);
+    this.watched().lost(reason, why);
     return 'lost';
   }
 
   private end(): void {
-    this.lose(this.until >= this.endsAt ? 'max-hold' : 'expired');
+    if (this.until >= this.endsAt) this.lose('max-hold', `maxHoldMs is ${this.settings.maxHoldMs}`);
+    else if (!this.renews) this.lose('expired', 'automatic renewal is off, so call renew() or raise ttlMs');
+    else {
+      const delays = this.beginDelays();
+      this.measure(delays, this.clock.now());
+      this.lose('expired', delays.explain(this.confirmedAt - this.confirmedFrom));
+    }
   }
 
-  private arm(): void {
+  private beginDelays(): RenewalDelays {
+    // The time until the renewal was due is no delay.
+    if (this.delays === undefined) this.armedAt = this.dueAt;
+    this.delays ??= new RenewalDelays();
+    return this.delays;
+  }
+
+  /** Adds the time since the timer was set. */
+  private measure(delays: RenewalDelays, now: number): void {
+    delays.blockedMs += Math.max(0, now - this.dueAt);
+    delays.unansweredMs += Math.max(0, Math.min(now, this.dueAt) - this.armedAt);
+  }
+
+  private arm(now = this.clock.now()): void {
+    let dueAt = Math.min(this.endAt, this.renewAt);
+    if (this.delays !== undefined) {
+      this.measure(this.delays, now);
+      dueAt = Math.min(dueAt, now + this.ttlMs / TICKS_PER_TTL);
+    }
+    this.armedAt = now;
+    this.dueAt = Math.max(now, dueAt);
     this.timeout?.clear();
-    this.timeout = new LazyTimeout(this, Math.min(this.endAt, this.renewAt), false);
+    this.timeout = new LazyTimeout(this, dueAt, false);
   }
 
   /** When the timer ends the lease: slightly before the end of its validity. */
@@ -339,6 +376,7 @@ export class Watchdog implements Renewing, Timed {
 
   /** @internal */
   queued(): void {
+    if (this.renews) this.beginDelays();
     this.renewAt = Infinity;
     this.arm();
   }
