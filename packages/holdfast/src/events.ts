@@ -6,6 +6,7 @@ import { type Channel, channel } from 'node:diagnostics_channel';
 import { EventEmitter } from 'node:events';
 import type { LeaseLostReason } from './errors.ts';
 import type { ForceReleaseOutcome, ReleaseOutcome } from './protocol/grant.ts';
+import { monotonicClock } from './util/clock.ts';
 import { quote } from './util/messages.ts';
 
 /**
@@ -92,6 +93,7 @@ type Listener<K extends HoldfastEventName> = (event: HoldfastEvents[K]) => void;
 export class Events {
   private readonly emitter = new EventEmitter();
   private readonly warned = new Set<string>();
+  private readonly outageWarnedAt = new Map<string, number>();
 
   on<K extends HoldfastEventName>(name: K, listener: Listener<K>): void {
     this.emitter.on(name, listener);
@@ -132,6 +134,17 @@ export class Events {
     if (this.emitter.listenerCount('warning') === 0)
       process.emitWarning(message, { type: 'HoldfastWarning', code });
     this.emit('warning', () => ({ code, message }));
+  }
+
+  /**
+   * Whether a failure of a lease deserves a warning with this code. It belongs to the outage of the previous
+   * one, unless the server has confirmed the lease since then. Replies about other leases prove nothing,
+   * since they may come from another shard.
+   */
+  isNewOutage(code: string, { confirmedAt }: { readonly confirmedAt: number }): boolean {
+    if (confirmedAt < (this.outageWarnedAt.get(code) ?? -Infinity)) return false;
+    this.outageWarnedAt.set(code, monotonicClock.now());
+    return true;
   }
 
   /** An error in a listener becomes an uncaught exception, and does not change what happens to a lock. */

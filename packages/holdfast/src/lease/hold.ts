@@ -163,6 +163,11 @@ export class Hold implements Endable, ObservedHold {
     return this.watchdog.ttlMs;
   }
 
+  /** When the grant or the latest successful renewal arrived. */
+  get confirmedAt(): number {
+    return this.watchdog.confirmedAt;
+  }
+
   get isRenewed(): boolean {
     return this.watchdog.isRenewing;
   }
@@ -269,7 +274,8 @@ export class Hold implements Endable, ObservedHold {
       );
     const { session, target, value, entry, watchdog } = this;
     // This has to be sent before the text can reach another process.
-    new LastRenewal(session, target, () => watchdog.renewForAdoption(ttlMs), watchdog.validUntil);
+    const { validUntil, confirmedAt } = watchdog;
+    new LastRenewal(session, target, () => watchdog.renewForAdoption(ttlMs), { validUntil, confirmedAt });
     this.stopTracking();
     void session.inBackground(target.onDetach(value, entry));
     this.releasing = Promise.resolve('handedOver');
@@ -285,6 +291,7 @@ export class Hold implements Endable, ObservedHold {
   /** For `await using` and `close()`: a failed release does not reject, but emits a `warning` event. */
   quietly(release: Promise<ReleaseOutcome>): Promise<void> {
     return release.then(ignore, (error: Error) => {
+      if (!this.session.events.isNewOutage('HOLDFAST_RELEASE_FAILED', this)) return;
       const next = this.isStuck ? 'retrying until the lease expires' : 'so the lease is left to expire';
       this.session.events.warn(
         'HOLDFAST_RELEASE_FAILED',

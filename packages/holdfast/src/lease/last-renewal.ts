@@ -19,12 +19,12 @@ export class LastRenewal implements Endable {
   private readonly over = new AbortController();
   private readonly done: Promise<void>;
 
-  /** @param validUntil when the lease ends without this renewal */
+  /** @param lease when it ends without this renewal, and when the server last confirmed it */
   constructor(
     private readonly session: Session,
     private readonly target: Target,
     private readonly send: () => Promise<RenewReply>,
-    private readonly validUntil: number,
+    private readonly lease: { readonly validUntil: number; readonly confirmedAt: number },
   ) {
     session.leases.add(this);
     session.running.begin();
@@ -45,7 +45,7 @@ export class LastRenewal implements Endable {
         const isFree = (await this.send()) === 'expired' && this.target.kind === 'lock';
         return this.finish(isFree ? 'the server no longer has the lease' : undefined);
       } catch (error) {
-        if (!isRecoverable(error) || this.session.clock.now() >= this.validUntil)
+        if (!isRecoverable(error) || this.session.clock.now() >= this.lease.validUntil)
           return this.finish((error as Error).message);
       }
       await pause(backoffMs(attempt, RETRY, Math.random()), signal);
@@ -58,7 +58,7 @@ export class LastRenewal implements Endable {
     over.abort();
     session.leases.delete(this);
     session.running.end();
-    if (failure !== undefined)
+    if (failure !== undefined && session.events.isNewOutage('HOLDFAST_DETACH_FAILED', this.lease))
       session.events.warnEachTime('HOLDFAST_DETACH_FAILED', prefixed(this.target, `${FAILED}: ${failure}`));
   }
 }

@@ -1,7 +1,7 @@
 /** `holdfast.lead()`: leader election as a loop around `lock.use()`. */
 import type { Context } from '../acquire/context.ts';
 import { ClosedError } from '../errors.ts';
-import type { Lease } from '../lease/lease.ts';
+import { Lease } from '../lease/lease.ts';
 import { checkFunction } from '../lease/use.ts';
 import { checkAcquireOptions, checkLockOptions } from '../options/checks.ts';
 import { type LeaseSettings, recipeSettings } from '../options/settings.ts';
@@ -91,8 +91,8 @@ async function campaign(
     );
   } catch (error) {
     const lost = term?.lease.lost;
-    if (lost !== undefined && isCausedBy(error, lost)) {
-      if (!stop.aborted)
+    if (term !== undefined && lost !== undefined && isCausedBy(error, lost)) {
+      if (!stop.aborted && events.isNewOutage('HOLDFAST_LEADERSHIP_LOST', Lease.holdOf(term.lease)))
         events.warnEachTime('HOLDFAST_LEADERSHIP_LOST', `${lost.message}; campaigning again`);
     } else if (!(stop.aborted && isCausedBy(error, stop.reason))) {
       const what = `${term === undefined ? 'the campaign' : "the leader's function"} failed: ${describe(error)}`;

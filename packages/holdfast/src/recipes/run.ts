@@ -157,7 +157,8 @@ export class Run {
     const { host } = this;
     const next = isRecoverable(error) ? 'retrying while the lease lasts; if that fails,' : 'so';
     const message = `a singleFlight result could not be published, ${next} other processes may run the function again: ${error.message}`;
-    host.session.events.warn('HOLDFAST_RESULT_NOT_SHARED', message, host.lock.key);
+    if (host.session.events.isNewOutage('HOLDFAST_RESULT_NOT_SHARED', Lease.holdOf(this.lease)))
+      host.session.events.warn('HOLDFAST_RESULT_NOT_SHARED', message, host.lock.key);
     host.settle(outcome, this.clearedCall);
     const state = error instanceof ServerRefusedError ? await this.readForget() : undefined;
     const cleared = this.clear(outcome, state);

@@ -39,7 +39,7 @@ describeUnconnected(({ open }) => {
   });
 });
 
-test('each failed release emits its own warning', async () => {
+test('a failed release warns in each outage', async () => {
   await using proxy = await startProxy(server);
   await using holder = ioredis(proxy.port, { commandTimeoutMs: TIMEOUT_MS });
   const warnings = recorded(holder.holdfast, 'warning');
