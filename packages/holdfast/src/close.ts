@@ -32,4 +32,6 @@ async function drain({ session }: Context, drainMs: number): Promise<void> {
   // The function of a `use` whose lease has just arrived begins in this turn, and counts as running.
   await new Promise<void>((resolve) => realImmediate(resolve));
   await atMost(drainMs, session.running.none());
+  // A second `close()` ends the drain on purpose.
+  if (!session.closed) session.running.warnIfUnfinished(session.events);
 }

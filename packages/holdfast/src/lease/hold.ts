@@ -40,6 +40,7 @@ import type { Granted, QueueEntry, ReleaseOutcome } from '../protocol/grant.ts';
 import { isGone } from '../protocol/grant.ts';
 import type { Guarded } from '../protocol/guard.ts';
 import { leaseValue } from '../protocol/holder-id.ts';
+import type { Work } from '../session/locked-work.ts';
 import type { HoldEnd, HoldEnded, ObservedHold } from '../session/observer.ts';
 import type { Endable, Session } from '../session/session.ts';
 import type { Applied, Role } from '../store/guard.ts';
@@ -88,6 +89,7 @@ export class Hold implements Endable, ObservedHold {
   private readonly entry: QueueEntry | undefined;
   readonly startedAt: number;
   readonly waitedMs: number;
+  private readonly work: Work;
   private readonly watchdog: Watchdog;
   private readonly callerAbort: AbortWatch | undefined;
   private abort: AbortController | undefined;
@@ -138,7 +140,7 @@ export class Hold implements Endable, ObservedHold {
     this.wrapper?.onHoldBegan(this.value);
     this.watchdog = new Watchdog(watch, session.clock, session.renewals, () => this.watched());
     session.leases.add(this);
-    session.running.begin();
+    this.work = session.running.begin(target.name);
     this.observers = session.observers.map((observer) => observer.holdBegan?.(this));
     session.reconnects.start();
   }
@@ -368,7 +370,7 @@ export class Hold implements Endable, ObservedHold {
     this.session.leases.delete(this);
     this.wrapper?.onHoldEnded();
     if (this.guards !== undefined) void this.session.inBackground(this.guards.end());
-    if (this.reference.hold !== undefined) this.session.running.end();
+    if (this.reference.hold !== undefined) this.session.running.end(this.work);
     this.reference.hold = undefined;
     this.untrack?.();
     this.untrack = undefined;

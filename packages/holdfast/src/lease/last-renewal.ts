@@ -5,6 +5,7 @@
 
 import { isRecoverable } from '../failure.ts';
 import type { RenewReply } from '../protocol/grant.ts';
+import type { Work } from '../session/locked-work.ts';
 import type { Endable, Session } from '../session/session.ts';
 import type { Target } from '../store/target.ts';
 import { backoffMs } from '../util/backoff.ts';
@@ -17,6 +18,7 @@ const RETRY = { firstMs: 20, maxMs: 500 };
 export class LastRenewal implements Endable {
   place = -1;
   private readonly over = new AbortController();
+  private readonly work: Work;
   private readonly done: Promise<void>;
 
   /** @param lease when it ends without this renewal, and when the server last confirmed it */
@@ -27,7 +29,7 @@ export class LastRenewal implements Endable {
     private readonly lease: { readonly validUntil: number; readonly confirmedAt: number },
   ) {
     session.leases.add(this);
-    session.running.begin();
+    this.work = session.running.begin(target.name);
     this.done = session.inBackground(this.renew());
   }
 
@@ -57,7 +59,7 @@ export class LastRenewal implements Endable {
     if (over.signal.aborted) return;
     over.abort();
     session.leases.delete(this);
-    session.running.end();
+    session.running.end(this.work);
     if (failure !== undefined && session.events.isNewOutage('HOLDFAST_DETACH_FAILED', this.lease))
       session.events.warnEachTime('HOLDFAST_DETACH_FAILED', prefixed(this.target, `${FAILED}: ${failure}`));
   }

@@ -62,7 +62,7 @@ export async function transact<Reads extends readonly TransactionCommand[], T>(
   const first = holds[0] as Hold;
   const tx = new OpenTransaction(lease, holds, checkedReads);
   let isLeft = false;
-  session.running.begin();
+  const work = session.running.begin(names);
   try {
     // A sharding proxy may have been detected by the acquire.
     if (names.length > 1) guard.forTransaction(names, []);
@@ -104,7 +104,7 @@ export async function transact<Reads extends readonly TransactionCommand[], T>(
   } finally {
     OpenTransaction.close(tx);
     if (!isLeft) await lease[Symbol.asyncDispose]();
-    session.running.end();
+    session.running.end(work);
   }
 }
 

@@ -4,7 +4,7 @@ import type { LeaseLostError } from '../errors.ts';
 import type { HeldLease, UseOptions } from '../options/types.ts';
 import { boolean } from '../options/values.ts';
 import { argumentError } from '../util/argument-errors.ts';
-import { runAsHolder, sessionOf } from './held-by-caller.ts';
+import { holdsOf, runAsHolder, sessionOf } from './held-by-caller.ts';
 import { warnIfStream } from './returned-stream.ts';
 
 /** A lease, or the leases of `holdfast.all()`. */
@@ -37,7 +37,7 @@ export async function runUnder<L extends Usable, T, Options>(
   checkFunction(fn);
   const lease = await acquire(forAcquire(options));
   const { running } = sessionOf(lease);
-  running.begin();
+  const work = running.begin(holdsOf(lease).map(({ target }) => target.name));
   try {
     let result: T;
     try {
@@ -51,7 +51,7 @@ export async function runUnder<L extends Usable, T, Options>(
     warnIfStream(lease, result);
     return result;
   } finally {
-    running.end();
+    running.end(work);
   }
 }
 

@@ -16,6 +16,7 @@ import type { Clock } from '../util/clock.ts';
 import { prefixed, quote } from '../util/messages.ts';
 import type { Registered } from '../util/registry.ts';
 import { CALLS_SHARE_WORK, outliveRequest, registryOfCalls, sharedByCalls } from '../util/runtime.ts';
+import { LockedWork } from './locked-work.ts';
 import type { Observer } from './observer.ts';
 import { ReconnectWatch } from './reconnect-watch.ts';
 import { RenewalScheduler } from './renewal-scheduler.ts';
@@ -47,8 +48,7 @@ export class Session {
   readonly acquires = registryOfCalls<PendingAcquire>();
   readonly replicas: ReplicaAcks;
   readonly reconnects: ReconnectWatch;
-  /** What a drain waits for: holds, and the functions of `use`, which may outlast a lost lease. */
-  readonly running = new Running();
+  readonly running = new LockedWork();
   /**
    * Names the waiter of this process that gets a lock at its release, ahead of the queue (`localTurns`). A
    * hook for a higher layer: `acquire/cohort/successors.ts` sets it when a caller first needs it.

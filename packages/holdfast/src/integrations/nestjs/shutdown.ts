@@ -32,14 +32,16 @@ export class Shutdown {
   private readonly responses = new Set<ServerResponse>();
   /** Distinguishes requests that arrive during shutdown from hooks. It costs nothing until the first one. */
   private readonly lateRequest = new AsyncLocalStorage<true>();
+  private remainingMs: number;
   private paused: Promise<void> | undefined;
   private resume: () => void = () => {};
   private timer: NodeJS.Timeout | undefined;
 
   constructor(
     holdfast: Holdfast,
-    private remainingMs: number,
+    private readonly drainMs: number,
   ) {
+    this.remainingMs = drainMs;
     this.session = internalsOf(holdfast).context.session;
   }
 
@@ -80,6 +82,7 @@ export class Shutdown {
     // A call whose lease has just arrived starts in this turn of the event loop.
     await nextTurn();
     await this.waitUntil(settled(this.session.running.none()));
+    if (this.drainMs > 0 && this.remainingMs <= 0) this.session.running.warnIfUnfinished(this.session.events);
     // Cancelled acquires are undone while Redis is still connected. The limit is for callers that start
     // waiting again.
     await this.waitUntil(settled(this.session.idle()), this.session.commandTimeoutMs);

@@ -1,0 +1,50 @@
+/** What a drain waits for: holds, and the functions of `use`, which may outlast a lost lease. */
+import type { Events } from '../events.ts';
+import { quote } from '../util/messages.ts';
+import type { Registered } from '../util/registry.ts';
+import { registryOfCalls } from '../util/runtime.ts';
+import { Running } from './running.ts';
+
+const MAX_NAMED = 10;
+
+/** It has only names, so that a function that never settles keeps no lease in memory. */
+export interface Work extends Registered {
+  readonly names: string | readonly string[];
+}
+
+export class LockedWork {
+  private readonly running = new Running();
+  private readonly registry = registryOfCalls<Work>();
+
+  begin(names: Work['names']): Work {
+    const work = { place: -1, names };
+    this.registry.add(work);
+    this.running.begin();
+    return work;
+  }
+
+  end(work: Work): void {
+    this.registry.delete(work);
+    this.running.end();
+  }
+
+  /** Resolves when nothing is running, or at a call of `giveUp`. */
+  none(): Promise<void> {
+    return this.running.none();
+  }
+
+  giveUp(): void {
+    this.running.giveUp();
+  }
+
+  /** For the end of a drain. */
+  warnIfUnfinished(events: Events): void {
+    const names = [...new Set(this.registry.all().flatMap((work) => work.names))];
+    if (names.length === 0) return;
+    const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+    events.warn(
+      'HOLDFAST_DRAIN_TIMEOUT',
+      `drainMs ran out while the shutdown waited for the functions or leases of ${names.slice(0, MAX_NAMED).map(quote).join(', ')}${more}; raise drainMs, release leases before closing, and make functions stop when their signal aborts`,
+    );
+  }
+}
