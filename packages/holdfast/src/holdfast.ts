@@ -1,6 +1,7 @@
 /** The main class: one instance for each Redis or Valkey server and process. */
 
 import type { Context } from './acquire/context.ts';
+import { throwWithCallerStack } from './caller-stack.ts';
 import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
 import { adviceOn, type HoldAdvice } from './hold-times/advice.ts';
@@ -261,7 +262,7 @@ export class Holdfast extends HoldfastLocks {
     const { session } = this.#context;
     const stored = session.store.lock(checkName(name));
     session.assertOpen(stored);
-    return inspect(this.#context, stored);
+    return await inspect(this.#context, stored).catch(throwWithCallerStack);
   }
 }
 

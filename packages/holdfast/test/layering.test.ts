@@ -21,7 +21,7 @@ const LAYERS = [
   ['store/quorum', 'store/memory'],
   ['store'],
   ['clients', 'events'],
-  ['protocol', 'options', 'failure'],
+  ['protocol', 'options', 'failure', 'caller-stack'],
   ['errors'],
   ['util', 'lua'],
 ].flatMap((names, depth) => names.map((name) => ({ name, depth })));

@@ -2,6 +2,8 @@
  * The one path from a call to its lease, for every primitive: prepare the request, obtain a grant, confirm
  * it, make the lease.
  */
+
+import { withCallerStack } from '../caller-stack.ts';
 import { AcquireTimeoutError, ClosedError, type Subject } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import { undo } from '../lease/undo.ts';
@@ -102,7 +104,7 @@ export async function acquire<R extends Requestable, L, T>(
     }
   } catch (error) {
     request.endWait({ error });
-    throw error;
+    throw withCallerStack(error, request.signal);
   } finally {
     request.end();
   }

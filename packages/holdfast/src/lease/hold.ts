@@ -32,6 +32,7 @@
  * it is lost or detached, or when the first attempt of its release has settled.
  */
 
+import { throwWithCallerStack, withCallerStack } from '../caller-stack.ts';
 import { LeaseLostError, type LeaseLostReason } from '../errors.ts';
 import { isTransient } from '../failure.ts';
 import type { LeaseSettings } from '../options/settings.ts';
@@ -258,7 +259,7 @@ export class Hold implements Endable, ObservedHold {
    * @param through sends the first attempt
    */
   leave(through: Releasable = this.target): Promise<ReleaseOutcome> {
-    if (this.stuck !== undefined) return this.stuck.again();
+    if (this.stuck !== undefined) return this.stuck.again().catch(throwWithCallerStack);
     this.leases--;
     if (this.leases > 0) return Promise.resolve(this.lost === undefined ? 'released' : this.goneAs());
     // While a renewal is in flight, the reply to the release shows whether it came in time.
@@ -444,7 +445,7 @@ export class Hold implements Endable, ObservedHold {
     if (!wasValid && this.whyLost === undefined) this.lose('expired');
     this.reportRelease('unknown', sent);
     if (isTransient(error) && !this.session.closed) this.tryFurther(sent.at, wasValid);
-    throw error;
+    throw withCallerStack(error);
   }
 
   private reportRelease(outcome: ReleaseOutcome | 'unknown', { at, validUntil }: SentRelease): void {

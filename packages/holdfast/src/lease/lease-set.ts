@@ -1,5 +1,6 @@
 /** The leases of `holdfast.all()`, used as one. */
 
+import { withCallerStack } from '../caller-stack.ts';
 import type { LeaseLostError } from '../errors.ts';
 import { checkTtlMs } from '../options/values.ts';
 import type { ReleaseOutcome } from '../protocol/grant.ts';
@@ -87,8 +88,12 @@ export class LeaseSet implements AsyncDisposable {
    */
   async release(): Promise<ReleaseOutcome> {
     assertBound(this, LeaseSet, 'release');
-    const outcomes = await Promise.all(this.leases.toReversed().map((lease) => lease.release()));
-    return (['lost', 'expired'] as const).find((one) => outcomes.includes(one)) ?? 'released';
+    try {
+      const outcomes = await Promise.all(this.leases.toReversed().map((lease) => lease.release()));
+      return (['lost', 'expired'] as const).find((one) => outcomes.includes(one)) ?? 'released';
+    } catch (error) {
+      throw withCallerStack(error);
+    }
   }
 
   /**

@@ -3,6 +3,7 @@
  * time.
  */
 
+import { withCallerStack } from '../caller-stack.ts';
 import type { LeaseLostError } from '../errors.ts';
 import { checkDetachOptions } from '../options/checks.ts';
 import type { DetachOptions } from '../options/types.ts';
@@ -148,7 +149,11 @@ export class Lease implements AsyncDisposable {
     const hold = this.#hold;
     warnIfMany(hold.session, 'guard()', checked);
     warnIfUnprefixed(hold.session, checked);
-    return guardedReplies(hold.target, checked, await hold.guard(checked, { of: 'guard' }));
+    try {
+      return guardedReplies(hold.target, checked, await hold.guard(checked, { of: 'guard' }));
+    } catch (error) {
+      throw withCallerStack(error);
+    }
   }
 
   /**

@@ -4,7 +4,8 @@
  * when something fails.
  */
 
-import { ConnectionError, ServerRefusedError, type Subject } from '../errors.ts';
+import { withCallerStack } from '../caller-stack.ts';
+import { ConnectionError, LeaseLostError, ServerRefusedError, type Subject } from '../errors.ts';
 import { classify } from '../failure.ts';
 import { expiringWrites } from '../protocol/expiring-keys.ts';
 import { assertContained, checkCommands, type Guarded, type TransactionCommand } from '../protocol/guard.ts';
@@ -62,6 +63,7 @@ export async function transact<Reads extends readonly TransactionCommand[], T>(
   const first = holds[0] as Hold;
   const tx = new OpenTransaction(lease, holds, checkedReads);
   let isLeft = false;
+  let isInFunction = false;
   const work = session.running.begin(names);
   try {
     // A sharding proxy may have been detected by the acquire.
@@ -73,7 +75,9 @@ export async function transact<Reads extends readonly TransactionCommand[], T>(
     const { results, expiring = [] } =
       reads.length === 0 ? NOTHING_READ : (takenUnder(holds, taken) ?? (await read(guard, holds, sentReads)));
     const replies = readReplies(first.target, sentReads, results) as ReadReplies<Reads>;
+    isInFunction = true;
     const result = await runAsHolder(lease, () => fn(replies, tx));
+    isInFunction = false;
     const writes = OpenTransaction.seal(tx);
     if (writes.length === 0) {
       isLeft = true;
@@ -101,6 +105,10 @@ export async function transact<Reads extends readonly TransactionCommand[], T>(
       throw withOutcome(error, isSent);
     }
     return result;
+  } catch (error) {
+    throw isInFunction && !(error instanceof LeaseLostError && error === lease.lost)
+      ? error
+      : withCallerStack(error);
   } finally {
     OpenTransaction.close(tx);
     if (!isLeft) await lease[Symbol.asyncDispose]();

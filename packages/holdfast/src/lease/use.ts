@@ -1,7 +1,8 @@
 /** Runs a function under a lease: the body of every `use`. */
 
+import { withCallerStack } from '../caller-stack.ts';
 import type { LeaseLostError } from '../errors.ts';
-import type { HeldLease, UseOptions } from '../options/types.ts';
+import type { AcquireOptions, HeldLease, UseOptions } from '../options/types.ts';
 import { boolean } from '../options/values.ts';
 import { argumentError } from '../util/argument-errors.ts';
 import { holdsOf, runAsHolder, sessionOf } from './held-by-caller.ts';
@@ -25,6 +26,8 @@ function forAcquire<Options>(options: Options): Options {
   return rest as Options;
 }
 
+const signalOf = (options: unknown) => (options as AcquireOptions | undefined)?.signal;
+
 /**
  * Acquires, runs `fn` and releases the lease. Rejects with `fn`'s error if it has one, and otherwise with
  * `LeaseLostError` if the lease was lost before `fn` settled, unless `keepResult` is set.
@@ -35,7 +38,12 @@ export async function runUnder<L extends Usable, T, Options>(
   options?: Options,
 ): Promise<T> {
   checkFunction(fn);
-  const lease = await acquire(forAcquire(options));
+  let lease: L;
+  try {
+    lease = await acquire(forAcquire(options));
+  } catch (error) {
+    throw withCallerStack(error, signalOf(options));
+  }
   const { running } = sessionOf(lease);
   const work = running.begin(holdsOf(lease).map(({ target }) => target.name));
   try {
@@ -50,6 +58,8 @@ export async function runUnder<L extends Usable, T, Options>(
     if (lease.lost !== undefined && !(options as UseOptions | undefined)?.keepResult) throw lease.lost;
     warnIfStream(lease, result);
     return result;
+  } catch (error) {
+    throw error === lease.lost ? withCallerStack(error) : error;
   } finally {
     running.end(work);
   }
@@ -67,7 +77,12 @@ export async function tryRunUnder<L extends Usable, T, Options>(
   options?: Options,
 ): Promise<TryUseResult<T>> {
   checkFunction(fn, 'tryUse(fn)');
-  const lease = await tryAcquire(forAcquire(options));
+  let lease: L | undefined;
+  try {
+    lease = await tryAcquire(forAcquire(options));
+  } catch (error) {
+    throw withCallerStack(error, signalOf(options));
+  }
   if (lease === undefined) return { acquired: false };
   return { acquired: true, value: await runUnder(() => lease, fn, options) };
 }

@@ -1,4 +1,5 @@
 import type { Context } from '../acquire/context.ts';
+import { throwWithCallerStack } from '../caller-stack.ts';
 import type { Subject } from '../errors.ts';
 import { Hold } from '../lease/hold.ts';
 import { type ForceReleaseOutcome, isGone } from '../protocol/grant.ts';
@@ -21,7 +22,7 @@ export async function forceRelease<Token extends number | undefined>(
   };
   const releasing = release();
   if (holds[0] !== undefined) session.holdBackWaiters(holds[0].target.key, releasing);
-  const reply = await releasing;
+  const reply = await releasing.catch(throwWithCallerStack);
   const outcome = reply === 'given' ? 'handedOff' : reply === 'mute' ? 'released' : reply;
   session.events.emit('forceReleased', () => ({ name: target.name, fencingToken, outcome }));
   return outcome;

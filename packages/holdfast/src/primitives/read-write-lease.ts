@@ -2,6 +2,7 @@
 
 import { acquire, prepare, timedOut } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
+import { withCallerStack } from '../caller-stack.ts';
 import { LeaseLostError } from '../errors.ts';
 import { Hold } from '../lease/hold.ts';
 import { assertBound, Lease } from '../lease/lease.ts';
@@ -88,7 +89,7 @@ export class WriteLease extends ReadWriteLease {
     assertBound(this, Lease, 'downgrade');
     this.#downgrading ??= this.#downgrade().catch((error: unknown) => {
       this.#downgrading = undefined;
-      throw error;
+      throw withCallerStack(error);
     });
     return this.#downgrading;
   }
@@ -167,9 +168,13 @@ export class UpgradeableLease extends WriteLease {
    */
   upgrade(options?: UpgradeOptions): Promise<void> {
     assertBound(this, Lease, 'upgrade');
-    this.#upgrading ??= this.#upgrade(options).finally(() => {
-      this.#upgrading = undefined;
-    });
+    this.#upgrading ??= this.#upgrade(options)
+      .finally(() => {
+        this.#upgrading = undefined;
+      })
+      .catch((error: unknown) => {
+        throw withCallerStack(error, options?.signal);
+      });
     return this.#upgrading;
   }
 

@@ -6,6 +6,7 @@ import { acquire, noLease, prepare, timedOut } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import type { Mode, Request } from '../acquire/request.ts';
+import { throwWithCallerStack } from '../caller-stack.ts';
 import { inspectReadWrite, type ReadWriteInspection } from '../inspect/inspect-read-write.ts';
 import { runUnder, type TryUseResult, tryRunUnder } from '../lease/use.ts';
 import { checkAcquireOptions } from '../options/checks.ts';
@@ -57,7 +58,7 @@ export class ReadWrite {
   async inspect(): Promise<ReadWriteInspection> {
     const { session } = this.#context;
     session.assertOpen(this.#stored);
-    return await inspectReadWrite(session, this.#stored);
+    return await inspectReadWrite(session, this.#stored).catch(throwWithCallerStack);
   }
 
   /**

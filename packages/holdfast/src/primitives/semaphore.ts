@@ -4,6 +4,7 @@ import { assertTurns } from '../acquire/cohort/cohorts.ts';
 import type { Context } from '../acquire/context.ts';
 import { cooling } from '../acquire/cooldown.ts';
 import type { Mode, Request, WaitHooks } from '../acquire/request.ts';
+import { throwWithCallerStack } from '../caller-stack.ts';
 import { inspectSemaphore, type SemaphoreInspection } from '../inspect/inspect-semaphore.ts';
 import { Hold } from '../lease/hold.ts';
 import { SemaphoreLease } from '../lease/semaphore-lease.ts';
@@ -158,7 +159,7 @@ export class Semaphore {
     const { session } = this.#context;
     session.assertOpen(this.#stored);
     this.#overruled = true;
-    await this.#stored.setLimit(limit, session.limits());
+    await this.#stored.setLimit(limit, session.limits()).catch(throwWithCallerStack);
   }
 
   /**
@@ -172,7 +173,7 @@ export class Semaphore {
   async inspect(): Promise<SemaphoreInspection> {
     const { session } = this.#context;
     session.assertOpen(this.#stored);
-    return await inspectSemaphore(this.#context, this.#stored, this.#limit);
+    return await inspectSemaphore(this.#context, this.#stored, this.#limit).catch(throwWithCallerStack);
   }
 
   /** @internal Acquires under an identifier, by which another process can find the lease. */

@@ -1,5 +1,7 @@
 /** `holdfast.singleFlight()`: one call, from its arguments to its own copy of the result. */
 import type { Context } from '../acquire/context.ts';
+import { throwWithCallerStack, withCallerStack } from '../caller-stack.ts';
+import { HoldfastError } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import type { Lease } from '../lease/lease.ts';
 import { checkFunction } from '../lease/use.ts';
@@ -98,6 +100,11 @@ export class SingleFlight {
     });
     try {
       return await decode(lock, caller.codec, await caller.payload.promise);
+    } catch (error) {
+      // An error about another name comes from the function.
+      throw error instanceof HoldfastError && error.lockName === name
+        ? withCallerStack(error, signal)
+        : error;
     } finally {
       clearTimeout(caller.timer);
       stopListening();
@@ -110,7 +117,7 @@ export class SingleFlight {
     const stored = featureOf(session.store, 'singleFlight', 'forget')(name);
     session.assertOpen(lock);
     const flight = this.flights().get(lock.key);
-    await stored.forget(session.limits());
+    await stored.forget(session.limits()).catch(throwWithCallerStack);
     // Later callers of this instance then avoid that run even if it cannot reach the server at its end.
     if (this.flights().get(lock.key) === flight) this.flights().delete(lock.key);
   }

@@ -9,3 +9,7 @@ export function argumentError(message: string): TypeError & { code: string } {
 export function rangeError(message: string): RangeError & { code: string } {
   return Object.assign(new RangeError(message), { code: 'ERR_HOLDFAST_RANGE' });
 }
+
+export function isArgumentError(error: unknown): error is TypeError | RangeError {
+  return error instanceof Error && 'code' in error && String(error.code).startsWith('ERR_HOLDFAST_');
+}

@@ -40,6 +40,7 @@ describe('a lost lease', () => {
   ])('names the setting in %j', (options, message) =>
     inVirtualTime(async (open) => {
       const lock = open({ roundTripMs: 40 }).holdfast.lock('job', options);
+      await lock.use(() => {}, { ttlMs: 10_000 }); // loads the scripts
       await expect(lock.tryUse(() => sleep(1_000))).rejects.toThrow(message);
     }),
   );
