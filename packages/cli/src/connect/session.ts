@@ -4,9 +4,10 @@ import { Holdfast, type HoldfastOptions } from 'holdfast';
 import { Redis } from 'ioredis';
 import { CLUSTER_NODE_MESSAGE, unavailable, usage } from '../format/failure.ts';
 import { note } from '../format/report.ts';
+import { inCliTerms } from '../format/wording.ts';
 import { AnyPrefix } from '../internal.ts';
 import { type Address, parseAddress } from './address.ts';
-import { type Connection, connect, connectMajority } from './client.ts';
+import { type Client, type Connection, connect, connectMajority } from './client.ts';
 import { endpointKinds } from './endpoint.ts';
 import { replaceDeadConnections } from './liveness.ts';
 import { splitUrls, trimUrl } from './normalize.ts';
@@ -64,7 +65,7 @@ export async function openSession(options: ConnectionOptions): Promise<AdminSess
 export function printWarnings({ holdfast }: Session, { json }: ConnectionOptions): void {
   holdfast.on('warning', ({ code, message }) => {
     // The CLI replaces dead connections itself, and its users cannot set client options.
-    if (code !== 'HOLDFAST_DEAD_CONNECTION') note(message, json);
+    if (code !== 'HOLDFAST_DEAD_CONNECTION') note(inCliTerms(message), json);
   });
 }
 

@@ -1,6 +1,7 @@
 /** Maps any error to an exit code and an actionable one-line message. */
 import { EXIT } from './exit.ts';
 import { suggest } from './suggest.ts';
+import { inCliTerms } from './wording.ts';
 
 export class Failure extends Error {
   override readonly name = 'Failure';
@@ -46,20 +47,13 @@ export function toFailure(error: unknown): Failure {
     return new Failure(denied(error.message, text), EXIT.noPermission);
   if (/^(MOVED|CROSSSLOT)/.test(text)) return unavailable(CLUSTER_NODE_MESSAGE);
   if (typeof code === 'string' && code in BY_CODE)
-    return new Failure(withCliAdvice(error.message), BY_CODE[code] ?? EXIT.software);
+    return new Failure(inCliTerms(error.message), BY_CODE[code] ?? EXIT.software);
   if (/^(Command timed out|Connection is closed|no reply within)/.test(error.message))
     return unavailable('no reply from the server within 5 s; is it up and reachable?');
   if (error.name === 'ReplyError') return unavailable(`server error: ${error.message}`);
   // The library's argument validation names the invalid argument.
-  if (error instanceof TypeError || error instanceof RangeError) return usage(error.message);
+  if (error instanceof TypeError || error instanceof RangeError) return usage(inCliTerms(error.message));
   return new Failure(`internal error: ${error.message}; please report this bug`, EXIT.software);
-}
-
-/** The library's message suggests a method. Suggest the equivalent `run` option instead. */
-const INSTEAD: Record<string, string> = { lock: 'omit --limit, or ', semaphore: 'pass --limit, or ' };
-
-function withCliAdvice(message: string): string {
-  return message.replace(/use holdfast\.(\w+)\(\), or /, (_, call: string) => `${INSTEAD[call] ?? ''}use `);
 }
 
 export const CLUSTER_NODE_MESSAGE =

@@ -1,6 +1,7 @@
 /** `holdfast limit`. */
 import { type ConnectionOptions, openSession } from '../connect/session.ts';
 import { EXIT } from '../format/exit.ts';
+import { Failure } from '../format/failure.ts';
 import { visible } from '../format/printable.ts';
 import { note } from '../format/report.ts';
 import { jsonDocument } from '../format/table.ts';
@@ -10,7 +11,16 @@ import { INSPECT } from '../inspect/entry.ts';
 /** Sets a semaphore's stored limit, and prints the effect on its holders and waiters. */
 export async function limit(name: string, permits: number, options: ConnectionOptions): Promise<number> {
   await using session = await openSession(options);
-  const { state, holdfast, location } = await session.locks.inspect(name, INSPECT.semaphore);
+  const { state, holdfast, location } = await session.locks
+    .inspect(name, INSPECT.semaphore)
+    .catch((error) => {
+      // The usual advice is about the flags of `run`.
+      if (error?.found !== 'lock') throw error;
+      throw new Failure(
+        `${visible(name)} is a Holdfast lock, not a semaphore, so it has no limit`,
+        EXIT.wrongType,
+      );
+    });
   const before = state.limit;
   await holdfast.semaphore(location.name).setLimit(permits);
   const { held, queueLength } = (await session.locks.inspect(name, INSPECT.semaphore)).state;

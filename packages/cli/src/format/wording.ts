@@ -1,0 +1,28 @@
+/** Rewrites the library's messages, which name options and methods, in terms of flags and commands. */
+import { suggest } from './suggest.ts';
+
+const TERMS: readonly (readonly [library: RegExp, cli: string])[] = [
+  [/^(prefix|label|limit|permits):/, '--$1:'],
+  [/\b(ttl|wait)Ms\b/g, '--$1'],
+  [/\bminHoldMs\b/g, '--at-least'],
+  [/use holdfast\.lock\(\), or /, 'omit --limit, or use '],
+  [/use holdfast\.semaphore\(\), or /, 'pass --limit, or use '],
+  [/use holdfast\.\w+\(\), or /, 'use '],
+  [/make the client reconnect .*/, 'point --url at the master, or use a redis-sentinel:// address'],
+];
+
+/** Names and other text of the user are quoted as JSON strings, and stay as they are. */
+const QUOTED = /("(?:[^"\\]|\\.)*")/;
+
+export function inCliTerms(message: string): string {
+  const reword = (text: string): string =>
+    TERMS.reduce((result, [from, to]) => result.replace(from, to), text);
+  return message
+    .split(QUOTED)
+    .map((part, i) => (i % 2 === 1 ? part : reword(part)))
+    .join('')
+    .replace(
+      /^(semaphore (".*"): the limit (\d+) .*)setLimit\(\), or with limitVersion$/s,
+      (_, start: string, name: string, limit: string) => start + suggest('limit', [JSON.parse(name), limit]),
+    );
+}
