@@ -5,6 +5,7 @@ import { printable } from '../src/format/printable.ts';
 import { table } from '../src/format/table.ts';
 import { truncate, widthOf } from '../src/format/width.ts';
 import type { Entry } from '../src/inspect/entry.ts';
+import type { HoldTimes } from '../src/inspect/hold-times.ts';
 import { screen } from '../src/top/screen.ts';
 import { START } from '../src/top/state.ts';
 
@@ -71,4 +72,41 @@ test('formats 50,000 rows', { tags: ['extended'] }, () => {
 
 test('escapes bidirectional overrides', () => {
   expect(printable('safe\u202etxt.exe\u2066')).toBe('safe\\u202etxt.exe\\u2066');
+});
+
+function heldBy(label: string, name: string, queueLength = 0, missedRenewalMs?: number): Entry {
+  const holders = [{ holder: { clientId: 'c', host: 'web', pid: 1, label }, missedRenewalMs }];
+  return { name, kind: 'lock', limit: 1, held: 1, holders, queueLength, queue: [] } as unknown as Entry;
+}
+
+function firstScreen(entries: Entry[], holdTimes?: HoldTimes): string[] {
+  const snapshot = { entries, looked: 1, cut: undefined, denied: 0 };
+  return screen(snapshot, START, { columns: 80, rows: 24 }, holdTimes).map(stripVTControlCharacters);
+}
+
+test('the live view starts with the longest queue, and puts a missed renewal before quiet locks', () => {
+  const quiet = Array.from({ length: 40 }, (_, i) => heldBy('a', `a${i}`));
+  const lines = firstScreen([...quiet, heldBy('a', 'x', 0, 9_000), heldBy('a', 'y', 1), heldBy('a', 'z', 7)]);
+  expect(lines.slice(3, 7).map((line) => line.split(' ')[0])).toEqual(['z', 'y', 'x', 'a0']);
+});
+
+test.each([
+  ['счета', 5],
+  ['λογαριασμός', 11],
+  ['فاتورة', 6],
+  ['किताबें', 5],
+  ['ใบแจ้งหนี้', 7],
+  ['𠮷野家', 6],
+  ['🔒é', 3],
+])('%s takes %i columns, and the live view keeps its figures', (word, width) => {
+  expect(widthOf(word)).toBe(width);
+  const text = `${word} worker-7d9f8b6c5d `.repeat(4).trim();
+  for (let columns = 1; columns < 60; columns++) {
+    expect([columns - 1, columns]).toContain(widthOf(truncate(text, columns)));
+    expect(truncate(text, columns).isWellFormed()).toBe(true);
+  }
+  const summary = JSON.stringify({ format: 1, groups: [{ template: text, kind: 'lock', timeouts: 77 }] });
+  const lines = firstScreen([heldBy(text, text, 12)], new Map([['', [summary]]]));
+  expect(Math.max(...lines.map(widthOf))).toBeLessThanOrEqual(80);
+  expect(lines.join('\n')).toMatch(/ 12\n.* 77\n/s);
 });

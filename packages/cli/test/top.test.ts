@@ -58,7 +58,7 @@ describe.skipIf(!hasTmux('holdfast top on a terminal'))('on a terminal', { tags:
   afterAll(() => terminal?.close());
 
   test('shows locks, semaphores, queues and wait chains', async () => {
-    await shows(/holdfast top {2}3 held, 2 waiting, sorted by NAME/);
+    await shows(/holdfast top {2}3 held, 2 waiting, sorted by WAITING/);
     await shows(/orders +lock +1\/1 +\S+\/\d+ \(worker a\).* 1 /);
     await shows(/seats +semaphore +2\/3/);
     await shows(/WAIT CHAINS[\s\S]*worker a\) → stock .*worker b\)\) → orders .*worker a\)\) DEADLOCK\?/);
@@ -144,7 +144,7 @@ describe('keys', () => {
     ['Enter opens the selected lock', ['j', '\r'], { shown: 'b' }],
     ['Esc goes back', ['j', '\r', '\u001b'], { shown: undefined, selected: 1 }],
     ['backspace', ['/', 'a', 'b', '\u007f'], { filter: 'a', typing: true }],
-    ['s cycles through the sort columns', ['s', 's', 's', 's'], { sort: 'NAME' }],
+    ['s cycles through the sort columns', ['s', 's', 's', 's'], { sort: 'WAITING' }],
   ])('%s', (_, keys, state) => {
     if (state === 'quit') expect(after(keys)).toBe('quit');
     else expect(after(keys)).toMatchObject(state);

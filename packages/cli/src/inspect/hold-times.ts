@@ -12,6 +12,8 @@ import { scanKeys } from './scan.ts';
 /** Bounds the scan, since the keyspace may be huge. */
 const MAX_KEYS = 50_000;
 const WITHIN_MS = 1_000;
+/** A process publishes when a hold ends, so a hung lock freezes its own figures. They expire in an hour. */
+const NOT_LIVE = 'Not live: published up to an hour ago, so recent timeouts may be missing.';
 
 /** The summaries, by what their processes put in front of each name beyond the user's `--prefix`. */
 export type HoldTimes = ReadonlyMap<string, readonly unknown[]>;
@@ -60,17 +62,18 @@ export function adviceText(holdTimes: HoldTimes, name: string): string[] {
   return adviceOf(holdTimes, name).flatMap(({ template, text }) => [
     '',
     `${bold('HOLD TIMES')} for ${printable(template)}`,
+    NOT_LIVE,
     ...text.map(printable),
   ]);
 }
 
 /** One row per name template, sorted by lost leases and then by use. */
-export function holdTimesTable(holdTimes: HoldTimes, max: number): string[] {
+export function holdTimesTable(holdTimes: HoldTimes, max: number, layOut: typeof table = table): string[] {
   const all = adviceOf(holdTimes).sort((a, b) => b.lost - a.lost || b.holds - a.holds);
   if (all.length === 0) return [];
   const head = ['HOLD TIMES', 'HOLDS', 'MEDIAN', 'P99', 'MAX', 'TTL', 'LOST', 'TIMEOUTS'];
-  const lines = table(head, all.slice(0, max).map(row)).trimEnd().split('\n');
-  return ['', ...lines, dim('Processes publish these figures every 5 min, so recent events may be missing.')];
+  const lines = layOut(head, all.slice(0, max).map(row)).trimEnd().split('\n');
+  return ['', ...lines, dim(NOT_LIVE)];
 }
 
 function row(one: HoldAdvice): string[] {

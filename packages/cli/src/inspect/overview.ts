@@ -110,15 +110,16 @@ export function requireReadable({ entries, failures = [], unread = 0 }: Overview
   if (failure !== undefined && failures.length + unread === entries.length) throw failure;
 }
 
-/** Highest for a lock with waiters; then held, cooling down or unknown, and idle. */
-function urgency(entry: Entry): number {
-  if (entry.queueLength) return 3;
+/** Highest for a lock with waiters; then a missed renewal, held, cooling down or unknown, and idle. */
+export function urgency(entry: Entry): number {
+  if (entry.queueLength) return 4;
+  if (entry.holders.some(({ missedRenewalMs }) => missedRenewalMs !== undefined)) return 3;
   if (entry.holders.length > 0) return 2;
   return isIdle(entry) ? 0 : 1;
 }
 
 async function inspectEntry(
-  { locks, quorum }: AdminSession,
+  session: AdminSession,
   { name, kind }: Found,
   failures: Failure[],
 ): Promise<Entry> {

@@ -1,9 +1,7 @@
-/** Fits the table of locks to the terminal, so that the figures on its right stay visible. */
+/** Fits a table to the terminal, so that the figures on its right stay visible. */
 import { visible } from '../format/printable.ts';
 import { table } from '../format/table.ts';
 import { truncate, truncateMiddle, widthOf } from '../format/width.ts';
-import type { Entry } from '../inspect/entry.ts';
-import { HEAD, row } from '../inspect/ls.ts';
 
 /** The columns that are left out, in this order. The details of a lock have both. */
 const OPTIONAL = ['TOKEN', 'KIND'];
@@ -14,12 +12,17 @@ const MIN_WIDTH = 11;
 const SHORTEN: Readonly<Record<string, (text: string, width: number) => string>> = {
   // Names often differ only at their end.
   NAME: truncateMiddle,
+  'HOLD TIMES': truncateMiddle,
   HOLDER: (text, width) => truncate(text.replace(/^(.*) (NO RENEWAL) .*$/, '$2 $1'), width),
 };
 
-export function fittedTable(entries: readonly Entry[], terminalWidth: number): string {
-  const rows = entries.map((entry) => row(entry).map(visible));
-  let columns = HEAD.map((title, at) => ({
+export function fittedTable(
+  head: readonly string[],
+  body: readonly (readonly string[])[],
+  terminalWidth: number,
+): string {
+  const rows = body.map((cells) => cells.map(visible));
+  let columns = head.map((title, at) => ({
     title,
     at,
     width: Math.max(title.length, ...rows.map((cells) => widthOf(cells[at] ?? ''))),

@@ -3,10 +3,11 @@
 import { bold, color, dim } from '../format/color.ts';
 import { formatDuration } from '../format/duration.ts';
 import { printable } from '../format/printable.ts';
-import { truncate } from '../format/width.ts';
+import { truncate, truncateMiddle } from '../format/width.ts';
 import { type Entry, isIdle, oldestHolder } from '../inspect/entry.ts';
 import { type HoldTimes, holdTimesTable } from '../inspect/hold-times.ts';
-import { deniedText, type Overview } from '../inspect/overview.ts';
+import { HEAD, row } from '../inspect/ls.ts';
+import { deniedText, type Overview, urgency } from '../inspect/overview.ts';
 import { detailText } from '../inspect/show.ts';
 import { fittedTable } from './fit.ts';
 import type { LiveOverview } from './live.ts';
@@ -32,7 +33,7 @@ const expiry = (entry: Entry) => oldestHolder(entry)?.remainingMs ?? Number.MAX_
 const ORDERS: Record<State['sort'], (a: Entry, b: Entry) => number> = {
   NAME: (a, b) => Number(isIdle(a)) - Number(isIdle(b)),
   AGE: (a, b) => age(b) - age(a),
-  WAITING: (a, b) => (b.queueLength ?? 0) - (a.queueLength ?? 0),
+  WAITING: (a, b) => (b.queueLength ?? 0) - (a.queueLength ?? 0) || urgency(b) - urgency(a),
   'EXPIRES IN': (a, b) => expiry(a) - expiry(b),
 };
 
@@ -80,13 +81,17 @@ function list(
   const chains = waitChains(snapshot.entries, MAX_CHAINS);
   const all = waitsOf(snapshot.entries).length;
   const heading = `WAIT CHAINS${all > chains.length ? ` (${chains.length} of ${all})` : ''}`;
-  const waits = chains.length === 0 ? [] : ['', dim(heading), ...chains.map(printable)];
+  // The end of a chain says whether it is a deadlock.
+  const shortened = chains.map((chain) => truncateMiddle(printable(chain), columns));
+  const waits = chains.length === 0 ? [] : ['', dim(heading), ...shortened];
   // Hold times get at most a sixth of the terminal, so that there is room for the locks.
-  const times = holdTimesTable(summaries, Math.min(MAX_HOLD_TIMES, Math.floor(rows / 6)));
+  const times = holdTimesTable(summaries, Math.min(MAX_HOLD_TIMES, Math.floor(rows / 6)), (head, body) =>
+    fittedTable(head, body, columns),
+  );
   const room = Math.max(1, rows - 4 - waits.length - times.length);
   const selected = clampIndex(state.selected, entries.length);
   const from = Math.max(0, Math.min(selected - room + 1, entries.length - room));
-  const lines = fittedTable(entries.slice(from, from + room), columns)
+  const lines = fittedTable(HEAD, entries.slice(from, from + room).map(row), columns)
     .trimEnd()
     .split('\n');
   const marked = lines.map((line, i) => (i - 1 === selected - from ? color('inverse', line) : line));

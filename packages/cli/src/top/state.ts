@@ -1,6 +1,6 @@
 /** The state of the live view, and how each key changes it. Pure functions. */
 
-const SORTS = ['NAME', 'AGE', 'WAITING', 'EXPIRES IN'] as const;
+const SORTS = ['WAITING', 'AGE', 'NAME', 'EXPIRES IN'] as const;
 type Sort = (typeof SORTS)[number];
 
 export interface State {
@@ -15,7 +15,7 @@ export interface State {
 }
 
 export const START: State = {
-  sort: 'NAME',
+  sort: 'WAITING',
   filter: '',
   typing: false,
   paused: false,
@@ -31,7 +31,11 @@ export function press(state: State, key: string, names: readonly string[]): Stat
   if (state.typing) return typed(state, key);
   if (key === 'q') return 'quit';
   if (key === 's')
-    return { ...state, sort: SORTS[(SORTS.indexOf(state.sort) + 1) % SORTS.length] ?? 'NAME', selected: 0 };
+    return {
+      ...state,
+      sort: SORTS[(SORTS.indexOf(state.sort) + 1) % SORTS.length] ?? START.sort,
+      selected: 0,
+    };
   if (key === 'p') return { ...state, paused: !state.paused };
   if (key === '/') return { ...state, typing: true, shown: undefined };
   if (key === '\r' || key === '\n') return { ...state, shown: names[state.selected] };
