@@ -104,3 +104,25 @@ test("works as doctor's read-only user, and with a --prefix that excludes the qu
     { key: 'app:doc', holder: { label: 'hung' }, usualMs: 50 },
   ]);
 });
+
+test('notes a hung job that nobody waits for', { tags: ['extended'] }, async () => {
+  const hung = app('hung');
+  const skip = (line: string) => run(server.url, `run ${line} --prefix app --no-wait -q true`.split(' '));
+  await backdate(await hung.lock('hours').acquire(), 180 * MINUTE);
+  await backdate(await hung.lock('unrenewed', { renew: false }).acquire(), 180 * MINUTE);
+  await backdate(await hung.semaphore('permit', { limit: 1 }).acquire(), 9 * MINUTE);
+  for (const name of ['next-tick', 'same-tick', 'alone'])
+    await backdate(await hung.lock(name).acquire(), 5 * MINUTE);
+  await Promise.all(['permit --limit 1', 'next-tick --at-least 1m', 'same-tick --at-least 1h'].map(skip));
+  expect(await notes(server.url)).toMatchObject([
+    { key: 'app:hours', holder: { label: 'hung' }, waiting: 0, skipped: false },
+    { key: 'app:permit', skipped: true },
+    { key: 'app:next-tick', skipped: true },
+  ]);
+});
+
+test('show says that hold times are not live', { tags: ['extended'] }, async () => {
+  await publish('report', [40, 50]);
+  const { stdout } = await run(server.url, ['show', 'report', '--prefix', 'app']);
+  expect(stdout).toMatch(/HOLD TIMES for report\nNot live: .*\n99 %/);
+});

@@ -4,9 +4,11 @@
  */
 export { AnyPrefix, type Inspected } from './admin/any-prefix.ts';
 export * from './admin/audit-log.ts';
+export * from './admin/health.ts';
 export * from './admin/hold-summaries.ts';
 export * from './admin/keyspace.ts';
 export { helperKeysAt, type Location, locationsIn, namespaceOf, namespacesOf } from './admin/location.ts';
+export * from './admin/run-marks.ts';
 export { type Client, wireArguments } from './clients/client.ts';
 export { type TlsProblem, tlsFailure } from './failure.ts';
 export { publicHolderOf, valueParts } from './protocol/holder-id.ts';

@@ -11,11 +11,11 @@ import { note } from '../format/report.ts';
 import { jsonDocument } from '../format/table.ts';
 import { passPrefixText, prefixesInUse } from '../inspect/prefixes.ts';
 import { keyCount, scanKeys } from '../inspect/scan.ts';
-import { escapeGlob } from '../internal.ts';
-import { type Contended, contended } from './contention.ts';
+import { escapeGlob, MIN_LONG_HOLD_MS } from '../internal.ts';
+import { type HeldLock, heldLocks } from './contention.ts';
 import type { Finding } from './finding.ts';
 import { canMigrate } from './layouts.ts';
-import { type LongHold, longHoldBlock, longHolds, MIN_HELD_MS } from './long-holds.ts';
+import { type LongHold, longHoldBlock, longHolds } from './long-holds.ts';
 import { type Contents, type Observed, observe } from './observe.ts';
 import { Progress } from './progress.ts';
 import { deadQueues } from './queues.ts';
@@ -34,10 +34,10 @@ interface AuditResult {
   /** Lock counts by library. */
   readonly locks: Map<string, number>;
   readonly findings: Finding[];
-  readonly contended: Contended[];
+  readonly held: HeldLock[];
 }
 
-interface Report extends Omit<AuditResult, 'contended'> {
+interface Report extends Omit<AuditResult, 'held'> {
   /** How many findings of low confidence were left out. */
   readonly hidden: number;
   readonly notes: readonly LongHold[];
@@ -46,7 +46,7 @@ interface Report extends Omit<AuditResult, 'contended'> {
 export async function audit(options: AuditOptions): Promise<number> {
   const connections = await openConnections(options);
   await requireScan(connections);
-  const result: AuditResult = { looked: 0, complete: true, locks: new Map(), findings: [], contended: [] };
+  const result: AuditResult = { looked: 0, complete: true, locks: new Map(), findings: [], held: [] };
   for (const server of servers(connections)) {
     if (connections.length === 1 || server.redis.status === 'ready')
       await auditServer(server, options, result);
@@ -56,7 +56,7 @@ export async function audit(options: AuditOptions): Promise<number> {
     }
   }
   const { looked, complete, locks } = result;
-  const notes = await longHolds(connections, result.contended);
+  const notes = await longHolds(connections, result.held);
   const needsPrefix = options.prefix === undefined ? !complete : looked === 0;
   const prefixes = needsPrefix ? await prefixesInUse({ connections }) : [];
   for (const { client } of connections) client.disconnect();
@@ -118,7 +118,7 @@ async function auditKeys(
     result.findings.push(...findings);
   }
   result.findings.push(...(await deadQueues(redis, observed)));
-  result.contended.push(...(await contended(redis, ours, MIN_HELD_MS)));
+  result.held.push(...(await heldLocks(redis, ours, MIN_LONG_HOLD_MS)));
 }
 
 /** Uses the server's clock, because the local one may be wrong. */
@@ -178,7 +178,7 @@ function summary({ looked, complete, locks, findings, hidden, notes }: Report, n
     ...(notes.length > 0
       ? [
           warn(
-            `${notes.length} ${notes.length === 1 ? 'lock has' : 'locks have'} been held for a long time while others wait.`,
+            `${notes.length} ${notes.length === 1 ? 'lock has' : 'locks have'} been held for a long time, and may be hung.`,
           ),
         ]
       : []),

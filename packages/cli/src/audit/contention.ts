@@ -1,6 +1,6 @@
 /**
- * Finds the Holdfast locks that have waiters, and the oldest lease of each. It cannot use `inspect`, because
- * the read-only user that `doctor` prints for `audit` may not run scripts.
+ * Finds the oldest lease of each Holdfast lock, and its waiters. It cannot use `inspect`, because the
+ * read-only user that `doctor` prints for `audit` may not run scripts.
  */
 import type { Redis } from 'ioredis';
 import { pipelined } from '../inspect/scan.ts';
@@ -16,13 +16,15 @@ import type { Observed } from './observe.ts';
 
 interface Lease {
   readonly clientId: string;
+  /** Set if the lease is renewed without a time limit. */
+  readonly ttlMs?: number | undefined;
   readonly fencingToken: number;
 }
 
-export interface Contended extends Lease {
+export interface HeldLock extends Lease {
   readonly key: string;
-  /** How the waiters' application names the key. */
-  readonly location: Location;
+  /** How applications may name the key: as its waiters do, or else in any possible way. */
+  readonly locations: readonly Location[];
   readonly waiting: number;
   readonly heldForMs: number;
 }
@@ -31,11 +33,11 @@ const DENIED = Symbol('denied');
 const PAGE = 1_000;
 
 /** @param minHeldMs younger leases are left out */
-export async function contended(
+export async function heldLocks(
   redis: Redis,
   locks: readonly Observed[],
   minHeldMs: number,
-): Promise<Contended[]> {
+): Promise<HeldLock[]> {
   if (locks.length === 0) return [];
   const [seconds, micros] = await redis.time();
   const nowUs = Number(seconds) * 1e6 + Number(micros);
@@ -56,24 +58,28 @@ export async function contended(
 
 function leaseIn(value: string): Lease {
   const [holderId, token] = valueParts(value);
-  return { clientId: publicHolderOf(holderId).clientId, fencingToken: Number(token) };
+  return { ...publicHolderOf(holderId), fencingToken: Number(token) };
 }
 
 /** Asks for the queue under each prefix that the key may have, since `--prefix` may hide it from the scan. */
 async function withWaiters(redis: Redis, locks: readonly Observed[]) {
-  const queues = locks.flatMap((lock) =>
-    namespacesOf(lock.key)
-      .usual.flatMap((namespace) => locationsIn(namespace, lock.key, ''))
-      .flatMap((location) => {
-        const [, ofLock = '', ...ofSortedSet] = helperKeysAt(location, '');
-        return (lock.type === 'string' ? [ofLock] : ofSortedSet).map((key) => ({ lock, location, key }));
-      }),
+  const found = locks.map((lock) => ({
+    lock,
+    locations: namespacesOf(lock.key).usual.flatMap((namespace) => locationsIn(namespace, lock.key, '')),
+    waiting: 0,
+  }));
+  const queues = found.flatMap((one) =>
+    one.locations.flatMap((location) => {
+      const [, ofLock = '', ...ofSortedSet] = helperKeysAt(location, '');
+      return (one.lock.type === 'string' ? [ofLock] : ofSortedSet).map((key) => ({ one, location, key }));
+    }),
   );
   const lengths = await pipelined(redis, queues, ({ key }) => ['ZCARD', key], DENIED);
-  return queues.flatMap(({ lock, location }, i) => {
+  for (const [i, { one, location }] of queues.entries()) {
     const waiting = lengths[i];
-    return typeof waiting === 'number' && waiting > 0 ? [{ lock, location, waiting }] : [];
-  });
+    if (typeof waiting === 'number' && waiting > 0) Object.assign(one, { locations: [location], waiting });
+  }
+  return found;
 }
 
 /** The members are described in the library's `lua/parts/leave.lua` and `read-write-state.lua`. */
@@ -88,11 +94,11 @@ async function oldestLease(redis: Redis, key: string, nowUs: number): Promise<Le
   const leases = [...scores].flatMap(([member, endsUs]) => {
     // A leading 0 after the space marks a cooldown, and so does an empty client ID.
     const [, holderId = ''] = /^(hf1-\S+) [^0]/.exec(member) ?? [];
-    const { clientId } = publicHolderOf(holderId);
+    const { clientId, ttlMs } = publicHolderOf(holderId);
     const score = scores.get(`=${holderId}`);
     return score === undefined || clientId === '' || endsUs <= nowUs
       ? []
-      : [{ clientId, fencingToken: -score }];
+      : [{ clientId, ttlMs, fencingToken: -score }];
   });
   return leases.sort((a, b) => a.fencingToken - b.fencingToken)[0];
 }

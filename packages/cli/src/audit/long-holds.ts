@@ -1,14 +1,22 @@
-/** Reports locks that have been held far longer than is usual for their name while others wait. */
-import { adviceFrom, type HoldAdvice, type ProcessCard } from 'holdfast';
+/** Reports locks that have been held far longer than is usual for their name. */
+import { adviceFrom, type ProcessCard } from 'holdfast';
 import type { Connection } from '../connect/client.ts';
+import { onEachServer } from '../connect/session.ts';
 import { bold, dim, warn } from '../format/color.ts';
 import { formatDuration } from '../format/duration.ts';
 import { printable, visible } from '../format/printable.ts';
 import { suggest } from '../format/suggest.ts';
-import { readHoldTimes, readText } from '../inspect/hold-times.ts';
-import { namespaceOf, parseProcessInfo, processKey } from '../internal.ts';
+import { type HoldTimes, readHoldTimes, readText } from '../inspect/hold-times.ts';
+import {
+  holdLimit,
+  namespaceOf,
+  parseProcessInfo,
+  processKey,
+  skippedKey,
+  UNCONTENDED_LONG_HOLD_MS,
+} from '../internal.ts';
 import { formatProcess } from '../run/busy.ts';
-import type { Contended } from './contention.ts';
+import type { HeldLock } from './contention.ts';
 
 export interface LongHold {
   readonly key: string;
@@ -16,43 +24,53 @@ export interface LongHold {
   readonly fencingToken: number;
   readonly heldForMs: number;
   readonly waiting: number;
+  /** Whether a `holdfast run` was skipped because of this lease. */
+  readonly skipped: boolean;
   /** How long a hold of this name usually takes at most; `undefined` if no process has published that. */
   readonly usualMs: number | undefined;
 }
 
-/** A shorter hold is never reported: a garbage collection or a slow query explains it. */
-export const MIN_HELD_MS = 2_000;
-const TIMES_USUAL = 5;
-/** The limit if nothing is known about the name. After this long, a caller times out by default. */
-const UNKNOWN_LIMIT_MS = 10_000;
+/** How many locks are checked at the same time. */
+const BATCH = 500;
 
 /** The longest hold comes first. */
 export async function longHolds(
   connections: readonly Connection[],
-  locks: readonly Contended[],
+  locks: readonly HeldLock[],
 ): Promise<LongHold[]> {
-  if (locks.length === 0) return [];
-  const holdTimes = await readHoldTimes(
-    { connections, prefix: '', proxied: false },
-    Number.POSITIVE_INFINITY,
-  );
-  // Each node of a quorum has the same lock.
-  const distinct = new Map(locks.map((one) => [one.key, one])).values();
-  const found = [...distinct].map(async ({ location, clientId, ...lock }) => {
-    const namespace = namespaceOf(location);
-    const usualMs = usualHoldMs(adviceFrom(holdTimes.get(namespace) ?? [], location.name)[0]);
-    if (lock.heldForMs <= (usualMs === undefined ? UNKNOWN_LIMIT_MS : TIMES_USUAL * usualMs)) return [];
-    const texts = connections.map(({ client }) => readText(client, processKey(clientId, namespace)));
-    const holder = parseProcessInfo(clientId, (await Promise.all(texts)).find(Boolean));
-    return [{ ...lock, holder, usualMs }];
-  });
-  return (await Promise.all(found)).flat().sort((a, b) => b.heldForMs - a.heldForMs);
-}
-
-function usualHoldMs(advice: HoldAdvice | undefined): number | undefined {
-  if (advice === undefined || advice.holds <= advice.lost) return undefined;
-  // Earlier hangs that ended in a forced release must not make a hang look usual.
-  return advice.lost * 100 > advice.holds ? advice.medianMs : advice.p99Ms;
+  let holdTimes: Promise<HoldTimes> | undefined;
+  /** Reads a key under each prefix that the holder may use, and resolves with the first that exists. */
+  const read = async ({ locations }: HeldLock, keyIn: (namespace: string) => string) => {
+    const reads = locations.map((location) =>
+      onEachServer({ connections }, async (client) => ({
+        location,
+        text: await readText(client, keyIn(namespaceOf(location))),
+      })),
+    );
+    return (await Promise.all(reads)).flat().find(({ text }) => text !== undefined);
+  };
+  const check = async (lock: HeldLock): Promise<LongHold[]> => {
+    const { key, clientId, fencingToken, heldForMs, waiting, ttlMs } = lock;
+    const skipped =
+      (await read(lock, (namespace) => skippedKey(clientId, fencingToken, namespace))) !== undefined;
+    // A caller of `tryUse` leaves no trace, so for its jobs there is only the age to go by.
+    const isVeryOld = ttlMs !== undefined && heldForMs > UNCONTENDED_LONG_HOLD_MS;
+    if (waiting === 0 && !skipped && !isVeryOld) return [];
+    const { location = lock.locations[0], text } =
+      (await read(lock, (namespace) => processKey(clientId, namespace))) ?? {};
+    holdTimes ??= readHoldTimes({ connections, prefix: '', proxied: false }, Number.POSITIVE_INFINITY);
+    const summaries = location && (await holdTimes).get(namespaceOf(location));
+    const { usualMs, limitMs } = holdLimit(adviceFrom(summaries ?? [], location?.name)[0]);
+    const holder = parseProcessInfo(clientId, text);
+    return heldForMs > limitMs ? [{ key, holder, fencingToken, heldForMs, waiting, skipped, usualMs }] : [];
+  };
+  // Each node of a quorum has the same lock. The one with the most waiters counts.
+  const byWaiters = locks.toSorted((a, b) => a.waiting - b.waiting);
+  const distinct = [...new Map(byWaiters.map((one) => [one.key, one])).values()];
+  const found: LongHold[] = [];
+  for (let from = 0; from < distinct.length; from += BATCH)
+    found.push(...(await Promise.all(distinct.slice(from, from + BATCH).map(check))).flat());
+  return found.sort((a, b) => b.heldForMs - a.heldForMs);
 }
 
 export function longHoldBlock({
@@ -61,6 +79,7 @@ export function longHoldBlock({
   fencingToken,
   heldForMs,
   waiting,
+  skipped,
   usualMs,
 }: LongHold): string[] {
   const usual =
@@ -69,10 +88,10 @@ export function longHoldBlock({
       : `a hold usually ends within ${formatDuration(usualMs)}`;
   const release = suggest('release', [key], { flags: ['--holder', String(fencingToken)] });
   return [
-    `${warn('NOTE')}  ${bold(visible(key))}  ${dim(`(${waiting} waiting)`)}`,
+    `${warn('NOTE')}  ${bold(visible(key))}  ${dim(`(${waiting} waiting${skipped ? ', a later run was skipped' : ''})`)}`,
     `  held for ${formatDuration(heldForMs)} by ${printable(formatProcess(holder))}`,
     `  why: the holder may be hung; ${usual}`,
-    `  fix: if it is hung, restart it or run ${release}; maxHoldMs ends such a hold automatically`,
+    `  fix: if it is hung, restart it or run ${release}; to end such holds automatically, give "holdfast run" --at-most, or the library maxHoldMs`,
     '',
   ];
 }

@@ -1,7 +1,7 @@
 /** Defines the subcommands that take lock names: run, ls, show, limit and release. */
 import type { Command } from 'commander';
 import type { ConnectionOptions } from '../connect/session.ts';
-import { atMostOneDay, duration } from '../format/duration.ts';
+import { atMostDays, duration } from '../format/duration.ts';
 import { EXIT } from '../format/exit.ts';
 import { integerBetween } from '../format/numbers.ts';
 import type { LsOptions } from '../inspect/ls.ts';
@@ -12,10 +12,12 @@ import { checkSeparator } from './separator.ts';
 
 /** The default scan limit, which bounds the load on a busy server. */
 const MAX_KEYS = 100_000;
+/** The longest delay of a timer. */
+const MAX_TIMER_DAYS = 24;
 
 const RUN_HELP = `
 Examples:
-  holdfast run nightly-report --prefix lock --no-wait --at-least 1m -- ./report.sh --all
+  holdfast run report --prefix lock --no-wait --at-least 1m --at-most 1h -- ./report.sh
   holdfast run migrate --prefix lock --ttl 1m --wait 10m -- npm run migrate
   holdfast run api --prefix lock --limit 5 --wait 1m --shell -- 'curl -s $URL | jq .'
   holdfast run deploy --prefix lock --quorum redis://a,redis://b,redis://c -- ./deploy.sh
@@ -23,12 +25,13 @@ Examples:
 The command runs with HOLDFAST_NAME, HOLDFAST_FENCING_TOKEN and
 HOLDFAST_EXPIRES_IN_MS set. Signals are forwarded to its process group. The lock
 is released when the command exits. For a cron job on several machines, use
---at-least so that a machine that starts late cannot run the job again. Use the
-same --prefix everywhere: with another one, the same name is another lock.
+--at-least so that a machine that starts late cannot run the job again, and
+--at-most so that a hung job cannot block later runs. Use the same --prefix
+everywhere: with another one, the same name is another lock.
 
 Exit status: the command's (128+N if killed by signal N), or 75 lock busy,
-76 lease lost, 126 command not executable, 127 command not found, 64 usage error,
-69 server unavailable, 77 permission denied.`;
+76 lease lost, 124 time limit reached, 126 command not executable, 127 command
+not found, 64 usage error, 69 server unavailable, 77 permission denied.`;
 
 export function addRun(program: Command, exitWith: ExitWith, all: readonly string[]): void {
   withConnection(
@@ -43,7 +46,7 @@ export function addRun(program: Command, exitWith: ExitWith, all: readonly strin
           '--ttl <duration>',
           'lease duration, renewed while the command runs',
           '30s',
-          atMostOneDay,
+          atMostDays(1),
         ),
       )
       .addOption(
@@ -60,7 +63,15 @@ export function addRun(program: Command, exitWith: ExitWith, all: readonly strin
           '--at-least <duration>',
           'minimum time to hold the lock, even if the command exits sooner',
           undefined,
-          atMostOneDay,
+          atMostDays(1),
+        ),
+      )
+      .addOption(
+        durationOption(
+          '--at-most <duration>',
+          'time limit: terminate the command after this long, then release the lock and exit with 124',
+          undefined,
+          atMostDays(MAX_TIMER_DAYS),
         ),
       )
       .option('--limit <n>', 'use a semaphore with n permits instead of a lock', integerBetween(1, 1_000_000))
@@ -69,7 +80,7 @@ export function addRun(program: Command, exitWith: ExitWith, all: readonly strin
       .addOption(
         durationOption(
           '--kill-after <duration>',
-          'delay between SIGTERM and SIGKILL if the lease is lost (default: 5s; at most a sixth of the TTL if renewals fail)',
+          'delay between SIGTERM and SIGKILL after --at-most or a lost lease (default: 5s; at most a sixth of the TTL if renewals fail)',
         ),
       )
       .option('--shell', 'run the command string with /bin/sh -c')

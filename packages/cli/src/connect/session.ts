@@ -154,3 +154,15 @@ export function servers(connections: readonly Connection[]): Server[] {
     });
   });
 }
+
+/**
+ * Sends an optional request to each connected server, and resolves with the replies of those that succeed.
+ */
+export async function onEachServer<T>(
+  { connections }: Pick<Session, 'connections'>,
+  request: (client: Client) => Promise<T>,
+): Promise<T[]> {
+  const ready = connections.filter(({ client }) => client.status === 'ready');
+  const results = await Promise.allSettled(ready.map(({ client }) => request(client)));
+  return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+}

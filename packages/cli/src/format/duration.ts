@@ -36,11 +36,13 @@ export function atLeastOneMs(text: string): number {
   return ms;
 }
 
-/** Parses a duration of at most a day. */
-export function atMostOneDay(text: string): number {
-  const ms = atLeastOneMs(text);
-  if (ms > 86_400_000) throw new InvalidArgumentError('Must be at most 1d.');
-  return ms;
+/** Returns a parser for durations of at most this many days. */
+export function atMostDays(days: number): (text: string) => number {
+  return (text) => {
+    const ms = atLeastOneMs(text);
+    if (ms > days * 86_400_000) throw new InvalidArgumentError(`Must be at most ${days}d.`);
+    return ms;
+  };
 }
 
 /** Formats a duration: `850 ms`, `12 s`, `3 min`, `5 h`, `2 days`. */

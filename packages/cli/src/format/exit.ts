@@ -1,4 +1,4 @@
-/** Exit codes follow sysexits.h, and shell conventions for the command of `run`. docs/tools/cli.md lists them. */
+/** Exit codes follow sysexits.h, and shell conventions for the command of `run`. The manual lists them. */
 export const EXIT = {
   ok: 0,
   /** `audit`: a lock never expires; `doctor`: a check failed; `release`: nothing was released. */
@@ -15,6 +15,8 @@ export const EXIT = {
   lost: 76,
   /** The server refused the password, or the user lacks a permission. */
   noPermission: 77,
+  /** `run` ended the command because of `--at-most`. timeout(1) uses the same code. */
+  timedOut: 124,
   cannotRun: 126,
   notFound: 127,
   /** Plus the signal number. */

@@ -8,8 +8,9 @@ import type {
   SemaphoreInspection,
   WaitLink,
 } from 'holdfast';
-import type { AdminSession } from '../connect/session.ts';
-import type { Inspected, Kind } from '../internal.ts';
+import { sender } from '../connect/sender.ts';
+import { type AdminSession, onEachServer, type Session } from '../connect/session.ts';
+import { type Inspected, isOverdue, type Kind, namespaceOf, sinceAliveMs } from '../internal.ts';
 import { missedRenewalMs } from './renewal.ts';
 import type { Found } from './scan.ts';
 
@@ -93,8 +94,27 @@ export const INSPECT: Record<Kind, (holdfast: Holdfast, name: string) => Promise
 
 export type InspectedEntry = Inspected<Entry, Holdfast>;
 
-export function lookUp({ locks }: AdminSession, name: string): Promise<InspectedEntry> {
-  return locks.inspect(name, inspectAnyKind);
+export async function lookUp(
+  session: AdminSession,
+  name: string,
+  inspect: typeof inspectAnyKind = inspectAnyKind,
+): Promise<InspectedEntry> {
+  const found = await session.locks.inspect(name, inspect);
+  return { ...found, state: await withAliveKeys(session, found.state, namespaceOf(found.location)) };
+}
+
+/** Adds the missed renewals that `--at-least` hides. */
+export async function withAliveKeys(session: Session, entry: Entry, namespace: string): Promise<Entry> {
+  const holders = entry.holders.map(async (lease) => {
+    const { holder, heldForMs, ttlMs } = lease;
+    if (!isOverdue(heldForMs, ttlMs)) return lease;
+    const ages = await onEachServer(session, (client) =>
+      sinceAliveMs(sender(client), holder.clientId, namespace),
+    );
+    const [sinceMs] = ages.filter((ms) => ms !== undefined).sort((a, b) => a - b);
+    return isOverdue(sinceMs, ttlMs) ? { ...lease, missedRenewalMs: sinceMs } : lease;
+  });
+  return { ...entry, holders: await Promise.all(holders) };
 }
 
 /** Inspects a name of unknown kind. The WrongTypeError from inspecting it as a lock reveals the kind. */

@@ -5,7 +5,7 @@ import { type AdminSession, type Server, servers } from '../connect/session.ts';
 import { EXIT } from '../format/exit.ts';
 import { Failure, toFailure, unavailable } from '../format/failure.ts';
 import { redact } from '../format/redact.ts';
-import { type Entry, INSPECT, isIdle, placeholderEntry } from './entry.ts';
+import { type Entry, INSPECT, isIdle, lookUp, placeholderEntry } from './entry.ts';
 import { type Bounds, type Found, type Scan, scanLocks, type Truncation } from './scan.ts';
 
 export interface Overview {
@@ -123,10 +123,10 @@ async function inspectEntry(
   { name, kind }: Found,
   failures: Failure[],
 ): Promise<Entry> {
-  if (kind === 'slots' && !quorum)
+  if (kind === 'slots' && !session.quorum)
     return placeholderEntry(name, kind, 'stored on a quorum; inspect it with --quorum');
   try {
-    return (await locks.inspect(name, INSPECT[kind === 'slots' ? 'semaphore' : kind])).state;
+    return (await lookUp(session, name, INSPECT[kind === 'slots' ? 'semaphore' : kind])).state;
   } catch (error) {
     // The key changed type after the scan, the server failed, or the user lacks a permission.
     const failure = toFailure(error);

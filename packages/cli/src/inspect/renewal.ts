@@ -1,13 +1,11 @@
 /** Detects missed renewals, which indicate a dead, paused or stuck holder. */
+import { isOverdue } from '../internal.ts';
 
 interface Renewed {
   readonly ttlMs?: number | undefined;
   readonly remainingMs?: number | undefined;
   readonly heldForMs?: number | undefined;
 }
-
-/** How late a renewal may be before it counts as missed. */
-const LATE_MS = 1_000;
 
 /**
  * The time since the last renewal; `undefined` if the lease is not renewed, or its process runs a version
@@ -19,8 +17,8 @@ export function sinceRenewalMs({ ttlMs, remainingMs, heldForMs = 0 }: Renewed): 
   return Math.max(0, Math.min(ttlMs - remainingMs, heldForMs));
 }
 
-/** The time since the last renewal, if the next one is overdue. A renewal is due after a third of the ttl. */
+/** The time since the last renewal, if the next one is overdue. */
 export function missedRenewalMs(lease: Renewed): number | undefined {
   const since = sinceRenewalMs(lease);
-  return since !== undefined && since > (lease.ttlMs ?? 0) / 3 + LATE_MS ? since : undefined;
+  return isOverdue(since, lease.ttlMs) ? since : undefined;
 }

@@ -1,45 +1,77 @@
-/** Describes the current holder for the messages that `run` prints while it waits. */
-import type { Holdfast, ProcessCard } from 'holdfast';
+/** Describes the current holder for the messages that `run` prints if the lock is busy. */
+import type { ProcessCard } from 'holdfast';
+import { onEachServer, type Session } from '../connect/session.ts';
 import { formatDuration } from '../format/duration.ts';
 import { visible } from '../format/printable.ts';
 import { note } from '../format/report.ts';
+import { type Entry, type Holder, INSPECT, oldestHolder, withAliveKeys } from '../inspect/entry.ts';
+import { lockKeys, parseProcessInfo, processKey } from '../internal.ts';
 
 /** Shorter waits are not reported. */
 const LONG_MS = 1_000;
 
-/** For example ` (host/123, run backup, for 12 s)`; empty if the holder is unknown. */
-export async function describeHolder(
-  holdfast: Holdfast,
+/** Resolves with `undefined` if the lock cannot be read. */
+export function inspectBusy(
+  session: Session,
   name: string,
   isSemaphore: boolean,
-): Promise<string> {
-  try {
-    if (isSemaphore) {
-      const { held, limit, cooling } = await holdfast.semaphore(name).inspect();
-      const first = cooling[0];
-      const soon = first === undefined ? '' : `, next available in ${formatDuration(first.freeAgainInMs)}`;
-      return ` (${held} of ${limit ?? '?'} permits held${soon})`;
-    }
-    const { holder, heldForMs, foreign, freeAgainInMs } = await holdfast.inspect(name);
-    if (freeAgainInMs !== undefined) return ` (${cooldownText(freeAgainInMs)})`;
-    if (foreign) return ' (held by another library)';
-    if (holder === undefined) return '';
-    return ` (${formatProcess(holder)}, for ${formatDuration(heldForMs)})`;
-  } catch {
-    return '';
+): Promise<Entry | undefined> {
+  return INSPECT[isSemaphore ? 'semaphore' : 'lock'](session.holdfast, name).then(
+    (entry) => withAliveKeys(session, entry, session.prefix),
+    () => undefined,
+  );
+}
+
+/** For example ` (host/123 (run backup), for 12 s, since 2026-12-21T03:00:00Z)`; empty if unknown. */
+export async function describeHolder(session: Session, entry: Entry | undefined): Promise<string> {
+  if (entry === undefined) return '';
+  const { kind, held, limit, freeAgainInMs } = entry;
+  const oldest = oldestHolder(entry);
+  if (kind === 'semaphore') {
+    const soon = freeAgainInMs === undefined ? '' : `, next available in ${formatDuration(freeAgainInMs)}`;
+    const who = oldest === undefined ? '' : `; oldest holder: ${holderText(oldest)}`;
+    return ` (${held} of ${limit ?? '?'} permits held${soon}${who})`;
   }
+  if (freeAgainInMs !== undefined)
+    return ` (${cooldownText(freeAgainInMs)})${await lastHolderText(session, entry.name)}`;
+  const who = oldest === undefined ? entry.note : holderText(oldest);
+  return who === undefined ? '' : ` (${who})`;
+}
+
+function holderText({ holder, heldForMs, fencingToken, missedRenewalMs }: Holder): string {
+  const since = fencingToken === undefined ? '' : `, since ${grantTime(fencingToken)}`;
+  const missed = missedRenewalMs === undefined ? '' : `, NO RENEWAL for ${formatDuration(missedRenewalMs)}`;
+  return `${formatProcess(holder)}, for ${formatDuration(heldForMs)}${since}${missed}`;
+}
+
+/** `inspect` reports no holder for a reserved lock, but its value still names the last one. */
+async function lastHolderText(session: Session, name: string): Promise<string> {
+  const { prefix } = session;
+  const texts = await onEachServer(session, async (client) => {
+    const value = await client.get(lockKeys(name, { prefix, clientPrefix: '' }).lock);
+    const [, clientId, token] = /\.([\w-]+):(\d+)$/.exec(value ?? '') ?? [];
+    if (clientId === undefined) return '';
+    const holder = parseProcessInfo(clientId, (await client.get(processKey(clientId, prefix))) ?? undefined);
+    return `; last acquired at ${grantTime(Number(token))} by ${formatProcess(holder)}`;
+  });
+  return texts.find(Boolean) ?? '';
+}
+
+/** The fencing token is the time of the grant in µs. */
+function grantTime(fencingToken: number): string {
+  return new Date(fencingToken / 1_000).toISOString().replace(/\.\d+/, '');
 }
 
 /** Reports the holder once if the wait takes over a second. Dispose of it when the wait ends. */
 export function reportLongWait(
-  holdfast: Holdfast,
+  session: Session,
   name: string,
   isSemaphore: boolean,
   json?: boolean,
 ): Disposable {
   let done = false;
   const timer = setTimeout(async () => {
-    const who = await describeHolder(holdfast, name, isSemaphore);
+    const who = await describeHolder(session, await inspectBusy(session, name, isSemaphore));
     if (!done) note(`waiting for ${visible(name)}${who}`, json);
   }, LONG_MS);
   return {

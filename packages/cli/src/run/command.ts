@@ -15,6 +15,7 @@ export class Command {
   readonly exited: Promise<number>;
   readonly pid: number;
   readonly #child: ChildProcess;
+  #isTerminating = false;
 
   /**
    * Resolves when the command runs. Rejects with exit code 127 if it does not exist, and with 126 if it
@@ -59,7 +60,9 @@ export class Command {
    * Sends SIGTERM to the process group, and SIGKILL after `killAfterMs`. Resolves when the group has exited.
    */
   async terminate(killAfterMs: number): Promise<void> {
-    this.signalGroup('SIGTERM');
+    // Many programs treat a second SIGTERM as "quit now".
+    if (!this.#isTerminating) this.signalGroup('SIGTERM');
+    this.#isTerminating = true;
     this.signalGroup('SIGCONT'); // a stopped process would not handle SIGTERM
     if (await this.#waitForExit(killAfterMs)) return;
     this.signalGroup('SIGKILL');

@@ -6,6 +6,8 @@ export interface RunOptions extends ConnectionOptions {
   readonly wait: number | false;
   /** Minimum time to hold the lock, in ms. */
   readonly atLeast?: number;
+  /** Maximum time for the command to run, in ms. */
+  readonly atMost?: number;
   readonly limit?: number;
   readonly permits?: number;
   readonly busyExit: number;

@@ -1,6 +1,7 @@
 /** `holdfast run`. */
 import { basename } from 'node:path';
 import type { Lease } from 'holdfast';
+import type { Session } from '../connect/session.ts';
 import { formatDuration } from '../format/duration.ts';
 import { usage } from '../format/failure.ts';
 import { visible } from '../format/printable.ts';
@@ -8,6 +9,7 @@ import { note, report } from '../format/report.ts';
 import { Command } from './command.ts';
 import { Guard } from './guard.ts';
 import { hintAfter } from './hint.ts';
+import { markAlive } from './marks.ts';
 import type { RunOptions } from './options.ts';
 import { Signals } from './signals.ts';
 import { fullKillAfterMs, supervise } from './supervise.ts';
@@ -20,9 +22,9 @@ export async function run(name: string, argv: readonly string[], options: RunOpt
   const label = options.label ?? `run ${basename(command[0] ?? '')}`.slice(0, 100);
   const wait = new Wait(options, signals);
   await using session = await wait.forServer({ label });
-  const lease = await wait.forLock(session.holdfast, name);
+  const lease = await wait.forLock(session, name);
   if (typeof lease === 'number') return lease;
-  return await underLease(lease, command, options, signals);
+  return await underLease(session, lease, command, options, signals);
 }
 
 function checkPermits({ limit, permits }: RunOptions): void {
@@ -40,12 +42,14 @@ function commandWords(argv: readonly string[], { shell }: RunOptions): readonly 
 }
 
 async function underLease(
+  session: Session,
   lease: Lease,
   argv: readonly string[],
   options: RunOptions,
   signals: Signals,
 ): Promise<number> {
   try {
+    using _ = markAlive(session, lease, options);
     // A slow reply may have used up much of the lease. The command should start with a fresh one.
     if (lease.remainingMs() < options.ttl / 2) await lease.renew();
     if (signals.interruptedBy !== undefined) return signals.exitCode;

@@ -1,4 +1,4 @@
-/** Supervises a command, and terminates it if its lease is lost or about to expire. */
+/** Supervises a command, and terminates it at its time limit, or if its lease is lost or about to expire. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lease, LeaseLostError } from 'holdfast';
 import { formatDuration } from '../format/duration.ts';
@@ -9,6 +9,7 @@ import type { Command } from './command.ts';
 
 export interface SuperviseOptions {
   readonly ttl: number;
+  readonly atMost?: number;
   readonly killAfter?: number;
   readonly json?: true;
 }
@@ -16,7 +17,8 @@ export interface SuperviseOptions {
 /** Resolves with the CLI's exit code once the command has exited or been terminated. */
 export async function supervise(command: Command, lease: Lease, options: SuperviseOptions): Promise<number> {
   const done = new AbortController();
-  const first = await Promise.race([command.exited, lost(lease), nearExpiry(lease, options, done.signal)]);
+  const ended = withinTimeLimit(command, lease, options, done.signal);
+  const first = await Promise.race([ended, lost(lease), nearExpiry(lease, options, done.signal)]);
   done.abort();
   // The lease may have been lost just before the command exited.
   const reason = typeof first === 'number' ? lease.lost?.message : first;
@@ -26,6 +28,27 @@ export async function supervise(command: Command, lease: Lease, options: Supervi
   if (!exited)
     await command.terminate(lease.lost === undefined ? killAfterMs(options) : fullKillAfterMs(options));
   return EXIT.lost;
+}
+
+/** Resolves with the exit code. The lease is still renewed and watched during the grace period. */
+async function withinTimeLimit(
+  command: Command,
+  { name }: Lease,
+  options: SuperviseOptions,
+  signal: AbortSignal,
+): Promise<number> {
+  const { atMost, json } = options;
+  if (atMost === undefined) return await command.exited;
+  const exitCode = await Promise.race([command.exited, sleep(atMost, undefined, { signal })]);
+  if (exitCode !== undefined) return exitCode;
+  note(
+    `${visible(name)}: timed out after ${formatDuration(atMost)} (--at-most); terminating the command`,
+    json,
+  );
+  await command.terminate(fullKillAfterMs(options));
+  // A command that cannot be killed, such as one of another user, keeps the lock.
+  await command.exited;
+  return EXIT.timedOut;
 }
 
 function lost({ signal }: Lease): Promise<string> {

@@ -1,13 +1,15 @@
 /** Waits for the server and then for the lock. `--wait` limits both together. */
 
-import type { AcquireOptions, Holdfast, HoldfastOptions, Lease } from 'holdfast';
+import type { AcquireOptions, HoldfastOptions, Lease } from 'holdfast';
 import { followFailovers } from '../connect/client.ts';
 import { connectSession, printWarnings, type Session } from '../connect/session.ts';
 import { formatDuration } from '../format/duration.ts';
 import { Failure } from '../format/failure.ts';
 import { visible } from '../format/printable.ts';
 import { note } from '../format/report.ts';
-import { describeHolder, reportLongWait } from './busy.ts';
+import { oldestHolder } from '../inspect/entry.ts';
+import { describeHolder, inspectBusy, reportLongWait } from './busy.ts';
+import { markSkipped } from './marks.ts';
 import type { RunOptions } from './options.ts';
 import type { Signals } from './signals.ts';
 import { renewalBudgetMs } from './supervise.ts';
@@ -49,7 +51,8 @@ export class Wait {
   }
 
   /** Resolves with the lease, or with the exit code if there is none. */
-  async forLock(holdfast: Holdfast, name: string): Promise<Lease | number> {
+  async forLock(session: Session, name: string): Promise<Lease | number> {
+    const { holdfast } = session;
     const { ttl, atLeast, limit, permits, verbose, json } = this.#options;
     const settings: AcquireOptions = {
       ttlMs: ttl,
@@ -57,7 +60,7 @@ export class Wait {
       minHoldMs: atLeast,
       signal: this.#signals.wait,
     };
-    using _ = this.#showsProgress ? reportLongWait(holdfast, name, limit !== undefined, json) : undefined;
+    using _ = this.#showsProgress ? reportLongWait(session, name, limit !== undefined, json) : undefined;
     try {
       const lease =
         limit === undefined
@@ -69,15 +72,18 @@ export class Wait {
     } catch (error) {
       if (this.#signals.interruptedBy !== undefined) return this.#signals.exitCode;
       if ((error as { code?: string }).code !== 'HOLDFAST_ACQUIRE_TIMEOUT') throw error;
-      return await this.#busy(holdfast, name);
+      return await this.#busy(session, name);
     }
   }
 
-  async #busy(holdfast: Holdfast, name: string): Promise<number> {
+  async #busy(session: Session, name: string): Promise<number> {
     const { wait, limit, quiet, json, busyExit } = this.#options;
-    if (quiet) return busyExit;
     const waited = this.#waited;
-    const who = await describeHolder(holdfast, name, limit !== undefined);
+    const entry = await inspectBusy(session, name, limit !== undefined);
+    const oldest = entry && oldestHolder(entry);
+    if (oldest !== undefined) await markSkipped(session, oldest, this.#options);
+    if (quiet) return busyExit;
+    const who = await describeHolder(session, entry);
     note(`${visible(name)} is busy${who}${wait === false ? '' : `; waited ${waited}`}`, json);
     return busyExit;
   }

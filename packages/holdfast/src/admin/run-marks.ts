@@ -1,0 +1,32 @@
+/**
+ * Two keys in which `holdfast run` records what a lease does not show. Only the CLI and the dashboard
+ * read them, and no lock depends on them.
+ */
+import type { Client } from '../clients/client.ts';
+import { processKey } from '../protocol/keys.ts';
+
+/**
+ * While `--at-least` has more than a TTL to go, a renewal does not move the lease's expiry. So `run` also
+ * renews this key. Its value is its own TTL in ms, which outlasts the lease.
+ */
+export function aliveKey(clientId: string, namespace: string): string {
+  return processKey(`${clientId}:alive`, namespace);
+}
+
+/** The time since the process renewed its `aliveKey`, by the server's clock; `undefined` if it has none. */
+export async function sinceAliveMs(
+  client: Pick<Client, 'send'>,
+  clientId: string,
+  namespace: string,
+): Promise<number | undefined> {
+  const keys = [aliveKey(clientId, namespace)];
+  const ttlMs = Number(await client.send({ name: 'GET', keys }));
+  if (!ttlMs) return undefined;
+  const remainingMs = Number(await client.send({ name: 'PTTL', keys }));
+  return remainingMs < 0 ? undefined : ttlMs - remainingMs;
+}
+
+/** Exists if a run was skipped because of this lease. Such a run is in no queue. */
+export function skippedKey(clientId: string, fencingToken: number, namespace: string): string {
+  return processKey(`${clientId}:skipped-${fencingToken}`, namespace);
+}
