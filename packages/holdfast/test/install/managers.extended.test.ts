@@ -1,6 +1,6 @@
 /** The package is installed in each way that docs/start/install.md has, and README's first page works there. */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import { execute, type GitHost, newFolder, newProject, pack, serveRepository, tryOut } from './support.ts';
@@ -45,10 +45,26 @@ test('npm, from a branch of a git repository', FROM_GIT, async () => {
   await works(project);
 });
 
-test('npm, from a git repository', FROM_GIT, async () => {
-  const project = newProject(folder, 'npm-git-main');
-  await execute(project, ['npm', 'install', git.url, ...CLIENTS]);
-  await works(project);
+test('npm, globally: a tarball that is packed from a git repository', FROM_GIT, async () => {
+  const empty = join(folder, 'npm-global');
+  mkdirSync(empty);
+  const prefix = join(folder, 'global');
+  const install = `npm pack ${git.url} && npm install -g ./holdfast-*.tgz`;
+  await execute(empty, ['sh', '-c', `${install} --prefix "$0"`, prefix]);
+  rmSync(empty, { recursive: true });
+  // As bare an environment as cron's.
+  const path = [join(prefix, 'bin'), dirname(process.execPath), '/usr/bin', '/bin'].join(delimiter);
+  const job = 'holdfast run report --no-wait --at-least 1m --at-most 1h -- echo ran';
+  const output = await execute(folder, [
+    'env',
+    '-i',
+    `PATH=${path}`,
+    `REDIS_URL=${server.url}`,
+    'sh',
+    '-c',
+    job,
+  ]);
+  expect(output).toBe('ran\n');
 });
 
 test('npm, a tarball', { timeout: 120_000 }, async () => {
