@@ -1,4 +1,4 @@
-/** Runs every shell example in docs/tools/cli.md against a real server. */
+/** Runs every shell example of the command line's pages against a real server. */
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -10,7 +10,9 @@ import { folder, PROGRAM } from './support/cli.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const execute = promisify(execFile);
-const pages = ['docs/tools/cli.md', 'README.md'];
+const pages = ['cli', 'run', 'inspect', 'release', 'audit', 'doctor']
+  .map((name) => `docs/tools/${name}.md`)
+  .concat('docs/guides/scheduled-jobs.md', 'README.md');
 
 const examples = pages.flatMap((page) => {
   const blocks = readFileSync(join(ROOT, page), 'utf8').matchAll(/^```sh\n(.*?)^```$/gms);
