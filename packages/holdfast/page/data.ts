@@ -22,6 +22,8 @@ export interface Row {
   readonly silent?: true;
   /** Set if it is not the oldest holder that has missed a renewal. */
   readonly byAnother?: true;
+  /** Set if others wait, and the oldest lease has been held for more than `limitMs`. */
+  readonly longHold?: { readonly usualMs?: number; readonly limitMs: number };
   /** Set if the lease expired and the lock has been free since. */
   readonly lostMs?: number;
 }

@@ -10,6 +10,11 @@ export function formatDuration(ms: number): string {
   return `${Math.round(s / 86_400)} days`;
 }
 
+/** For statistics, which are often far below a second. */
+export function formatHoldTime(ms: number): string {
+  return ms < 1_000 ? `${Math.ceil(ms)} ms` : formatDuration(ms);
+}
+
 /** `host/pid`, or the client id if the host is unknown. */
 export function hostAndPid({ host, pid, clientId }: ProcessInfo): string {
   return host === undefined ? clientId : `${host}/${pid ?? '?'}`;

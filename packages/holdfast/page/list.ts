@@ -1,7 +1,7 @@
 /** The virtualised list of locks: only visible rows are in the DOM. */
 import { type Data, type Row, settings } from './data.ts';
 import { h, setText } from './dom.ts';
-import { formatDuration, hostAndPid, shorten, visible } from './format.ts';
+import { formatDuration, formatHoldTime, hostAndPid, shorten, visible } from './format.ts';
 
 export type Sort = 'name' | 'held' | 'waiting';
 export type Filter = 'all' | 'waiting' | 'silent';
@@ -54,6 +54,9 @@ export class List {
       (row) => this.#isShown(row) && words.every((word) => this.#textOf(row).includes(word)),
     );
     this.rows = wanted.sort((a, b) => ORDERS[this.sort](a, b) || (a.name < b.name ? -1 : 1));
+    // Each row is a grid of its own, so the width of this column has to be set for all of them.
+    const most = wanted.reduce((max, { waiting }) => Math.max(max, waiting), 0);
+    this.element.style.setProperty('--digits', String(String(most).length));
     this.draw();
   }
 
@@ -125,7 +128,7 @@ export class List {
     const { name, clientId, waiting, silent, held, lostMs } = row;
     element.style.transform = `translateY(${at * ROW_PX}px)`;
     element.dataset.name = name;
-    element.dataset.state = silent ? 'silent' : waiting > 0 ? 'waited' : 'held';
+    element.dataset.state = stateOf(row);
     element.id = `row-${at}`;
     element.setAttribute('aria-selected', String(name === this.selected));
     element.setAttribute('aria-setsize', String(this.rows.length));
@@ -138,11 +141,11 @@ export class List {
       : `missed renewal, ${formatDuration((row.endsMs ?? 0) - this.data.now())} left`;
     const expired =
       lostMs !== undefined && `expired ${formatDuration(this.data.now() - lostMs)} ago, now free`;
-    const silence = silent ? expired || left : '';
+    const warning = silent ? expired || left : longHoldText(row);
     const texts = [
       kindText(row),
       (clientId === '' && held > 0 ? 'cooling down' : (info.label ?? hostAndPid(info))) + more,
-      silence || (info.label === undefined ? '' : hostAndPid(info)),
+      warning || (info.label === undefined ? '' : hostAndPid(info)),
       held === 0 ? '' : formatDuration(this.data.now() - row.fencingToken / 1_000),
       waiting > 0 ? `${waiting} waiting` : '',
     ];
@@ -173,8 +176,26 @@ export class List {
 const ORDERS: Record<Sort, (a: Row, b: Row) => number> = {
   name: () => 0,
   held: (a, b) => (a.fencingToken || Infinity) - (b.fencingToken || Infinity),
-  waiting: (a, b) => b.waiting - a.waiting,
+  waiting: (a, b) =>
+    Number(isStuck(b)) - Number(isStuck(a)) || b.waiting - a.waiting || Number(!a.silent) - Number(!b.silent),
 };
+
+/** Without a usual hold time, a long hold may just as well be a leader's. */
+function stateOf({ silent, longHold, waiting }: Row): 'silent' | 'hung' | 'long' | 'waited' | 'held' {
+  if (silent) return 'silent';
+  if (longHold) return longHold.usualMs === undefined ? 'long' : 'hung';
+  return waiting > 0 ? 'waited' : 'held';
+}
+
+function isStuck(row: Row): boolean {
+  return row.waiting > 0 && ['silent', 'hung'].includes(stateOf(row));
+}
+
+function longHoldText({ longHold }: Row): string {
+  if (longHold === undefined) return '';
+  const { usualMs } = longHold;
+  return usualMs === undefined ? 'long hold, may be hung' : `may be hung: usually ${formatHoldTime(usualMs)}`;
+}
 
 function kindText({ kind, held, limit }: Row): string {
   if (kind === 'lock') return '';

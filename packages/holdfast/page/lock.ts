@@ -2,12 +2,13 @@
 import { type Data, type Detail, type Holder, type Interval, settings } from './data.ts';
 import { h } from './dom.ts';
 import { clockTime, describeProcess, formatDuration, hostAndPid, pluralise, visible } from './format.ts';
+import { healthOf } from './health.ts';
 import { patchChildren } from './patch.ts';
 import { follow, release } from './server.ts';
 import { timeline } from './timeline.ts';
 
-const LATE_MS = 1_000;
 const MAX_ROWS = 12;
+const NOT_LIVE = 'Not live: published up to an hour ago, so recent timeouts may be missing.';
 
 export class LockView {
   readonly element = h('section', { class: 'lock', 'aria-label': 'Lock details', tabindex: '-1' });
@@ -72,7 +73,9 @@ export class LockView {
       timeline(history, settings.startedAt, this.data, Math.max(300, this.#body.clientWidth)),
       h('p', { class: 'dim' }, `Sampled by this dashboard since ${clockTime(settings.startedAt)}.`),
       this.#history(detail),
-      ...(holdTimes === undefined ? [] : [h('h3', {}, `Hold times of ${visible(holdTimes.template)}`)]),
+      ...(holdTimes === undefined
+        ? []
+        : [h('h3', {}, `Hold times of ${visible(holdTimes.template)}`), h('p', { class: 'dim' }, NOT_LIVE)]),
       ...(holdTimes?.text ?? []).map((sentence) => h('p', {}, sentence)),
       ...(trace.length === 0 ? [] : [h('h3', {}, 'Forced releases')]),
       ...trace.map(({ atMs, outcome, holder, by }) =>
@@ -87,14 +90,8 @@ export class LockView {
 
   #holder(detail: Detail, one: Holder): HTMLElement {
     const { holder, heldForMs = 0, remainingMs = 0, ttlMs, permits = 1, mode, fencingToken } = one;
-    const since = ttlMs === undefined ? 0 : Math.min(ttlMs - remainingMs, heldForMs);
-    const silent = ttlMs !== undefined && since > ttlMs / 3 + LATE_MS;
+    const { state, text } = healthOf(one, this.data.rows.get(this.name));
     const part = mode ?? (detail.kind === 'semaphore' ? pluralise(permits, 'permit') : '');
-    const renewal = silent
-      ? `No renewal for ${formatDuration(since)}: this process is dead, paused or stuck. The lease expires in ${formatDuration(remainingMs)}.`
-      : ttlMs === undefined
-        ? `Expires in ${formatDuration(remainingMs)}; automatic renewal is off.`
-        : `Renewed ${formatDuration(since)} ago; expires in ${formatDuration(remainingMs)} unless renewed.`;
     const meter = h('div', { class: 'meter' }, h('i'));
     (meter.firstElementChild as HTMLElement).style.width =
       `${Math.min(100, (100 * remainingMs) / (ttlMs ?? remainingMs + heldForMs))}%`;
@@ -105,7 +102,7 @@ export class LockView {
     );
     return h(
       'article',
-      { class: silent ? 'holder silent' : 'holder', 'data-key': `holder ${fencingToken}` },
+      { class: `holder ${state}`, 'data-key': `holder ${fencingToken}` },
       h(
         'div',
         { class: 'who' },
@@ -115,7 +112,7 @@ export class LockView {
       ),
       h('div', { class: 'for' }, formatDuration(heldForMs)),
       meter,
-      h('p', {}, renewal),
+      h('p', {}, text),
       h('p', { class: 'token' }, `Fencing token ${fencingToken ?? '?'}`),
       settings.release && fencingToken !== undefined && button,
     );

@@ -61,7 +61,7 @@ const sorts = h(
       list.update();
     },
   },
-  h('option', { value: 'waiting' }, 'most waiters'),
+  h('option', { value: 'waiting' }, 'worst first'),
   h('option', { value: 'name' }, 'by name'),
   h('option', { value: 'held' }, 'held longest'),
 );

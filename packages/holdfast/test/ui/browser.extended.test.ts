@@ -8,8 +8,11 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { hasBrowser, startBrowser } from '../../../testkit/src/browser.ts';
 import { eventually, freePort, startProxy } from '../../../testkit/src/index.ts';
+import { summaryKey } from '../../src/admin/hold-summaries.ts';
+import { aliveKey } from '../../src/admin/run-marks.ts';
 import { Holdfast } from '../../src/index.ts';
 import { dashboard } from '../../src/integrations/ui/index.ts';
+import { leaseValue, newHolderId } from '../../src/protocol/holder-id.ts';
 import { startRedis } from './support/redis.ts';
 import { serve } from './support/viewer.ts';
 
@@ -187,6 +190,45 @@ describe.skipIf(!hasBrowser('the mounted dashboard'))('in a browser', () => {
     await tab.goto(`${site.url}/#token=${TOKEN}`);
     await tab.locator('[data-state=live]').waitFor();
     expect(tab.url()).not.toContain('token');
+  });
+
+  test('marks hung and killed holders, and shows the whole number of waiters', async () => {
+    await using setup = await startRedis('app');
+    const { redis, holdfast } = setup;
+    const usualMs = { hung: 64, slow: 2 ** 20, quiet: 64 };
+    const groups = Object.entries(usualMs).map(([template, ms]) => ({
+      template,
+      kind: 'lock',
+      holds: [ms, ms, 1 + 4 * Math.log2(ms), 1],
+    }));
+    for (const [name, waiters] of Object.entries({ hung: 1, slow: 120, unknown: 2, quiet: 0, killed: 0 })) {
+      // A lease of another process, ten minutes old. The fencing token is the time of the grant in µs.
+      const value = leaseValue(newHolderId(name, 600_000), (Date.now() - 600_000) * 1_000);
+      await redis.set(`app:${name}`, value, 'PX', 600_000);
+      await redis.set(summaryKey(name, 'app:'), JSON.stringify({ format: 1, groups }));
+      for (let i = 0; i < waiters; i++)
+        holdfast
+          .lock(name)
+          .acquire()
+          .catch(() => {});
+    }
+    await redis.set(aliveKey('killed', 'app:'), 1_200_000, 'PX', 600_000);
+    const ui = dashboard(redis, { prefix: 'app' });
+    onTestFinished(() => ui.close());
+    using site = await serve(ui.handler);
+    await using tab = await browser.newPage();
+    await tab.goto(site.url);
+    const states = () =>
+      tab
+        .locator('.row')
+        .evaluateAll((rows) => rows.map(({ dataset }) => `${dataset.name} ${dataset.state}`));
+    await expect
+      .poll(states, { timeout: 20_000 })
+      .toEqual(['hung hung', 'slow waited', 'unknown long', 'killed silent', 'quiet held']);
+    await tab.locator('[data-name=hung]').click();
+    expect(await tab.locator('.holder.hung').textContent()).toContain('usually ends within 64 ms');
+    const cell = tab.locator('[data-name=slow] .waiting', { hasText: '120 waiting' });
+    expect(await cell.evaluate((one) => one.scrollWidth - one.clientWidth)).toBe(0);
   });
 
   test('stops showing "live" when its connection goes silent, and recovers', async () => {

@@ -60,7 +60,8 @@ export class Dashboard {
     this.#holdfast = new Holdfast(client, { prefix: options.prefix, label: 'holdfast ui' });
     this.#client = recogniseClient(client);
     const prefix = checkPrefix(options.prefix);
-    const watch = new Watch(client, this.#client, { prefix, maxLocks, always });
+    const holdTimesOf = async (name: string) => (await this.#parts.details.of(name)).holdTimes;
+    const watch = new Watch(client, this.#client, { prefix, maxLocks, always, holdTimesOf });
     const create = (other: object, settings: object) => new Holdfast(other, settings);
     this.#locks = new AnyPrefix([client], prefix, { own: this.#holdfast, create }, withTimeout);
     const context = { locks: this.#locks, client: senderOf(this.#client), history: watch.history, by };

@@ -3,6 +3,7 @@
  * never leaves the server.
  */
 
+import { isOverdue } from '../../admin/health.ts';
 import type { Kind } from '../../admin/keyspace.ts';
 import { snapshot } from '../../lua/admin/generated.ts';
 import { HOLDER_MARK, type PublicHolder, publicHolder } from '../../protocol/holder-id.ts';
@@ -34,9 +35,6 @@ export interface Snapshot {
   /** The lengths of the queues among the keys. */
   readonly queues: ReadonlyMap<string, number>;
 }
-
-/** How late a renewal may be before it counts as missed. */
-export const LATE_MS = 1_000;
 
 const FIELDS = 9;
 const KINDS: Readonly<Record<string, Kind>> = { l: 'lock', s: 'semaphore', r: 'read-write lock' };
@@ -94,8 +92,7 @@ function parseSummary(
   const fencingToken = Number(token);
   const endsMs = Number(endsUs) / 1000;
   // The fencing token is the time of the grant in µs.
-  const overdue =
-    ttlMs !== undefined && nowMs - Math.max(endsMs - ttlMs, fencingToken / 1000) > ttlMs / 3 + LATE_MS;
+  const overdue = isOverdue(nowMs - Math.max(endsMs - (ttlMs ?? 0), fencingToken / 1000), ttlMs);
   const shown =
     oldest === ''
       ? { clientId, fencingToken }

@@ -1,22 +1,25 @@
 /** Watches all locks while the dashboard is open anywhere, and sends the changes to every viewer. */
 
+import { LATE_MS } from '../../admin/health.ts';
 import { isKeyDenied } from '../../admin/keyspace.ts';
 import { helperKeysAt, locationsIn } from '../../admin/location.ts';
 import type { Client } from '../../clients/client.ts';
 import { describeTlsFailure } from '../../failure.ts';
+import type { HoldAdvice } from '../../hold-times/advice.ts';
 import type { KeyRules } from '../../protocol/keys.ts';
 import type { ProcessCard } from '../../session/process-info.ts';
 import { backgroundTimeout } from '../../util/background.ts';
+import { type CheckedLock, HealthCheck } from './health-check.ts';
 import { History } from './history.ts';
-import { LockTable, type WatchedLock } from './lock-table.ts';
+import { LockTable } from './lock-table.ts';
 import { nodesOf } from './nodes.ts';
 import { ProcessCache } from './process-cache.ts';
 import { Scanner, type ScanResult } from './scanner.ts';
 import { type Sender, senderOf, withTimeout } from './sender.ts';
-import { LATE_MS, readSnapshot } from './snapshot.ts';
+import { readSnapshot } from './snapshot.ts';
 
 /** A row of the dashboard's table. Times are by the server's clock, in ms since the epoch. */
-export interface Row extends Omit<WatchedLock, 'endsMs' | 'ttlMs' | 'overdue'> {
+export interface Row extends Omit<CheckedLock, 'endsMs' | 'ttlMs' | 'overdue'> {
   /** Set only if the lease is not renewed, or its holder has missed a renewal. */
   readonly endsMs?: number;
   readonly silent?: true;
@@ -51,6 +54,7 @@ interface WatchOptions {
   readonly prefix: string;
   readonly maxLocks: number;
   readonly always: boolean;
+  readonly holdTimesOf: (name: string) => Promise<HoldAdvice | undefined>;
 }
 
 /** The poll interval grows with the number of keys that a poll reads, which bounds the load on the server. */
@@ -68,6 +72,7 @@ export class Watch {
   private readonly sender: Sender;
   private readonly rules: KeyRules;
   private readonly table: LockTable;
+  private readonly health: HealthCheck;
   private rows = new Map<string, Row>();
   /** By node address. */
   private scanners = new Map<string, Scanner>();
@@ -96,6 +101,7 @@ export class Watch {
     this.rules = { prefix: options.prefix, clientPrefix: client.keyPrefix };
     this.table = new LockTable(this.sender, this.rules, options.maxLocks);
     this.processes = new ProcessCache(this.sender, options.prefix);
+    this.health = new HealthCheck(this.sender, this.processes, options.holdTimesOf);
     if (options.always) this.schedule(0);
   }
 
@@ -172,7 +178,8 @@ export class Watch {
     await this.table.refresh(scans.flatMap(({ keys }) => keys).concat(this.unscannedQueues()));
     const heldKeys = new Map([...this.table.locks].map(([key, { clientId }]) => [clientId, key]));
     const people = await this.processes.refresh(heldKeys.keys(), heldKeys);
-    const rows = new Map([...this.table.locks.values()].map((lock) => [lock.name, rowOf(lock)]));
+    const locks = await this.health.check(this.table.locks, nowMs);
+    const rows = new Map(locks.map((lock) => [lock.name, rowOf(lock)]));
     const recurringKeys = scans.reduce(
       (sum, { keys, unfiltered }) => sum + (unfiltered ? 0 : keys.length),
       0,
@@ -237,7 +244,7 @@ export class Watch {
   }
 }
 
-function rowOf({ endsMs, ttlMs, overdue, ...row }: WatchedLock): Row {
+function rowOf({ endsMs, ttlMs, overdue, ...row }: CheckedLock): Row {
   if (row.held === 0 || (ttlMs !== undefined && !overdue)) return row;
   return { ...row, endsMs: Math.round(endsMs), ...(overdue && { silent: true }) };
 }
@@ -252,6 +259,7 @@ function isSame(a: Row, b: Row | undefined): boolean {
     a.waiting === b.waiting &&
     a.limit === b.limit &&
     a.silent === b.silent &&
+    a.longHold === b.longHold &&
     a.byAnother === b.byAnother &&
     Math.abs((a.endsMs ?? 0) - (b.endsMs ?? 0)) < LATE_MS
   );
