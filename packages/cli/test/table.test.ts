@@ -110,3 +110,15 @@ test.each([
   expect(Math.max(...lines.map(widthOf))).toBeLessThanOrEqual(80);
   expect(lines.join('\n')).toMatch(/ 12\n.* 77\n/s);
 });
+
+test('a wait chain that is too wide still shows its deadlock', () => {
+  const card = (id: string) => ({ clientId: id, host: `${id}-worker-7d9f8b6c5d-x2x4q`, pid: 1 });
+  const wanted = (name: string, holder: string, waiter: string) =>
+    ({
+      ...heldBy('', name, 1),
+      holders: [{ holder: card(holder) }],
+      queue: [{ waiter: card(waiter) }],
+    }) as unknown as Entry;
+  const lines = firstScreen([wanted('orders', 'a', 'b'), wanted('stock', 'b', 'a')]);
+  expect(lines.join('\n')).toMatch(/^DEADLOCK\? b-\S+ → orders .*…$/m);
+});

@@ -3,7 +3,7 @@
 import { bold, color, dim } from '../format/color.ts';
 import { formatDuration } from '../format/duration.ts';
 import { printable } from '../format/printable.ts';
-import { truncate, truncateMiddle } from '../format/width.ts';
+import { truncate, widthOf } from '../format/width.ts';
 import { type Entry, isIdle, oldestHolder } from '../inspect/entry.ts';
 import { type HoldTimes, holdTimesTable } from '../inspect/hold-times.ts';
 import { HEAD, row } from '../inspect/ls.ts';
@@ -81,9 +81,8 @@ function list(
   const chains = waitChains(snapshot.entries, MAX_CHAINS);
   const all = waitsOf(snapshot.entries).length;
   const heading = `WAIT CHAINS${all > chains.length ? ` (${chains.length} of ${all})` : ''}`;
-  // The end of a chain says whether it is a deadlock.
-  const shortened = chains.map((chain) => truncateMiddle(printable(chain), columns));
-  const waits = chains.length === 0 ? [] : ['', dim(heading), ...shortened];
+  const shown = chains.map((chain) => withVisibleMark(printable(chain), columns));
+  const waits = chains.length === 0 ? [] : ['', dim(heading), ...shown];
   // Hold times get at most a sixth of the terminal, so that there is room for the locks.
   const times = holdTimesTable(summaries, Math.min(MAX_HOLD_TIMES, Math.floor(rows / 6)), (head, body) =>
     fittedTable(head, body, columns),
@@ -103,6 +102,13 @@ function list(
     ...waits,
     ...times,
   ];
+}
+
+/** Moves the mark of a cycle to the front if the end of the chain will be cut off. */
+function withVisibleMark(chain: string, columns: number): string {
+  return widthOf(chain) > columns
+    ? chain.replace(/^(.*) (DEADLOCK\?|CYCLE)(?: \([a-z ]+\))?$/, '$2 $1')
+    : chain;
 }
 
 function footer({ typing, filter, shown }: State): string {
