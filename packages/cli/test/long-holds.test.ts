@@ -124,5 +124,5 @@ test('notes a hung job that nobody waits for', { tags: ['extended'] }, async () 
 test('show says that hold times are not live', { tags: ['extended'] }, async () => {
   await publish('report', [40, 50]);
   const { stdout } = await run(server.url, ['show', 'report', '--prefix', 'app']);
-  expect(stdout).toMatch(/HOLD TIMES for report\nNot live: .*\n99 %/);
+  expect(stdout).toMatch(/HOLD TIMES for report\n99 %.*\nNot live: /);
 });

@@ -62,8 +62,8 @@ export function adviceText(holdTimes: HoldTimes, name: string): string[] {
   return adviceOf(holdTimes, name).flatMap(({ template, text }) => [
     '',
     `${bold('HOLD TIMES')} for ${printable(template)}`,
-    NOT_LIVE,
     ...text.map(printable),
+    NOT_LIVE,
   ]);
 }
 
