@@ -8,7 +8,7 @@ import { follow, release } from './server.ts';
 import { timeline } from './timeline.ts';
 
 const MAX_ROWS = 12;
-const NOT_LIVE = 'Not live: published up to an hour ago, so recent timeouts may be missing.';
+const NOT_LIVE = 'Not live: published every 5 min at best, so recent timeouts may be missing.';
 
 export class LockView {
   readonly element = h('section', { class: 'lock', 'aria-label': 'Lock details', tabindex: '-1' });

@@ -12,8 +12,8 @@ import { scanKeys } from './scan.ts';
 /** Bounds the scan, since the keyspace may be huge. */
 const MAX_KEYS = 50_000;
 const WITHIN_MS = 1_000;
-/** A process publishes when a hold ends, so a hung lock freezes its own figures. They expire in an hour. */
-const NOT_LIVE = 'Not live: published up to an hour ago, so recent timeouts may be missing.';
+/** A process publishes when a hold ends, so a hung lock freezes its own figures. */
+const NOT_LIVE = 'Not live: published every 5 min at best, so recent timeouts may be missing.';
 
 /** The summaries, by what their processes put in front of each name beyond the user's `--prefix`. */
 export type HoldTimes = ReadonlyMap<string, readonly unknown[]>;
