@@ -1,8 +1,9 @@
 /** What follows when a stage of an acquire has failed: another attempt, or the caller's error. */
-import { ConnectionError, QuorumError } from '../errors.ts';
+import { AcquireTimeoutError, ConnectionError, QuorumError, reasonOf } from '../errors.ts';
 import { isRecoverable } from '../failure.ts';
+import { cooldownOf } from '../lease/wrapper.ts';
 import type { LeaseSettings } from '../options/settings.ts';
-import { withMessage } from '../util/messages.ts';
+import { prefixed, withMessage } from '../util/messages.ts';
 import { pollAfterFailureMs } from './poll-delay.ts';
 import type { Request } from './request.ts';
 
@@ -22,12 +23,29 @@ export function backOffOrThrow(request: Request, error: unknown, attempt: number
   });
 }
 
-function explained({ settings, session, details, obstacles, signal }: Request, error: unknown): unknown {
+function explained(request: Request, error: unknown): unknown {
+  const { settings, session, details, obstacles, signal } = request;
+  if (signal?.aborted || obstacles.why !== undefined) return error;
+  if (error instanceof AcquireTimeoutError) return withCooldownHint(request, error);
   // The callers of a cohort count as refused from the start.
   const hadReply = obstacles.wasRefused && !settings.localTurns;
-  if (details.mode !== 'try' && !hadReply && !signal?.aborted)
-    explainShortWait(error, settings, session.commandTimeoutMs);
+  if (details.mode !== 'try' && !hadReply) explainShortWait(error, settings, session.commandTimeoutMs);
   return error;
+}
+
+/** After a crash, such a wait fails although nobody works under the lock, which looks like contention. */
+function withCooldownHint(
+  { session, target, settings, queues, ttlMs }: Request,
+  error: AcquireTimeoutError,
+): AcquireTimeoutError {
+  const cooldownMs = cooldownOf(target);
+  const isMinHold = settings.minHoldFrom === 'release' && cooldownMs === settings.minHoldMs;
+  const blockedMs = ttlMs + cooldownMs;
+  if (!queues || cooldownMs === 0 || isMinHold || settings.waitMs > blockedMs || reasonOf(error))
+    return error;
+  const hint = `a holder that dies blocks it for up to ${blockedMs} ms (ttlMs plus cooldownMs), so raise waitMs above that`;
+  session.events.warn('HOLDFAST_WAIT_TOO_SHORT', prefixed(target, `a wait timed out; ${hint}`), hint);
+  return new AcquireTimeoutError(target, error.waitedMs, `others hold it or it is cooling down; ${hint}`);
 }
 
 /** Adds a hint to the error: to a short wait, a healthy server that is far away looks like a dead one. */

@@ -88,6 +88,13 @@ export function isStale(waiter: Grantee, { startedAt, leaseMs }: Granted): boole
   return mayConfirm || validUntil(startedAt, leaseMs) <= now;
 }
 
+/** The explanation for a grant that expired before its reply was read; `undefined` if it is still valid. */
+export function whyExpired({ session }: Grantee, { startedAt, leaseMs }: Granted): string | undefined {
+  const now = session.clock.now();
+  if (now < validUntil(startedAt, leaseMs)) return undefined;
+  return `it was granted, but the lease of ${leaseMs} ms expired during the round trip of ${Math.round(now - startedAt)} ms; raise ttlMs, or maxHoldMs if that is shorter (both are in milliseconds)`;
+}
+
 /** The server's lease may include a cooldown or a minimum hold time. */
 function usableMs({ target, claim }: Grantee, { leaseMs }: { readonly leaseMs: number }): number {
   return Math.min(leaseMs - cooldownOf(target), claim.ttlMs);

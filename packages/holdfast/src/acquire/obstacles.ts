@@ -2,7 +2,7 @@
  * Remembers what has kept an acquire from its lease: other holders, or failures. The error at its end says
  * which.
  */
-import { AcquireTimeoutError, type Subject } from '../errors.ts';
+import { AcquireTimeoutError, ConnectionError, type Subject } from '../errors.ts';
 import { withTotalElapsed } from '../failure.ts';
 import type { Outage } from './outage.ts';
 
@@ -12,7 +12,7 @@ const FAILING_MS = 250;
 export const FOREIGN_VALUE = `its Redis key holds a value that Holdfast did not write and that has no expiry; if that is your application's data, set a prefix or use a name like "lock:..."`;
 
 export class Obstacles {
-  /** The reason for the last refusal, unless it was ordinary contention. */
+  /** Why the last reply brought no usable lease, unless it was ordinary contention. */
   why: string | undefined;
   /** True if the last reply was that others are in the way. */
   private refused = false;
@@ -45,8 +45,12 @@ export class Obstacles {
     this.failingSince = Math.min(this.failingSince, now);
   }
 
-  /** The server has granted the lock. */
-  overcome(): void {
+  /**
+   * The server has granted the lock.
+   * @param why set if the grant had expired when it arrived
+   */
+  overcome(why?: string): void {
+    this.why = why;
     this.refused = false;
     this.failingSince = Infinity;
   }
@@ -61,10 +65,11 @@ export class Obstacles {
    * failures in the last moments.
    */
   timeoutError(subject: Subject, now: number, waitedMs: number, isBehindOthers = false): unknown {
+    const isAnswering = now - this.failingSince <= FAILING_MS;
+    if (isAnswering && !this.refused && this.why !== undefined) return new ConnectionError(this.why, subject);
     // A caller behind others of its process blames them, unless all that the server has done is fail.
     const isTaken = this.refused || (isBehindOthers && this.lastError === undefined);
-    if (isTaken && now - this.failingSince <= FAILING_MS)
-      return new AcquireTimeoutError(subject, waitedMs, this.why);
+    if (isTaken && isAnswering) return new AcquireTimeoutError(subject, waitedMs, this.why);
     return withTotalElapsed(this.lastError, subject, waitedMs);
   }
 }

@@ -52,10 +52,11 @@ import {
   isGrant,
   type Requestable,
 } from '../store/target.ts';
+import { prefixed } from '../util/messages.ts';
 import { nextTick } from '../util/real-timers.ts';
 import { withResolvers } from '../util/resolvers.ts';
 import type { Claim } from './claim.ts';
-import { type Grantee, grantFromMessage, grantFromReply, isOffer, isStale } from './grants.ts';
+import { type Grantee, grantFromMessage, grantFromReply, isOffer, isStale, whyExpired } from './grants.ts';
 import { FOREIGN_VALUE } from './obstacles.ts';
 import type { ServerClocks } from './server-clocks.ts';
 
@@ -316,7 +317,7 @@ export class Waiter implements Grantee {
     if (isStale(this, grant)) {
       // A waiter that queues requests it again, which extends it.
       if (this.host === undefined) {
-        this.claim.obstacles.overcome();
+        this.recordStaleGrant(grant);
         void this.undo(grant.fencingToken);
       }
       this.enqueue();
@@ -373,7 +374,7 @@ export class Waiter implements Grantee {
       this.sawGrant = true;
       const grant = grantFromReply(this, reply, sentAt, this.entry);
       // If the wait ends before a valid grant is accepted, the server is not to blame.
-      if (isStale(this, grant)) this.claim.obstacles.overcome();
+      if (isStale(this, grant)) this.recordStaleGrant(grant);
       else this.claim.obstacles.othersHoldIt(this.session.clock.now());
       this.acceptAfterRelease(grant);
     } else this.recordRefusal(reply, sentAt, epoch);
@@ -411,6 +412,18 @@ export class Waiter implements Grantee {
     if (!isRecoverable(error)) return false;
     this.session.warnStillTrying(error);
     return true;
+  }
+
+  /** It also warns, since `tryAcquire` and an infinite wait have no error that could say why. */
+  private recordStaleGrant(grant: Granted): void {
+    const why = whyExpired(this, grant);
+    this.claim.obstacles.overcome(why);
+    if (why !== undefined)
+      this.session.events.warn(
+        'HOLDFAST_TTL_TOO_SHORT',
+        prefixed(this.target, why),
+        String(this.claim.ttlMs),
+      );
   }
 
   private recordRefusal(reply: AcquireReply, sentAt: number, epoch: number): void {
@@ -464,6 +477,8 @@ export class Waiter implements Grantee {
   }
 
   private acceptAfterRelease(grant: Granted): void {
+    // A warning listener may have cancelled the acquire.
+    if (this.state === 'settled') return;
     const release = this.session.pendingRelease(this.target);
     this.state = 'accepting';
     if (release === undefined) this.accept(grant);

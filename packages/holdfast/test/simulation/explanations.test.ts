@@ -61,6 +61,19 @@ describe.each(USABLES)('%s', (_, of) => {
       expect(warnings[0]?.message).not.toContain('quick');
     }));
 
+  test('says so if its grants expire on the way', () =>
+    inVirtualTime(async (open) => {
+      const { holdfast } = open({ roundTripMs: 40, ttlMs: 30 });
+      const [job, warnings] = [of(holdfast), recorded(holdfast, 'warning')];
+      const why = /lease of 30 ms expired during the round trip of \d+ ms; raise ttlMs/;
+      const once = [{ code: 'HOLDFAST_TTL_TOO_SHORT', message: expect.stringMatching(why) }];
+      expect(await job.tryAcquire()).toBeUndefined();
+      expect(warnings).toEqual(once);
+      await expect(job.acquire({ waitMs: 0 })).rejects.toThrow(why);
+      await expect(job.acquire({ waitMs: 1_000 })).rejects.toThrow(why);
+      expect(warnings).toEqual(once);
+    }));
+
   test('waits only maxOutageMs for the release after its function', () =>
     inVirtualTime(async (open) => {
       const { holdfast, cut } = open({ maxOutageMs: 500 });
@@ -71,6 +84,36 @@ describe.each(USABLES)('%s', (_, of) => {
       expect(performance.now() - Number(endedAt)).toBeCloseTo(500, -2);
     }));
 });
+
+test('a warning listener may cancel the wait whose grant has expired', () =>
+  inVirtualTime(async (open) => {
+    const { holdfast, sent } = open({ roundTripMs: 40, ttlMs: 30, waitMs: Infinity });
+    const abort = new AbortController();
+    holdfast.on('warning', ({ code }) => abort.abort(code));
+    await expect(holdfast.lock('job').acquire({ signal: abort.signal })).rejects.toBe(
+      'HOLDFAST_TTL_TOO_SHORT',
+    );
+    await sleep(500);
+    const count = sent.length;
+    await sleep(500);
+    expect(sent).toHaveLength(count);
+  }));
+
+test("a wait says so if it cannot outlast a dead holder's cooldown, and only then", () =>
+  inVirtualTime(async (open) => {
+    const [dying, { holdfast }] = [open(), open()];
+    const warnings = recorded(holdfast, 'warning');
+    const options = { ttlMs: 1_000, cooldownMs: 2_000 };
+    await dying.holdfast.lock('job', options).acquire();
+    const lock = holdfast.lock('job', options);
+    for (const waitMs of [0, 3_500])
+      await expect(lock.acquire({ waitMs })).rejects.toThrow('others hold it;');
+    expect(warnings).toEqual([]);
+    dying.cut();
+    for (const one of [lock, holdfast.all([lock, 'till'])])
+      await expect(one.acquire({ waitMs: 800 })).rejects.toThrow('3000 ms (ttlMs plus cooldownMs)');
+    expect(warnings).toMatchObject([{ code: 'HOLDFAST_WAIT_TOO_SHORT' }]);
+  }));
 
 test('a drain names ten locks at most, and none if it ends in time or is cut short', () =>
   inVirtualTime(async (open) => {

@@ -230,15 +230,13 @@ it('says when waitMs was shorter than one round trip', async () => {
   }
 });
 
-it('names ttlMs too if every grant may have expired in transit', async () => {
+it('names ttlMs if every grant has expired in transit', async () => {
   await using server = await startServer();
   await using proxy = await startProxy(server);
   await using one = await open(proxy.port);
   proxy.delay({ downMs: 150 });
   const acquiring = one.holdfast.lock('job', { ttlMs: 100 }).acquire({ waitMs: 500 });
-  await expect(acquiring).rejects.toThrow(
-    'ttlMs (100 ms) or waitMs (500 ms) was shorter than one round trip',
-  );
+  await expect(acquiring).rejects.toThrow(/raise ttlMs|ttlMs \(100 ms\) or waitMs/);
 });
 
 it('never rejects tryAcquire for contention, even if the server refuses and then falls silent', async () => {
