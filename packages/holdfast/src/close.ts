@@ -1,7 +1,9 @@
 /** Closes an instance. Running functions may finish first; then everything is released. */
 
 import type { Context } from './acquire/context.ts';
+import { disableTrackingIfIdle } from './lease/async-context.ts';
 import { atMost } from './util/deadline.ts';
+import { stopUnusedTimer } from './util/lazy-timeout.ts';
 import { realImmediate } from './util/real-timers.ts';
 
 /** Added to the deadline, so that a release that times out can still report that before `close` settles. */
@@ -20,7 +22,10 @@ export async function close(context: Context, drainMs: number): Promise<void> {
   // not released by then expire.
   await atMost(session.commandTimeoutMs + GRACE_MS, ending);
   await waiters.close();
+  session.reconnects.stop();
   session.store.detach();
+  stopUnusedTimer();
+  disableTrackingIfIdle();
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { inRootContext } from '../util/background.ts';
-import { realTimeout } from '../util/real-timers.ts';
+import { realClearTimeout, realTimeout } from '../util/real-timers.ts';
 import { CAN_DISABLE_ASYNC_STORAGE } from '../util/runtime.ts';
 import type { Hold, HoldReference } from './hold.ts';
 
@@ -13,7 +13,7 @@ const DISABLE_AFTER_MS = 100;
 
 const storage = new AsyncLocalStorage<readonly HoldReference[]>();
 let tracked = 0;
-let isScheduled = false;
+let timer: NodeJS.Timeout | undefined;
 
 export function enclosingHolds(): readonly HoldReference[] | undefined {
   return storage.getStore();
@@ -33,12 +33,14 @@ export function runWithHolds<T>(holds: readonly Hold[], fn: () => T): T {
 }
 
 function untrack(): void {
-  if (--tracked > 0 || isScheduled || !CAN_DISABLE_ASYNC_STORAGE) return;
-  isScheduled = true;
-  inRootContext(() => realTimeout(disableIfIdle, DISABLE_AFTER_MS).unref());
+  if (--tracked > 0 || timer !== undefined || !CAN_DISABLE_ASYNC_STORAGE) return;
+  timer = inRootContext(() => realTimeout(disableTrackingIfIdle, DISABLE_AFTER_MS).unref());
 }
 
-function disableIfIdle(): void {
-  isScheduled = false;
+/** Skips the rest of the delay, if one has begun. */
+export function disableTrackingIfIdle(): void {
+  if (timer === undefined) return;
+  realClearTimeout(timer);
+  timer = undefined;
   if (tracked === 0) storage.disable();
 }

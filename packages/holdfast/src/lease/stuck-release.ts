@@ -33,6 +33,7 @@ export class StuckRelease implements Endable {
   place = -1;
   private inFlight: Promise<ReleaseOutcome> | undefined;
   private outcome: ReleaseOutcome | undefined;
+  private timer: NodeJS.Timeout | undefined;
   private isOver = false;
 
   constructor(
@@ -70,11 +71,10 @@ export class StuckRelease implements Endable {
   private later(round: number): void {
     const ms = backoffMs(round, RETRY, Math.random());
     if (this.session.clock.now() + ms >= this.stuck.endsAt) this.over();
-    if (!this.isOver) backgroundTimeout(() => void this.retry(round), ms).unref();
+    if (!this.isOver) this.timer = backgroundTimeout(() => void this.retry(round), ms).unref();
   }
 
   private async retry(round: number): Promise<void> {
-    if (this.isOver) return;
     await this.again().catch((error: unknown) =>
       isRecoverable(error) ? this.later(round + 1) : this.over(),
     );
@@ -82,6 +82,7 @@ export class StuckRelease implements Endable {
 
   private over(): void {
     this.isOver = true;
+    clearTimeout(this.timer);
     this.session.leases.delete(this);
     this.stuck.ended?.();
   }

@@ -31,6 +31,10 @@ export class ReconnectWatch {
     this.timer = backgroundTimeout(this.sample, SAMPLE_MS).unref();
   }
 
+  stop(): void {
+    clearTimeout(this.timer);
+  }
+
   private readonly sample = (): void => {
     this.timer = undefined;
     if (this.leases.size === 0) return;

@@ -1,17 +1,23 @@
 /** Deadlines and pauses. A caller waits for each of these timers, so they may keep the process alive. */
 import { onAbort } from './abort.ts';
 import type { Timed } from './lazy-timeout.ts';
+import type { Registered, Registry } from './registry.ts';
 import { SilenceTimer } from './silence-timer.ts';
 
 export class DeadlineError extends Error {
   override readonly name = 'DeadlineError';
 }
 
+export type Rejectable = Registered & Pick<Deferred, 'reject'>;
+type Unsettled = Pick<Registry<Rejectable>, 'add' | 'delete'>;
+
 /** A promise that is settled from outside. It rejects with a `DeadlineError` at its deadline. */
-export class Deferred<T = unknown> implements Timed {
+export class Deferred<T = unknown> implements Timed, Registered {
+  place = -1;
   readonly promise: Promise<T>;
   private settle!: (value: T | Promise<T>) => void;
   private readonly timeout: SilenceTimer | undefined;
+  private registry: Unsettled | undefined;
   private isOver = false;
 
   /**
@@ -33,6 +39,12 @@ export class Deferred<T = unknown> implements Timed {
   /** For how long the event loop has been blocked since this began. */
   get blockedMs(): number {
     return this.timeout?.blockedMs ?? 0;
+  }
+
+  /** Keeps this in `registry` until it has settled. */
+  keepIn(registry: Unsettled): void {
+    this.registry = registry;
+    registry.add(this);
   }
 
   resolve(raw: unknown): void {
@@ -70,6 +82,7 @@ export class Deferred<T = unknown> implements Timed {
     const wasOver = this.isOver;
     this.isOver = true;
     this.timeout?.clear();
+    this.registry?.delete(this);
     return !wasOver;
   }
 }

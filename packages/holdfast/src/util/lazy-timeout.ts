@@ -29,6 +29,7 @@ const withoutTimer = new Registry<LazyTimeout>();
 let sharedMadeBy: typeof setTimeout | undefined;
 /** When the shared timer fires. */
 let sharedAt = 0;
+let sharedTimer: NodeJS.Timeout | undefined;
 
 export class LazyTimeout implements Registered {
   place = -1;
@@ -72,7 +73,14 @@ export class LazyTimeout implements Registered {
 function startShared(): void {
   sharedMadeBy = setTimeout;
   sharedAt = performance.now() + SHARED_TIMER_MS;
-  backgroundTimeout(sharedTimeUp, SHARED_TIMER_MS);
+  sharedTimer = backgroundTimeout(sharedTimeUp, SHARED_TIMER_MS);
+}
+
+/** Stops the shared timer, unless a timeout depends on it. */
+export function stopUnusedTimer(): void {
+  if (withoutTimer.size > 0 || sharedMadeBy !== setTimeout) return;
+  clearTimeout(sharedTimer);
+  sharedMadeBy = undefined;
 }
 
 function sharedTimeUp(): void {

@@ -11,6 +11,7 @@ export function isFake(schedule: object): boolean {
 
 export const realImmediate: (callback: () => void) => void = timers.setImmediate;
 export const realTimeout: (callback: () => void, ms: number) => NodeJS.Timeout = timers.setTimeout;
+export const realClearTimeout: (timer: NodeJS.Timeout) => void = timers.clearTimeout;
 
 /**
  * If the fakes were installed before Holdfast was loaded, the real `nextTick` is out of reach. A microtask

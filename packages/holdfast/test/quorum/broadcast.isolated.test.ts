@@ -7,6 +7,7 @@ import { Broadcast, type BroadcastRequest } from '../../src/store/quorum/broadca
 import type { QuorumNode } from '../../src/store/quorum/node.ts';
 import { isClear, type NodeReply } from '../../src/store/quorum/votes.ts';
 import { monotonicClock } from '../../src/util/clock.ts';
+import { Registry } from '../../src/util/registry.ts';
 
 interface Reply {
   readonly resolve: (value: boolean) => void;
@@ -37,7 +38,7 @@ function send(more: Partial<BroadcastRequest<boolean>> = {}): void {
       replies[node] = { resolve, reject };
     });
   const request = { send: wait, decided: isClear, ...more };
-  void new Broadcast(nodes, monotonicClock, request).decision.then((answers) => {
+  void new Broadcast(nodes, monotonicClock, request, new Registry()).decision.then((answers) => {
     decision = answers;
   });
 }

@@ -9,6 +9,7 @@ import { failureError } from '../../failure.ts';
 import type { Clock } from '../../util/clock.ts';
 import { afterPendingIo, DeadlineError } from '../../util/deadline.ts';
 import type { Timed } from '../../util/lazy-timeout.ts';
+import type { Registered, Registry } from '../../util/registry.ts';
 import { withResolvers } from '../../util/resolvers.ts';
 import { SilenceTimer } from '../../util/silence-timer.ts';
 import type { QuorumNode } from './node.ts';
@@ -47,7 +48,17 @@ export interface BroadcastRequest<T> {
   straggler?(node: number, value: T): void;
 }
 
-export class Broadcast<T> implements Timed {
+/** A broadcast that some node has not replied to. */
+export interface Unanswered extends Registered {
+  readonly decision: Promise<unknown>;
+  readonly isDecided: boolean;
+  /** Late replies are still handled. */
+  stopTimer(): void;
+}
+
+export class Broadcast<T> implements Timed, Unanswered {
+  place = -1;
+  isDecided = false;
   /** Never rejects. */
   readonly decision: Promise<readonly NodeReply<T>[]>;
   private readonly replies: NodeReply<T>[];
@@ -57,7 +68,6 @@ export class Broadcast<T> implements Timed {
   private timeout: SilenceTimer | undefined;
   private blockedMs = 0;
   private grace: NodeJS.Timeout | undefined;
-  private over = false;
   private isLastCheck = false;
   private readonly outcome = withResolvers<readonly NodeReply<T>[]>();
 
@@ -65,6 +75,7 @@ export class Broadcast<T> implements Timed {
     nodes: readonly QuorumNode[],
     private readonly clock: Clock,
     private readonly request: BroadcastRequest<T>,
+    private readonly unanswered: Pick<Registry<Unanswered>, 'add' | 'delete'>,
   ) {
     this.decision = this.outcome.promise;
     this.startedAt = clock.now();
@@ -73,6 +84,13 @@ export class Broadcast<T> implements Timed {
     for (const node of nodes) this.sendTo(node);
     // Start the timer after sending, so that it does not delay the commands.
     this.checkLater(this.startedAt);
+    unanswered.add(this);
+  }
+
+  stopTimer(): void {
+    this.isLastCheck = true;
+    this.timeout?.clear();
+    this.unanswered.delete(this);
   }
 
   private checkLater(now: number): void {
@@ -88,7 +106,7 @@ export class Broadcast<T> implements Timed {
     afterPendingIo(() => {
       const now = this.clock.now();
       // Decided requests to a silent node must not pile up, or keep the process alive, until their deadlines.
-      const isAwaited = !this.over || this.open.some((node) => this.overdueAt(node) > now + GRACE.maxMs);
+      const isAwaited = !this.isDecided || this.open.some((node) => this.overdueAt(node) > now + GRACE.maxMs);
       if (isAwaited && !this.isLastCheck) this.checkLater(now);
       else this.giveUp();
     });
@@ -121,7 +139,7 @@ export class Broadcast<T> implements Timed {
     node.silent = false;
     const inTime = this.settle(node);
     if (inTime) this.request.onReply?.(node.index, value);
-    if (this.over || !inTime) {
+    if (this.isDecided || !inTime) {
       this.request.straggler?.(node.index, value);
     } else {
       this.replies[node.index] = { state: 'replied', value };
@@ -134,7 +152,7 @@ export class Broadcast<T> implements Timed {
     // A call that was abandoned before its deadline says nothing about the node.
     node.silent = error instanceof ConnectionError && !(error instanceof GivenUpError);
     if (!(error instanceof ConnectionError)) node.unansweredSince = undefined;
-    if (this.over) return;
+    if (this.isDecided) return;
     this.replies[node.index] = { state: 'failed', error };
     this.checkDecided();
   }
@@ -143,7 +161,7 @@ export class Broadcast<T> implements Timed {
   private settle(node: QuorumNode): boolean {
     if (!this.open.includes(node)) return false;
     this.open = this.open.filter((one) => one !== node);
-    if (this.open.length === 0) this.timeout?.clear();
+    if (this.open.length === 0) this.stopTimer();
     this.request.settled?.();
     return true;
   }
@@ -162,7 +180,7 @@ export class Broadcast<T> implements Timed {
   }
 
   private end(): void {
-    this.over = true;
+    this.isDecided = true;
     clearTimeout(this.grace);
     this.outcome.resolve(this.replies);
   }

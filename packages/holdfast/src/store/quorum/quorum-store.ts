@@ -131,6 +131,7 @@ export class QuorumStore implements Store {
   }
 
   detach(): void {
+    this.quorum.giveUpOnStragglers();
     for (const store of this.stores) store.detach();
   }
 

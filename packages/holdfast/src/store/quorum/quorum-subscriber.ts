@@ -75,7 +75,7 @@ export class QuorumSubscriber implements Subscriber {
 
   async close(): Promise<void> {
     this.closed = true;
-    this.collected.clear();
+    for (const { forget } of this.collected.values()) forget();
     await Promise.allSettled(this.subscribers.map(async (one) => (await one).close()));
   }
 
@@ -89,7 +89,7 @@ export class QuorumSubscriber implements Subscriber {
 
   private receive(node: number, channel: string, text: string): void {
     const message = parseMessage(text);
-    if (message === undefined) return;
+    if (message === undefined || this.closed) return;
     const { holderId } = message.kind === 'grant' ? message.grant : message;
     if (this.proposals.isOver(holderId, node)) return;
     const tell = (what: string) =>

@@ -6,9 +6,10 @@ import { argumentError } from '../../util/argument-errors.ts';
 import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';
 import { atMost, pause } from '../../util/deadline.ts';
+import { registryOfCalls } from '../../util/runtime.ts';
 import type { CompleteStore } from '../complete-store.ts';
 import { type CallLimits, postpone } from '../target.ts';
-import { Broadcast, type BroadcastRequest } from './broadcast.ts';
+import { Broadcast, type BroadcastRequest, type Unanswered } from './broadcast.ts';
 import { QuorumNode } from './node.ts';
 import { Stamps } from './stamps.ts';
 import { majorityOf, type NodeReply, verdict } from './votes.ts';
@@ -30,6 +31,7 @@ export class Quorum {
   /** Set if this list of clients can never work, e.g. because one server is in it twice. */
   fault: Error | undefined;
   private isReady = false;
+  private readonly unanswered = registryOfCalls<Unanswered>();
 
   constructor(
     stores: readonly CompleteStore[],
@@ -68,7 +70,19 @@ export class Quorum {
    * reply any more. Never rejects.
    */
   broadcast<T>(request: BroadcastRequest<T>): Promise<readonly NodeReply<T>[]> {
-    return new Broadcast(this.nodes, this.clock, request).decision;
+    return new Broadcast(this.nodes, this.clock, request, this.unanswered).decision;
+  }
+
+  /** Stops waiting for the nodes that no decision has needed. Calls that are still undecided finish first. */
+  giveUpOnStragglers(): void {
+    const broadcasts = this.unanswered.all();
+    const undecided = broadcasts.find(({ isDecided }) => !isDecided);
+    if (undecided !== undefined) {
+      void undecided.decision.then(() => this.giveUpOnStragglers());
+      return;
+    }
+    for (const broadcast of broadcasts) broadcast.stopTimer();
+    for (const { store } of this.nodes) store.giveUp();
   }
 
   /**

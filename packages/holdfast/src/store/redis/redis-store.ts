@@ -186,6 +186,11 @@ export class RedisStore implements Store {
     return Number(await this.runner.command({ name: 'WAIT', head, keys: [] }, { limits }));
   }
 
+  /** Stops waiting for the replies that are outstanding. */
+  giveUp(): void {
+    this.runner.giveUp();
+  }
+
   detach(): void {
     this.deadConnection.stop();
     this.client.detach();

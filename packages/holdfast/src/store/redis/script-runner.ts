@@ -9,7 +9,8 @@ import { scripts } from '../../lua/generated.ts';
 import type { Script } from '../../lua/script.ts';
 import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';
-import { Deferred, pause } from '../../util/deadline.ts';
+import { Deferred, type Rejectable } from '../../util/deadline.ts';
+import { registryOfCalls } from '../../util/runtime.ts';
 import { type CallLimits, postpone } from '../target.ts';
 import { type Batcher, byBody, type ScriptCall } from './batcher.ts';
 import type { DeadConnectionWatch } from './dead-connection.ts';
@@ -33,6 +34,8 @@ export class ScriptRunner {
    * some of the names.
    */
   needsClusterClient = false;
+  /** The attempts and backoffs that have a timer. */
+  private readonly timed = registryOfCalls<Rejectable>();
 
   constructor(
     private readonly client: Client,
@@ -65,6 +68,7 @@ export class ScriptRunner {
   ): Promise<T> {
     const now = this.clock.now();
     const pending = new PendingCall(first, call, now, this.deadlineOf(call, now), read, this.retry);
+    if (!call.limits.untimed) pending.keepIn(this.timed);
     this.batcher.send(first, pending);
     return pending.promise;
   }
@@ -107,6 +111,11 @@ export class ScriptRunner {
     throw new ClosedError(`the ${kind} client is ${state}; ${advice}`, subject);
   }
 
+  /** Fails the calls that have a timer, without a retry. Their late replies are still handled. */
+  giveUp(): void {
+    for (const one of this.timed.all()) one.reject(new GivenUpError(undefined));
+  }
+
   /** When an attempt that starts at `now` times out. */
   private deadlineOf({ limits }: Call, now: number): number | undefined {
     if (limits.untimed) return undefined;
@@ -114,7 +123,16 @@ export class ScriptRunner {
   }
 
   private attempt(call: Call, late?: (reply: unknown) => void): Deferred {
-    return new Deferred(this.deadlineOf(call, this.clock.now()), late);
+    const attempt = new Deferred(this.deadlineOf(call, this.clock.now()), late);
+    if (!call.limits.untimed) attempt.keepIn(this.timed);
+    return attempt;
+  }
+
+  private backOff(ms: number): Promise<unknown> {
+    const over = new Deferred(undefined);
+    over.keepIn(this.timed);
+    const timer = setTimeout(() => over.resolve(undefined), ms);
+    return over.promise.finally(() => clearTimeout(timer));
   }
 
   private readonly retry = async (failure: unknown, trial: Trial): Promise<unknown> => {
@@ -154,6 +172,7 @@ export class ScriptRunner {
   }
 
   private async pauseOrThrow(error: unknown, attempt: number, startedAt: number, call: Call): Promise<void> {
+    if (error instanceof GivenUpError) throw error;
     const { kind, word } = classify(error);
     if (kind === 'unreachable') this.deadConnection.unanswered(startedAt);
     this.needsClusterClient ||= word === 'MOVED' && !this.client.cluster;
@@ -164,7 +183,7 @@ export class ScriptRunner {
     const transient = kind === 'refused now' || kind === 'unreachable';
     const cause = (kind === 'unreachable' && this.client.tlsError?.()) || error;
     if (!transient || delay === undefined) throw failureError(cause, call.subject, now - startedAt);
-    await pause(delay);
+    await this.backOff(delay);
     if (call.limits.isCancelled?.()) throw new GivenUpError(call.subject, error);
     if (kind === 'unreachable') call.limits.resent?.();
   }
