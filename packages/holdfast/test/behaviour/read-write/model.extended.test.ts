@@ -4,40 +4,15 @@
  * most one upgradeable lease.
  */
 import fc from 'fast-check';
-import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
-import { fromIoredis, LeaseLostError } from '../../../src/index.ts';
+import { expect } from 'vitest';
+import { LeaseLostError } from '../../../src/index.ts';
 import type { QueueEntry } from '../../../src/protocol/grant.ts';
 import { parseMessage } from '../../../src/protocol/wire-format.ts';
 import { featureOf } from '../../../src/store/capabilities.ts';
-import { CompleteStore } from '../../../src/store/complete-store.ts';
-import { MemoryServer } from '../../../src/store/memory/memory-server.ts';
-import { MemoryStore } from '../../../src/store/memory/memory-store.ts';
 import type { ReadWriteMode } from '../../../src/store/read-write.ts';
-import type { Store } from '../../../src/store/store.ts';
 import { isGrant, type Requestable } from '../../../src/store/target.ts';
+import { channel, describeModel, LISTENERS, limits, type Subject, TTL_MS } from '../support/model-driver.ts';
 import { ReadWriteModel } from '../support/read-write-model.ts';
-import { seed } from '../support/seed.ts';
-
-const LISTENERS = 3;
-const TTL_MS = 3_600_000;
-const RUNS = 150;
-const LENGTH = 60;
-
-/** A store under test, with hooks that bypass its interface. */
-interface Subject {
-  readonly store: Store;
-  listen(listener: number, on: boolean): Promise<void>;
-  /** Expires the lease now. */
-  end(name: string, holder: string, mode: ReadWriteMode): Promise<void>;
-  /** Resolves with the new messages, once all that were published have arrived. */
-  settled(): Promise<string[]>;
-}
-
-const clock = { now: () => performance.now() };
-const channel = (listener: number) => `listener:${listener}`;
-const limits = () => ({ deadlineAt: clock.now() + 5_000 });
 
 const mode = fc.constantFrom<ReadWriteMode>('read', 'read', 'upgradeable', 'upgradeable', 'write');
 const pick = fc.nat({ max: 40 });
@@ -149,7 +124,7 @@ class Run {
     if (command.do === 'end') {
       const lease = model.lease(holder);
       model.end(holder);
-      return lease && subject.end(this.name, holder, lease.mode);
+      return lease && subject.end(this.name, holder, lease.mode.charAt(0));
     }
     if (command.do === 'give up') {
       model.release(holder);
@@ -261,77 +236,4 @@ function plain(reply: string): string {
   return reply.replace('given', 'released');
 }
 
-async function obeysTheModel(subject: Subject): Promise<void> {
-  await fc.assert(
-    fc.asyncProperty(
-      fc.array(command, { minLength: LENGTH / 2, maxLength: LENGTH, size: 'max' }),
-      async (commands) => {
-        for (let listener = 0; listener < LISTENERS; listener++) await subject.listen(listener, true);
-        await subject.settled();
-        const run = new Run(subject);
-        for (const command of commands) await run.step(command);
-        await run.finish();
-      },
-    ),
-    { seed, numRuns: RUNS },
-  );
-}
-
-describe('a read-write lock', { timeout: 120_000 }, () => {
-  let server: RedisProcess;
-  let redis: Redis;
-  let subscriber: Redis;
-  const messages: string[] = [];
-
-  beforeAll(async () => {
-    server = await startServer();
-    redis = new Redis(server.port);
-    subscriber = new Redis(server.port);
-    subscriber.on('message', (_channel, text) => messages.push(text));
-  });
-  afterAll(async () => {
-    redis.disconnect();
-    subscriber.disconnect();
-    await server.shutdown();
-  });
-
-  test('on a server obeys the model', async () => {
-    const options = { prefix: '', clientId: 'test', minReplicas: 0, commandTimeoutMs: 3_000 };
-    await obeysTheModel({
-      store: new CompleteStore({ client: fromIoredis(redis), clock, ...options }),
-      listen: async (listener, on) =>
-        void (await (on
-          ? subscriber.subscribe(channel(listener))
-          : subscriber.unsubscribe(channel(listener)))),
-      end: async (name, holder, mode) =>
-        void (await redis.zadd(name, 'XX', 1_000_000_000_001, `${holder} ${mode[0]}`)),
-      settled: async () => {
-        await subscriber.ping();
-        return messages.splice(0);
-      },
-    });
-  });
-
-  test('in memory obeys the model', async () => {
-    const memory = new MemoryServer();
-    const received: string[] = [];
-    await obeysTheModel({
-      store: new MemoryStore(memory, '', 'test'),
-      listen: async (listener, on) => {
-        if (on) memory.listeners.set(channel(listener), (text) => received.push(text));
-        else memory.listeners.delete(channel(listener));
-      },
-      end: async (name, holder) => {
-        const { leases } = memory.names.get(name) as unknown as {
-          leases: Map<string, { expiresAt: number }>;
-        };
-        const lease = leases.get(holder);
-        if (lease !== undefined) lease.expiresAt = 0;
-      },
-      settled: async () => {
-        await new Promise((resolve) => setImmediate(resolve));
-        return received.splice(0);
-      },
-    });
-  });
-});
+describeModel('a read-write lock', command, (subject) => new Run(subject));

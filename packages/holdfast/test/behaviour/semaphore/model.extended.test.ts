@@ -3,40 +3,15 @@
  * replies and state.
  */
 import fc from 'fast-check';
-import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
-import { fromIoredis } from '../../../src/index.ts';
+import { expect } from 'vitest';
 import type { QueueEntry } from '../../../src/protocol/grant.ts';
 import { parseMessage } from '../../../src/protocol/wire-format.ts';
 import { featureOf } from '../../../src/store/capabilities.ts';
-import { CompleteStore } from '../../../src/store/complete-store.ts';
-import { MemoryServer } from '../../../src/store/memory/memory-server.ts';
-import { MemoryStore } from '../../../src/store/memory/memory-store.ts';
-import type { Store } from '../../../src/store/store.ts';
 import { isGrant } from '../../../src/store/target.ts';
-import { seed } from '../support/seed.ts';
+import { channel, describeModel, LISTENERS, limits, type Subject, TTL_MS } from '../support/model-driver.ts';
 import { SemaphoreModel } from '../support/semaphore-model.ts';
 
-const LISTENERS = 3;
 const ASKED = 6;
-const TTL_MS = 3_600_000;
-const RUNS = 150;
-const LENGTH = 60;
-
-/** A store under test, with hooks that bypass its interface. */
-interface Subject {
-  readonly store: Store;
-  listen(listener: number, on: boolean): Promise<void>;
-  /** Expires the lease now. */
-  end(name: string, holder: string, permits: number): Promise<void>;
-  /** Resolves with the new messages, once all that were published have arrived. */
-  settled(): Promise<string[]>;
-}
-
-const clock = { now: () => performance.now() };
-const channel = (listener: number) => `listener:${listener}`;
-const limits = () => ({ deadlineAt: clock.now() + 5_000 });
 
 const weight = fc.integer({ min: 1, max: 7 });
 const pick = fc.nat({ max: 40 });
@@ -220,86 +195,4 @@ class Run {
   }
 }
 
-async function obeysTheModel(subject: Subject): Promise<void> {
-  for (let listener = 0; listener < LISTENERS; listener++) await subject.listen(listener, true);
-  await fc.assert(
-    fc.asyncProperty(
-      fc.array(command, { minLength: LENGTH / 2, maxLength: LENGTH, size: 'max' }),
-      async (commands) => {
-        for (let listener = 0; listener < LISTENERS; listener++) await subject.listen(listener, true);
-        await subject.settled();
-        const run = new Run(subject);
-        for (const command of commands) await run.step(command);
-        await run.finish();
-      },
-    ),
-    { seed, numRuns: RUNS },
-  );
-}
-
-describe('a semaphore', { timeout: 120_000 }, () => {
-  let server: RedisProcess;
-  let redis: Redis;
-  let subscriber: Redis;
-  const messages: string[] = [];
-
-  beforeAll(async () => {
-    server = await startServer();
-    redis = new Redis(server.port);
-    subscriber = new Redis(server.port);
-    subscriber.on('message', (_channel, text) => messages.push(text));
-  });
-  afterAll(async () => {
-    redis.disconnect();
-    subscriber.disconnect();
-    await server.shutdown();
-  });
-
-  test('on a server obeys the model', async () => {
-    const client = fromIoredis(redis);
-    const store = new CompleteStore({
-      client,
-      clock,
-      prefix: '',
-      clientId: 'test',
-      minReplicas: 0,
-      commandTimeoutMs: 3_000,
-    });
-    await obeysTheModel({
-      store,
-      listen: async (listener, on) =>
-        void (await (on
-          ? subscriber.subscribe(channel(listener))
-          : subscriber.unsubscribe(channel(listener)))),
-      end: async (name, holder, permits) =>
-        void (await redis.zadd(name, 'XX', 1_000_000_000_001, `${holder} ${permits}`)),
-      settled: async () => {
-        await subscriber.ping();
-        return messages.splice(0);
-      },
-    });
-  });
-
-  test('in memory obeys the model', async () => {
-    const memory = new MemoryServer();
-    const received: string[] = [];
-    await obeysTheModel({
-      store: new MemoryStore(memory, '', 'test'),
-      listen: async (listener, on) => {
-        if (on) memory.listeners.set(channel(listener), (text) => received.push(text));
-        else memory.listeners.delete(channel(listener));
-      },
-      end: async (name, holder) => {
-        const { leases } = memory.names.get(name) as unknown as {
-          leases: Map<string, { expiresAt: number }>;
-        };
-        const lease = leases?.get(holder);
-        if (lease !== undefined) lease.expiresAt = 0;
-      },
-      settled: async () => {
-        await new Promise((resolve) => setImmediate(resolve));
-        return received.splice(0);
-      },
-    });
-  });
-});
+describeModel('a semaphore', command, (subject) => new Run(subject));
