@@ -13,7 +13,7 @@ function lastLines(fixture: string, ...options: string[]): string[] {
   const reporters = ['--reporter', 'default', '--reporter', REPORTER];
   const { stdout } = spawnSync(process.execPath, [VITEST, ...args, ...reporters], { encoding: 'utf8' });
   const lines = stdout.trimEnd().split('\n');
-  return [...lines.filter((line) => line.startsWith('FAILED: ')), ...lines.slice(-1)];
+  return [...lines.filter((line) => /^(FAILED:|Of Vitest's) /.test(line)), ...lines.slice(-1)];
 }
 
 test.each([
@@ -38,8 +38,8 @@ test.each([
 ])('the last lines of a run: %s', (fixture, lines) => expect(lastLines(fixture)).toEqual(lines));
 
 test.each([
-  ['!extended', '1 passed, 0 failed, 0 skipped'],
-  ['extended', '1 passed, 0 failed, 1 skipped'],
-])('tests of the other tier do not count as skipped: %s', (filter, line) => {
-  expect(lastLines('tiers', `--tags-filter=${filter}`)).toEqual([line]);
+  ['!extended', '2 belong to other tiers and 0', '1 passed, 0 failed, 0 skipped'],
+  ['extended', '1 belong to other tiers and 1', '1 passed, 0 failed, 1 skipped'],
+])('tests of the other tier do not count as skipped: %s', (filter, split, line) => {
+  expect(lastLines('tiers', `--tags-filter=${filter}`)).toEqual([`Of Vitest's 2 skipped tests, ${split} could not run here.`, line]);
 });
