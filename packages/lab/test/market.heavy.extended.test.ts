@@ -1,5 +1,3 @@
-/**
- */
 import { startServer } from '@holdfast/testkit';
 import { Redis, type RedisKey } from 'ioredis';
 import { beforeAll, describe, expect, test } from 'vitest';

@@ -1,5 +1,3 @@
-/**
- */
 import { beforeAll, expect, test, vi } from 'vitest';
 import { explore } from '../src/explore/explore.ts';
 import { holdfastStep } from '../src/steps/8-holdfast.ts';

@@ -1,5 +1,3 @@
-/**
- */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Cluster } from '../src/cluster.ts';
 import { listServers } from '../src/servers.ts';
