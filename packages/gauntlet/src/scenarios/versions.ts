@@ -122,8 +122,9 @@ async function run(
   seed: number,
 ): Promise<Outcome> {
   await using servers = await startTestbed(testbed);
-  // Two workers per version. The working copy gets the last one, which uses GLIDE.
-  const libraryOf = (worker: number) => modules[worker % modules.length];
+  // Two workers per version. Workers take the clients in turn, so the reversal gives each version two clients.
+  const libraries = [...modules, ...modules.toReversed()];
+  const libraryOf = (worker: number) => libraries[worker % libraries.length];
   const result = await runTrial(
     servers,
     { ...WORKLOAD, ...subject, planned, libraryOf, durationMs: 18_000 },
