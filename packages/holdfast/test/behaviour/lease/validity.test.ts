@@ -50,6 +50,19 @@ test.each([
   expect([await renewing, lease.remainingMs()]).toEqual(['renewed', VALID - 70_000]);
 });
 
+test('a part of all() counts its validity from before its request, too', async () => {
+  const { holdfast, wire, clock, name } = await setUp();
+  const request = wire.hold('semaphoreAcquire');
+  const acquiring = holdfast.all([holdfast.semaphore(name, { limit: 1 }), freshName()]).acquire();
+  await (await request).run();
+  clock.block(100_000);
+  await (await request).reply();
+  const lease = await acquiring;
+  expect([wire.sent('semaphoreRenew'), lease.remainingMs()]).toEqual([[], VALID - 100_000]);
+  clock.block(VALID - 100_000);
+  expect(lease.signal.reason).toMatchObject({ reason: 'expired' });
+});
+
 describe('after a blocked event loop', () => {
   const throws = (call: () => unknown) => {
     try {
