@@ -14,9 +14,16 @@ const inFolder = (folder: string): string => `${TESTS}/${folder}/**/*.test.ts`;
 const PROJECTS = [
   // Each test starts a server and three processes, and the tests of one file run concurrently.
   {
-    name: 'recipes',
+    name: 'heavy recipes',
     include: ['examples/recipes/test/**/*.extended.test.ts'],
     testTimeout: 300_000,
+    maxWorkers: 2,
+    sequence: { groupOrder: 3 },
+  },
+  // The example programs report how long things took, and their tests check those times.
+  {
+    name: 'heavy examples',
+    include: ['examples/*/test/*.heavy.test.ts'],
     maxWorkers: 1,
     sequence: { groupOrder: 2 },
   },
@@ -28,7 +35,11 @@ const PROJECTS = [
     sequence: { groupOrder: 1 },
   },
   { name: 'mocking', include: [named('mocking')] },
-  { name: 'isolated', include: [named('isolated'), named('extended'), inFolder('simulation')] },
+  // These start before the shared files. The contracts are here because they are too long to start last.
+  {
+    name: 'isolated',
+    include: [named('isolated'), named('extended'), inFolder('simulation'), inFolder('contract')],
+  },
   // Loading the library and the clients takes longer than most files, so these reuse a process.
   { name: 'shared', include: [`${TESTS}/**/*.test.ts`], isolate: false },
 ];
@@ -48,7 +59,10 @@ export default defineConfig({
       '**/node_modules/**',
       ...(process.argv.includes('--tags-filter=!extended') ? [named('extended')] : []),
     ],
-    tags: [{ name: 'extended', description: 'Slow, or needs more than a Redis: not part of `npm test`.' }],
+    tags: [
+      { name: 'extended', description: 'Slow, or needs more than a Redis: not part of `npm test`.' },
+      { name: 'nightly', description: 'An extended test that takes too long for every change.' },
+    ],
     runner: './scripts/test-runner.ts',
     globalSetup: './scripts/require-server.ts',
     setupFiles: './packages/cli/test/support/setup.ts',

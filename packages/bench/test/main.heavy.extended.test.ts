@@ -15,6 +15,7 @@ const bench = (...args: string[]) =>
 
 test('a quick run covers every part, library and target', {
   timeout: 600_000,
+  tags: ['nightly'],
 }, async () => {
   const { stdout, stderr } = await bench('--all', '--quick', '--json');
   const result = JSON.parse(stdout) as Result;

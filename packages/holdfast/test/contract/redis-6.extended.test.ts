@@ -1,15 +1,20 @@
 /** The contract on Redis 6.0 and 6.2: alone, with Sentinel and as a quorum. */
 import { describe, test } from 'vitest';
-import { olderServers, startSentinel, startServers } from '../../../testkit/src/index.ts';
+import { olderServers, type ServerBinary, startSentinel, startServers } from '../../../testkit/src/index.ts';
 import { backendOf, serverBackend, shared, sharedServer } from '../suites/backends.ts';
 import { clients, type Made, sentinels } from '../suites/clients.ts';
 import { contract } from '../suites/contract.ts';
+import { nightlyUnless } from '../suites/tiers.ts';
 
 const { servers: binaries, missing } = await olderServers();
 
 for (const { what, why } of missing) test.skip(`NOT RUN: ${what}: ${why}`, () => {});
 
-describe.each(binaries)('$label', (binary) => {
+// The oldest server needs the most fallbacks.
+for (const binary of binaries)
+  describe(binary.label, nightlyUnless(binary === binaries[0]), () => contractsOn(binary));
+
+function contractsOn(binary: ServerBinary): void {
   const server = sharedServer({ binary });
   contract('node-redis 6', () => serverBackend('node-redis 6', server()));
 
@@ -33,4 +38,4 @@ describe.each(binaries)('$label', (binary) => {
     };
   };
   contract('quorum', async () => backendOf(quorum), 'any');
-});
+}

@@ -2,10 +2,11 @@
  * The contract on every available server version: the installed one (in the other files), and those that
  * HOLDFAST_TEST_SERVERS names (`all` for Debian's newer suites).
  */
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { listServers } from '../../../testkit/src/index.ts';
 import { serverBackend, sharedServer } from '../suites/backends.ts';
 import { contract } from '../suites/contract.ts';
+import { nightlyUnless } from '../suites/tiers.ts';
 
 const { servers, missing } = await listServers();
 
@@ -16,9 +17,14 @@ it('reports which servers were tested', () => {
   expect(servers.length).toBeGreaterThan(0);
 });
 
-for (const binary of servers.slice(1)) {
+const CLIENTS = ['ioredis 6', 'node-redis 6', 'iovalkey'] as const;
+
+// Each server meets one client on every change, and the others nightly.
+for (const [i, binary] of servers.slice(1).entries()) {
   const server = sharedServer({ binary });
-  for (const client of ['ioredis 6', 'node-redis 6', 'iovalkey'] as const) {
-    contract(`${client} on ${binary.label}`, () => serverBackend(client, server()));
+  for (const client of CLIENTS) {
+    describe(binary.label, nightlyUnless(client === CLIENTS[i % CLIENTS.length]), () =>
+      contract(client, () => serverBackend(client, server())),
+    );
   }
 }

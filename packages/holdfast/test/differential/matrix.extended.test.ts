@@ -9,6 +9,7 @@ import {
   startCluster,
 } from '../../../testkit/src/index.ts';
 import { sharedServer } from '../suites/shared-server.ts';
+import { nightlyUnless } from '../suites/tiers.ts';
 import { startBridge } from '../suites/upstash.ts';
 import { CLUSTER_CLIENTS, NODE_REDIS, OTHERS, PREFIXED } from './clients.ts';
 import { TAG } from './generate.ts';
@@ -19,6 +20,7 @@ const lists = [await listServers(), await olderServers(), await newerServers()];
 const binaries = [
   ...new Map(lists.flatMap(({ servers }) => servers).map((one) => [one.label, one])).values(),
 ];
+const byVersion = [...binaries].sort((a, b) => a.version.localeCompare(b.version, 'en', { numeric: true }));
 const SLOW = { timeout: 360_000 };
 
 for (const { what, why } of lists.flatMap(({ missing }) => missing))
@@ -36,7 +38,10 @@ describe('transact matches MULTI through', SLOW, () => {
 });
 
 for (const binary of binaries) {
-  describe(`transact matches MULTI on ${binary.label}`, SLOW, () => {
+  describe(`transact matches MULTI on ${binary.label}`, {
+    ...SLOW,
+    ...nightlyUnless(binary === byVersion[0] || binary === byVersion.at(-1)),
+  }, () => {
     const server = sharedServer({ binary });
     for (const client of [PREFIXED, NODE_REDIS])
       test(client.name, () => expectNoDifference({ server, client, count: 300 }));
@@ -45,10 +50,12 @@ for (const binary of binaries) {
   });
 }
 
-/** The machine's own server gets every client. The oldest and the newest get one. */
-const byVersion = [...binaries].sort((a, b) => a.version.localeCompare(b.version, 'en', { numeric: true }));
+// The machine's own server gets every client. The oldest and the newest get one.
 for (const binary of binaries.filter((one) => [binaries[0], byVersion[0], byVersion.at(-1)].includes(one))) {
-  describe(`transact matches MULTI in a Cluster of ${binary.label}`, SLOW, () => {
+  describe(`transact matches MULTI in a Cluster of ${binary.label}`, {
+    ...SLOW,
+    ...nightlyUnless(binary === binaries[0]),
+  }, () => {
     let cluster: Cluster;
     beforeAll(async () => {
       cluster = await startCluster({ replicasPerMaster: 0, server: { binary } });

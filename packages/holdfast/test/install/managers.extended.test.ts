@@ -6,7 +6,7 @@ import { type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import { execute, type GitHost, newFolder, newProject, pack, serveRepository, tryOut } from './support.ts';
 
 /** Some minutes each: these build the package after an installation of all that a build needs. */
-const FROM_GIT = { timeout: 900_000 };
+const FROM_GIT = { timeout: 900_000, tags: ['nightly'] };
 const CLIENTS = ['ioredis@6.2.0', 'redis@6.4.0'];
 const MANAGERS = ['pnpm@12.30.1', 'yarn1@npm:yarn@1.22.22', '@yarnpkg/cli-dist@4.18.1'];
 
@@ -39,7 +39,7 @@ async function works(project: string): Promise<void> {
   expect(program).toBe('held\n');
 }
 
-test('npm, from a branch of a git repository', FROM_GIT, async () => {
+test('npm, from a branch of a git repository', { timeout: FROM_GIT.timeout }, async () => {
   const project = newProject(folder, 'npm-git');
   await execute(project, ['npm', 'install', `${git.url}#fix`, ...CLIENTS]);
   await works(project);

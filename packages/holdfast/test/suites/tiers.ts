@@ -1,10 +1,13 @@
-/** Which cases of a matrix run in `npm test`. The others are tagged `extended`. */
+/** Which cases of a matrix run in which tier. */
 
 export interface Tier {
   readonly tags: string[];
 }
 
 export const extendedUnless = (quick: boolean): Tier => ({ tags: quick ? [] : ['extended'] });
+
+/** For a matrix in an extended file. */
+export const nightlyUnless = (onEveryChange: boolean): Tier => ({ tags: onEveryChange ? [] : ['nightly'] });
 
 const MAIN_CLIENTS = ['ioredis 6', 'node-redis 6', 'node-redis 6 RESP3'];
 
