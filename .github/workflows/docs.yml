@@ -10,6 +10,7 @@ permissions:
   id-token: write
 concurrency:
   group: pages
+  cancel-in-progress: true
 jobs:
   publish:
     runs-on: ubuntu-latest
@@ -18,18 +19,12 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - uses: actions/checkout@v4
-        with:
-          # The gauntlet builds released versions from the history.
-          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: 24
       - run: npm ci
       # The lab needs a real server.
       - run: sudo apt-get update && sudo apt-get install -y redis-server
-      # The results go to the job summary, and do not block publishing.
-      - run: npm run gauntlet:full -- --page "$GITHUB_STEP_SUMMARY"
-        continue-on-error: true
       - id: pages
         uses: actions/configure-pages@v5
       - run: npm run docs -- --base "$BASE_PATH"

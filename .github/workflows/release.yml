@@ -8,8 +8,10 @@ permissions:
 jobs:
   test:
     uses: ./.github/workflows/test.yml
+  nightly:
+    uses: ./.github/workflows/nightly.yml
   publish:
-    needs: test
+    needs: [test, nightly]
     permissions:
       contents: read
       id-token: write
@@ -23,7 +25,7 @@ jobs:
         with:
           node-version: 24
       - run: npm ci
-      - run: npm run check
+      - run: npm run build
       - run: node scripts/publish-manifest.mjs "$GITHUB_REF_NAME"
       - run: npm publish --provenance --access public --ignore-scripts --tag "$DIST_TAG"
       - run: npm publish ./packages/review --provenance --access public --ignore-scripts --tag "$DIST_TAG"

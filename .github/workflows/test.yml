@@ -1,11 +1,14 @@
 name: test
 on:
   push:
-    branches: ["**"]
+    branches: [main]
   pull_request:
   workflow_call:
 permissions:
   contents: read
+concurrency:
+  group: test-${{ github.ref }}
+  cancel-in-progress: true
 jobs:
   test:
     runs-on: ubuntu-latest
@@ -13,7 +16,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24]
+        # The Debian jobs use Node 20.
+        node: [22, 24]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -26,16 +30,7 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install -y redis-server
       - run: npm ci
       - run: npm test
-  full:
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
-    # The server matrix and the browser come from Debian's packages.
-    container:
-      image: node:20-bookworm
-      options: --init
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0
-      - run: chown -R root . && npm install --global npm@11
-      - run: bash .ci/run
+  debian:
+    uses: ./.github/workflows/steps.yml
+    with:
+      steps: '["check test", "extended", "heavy", "spec gauntlet"]'

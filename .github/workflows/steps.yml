@@ -1,0 +1,31 @@
+# Runs steps of .ci/run as parallel jobs, so that a failure repeats only one of them.
+name: steps
+on:
+  workflow_call:
+    inputs:
+      steps:
+        description: A JSON array. Each element names the steps of one job.
+        required: true
+        type: string
+permissions:
+  contents: read
+jobs:
+  run:
+    name: ${{ matrix.steps }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        steps: ${{ fromJSON(inputs.steps) }}
+    # The server matrix and the browser come from Debian's packages.
+    container:
+      image: node:20-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The compatibility tests build released versions from the history.
+          fetch-depth: 0
+      - run: chown -R root . && npm install --global npm@11
+      - run: bash .ci/run install ${{ matrix.steps }}
