@@ -1,5 +1,6 @@
 /** A lease that lasts until the function's result has been read. */
 import type { Readable } from 'node:stream';
+import type { ReadableStream as NodeWebStream } from 'node:stream/web';
 import { Scope } from '../../util/background.ts';
 import { streamKindOf } from '../../util/stream-kind.ts';
 import { holdGenerator, holdIterator } from '../streams/iterators.ts';
@@ -7,6 +8,7 @@ import { holdReadable } from '../streams/node-streams.ts';
 import { closeAndThrow, type LeaseScope, type Losable, openLease } from '../streams/open-lease.ts';
 import type { StreamLease } from '../streams/reading.ts';
 import { handleAbortedPipes, Upstream } from '../streams/upstream.ts';
+import { warnUnlessData } from '../streams/warnings.ts';
 import { holdResponse, holdWebStream } from '../streams/web-streams.ts';
 import { checkCall, signalOf, type Usable } from './usable.ts';
 
@@ -15,19 +17,22 @@ type HeldStream<T> = T extends Response
   ? Response
   : T extends ReadableStream<infer Chunk>
     ? ReadableStream<Chunk>
-    : T extends Readable
-      ? Readable
-      : T extends AsyncGenerator<infer Value, infer Return, infer Input>
-        ? AsyncGenerator<Value, Return, Input>
-        : T extends AsyncIterable<infer Value>
-          ? AsyncIterableIterator<Value>
-          : T;
+    : T extends NodeWebStream<infer Chunk>
+      ? NodeWebStream<Chunk>
+      : T extends NodeJS.ReadableStream
+        ? Readable
+        : T extends AsyncGenerator<infer Value, infer Return, infer Input>
+          ? AsyncGenerator<Value, Return, Input>
+          : T extends AsyncIterable<infer Value>
+            ? AsyncGenerator<Value>
+            : T;
 
 /**
  * Like `lock.use(fn, options)`, for a function that returns a `Response`, a `ReadableStream`, a Node
  * `Readable`, a generator or an async iterable. Resolves with a new one of the same kind, which holds the
  * lease until it has been read to its end, is cancelled or fails. Any other result, and a `Response` without
- * a body, is treated as in `use`. Errors and round trips are those of `use`.
+ * a body, is treated as in `use`, with a warning if it may contain a stream. Errors and round trips are those
+ * of `use`. A `Response` that nobody begins to read is buffered, up to 4 MiB, so that it can end and release.
  *
  * If the consumer stops, the source is cancelled, and then the lock is released. If the lease is lost, the
  * source is cancelled, and the consumer gets the `LeaseLostError`. Unlike in `use`, the lease's `signal` also
@@ -40,7 +45,7 @@ type HeldStream<T> = T extends Response
  *
  * const model = holdfast.semaphore('model', { limit: 3, maxHoldMs: 300_000 });
  * const response = await useForStream(model, ({ signal }) => fetch('https://example.com/chat', { signal }));
- * console.log(await response.text()); // the permit is held until here
+ * console.log(await response.text()); // the permit is held until the answer is complete
  */
 export async function useForStream<Lease extends { readonly signal: AbortSignal }, Options, T>(
   lock: Usable<Lease, Options>,
@@ -74,6 +79,7 @@ function scopeOf<Lease extends Losable>(lease: Lease): LeaseScope<Lease> {
 function hold(result: unknown, held: StreamLease): object | undefined {
   switch (streamKindOf(result)) {
     case undefined:
+      warnUnlessData(held.lease, result);
       return undefined;
     case 'response':
       return holdResponse(result as Response, held);

@@ -3,11 +3,15 @@
  * `return()` before the first `next()`, and make it wait behind a `next()` that is in progress.
  */
 import { streamKindOf } from '../../util/stream-kind.ts';
-import { Reading, type StreamLease } from './reading.ts';
+import { Reading, type Step, type StreamLease } from './reading.ts';
 
 /** They provide the runtime's iterator helpers, and `Symbol.iterator` or `Symbol.asyncIterator`. */
 const ITERATOR: object = Object.getPrototypeOf(Object.getPrototypeOf(function* () {}.prototype));
 const ASYNC_ITERATOR: object = Object.getPrototypeOf(Object.getPrototypeOf(async function* () {}.prototype));
+
+/** Each answers `next`, `return` and `throw` as any finished generator does. */
+function* finished(): Generator {}
+async function* finishedAsync(): AsyncGenerator {}
 
 export function holdIterator(
   source: AsyncIterable<unknown>,
@@ -20,9 +24,11 @@ export function holdIterator(
     Object.setPrototypeOf(
       {
         [Symbol.toStringTag]: 'AsyncGenerator',
-        next: (input: unknown) => reading.read(() => iterator.next(input)),
-        return: (value: unknown) => reading.stop().then(() => ({ done: true, value })),
+        next: (input: unknown) =>
+          reading.isFinished ? finishedAsync().next() : reading.read(() => iterator.next(input)),
+        return: (value: unknown) => reading.stop().then(() => finishedAsync().return(value)),
         throw(error: unknown) {
+          if (reading.isFinished) return finishedAsync().throw(error);
           // This is how `Readable.from` cancels, and a generator would make it wait behind the read.
           if (reading.isWaiting) reading.fail(error);
           return reading.read(() => (canCatch && iterator.throw?.(error)) || Promise.reject(error));
@@ -35,17 +41,19 @@ export function holdIterator(
 
 export function holdGenerator(source: Generator, held: StreamLease): Generator {
   const reading = new Reading({ next: () => source.next(), cancel: () => source.return(undefined) }, held);
+  const step = (call: (generator: Generator) => Step): Step =>
+    reading.isFinished ? call(finished()) : reading.readNow(() => call(source));
   return reading.start(
     Object.setPrototypeOf(
       {
         [Symbol.toStringTag]: 'Generator',
-        next: (input: unknown) => reading.readNow(() => source.next(input)),
+        next: (input: unknown) => step((generator) => generator.next(input)),
         return: (value: unknown) =>
-          reading.readNow(() => {
-            held.upstream?.abort();
-            return source.return(value);
+          step((generator) => {
+            if (generator === source) held.upstream?.abort();
+            return generator.return(value);
           }),
-        throw: (error: unknown) => reading.readNow(() => source.throw(error)),
+        throw: (error: unknown) => step((generator) => generator.throw(error)),
       },
       ITERATOR,
     ),

@@ -1,29 +1,16 @@
 /** A Node `Readable` that holds a lease until it has been read. */
+import { errorMonitor } from 'node:events';
 import type { ServerResponse } from 'node:http';
-import { finished, Readable, type Writable } from 'node:stream';
-import { Reading, type Source, type StreamLease } from './reading.ts';
-import { onResponseEnd } from './response-end.ts';
+import { Readable, type Writable } from 'node:stream';
+import { nodeSource } from './node-source.ts';
+import { Reading, type Step, type StreamLease } from './reading.ts';
+import { isDisconnected, onResponseEnd } from './response-end.ts';
 
 export function holdReadable(source: Readable, held: StreamLease): Readable {
-  const reading = new Reading(nodeSource(source), held);
-  return reading.start(new HeldReadable(reading, source), failReadable);
-}
-
-export function nodeSource(stream: Readable): Source {
-  const iterator = Readable.prototype[Symbol.asyncIterator].call(stream);
-  const closed = new Promise<void>((resolve, reject) => {
-    finished(stream, { writable: false }, (error) => (error ? reject(error) : resolve()));
-  });
-  const { emitClose } = (stream as unknown as { _readableState: { emitClose?: boolean } })._readableState;
-  return {
-    next: () => iterator.next(),
-    cancel() {
-      // Without the reason: an HTTP response would emit it on its request, where nobody may be listening.
-      stream.destroy();
-      return emitClose && closed.catch(() => {});
-    },
-    closed,
-  };
+  // The source must not refer to the held stream, or a dropped one would never be collected.
+  const mode = { isFlowing: false };
+  const reading = new Reading(nodeSource(source, mode), held);
+  return reading.start(new HeldReadable(reading, source, mode), failReadable);
 }
 
 /**
@@ -31,13 +18,33 @@ export function nodeSource(stream: Readable): Source {
  * before `pipe`.
  */
 export function destroyWithDestination(stream: Readable, destination: NodeJS.WritableStream): void {
-  // Not `finished`, whose cleanup throws for the response of a Lambda adapter.
-  const forget = onResponseEnd(destination as ServerResponse, () => {
-    stream.unpipe(destination);
+  const response = destination as ServerResponse;
+  function destroyIfUnused(): void {
     if (stream.listenerCount('data') + stream.listenerCount('readable') === 0) stream.destroy();
-  });
-  // The destination may outlive many streams.
-  stream.once('end', forget);
+  }
+  function onGone(): void {
+    forget();
+    stream.unpipe(destination);
+    // The program's own listener may still pipe the rest to another destination.
+    setImmediate(destroyIfUnused);
+  }
+  function onUnpipe(source: Readable): void {
+    if (source === stream && !isDisconnected(response)) forget();
+  }
+  function forget(): void {
+    stopWatching();
+    destination.removeListener('unpipe', onUnpipe);
+    destination.removeListener(errorMonitor, onGone);
+  }
+
+  if (response.writableEnded || isDisconnected(response)) {
+    destroyIfUnused();
+    return;
+  }
+  // Not `finished`, whose cleanup throws for the response of a Lambda adapter.
+  const stopWatching = onResponseEnd(response, onGone);
+  destination.on('unpipe', onUnpipe);
+  destination.on(errorMonitor, onGone);
 }
 
 class HeldReadable extends Readable {
@@ -45,8 +52,10 @@ class HeldReadable extends Readable {
 
   constructor(
     private readonly reading: Reading,
-    { readableObjectMode: objectMode, readableEncoding }: Readable,
+    private readonly source: Readable,
+    private readonly mode: { isFlowing: boolean },
   ) {
+    const { readableObjectMode: objectMode, readableEncoding } = source;
     super({ objectMode, highWaterMark: 0, ...(readableEncoding && { encoding: readableEncoding }) });
     // A lost lease must not crash a process that has not begun to read; later readers still get the error.
     // And `pipe` does not pass it on, so without a handler, a client would wait for the rest forever.
@@ -69,12 +78,25 @@ class HeldReadable extends Readable {
     return super.unpipe(destination);
   }
 
+  /** A source that decodes has the only access to the original bytes. */
+  override setEncoding(encoding: BufferEncoding): this {
+    if (this.source.readableEncoding) this.source.setEncoding(encoding);
+    return super.setEncoding(encoding);
+  }
+
   override _read(): void {
+    this.mode.isFlowing = this.listenerCount('readable') === 0;
     this.reading.read().then(
-      ({ done, value }) =>
-        this.destroyed || this.push(done ? null : value, this.readableEncoding ?? undefined),
+      (step) => this.destroyed || this.deliver(step),
       (error: Error) => this.destroy(error),
     );
+  }
+
+  private deliver({ done, value }: Step): void {
+    const { readableLength, readableEncoding } = this;
+    this.push(done ? null : value, this.source.readableEncoding ?? undefined);
+    // A part of a character decodes to nothing, and without a buffer to fill, Node would not ask again.
+    if (readableEncoding && this.readableLength === readableLength) this.read(0);
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {

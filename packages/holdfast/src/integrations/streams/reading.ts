@@ -1,6 +1,6 @@
 /**
  * The reading of one source under a lease, whatever kind of stream its consumer sees. It reads only on
- * demand, and buffers nothing.
+ * demand, except in `readAhead`.
  *
  * | event                                | source    | lease                    | consumer                  |
  * |--------------------------------------|-----------|--------------------------|---------------------------|
@@ -22,7 +22,7 @@ export interface Source {
   next(input?: unknown): PromiseLike<Step> | Step;
   /** Settles when the source has stopped working. */
   cancel(reason: unknown): unknown;
-  /** Rejects when the source fails, even between two reads. */
+  /** Settles when the source ends or fails, even between two reads. */
   readonly closed?: Promise<unknown>;
 }
 
@@ -39,6 +39,9 @@ export interface StreamLease extends OpenLease {
  */
 const ABANDONED_MS = 1_000;
 
+/** What `readAhead` may buffer. The number of chunks bounds a source whose chunks are tiny or empty. */
+const MAX_AHEAD = { bytes: 4 * 1024 * 1024, chunks: 16_384 };
+
 const END: Step = { done: true, value: undefined };
 
 export class Reading {
@@ -47,8 +50,16 @@ export class Reading {
   private readonly cleanups: (() => void)[] = [];
   /** Resolves when the lease has been released or lost. */
   private readonly over = withResolvers<void>();
+  /** The results of `readAhead` that the consumer has yet to take. */
+  private readonly ahead: Promise<Step>[] = [];
+  /** The consumer's reads in progress. */
+  private reads = 0;
+  private hasBegun = false;
   private failure: { readonly error: unknown } | undefined;
+  /** Whether the failure came from outside the source, so that no read may take it for the end. */
+  private isInterrupted = false;
   private isStopped = false;
+  private finishing: Promise<unknown> | undefined;
   private failConsumer: ((error: unknown) => void) | undefined;
   private idleTimer: NodeJS.Timeout | undefined;
 
@@ -65,7 +76,8 @@ export class Reading {
   start<C extends object>(consumer: C, fail?: (consumer: C, error: unknown) => void): C {
     const { lease, callerSignal } = this.held;
     if (fail !== undefined) this.failConsumer = weakly(consumer, fail);
-    this.source.closed?.catch((error: unknown) => this.fail(error));
+    // A turn later, so that a consumer that is reading gets the last chunks first.
+    this.source.closed?.catch((error: unknown) => this.after(0, () => this.recordFailure(error)));
     this.cleanups.push(
       watchForLeak(consumer, lease, () => this.fail(new Error('nobody can read this stream'))),
       onAbort(callerSignal, () => this.watchIdle()),
@@ -77,24 +89,57 @@ export class Reading {
 
   /** Whether a read is in progress. */
   get isWaiting(): boolean {
-    return this.pending.size > 0;
+    return this.reads > 0;
+  }
+
+  /** Whether the source has ended, failed or been stopped by its consumer, all while the lease lasted. */
+  get isFinished(): boolean {
+    return this.isStopped && !this.isInterrupted;
   }
 
   /** Rejects with the source's error, or with the `LeaseLostError`. */
-  async read(step: () => PromiseLike<Step> | Step = () => this.source.next()): Promise<Step> {
+  async read(step?: () => PromiseLike<Step> | Step): Promise<Step> {
+    this.hasBegun = true;
+    this.reads++;
+    clearTimeout(this.idleTimer);
     try {
-      if (!this.isOpen()) return END;
-      const result = await this.interruptibly(step);
-      if (!this.isOpen()) return END;
-      if (result.done) await this.finish();
-      return result;
-    } catch (error) {
-      // A cancelled source may reject the read that was in progress.
-      if (this.isStopped && this.failure === undefined) return END;
-      this.fail(error);
-      await this.over.promise;
-      throw this.failure?.error;
+      this.checkLease();
+      return await (this.ahead.shift() ?? this.readSource(step));
+    } finally {
+      this.reads--;
+      this.watchIdle();
     }
+  }
+
+  /**
+   * Reads the source into a buffer until the consumer begins. A consumer that is late cannot be told from one
+   * that will never come, and this suits both: the source ends under its lease, and no data is lost.
+   */
+  async readAhead(): Promise<void> {
+    let bytes = 0;
+    while (!this.hasBegun && bytes < MAX_AHEAD.bytes && this.ahead.length < MAX_AHEAD.chunks) {
+      const step = this.readSource();
+      this.ahead.push(step);
+      const { done, value } = await step.catch(() => END);
+      if (done) return;
+      bytes += Object(value).length ?? 0;
+    }
+  }
+
+  /** Releases `ms` after the source has closed, in case the consumer never asks for the end. */
+  endWithSource(ms: number, closeConsumer: () => void): void {
+    const end = () =>
+      this.readSource()
+        .then(() => this.ahead.length === 0 && closeConsumer())
+        .catch((error: unknown) => this.failConsumer?.(error));
+    this.source.closed?.then(() => this.after(ms, end), ignore);
+  }
+
+  /** Calls `then` after `ms`, unless the reading has stopped by then. */
+  after(ms: number, then: () => unknown): void {
+    if (this.isStopped) return;
+    const timer = setTimeout(() => this.isStopped || then(), ms);
+    this.cleanups.push(() => clearTimeout(timer));
   }
 
   /** For a synchronous source, whose consumer cannot wait for the release. */
@@ -102,10 +147,11 @@ export class Reading {
     try {
       if (!this.isOpen()) return END;
       const result = this.held.run(step);
+      if (!this.isOpen()) return END;
       if (result.done) this.finish().catch(ignore);
       return result;
     } catch (error) {
-      this.fail(error);
+      this.recordFailure(error);
       throw error;
     }
   }
@@ -121,13 +167,55 @@ export class Reading {
     return Promise.race([stopped, this.over.promise]).finally(() => this.over.promise);
   }
 
+  /** Ends the reading at once, whatever the source is doing. */
   fail(error: unknown): void {
+    if (this.isStopped) return;
+    this.interrupt(error);
+    this.recordFailure(error);
+  }
+
+  private interrupt(error: unknown): void {
+    this.isInterrupted = true;
+    this.failure ??= { error };
+    this.ahead.length = 0;
+    for (const reject of this.pending) reject(error);
+  }
+
+  private recordFailure(error: unknown): void {
     if (this.isStopped) return;
     this.failure = { error };
     this.stop(error).catch(ignore);
-    for (const reject of this.pending) reject(error);
-    // A read in progress reports the error itself, after the release.
-    if (this.pending.size === 0) this.failConsumer?.(error);
+    // Otherwise a read reports the error, after the release and after the chunks that came before it.
+    if (this.reads + this.ahead.length === 0) this.failConsumer?.(error);
+  }
+
+  private async readSource(step = () => this.source.next()): Promise<Step> {
+    try {
+      if (!this.isOpen()) return await this.end();
+      const result = await this.interruptibly(step);
+      // A generator answers the reads that were queued behind its error with the end.
+      if (this.isFinished && result.done) return await this.end();
+      if (!this.isOpen()) return await this.end();
+      if (result.done) await this.finish();
+      return result;
+    } catch (error) {
+      // A cancelled source may reject the read that was in progress.
+      if (this.isStopped && this.failure === undefined) return END;
+      this.recordFailure(error);
+      await this.over.promise;
+      throw this.failure?.error;
+    }
+  }
+
+  /** No read reports the end before the reply to the release, which may reveal a loss. */
+  private async end(): Promise<Step> {
+    await this.finishing;
+    return END;
+  }
+
+  /** Reading `aborted` checks the clock, so this notices a lease that has expired before its timer fires. */
+  private checkLease(): void {
+    if (!this.isStopped && this.lossSignal.aborted) this.lose();
   }
 
   private get lossSignal(): AbortSignal {
@@ -136,8 +224,7 @@ export class Reading {
 
   /** @throws the error with which the reading has failed */
   private isOpen(): boolean {
-    // Reading `aborted` checks the clock, and so calls `lose` if the lease has expired unnoticed.
-    if (!this.isStopped && this.lossSignal.aborted) this.lose();
+    this.checkLease();
     if (this.failure !== undefined) throw this.failure.error;
     return !this.isStopped;
   }
@@ -145,19 +232,17 @@ export class Reading {
   private async interruptibly(step: () => PromiseLike<Step> | Step): Promise<Step> {
     const { promise, resolve, reject } = withResolvers<Step>();
     this.pending.add(reject);
-    clearTimeout(this.idleTimer);
     try {
       this.held.run(async () => await step()).then(resolve, reject);
       return await promise;
     } finally {
       this.pending.delete(reject);
-      this.watchIdle();
     }
   }
 
   private watchIdle(): void {
     const { callerSignal } = this.held;
-    if (!callerSignal?.aborted || this.pending.size > 0 || this.isStopped) return;
+    if (!callerSignal?.aborted || this.isWaiting || this.isStopped) return;
     this.idleTimer = setTimeout(() => this.fail(callerSignal.reason), ABANDONED_MS);
   }
 
@@ -165,9 +250,10 @@ export class Reading {
   private async finish(): Promise<void> {
     this.isStopped = true;
     try {
-      await this.release();
+      this.finishing = this.release();
+      await this.finishing;
     } catch (error) {
-      this.failure = { error };
+      this.interrupt(error);
       throw error;
     }
   }
@@ -186,9 +272,8 @@ export class Reading {
   /** Waits neither for a source that ignores its cancellation, nor for a server that may be down. */
   private lose(): void {
     const error: unknown = this.lossSignal.reason;
-    this.fail(error);
-    this.failure ??= { error };
-    for (const reject of this.pending) reject(error);
+    this.interrupt(error);
+    this.recordFailure(error);
     this.release().catch(ignore);
     this.over.resolve();
   }

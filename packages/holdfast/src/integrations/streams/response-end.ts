@@ -15,7 +15,7 @@ const connections = new WeakMap<Socket, AbortSignal>();
  */
 export function onResponseEnd(response: NodeResponse, then: () => void): () => void {
   const connection: Socket | undefined = response.req?.socket;
-  if (response.writableEnded || response.destroyed || connection?.destroyed) {
+  if (response.writableEnded || isDisconnected(response)) {
     then();
     return () => {};
   }
@@ -25,11 +25,21 @@ export function onResponseEnd(response: NodeResponse, then: () => void): () => v
   // A pipelined response has no socket until its turn, and gets no event if the client leaves before that.
   const isQueued = response.socket === null && isReal(connection);
   const forget = onAbort(isQueued ? closeSignalOf(connection) : undefined, then);
+  // Over HTTP/2, the response to a HEAD emits nothing before `end`, which a stalled `pipe` never calls.
+  const stream =
+    response.req?.method === 'HEAD' ? (response as Partial<Http2ServerResponse>).stream : undefined;
+  const end = () => response.end();
+  stream?.once('close', end);
   return () => {
+    stream?.removeListener('close', end);
     response.removeListener('finish', then);
     response.removeListener('close', then);
     forget();
   };
+}
+
+export function isDisconnected(response: NodeResponse): boolean {
+  return response.destroyed || response.req?.socket?.destroyed;
 }
 
 /** Closes the connection, so that the client cannot take a part of the response for the whole. */

@@ -2,28 +2,44 @@
 import type { Readable } from 'node:stream';
 import { HAS_STANDARD_BYTE_STREAMS } from '../../util/runtime.ts';
 import { streamKindOf } from '../../util/stream-kind.ts';
-import { nodeSource } from './node-streams.ts';
+import { weakly } from './leaks.ts';
+import { nodeSource } from './node-source.ts';
 import { Reading, type Source, type Step, type StreamLease } from './reading.ts';
 
 type Controller = ReadableStreamDefaultController<unknown>;
 
+/** How long a consumer has to begin a response, or to ask for the end after the last chunk. */
+const PATIENCE_MS = 1_000;
+/**
+ * The same for a body of bytes (a string, a buffer or a download), which exists whether or not it is read. If
+ * each dropped answer held the lock for a second, the requests behind it would time out and be dropped too.
+ */
+const BYTES_PATIENCE_MS = 10;
+
 export function holdWebStream(stream: ReadableStream<unknown>, held: StreamLease): ReadableStream<unknown> {
   const isBytes = isByteStream(stream);
-  return toWebStream(new Reading(webSource(stream), held), isBytes);
+  return toWebStream(new Reading(webSource(stream), held), isBytes, PATIENCE_MS);
 }
 
 /** Returns `undefined` if there is no body to read. */
 export function holdResponse(response: Response, held: StreamLease): Response | undefined {
-  const { body, status, statusText, headers, url, redirected } = response;
+  const { body, status, statusText, headers, url, redirected, type } = response;
   if (body === null || response.bodyUsed) return undefined;
   const isBytes = isByteStream(body);
   // The body of node-fetch is a Node stream.
   const source = streamKindOf(body) === 'node' ? nodeSource(body as unknown as Readable) : webSource(body);
   const reading = new Reading(source, held);
+  const patienceMs = isBytes ? BYTES_PATIENCE_MS : PATIENCE_MS;
+  // Middleware drops responses without cancelling them: on a timeout, an error, a 304 or a HEAD.
+  reading.after(patienceMs, () => reading.readAhead());
   try {
-    const stream = toWebStream(reading, isBytes) as ReadableStream;
+    const stream = toWebStream(reading, isBytes, patienceMs) as ReadableStream;
     const copy = new Response(stream, { status, statusText, headers });
-    return Object.defineProperties(copy, { url: { value: url }, redirected: { value: redirected } });
+    return Object.defineProperties(copy, {
+      url: { value: url },
+      redirected: { value: redirected },
+      type: { value: type },
+    });
   } catch (error) {
     // `fetch` accepts a status above 599, but the constructor does not.
     reading.fail(error);
@@ -54,24 +70,31 @@ function webSource(stream: ReadableStream<unknown>): Source {
   };
 }
 
-function toWebStream(reading: Reading, isBytes: boolean): ReadableStream<unknown> {
-  let isCancelled = false;
+function toWebStream(reading: Reading, isBytes: boolean, patienceMs: number): ReadableStream<unknown> {
+  let isOver = false;
+  function close(controller: Controller): void {
+    if (isOver) return;
+    isOver = true;
+    controller.close();
+    // Closing does not end a pending BYOB read.
+    (controller as { byobRequest?: { respond(bytes: number): void } | null }).byobRequest?.respond(0);
+  }
   return new ReadableStream<unknown>(
     {
       // The two kinds of controller have the same methods.
       ...(isBytes && ({ type: 'bytes' } as object)),
       // The controller is reachable for as long as its stream is.
-      start: (controller) => void reading.start(controller, failController),
+      start(controller) {
+        reading.start(controller, failController);
+        reading.endWithSource(patienceMs, weakly(controller, close));
+      },
       async pull(controller) {
         const { done, value } = await reading.read();
-        if (isCancelled) return;
-        if (!done) return controller.enqueue(value);
-        controller.close();
-        // Closing does not end a pending BYOB read.
-        (controller as { byobRequest?: { respond(bytes: number): void } | null }).byobRequest?.respond(0);
+        if (done) close(controller);
+        else if (!isOver) controller.enqueue(value);
       },
       cancel(reason) {
-        isCancelled = true;
+        isOver = true;
         return reading.stop(reason);
       },
     },

@@ -5,6 +5,7 @@ import { Socket } from 'node:net';
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { Holdfast } from '../../../src/index.ts';
+import { useForStream } from '../../../src/integrations/http/index.ts';
 
 const eventStream = (type = 'text/event-stream') =>
   new Response('data: x\n\n', { headers: { 'content-type': type } });
@@ -78,4 +79,20 @@ it('tryUse and all() warn too, and leave the stream unread', async () => {
   const { value } = await holdfast.all(['a', 'b']).tryUse(() => eventStream());
   expect(codes).toEqual(['HOLDFAST_STREAM_RETURNED']);
   expect(await value?.text()).toBe('data: x\n\n');
+});
+
+it.for<[string, () => unknown, number]>([
+  ['an instance of a class', () => new EventEmitter(), 1],
+  ['a stream inside an object', () => ({ data: { body: new PassThrough() } }), 1],
+  ['an array of streams', () => new ReadableStream().tee(), 1],
+  ['an object with a getter', () => Object.defineProperty({}, 'stream', { get: fail }), 1],
+  ['an object with a method', () => ({ pipe: fail }), 1],
+  ['plain data', () => ({ rows: [{ at: new Date(), tags: ['a'] }], bytes: Buffer.alloc(1), next: null }), 0],
+  ['a Response without a body', () => new Response(), 0],
+])('useForStream warns once, and only if a stream may escape: %s', async ([, make, count]) => {
+  await using holdfast = Holdfast.inMemory();
+  const codes: string[] = [];
+  holdfast.on('warning', ({ code }) => codes.push(code));
+  for (const name of ['a', 'b']) await useForStream(holdfast.lock(name), make);
+  expect(codes).toEqual(Array(count).fill('HOLDFAST_STREAM_RETURNED'));
 });

@@ -37,6 +37,8 @@ const lock = () => holdfast.lock(name);
 const isHeld = async () => (await server.command('EXISTS', name)) === 1;
 const released = () => eventually(async () => !(await isHeld()));
 const never = () => new Promise<never>(() => {});
+/** Keeps a `Response` from being read ahead, however slow the machine is. */
+const stopTimers = () => vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
 
 /** What a source does when it is asked for a chunk (`undefined` ends it), and when it is cancelled. */
 interface Script {
@@ -132,6 +134,7 @@ describe.each([
   }
 
   it('holds the lock until the end has been read', async () => {
+    stopTimers();
     const script = scriptOf(['a', 'b', 'c']);
     const { read } = await start(script);
     expect([await isHeld(), await read(), await isHeld()]).toEqual([true, 'a', true]);
@@ -185,6 +188,7 @@ describe.each([
   );
 
   it('does not end quietly if only the release shows the loss', async () => {
+    stopTimers();
     const { read } = await start(scriptOf([]));
     await server.command('DEL', name);
     await expect(read()).rejects.toBeInstanceOf(LeaseLostError);
@@ -193,7 +197,7 @@ describe.each([
   it('is freed by maxHoldMs if nobody reads it', async () => {
     vi.useFakeTimers();
     await using memory = Holdfast.inMemory();
-    const script = scriptOf(['a']);
+    const script = scriptOf(['a', never]);
     const result = await useForStream(memory.lock(name), () => make(script), { maxHoldMs: 60_000 });
     await vi.advanceTimersByTimeAsync(59_000);
     expect(script.cancel).not.toHaveBeenCalled();
@@ -204,6 +208,7 @@ describe.each([
   });
 
   it('reads at most one chunk ahead of a slow consumer', async () => {
+    stopTimers();
     const script = scriptOf(Array(100).fill('a'));
     const { read } = await start(script);
     await isHeld();
@@ -215,6 +220,7 @@ describe.each([
   });
 
   it('is awaited by a drain', async () => {
+    stopTimers();
     const { read } = await start(scriptOf(['a', 'b', 'c']));
     const closed = vi.fn();
     const closing = holdfast.close({ drainMs: LONG }).then(closed);
@@ -449,6 +455,42 @@ describe('useForStream', () => {
     stream.unpipe(sink);
     await holdfast.close();
     expect([stream.closed, sink.destroyed]).toEqual([true, false]);
+  });
+
+  it.each(['error', 'finish', 'close'])(
+    'cancels a piped stream after the %s of its destination',
+    async (how) => {
+      const source = new PassThrough();
+      const sink = new PassThrough({ autoDestroy: false }).on('error', () => {});
+      if (how === 'close') await once(sink.destroy(), 'close');
+      (await useForStream(lock(), () => source)).pipe(sink);
+      if (how === 'error') sink.emit('error', new Error('full'));
+      if (how === 'finish') sink.end();
+      await released();
+      expect(source.destroyed).toBe(true);
+    },
+  );
+
+  it('gives no concurrent read the end if the release shows a loss', async () => {
+    const values = await useForStream(lock(), async function* () {});
+    await server.command('DEL', name);
+    const lost = { status: 'rejected', reason: expect.any(LeaseLostError) };
+    expect(await Promise.allSettled([values.next(), values.next()])).toEqual([lost, lost]);
+  });
+
+  it('fails a web stream that has closed unread if the release shows a loss', async () => {
+    const stream = await useForStream(lock(), async () => {
+      await server.command('DEL', name);
+      return new ReadableStream({ start: (controller) => controller.close() });
+    });
+    await expect(stream.getReader().closed).rejects.toThrow(LeaseLostError);
+  });
+
+  it('has a type that allows the methods of the result', async () => {
+    (await useForStream(lock(), (): NodeJS.ReadableStream => new PassThrough())).destroy();
+    await (await useForStream(lock(), () => Readable.toWeb(new PassThrough()))).getReader().cancel();
+    await (await useForStream(lock(), () => iterable(scriptOf([])))).return(undefined);
+    expect(await isHeld()).toBe(false);
   });
 
   it('works with everything that has use', async () => {

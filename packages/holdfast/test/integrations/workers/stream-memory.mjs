@@ -26,7 +26,7 @@ async function collect() {
 }
 
 async function drop() {
-  for (const kind of Object.keys(KINDS)) await start(kind, kind);
+  for (const kind of Object.keys(KINDS)) await start(kind, kind, Infinity, () => Buffer.alloc(65_536));
   await (await start('half-read', 'web')).getReader().read();
 }
 

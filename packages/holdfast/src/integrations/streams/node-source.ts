@@ -1,0 +1,57 @@
+/** Reads a Node `Readable` one chunk at a time. */
+import { finished, type Readable, type ReadableOptions } from 'node:stream';
+import type { Source } from './reading.ts';
+
+/**
+ * Node's own iterator does not suit a consumer in flowing mode: it joins the buffered chunks, and drops those
+ * that were written just before an error.
+ */
+export function nodeSource(stream: Readable, consumer = { isFlowing: true }): Source {
+  const { emitClose, autoDestroy }: ReadableOptions = Reflect.get(stream, '_readableState');
+  let isClosed = false;
+  let isListening = false;
+  let wake = (): void => {};
+  const closed = new Promise<void>((resolve, reject) => {
+    finished(stream, { writable: false }, (error) => {
+      isClosed = true;
+      if (error) reject(error);
+      else resolve();
+      wake();
+    });
+  });
+
+  function take(): unknown {
+    if (!consumer.isFlowing) return stream.destroyed ? null : stream.read();
+    // Only in this mode does `read` return a single chunk. `resume` would read on without demand.
+    Reflect.set(stream, 'readableFlowing', true);
+    const chunk: unknown = stream.read();
+    Reflect.set(stream, 'readableFlowing', false);
+    return chunk;
+  }
+
+  return {
+    async next() {
+      // Not earlier, since the listener makes the stream fill its buffer.
+      if (!isListening) stream.on('readable', () => wake());
+      isListening = true;
+      for (;;) {
+        const value = take();
+        if (value !== null) return { done: false, value };
+        if (isClosed) break;
+        await new Promise<void>((resolve) => {
+          wake = resolve;
+        });
+      }
+      await closed;
+      // The writable side of a duplex stream must not outlast the lease.
+      if (autoDestroy) stream.destroy();
+      return { done: true, value: undefined };
+    },
+    cancel() {
+      // Without the reason: an HTTP response would emit it on its request, where nobody may be listening.
+      stream.destroy();
+      return emitClose && closed.catch(() => {});
+    },
+    closed,
+  };
+}
