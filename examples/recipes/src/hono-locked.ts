@@ -5,16 +5,37 @@ import { isUnavailable } from './unavailable.js';
 
 interface HonoContext {
   req: { raw: Request };
+  env: unknown;
+  finalized: boolean;
   body(data: null, status: 503, headers: Record<string, string>): Response;
 }
+type LockOf<C> = (c: C) => Lock | Semaphore;
+type Handler<C> = (c: C, lease: Lease) => Response | Promise<Response>;
 
-export function locked<Context extends HonoContext>(
-  lockOf: (c: Context) => Lock | Semaphore,
-  handler: (c: Context, lease: Lease) => Response | Promise<Response>,
-) {
-  return (c: Context) =>
-    useForStream(lockOf(c), (lease) => handler(c, lease), { signal: c.req.raw.signal }).catch((error) => {
-      if (!c.req.raw.signal.aborted && !isUnavailable(error)) throw error;
+export const locked = <C extends HonoContext>(lockOf: LockOf<C>, handler: Handler<C>) =>
+  route((c: C, signal) => lockOf(c).use((lease) => handler(c, lease), { signal }));
+
+export const lockedStream = <C extends HonoContext>(lockOf: LockOf<C>, handler: Handler<C>) =>
+  route((c: C, signal) => {
+    async function answer(lease: Lease) {
+      const response = await handler(c, lease);
+      // Node's Readable.toWeb() can crash the process if it is cancelled in its first tick.
+      if (signal.aborted) await new Promise((resolve) => setTimeout(resolve));
+      // Middleware may go on reading a response that will never be sent.
+      return new Response(response.body?.pipeThrough(new TransformStream(), { signal }), response);
+    }
+    return useForStream(lockOf(c), answer, { signal });
+  });
+
+function route<C extends HonoContext>(serve: (c: C, signal: AbortSignal) => Promise<Response>) {
+  return (c: C) => {
+    const answered = new AbortController(); // perhaps by middleware
+    if (c.finalized) answered.abort();
+    Object(c.env).outgoing?.once('close', () => answered.abort());
+    const signal = AbortSignal.any([c.req.raw.signal, answered.signal]);
+    return serve(c, signal).catch((error) => {
+      if (!signal.aborted && !isUnavailable(error)) throw error;
       return c.body(null, 503, { 'Retry-After': '1' });
     });
+  };
 }

@@ -9,7 +9,7 @@ import fastify from 'fastify';
 import { useForRequest, useForStream } from 'holdfast/http';
 import { locked as inExpress } from '../../src/express-locked.ts';
 import { locked as inFastify } from '../../src/fastify-locked.ts';
-import { locked as inHono } from '../../src/hono-locked.ts';
+import { lockedStream as inHono } from '../../src/hono-locked.ts';
 import { locked as inKoa } from '../../src/koa-locked.ts';
 
 export { seated } from '../../src/websocket-seat.ts';
