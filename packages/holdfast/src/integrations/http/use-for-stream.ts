@@ -1,6 +1,8 @@
 /** A lease that lasts until the function's result has been read. */
 import type { Readable } from 'node:stream';
 import type { ReadableStream as NodeWebStream } from 'node:stream/web';
+import { withCallerStack } from '../../caller-stack.ts';
+import { argumentError } from '../../util/argument-errors.ts';
 import { Scope } from '../../util/background.ts';
 import { streamKindOf } from '../../util/stream-kind.ts';
 import { holdGenerator, holdIterator } from '../streams/iterators.ts';
@@ -53,8 +55,16 @@ export async function useForStream<Lease extends { readonly signal: AbortSignal 
   options?: NoInfer<Options>,
 ): Promise<HeldStream<T>> {
   checkCall('useForStream(lock, fn)', lock, fn);
+  if (Object(options).keepResult)
+    throw argumentError(
+      'keepResult: has no meaning for a stream, which always ends with an error if its lease is lost',
+    );
   const callerSignal = signalOf(options);
-  const held = await openLease<Lease>((work) => lock.use((lease) => work(scopeOf(lease)), options));
+  const held = await openLease<Lease>((work) => lock.use((lease) => work(scopeOf(lease)), options)).catch(
+    (error: unknown) => {
+      throw withCallerStack(error, callerSignal);
+    },
+  );
   const upstream = new Upstream(held.lease);
   const close = () => held.close().finally(upstream.forget);
   try {

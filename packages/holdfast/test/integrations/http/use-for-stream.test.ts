@@ -282,9 +282,18 @@ describe('useForStream', () => {
     await expect(useForStream(lock(), never, { signal })).rejects.toThrow('gone');
   });
 
+  it('names its caller in the stack of an acquire error', async () => {
+    await using _ = await lock().acquire();
+    async function download(): Promise<void> {
+      await useForStream(lock(), never, { waitMs: 1 });
+    }
+    await expect(download()).rejects.toHaveProperty('stack', expect.stringContaining('download'));
+  });
+
   it('rejects invalid arguments', async () => {
     await expect(useForStream('name' as never, never)).rejects.toThrow('something that has use()');
     await expect(useForStream(lock(), new Response() as never)).rejects.toThrow('expected a function');
+    await expect(useForStream(lock(), never, { keepResult: true })).rejects.toThrow('has no meaning');
     // @ts-expect-error: a lock has no permits
     await expect(useForStream(lock(), never, { permits: 2 })).rejects.toThrow('not an option');
   });
