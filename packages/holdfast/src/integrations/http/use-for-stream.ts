@@ -26,7 +26,7 @@ type HeldStream<T> = T extends Response
         : T extends AsyncGenerator<infer Value, infer Return, infer Input>
           ? AsyncGenerator<Value, Return, Input>
           : T extends AsyncIterable<infer Value>
-            ? AsyncGenerator<Value>
+            ? Required<AsyncIterableIterator<Value>>
             : T;
 
 /**

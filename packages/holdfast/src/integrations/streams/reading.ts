@@ -142,12 +142,12 @@ export class Reading {
     this.cleanups.push(() => clearTimeout(timer));
   }
 
-  /** For a synchronous source, whose consumer cannot wait for the release. */
+  /** For a synchronous source that has not finished, whose consumer cannot wait for the release. */
   readNow(step: () => Step): Step {
     try {
-      if (!this.isOpen()) return END;
+      this.throwIfFailed();
       const result = this.held.run(step);
-      if (!this.isOpen()) return END;
+      this.throwIfFailed();
       if (result.done) this.finish().catch(ignore);
       return result;
     } catch (error) {
@@ -222,10 +222,13 @@ export class Reading {
     return this.held.upstream?.lossSignal ?? this.held.lease.signal;
   }
 
-  /** @throws the error with which the reading has failed */
-  private isOpen(): boolean {
+  private throwIfFailed(): void {
     this.checkLease();
     if (this.failure !== undefined) throw this.failure.error;
+  }
+
+  private isOpen(): boolean {
+    this.throwIfFailed();
     return !this.isStopped;
   }
 

@@ -290,6 +290,29 @@ describe('useForStream', () => {
     await expect(download()).rejects.toHaveProperty('stack', expect.stringContaining('download'));
   });
 
+  it('withholds a chunk that arrives after the consumer has stopped', async () => {
+    const late = withResolvers<string>();
+    const values = await useForStream(lock(), () => iterable(scriptOf([() => late.promise])));
+    const read = values.next();
+    await values.return();
+    late.resolve('a');
+    expect(await read).toEqual({ done: true });
+  });
+
+  it('releases if an error is thrown into an iterable that cannot catch it', async () => {
+    const values = await useForStream(lock(), () => iterable(scriptOf(['a'])));
+    await expect(values.throw(new Error('mine'))).rejects.toThrow('mine');
+    expect(await isHeld()).toBe(false);
+  });
+
+  it('releases if a destination is unpiped only after it has been destroyed', async () => {
+    const stream = await useForStream(lock(), () => new PassThrough());
+    stream.pipe(new PassThrough()).destroy();
+    stream.unpipe();
+    await released();
+    expect(stream.destroyed).toBe(true);
+  });
+
   it('rejects invalid arguments', async () => {
     await expect(useForStream('name' as never, never)).rejects.toThrow('something that has use()');
     await expect(useForStream(lock(), new Response() as never)).rejects.toThrow('expected a function');
