@@ -86,7 +86,7 @@ export async function acquire<R extends Requestable, L, T>(
         const grant = await obtain(context, request);
         if (grant === undefined) return ifTaken(request);
         unused = grant;
-        if (request.isWaiting) grant.signal = request.signal;
+        if (request.isWaiting) grant.signal = request.patience.signal;
         request.endWait({ grant });
         if (needsConfirmation(session, grant)) await confirm(session, request, grant);
         assertAdmitted(request);

@@ -32,6 +32,12 @@ const TOO_MANY = `more than ${MAX_WAITERS} pending acquires in one process; limi
  */
 export type Mode = 'wait' | 'try' | 'retry';
 
+/** What makes a caller give up. The rule for an overloaded queue compares callers by it. */
+interface Patience {
+  readonly waitMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
 /** How `all()` and `singleFlight` take part in a wait. */
 export interface WaitHooks {
   /** Called, possibly more than once, when the first request has not got the lease. */
@@ -39,6 +45,8 @@ export interface WaitHooks {
   /** Called before each further request. */
   onPoll?(): void;
   readonly prefersToBeVictim?: boolean;
+  /** That of the whole call, if this request only has the remaining time and an internal signal. */
+  readonly patience?: Patience;
   /** See `Claim`. */
   readonly arrivedAt?: number | undefined;
   /** See `RequestDetails`. */
@@ -112,6 +120,10 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
     return this.details.hooks?.arrivedAt;
   }
 
+  get patience(): Patience {
+    return this.details.hooks?.patience ?? { waitMs: this.settings.waitMs, signal: this.signal };
+  }
+
   get obstacles(): Obstacles {
     this.encountered ??= new Obstacles();
     return this.encountered;
@@ -142,11 +154,12 @@ export class Request<T extends Requestable = Requestable> implements Claim, Pend
   }
 
   newHolderId(): string {
-    const { renew, maxHoldMs, renewEveryMs, ttlMs, waitMs } = this.settings;
+    const { renew, maxHoldMs, renewEveryMs, ttlMs } = this.settings;
+    const { waitMs, signal } = this.patience;
     // The ttl in the holderId tells others when a renewal is overdue, which only holds for the default
     // schedule.
     const isRegular = renew && (maxHoldMs ?? renewEveryMs) === undefined;
-    const patience = patienceClass(waitMs, this.signal !== undefined);
+    const patience = patienceClass(waitMs, signal !== undefined);
     return newHolderId(this.session.clientId, isRegular ? ttlMs : undefined, this.details.identity, patience);
   }
 

@@ -177,7 +177,8 @@ class Gathering {
       unwatch = this.held.watchWaitFor(part, hooks);
     };
     const arrivedAt = this.hasWaited && this.order === keyOrder ? this.call.startedAt : undefined;
-    const hooks = { onBlocked, arrivedAt, ownLease: this.call.ownLeases, prefersToBeVictim: false };
+    const patience = { waitMs: this.call.waitMs, signal: this.call.options.signal };
+    const hooks = { onBlocked, arrivedAt, patience, ownLease: this.call.ownLeases, prefersToBeVictim: false };
     try {
       this.held.add(await part.acquire({ ...this.options, waitMs: this.waitMs }, hooks));
       if (unwatch === undefined) lastReply.measure(clock.now() - sentAt);
