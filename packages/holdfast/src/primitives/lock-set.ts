@@ -7,6 +7,7 @@
 import { warnIfWaiting } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { REPLY_GRACE_MS } from '../acquire/waiter.ts';
+import { withCallerStack } from '../caller-stack.ts';
 import { AcquireTimeoutError } from '../errors.ts';
 import { heldByCaller } from '../lease/held-by-caller.ts';
 import { LeaseSet } from '../lease/lease-set.ts';
@@ -111,7 +112,11 @@ export class LockSet {
       lastReply,
       ownLeases,
     };
-    return await gather(call, atOnce?.taken);
+    try {
+      return await gather(call, atOnce?.taken);
+    } catch (error) {
+      throw withCallerStack(error, all.signal);
+    }
   }
 
   /**
@@ -145,7 +150,7 @@ export class LockSet {
       }
     } catch (error) {
       await held.abandon(REPLY_GRACE_MS);
-      throw error;
+      throw withCallerStack(error, all.signal);
     }
   }
 
