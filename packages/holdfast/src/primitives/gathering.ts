@@ -21,8 +21,7 @@
  * join at the tail, or else a tenant's old backlog would be ahead of all other tenants.
  *
  * After the deadline, only a sweep that could complete the set begins, and has until `REPLY_GRACE_MS` after
- * it. Under overload, every call wins its busy lock at the last moment; if it gave up then, none would be
- * served.
+ * it. A call that has won its busy lock at the last moment would otherwise waste that turn.
  */
 import type { Context } from '../acquire/context.ts';
 import { isUnanswered } from '../acquire/failed-attempt.ts';
