@@ -130,7 +130,11 @@ function couldAgree({ votes, majority }: QuorumError, pass: (error: unknown) => 
   return votes.filter(({ reason }) => reason === undefined || pass(reason)).length >= majority;
 }
 
+/** Some clients refuse such a command themselves, and the others pass on the server's ERR. */
+const SUBSCRIBED = /in (?:subscriber|PubSub) mode|only \(P\S*SUBSCRIBE /;
+
 function serverWord(text: string): string {
+  if (SUBSCRIBED.test(text)) return 'ERR';
   // In a script, a refusal by the ACL rules has a text of its own, and in Redis 7.0 it begins with ERR
   // instead of NOPERM.
   if (/can't (run|access|publish to)|No permissions/i.test(text) && /^(ERR|NOPERM)\b/.test(text))
@@ -173,6 +177,8 @@ export function isTimeRefused(error: unknown): boolean {
 }
 
 function adviceFor(error: unknown, word: string): string {
+  if (SUBSCRIBED.test(String(error)))
+    return 'the client is in subscriber mode, so it cannot run commands; subscribe on a separate client (`client.duplicate()`)';
   if (isTimeRefused(error))
     return word === 'NOPERM'
       ? `${ADVICE.NOPERM}; without +time, ${NO_TIME}`
