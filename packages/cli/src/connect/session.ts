@@ -65,7 +65,8 @@ export async function openSession(options: ConnectionOptions): Promise<AdminSess
 export function printWarnings({ holdfast }: Session, { json }: ConnectionOptions): void {
   holdfast.on('warning', ({ code, message }) => {
     // The CLI replaces dead connections itself, and its users cannot set client options.
-    if (code !== 'HOLDFAST_DEAD_CONNECTION') note(inCliTerms(message), json);
+    if (code !== 'HOLDFAST_DEAD_CONNECTION' && code !== 'HOLDFAST_SLOW_RECONNECT')
+      note(inCliTerms(message), json);
   });
 }
 

@@ -104,6 +104,11 @@ export interface Client {
    * Returns the TLS error that keeps the client from connecting. It replaces the timeout in error messages.
    */
   readonly tlsError?: (() => Error | undefined) | undefined;
+  /**
+   * Returns the option that makes the client reconnect sooner, while the server is back and the client is not.
+   * @internal
+   */
+  reconnectRemedy?(): string | undefined;
   /** @internal */
   readonly cache?: ClientCache | undefined;
   /** @deprecated Has no effect. */

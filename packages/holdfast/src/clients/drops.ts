@@ -7,6 +7,7 @@ export interface DropWatch {
   /** How many connections were lost so far. */
   count(): number;
   tlsError?(): Error | undefined;
+  reconnectRemedy?(): string | undefined;
   detach(): void;
 }
 
@@ -24,6 +25,7 @@ export function shareWatch(client: object, start: () => DropWatch): DropWatch {
   return {
     count: () => entry.watch.count(),
     tlsError: () => entry.watch.tlsError?.(),
+    reconnectRemedy: () => entry.watch.reconnectRemedy?.(),
     detach() {
       if (!attached) return;
       attached = false;
@@ -36,18 +38,20 @@ export function shareWatch(client: object, start: () => DropWatch): DropWatch {
 
 /** @param event what the client emits for each lost connection */
 export function watchDrops(client: Emitter, event = 'close'): DropWatch {
-  return shareWatch(client, () => {
-    let drops = 0;
-    // The event is also emitted for each failed attempt to reconnect.
-    let wasConnected = true;
-    const connected = () => {
-      wasConnected = true;
-    };
-    const closed = () => {
-      if (wasConnected) drops++;
-      wasConnected = false;
-    };
-    client.on('connect', connected).on(event, closed);
-    return { count: () => drops, detach: () => client.off('connect', connected).off(event, closed) };
-  });
+  return shareWatch(client, () => countDrops(client, event));
+}
+
+export function countDrops(client: Emitter, event = 'close'): DropWatch {
+  let drops = 0;
+  // The event is also emitted for each failed attempt to reconnect.
+  let wasConnected = true;
+  const connected = () => {
+    wasConnected = true;
+  };
+  const closed = () => {
+    if (wasConnected) drops++;
+    wasConnected = false;
+  };
+  client.on('connect', connected).on(event, closed);
+  return { count: () => drops, detach: () => client.off('connect', connected).off(event, closed) };
 }

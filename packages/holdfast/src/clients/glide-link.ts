@@ -1,4 +1,5 @@
 import { isRefusal, type Link, type LinkEvents } from './link.ts';
+import type { ProbeLink } from './reconnect-probe.ts';
 
 /**
  * A GLIDE client that can be duplicated: its class has `createClient`, and it keeps its configuration in
@@ -207,6 +208,16 @@ export class GlideLink implements Link {
     if (!this.connection || this.destroyed) throw new Error('the connection was closed');
     return this.connection;
   }
+}
+
+/** Unlike a `GlideLink`, it has no subscriptions to end, so it closes at once. */
+export function openGlideProbe(template: GlideTemplate): ProbeLink {
+  const ready = duplicate(template, () => {});
+  return {
+    ready: ready.then((connection) => connection.socket?.unref?.()),
+    ping: async () => (await ready).ping(),
+    destroy: () => void ready.then((connection) => connection.close()).catch(() => {}),
+  };
 }
 
 function duplicate(template: GlideTemplate, callback: (message: Message) => void): Promise<GlideConnection> {

@@ -5,6 +5,7 @@ import { type DropWatch, shareWatch, watchDrops } from './drops.ts';
 import { callIoredis, type IoredisCommander, type IoredisOptions } from './ioredis.ts';
 import { ClusterTlsErrors } from './ioredis-cluster-tls.ts';
 import { type IoredisConnection, openIoredisLink } from './ioredis-link.ts';
+import { watchPauses } from './ioredis-reconnect.ts';
 import { hostAndPort } from './link.ts';
 import { Subscriptions } from './subscriptions.ts';
 
@@ -49,6 +50,7 @@ export function fromIoredisCluster(client: IoredisClusterLike, kind = 'ioredis')
       return drops.count();
     },
     tlsError: () => drops.tlsError?.(),
+    reconnectRemedy: () => drops.reconnectRemedy?.(),
     nodeOf: (key) => client.slots[keySlot(keyPrefix + key)]?.[0],
     send: (command) => callIoredis(client, client.options, command.name, wireArguments(command)),
     async openSubscriber(events) {
@@ -91,8 +93,10 @@ function reachable(client: IoredisClusterLike, address: string): { host?: string
 function watchNodes(client: IoredisClusterLike): DropWatch {
   const watched = new Map<object, DropWatch>();
   let gone = 0;
+  let lastRemoved: ClusterNode | undefined;
   const add = (node: ClusterNode) => watched.has(node) || watched.set(node, watchDrops(node));
   const remove = (node: ClusterNode) => {
+    lastRemoved = node;
     gone += 1 + (watched.get(node)?.count() ?? 0);
     watched.get(node)?.detach();
     watched.delete(node);
@@ -100,11 +104,18 @@ function watchNodes(client: IoredisClusterLike): DropWatch {
   for (const node of client.nodes('all')) add(node);
   client.on('+node', add).on('-node', remove);
   const tlsErrors = new ClusterTlsErrors(client);
+  // A client that pauses has no nodes, so the probe duplicates one that it had.
+  const pauses = watchPauses(client, 'clusterRetryStrategy', (override) => {
+    if (lastRemoved === undefined) throw new Error('the cluster client has not discovered any nodes yet');
+    return lastRemoved.duplicate(override);
+  });
   return {
+    reconnectRemedy: pauses.reconnectRemedy,
     tlsError: () => tlsErrors.current,
     count: () => [...watched.values()].reduce((sum, drops) => sum + drops.count(), gone),
     detach() {
       tlsErrors.detach();
+      pauses.detach();
       client.off('+node', add).off('-node', remove);
       for (const drops of watched.values()) drops.detach();
     },

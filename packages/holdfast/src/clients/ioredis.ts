@@ -1,8 +1,9 @@
 import type { Client, Command } from './client.ts';
 import { wireArguments } from './client.ts';
 import { checkedPrefix } from './client-error.ts';
-import { type Emitter, watchDrops } from './drops.ts';
+import { countDrops, type DropWatch, type Emitter, shareWatch } from './drops.ts';
 import { type IoredisConnection, openIoredisLink } from './ioredis-link.ts';
+import { watchPauses } from './ioredis-reconnect.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { watchTlsErrors } from './tls-errors.ts';
 
@@ -39,7 +40,7 @@ export interface IoredisOptions {
  */
 export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
   const keyPrefix = checkedPrefix(client.options.keyPrefix); // may throw, so it comes before the listeners
-  const drops = watchDrops(client);
+  const drops = shareWatch(client, () => watchConnection(client));
   const send = (command: Command) =>
     callIoredis(client, client.options, command.name, wireArguments(command));
   return {
@@ -57,11 +58,25 @@ export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
     sendPair: (first, second) => [send(first), send(second)],
     tlsError: client.options.tls ? watchTlsErrors(client) : undefined,
     deadConnectionRemedy: () => (client.status === 'ready' ? remedyFor(client) : undefined),
+    reconnectRemedy: () => drops.reconnectRemedy?.(),
     async openSubscriber(events) {
       const open = openIoredisLink((override) => client.duplicate(override));
       return new Subscriptions({ open: (_, link) => open(link) }, events);
     },
     detach: () => drops.detach(),
+  };
+}
+
+function watchConnection(client: IoredisLike): DropWatch {
+  const drops = countDrops(client);
+  const pauses = watchPauses(client, 'retryStrategy', (override) => client.duplicate(override));
+  return {
+    count: drops.count,
+    reconnectRemedy: pauses.reconnectRemedy,
+    detach() {
+      drops.detach();
+      pauses.detach();
+    },
   };
 }
 

@@ -1,6 +1,6 @@
 import type { Client, Command } from './client.ts';
 import { type Emitter, watchDrops } from './drops.ts';
-import { endpointOf, reconnectRemedy, wireCommand } from './node-redis.ts';
+import { endpointOf, replaceRemedy, wireCommand } from './node-redis.ts';
 import { type NodeRedisConnection, oneShot, openNodeRedisLink } from './node-redis-link.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { watchTlsErrors } from './tls-errors.ts';
@@ -58,7 +58,7 @@ export function fromNodeRedis4(client: NodeRedis4Like): Client {
     send,
     sendPair: (first, second) => [send(first), send(second)],
     tlsError: endpointOf(template)?.tls ? watchTlsErrors(client) : undefined,
-    deadConnectionRemedy: () => (client.isReady ? reconnectRemedy('disconnect') : undefined),
+    deadConnectionRemedy: () => (client.isReady ? replaceRemedy('disconnect') : undefined),
     async openSubscriber(events) {
       const open = openNodeRedisLink(() => oneShot(template));
       return new Subscriptions({ open: (_, link) => open(link) }, events);

@@ -3,6 +3,7 @@ import { nodeRedisCache } from './client-cache.ts';
 import { checkedPrefix } from './client-error.ts';
 import type { Emitter } from './drops.ts';
 import { type NodeRedisTemplate, oneShot, openNodeRedisLink } from './node-redis-link.ts';
+import { ADVISED_PAUSE_MS, ReconnectProbe } from './reconnect-probe.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { watchTlsErrors } from './tls-errors.ts';
 import { sendOn } from './unwritten.ts';
@@ -33,8 +34,15 @@ export interface NodeRedisPoolLike {
  */
 export function fromNodeRedis(client: NodeRedisLike): Client {
   const keyPrefix = prefixOf(client);
-  const send = (command: Command) =>
-    sendOn(client, (options) => client.sendCommand(wireCommand(command, keyPrefix), options));
+  const open = openNodeRedisLink(() => oneShot(client));
+  // Nothing ends a pause of node-redis except `destroy()`, which would reject the user's queued commands.
+  const isPaused = () => client.isReady === false && client.isOpen;
+  const remedy = `socket: { reconnectStrategy: (retries) => Math.min(retries * 50, ${ADVISED_PAUSE_MS}) }`;
+  const probe = new ReconnectProbe({ isPaused, open, remedy });
+  const send = (command: Command) => {
+    if (isPaused()) probe.start();
+    return sendOn(client, (options) => client.sendCommand(wireCommand(command, keyPrefix), options));
+  };
   return {
     kind: 'node-redis',
     keyPrefix,
@@ -53,12 +61,12 @@ export function fromNodeRedis(client: NodeRedisLike): Client {
     // node-redis sends all commands of one turn of the event loop in one write, in their order.
     sendPair: (first, second) => [send(first), send(second)],
     tlsError: endpointOf(client)?.tls ? watchTlsErrors(client) : undefined,
-    deadConnectionRemedy: () => (client.isReady ? reconnectRemedy('destroy') : undefined),
+    deadConnectionRemedy: () => (client.isReady ? replaceRemedy('destroy') : undefined),
+    reconnectRemedy: () => probe.remedy(),
     async openSubscriber(events) {
-      const open = openNodeRedisLink(() => oneShot(client));
       return new Subscriptions({ open: (_, link) => open(link) }, events);
     },
-    detach() {},
+    detach: () => probe.close(),
   };
 }
 
@@ -88,7 +96,7 @@ export function fromNodeRedisPool(pool: NodeRedisPoolLike): Client {
   };
 }
 
-export function reconnectRemedy(close: 'destroy' | 'disconnect'): string {
+export function replaceRemedy(close: 'destroy' | 'disconnect'): string {
   return `set the option \`pingInterval\`, so that the connection is never idle; to replace a dead one, call \`${close}()\` and \`connect()\` (\`socketTimeout\` is not enough, because every write resets it)`;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Warns if a client reports that it is connected but gets no replies, as after a NAT has silently dropped its
- * connection. Sends nothing.
+ * Warns if the client's connection, rather than the server, may be why commands get no replies: a NAT has
+ * silently dropped it, or the client is slow to reconnect. Sends nothing.
  */
 import type { Client } from '../../clients/client.ts';
 import { backgroundTimeout } from '../../util/background.ts';
@@ -19,7 +19,7 @@ export class DeadConnectionWatch {
     private readonly client: Client,
     private readonly clock: Clock,
     private readonly traffic: { readonly replies: number },
-    private readonly warn: (remedy: string) => void,
+    private readonly warn: (code: string, problem: string) => void,
   ) {}
 
   /** Called when a command that was sent at `sentAt` has failed without a reply. */
@@ -35,10 +35,24 @@ export class DeadConnectionWatch {
     const check = () => {
       this.timer = undefined;
       const remedy = remedyIfSilent();
-      if (remedy !== undefined) this.warn(remedy);
+      if (remedy !== undefined)
+        this.warn(
+          'HOLDFAST_DEAD_CONNECTION',
+          `is connected but gets no replies. Unless the server is stalled or a blocking command is running on this client, a NAT or firewall has dropped the connection: ${remedy}`,
+        );
     };
     const delayMs = Math.max(GRACE_MS, sentAt + SILENCE_MS - this.clock.now());
     this.timer = backgroundTimeout(() => afterPendingIo(check), delayMs).unref();
+  }
+
+  /** Called when a call has failed for good without a reply. */
+  gaveUp(): void {
+    const remedy = this.client.reconnectRemedy?.();
+    if (remedy !== undefined)
+      this.warn(
+        'HOLDFAST_SLOW_RECONNECT',
+        `has not reconnected although the server is back, so calls fail and leases can expire. Shorten its pauses with the option \`${remedy}\``,
+      );
   }
 
   stop(): void {

@@ -83,11 +83,8 @@ export class RedisStore implements Store {
     this.sharding = new Sharding(client, clock, (index) => probeKey(index, clientId, prefix));
     const batcher = new Batcher(client, batchable, this.sharding);
     this.localDelivery = new LocalDelivery(client);
-    this.deadConnection = new DeadConnectionWatch(client, clock, batcher, (remedy) =>
-      warn?.(
-        'HOLDFAST_DEAD_CONNECTION',
-        `the client (${this.where}) is connected but gets no replies. Unless the server is stalled or a blocking command is running on this client, a NAT or firewall has dropped the connection: ${remedy}`,
-      ),
+    this.deadConnection = new DeadConnectionWatch(client, clock, batcher, (code, problem) =>
+      warn?.(code, `the client (${this.where}) ${problem}`),
     );
     this.runner = new ScriptRunner(client, batcher, clock, commandTimeoutMs, this.deadConnection);
     this.waits = new RedisWaits(this.runner, this.rules);

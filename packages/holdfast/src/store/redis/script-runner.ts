@@ -182,6 +182,7 @@ export class ScriptRunner {
     const delay = backoffBefore(call.limits.deadlineAt - now, attempt, RETRY, Math.random());
     const transient = kind === 'refused now' || kind === 'unreachable';
     const cause = (kind === 'unreachable' && this.client.tlsError?.()) || error;
+    if (kind === 'unreachable' && delay === undefined) this.deadConnection.gaveUp();
     if (!transient || delay === undefined) throw failureError(cause, call.subject, now - startedAt);
     await this.backOff(delay);
     if (call.limits.isCancelled?.()) throw new GivenUpError(call.subject, error);
