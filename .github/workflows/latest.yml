@@ -1,0 +1,34 @@
+# Users install the latest clients, whose defaults can change. The other workflows test the pinned versions.
+name: latest
+on:
+  schedule:
+    - cron: "17 5 * * 1"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The compatibility tests build released versions from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: latest
+      - run: sudo apt-get update && sudo apt-get install -y redis-server
+      - name: Pin the latest clients in every workspace
+        run: |
+          for client in ioredis redis iovalkey @valkey/valkey-glide; do
+            version=$(npm view "$client" version)
+            echo "- $client $version" >> "$GITHUB_STEP_SUMMARY"
+            sed -i -E "s|(\"$client\": )\"[0-9][^\"]*\"|\1\"$version\"|" package.json {packages,examples}/*/package.json
+          done
+      # The libraries that Holdfast is compared with may not accept a new major version as their peer yet.
+      - run: npm install --force
+      - run: npm test
+      # The standard tests mostly use ioredis and node-redis.
+      - run: npx vitest run adapters/reconnect
