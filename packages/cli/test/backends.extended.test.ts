@@ -24,7 +24,7 @@ const PRIMITIVES: Record<string, Guarded> = {
 /** Three clients increment a counter non-atomically under each primitive. Then the CLI runs a command. */
 async function expectWorkingLocks({ url }: { url: string }): Promise<void> {
   const worker = async (): Promise<number[]> => {
-    const redis = new Redis(url, { enableReadyCheck: false, disableClientInfo: true });
+    const redis = new Redis(url, { protocol: 2, enableReadyCheck: false, disableClientInfo: true });
     const holdfast = new Holdfast(redis, { waitMs: 60_000 });
     holdfast.on('warning', () => {});
     const written: number[] = [];
