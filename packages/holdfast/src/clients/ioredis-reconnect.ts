@@ -18,6 +18,9 @@ interface Internals {
   connect(): Promise<unknown>;
 }
 
+/** A probe needs only AUTH and PING, and each further command costs an error object when it fails. */
+const NO_HANDSHAKE = { protocol: 2, replyMapping: 'legacy', disableClientInfo: true };
+
 export function watchPauses(
   client: Emitter,
   strategy: Strategy,
@@ -28,7 +31,7 @@ export function watchPauses(
   const isPaused = () => redis.status === 'reconnecting' && Boolean(redis.reconnectTimeout);
   const probe = new ReconnectProbe({
     isPaused,
-    open: openIoredisLink(duplicate),
+    open: openIoredisLink((override) => duplicate({ ...override, ...NO_HANDSHAKE })),
     remedy: `${strategy}: (times) => Math.min(times * 50, ${ADVISED_PAUSE_MS})`,
     serverIsBack() {
       // A duplicate without the option gets the default. A Cluster's node has no `clusterRetryStrategy`, so
@@ -41,10 +44,7 @@ export function watchPauses(
       redis.connect().catch(() => {}); // the client emits the error, and pauses again
     },
   });
-  const paused = () => {
-    probe.stop();
-    probe.start();
-  };
+  const paused = (pauseMs?: number) => probe.restart(pauseMs);
   client.on('reconnecting', paused);
   if (isPaused()) paused();
   return {

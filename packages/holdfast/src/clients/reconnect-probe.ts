@@ -7,7 +7,8 @@ import { backgroundTimeout } from '../util/background.ts';
 import { CALLS_SHARE_WORK } from '../util/runtime.ts';
 import type { Link, LinkEvents } from './link.ts';
 
-const TICK_MS = 250;
+const MIN_TICK_MS = 250;
+const MAX_TICK_MS = 500;
 /** A probe without a reply is replaced after this many ticks. */
 const TIMEOUT_TICKS = 8;
 /** The longest pause that the remedies advise. A client that is no later than this is not blamed. */
@@ -27,6 +28,7 @@ interface Reconnecting {
 export class ReconnectProbe {
   private timer: NodeJS.Timeout | undefined;
   private probe: { readonly link: ProbeLink; ticks: number; repliedAt?: number } | undefined;
+  private tickMs = MAX_TICK_MS;
   private isClosed = false;
 
   constructor(private readonly client: Reconnecting) {}
@@ -34,7 +36,14 @@ export class ReconnectProbe {
   /** Probes until the pause is over. A pause shorter than one tick costs no connection. */
   start(): void {
     if (this.isClosed || !CALLS_SHARE_WORK) return;
-    this.timer ??= backgroundTimeout(this.tick, TICK_MS).unref();
+    this.timer ??= backgroundTimeout(this.tick, this.tickMs).unref();
+  }
+
+  /** For a pause of known length. Short ones come early in an outage, when short leases are still alive. */
+  restart(pauseMs = Infinity): void {
+    this.stop();
+    this.tickMs = Math.min(MAX_TICK_MS, Math.max(MIN_TICK_MS, pauseMs / 4));
+    this.start();
   }
 
   stop(): void {

@@ -13,8 +13,8 @@ import { tierOf } from '../suites/tiers.ts';
 
 const server = sharedServer();
 const HOUR_MS = 3_600_000;
-/** Long enough for several probes. */
-const PROBES_MS = 800;
+/** Long enough for a probe. */
+const PROBE_MS = 800;
 const host = '127.0.0.1';
 
 /** Starts an outage, in which the client's own timer never ends its first pause. */
@@ -40,7 +40,7 @@ describe.concurrent('with the default retryStrategy', () => {
       const options = { ...redis.options };
       let attempts = 0;
       redis.on('connecting', () => attempts++);
-      await sleep(PROBES_MS);
+      await sleep(PROBE_MS);
       await proxy.refuse(false);
       await eventually(async () => (await lease.renew()) === 'renewed');
       await lease.release();
@@ -59,7 +59,7 @@ describe.concurrent('with the default retryStrategy', () => {
         else redis.disconnect();
         const { accepted } = proxy.stats;
         await proxy.refuse(false);
-        await sleep(PROBES_MS);
+        await sleep(PROBE_MS);
         expect(proxy.stats.accepted).toBe(accepted);
       });
   }
@@ -91,7 +91,7 @@ async function warningsOf(holdfast: Holdfast, bringBack: () => Promise<void>): P
   const messages = () =>
     warnings.filter(({ code }) => code === 'HOLDFAST_SLOW_RECONNECT').map(({ message }) => message);
   const fail = (waitMs: number) => Promise.allSettled([holdfast.lock(fresh('slow')).acquire({ waitMs })]);
-  await fail(PROBES_MS);
+  await fail(PROBE_MS);
   const before = messages();
   await bringBack();
   await eventually(() => fail(100).then(() => messages().length > 0));
