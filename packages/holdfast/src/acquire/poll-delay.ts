@@ -1,4 +1,5 @@
 /** Computes when a waiting process polls the server again if no message has come. Pure functions. */
+import { FREE_MS } from '../store/target.ts';
 import { backoffMs } from '../util/backoff.ts';
 
 /** Behind another library's lock: its release tells nobody, so the first waiter polls. */
@@ -23,11 +24,6 @@ const MAX_QUIET_MS = 2_400;
 const PER_RANK_MS = 5;
 const MAX_BEHIND_MS = 1_000;
 const MIN_POLL_MS = 2;
-/**
- * The reply of PTTL if there is no key. A waiter gets it when a script had to drop more dead waiters than one
- * call may.
- */
-const FREE_MS = -2;
 
 export interface Seen {
   readonly remainingMs: number;

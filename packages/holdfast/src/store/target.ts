@@ -20,6 +20,12 @@ export interface AcquireRequest {
   readonly offer?: Pick<GrantedReply, 'fencingToken' | 'slots'> | undefined;
 }
 
+/**
+ * The `remainingMs` of a lock that nobody holds, which is PTTL's reply for a missing key. A waiter gets it
+ * after a split vote, or when a script had to drop more dead waiters than one call may.
+ */
+export const FREE_MS = -2;
+
 /** What a refused acquire learns about the lease in its way (of a semaphore: the one that ends first). */
 interface Blocker {
   /**

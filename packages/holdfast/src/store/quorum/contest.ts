@@ -11,7 +11,7 @@ import type { QueueEntry } from '../../protocol/grant.ts';
 import { leaseValue } from '../../protocol/holder-id.ts';
 import { pause } from '../../util/deadline.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
-import type { AcquireReply, AcquireRequest, CallLimits } from '../target.ts';
+import { type AcquireReply, type AcquireRequest, type CallLimits, FREE_MS } from '../target.ts';
 import { Attempt, giveBackAt, placeOnly } from './attempt.ts';
 import { toUs } from './quorum-subscriber.ts';
 import type { QuorumParts, Rules } from './rules.ts';
@@ -29,8 +29,6 @@ const MAX_CORRECTIONS = 3;
  * first. It doubles with each split, up to `mostMs` plus a round trip.
  */
 const SPLIT = { leastMs: 2, mostMs: 50 };
-/** PTTL's reply for a missing key: nobody holds the lock, so the waiter polls again soon. */
-const FREE_MS = -2;
 
 export async function contest<B extends Ballot, V>(
   parts: QuorumParts,

@@ -13,6 +13,7 @@ import {
   type AcquireRequest,
   BaseTarget,
   type CallLimits,
+  FREE_MS,
   isGrant,
   type ReleaseReply,
 } from '../target.ts';
@@ -82,8 +83,5 @@ export class RedisLocks extends BaseTarget implements StoredLocks {
     return WORST_FIRST.find((one) => replies.includes(one)) ?? 'released';
   }
 }
-
-/** The reply of PTTL if there is no key. */
-const FREE_MS = -2;
 
 const WORST_FIRST = ['lost', 'expired', 'mute', 'given'] as const;
