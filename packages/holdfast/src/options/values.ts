@@ -2,6 +2,7 @@
 
 import type { Subject } from '../errors.ts';
 import { argumentError, rangeError } from '../util/argument-errors.ts';
+import { MAX_TIMER_MS } from '../util/lazy-timeout.ts';
 import { quote } from '../util/messages.ts';
 
 export const MAX_TTL_MS = 24 * 60 * 60 * 1000;
@@ -10,8 +11,8 @@ export const MAX_TTL_MS = 24 * 60 * 60 * 1000;
  * number in JavaScript.
  */
 export const MAX_LOCK_TTL_MS = 4e15;
-/** Node's timers cannot wait for longer. */
-export const MAX_WAIT_MS = 2 ** 31 - 1;
+/** A finite wait has to fit one timer. */
+export const MAX_WAIT_MS: number = MAX_TIMER_MS;
 /** The most pending acquires of one instance. */
 export const MAX_WAITERS = 100_000;
 export const MAX_LIMIT = 1_000_000;

@@ -15,7 +15,7 @@ const SHARED_TIMER_MS = 20;
  * Node's timers cannot wait for longer (24 days). The watchdog checks the time in `timeUp`, and waits on if
  * it came too early.
  */
-const MAX_TIMER_MS = 2 ** 31 - 1;
+export const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export interface Timed {
   timeUp(): void;
