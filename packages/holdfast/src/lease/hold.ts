@@ -88,6 +88,7 @@ export class Hold implements Endable, ObservedHold {
   readonly holderId: string;
   readonly reference: HoldReference = { hold: this };
   private readonly entry: QueueEntry | undefined;
+  private readonly successorOf: Granted['successorOf'];
   readonly startedAt: number;
   readonly waitedMs: number;
   private readonly work: Work;
@@ -123,6 +124,7 @@ export class Hold implements Endable, ObservedHold {
     this.holderId = granted.holderId;
     this.value = leaseValue(granted.holderId, granted.fencingToken);
     this.entry = granted.entry;
+    this.successorOf = granted.successorOf;
     this.startedAt = startedAt;
     this.receivedAt = session.clock.now();
     this.waitedMs = granted.waitedMs ?? 0;
@@ -410,6 +412,7 @@ export class Hold implements Endable, ObservedHold {
     const { session } = this;
     const limits: TrackedLimits & ReleaseOptions = session.trackResends(deadlineAt);
     if (this.callerAbort !== undefined) limits.gaveUp = this.callerAbort.report;
+    if (this.entry === undefined) limits.successor = this.successorOf?.(through.key);
     const sent = { at: session.clock.now(), validUntil: this.watchdog.validUntil, limits };
     // Send the release before everything else: a waiter is waiting for it.
     const replying = session.release(through, this.value, this.entry, limits);

@@ -52,6 +52,8 @@ export interface Granted {
    * Set if the lease is passed on within the process. All other fields then describe the lease on the server.
    */
   readonly turn?: Turn | undefined;
+  /** Names the waiter of this process that gets the lock at its release, ahead of the queue (`localTurns`). */
+  successorOf?: (key: string) => QueueEntry | undefined;
 }
 
 /**

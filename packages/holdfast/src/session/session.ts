@@ -49,11 +49,6 @@ export class Session {
   readonly replicas: ReplicaAcks;
   readonly reconnects: ReconnectWatch;
   readonly running = new LockedWork();
-  /**
-   * Names the waiter of this process that gets a lock at its release, ahead of the queue (`localTurns`). A
-   * hook for a higher layer: `acquire/cohort/successors.ts` sets it when a caller first needs it.
-   */
-  successorOf: ((key: string) => QueueEntry | undefined) | undefined;
   private readonly acquiring = new Running();
   /** While `draining`, only callers that hold something may acquire more. */
   private state: 'open' | 'draining' | 'closed' = 'open';
@@ -196,7 +191,6 @@ export class Session {
   /**
    * Sends a release, and keeps it in `releasing` until it settles: a waiter of this process must not get the
    * lock before the caller of that release knows that it is done.
-   * @param limits gets the `successor` written into it, which saves a copy at each release
    */
   release(
     target: Releasable,
@@ -204,7 +198,6 @@ export class Session {
     entry?: QueueEntry,
     limits: ReleaseOptions = this.limits(),
   ): Promise<ReleaseReply> {
-    if (entry === undefined) limits.successor = this.successorOf?.(target.key);
     const reply = target.release(value, limits, entry);
     // On Cloudflare Workers, a caller that waited for the release of another request might wait forever.
     if (!CALLS_SHARE_WORK || limits.isUnawaited) {

@@ -21,10 +21,9 @@ export class Successors {
   ) {}
 
   async acquire(request: Request): Promise<Granted | undefined> {
-    // Until a caller takes such turns, a release has no successor to ask for.
-    this.session.successorOf = this.next;
     const waiter = waiterFor(this.session, request, this.waiters);
     const grant = await waiter.start();
+    if (grant !== undefined) grant.successorOf = this.next;
     const poller = this.waiters.pollerOf(request.target.key);
     if (poller === undefined) return grant;
     const round = this.rounds.get(poller);
