@@ -46,3 +46,12 @@ it('a lease that was renewed up to its maxHoldMs ends for that reason', async ()
   watchdog.check();
   expect(reasons).toEqual(['max-hold']);
 });
+
+it('a stopped watchdog reports no loss, even if its timer still fires', () => {
+  const { clock, reasons, watchdog } = heldFor600Ms();
+  watchdog.stop();
+  watchdog.stopRenewing();
+  clock.ms += 700;
+  watchdog.timeUp();
+  expect(reasons).toEqual([]);
+});

@@ -382,6 +382,89 @@ test('the check after a reconnect neither ends nor extends a lease without renew
   expect([wire.sent('renew'), lease.remainingMs()]).toEqual([[[lease.holderId, '1']], VALID - 100]);
 });
 
+test('the check after a reconnect does not report a released lease as lost', async () => {
+  const { wire, clock, idle, lease } = await holding({ renew: false });
+  const check = wire.hold('renew');
+  wire.reconnected();
+  clock.advance(100);
+  await check;
+  expect(await lease.release()).toBe('released');
+  await (await check).reply();
+  await idle();
+  expect(lease.lost).toBeUndefined();
+});
+
+test('a new ttl applies to all parts of all(), or to none if one part cannot have it', async () => {
+  const { holdfast, idle, name } = await setUp();
+  const set = await holdfast.all([name, holdfast.semaphore(freshName(), { limit: 1 })]).acquire();
+  const remaining = () => set.leases.map((lease) => lease.remainingMs());
+  await expect(set.renew(1_000 * TTL)).rejects.toThrow(RangeError);
+  await idle();
+  expect(remaining()).toEqual([VALID, VALID]);
+  expect([await set.renew(SHORT), remaining()]).toEqual(['renewed', [SHORT_VALID, SHORT_VALID]]);
+});
+
+describe('with localTurns', () => {
+  async function twoTurns() {
+    const all = await setUp({ localTurns: true });
+    const lock = all.holdfast.lock(all.name);
+    const [acquiring, second] = [lock.acquire(), lock.acquire()];
+    const first = await acquiring;
+    await all.idle();
+    const stored = () => server().command('GET', all.name);
+    return { ...all, lock, first, second, stored, shared: await stored() };
+  }
+
+  test('the next turn inherits the lease, even after a forced release of another token', async () => {
+    const { lock, first, second, stored, shared } = await twoTurns();
+    await lock.forceRelease(first.fencingToken - 1);
+    await first.release();
+    expect([(await second).isHeld, await stored()]).toEqual([true, shared]);
+  });
+
+  test('a lease whose confirmation fails is not passed on', async () => {
+    const { wire, clock, first, second, stored, shared } = await twoTurns();
+    const confirmation = wire.hold('turnsRenew');
+    clock.block(100);
+    const releasing = first.release();
+    (await confirmation).fail('ERR refused');
+    await releasing;
+    const { holderId } = await second;
+    expect(holderId).not.toBe(shared);
+    expect(await stored()).toBe(holderId);
+  });
+
+  test('a lease that has vanished is not passed on after a stall between two turns', async () => {
+    const { clock, name, first, second, stored } = await twoTurns();
+    await server().command('DEL', name);
+    await first.release();
+    clock.block(100);
+    const { holderId } = await second;
+    expect(await stored()).toBe(holderId);
+  });
+
+  test('a grant is released if its only caller aborts just as it arrives', async () => {
+    const { holdfast, wire, idle } = await setUp({ localTurns: true });
+    const outcomes = new Set<string>();
+    for (let microtasks = 0; !outcomes.has('released'); microtasks++) {
+      const [name, caller, request] = [freshName(), new AbortController(), wire.hold('acquire')];
+      const acquiring = holdfast.lock(name).acquire({ signal: caller.signal });
+      const outcome = acquiring.then(
+        (lease) => lease.release(),
+        () => 'aborted',
+      );
+      await idle();
+      await (await request).reply();
+      for (let i = 0; i < microtasks; i++) await null;
+      caller.abort();
+      outcomes.add(await outcome);
+      await idle();
+      expect(await server().command('GET', name), `after ${microtasks} microtasks`).toBeNull();
+    }
+    expect(outcomes).toContain('aborted');
+  });
+});
+
 test('a reentrant lock cannot be detached while another lease relies on it', async () => {
   const { holdfast, name, lease } = await holding({ reentrant: true });
   const nested = await holdfast.lock(name, { reentrant: true }).acquire({ within: lease });
