@@ -45,6 +45,7 @@ describe.concurrent.each([
   it.for([undefined, 9])('goes by the stored limit of a tenant whose limit option is %s', async (limit) => {
     await using one = await open(server.port, OPTIONS);
     const { holdfast } = one;
+    holdfast.on('warning', () => {});
     const { total, tenant } = limits(holdfast, freshName());
     const running = await tenant.acquire();
     const job = () => holdfast.all([total, holdfast.semaphore(tenant.name, { limit })]).use(() => {});
