@@ -38,7 +38,7 @@ export function connectionError(address: Address, error: Cause, tlsOptions: TlsO
   if (error.command?.name === 'select' && !/^(BUSY|LOADING|ERR max number)/.test(message))
     return databaseError(address, error);
   if (/^(NOPERM|MOVED)/.test(message)) return error;
-  if (/^Protocol error/.test(message))
+  if (/^Unknown RESP type/.test(message))
     return unavailable(`${cannot}: protocol error; this is not a Redis server`);
   const tls = tlsFailure(error);
   if (tls !== undefined) return unavailable(`${cannot}: ${tlsMessage(tls.problem, tls.reason, tlsOptions)}`);
