@@ -102,7 +102,9 @@ describe.each(binaries)('$label', (binary) => {
     const server = await startServer({ binary });
     onTestFinished(() => server.shutdown());
     await server.command('ACL', ...rule.split(' ').slice(1));
-    const login = { username: 'app', password: 'password', disableClientInfo: true };
+    // The client's own CLIENT commands are optional, but their refusal would be logged.
+    const quiet = { disableClientInfo: true, maintNotifications: 'disabled' } as const;
+    const login = { username: 'app', password: 'password', ...quiet };
     expect(await handOff('acl', connect(server.port, login), connect(server.port, login))).toEqual([]);
     expect(await server.command('ACL', 'LOG')).toEqual([]);
   });

@@ -28,10 +28,13 @@ it('polling does not forfeit a lease that was won during a pending release', asy
   const from = performance.now();
   far.proxies[2]?.silence('both', 'hold');
   // It gives up before its first reply, so its release waits for every node in order to leave every queue.
+  const replying = far.proxies.slice(0, 2);
+  for (const proxy of replying) proxy.silence('down', 'hold');
   const abort = new AbortController();
   const waiting = lock.acquire({ signal: abort.signal });
   await eventually(async () => String(await nodes.queues(name)) === '1,1,0', { everyMs: 1 });
   abort.abort(new Error('enough'));
+  for (const proxy of replying) proxy.heal();
   await expect(waiting).rejects.toThrow('enough');
   await first.release();
   await using lease = await lock.acquire();
