@@ -1,5 +1,5 @@
 // app/api/render/route.ts
-import { AcquireTimeoutError, HoldfastError, QueueFullError } from 'holdfast';
+import { AcquireTimeoutError, HoldfastError, LeaseLostError, QueueFullError } from 'holdfast';
 import { holdfast } from '../../../lib/holdfast';
 import { render } from '../../../lib/work';
 
@@ -11,6 +11,7 @@ export async function POST(request: Request) {
     const result = await renderer.use(({ signal }) => render(input, signal), { signal: request.signal });
     return Response.json(result);
   } catch (error) {
+    if (error instanceof LeaseLostError) throw error; // the render had started, so do not invite a retry
     if (!(error instanceof HoldfastError || request.signal.aborted)) throw error;
     const expected = error instanceof QueueFullError || error instanceof AcquireTimeoutError;
     if (!expected && !request.signal.aborted) console.error(error);
