@@ -49,7 +49,9 @@ const isExample = (code: string): boolean =>
   code.startsWith('import ') ||
   (/\bholdfast\.\w+\(/.test(code) && !CONNECTS.test(code) && !FILE_NAME.test(code));
 
-/** Supplies `redis` and `holdfast` as docs/start/locks.md sets them up, unless the example connects itself. */
+/**
+ * Supplies `redis` and `holdfast` as docs/start/locks.md sets them up, unless the example connects itself.
+ */
 function asProgram(code: string): string {
   if (CONNECTS.test(code)) return code;
   return [

@@ -1,6 +1,7 @@
 /**
- * A client that follows docs/internals/protocol.md literally, beside a real instance. It uses neither the generator nor
- * the library's source, and takes its formats and the order of keys and arguments from the page.
+ * A client that follows docs/internals/protocol.md literally, beside a real instance. It uses neither the
+ * generator nor the library's source, and takes its formats and the order of keys and arguments from the
+ * page.
  */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';

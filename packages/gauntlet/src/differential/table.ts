@@ -1,4 +1,7 @@
-/** The Markdown table of docs/internals/gauntlet.md: one row per fault, summed over round-trip times and topologies. */
+/**
+ * The Markdown table of docs/internals/gauntlet.md: one row per fault, summed over round-trip times and
+ * topologies.
+ */
 import { groupBy } from '../check/group-by.ts';
 import { type Metrics, total } from './measure.ts';
 import type { Cell, Measurement } from './run.ts';

@@ -1,7 +1,7 @@
 /**
  * The interface to a Redis client: all that Holdfast needs of one. The other files of this folder implement
- * it, one for each client library, and the rest of Holdfast knows only these types. `docs/stack/adapters.md` shows
- * the smallest adapter.
+ * it, one for each client library, and the rest of Holdfast knows only these types. `docs/stack/adapters.md`
+ * shows the smallest adapter.
  */
 
 import type { ClientCache } from './client-cache.ts';

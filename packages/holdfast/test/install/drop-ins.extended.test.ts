@@ -1,4 +1,6 @@
-/** Real dependents of redlock run on the packed drop-in, swapped in by the recipe of docs/stack/migrating.md. */
+/**
+ * Real dependents of redlock run on the packed drop-in, swapped in by the recipe of docs/stack/migrating.md.
+ */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,6 @@
-/** The package is installed in each way that docs/start/install.md has, and README's first page works there. */
+/**
+ * The package is installed in each way that docs/start/install.md has, and README's first page works there.
+ */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,7 @@
-/** The settings of docs/operations/telemetry.md keep the values of scripts out of what real tracing agents export. */
+/**
+ * The settings of docs/operations/telemetry.md keep the values of scripts out of what real tracing agents
+ * export.
+ */
 import { execFile } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

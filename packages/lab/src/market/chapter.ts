@@ -1,6 +1,6 @@
 /**
- * The figures of the chapter that docs/tools/lab.md names, for 5 listers and 5 buyers in 60 seconds. Its argument
- * is based on them.
+ * The figures of the chapter that docs/tools/lab.md names, for 5 listers and 5 buyers in 60 seconds. Its
+ * argument is based on them.
  */
 import type { StrategyName } from './strategies/index.ts';
 

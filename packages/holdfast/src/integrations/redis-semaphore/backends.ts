@@ -1,7 +1,7 @@
 /**
  * How mutexes and semaphores are stored. A mutex has the same key as in redis-semaphore. A semaphore does
- * not, since that library would delete Holdfast's entries; docs/stack/migrating.md says what to do while both are
- * in use.
+ * not, since that library would delete Holdfast's entries; docs/stack/migrating.md says what to do while both
+ * are in use.
  */
 import { WrongTypeError } from '../../errors.ts';
 import { parseDetached } from '../../lease/detached.ts';

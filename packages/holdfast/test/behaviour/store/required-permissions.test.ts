@@ -1,4 +1,7 @@
-/** The permissions that a Redis user needs: all of those that docs/operations/permissions.md lists, and no others. */
+/**
+ * The permissions that a Redis user needs: all of those that docs/operations/permissions.md lists, and no
+ * others.
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually, type RedisProcess, startServer } from '../../../../testkit/src/index.ts';
 import { AcquireTimeoutError, type Holdfast } from '../../../src/index.ts';
@@ -9,7 +12,8 @@ import { paceClock } from '../support/paced-clock.ts';
 import { freshName } from '../support/server.ts';
 
 /**
- * All that Holdfast needs on one server, for the prefix `app`: this is the line that docs/operations/permissions.md gives.
+ * All that Holdfast needs on one server, for the prefix `app`: this is the line that
+ * docs/operations/permissions.md gives.
  */
 const KEYS = '~app:* resetchannels &app:holdfast:*';
 const COMMANDS = [
