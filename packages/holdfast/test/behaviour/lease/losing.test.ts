@@ -66,7 +66,9 @@ describeUnconnected(({ open }) => {
     await lock.tryAcquire().then((lease) => lease?.release());
     proxy.delay({ downMs: 300 });
     expect(await lock.tryAcquire()).toBeUndefined();
-    await expect(lock.acquire({ waitMs: 900 })).rejects.toThrow(/within \d+ ms/);
+    await expect(lock.acquire({ waitMs: 900 })).rejects.toThrow(
+      /expired during the round trip of \d+ ms; raise ttlMs/,
+    );
     proxy.delay({});
     proxy.silence('down');
     const acquiring = late.holdfast.lock(freshName(), { ttlMs: 1_200 }).acquire();
