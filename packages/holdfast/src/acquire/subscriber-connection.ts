@@ -116,8 +116,7 @@ export class SubscriberConnection {
    */
   verify(target: Requestable, joinedAt: number): void {
     if (!this.isSubscribed(target.channel)) return;
-    const probe = () => this.session.store.probe(target.channel, target.key, this.session.limits());
-    inRootContext(probe).catch((error: unknown) => {
+    inRootContext(() => this.probe(target.channel, target.key)).catch((error: unknown) => {
       if (NOT_COUNTED.test(String(error))) this.refresh(target, joinedAt);
     });
   }
@@ -158,14 +157,14 @@ export class SubscriberConnection {
   private async open({ channel, key }: Requestable, its: Channel): Promise<void> {
     its.state = 'opening';
     this.channels.set(channel, its);
-    const isCurrent = () => this.channels.get(channel) === its;
+    const isCurrent = () => this.channels.get(channel) === its && !this.session.closed;
     try {
       // All calls of an instance have the same channel, so one would receive the grants of the others.
       if (!CALLS_SHARE_WORK) throw new PollingOnlyError('this runtime waits by polling');
       this.subscriber ??= this.connect();
       const subscriber = await this.subscriber;
       await subscriber.subscribe(channel);
-      if (isCurrent()) await this.session.store.probe(channel, key, this.session.limits());
+      if (isCurrent()) await this.probe(channel, key);
       if (!isCurrent()) return;
       its.state = 'subscribed';
       its.subscribedAt = this.session.clock.now();
@@ -185,6 +184,13 @@ export class SubscriberConnection {
       its.retryAt = this.session.clock.now() + backoffMs(its.failures++, RETRY, Math.random());
       this.events.unsubscribed(error);
     }
+  }
+
+  private probe(channel: string, key: string): Promise<void> {
+    const { session } = this;
+    const probing = session.store.probe(channel, key, session.limits());
+    void session.inBackground(probing);
+    return probing;
   }
 
   private async leave(channel: string, reason?: unknown): Promise<void> {
