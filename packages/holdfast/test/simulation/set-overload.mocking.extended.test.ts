@@ -8,6 +8,7 @@ vi.mock('node:timers', () => ({
   default: {
     setImmediate: (run: () => void) => setImmediate(run),
     setTimeout: (run: () => void, ms: number) => setTimeout(run, ms),
+    clearTimeout: (timer: NodeJS.Timeout) => clearTimeout(timer),
   },
 }));
 
