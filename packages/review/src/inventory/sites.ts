@@ -38,6 +38,7 @@ export class Sites {
   readonly all: Site[] = [];
   readonly #byCall = new Map<Call, Site>();
   readonly #byName = new Map<string, Site[]>();
+  readonly #removalsByKey = new Map<string, Site[]>();
   readonly #byKey = new Map<string, Site[]>();
 
   constructor(units: readonly Unit[], symbols: SymbolTable) {
@@ -52,7 +53,9 @@ export class Sites {
     this.all.push(site);
     this.#byCall.set(site.call, site);
     push(this.#byName, site.call.name, site);
-    if (!site.isLocal) push(this.#byKey, idOf(site), site);
+    if (site.isLocal) return;
+    push(this.#byKey, idOf(site), site);
+    if (isRemoval(site)) push(this.#removalsByKey, idOf(site), site);
   }
 
   of(call: Call | undefined): Site | undefined {
@@ -70,7 +73,7 @@ export class Sites {
 
   /** The calls that delete this key, decrement it, or remove a member from it. */
   removalsOf(place: Pick<Site, 'file' | 'key'>): readonly Site[] {
-    return this.onKey(place).filter((site) => site !== place && isRemoval(site));
+    return (this.#removalsByKey.get(idOf(place)) ?? []).filter((site) => site !== place);
   }
 }
 
