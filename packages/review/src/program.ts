@@ -6,7 +6,7 @@ import { UsageError } from './files/find.ts';
 import type { Finding } from './finding.ts';
 import { page } from './report/page.ts';
 import { sarif } from './report/sarif.ts';
-import { caveats, printable, summary } from './report/summary.ts';
+import { caveats, printable, skippedFolders, summary } from './report/summary.ts';
 import { terminal, terminalInventory } from './report/terminal.ts';
 import { columnsOf, wrapped } from './report/wrap.ts';
 import { type Progress, type Scan, scan } from './scan.ts';
@@ -105,7 +105,8 @@ function plain({ file, line, fault, sure, key, title, why, fix, shown, context }
 function printCaveats(done: Scan): void {
   const { skipped, vendored, broken } = done;
   for (const caveat of caveats(done)) warn(`${caveat}; see --inventory`);
-  for (const [why, files] of skipped) warn(`skipped ${files.length}, ${why}`);
+  for (const [why, files] of skipped) warn(`skipped ${files.length}, ${why} (${files.join(', ')})`);
+  for (const line of skippedFolders(done)) warn(line);
   for (const folder of vendored) warn(`skipped the vendored folder ${folder}`);
   for (const file of broken) warn(`${file} was only partially parsed`);
 }

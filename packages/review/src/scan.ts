@@ -1,5 +1,6 @@
 /** Reviews files together, and turns the verdicts into findings and an inventory. */
 import { findFiles } from './files/find.ts';
+import type { Unlisted } from './files/list.ts';
 import { load, type Source } from './files/load.ts';
 import type { Skipped } from './files/read.ts';
 import { silenceOf } from './files/silence.ts';
@@ -31,6 +32,8 @@ export interface Scan {
   readonly broken: readonly string[];
   /** The folders of third-party code that were skipped. */
   readonly vendored: readonly string[];
+  /** The other folders that were skipped, by reason. */
+  readonly unlisted: ReadonlyMap<Unlisted, readonly string[]>;
   /** Comments that would silence a finding if they gave a reason. */
   readonly missingReasons: readonly string[];
 }
@@ -47,7 +50,7 @@ export async function scan(
   paths: readonly string[],
   { exclude = [], includeTests = false, progress }: ScanOptions = {},
 ): Promise<Scan> {
-  const { files, unsupported, vendored } = await findFiles(paths, exclude);
+  const { files, unsupported, vendored, unlisted } = await findFiles(paths, exclude);
   const { sources, lines, skipped } = await load(files, unsupported, (done) =>
     progress?.('reading', done, files.length),
   );
@@ -96,6 +99,7 @@ export async function scan(
     skipped,
     broken,
     vendored,
+    unlisted,
     missingReasons,
   };
 }
@@ -196,6 +200,7 @@ function explained(
     fix: fix(
       verdict.client ?? clientOf(source, line, project),
       ttlOf(verdict.expiry, verdict.client ? 'yes' : verdict.timeout, language),
+      verdict.kind,
     ),
     shown,
     ...(context && { context }),

@@ -1,5 +1,6 @@
 /** Code that must not get "No bugs found", and similar code that must. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
@@ -12,12 +13,13 @@ afterAll(() => rmSync(root, { recursive: true }));
 
 type Files = Record<string, string>;
 
-async function review(files: Files, paths = ['.']) {
+async function review(files: Files, paths = ['.'], prepare?: (folder: string) => void) {
   const folder = mkdtempSync(join(root, 'project-'));
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
     writeFileSync(join(folder, name), text);
   }
+  prepare?.(folder);
   const done = await scan(paths.map((path) => join(folder, path)));
   return { ...done, text: summary(done).join('\n') };
 }
@@ -151,6 +153,50 @@ test('vendored folders are skipped unless they are named, but a feature called v
     files: 3,
     vendored: [],
   });
+});
+
+test('a named file that would exhaust the memory is refused', async () => {
+  const { text } = await review({ 'a.js': BUG + 'f(1);'.repeat(700_000) }, ['a.js']);
+  expect(text).toMatch(/inconclusive.*\n1 file skipped: too large \(.*a\.js\)/);
+});
+
+test('outside a repository, each folder is read or named', async () => {
+  const files = { 'bin/a.js': BUG, 'build/b.js': BUG, 'dist/c.js': BUG, '.ops/d.js': BUG };
+  const { findings, text } = await review(files, ['.'], (folder) => symlinkSync('.', join(folder, 'loop')));
+  expect(findings).toHaveLength(2);
+  expect(text).toMatch(/2 folders skipped: hidden or build output \(.*\.ops, .*dist\)/);
+  expect(text).toMatch(/1 folder skipped: symbolic link \(.*loop\)/);
+  expect(await review(files, ['.', 'dist/', '.ops'])).toMatchObject({ files: 4, unlisted: new Map() });
+});
+
+test('submodules and nested clones are read, and ignored or missing ones are named', async () => {
+  const files = {
+    '.gitignore': 'private',
+    'private/a.js': BUG,
+    'module/b.js': BUG,
+    'module/clone.js/c.js': BUG,
+    'copied/d.js': BUG,
+  };
+  const { findings, text } = await review(files, ['.'], (cwd) => {
+    const git = (...args: string[]) => execFileSync('git', args, { cwd, stdio: 'ignore' });
+    for (const path of ['.', 'private', 'module', 'module/clone.js']) git('init', path);
+    mkdirSync(join(cwd, 'absent'));
+    for (const path of ['module', 'copied', 'absent'])
+      git('update-index', '--add', '--cacheinfo', '160000', 'a'.repeat(40), path);
+  });
+  expect(findings.map(({ file }) => file.slice(-4)).sort()).toEqual(['b.js', 'c.js', 'd.js']);
+  expect(text).toMatch(/1 folder not read.*\n1 folder skipped: submodule not checked out \(.*absent\)/);
+  expect(text).toMatch(/1 folder skipped: ignored by git \(.*private\)/);
+});
+
+test('the fix for a semaphore does not turn it into a lock', async () => {
+  const { findings } = await review({
+    'a.py': `def acquire_semaphore(redis, token):
+    redis.zremrangebyscore("permits", 0, time.time() - 10)
+    redis.zadd("permits", {token: time.time()})
+    return redis.zrank("permits", token) < 5`,
+  });
+  expect(findings).toMatchObject([{ fault: 'client-clock', fix: expect.not.stringMatching(/nx/i) }]);
 });
 
 test('a syntax error counts only if the code around it may concern a lock', async () => {

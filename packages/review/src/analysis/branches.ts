@@ -87,7 +87,13 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
     const first = [a, b].some((one) => one.is === 'constant' && one.value === 1) && equality;
     if (counted?.is === 'count' && !first)
       return both((yes) => ({
-        event: { what: 'limit', key: counted.key, same: yes, taken: isTaken(op, a, b, yes) },
+        event: {
+          what: 'limit',
+          key: counted.key,
+          same: yes,
+          taken: isTaken(op, a, b, yes),
+          above: isAbove(op, a, b, yes),
+        },
       }));
     // INCR replies 1 if the key did not exist.
     return counted?.is === 'count'
@@ -119,6 +125,14 @@ function isTaken(op: string, a: Value, b: Value, yes: boolean): boolean | undefi
   const test = a.is === 'count' ? `${op} ${number(b)}` : `${OPPOSITE[op]} ${number(a)}`;
   if (test === '> 1' || test === '>= 2') return yes;
   return test === '<= 1' || test === '< 2' ? !yes : undefined;
+}
+
+/** Whether this is the branch for a high count, if that can be told. */
+function isAbove(op: string, a: Value, b: Value, yes: boolean): boolean | undefined {
+  const [count, bound] = a.is === 'count' ? [a, b] : [b, a];
+  if (count.is !== 'count') return undefined;
+  if (op in OPPOSITE) return op.startsWith(count === a ? '>' : '<') === (count.subtracted ? !yes : yes);
+  return op === (yes ? '==' : '!=') && number(bound) !== 0 ? true : undefined;
 }
 
 function errorIs(error: Value & { is: 'error' }, other: Value): Branch {

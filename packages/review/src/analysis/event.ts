@@ -76,8 +76,13 @@ export type Event =
   /** An increment of a counter, or an insertion into a list or set. */
   | (Common & { readonly what: 'enter'; readonly how: string; readonly value: Value })
   | (Common & { readonly what: 'leave'; readonly how: string })
-  /** `taken` is set if the limit is 1, and says whether it is exceeded. */
-  | (Common & { readonly what: 'limit'; readonly same: boolean; readonly taken?: boolean })
+  /** `above`: the branch for a high count. `taken` is set if the limit is 1, and says whether it is exceeded. */
+  | (Common & {
+      readonly what: 'limit';
+      readonly same: boolean;
+      readonly taken?: boolean;
+      readonly above?: boolean;
+    })
   | (Common & {
       readonly what: 'work';
       readonly name: string;

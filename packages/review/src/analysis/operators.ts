@@ -60,7 +60,7 @@ export function computed(op: string, one: Value, other: Value): Value {
       ? unknown(`${identity(a)}${op}${identity(b)}`)
       : { is: 'constant', value: result };
   }
-  const whole = joined([a, b]);
+  const whole = joined([a, op === '-' && b.is === 'count' ? { ...b, subtracted: !b.subtracted } : b]);
   const known = [a, b].some(
     (one) => SPECIAL.has(one.is) || contains(one, 'clock') || contains(one, 'stored'),
   );

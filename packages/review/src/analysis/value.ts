@@ -38,7 +38,7 @@ export type Value =
     }
   | { readonly is: 'remaining'; readonly key: string; readonly nullWithoutExpiry: boolean }
   /** A collection's size, or a rank in it. */
-  | { readonly is: 'count'; readonly key: string }
+  | { readonly is: 'count'; readonly key: string; readonly subtracted?: boolean }
   | { readonly is: 'object'; readonly entries: readonly (readonly [string, Value])[] }
   | { readonly is: 'list'; readonly items: readonly Value[] }
   | { readonly is: 'function'; readonly fn: Fn; readonly scope: Scope }

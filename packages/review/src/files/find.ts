@@ -1,15 +1,13 @@
 /** Finds the source files to review, respecting .gitignore. */
 
-import { execFile } from 'node:child_process';
-import { lstat, readdir, realpath, stat } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import { basename, extname, join, normalize, relative, sep } from 'node:path';
-import { promisify } from 'node:util';
+import { push } from '../multimap.ts';
 import type { Language } from '../syntax/code.ts';
 import { type Context, contextOf } from './context.ts';
 import { globToRegExp } from './exclude.ts';
 import { vendoredFolderOf } from './foreign.ts';
-
-const run = promisify(execFile);
+import { type Entry, list, type Unlisted } from './list.ts';
 
 const LANGUAGES: Readonly<Record<string, Language>> = {
   '.js': 'javascript',
@@ -36,18 +34,6 @@ const LANGUAGES: Readonly<Record<string, Language>> = {
 const UNSUPPORTED =
   /\.(vue|svelte|astro|coffee|rs|scala|groovy|clj|exs?|erl|c|cc|cpp|swift|dart|fs|vb|pl|pm|sh|bash)$/i;
 
-/** Dependencies and build output, skipped outside a git repository. */
-const IGNORED_DIRECTORIES = new Set([
-  'node_modules',
-  'dist',
-  'build',
-  'target',
-  'bin',
-  'obj',
-  'venv',
-  '__pycache__',
-]);
-
 function languageOf(path: string): Language | undefined {
   return LANGUAGES[extname(path).toLowerCase()];
 }
@@ -66,7 +52,13 @@ export interface SourceFile {
 export async function findFiles(
   paths: readonly string[],
   exclude: readonly string[],
-): Promise<{ files: SourceFile[]; unsupported: string[]; vendored: string[] }> {
+): Promise<{
+  files: SourceFile[];
+  unsupported: string[];
+  vendored: string[];
+  unlisted: Map<Unlisted, string[]>;
+}> {
+  const folders = new Map<string, Unlisted>();
   const vendored = new Map<string, string>();
   const unsupported = new Set<string>();
   const found = new Map<string, SourceFile>();
@@ -82,10 +74,10 @@ export async function findFiles(
     if (!stats.isDirectory() && languageOf(path) === undefined)
       throw new UsageError(`${path}: unsupported file type (supported: ${Object.keys(LANGUAGES).join(' ')})`);
     const named = !stats.isDirectory();
-    const files = named ? [path] : ((await listWithGit(path)) ?? (await walkDirectory(path)));
-    for (const file of files) {
+    const entries: Iterable<Entry> | AsyncIterable<Entry> = named ? [{ path }] : list(path);
+    for await (const { path: file, why } of entries) {
       const language = languageOf(file);
-      if (language === undefined && !UNSUPPORTED.test(file)) continue;
+      if (why === undefined && language === undefined && !UNSUPPORTED.test(file)) continue;
       const spellings = [relative(path, file) || basename(file), relative('.', file), file].map((one) =>
         one.split(sep).join('/'),
       );
@@ -98,6 +90,10 @@ export async function findFiles(
       const folder = vendoredFolderOf(spellings[0] ?? file);
       if (folder !== undefined) {
         vendored.set(file, join(path, folder));
+        continue;
+      }
+      if (why !== undefined) {
+        folders.set(file, why);
         continue;
       }
       if (language === undefined) {
@@ -118,30 +114,14 @@ export async function findFiles(
   const files = [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
   // Another of the paths may have named a vendored folder or file.
   for (const { path } of files) vendored.delete(normalize(path));
-  return { files, unsupported: [...unsupported].sort(), vendored: [...new Set(vendored.values())].sort() };
-}
-
-async function listWithGit(folder: string): Promise<string[] | undefined> {
-  const args = ['-C', folder, 'ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-  const listed = await run('git', args, { maxBuffer: 1 << 28 }).catch(() => undefined);
-  // A folder that git ignores as a whole was named on purpose.
-  if (listed === undefined || listed.stdout === '') return undefined;
-  return listed.stdout
-    .split('\0')
-    .filter((file) => file !== '')
-    .map((file) => join(folder, file));
-}
-
-async function walkDirectory(folder: string): Promise<string[]> {
-  const entries = await readdir(folder).catch(() => []);
-  const files: string[] = [];
-  for (const name of entries) {
-    const path = join(folder, name);
-    const stats = await lstat(path).catch(() => undefined);
-    // Directory symlinks are not followed, since they may form a cycle.
-    if (stats?.isDirectory() && !IGNORED_DIRECTORIES.has(name) && !name.startsWith('.'))
-      files.push(...(await walkDirectory(path)));
-    else if (stats?.isFile() || stats?.isSymbolicLink()) files.push(path);
-  }
-  return files;
+  const unlisted = new Map<Unlisted, string[]>();
+  for (const [folder, why] of folders)
+    if (why === 'not readable' || paths.every((path) => relative(path, folder) !== ''))
+      push(unlisted, why, folder);
+  return {
+    files,
+    unlisted,
+    unsupported: [...unsupported].sort(),
+    vendored: [...new Set(vendored.values())].sort(),
+  };
 }

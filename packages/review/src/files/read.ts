@@ -2,8 +2,8 @@
 import { readFile, stat } from 'node:fs/promises';
 
 const MAX_BYTES = 1_000_000;
-/** For a file that is named on the command line, only the parser's memory sets a limit. */
-const MAX_NAMED_BYTES = 20_000_000;
+/** For a file that is named on the command line. Parsing dense code takes several hundred times its size. */
+const MAX_NAMED_BYTES = 3_000_000;
 
 export type Skipped =
   | 'too large'

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { relative, sep } from 'node:path';
 import type { DetailedFinding } from '../finding.ts';
 import { CLIENTS } from '../rules/clients.ts';
-import { EXPLAINED } from '../rules/explain.ts';
+import { EXPLAINED, type Explanation } from '../rules/explain.ts';
 import { FAULTS } from '../rules/fault.ts';
 import { ttlOf } from '../rules/ttl.ts';
 import type { Scan } from '../scan.ts';
@@ -18,7 +18,7 @@ export function sarif(scan: Scan): string {
       shortDescription: { text: title },
       fullDescription: { text: why },
       help: {
-        text: `${why} Fix, with ioredis: ${fix(CLIENTS.ioredis, ttlOf(undefined, 'no', 'javascript'))}`,
+        text: `${why} ${generalFix(fix)}`,
       },
       defaultConfiguration: { level: 'warning' },
     };
@@ -68,4 +68,12 @@ function result(
     partialFingerprints: { primaryLocationLineHash: `${hash}:${occurrence}` },
     ...(context && { properties: { tags: [context] } }),
   };
+}
+
+function generalFix(fix: Explanation['fix']): string {
+  const ttl = ttlOf(undefined, 'no', 'javascript');
+  const [lock, semaphore] = [fix(CLIENTS.ioredis, ttl, 'lock'), fix(CLIENTS.ioredis, ttl, 'semaphore')];
+  return lock === semaphore
+    ? `Fix, with ioredis: ${lock}`
+    : `Fix for a semaphore: ${semaphore}. Fix for a lock, with ioredis: ${lock}`;
 }

@@ -84,6 +84,12 @@ export function caveats(scan: Scan): string[] {
   ];
 }
 
+export function skippedFolders({ unlisted }: Scan): string[] {
+  return [...unlisted].map(
+    ([why, all]) => `${pluralise(all.length, 'folder')} skipped: ${why} (${all.map(printable).join(', ')})`,
+  );
+}
+
 export function summary(scan: Scan): string[] {
   const { skipped, vendored, broken, missingReasons } = scan;
   const rest = [
@@ -96,6 +102,7 @@ export function summary(scan: Scan): string[] {
           `${pluralise(vendored.length, 'vendored folder')} skipped (${vendored.map(printable).join(', ')}); name one to review it`,
         ]
       : []),
+    ...skippedFolders(scan),
     ...broken.map((file) => `${printable(file)}: only partially parsed, in code that may concern a lock`),
     ...missingReasons.map(
       (place) => `${printable(place)}: holdfast-ignore takes effect only with a reason after the rule name`,
@@ -113,9 +120,14 @@ export function doubts(scan: Scan): string[] {
     scan.skipped.get('not readable') ?? [],
     scan.skipped.get('unsupported language') ?? [],
   ].flat().length;
+  const missing = [
+    scan.unlisted.get('submodule not checked out') ?? [],
+    scan.unlisted.get('not readable') ?? [],
+  ].flat().length;
   return [
     ...caveats(scan),
     ...(unread > 0 ? [`${pluralise(unread, 'file')} not read completely`] : []),
+    ...(missing > 0 ? [`${pluralise(missing, 'folder')} not read`] : []),
     ...(scan.files === 0 ? ['no source files found'] : []),
   ];
 }

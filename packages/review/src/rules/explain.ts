@@ -6,7 +6,7 @@ import type { Ttl } from './ttl.ts';
 export interface Explanation {
   readonly title: string;
   readonly why: string;
-  readonly fix: (client: Client, ttl: Ttl) => string;
+  readonly fix: (client: Client, ttl: Ttl, kind: 'lock' | 'semaphore') => string;
   /** The lab scenario that its diagram shows. */
   readonly shown: { readonly step: string; readonly scenario: string };
 }
@@ -72,8 +72,10 @@ export const EXPLAINED: Readonly<Record<Fault, Explanation>> = {
   'client-clock': {
     title: "Expiry depends on the client's clock",
     why: 'A machine whose clock is fast takes a lock or permit that is still in use.',
-    fix: (client, ttl) =>
-      `use a server-side TTL: ${client.take(ttl)}; in a script, take the time from redis.call('TIME')`,
+    fix: (client, ttl, kind) =>
+      kind === 'semaphore'
+        ? "prune, count and add permits in one script, which takes the time from redis.call('TIME')"
+        : `use a server-side TTL: ${client.take(ttl)}; in a script, take the time from redis.call('TIME')`,
     shown: { step: '4', scenario: 'a clock 10 ms ahead' },
   },
   'breaks-others-lock': {

@@ -29,7 +29,7 @@ export interface Lock {
 }
 
 export function locksOf(paths: readonly Path[]): Lock[] {
-  const offline = paths.filter(skipsAcquire);
+  const skipping = paths.filter(skipsAcquire);
   const locks = groupBy(paths.flatMap(holdsOf), ({ acquire }) => locationId(acquire)).flatMap(
     (holds): Lock[] => {
       const won = holds.filter(({ got }) => got === 'yes').map(({ acquire }) => acquire);
@@ -37,7 +37,7 @@ export function locksOf(paths: readonly Path[]): Lock[] {
       const elsewhere = { deletes: [], expires: [], clocks: [], releases: [], looked: false };
       if (acquire === undefined) return [];
       const keys = [...new Set(won.map(({ key }) => key))];
-      return [{ acquire, bypasses: bypassesOf(acquire, holds, offline), holds, keys, elsewhere }];
+      return [{ acquire, bypasses: bypassesOf(acquire, holds, skipping), holds, keys, elsewhere }];
     },
   );
   const owners = new Map<string, readonly Lock[]>();

@@ -16,15 +16,15 @@ export interface Bypasses {
 }
 
 export const skipsAcquire = ({ events, ends }: Path): boolean =>
-  ends === 'return' &&
-  events.some(({ what }) => what === 'offline') &&
-  !events.some(({ what }) => what === 'acquire');
+  ends === 'return' && !events.some(({ what }) => what === 'acquire');
 
-/** `offline`: the paths that `skipsAcquire` accepts. */
-export function bypassesOf(acquire: Acquire, holds: readonly Hold[], offline: readonly Path[]): Bypasses {
+/** `skipping`: the paths that `skipsAcquire` accepts. */
+export function bypassesOf(acquire: Acquire, holds: readonly Hold[], skipping: readonly Path[]): Bypasses {
   const grants: Event[] = [];
   const works: Event[] = [];
-  for (const { entry, events, value } of offline) {
+  const entries = new Set(holds.map(({ entry }) => entry));
+  const paths = skipping.filter(({ entry }) => entries.has(entry));
+  for (const { entry, events, value } of paths) {
     const own = holds.filter((hold) => hold.entry === entry);
     const check = events.find((event) => event.what === 'offline' && placeOf(event, own));
     if (check === undefined) continue;
@@ -36,9 +36,18 @@ export function bypassesOf(acquire: Acquire, holds: readonly Hold[], offline: re
     )
       grants.push(placed);
     const done = events.slice(events.indexOf(check)).filter((event) => event.what === 'work');
-    if (done.some((work) => isProtected(work, own))) works.push(placed);
+    const unlocked = paths.filter((path) => path.entry === entry).flatMap(workAfterMiss);
+    if (done.some((work) => isProtected(work, own) && !unlocked.some((call) => isSameCall(work, call))))
+      works.push(placed);
   }
   return { grants, works };
+}
+
+/** What a path does after a cache miss. Redis has answered, so this work was never meant to need the lock. */
+function workAfterMiss({ events }: Path): Work[] {
+  const miss = events.findIndex(({ what }) => what === 'absent');
+  if (miss < 0 || events.some(({ what, failed }) => what === 'offline' || failed)) return [];
+  return events.slice(miss).filter((event) => event.what === 'work');
 }
 
 const AVAILABILITY = /avail|ready|connect|enabled|online|healthy|open|^(is|has)/i;

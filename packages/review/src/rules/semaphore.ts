@@ -125,7 +125,10 @@ function mayAcquire(change: Change): boolean {
 
 function usesOf(paths: readonly Path[]): Use[] {
   const context = [...new Set(paths.flatMap(({ events }) => events))].filter(({ key }) => key !== '');
-  const limited = new Set(context.filter(({ what }) => what === 'limit').map(({ key }) => key));
+  const wraps = new Set(paths.flatMap(({ events }) => events.filter(wrapsAround)).map(locationId));
+  const limited = new Set(
+    context.filter((event) => event.what === 'limit' && !wraps.has(locationId(event))).map(({ key }) => key),
+  );
   const locks = new Set(
     context.filter((event) => event.what === 'acquire' && event.got === 'yes').map(locationId),
   );
@@ -139,6 +142,9 @@ function usesOf(paths: readonly Path[]): Use[] {
         // A limit that is checked only after the work guards the second change, as with a withdrawal.
         const checked = events.findIndex(({ what, key }) => what === 'limit' && key === change.key);
         const admits = checked < events.indexOf(change) + worked;
+        // Whatever a refused caller does before it rolls back, it does not hold a permit.
+        const check = between.findLast(({ what, key }) => what === 'limit' && key === change.key);
+        const isRefused = check?.what === 'limit' && check.above === (change.what === 'enter');
         return {
           change,
           context,
@@ -148,10 +154,19 @@ function usesOf(paths: readonly Path[]): Use[] {
               SEMAPHORE.test(words(locationOf(change).function)) &&
               context.some(({ what, key }) => what === 'clock' && key === change.key)) ||
             (change.how === 'permits' && locks.size === 0),
-          returned: undo !== undefined && isPair(change, undo) && worked >= 0 && admits,
+          returned: undo !== undefined && isPair(change, undo) && worked >= 0 && admits && !isRefused,
         };
       }),
   );
+}
+
+/** A counter that starts again when it reaches a maximum refuses nobody. */
+function wrapsAround(check: Event, at: number, path: readonly Event[]): boolean {
+  if (check.what !== 'limit' || !check.above) return false;
+  if (path.slice(0, at).findLast(isChange)?.what !== 'enter') return false;
+  const next = path.slice(at + 1).find(({ key }) => key === check.key);
+  if (next?.what !== 'write') return next?.what === 'delete';
+  return next.value.is === 'constant' && Number(next.value.value) <= 1;
 }
 
 /** A deposit here and a withdrawal there are not an acquire and its release. */

@@ -129,7 +129,7 @@ const string: Rule = (tree, reader) => {
   return template({ ...tree, children: parts }, reader, /string_content/);
 };
 
-/** The grammar reads `!a.b()` as `(!a).b()`. This moves the negation to the outside of the chain. */
+/** The grammar reads `!a.b()` as `(!a).b()`, and `!a!!` as `(!a)!!`. This moves the negation to the outside of the chain. */
 function negatable(rule: Rule): Rule {
   return (tree, reader) => {
     const chain = withoutNegation(tree);
@@ -139,8 +139,9 @@ function negatable(rule: Rule): Rule {
 
 function withoutNegation(tree: Tree): Tree | undefined {
   const [first, ...rest] = tree.children;
-  if (tree.type === 'unary_expression') return first?.type === '!' ? rest[0] : undefined;
-  const head = first && /^(call|navigation)_expression$/.test(tree.type) ? withoutNegation(first) : undefined;
+  if (tree.type === 'unary_expression' && first?.type === '!') return rest[0];
+  const head =
+    first && /^(call|navigation|unary)_expression$/.test(tree.type) ? withoutNegation(first) : undefined;
   return head && { ...tree, children: [head, ...rest] };
 }
 
@@ -161,8 +162,11 @@ export const KOTLIN: Rules = {
   number_literal: number,
   float_literal: number,
   long_literal: number,
-  unary_expression: (tree, reader) =>
-    /^(\+\+|--)|(\+\+|--)$/.test(reader.text(tree)) ? count(tree, reader) : unary(tree, reader),
+  unary_expression: (tree, reader) => {
+    const [operand, operator] = tree.children;
+    if (operator?.type === '!!') return reader.code(operand);
+    return /^(\+\+|--)|(\+\+|--)$/.test(reader.text(tree)) ? count(tree, reader) : unary(tree, reader);
+  },
   navigation_expression: negatable((tree, reader) => {
     const [of, name] = [named(tree)[0], named(tree).at(-1)];
     return { is: 'member', of: reader.code(of), name: reader.text(name), line: name?.line ?? tree.line };
