@@ -35,8 +35,8 @@ test('a transaction is shown command by command, and its effect after EXEC', asy
   });
   expect(found.shortest?.lines.map(({ what, reply, keys }) => `${what} ${reply} x=${keys.x}`)).toEqual([
     'MULTI OK x=5',
-    'INCR x 6 x=5',
-    'INCR x 7 x=5',
+    'INCR x QUEUED x=5',
+    'INCR x QUEUED x=5',
     'EXEC [6, 7] x=7',
   ]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { barChart } from '../src/report/bar-chart.ts';
-import { countsOf, legible, toneOf, totalOf, verdictOf, wrap } from '../src/report/format.ts';
+import { countsOf, legible, notRunOf, toneOf, totalOf, verdictOf, wrap } from '../src/report/format.ts';
 import { marketCharts } from '../src/report/market-view.ts';
 import { markup } from '../src/report/markup.ts';
 import { page } from '../src/report/page.ts';
@@ -112,12 +112,14 @@ test('a script can specify the failing line', async () => {
   ).toBe(4);
 });
 
-test('a skipped scenario counts as expected', () => {
+test('a skipped scenario does not fail the run, and is counted apart', () => {
   const scenario = { name: 'new', about: '', actors: {}, expects: 'bug' } as const;
   const nothing = { orders: 0, bad: 0, complete: false, share: 0, shortest: undefined, tookMs: 0 };
   const skipped = scenarioReport({ scenario, ...nothing, skipped: 'this server does not support DELEX' });
   expect(skipped).toMatchObject({ asExpected: true, skipped: 'this server does not support DELEX' });
   expect(countsOf(skipped)).toBe('Not run');
+  expect(totalOf([right, skipped])).toBe('924 interleavings in 1 scenario');
+  expect(notRunOf([right, skipped])).toBe('; 1 scenario not run on this server');
 });
 
 test('rows record changed keys, critical sections and the violation', () => {

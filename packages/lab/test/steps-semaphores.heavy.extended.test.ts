@@ -51,11 +51,24 @@ const stories: Readonly<Record<string, readonly string[]>> = {
   '7: no rollback: an orphaned permit': ['B ZREMRANGEBYSCORE 1', 'A knows', 'B ZINTERSTORE 1', 'B ZRANK 1'],
 };
 
+/** Gives each queued command its part of the reply to EXEC. */
+function withReplies<Line extends { what: string; reply: string }>(lines: readonly Line[]): Line[] {
+  return lines.map((line, i) => {
+    if (line.reply !== 'QUEUED') return line;
+    const exec = lines.findIndex(({ what }, at) => at > i && what === 'EXEC');
+    const replies = lines[exec]?.reply.slice(1, -1).split(', ');
+    return { ...line, reply: replies?.at(i - exec) };
+  });
+}
+
 /** The lines about the same commands as `story`, in its form. */
 function told({ shortest }: Exploration, story: readonly string[]): readonly string[] {
   const words = new Set(story.map((line) => line.split(' ')[1]));
-  const lines =
-    shortest?.lines.map(({ who, what, reply }) => ({ who, word: what.split(' ')[0], reply })) ?? [];
+  const lines = withReplies(shortest?.lines ?? []).map(({ who, what, reply }) => ({
+    who,
+    word: what.split(' ')[0],
+    reply,
+  }));
   const isCommand = (word = '') => word === word.toUpperCase();
   return lines
     .filter(({ word }) => words.has(word))

@@ -1,6 +1,6 @@
 /** The last lines of the output of a run. */
 import { bad, dim, good, number } from '@holdfast/example-common';
-import { totalOf } from '../report/format.ts';
+import { notRunOf, totalOf } from '../report/format.ts';
 import type { RunReport } from '../report/report.ts';
 
 export function runSummary({ steps, server, node, seed, tookMs }: RunReport): string {
@@ -8,5 +8,5 @@ export function runSummary({ steps, server, node, seed, tookMs }: RunReport): st
   const wrong = scenarios.filter(({ asExpected }) => !asExpected).length;
   const verdict = wrong === 0 ? good('all as expected') : bad(`${number(wrong)} NOT as expected`);
   const where = `${server}, Node ${node}, ${number(tookMs / 1000, 1)} s, seed ${seed}`;
-  return `${totalOf(scenarios)}: ${verdict}\n${dim(where)}\n`;
+  return `${totalOf(scenarios)}: ${verdict}${notRunOf(scenarios)}\n${dim(where)}\n`;
 }

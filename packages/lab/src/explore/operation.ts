@@ -36,8 +36,7 @@ export function transacts(make: () => readonly Command[]): Operation {
     const replies = await multi.exec();
     const failed = replies?.find(([error]) => error !== null)?.[0];
     const values = replies?.map(([, value]) => value) ?? [];
-    // Show each command with its reply, although all replies came with that to EXEC.
-    const rows = commands.map((command, i) => ({ what: command.join(' '), reply: textOf(values[i]) }));
+    const rows = commands.map((command) => ({ what: command.join(' '), reply: 'QUEUED' }));
     return {
       reply: failed ?? values,
       rows: [{ what: 'MULTI', reply: 'OK' }, ...rows, { what: 'EXEC', reply: textOf(values) }],

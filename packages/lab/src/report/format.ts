@@ -14,8 +14,9 @@ export function countsOf({ orders, bad, complete, share, scripted, skipped }: Sc
   return `${complete ? plural(orders, 'interleaving') : estimate(orders, share)}, ${number(bad)} failing`;
 }
 
-/** For example "4,042 interleavings in 44 scenarios and 3 scripts". */
-export function totalOf(scenarios: readonly ScenarioReport[]): string {
+/** What has run, for example "4,042 interleavings in 44 scenarios and 3 scripts". */
+export function totalOf(all: readonly ScenarioReport[]): string {
+  const scenarios = all.filter(({ skipped }) => skipped === undefined);
   const explored = scenarios.filter(({ scripted }) => !scripted);
   const orders = explored.reduce((sum, one) => sum + one.orders, 0);
   const scripts = scenarios.length - explored.length;
@@ -25,6 +26,12 @@ export function totalOf(scenarios: readonly ScenarioReport[]): string {
       : []),
     ...(scripts > 0 ? [plural(scripts, 'script')] : []),
   ].join(' and ');
+}
+
+/** For example "; 2 scenarios not run on this server", to follow the total. Empty if all have run. */
+export function notRunOf(all: readonly ScenarioReport[]): string {
+  const count = all.filter(({ skipped }) => skipped !== undefined).length;
+  return count === 0 ? '' : `; ${plural(count, 'scenario')} not run on this server`;
 }
 
 function estimate(orders: number, share: number): string {

@@ -1,7 +1,7 @@
 /** Writes the report as a single HTML page that loads nothing else. */
 import { number } from '@holdfast/example-common';
 import { diagramLegend } from './diagram-legend.ts';
-import { plural, totalOf } from './format.ts';
+import { notRunOf, plural, totalOf } from './format.ts';
 import { type MarketReport, marketSection } from './market-view.ts';
 import { type Markup, markup, trusted } from './markup.ts';
 import { type RunReport, type StepReport, unexpected } from './report.ts';
@@ -51,7 +51,7 @@ ${market && marketSection(market)}
 function aboutRun({ server, node, at, seed, maxOrders, tookMs, steps }: RunReport): Markup {
   const wrong = unexpected(steps).map((sentence) => markup`<p class="bad">${sentence}</p>\n`);
   const scenarios = steps.flatMap((step) => step.scenarios);
-  return markup`<p>${totalOf(scenarios)}, each run on a real server. The diagrams show each scenario’s shortest failure.</p>
+  return markup`<p>${totalOf(scenarios)}, each run on a real server${notRunOf(scenarios)}. The diagrams show each scenario’s shortest failure.</p>
 <p class="small">${server}, Node ${node}, ${at.slice(0, 16).replace('T', ' ')} UTC, ${number(tookMs / 1000, 1)} s; seed ${seed}; sampled above ${number(maxOrders)} interleavings.</p>
 ${wrong}`;
 }
