@@ -85,6 +85,15 @@ describe.concurrent('a Next.js production build', () => {
     expect(app.journal.runs('gone')).toEqual([]);
   });
 
+  it('does not invite a retry of a render that has lost its lease', async () => {
+    await using app = await deploy(build);
+    const server = await app.start();
+    const response = server.render({ until: 'never' });
+    await app.journal.started(1, 'render');
+    await app.redis.command('DEL', 'lock:renderer');
+    expect(await response).toMatchObject({ status: 500 });
+  });
+
   it('holds a permit for a streamed answer until it ends, its client leaves or its lease is lost', async () => {
     await using app = await deploy(build);
     const [a, b] = await Promise.all([app.start(), app.start()]);

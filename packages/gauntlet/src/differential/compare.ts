@@ -17,7 +17,7 @@ const maxLagMs = ({ lock }: Measurement): number => (lock === 'short ttl' ? 100 
 const JITTER_MS = 500;
 /** A round trip through the proxy takes this many event loop turns. */
 const TURNS = 4;
-/** What an unconfirmed offer may cost the queue: see docs/reference/safety.md. */
+/** What an unconfirmed offer may cost the queue: see docs/internals/queueing.md. */
 const UNCONFIRMED_OFFER_MS = 3_000;
 /** The locks that the victim holds throughout the fault. */
 const HELD_BY_VICTIM = ['hold through the fault', 'hand-off before the fault'];
