@@ -18,7 +18,8 @@ export async function work(job, until, signal, throws) {
 }
 
 export async function render({ job = 'render', until, throws }, signal) {
-  await work(job, until, signal, throws);
+  // Like fetch, it rejects with the signal's reason.
+  await work(job, until, signal, throws).finally(() => signal.throwIfAborted());
   return { rendered: true };
 }
 
