@@ -41,5 +41,8 @@ test.each([
   ['!extended', '2 belong to other tiers and 0', '1 passed, 0 failed, 0 skipped'],
   ['extended', '1 belong to other tiers and 1', '1 passed, 0 failed, 1 skipped'],
 ])('tests of the other tier do not count as skipped: %s', (filter, split, line) => {
-  expect(lastLines('tiers', `--tags-filter=${filter}`)).toEqual([`Of Vitest's 2 skipped tests, ${split} could not run here.`, line]);
+  expect(lastLines('tiers', `--tags-filter=${filter}`)).toEqual([
+    `Of Vitest's 2 skipped tests, ${split} could not run here.`,
+    line,
+  ]);
 });
