@@ -203,13 +203,17 @@ for (const by of ['waitMs', 'signal'] as const)
       }));
   });
 
-describe('callers with one deadline for their wait and their work', () => {
+// Without a signal, Holdfast cannot know that work was cut short, so `waitMs` only limits the wait here.
+describe('callers with one deadline', () => {
   const DEADLINE_MS = 1_500;
   const ENDS = {
     waitMs: () => ({ waitMs: DEADLINE_MS }),
     'a timeout signal': (spike) => spike.abortsAfter(DEADLINE_MS, new DOMException('', 'TimeoutError')),
     'a plain abort': (spike) => spike.abortsAfter(DEADLINE_MS),
   } satisfies Record<string, (spike: Spike) => Patience>;
+  /** Work that is cut short throws, so that nothing is committed. */
+  const abortable: Call = (holdfast, work, patience) =>
+    CALLS.transaction(holdfast, () => work().then(() => patience.signal?.throwIfAborted()), patience);
   const ofFive: Call = (holdfast, work, patience) =>
     holdfast.semaphore('api', { limit: 5 }).use(work, patience);
 
@@ -222,7 +226,7 @@ describe('callers with one deadline for their wait and their work', () => {
       { what: 'a semaphore', call: ofFive, permits: 5 },
       { what: 'a semaphore over a quorum', call: ofFive, permits: 5, servers: 3 },
       { what: 'a read-write lock', call: CALLS['read-write lock'] },
-      { what: 'a transaction', call: CALLS.transaction },
+      { what: 'a transaction', call: abortable },
     ])
       test(`finish at the capacity of ${what}, with ${end}`, what === 'a lock' ? {} : EXTENDED, () => {
         const all = Array.from({ length: instances }, (_, i) => libraries[i % libraries.length] as Library);
@@ -230,7 +234,7 @@ describe('callers with one deadline for their wait and their work', () => {
           const [start, capacity] = [spike.time.now, (permits * 1000) / 154];
           await spike.openLoop(times * capacity, 12_000, () => ({
             ...patience(spike),
-            deadlineMs: DEADLINE_MS,
+            deadlineMs: end === 'waitMs' ? Infinity : DEADLINE_MS,
           }));
           const { perSecond, waitMs } = spike.finished(start, start + 12_000);
           report(perSecond / capacity, waitMs);
