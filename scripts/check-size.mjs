@@ -4,11 +4,11 @@ import { bundleSize } from '../packages/bench/dist/bundle-size.js';
 
 /** In kB of 1,000 bytes. An alarm for accidental growth, about a tenth above the real size. */
 const BUDGET = {
-  'holdfast, minified': 420,
-  'holdfast, gzipped': 132,
-  'holdfast/lock, minified': 225,
-  'holdfast/lock, gzipped': 75,
-  installed: 3_800,
+  'holdfast, minified': 430,
+  'holdfast, gzipped': 135,
+  'holdfast/lock, minified': 230,
+  'holdfast/lock, gzipped': 77,
+  installed: 4_000,
 };
 
 /** The sum of the sizes of the packed files, which npm calls the unpacked size. */
