@@ -35,7 +35,8 @@ test.each([
     expect(JSON.parse(stdout)).toMatchObject({
       success: true,
       numPassedTests: legacy ? 12 : 17,
-      openHandles: [],
+      // node-redis 6.4 captures an async context when it is imported. A handle of ours would be a second one.
+      openHandles: [expect.anything()],
     });
   },
 );
