@@ -16,15 +16,23 @@ export const locked = <C extends HonoContext>(lockOf: LockOf<C>, handler: Handle
   route((c: C, signal) => lockOf(c).use((lease) => handler(c, lease), { signal }));
 
 export const lockedStream = <C extends HonoContext>(lockOf: LockOf<C>, handler: Handler<C>) =>
-  route((c: C, signal) => {
+  route(async (c: C, signal) => {
+    const over = new AbortController();
     async function answer(lease: Lease) {
       const response = await handler(c, lease);
-      // Node's Readable.toWeb() can crash the process if it is cancelled in its first tick.
-      if (signal.aborted) await new Promise((resolve) => setTimeout(resolve));
-      // Middleware may go on reading a response that will never be sent.
-      return new Response(response.body?.pipeThrough(new TransformStream(), { signal }), response);
+      const piped = response.body?.pipeThrough(new TransformStream(), { signal: over.signal });
+      return new Response(piped, response);
     }
-    return useForStream(lockOf(c), answer, { signal });
+    const held = await useForStream(lockOf(c), answer, { signal });
+    const { body } = held;
+    function end() {
+      over.abort(); // middleware may go on reading a response that will never be sent
+      body?.cancel().catch(() => {}); // or it may have dropped it
+    }
+    // In a timer, since Node's Readable.toWeb() can crash the process if it is cancelled as a read begins.
+    if (signal.aborted) setTimeout(end);
+    else signal.addEventListener('abort', () => setTimeout(end));
+    return held;
   });
 
 function route<C extends HonoContext>(serve: (c: C, signal: AbortSignal) => Promise<Response>) {

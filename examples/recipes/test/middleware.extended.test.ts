@@ -13,6 +13,12 @@ import { installPackages } from '../../../packages/testkit/src/index.ts';
 const { appsIn } = await import(new URL('./support/middleware.js', import.meta.url).href);
 
 const TEXT = 'word '.repeat(1_000);
+async function* chunks() {
+  for (;;) {
+    yield Buffer.from(TEXT);
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+}
 const BODIES = {
   text: () => TEXT,
   'a stream': () => Readable.from([TEXT], { objectMode: false }),
@@ -21,6 +27,7 @@ const BODIES = {
     stream.write(TEXT);
     return stream;
   },
+  'an endless generator': () => Readable.from(chunks()),
 };
 let apps: ReturnType<typeof appsIn>;
 
@@ -40,13 +47,13 @@ beforeAll(async () => {
   apps = appsIn(packages);
 }, 360_000);
 
-const ALL = Object.keys(BODIES) as (keyof typeof BODIES)[];
+const ALL = ['text', 'a stream', 'an endless stream'] as const;
 const CASES = Object.entries({
   Express: ALL,
   Fastify: ALL,
   Koa: ALL,
   'Hono, locked': ['text'],
-  'Hono, lockedStream': ALL,
+  'Hono, lockedStream': [...ALL, 'an endless generator'],
   'Hono, useForStream alone': ['text', 'a stream'],
 } as const).flatMap(([app, bodies]) =>
   // Express does not support HTTP/2.
@@ -106,7 +113,16 @@ describe.each(CASES)('%s with %s over HTTP/%i', (app, body, version) => {
     await released();
   });
 
-  if (body === 'an endless stream') return;
+  // If each of them kept the lock until its stream counted as abandoned, this would time out.
+  if (app === 'Hono, lockedStream')
+    it('serves a burst of HEAD requests', { timeout: 60_000 }, async () => {
+      const { send, released } = await start();
+      const answers = await Promise.all(Array.from({ length: 80 }, () => send('HEAD', '/')));
+      expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200]));
+      await released();
+    });
+
+  if (body.startsWith('an endless')) return;
 
   it('releases after a compressed answer, and after a conditional request', async () => {
     const { send, released } = await start();
