@@ -10,8 +10,9 @@ import { jsonDocument } from '../format/table.ts';
 import { truncate } from '../format/width.ts';
 import { patternHint } from '../inspect/elsewhere.ts';
 import { adviceOf, type HoldTimes, holdTimesTable, readHoldTimes } from '../inspect/hold-times.ts';
-import { caveats, entryTable } from '../inspect/ls.ts';
+import { caveats, entryTable, HEAD, row } from '../inspect/ls.ts';
 import { overview, requireReadable } from '../inspect/overview.ts';
+import { fittedTable } from './fit.ts';
 import { type LiveOverview, LiveReader } from './live.ts';
 import { listed, screen } from './screen.ts';
 import { press, START, type State, splitKeystrokes } from './state.ts';
@@ -61,7 +62,9 @@ export async function top(pattern: string | undefined, options: TopOptions): Pro
     );
   else {
     const lines = [...waits.map(printable), ...holdTimesTable(summaries, MAX_HOLD_TIMES)];
-    process.stdout.write([entryTable(entries), ...lines.map((line) => `${line}\n`)].join(''));
+    const { columns } = process.stdout;
+    const table = columns ? fittedTable(HEAD, entries.map(row), columns) : entryTable(entries);
+    process.stdout.write([table, ...lines.map((line) => `${line}\n`)].join(''));
   }
   requireReadable(seen);
   for (const text of await caveats(session, seen, entries.length, 'use ls with --within,'))
