@@ -133,13 +133,13 @@ function* queueOrder(history: History): Violations {
     }
 }
 
-/** The newest caller goes first once two callers with the same `waitMs` have run out of time. */
+/** The newest caller goes first once four callers with the same `waitMs` have run out of time. */
 function mayBeOverloaded({ attempts }: History, overtaken: Attempt, { attempt, name, from }: Hold): boolean {
   const isAlike = (one: Attempt) =>
     one.options.waitMs === overtaken.options.waitMs && one.names.includes(name);
   const gaveUp = (one: Attempt) => one.outcome === 'AcquireTimeoutError' || one.outcome === 'aborted';
   return (
-    isAlike(attempt) && attempts.filter((one) => isAlike(one) && gaveUp(one) && one.from < from).length >= 2
+    isAlike(attempt) && attempts.filter((one) => isAlike(one) && gaveUp(one) && one.from < from).length >= 4
   );
 }
 

@@ -270,6 +270,18 @@ test.for<[string, Call, Call]>([
   }),
 );
 
+test('two batches that time out one after the other reorder nobody', () =>
+  Spike.play(SEED, libraries, { ...USUAL, roundTripMs: 1, holdMs: 150 }, async (spike) => {
+    const timeout = new DOMException('', 'TimeoutError');
+    const batches = [60_000, 3_500, 4_200].map((ms) => spike.abortsAfter(ms, timeout));
+    const calls = [spike.call({ waitMs: 1_000, holdMs: 2_900 })];
+    for (let i = 0; i < 48; i++) {
+      await pause(60);
+      calls.push(spike.call(batches[i % 3]));
+    }
+    expect(overtakings(await Promise.all(calls), 1)).toEqual([]);
+  }));
+
 test('a waiter whose signal outlasts those of the crowd is served soon after they would have given up', () =>
   Spike.play(SEED, libraries, USUAL, async (spike) => {
     const crowd = spike.openLoop(160, 2_500, () => spike.abortsAfter(500));

@@ -43,7 +43,7 @@ local RESERVATION_MS = 5000
 -- A renewal reports a lease that lasts this much longer than requested.
 local OVERLONG_MS = 1000
 
--- From this many strikes on, callers keep running out of time: see overload.lua.
+-- Callers keep running out of time if they do so before four turns: see overload.lua.
 local OVERLOAD_STRIKES = 8
 -- The position of the class of patience in a holderId.
 local PATIENCE_CLASS_AT = 26

@@ -33,12 +33,10 @@ local function nextInLine(queue, offers, first, nowUs, hasRoom, stamp)
   return first
 end
 
--- Called when a waiter that has used half of its time is served in FIFO order. Two turns after timeouts are
--- enough. Aborts need four, and have to come with more than a third of the turns, since a few callers always
--- cancel.
+-- Called when a waiter that has used half of its time is served in FIFO order. Timeouts only add up, but
+-- aborts have to come with more than a third of the turns, since a few callers always cancel.
 local function countTurn(offers, record, nowUs)
-  local change = record.isNew == '1' and OVERLOAD_STRIKES / 2 or 0
-  if record.cause == 'abort' then change = record.isNew == '1' and 2 or -1 end
+  local change = record.isNew == '1' and 2 or record.cause == 'abort' and -1 or 0
   if record.strikes == 0 then record.sinceUs = nowUs + 0 end
   record.strikes, record.isNew = math.max(0, math.min(record.strikes + change, 2 * OVERLOAD_STRIKES)), '0'
   writeRecord(offers, record)

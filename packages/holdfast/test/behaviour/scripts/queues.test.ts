@@ -153,7 +153,7 @@ describe.each([
   });
 
   test.each([
-    { last: 'timeout 1', strikes: '8' },
+    { last: 'timeout 1', strikes: '6' },
     { last: 'abort 1', strikes: '6' },
     { last: 'timeout 0', strikes: '4' },
     { last: 'abort 0', strikes: '3' },
