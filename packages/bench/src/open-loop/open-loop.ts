@@ -11,7 +11,7 @@ import { type Column, type Row, rowOf, type Settings, type Table } from '../part
 import { Pool } from '../pool.ts';
 import { mean, median, quantile, sum } from '../stats.ts';
 import { idealQueue, type Served } from './ideal-queue.ts';
-import { type Arrival, scheduleOf, type Traffic } from './schedule.ts';
+import { type Arrival, scheduleOf, type Traffic } from '../parts/overload/schedule.ts';
 
 export interface Workload extends Traffic {
   readonly id: string;

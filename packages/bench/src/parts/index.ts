@@ -3,7 +3,7 @@ import { accounts, arrivals, zipf } from './arrivals.ts';
 import { dropIns } from './drop-ins.ts';
 import { growth } from './growth.ts';
 import { handOff } from './hand-off.ts';
-import { hotLock, tightLoop } from './hot-lock.ts';
+import { hotLock, tightLoop } from './tight-loop.ts';
 import { market } from './market/market.ts';
 import { overload } from './overload/overload.ts';
 import { quorum } from './quorum.ts';

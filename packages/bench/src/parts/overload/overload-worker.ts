@@ -2,7 +2,7 @@
 import { recordUnhandled } from '../../bounded.ts';
 import { nowMs, sleepUntil } from '../../clock.ts';
 import { messageOf } from '../../libraries/contender.ts';
-import type { Arrival } from '../../open-loop/schedule.ts';
+import type { Arrival } from './schedule.ts';
 import { assignment, serve } from '../../serve.ts';
 import { SELLERS } from './sale.ts';
 

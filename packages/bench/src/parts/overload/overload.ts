@@ -6,7 +6,7 @@ import { holdfast } from '../../libraries/holdfast.ts';
 import { redisSemaphore } from '../../libraries/redis-semaphore.ts';
 import { redlock5 } from '../../libraries/redlock5.ts';
 import { startLink } from '../../link/link.ts';
-import { scheduleOf } from '../../open-loop/schedule.ts';
+import { scheduleOf } from './schedule.ts';
 import { atLeast, figureOf, type Part, type Row, rowOf, type Table } from '../../part.ts';
 import { Pool } from '../../pool.ts';
 import { transact, watch } from '../market/techniques.ts';

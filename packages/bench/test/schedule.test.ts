@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { connect, ioredisOf } from '../src/clients.ts';
 import { startLink } from '../src/link/link.ts';
 import { idealQueue } from '../src/open-loop/ideal-queue.ts';
-import { scheduleOf } from '../src/open-loop/schedule.ts';
+import { scheduleOf } from '../src/parts/overload/schedule.ts';
 import { mean } from '../src/stats.ts';
 
 const heldFor10Ms = (at: number, name = 0) => ({ at, name, acquiredAt: 500, releasedAt: 510 });
