@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { build, type Rollup } from 'vite';
 
 /** Packages are resolved from here. */
-export const RESOLVE_FROM: string = fileURLToPath(new URL('../', import.meta.url));
+const RESOLVE_FROM: string = fileURLToPath(new URL('../', import.meta.url));
 const CLIENTS = ['ioredis', 'redis', '@redis/client', 'iovalkey', '@valkey/valkey-glide'];
 
 export interface BundleSize {

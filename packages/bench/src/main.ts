@@ -7,6 +7,7 @@ import { recordUnhandled } from './bounded.ts';
 import { messageOf } from './libraries/contender.ts';
 import { installRedlockUniversal } from './libraries/install.ts';
 import { defaultParts, PART_IDS, parts } from './parts/index.ts';
+import { headlineOf } from './report/headline.ts';
 import { save } from './report/save.ts';
 import { textOf } from './report/text.ts';
 import { runParts } from './run.ts';
@@ -27,13 +28,13 @@ The benchmark starts its own servers on free ports of 127.0.0.1.`;
 const collect = (value: string, all: readonly string[]): string[] => [...all, value];
 
 const program = new Command('bench')
-  .description('Compare Holdfast with other libraries and the bare commands. Takes about 30 minutes.')
+  .description('Compare Holdfast with other libraries and the bare commands. Takes about five minutes.')
   .addOption(
     new Option('--only <part>', 'run only this part (repeatable; see --list)')
       .argParser(collect)
-      .default([] as string[], 'the parts in docs/internals/benchmarks.md'),
+      .default([] as string[], 'the parts of the headline table'),
   )
-  .option('--all', 'also run the other parts (over half an hour)')
+  .option('--all', 'also run the other parts')
   .option('--quick', 'run a smoke test; its figures are not meaningful')
   .option('--json', 'print the results as JSON')
   .option('--save', 'save the results in packages/bench/results and update docs/internals/benchmarks.md')
@@ -63,9 +64,12 @@ recordUnhandled();
 const named = parts.filter(({ id }) => options.all || options.only.includes(id));
 const chosen = named.length > 0 ? named : defaultParts;
 const progress = (text: string) => void process.stderr.write(`${sinceStart()} ${text} …\n`);
-await installRedlockUniversal().catch((error: unknown) =>
-  progress(`redlock-universal could not be installed: ${messageOf(error)}`),
-);
+if (Number.parseInt(process.versions.node, 10) < 24)
+  console.error('The published figures are for Node 24. Earlier versions make use() slower.');
+if (chosen.some((part) => !defaultParts.includes(part)))
+  await installRedlockUniversal().catch((error: unknown) =>
+    progress(`redlock-universal could not be installed: ${messageOf(error)}`),
+  );
 const result = await runParts(chosen, { quick: options.quick === true, progress }, (part) => {
   if (options.save) save(part, PART_IDS);
 }).catch((error: unknown) => {
@@ -73,11 +77,9 @@ const result = await runParts(chosen, { quick: options.quick === true, progress 
   console.error(`bench: ${messageOf(error)}`);
   process.exit(1);
 });
-console.log(options.json ? JSON.stringify(result, null, 2) : textOf(result));
-if (options.save)
-  process.stderr.write(
-    'written: packages/bench/results, docs/internals/benchmarks.md, docs/internals/benchmarks/\n',
-  );
+const { noisy } = headlineOf(result.parts.flatMap(({ tables }) => tables));
+console.log(options.json ? JSON.stringify({ ...result, noisy }, null, 2) : textOf(result));
+if (options.save) process.stderr.write('written: packages/bench/results, docs/internals/benchmarks.md\n');
 const code = result.parts.some(({ failed }) => failed !== undefined) ? 1 : 0;
 // Exit even if a library has left a connection open, but flush stdout first.
 process.stdout.write('', () => process.exit(code));

@@ -74,29 +74,8 @@ export const threeDigits = (value: number): number =>
 export const figureOf = (rows: readonly Row[], id: string, column: string): number =>
   rows.find((row) => row.id === id)?.figures[column] ?? Number.NaN;
 
-/** The best figure among the other libraries, and its row. */
-export function bestOther(
-  rows: readonly Row[],
-  column: string,
-  better: 'less' | 'more',
-): { readonly row: Row; readonly value: number } | undefined {
-  const sign = better === 'less' ? 1 : -1;
-  const found = rows.flatMap((row) => {
-    const value = row.figures[column];
-    return row.role === 'rival' && value != null && Number.isFinite(value) ? [{ row, value }] : [];
-  });
-  return found.sort((a, b) => sign * (a.value - b.value))[0];
-}
-
-/** Holdfast's figure divided by the best other library's. */
-export function ratioToBest(
-  rows: readonly Row[],
-  column: string,
-  better: 'less' | 'more',
-  rowId = 'holdfast',
-): number {
-  return figureOf(rows, rowId, column) / (bestOther(rows, column, better)?.value ?? Number.NaN);
-}
+export const ratioOf = (rows: readonly Row[], id: string, otherId: string, column: string): number =>
+  figureOf(rows, id, column) / figureOf(rows, otherId, column);
 
 /** JSON has no NaN or Infinity. */
 const orNull = (value: number): number | null => (Number.isFinite(value) ? value : null);

@@ -52,6 +52,19 @@ export async function inRounds<T>(
   return runners;
 }
 
+const MAX_WARM_UP_STEPS = 20;
+
+/**
+ * Repeats a step until the last three are no more than 3 % faster than the three before. V8 keeps optimising
+ * for tens of thousands of calls, and for longer in a larger library.
+ * @param step resolves with its rate
+ */
+export async function warmUntilFlat(step: () => Promise<number>): Promise<void> {
+  const rates: number[] = [];
+  const isFlat = () => rates.length >= 6 && median(rates.slice(-3)) <= 1.03 * median(rates.slice(-6, -3));
+  while (!isFlat() && rates.length < MAX_WARM_UP_STEPS) rates.push(await step());
+}
+
 async function unlessFailed<T>(runner: Runner<T>, step: () => Promise<void>): Promise<void> {
   if (runner.failed !== undefined) return;
   try {
@@ -68,7 +81,7 @@ export function medianRow<T>(
 ): Row {
   if (failed !== undefined) return rowOf(contender, {}, `did not run: ${failed}`);
   const rounds = measured.map(figuresOf);
-  const medians = Object.keys(rounds[0] ?? {}).map((id) => [
+  const medians = [...new Set(rounds.flatMap(Object.keys))].map((id) => [
     id,
     median(rounds.flatMap((round) => round[id] ?? [])),
   ]);

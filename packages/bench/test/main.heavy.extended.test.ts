@@ -48,8 +48,8 @@ test('a quick run covers every part, library and target', {
     'script',
   ])
     expect(measured).toContain(id);
-  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(12);
-  expect(stderr).toContain('uncontended: lock …');
+  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(6);
+  expect(stderr).toContain('market: round 1 of 3 …');
 });
 
 test('--list prints the parts, and --only selects one or rejects an unknown name', async () => {
@@ -60,8 +60,8 @@ test('--list prints the parts, and --only selects one or rejects an unknown name
       .split('\n')
       .map((line) => line.split(' ')[0]),
   ).toEqual(PART_IDS);
-  const one = JSON.parse((await bench('--quick', '--json', '--only', 'hand-off')).stdout) as Result;
-  expect(one.parts.map(({ id }) => id)).toEqual(['hand-off']);
+  const one = JSON.parse((await bench('--quick', '--json', '--only', 'weight')).stdout) as Result;
+  expect(one.parts.map(({ id }) => id)).toEqual(['weight']);
   await expect(bench('--only', 'lunch')).rejects.toMatchObject({
     code: 2,
     stderr: expect.stringContaining('expected one of uncontended'),

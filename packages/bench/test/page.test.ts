@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { atLeast, atMost, bestOther, isMet, type Row, ratioToBest, rowOf, type Table } from '../src/part.ts';
+import { atLeast, atMost, isMet, type Row, ratioOf, rowOf, type Table } from '../src/part.ts';
 import { defaultParts, PART_IDS } from '../src/parts/index.ts';
-import { waitChart } from '../src/report/chart.ts';
 import { numberText } from '../src/report/figures.ts';
 import { fullReport } from '../src/report/markdown.ts';
 import { fillPage } from '../src/report/page.ts';
@@ -26,7 +25,7 @@ const table: Table = {
   ],
   rows,
   aims: [
-    atMost('latency / best library', ratioToBest(rows, 'us', 'less'), 1),
+    atMost('latency / best library', ratioOf(rows, 'holdfast', 'quick', 'us'), 1),
     atLeast('use', 80.04, 50),
     atMost('nobody there', Number.NaN, 1),
   ],
@@ -51,12 +50,6 @@ const result: Result = {
     { id: 'two', what: 'sad', tookMs: 1, tables: [], failed: 'the server is gone', unhandled: ['oh'] },
   ],
 };
-
-test('the best other library excludes baselines, Holdfast and missing figures', () => {
-  expect(bestOther(rows, 'us', 'less')).toMatchObject({ value: 110, row: { id: 'quick' } });
-  expect(bestOther(rows, 'use', 'more')?.value).toBe(20);
-  expect(bestOther(rows, 'lunch', 'more')).toBeUndefined();
-});
 
 test('a target is met, missed or not measured', () => {
   expect(table.aims.map(isMet)).toEqual([false, true, undefined]);
@@ -88,9 +81,13 @@ test('says which figures were measured with which Node', () => {
     machine: { ...result.machine, node },
     parts: [{ id, what: id, tookMs: 1, tables: [], unhandled: [] }],
   });
-  const results = [measured('zipf', 'v20.1.0'), measured('market', 'v24.1.0'), measured('weight', 'v20.1.0')];
+  const results = [
+    measured('uncontended', 'v20.1.0'),
+    measured('market', 'v24.1.0'),
+    measured('weight', 'v20.1.0'),
+  ];
   const filled = fillPage('<!-- generated: machine --><!-- end -->', results);
-  expect(filled).toMatch(/For waiting, import time and size\..*Node v20\.1\.0/);
+  expect(filled).toMatch(/For the free lock, the cold start\..*Node v20\.1\.0/);
   expect(filled).toMatch(/For the marketplace\..*Node v24\.1\.0/);
 });
 
@@ -107,13 +104,26 @@ test('compares a target by the digits that are shown', () => {
   expect(isMet(atMost('latency', 1.006, 1))).toBe(false);
 });
 
-test('the chart has a log scale, and omits missing figures', () => {
-  const points = [1, 10, 100].map((ms) => ({
-    load: ms,
-    rows: [rowOf(who('holdfast', 'holdfast'), { mean: ms, p99: ms })],
-  }));
-  expect(waitChart(points, 'light')).toContain('points="75,280 175,160 275,40"');
-  expect(waitChart(points, 'dark')).not.toContain('NaN');
+test.each([
+  { control: 109, isNoisy: false },
+  { control: 111, isNoisy: true },
+  { control: 90, isNoisy: true },
+  { control: Number.NaN, isNoisy: true },
+])('a control of $control against 100 makes a run too noisy: $isNoisy', ({ control, isNoisy }) => {
+  const busy: Table = {
+    ...table,
+    id: 'busy',
+    columns: [{ id: 'mean', label: 'mean', digits: 0 }],
+    rows: [
+      rowOf(who('holdfast', 'holdfast'), { mean: 100 }),
+      rowOf(who('holdfast-control', 'holdfast'), { mean: control }),
+    ],
+  };
+  const run = { ...result, parts: [{ id: 'overload', what: '', tookMs: 1, tables: [busy], unhandled: [] }] };
+  for (const text of [textOf(run), fillPage('<!-- generated: headline --><!-- end -->', [run])]) {
+    expect(text).toContain('busy lock: mean wait');
+    expect(text.includes('too noisy')).toBe(isNoisy);
+  }
 });
 
 test('the terminal output shows remarks, targets and failures', () => {
@@ -127,9 +137,8 @@ test('rounds figures to three significant digits', () => {
   expect(numberText(null)).toBe('–');
 });
 
-test('the committed page, charts and report match the committed results', () => {
-  // The page says "Not measured" until the overload part has been saved.
-  const required = defaultParts.map(({ id }) => id).filter((id) => id !== 'overload');
+test('the committed page and report match the committed results', () => {
+  const required = defaultParts.map(({ id }) => id);
   expect(savedResults(required)).toHaveLength(required.length);
   for (const [file, text] of generatedFiles(savedResults(PART_IDS)))
     expect(readFileSync(file, 'utf8')).toBe(text);

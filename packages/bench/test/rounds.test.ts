@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { within } from '../src/bounded.ts';
 import type { Contender } from '../src/libraries/contender.ts';
 import { contenderOf, contenders, withDefaults } from '../src/libraries/index.ts';
-import { inRounds } from '../src/rounds.ts';
+import { inRounds, warmUntilFlat } from '../src/rounds.ts';
 
 const named = (id: string): Contender => ({ ...contenderOf('floor'), id });
 
@@ -28,6 +28,16 @@ test('skips a contender after a failed round', async () => {
   });
   expect(rounds).toBe(3);
   expect(runner?.failed).toBe('enough');
+});
+
+test.each([
+  { risesFor: 1, steps: 6 },
+  { risesFor: 8, steps: 12 },
+  { risesFor: Infinity, steps: 20 },
+])('warms up for $steps steps if the rate rises for $risesFor', async ({ risesFor, steps }) => {
+  let taken = 0;
+  await warmUntilFlat(async () => Math.min(++taken, risesFor));
+  expect(taken).toBe(steps);
 });
 
 test('times out work that hangs', async () => {

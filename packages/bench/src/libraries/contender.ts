@@ -63,4 +63,13 @@ export interface Semaphore extends Lock {
 /** The default of Holdfast and redis-semaphore, used for all libraries. */
 export const TTL_MS = 10_000;
 
+const CONTROL = '-control';
+export const controlId = (id: string): string => id + CONTROL;
+export const originalId = (id: string): string => id.replace(CONTROL, '');
+
+/** A second entry of a contender. Whatever differs between the two is noise. */
+export function controlOf(contender: Contender): Contender {
+  return { ...contender, id: controlId(contender.id), label: `${contender.label} (control)` };
+}
+
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

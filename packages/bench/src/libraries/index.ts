@@ -1,7 +1,7 @@
 /** All measured libraries and configurations. */
 
 import { baseline, polling } from './baseline.ts';
-import type { Contender } from './contender.ts';
+import { type Contender, controlOf } from './contender.ts';
 import { dropIns } from './drop-ins.ts';
 import { holdfast, holdfastTurns, holdfastWithoutContext } from './holdfast.ts';
 import { nodeRedisson } from './node-redisson.ts';
@@ -44,3 +44,5 @@ export const waiting = contenders.filter(({ id }) => id !== 'floor');
 export const bestConfigured = waiting.filter(({ id }) => !waiting.some((one) => one.id === `${id}-best`));
 /** For uncontended workloads. */
 export const withDefaults = contenders.filter(({ tuned }) => !tuned);
+/** Holdfast twice, and the two libraries that it has drop-in replacements for. */
+export const headliners: readonly Contender[] = [holdfast, redisSemaphore, controlOf(holdfast), redlock5];

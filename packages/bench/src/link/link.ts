@@ -2,7 +2,6 @@
 import { Pool } from '../pool.ts';
 
 export type Network = 'loopback' | 'lan';
-export const NETWORKS: readonly Network[] = ['loopback', 'lan'];
 export const NETWORK_LABELS: Readonly<Record<Network, string>> = {
   loopback: 'loopback',
   lan: '2 ms round trip',

@@ -9,11 +9,11 @@ export function markdownTable(head: readonly string[], rows: readonly (readonly 
   return [head, alignment, ...rows].map((cells) => `|${cells.join('|')}|`).join('\n');
 }
 
-export const labelOf = ({ role, label }: Row): string => (role === 'holdfast' ? `**${label}**` : label);
+const labelOf = ({ role, label }: Row): string => (role === 'holdfast' ? `**${label}**` : label);
 
 export const atCommit = (commit: string | undefined): string => (commit ? ` at commit ${commit}` : '');
 
-export function figureTable(rows: readonly Row[], columns: readonly Column[]): string {
+function figureTable(rows: readonly Row[], columns: readonly Column[]): string {
   return markdownTable(
     ['library', ...columns.map(({ label }) => label)],
     rows.map((row) => [labelOf(row), ...columns.map((column) => figureText(row, column))]),

@@ -4,12 +4,16 @@ import Table from 'cli-table3';
 import { isMet, type Table as Measured, type Target } from '../part.ts';
 import type { PartResult, Result } from '../run.ts';
 import { figureText, targetCells, verdictOf } from './figures.ts';
+import { headlineOf, noiseText } from './headline.ts';
 
 export function textOf(result: Result): string {
   const { server, node, cores } = result.machine;
   const noise = result.quick ? '; smoke test, the figures are not meaningful' : '';
   const targets = result.parts.flatMap(({ tables }) => tables.flatMap(({ aims }) => aims.map(targetText)));
   const summary = targets.length === 0 ? [] : [['Targets', ...targets].join('\n')];
+  const headline = headlineOf(result.parts.flatMap(({ tables }) => tables));
+  if (headline.rows.length > 0)
+    summary.push(`${gridText(headline.head, headline.rows)}\n${noiseText(headline)}`);
   return [`${server}, Node ${node}, ${cores} cores${noise}`, ...result.parts.map(partText), ...summary].join(
     '\n\n',
   );
@@ -22,15 +26,23 @@ function partText({ id, tables, failed, unhandled }: PartResult): string {
   return [...tables.map(tableText), ...broken, ...lost].join('\n\n');
 }
 
-function tableText({ title, columns, rows }: Measured): string {
+function gridText(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const table = new Table({
-    head: ['', ...columns.map(({ label }) => label)],
+    head: [...head],
     style: { head: [], border: [], compact: true },
-    colAligns: ['left', ...columns.map(() => 'right' as const)],
+    colAligns: head.map((_, i) => (i === 0 ? 'left' : 'right')),
   });
-  for (const row of rows) table.push([row.label, ...columns.map((column) => figureText(row, column))]);
+  for (const row of rows) table.push([...row]);
+  return table.toString();
+}
+
+function tableText({ title, columns, rows }: Measured): string {
+  const grid = gridText(
+    ['', ...columns.map(({ label }) => label)],
+    rows.map((row) => [row.label, ...columns.map((column) => figureText(row, column))]),
+  );
   const remarks = rows.flatMap(({ label, word }) => (word ? [`  ${label}: ${word}`] : []));
-  return [title, table.toString(), ...remarks].join('\n');
+  return [title, grid, ...remarks].join('\n');
 }
 
 function targetText(aim: Target): string {

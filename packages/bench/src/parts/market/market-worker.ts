@@ -1,63 +1,72 @@
-/** One seller or buyer, in its own process. */
+/** A process with several concurrent sellers or buyers. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { connect, ioredisOf } from '../../clients.ts';
 import { cpuUs, nowMs } from '../../clock.ts';
 import { assignment, serve } from '../../serve.ts';
 import { type Deal, inventory, listing, pick, purchase } from './deals.ts';
-import { openTechnique, type Technique } from './techniques.ts';
-import type { Assignment, Job, Report } from './traders.ts';
+import { openTechnique, type Technique, watch } from './techniques.ts';
+import type { Assignment, Job, Report, Trades } from './traders.ts';
 
 /** How many items a seller gets at once. They need no lock, since nobody else knows them yet. */
 const DELIVERY = 200;
 
-const { ports, contender, role, id } = assignment<Assignment>();
-const connections = { loopback: await open(ports.loopback), lan: await open(ports.lan) };
-let stock: string[] = [];
+interface Connection {
+  readonly redis: Redis;
+  readonly make: Technique;
+}
+
+const { ports, contender, role, ids } = assignment<Assignment>();
+const connections = { loopback: await openAll(ports.loopback), lan: await openAll(ports.lan) };
 let delivered = 0;
 
-async function open(port: number): Promise<{ redis: Redis; make: Technique }> {
+/** The traders share a connection, as the requests of a service do. `WATCH` needs one for each. */
+function openAll(port: number): Promise<Connection[]> {
+  const shared = contender === watch.id ? undefined : open(port);
+  return Promise.all(ids.map(() => shared ?? open(port)));
+}
+
+async function open(port: number): Promise<Connection> {
   const redis = ioredisOf(await connect('ioredis6', port));
   return { redis, make: await openTechnique(contender, redis) };
 }
 
-async function deliver(redis: Redis): Promise<void> {
-  stock = Array.from({ length: DELIVERY }, () => `${id}-${++delivered}`);
-  await redis.sadd(inventory(id), stock);
-}
-
-async function nextListing(redis: Redis): Promise<Deal> {
-  if (stock.length === 0) await deliver(redis);
+async function nextListing(redis: Redis, id: string, stock: string[]): Promise<Deal> {
+  if (stock.length === 0) {
+    stock.push(...Array.from({ length: DELIVERY }, () => `${id}-${++delivered}`));
+    await redis.sadd(inventory(id), stock);
+  }
   return listing(id, stock.pop() as string, 1 + (stock.length % 100));
 }
 
-async function nextPurchase(redis: Redis): Promise<Deal | undefined> {
+async function nextPurchase(redis: Redis, id: string): Promise<Deal | undefined> {
   const member = await pick(redis);
   if (member !== undefined) return purchase(id, member);
   await sleep(1);
   return undefined;
 }
 
-serve(async ({ network, scope, runMs }: Job): Promise<Report> => {
-  const { redis, make } = connections[network];
-  const next = role === 'seller' ? nextListing : nextPurchase;
-  // Every round starts with empty inventories.
-  if (role === 'seller') await deliver(redis);
+async function trade(id: string, { redis, make }: Connection, { scope, runMs }: Job): Promise<Trades> {
+  const stock: string[] = [];
   const items: string[] = [];
-  const tookMs: number[] = [];
-  let inTime = 0;
-  const cpuBefore = cpuUs();
-  let startedAt = nowMs();
-  for (const until = startedAt + runMs; nowMs() < until; ) {
-    const deal = await next(redis);
+  let [inTime, longestMs, lastAt] = [0, 0, nowMs()];
+  for (const until = lastAt + runMs; nowMs() < until; ) {
+    const deal = await (role === 'seller' ? nextListing(redis, id, stock) : nextPurchase(redis, id));
     if (deal === undefined) continue;
     if (!(await make(deal, scope === 'item' ? `lock:item:${deal.item}` : 'lock:market'))) continue;
     const now = nowMs();
     items.push(deal.item);
-    tookMs.push(now - startedAt);
+    longestMs = Math.max(longestMs, now - lastAt);
     if (now <= until) inTime++;
-    startedAt = now;
+    lastAt = now;
   }
-  const longestMs = tookMs.reduce((a, b) => Math.max(a, b), nowMs() - startedAt);
-  return { role, items, tookMs, inTime, longestMs, cpuUs: cpuUs() - cpuBefore };
+  return { role, items, inTime, longestMs: Math.max(longestMs, nowMs() - lastAt) };
+}
+
+serve(async (job: Job): Promise<Report> => {
+  const before = cpuUs();
+  const trades = await Promise.all(
+    ids.map((id, i) => trade(id, connections[job.network][i] as Connection, job)),
+  );
+  return { trades, cpuUs: cpuUs() - before };
 });

@@ -1,42 +1,45 @@
 /** The textbook's marketplace, with a lock per item and with one lock for the whole market. */
 import { startServer } from '@holdfast/testkit';
-import type { Contender } from '../../libraries/contender.ts';
+import { type Contender, controlOf, originalId } from '../../libraries/contender.ts';
 import { holdfast } from '../../libraries/holdfast.ts';
-import { bestConfigured } from '../../libraries/index.ts';
+import { redisSemaphore } from '../../libraries/redis-semaphore.ts';
+import { redlock5 } from '../../libraries/redlock5.ts';
 import { NETWORK_LABELS, startProxy } from '../../link/link.ts';
-import {
-  atLeast,
-  type Column,
-  type Part,
-  type Row,
-  ratioToBest,
-  type Settings,
-  type Table,
-} from '../../part.ts';
-import { inRounds, medianRow, type Runner } from '../../rounds.ts';
+import { atLeast, type Column, type Part, type Row, ratioOf, type Settings, type Table } from '../../part.ts';
+import { inRounds, medianRow, type Runner, warmUntilFlat } from '../../rounds.ts';
 import { script, transact, watch } from './techniques.ts';
 import { type Job, Traders } from './traders.ts';
 
-/**
- * V8 keeps optimising for thousands of deals per process. Every row warms up for the same number, which takes
- * much of this part's time. The rounds are short, because the machine's speed drifts within seconds.
- * One lock allows few deals, and its waits take time to show, so its rounds are longer and fewer.
- */
-const FULL = { perRole: 5, warmUpDeals: 3_500, rounds: 11, runMs: { item: 250, market: 1_000 } };
-const QUICK = { perRole: 1, warmUpDeals: 5, rounds: 1, runMs: { item: 100, market: 100 } };
-const ONE_LOCK_EVERY = 5;
-const WARM_UP_STEP_MS = 100;
+const PER_ROLE = 5;
+const WARM_UP: Job = { scope: 'item', network: 'loopback', runMs: 700 };
+const BRIEF_MS = 100;
+const use: Contender = { ...holdfast, label: 'Holdfast, use()' };
 
-interface Variant extends Pick<Job, 'network' | 'scope'> {
+interface Variant extends Job {
   readonly id: string;
-  /** For the deals of `transact`, divided by those of the best other library. */
-  readonly target: number;
+  readonly rounds: number;
+  /** For the deals of these contenders, divided by those of redis-semaphore. */
+  readonly targets: readonly (readonly [Contender, number])[];
 }
 
+/**
+ * The rounds are short, because the machine's speed drifts within seconds. One lock allows few deals, and its
+ * waits take time to show, so its rounds are longer and fewer.
+ */
 const VARIANTS: readonly Variant[] = [
-  { id: 'market-lan', scope: 'item', network: 'lan', target: 1.3 },
-  { id: 'market', scope: 'item', network: 'loopback', target: 1 },
-  { id: 'market-one-lock', scope: 'market', network: 'lan', target: 1.3 },
+  {
+    id: 'market',
+    scope: 'item',
+    network: 'loopback',
+    runMs: 300,
+    rounds: 15,
+    targets: [
+      [transact, 1.2],
+      [use, 1],
+    ],
+  },
+  { id: 'market-lan', scope: 'item', network: 'lan', runMs: 300, rounds: 7, targets: [[transact, 1.8]] },
+  { id: 'market-one-lock', scope: 'market', network: 'lan', runMs: 800, rounds: 3, targets: [] },
 ];
 
 const RATES: readonly Column[] = [
@@ -49,13 +52,10 @@ const SCOPES: Readonly<Record<Job['scope'], Pick<Table, 'title' | 'columns' | 'n
     title: 'a lock per item',
     columns: [
       ...RATES,
-      { id: 'meanMs', label: 'mean, ms', digits: 1, better: 'less' },
-      { id: 'p99Ms', label: 'p99, ms', digits: 1, better: 'less' },
       { id: 'clientUs', label: 'client CPU, µs', digits: 0, better: 'less' },
       { id: 'serverUs', label: 'server CPU, µs', digits: 0, better: 'less' },
-      { id: 'waitingUs', label: 'waiting, µs', digits: 0, better: 'less' },
     ],
-    notes: ['Times are per deal. Waiting is the rest of the mean: for the network, a free core or a lock.'],
+    notes: ['Times are per deal.'],
   },
   market: {
     title: 'one lock for the whole market',
@@ -70,11 +70,16 @@ const SCOPES: Readonly<Record<Job['scope'], Pick<Table, 'title' | 'columns' | 'n
   },
 };
 
-function tableOf({ id, scope, network, target }: Variant, rows: Row[]): Table {
+function tableOf({ id, scope, network, targets }: Variant, rows: Row[]): Table {
   const { title, columns, notes } = SCOPES[scope];
   const variant = `${title}, ${NETWORK_LABELS[network]}`;
-  const ratio = ratioToBest(rows, 'perSecond', 'more', transact.id);
-  const aims = [atLeast(`${variant}: deals of transact() / best other library`, ratio, target)];
+  const aims = targets.map(([ours, target]) =>
+    atLeast(
+      `${variant}: ${ours.label} / redis-semaphore`,
+      ratioOf(rows, ours.id, redisSemaphore.id, 'perSecond'),
+      target,
+    ),
+  );
   return { id, title: `The marketplace, ${variant}`, columns, rows, aims, notes };
 }
 
@@ -83,28 +88,28 @@ async function measure(
   contenders: readonly Contender[],
   { quick, progress }: Settings,
 ): Promise<Runner<Map<string, Record<string, number>>>[]> {
-  const { perRole, warmUpDeals, rounds, runMs } = quick ? QUICK : FULL;
+  const rounds = VARIANTS.flatMap((one) =>
+    quick ? { ...one, runMs: BRIEF_MS } : Array.from({ length: one.rounds }, () => one),
+  );
   await using proxy = startProxy();
   return await inRounds(
     contenders,
-    rounds,
+    rounds.length,
     async ({ id: contender, label }, own) => {
       progress(`warming up ${label}`);
       const server = own(await startServer());
-      const traders = own(new Traders(server, await proxy.portsTo(server.port), contender, perRole));
+      const traders = own(
+        new Traders(server, await proxy.portsTo(server.port), originalId(contender), PER_ROLE),
+      );
       // Waiting and the second connection first: V8 would discard code that it had compiled without them.
-      await traders.trade({ scope: 'market', network: 'lan', runMs: WARM_UP_STEP_MS });
-      await traders.trade({ scope: 'item', network: 'lan', runMs: WARM_UP_STEP_MS });
-      await traders.warmUp({ scope: 'item', network: 'loopback', runMs: WARM_UP_STEP_MS }, warmUpDeals);
+      await traders.trade({ scope: 'market', network: 'lan', runMs: BRIEF_MS });
+      await traders.trade({ scope: 'item', network: 'lan', runMs: BRIEF_MS });
+      if (!quick) await warmUntilFlat(async () => (await traders.trade(WARM_UP)).perSecond);
       let round = 0;
       return async () => {
-        progress(label);
-        const withOneLock = round++ % ONE_LOCK_EVERY === 0;
-        const figures = new Map<string, Record<string, number>>();
-        for (const { id, scope, network } of VARIANTS)
-          if (scope === 'item' || withOneLock)
-            figures.set(id, await traders.trade({ scope, network, runMs: runMs[scope] }));
-        return figures;
+        const { id, scope, network, runMs } = rounds[round++] as Variant;
+        if (contender === contenders[0]?.id) progress(`round ${round} of ${rounds.length}`);
+        return new Map([[id, await traders.trade({ scope, network, runMs })]]);
       };
     },
     0,
@@ -115,11 +120,8 @@ export const market: Part = {
   id: 'market',
   what: 'the marketplace, with a lock per item and with one lock',
   async run(settings) {
-    const others = bestConfigured.filter(({ id, role }) =>
-      settings.quick ? id === 'redlock5-best' : role === 'rival',
-    );
     const runners = [
-      ...(await measure([transact, { ...holdfast, label: 'Holdfast, use()' }, ...others], settings)),
+      ...(await measure([transact, redisSemaphore, controlOf(transact), use, redlock5], settings)),
       // These are in no ratio, so they run after the libraries' processes have ended, which saves memory.
       ...(await measure([watch, script], settings)),
     ];

@@ -1,32 +1,27 @@
 /** The figures of one library at one load. */
 import type { Column } from '../../part.ts';
-import { quantile, sum } from '../../stats.ts';
+import { mean, quantile } from '../../stats.ts';
 import type { Call } from './overload-worker.ts';
 
-/** The calls that end in this time count. Before it, the queue is still growing. */
-export interface Window {
-  readonly rampUpMs: number;
-  readonly countMs: number;
-}
-
 export const COLUMNS: readonly Column[] = [
-  { id: 'perSecond', label: 'served/s', digits: 1, better: 'more' },
-  { id: 'p50', label: 'p50 wait, ms', digits: 0, better: 'less' },
-  { id: 'p99', label: 'p99 wait, ms', digits: 0, better: 'less' },
-  { id: 'runs', label: 'runs of the work per call served', digits: 1, better: 'less' },
+  { id: 'perSecond', label: 'finished/s', digits: 1, better: 'more' },
+  { id: 'mean', label: 'mean wait, ms', digits: 0, better: 'less' },
+  { id: 'p50', label: 'p50, ms', digits: 0, better: 'less' },
+  { id: 'p99', label: 'p99, ms', digits: 0, better: 'less' },
 ];
 
+/** The work that was finished while callers arrived, and the waits of all calls that finished theirs. */
 export function figuresOf(
   calls: readonly Call[],
-  { rampUpMs, countMs }: Window,
-): Record<'perSecond' | 'p50' | 'p99' | 'runs', number> {
-  const ended = calls.filter(({ endedAt }) => endedAt >= rampUpMs && endedAt < rampUpMs + countMs);
-  const waits = ended.filter(({ isSold }) => isSold).map(({ at, workAt }) => workAt - at);
+  forMs: number,
+): Record<'perSecond' | 'mean' | 'p50' | 'p99', number> {
+  const sold = calls.filter(({ isSold }) => isSold);
+  const waits = sold.map(({ at, workAt }) => workAt - at);
   return {
-    perSecond: (waits.length * 1_000) / countMs,
+    perSecond: (sold.filter(({ endedAt }) => endedAt < forMs).length * 1_000) / forMs,
+    mean: mean(waits),
     p50: quantile(waits, 0.5),
     p99: quantile(waits, 0.99),
-    runs: sum(ended.map(({ runs }) => runs)) / waits.length,
   };
 }
 

@@ -2,9 +2,9 @@
 import { recordUnhandled } from '../../bounded.ts';
 import { nowMs, sleepUntil } from '../../clock.ts';
 import { messageOf } from '../../libraries/contender.ts';
-import type { Arrival } from './schedule.ts';
 import { assignment, serve } from '../../serve.ts';
 import { SELLERS } from './sale.ts';
+import type { Arrival } from './schedule.ts';
 
 export interface Assignment {
   readonly port: number;
@@ -17,18 +17,19 @@ export interface Job {
   /** When to start, on the shared clock. All other times count from here. */
   readonly from: number;
   readonly waitMs: number;
-  readonly load:
-    | { readonly arrivals: readonly Arrival[] }
-    | { readonly loops: number; readonly forMs: number };
+  readonly workMs: number;
+  /** Whether the work also stops when `waitMs` is over, as a request does whose client has left. */
+  readonly hasDeadline?: boolean;
+  readonly forMs: number;
+  /** Without them, two callers in each process call in a closed loop. */
+  readonly arrivals?: readonly Arrival[];
 }
 
 export interface Call {
   readonly at: number;
-  /** When its work began for the last time. */
+  /** When its work began. */
   readonly workAt: number;
   readonly endedAt: number;
-  /** How often its work began. */
-  readonly runs: number;
   readonly isSold: boolean;
   /** A failure other than giving up. */
   readonly error?: string;
@@ -39,29 +40,29 @@ const sell = await SELLERS[contender]?.(port);
 if (sell === undefined) throw new Error(`unknown contender ${contender}`);
 recordUnhandled();
 
-serve(async ({ key, from, waitMs, load }: Job): Promise<Call[]> => {
+serve(async ({ key, from, waitMs, workMs, hasDeadline, forMs, arrivals }: Job): Promise<Call[]> => {
   const elapsed = () => nowMs() - from;
   const calls: Call[] = [];
   const call = async (at: number) => {
-    let [runs, workAt] = [0, at];
+    let workAt = at;
+    const signal = hasDeadline ? AbortSignal.timeout(waitMs) : undefined;
     const onWork = () => {
-      runs++;
       workAt = elapsed();
     };
-    const outcome = await sell({ key, waitMs, onWork }).then(
+    const outcome = await sell({ key, waitMs, workMs, signal, onWork }).then(
       (isSold) => ({ isSold }),
-      (error: unknown) => ({ isSold: false, error: messageOf(error) }),
+      (error: unknown) => ({ isSold: false, ...(!signal?.aborted && { error: messageOf(error) }) }),
     );
-    calls.push({ at, workAt, endedAt: elapsed(), runs, ...outcome });
+    calls.push({ at, workAt, endedAt: elapsed(), ...outcome });
   };
-  const loop = async (forMs: number) => {
+  const loop = async () => {
     await sleepUntil(from);
     while (elapsed() < forMs) await call(elapsed());
   };
   const running: Promise<void>[] = [];
-  if ('loops' in load) running.push(...Array.from({ length: load.loops }, () => loop(load.forMs)));
+  if (arrivals === undefined) running.push(loop(), loop());
   else
-    for (const { at } of load.arrivals.filter(({ process }) => process === index)) {
+    for (const { at } of arrivals.filter(({ process }) => process === index)) {
       await sleepUntil(from + at);
       running.push(call(at));
     }

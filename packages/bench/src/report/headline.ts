@@ -1,0 +1,53 @@
+/** The figures that answer most questions, each with a control that shows whether it can be trusted. */
+import { controlId } from '../libraries/contender.ts';
+import { figureOf, type Table } from '../part.ts';
+import { figureText } from './figures.ts';
+
+/** Two entries of one library may differ by this factor. */
+const MAX_NOISE = 1.1;
+
+type Line = readonly [label: string, table: string, column: string, ours?: string];
+
+const LINES: readonly Line[] = [
+  ['free lock: latency on loopback, µs', 'uncontended', 'pairUs'],
+  ['free lock: server time, µs', 'uncontended', 'serverUs'],
+  ['busy lock: mean wait, ms', 'busy', 'mean'],
+  ['busy lock: p99 wait, ms', 'busy', 'p99'],
+  ['spike: finished calls/s', 'spike', 'perSecond'],
+  ['spike with a deadline: finished calls/s', 'spike-deadline', 'perSecond'],
+  ['market, fine locks, loopback: deals/s', 'market', 'perSecond', 'holdfast-transact'],
+  ['market, fine locks, 2 ms: deals/s', 'market-lan', 'perSecond', 'holdfast-transact'],
+  ['market, coarse lock, 2 ms: deals/s', 'market-one-lock', 'perSecond', 'holdfast-transact'],
+  ['cold start: import and first lock, ms', 'weight', 'coldMs'],
+];
+
+export interface Headline {
+  readonly head: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+  /** The labels of the rows whose control differs too much, or did not run. */
+  readonly noisy: readonly string[];
+}
+
+export function headlineOf(tables: readonly Table[]): Headline {
+  const rows: string[][] = [];
+  const noisy: string[] = [];
+  for (const [label, tableId, columnId, ours = 'holdfast'] of LINES) {
+    const table = tables.find(({ id }) => id === tableId);
+    const column = table?.columns.find(({ id }) => id === columnId);
+    if (table === undefined || column === undefined) continue;
+    const cells = [ours, controlId(ours), 'redis-semaphore', 'redlock5', 'watch'].map((rowId) => {
+      const row = table.rows.find(({ id }) => id === rowId);
+      return row === undefined ? '' : figureText(row, column);
+    });
+    rows.push([label, ...cells]);
+    const both = [ours, controlId(ours)].map((rowId) => figureOf(table.rows, rowId, columnId));
+    if (!(Math.max(...both) <= MAX_NOISE * Math.min(...both))) noisy.push(label);
+  }
+  return { head: ['', 'Holdfast', 'control', 'redis-semaphore', 'redlock 5', 'WATCH'], rows, noisy };
+}
+
+export function noiseText({ noisy }: Headline): string {
+  return noisy.length === 0
+    ? 'The control, a second entry of Holdfast, is within a tenth of the first in every row.'
+    : `This run was too noisy. The two entries of Holdfast differ by more than a tenth in: ${noisy.join('; ')}.`;
+}
