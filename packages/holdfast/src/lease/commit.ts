@@ -50,7 +50,7 @@ export async function commit(
     throw mayHaveRun ? new ConnectionError(UNKNOWN, target, refusal) : refusal;
   }
   if (reply.hadFailed) throw new GuardedWriteError(target, HAD_FAILED, []);
-  if (reply.status === 'done') repliesOf(target, writes, reply.results);
+  if (reply.results.length > 0) repliesOf(target, writes, reply.results);
 }
 
 /** The release of the hold at `index`. If the script has not released it, an ordinary release follows. */

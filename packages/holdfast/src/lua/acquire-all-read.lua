@@ -10,6 +10,5 @@ local lockKeys = {}
 for i = 1, tonumber(ARGV[3]) do lockKeys[i] = KEYS[i] end
 local reply = acquireAll(lockKeys, { ARGV[1], ARGV[2] })
 if reply[1] == 'busy' then return { reply } end
---! read-commands
 --! run-reads
-return runReads(readCommands(KEYS, #lockKeys + 1, ARGV, 4), KEYS, #lockKeys + 1, { reply })
+return runReads(KEYS, #lockKeys + 1, ARGV, 4, reply)

@@ -5,6 +5,5 @@
 --! script acquire
 local reply = acquire(KEYS, ARGV)
 if type(reply) == 'table' and reply[1] ~= 'yours' then return { reply } end
---! read-commands
 --! run-reads
-return runReads(readCommands(KEYS, 5, ARGV, 5), KEYS, 5, { reply })
+return runReads(KEYS, 5, ARGV, 5, reply)

@@ -4,39 +4,41 @@
 -- ARGV[1] leases  see parts/check-leases.lua
 -- ARGV[2] own     as for release.lua
 -- ARGV[3…]        the writes: see parts/read-commands.lua
--- Returns {'done', the replies of release.lua, 'ok' or 'error', reply, …} with one pair for each write. For a
--- duplicate, {'again' or 'failed', the replies of release.lua}, where 'failed' means that a write had failed.
+-- Returns {'done', the reply of release.lua for each lock}. If a write has failed, 'ok' or 'error' and the reply
+-- follow for each write. A duplicate gets 'again' in place of 'done', or 'failed' if a write had failed.
 -- {'lost' or 'expired', the lock's number} if it has neither written nor released anything. The same holds
 -- for the error of parts/admit-writes.lua
 --! check-leases
---! read-commands
 --! run-commands
 --! admit-writes
 --! script release
-local count, gone = checkLeases(KEYS, ARGV[1], 4)
-local record, released = KEYS[4 * count + 1], {}
-local replies = { 'done', released }
+local leases, gone = checkLeases(KEYS, ARGV[1], 4)
+local record, fields, failedWrites = KEYS[4 * #leases + 1], { 'done', nil }, nil
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
 if not gone and redis.call('set', record, 'again', 'px', tostring(COMMIT_TTL_MS), 'nx') then
-  local commands = readCommands(KEYS, 4 * count + 2, ARGV, 3)
-  local refusal, afterWrites = admitWrites(commands, record)
+  local refusal, writes, afterWrites = admitWrites(KEYS, 4 * #leases + 2, ARGV, 3, record)
   if refusal then
     redis.call('del', record)
     return refusal
   end
-  if runCommands(commands, replies) then redis.call('set', record, 'failed', 'px', tostring(COMMIT_TTL_MS)) end
-  afterWrites()
+  if runCommands(writes) then
+    failedWrites = writes
+    redis.call('set', record, 'failed', 'px', tostring(COMMIT_TTL_MS))
+  end
+  if afterWrites then afterWrites() end
 else
-  replies[1] = redis.call('get', record)
-  if not replies[1] then return gone end
+  fields[1] = redis.call('get', record)
+  if not fields[1] then return gone end
 end
-for value, takenMs in string.gmatch(ARGV[1], '(%S+) %d+ (%d+) ') do
-  local at = 4 * #released
-  local keys = { KEYS[at + 1], KEYS[at + 2], KEYS[at + 3], KEYS[at + 4] }
+for i = 1, #leases do
+  local value, takenMs = leases[i][1], leases[i][2]
+  local keys = { KEYS[4 * i - 3], KEYS[4 * i - 2], KEYS[4 * i - 1], KEYS[4 * i] }
   -- An error would hide that the writes were applied. The caller gets it when it repeats the release.
   local done, reply = pcall(release, keys, { value, ARGV[2], '', '', takenMs ~= '0' and takenMs or nil })
-  released[#released + 1] = done and reply or 'more'
+  fields[i + 1] = done and reply or 'more'
   -- While the lock is still held, only the record stops a duplicate.
-  if released[#released] == 'more' then redis.call('pexpire', record, tostring(DAY_MS)) end
+  if fields[i + 1] == 'more' then redis.call('pexpire', record, tostring(DAY_MS)) end
 end
-return replies
+if not failedWrites then return fields end
+--! append-results
+return appendResults(fields, failedWrites, true)

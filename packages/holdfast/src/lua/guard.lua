@@ -4,33 +4,34 @@
 --                    call is sent again. guard-end.lua shortens that
 -- ARGV[1] leases     see parts/check-leases.lua
 -- ARGV[2] number     of this call, from 1; '' for reads, which may run twice and need no guard keys
--- ARGV[3…]           the commands: see parts/read-commands.lua
+-- ARGV[3] role       'guard', or the 'reads' or 'writes' of a transaction
+-- ARGV[4…]           the commands: see parts/read-commands.lua
 -- Returns {'done', 'ok' or 'error', reply, …} with one pair for each command; {'lost' or 'expired', the
--- lock's number}; {'again'}; or the error of parts/admit-writes.lua. The reads of a transaction add a field:
+-- lock's number}; {'again'}; or the error of parts/admit-writes.lua. The reads of a transaction add fields:
 -- see parts/run-reads.lua
 --! check-leases
 --! read-commands
 --! run-commands
+--! append-results
 --! run-reads
 --! admit-writes
-local count, gone = checkLeases(KEYS, ARGV[1], 1)
-if ARGV[2] == '' then return gone or runReads(readCommands(KEYS, count + 1, ARGV, 3), KEYS, count + 1, { 'done' }) end
-local values = {}
-for value in string.gmatch(ARGV[1], '(%S+) %d+ %d+ ') do
-  values[#values + 1] = value
-  local lastValue, last = string.match(redis.call('get', KEYS[count + #values]) or '', '^(%S+) (%d+)$')
-  if lastValue == value and tonumber(last) >= tonumber(ARGV[2]) then return { 'again' } end
+local leases, gone = checkLeases(KEYS, ARGV[1], 1)
+local count, role = #leases, ARGV[3]
+if ARGV[2] == '' then return gone or runReads(KEYS, count + 1, ARGV, 4, 'done') end
+for i, lease in ipairs(leases) do
+  local lastValue, last = string.match(redis.call('get', KEYS[count + i]) or '', '^(%S+) (%d+)$')
+  if lastValue == lease[1] and tonumber(last) >= tonumber(ARGV[2]) then return { 'again' } end
 end
 if gone then return gone end
-local commands, replies = readCommands(KEYS, 2 * count + 1, ARGV, 3), { 'done' }
-local refusal, afterWrites
-if commands.role == 'writes' then refusal, afterWrites = admitWrites(commands, KEYS[count]) end
+local refusal, commands, afterWrites
+if role == 'writes' then refusal, commands, afterWrites = admitWrites(KEYS, 2 * count + 1, ARGV, 4, KEYS[count]) end
 if refusal then return refusal end
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
-for i, value in ipairs(values) do
-  redis.call('set', KEYS[count + i], value .. ' ' .. ARGV[2], 'px', tostring(DAY_MS))
+for i, lease in ipairs(leases) do
+  redis.call('set', KEYS[count + i], lease[1] .. ' ' .. ARGV[2], 'px', tostring(DAY_MS))
 end
-if commands.role == 'reads' then return runReads(commands, KEYS, 2 * count + 1, replies) end
-runCommands(commands, replies)
+if role == 'reads' then return runReads(KEYS, 2 * count + 1, ARGV, 4, 'done') end
+commands = commands or readCommands(KEYS, 2 * count + 1, ARGV, 4)
+runCommands(commands)
 if afterWrites then afterWrites() end
-return replies
+return appendResults({ 'done' }, commands, role == 'writes')

@@ -43,6 +43,7 @@ export interface Applied extends Results {
   readonly status: 'done' | 'again';
 }
 
+/** Its `results` may be left out if all writes have succeeded. */
 export interface Committed extends Applied {
   /** Whether a command of that earlier copy had failed. */
   readonly hadFailed: boolean;

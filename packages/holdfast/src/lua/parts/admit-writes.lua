@@ -1,3 +1,4 @@
+--! read-commands
 --! expired-keys
 
 -- Valkey 9.1 crashes if some commands are checked with fewer than three words, and the caller cannot know the
@@ -11,11 +12,14 @@ local function checkPermission(command, ownKey)
   return pcall(redis.acl_check_cmd, unpack(command))
 end
 
--- Makes the checks that only the server can make, before the first write of a transaction: whether it knows
--- each command, and allows it for this user (Redis 7.0 or later), and whether a key has expired. Returns an
--- error reply, or nil and the function to call after the writes.
-local function admitWrites(commands, ownKey)
-  for i, command in ipairs(redis.acl_check_cmd and commands or {}) do
+-- Parses the writes of a transaction, which begin at `keys[key]` and `args[arg]`, and makes the checks that
+-- only the server can make: whether it knows each command, and allows it for this user (Redis 7.0 or later),
+-- and whether a key has expired. Returns an error reply; or nil, the commands, and the function to call after
+-- them, if any.
+local function admitWrites(keys, key, args, arg, ownKey)
+  local commands, expiringAt = readCommands(keys, key, args, arg)
+  for i = 1, redis.acl_check_cmd and #commands or 0 do
+    local command = commands[i]
     local isKnown, reply = checkPermission(command, ownKey)
     if reply ~= true then
       local which = 'command ' .. i .. ' of ' .. #commands .. ' (' .. string.sub(command[1], 1, 40) .. ')'
@@ -32,8 +36,9 @@ local function admitWrites(commands, ownKey)
       end
     end
   end
-  local afterWrites, expired = keepExpiries(commands.expiring)
-  if afterWrites then return nil, afterWrites end
+  if not args[expiringAt] then return nil, commands end
+  local afterWrites, expired = keepExpiries(keys, key, args, expiringAt)
+  if afterWrites then return nil, commands, afterWrites end
   return redis.error_reply('EXECABORT the key "' .. string.sub(expired, 1, 100)
     .. '" has expired since it was read; run the transaction again')
 end

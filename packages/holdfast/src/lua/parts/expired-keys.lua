@@ -1,17 +1,21 @@
 -- A key may expire, or be deleted, between the reads of a transaction and its writes. As in MULTI, the writes
 -- then find no key. But an INCR would create one that never expires, so the new key gets the old one's expiry.
--- protocol/expiring-keys.ts explains the fields of `expiring`.
+--
+-- The argument 'expiring' follows the writes if that can happen. Then come four arguments for each such key,
+-- which protocol/expiring-keys.ts explains: index, atMs, keepsExpiry and isCombined.
 
--- Call this before the writes. Returns the function to call after them, or nil and a key that they need and
--- that has expired.
-local function keepExpiries(expiring)
+-- Call this before the writes, with the position of their first key and that of 'expiring'. Returns the
+-- function to call after them, or nil and a key that they need and that has expired.
+local function keepExpiries(keys, firstKey, args, arg)
   local gone = {}
-  for _, one in ipairs(expiring) do
-    if redis.call('exists', one.key) == 0 then
+  for at = arg + 1, #args, 4 do
+    local index, atMs, keepsExpiry, isCombined = unpack(args, at, at + 3)
+    local key = keys[firstKey + index]
+    if redis.call('exists', key) == 0 then
       local time = redis.call('time')
-      one.leftMs = one.atMs - time[1] * 1000 - math.floor(time[2] / 1000)
-      if one.isCombined and one.leftMs <= 0 then return nil, one.key end
-      if one.keepsExpiry then gone[#gone + 1] = one end
+      local leftMs = atMs - time[1] * 1000 - math.floor(time[2] / 1000)
+      if isCombined == '1' and leftMs <= 0 then return nil, key end
+      if keepsExpiry == '1' then gone[#gone + 1] = { key = key, leftMs = leftMs } end
     end
   end
   return function()

@@ -1,33 +1,24 @@
 -- Parses the caller's commands, whose keys begin at `keys[key]` and whose arguments begin at `args[arg]`.
--- Each begins with the argument 'keyCount argumentCount name'. Its keys come before its arguments, unless a
--- layout follows the second number, with a letter for each word: '2 2kaka MSET'.
--- In a transaction, the argument 'reads' or 'writes' comes first. It is followed by 'expiring' and four more
--- arguments for each written key that may have expired since it was read: see expired-keys.lua.
--- Returns a list of commands, with the fields `role` and `expiring`.
+-- Each begins with an argument such as 'kaka MSET', with a letter for each further word: k for the next key,
+-- and a for the next argument. They end with `args`, or at the argument 'expiring' (see expired-keys.lua).
+-- Returns the list of commands, and the position of their end.
 local function readCommands(keys, key, args, arg)
-  local commands = { expiring = {} }
-  if args[arg] == 'reads' or args[arg] == 'writes' then commands.role, arg = args[arg], arg + 1 end
-  while args[arg] == 'expiring' do
-    commands.expiring[#commands.expiring + 1] = {
-      key = keys[key + args[arg + 1]],
-      atMs = args[arg + 2] + 0,
-      keepsExpiry = args[arg + 3] == '1',
-      isCombined = args[arg + 4] == '1',
-    }
-    arg = arg + 5
-  end
-  while arg <= #args do
-    local keyCount, argCount, layout, name = string.match(args[arg], '^(%d+) (%d+)(%a*) (.*)$')
-    local command = { name }
-    keyCount = tonumber(keyCount)
-    for i = 1, keyCount + argCount do
-      if layout == '' and i <= keyCount or layout ~= '' and string.sub(layout, i, i) == 'k' then
-        command[i + 1], key = keys[key], key + 1
+  -- The nils reserve space, since growing a table costs as much as a simple command.
+  local commands, byte = { nil, nil, nil, nil }, string.byte
+  local keyLetter = byte('k')
+  while args[arg] and args[arg] ~= 'expiring' do
+    local header = args[arg]
+    local length = string.find(header, ' ', 1, true)
+    local command = { string.sub(header, length + 1), nil, nil, nil }
+    arg = arg + 1
+    for i = 2, length do
+      if byte(header, i - 1) == keyLetter then
+        command[i], key = keys[key], key + 1
       else
-        command[i + 1], arg = args[arg + 1], arg + 1
+        command[i], arg = args[arg], arg + 1
       end
     end
-    commands[#commands + 1], arg = command, arg + 1
+    commands[#commands + 1] = command
   end
-  return commands
+  return commands, arg
 end

@@ -1,23 +1,24 @@
+--! read-commands
 --! run-commands
+--! append-results
 
--- Runs the reads of a transaction, whose keys begin at `keys[key]`, and appends their results to `replies`.
--- Then appends a list with two fields for each of those keys that has an expiry: its index among them, and the
+-- Runs the reads of a transaction, which begin at `keys[key]` and `args[arg]`. Returns a list of `status`,
+-- their results, and two fields for each of their keys that has an expiry: its index among them, and the
 -- server time in ms at which it expires. See expired-keys.lua.
-local function runReads(commands, keys, key, replies)
-  runCommands(commands, replies)
-  local expiring, seen, nowMs = {}, {}, nil
+local function runReads(keys, key, args, arg, status)
+  local reads = readCommands(keys, key, args, arg)
+  runCommands(reads)
+  local fields, nowMs = appendResults({ status, nil, nil, nil, nil }, reads, true), nil
   for i = key, #keys do
-    local leftMs = not seen[keys[i]] and redis.pcall('pttl', keys[i])
-    seen[keys[i]] = true
+    local leftMs = redis.pcall('pttl', keys[i])
     if type(leftMs) == 'number' and leftMs >= 0 then
       if not nowMs then
         local time = redis.call('time')
         nowMs = time[1] * 1000 + math.floor(time[2] / 1000)
       end
-      expiring[#expiring + 1] = i - key
-      expiring[#expiring + 1] = string.format('%.0f', nowMs + leftMs)
+      fields[#fields + 1] = i - key
+      fields[#fields + 1] = string.format('%.0f', nowMs + leftMs)
     end
   end
-  replies[#replies + 1] = expiring
-  return replies
+  return fields
 end

@@ -37,13 +37,14 @@ const MAX_DIGIT = 79;
  * ARGV[1]: for each call which script, how many keys, how many arguments; then all arguments. Returns two
  * items for each: 1 and the reply, or 0 and the error.
  */
-const batchScript = (scripts: readonly Script[]) => `local scripts = {}
-${scripts.map(({ body }, i) => `scripts[${i}] = function(KEYS, ARGV)\n${body}\nend`).join('\n')}
+const batchScript = (scripts: readonly Script[]) => `local scripts = {
+${scripts.map(({ body }) => `function(KEYS, ARGV)\n${body}\nend`).join(',\n')}
+}
 local plan, replies, n, key, at = ARGV[1], {}, 0, 0, 1
 for i = 1, #plan, 3 do
 local script, keys, args = string.byte(plan, i, i + 2)
 keys, args = key + keys - 48, at + args - 48
-local done, reply = pcall(scripts[script - 48], { unpack(KEYS, key + 1, keys) }, { unpack(ARGV, at + 1, args) })
+local done, reply = pcall(scripts[script - 47], { unpack(KEYS, key + 1, keys) }, { unpack(ARGV, at + 1, args) })
 local why = type(reply) == 'table' and reply.err
 replies[n + 1] = (done and not why) and 1 or 0
 replies[n + 2] = why or reply or false

@@ -14,17 +14,18 @@ export function appendCommands(
   commands: readonly Guarded[],
   role: Role,
 ): void {
-  if (role.of !== 'guard') args.push(role.of);
-  if (role.of === 'writes')
-    for (const { index, atMs, keepsExpiry, isCombined } of role.expiring)
-      args.push('expiring', String(index), atMs, keepsExpiry ? '1' : '0', isCombined ? '1' : '0');
   for (const one of commands) {
+    const layout = one.layout ?? 'k'.repeat(one.keys.length) + 'a'.repeat(one.args.length);
     keys.push(...one.keys);
-    args.push(`${one.keys.length} ${one.args.length}${one.layout ?? ''} ${one.command}`, ...one.args);
+    args.push(`${layout} ${one.command}`, ...one.args);
   }
+  if (role.of !== 'writes' || role.expiring.length === 0) return;
+  args.push('expiring');
+  for (const { index, atMs, keepsExpiry, isCombined } of role.expiring)
+    args.push(String(index), atMs, keepsExpiry ? '1' : '0', isCombined ? '1' : '0');
 }
 
-/** @param fields what `runCommands` or `runReads` has appended to the script's reply */
+/** @param fields what `appendResults` or `runReads` has appended to the script's reply */
 export function resultsOf(fields: readonly unknown[], commands: readonly Guarded[], { of }: Role): Results {
   const results = fields.slice(0, 2 * commands.length);
   for (let i = 0; i < results.length; i += 2) {
@@ -34,10 +35,10 @@ export function resultsOf(fields: readonly unknown[], commands: readonly Guarded
     results[i + 1] = untyped(results[i + 1], found);
     if (of === 'reads' && found.hasReplacement) results[i] = UNDECODABLE;
   }
-  return { results, expiring: of === 'reads' ? expiringKeys(fields[results.length], commands) : [] };
+  return { results, expiring: expiringKeys(fields.slice(results.length), commands) };
 }
 
-/** The reverse of `typed` in `lua/parts/run-commands.lua`. */
+/** The reverse of `typed` in `lua/parts/append-results.lua`. */
 function untyped(reply: unknown, found: { hasReplacement: boolean }): unknown {
   if (Array.isArray(reply)) return reply.map((one) => untyped(one, found));
   const text = String(reply);
@@ -47,8 +48,8 @@ function untyped(reply: unknown, found: { hasReplacement: boolean }): unknown {
   return text.slice(1);
 }
 
-function expiringKeys(fields: unknown, reads: readonly Guarded[]): ExpiringKey[] {
-  if (!Array.isArray(fields) || fields.length === 0) return [];
+function expiringKeys(fields: readonly unknown[], reads: readonly Guarded[]): ExpiringKey[] {
+  if (fields.length === 0) return [];
   const keys = reads.flatMap((read) => read.keys);
   return rows(fields, 2).map(([index, atMs = '']) => ({ key: keys[Number(index)] ?? '', atMs }));
 }

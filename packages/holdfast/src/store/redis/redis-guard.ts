@@ -71,7 +71,8 @@ export class RedisGuard implements StoredGuard {
   forTransaction(names: readonly string[], commands: readonly Guarded[]): readonly Guarded[] {
     const locks = names.map((name) => mainKey(name, this.rules));
     const sent = commands.map((command) => this.catalog.withKeys(command));
-    const keys = sent.flatMap((command) => command.keys);
+    const keys: string[] = [];
+    for (const command of sent) keys.push(...command.keys);
     assertNoLockAmong(keys, locks);
     // A proxy has its own way to place keys, so it is left to the user to put theirs beside the lock.
     if (this.sharding.state === 'sharded')
@@ -108,7 +109,7 @@ export class RedisGuard implements StoredGuard {
     const [{ name }] = leases;
     const keys = leases.map((lease) => mainKey(lease.name, this.rules));
     if (number !== undefined) for (const lease of leases) keys.push(guardKey(lease.name, this.rules));
-    const args = [leasesText(leases), String(number ?? '')];
+    const args = [leasesText(leases), String(number ?? ''), role.of];
     appendCommands(keys, args, commands, role);
     const call = { script: scripts.guard, keys, args, limits, subject: { kind: 'lock', name } } as const;
     return this.runner.run(call, (raw) => {
@@ -150,16 +151,22 @@ export class RedisGuard implements StoredGuard {
     const args = [leasesText(leases), own];
     appendCommands(keys, args, commands, role);
     const subject = { kind: 'lock', name } as const;
-    const read = (raw: unknown) => refusalIn(raw) ?? this.committed(raw, own, commands, role);
+    const read = (raw: unknown) =>
+      refusalIn(raw) ?? this.committed(raw as unknown[], leases.length, own, commands, role);
     const send = (its: CallLimits) =>
       this.runner.run({ script: scripts.commit, keys, args, limits: its, subject, late: read }, read);
     return own === '' ? send(limits) : localDelivery.watchRelease(limits, send);
   }
 
-  private committed(raw: unknown, own: string, commands: readonly Guarded[], role: Role): Committed {
-    const [word, releases, ...fields] = raw as unknown[];
-    const status = String(word);
-    const released = texts(releases).map((text) => {
+  private committed(
+    fields: readonly unknown[],
+    lockCount: number,
+    own: string,
+    commands: readonly Guarded[],
+    role: Role,
+  ): Committed {
+    const status = String(fields[0]);
+    const released = texts(fields.slice(1, 1 + lockCount)).map((text) => {
       const reply = this.localDelivery.released(text, own);
       // The earlier copy has released it.
       return isGone(reply) ? 'released' : reply;
@@ -167,7 +174,7 @@ export class RedisGuard implements StoredGuard {
     return {
       status: status === 'done' ? status : 'again',
       hadFailed: status === 'failed',
-      results: resultsOf(fields, commands, role).results,
+      results: resultsOf(fields.slice(1 + lockCount), commands, role).results,
       released,
     };
   }
