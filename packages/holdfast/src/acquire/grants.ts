@@ -92,7 +92,7 @@ export function isStale(waiter: Grantee, { startedAt, leaseMs }: Granted): boole
 export function whyExpired({ session }: Grantee, { startedAt, leaseMs }: Granted): string | undefined {
   const now = session.clock.now();
   if (now < validUntil(startedAt, leaseMs)) return undefined;
-  return `it was granted, but the lease of ${leaseMs} ms expired during the round trip of ${Math.round(now - startedAt)} ms; raise ttlMs, or maxHoldMs if that is shorter (both are in milliseconds)`;
+  return `it was granted, but the lease of ${leaseMs} ms expired during the round trip of ${Math.round(now - startedAt)} ms; raise ttlMs, or maxHoldMs if that is shorter (both are in milliseconds). A blocked event loop or a paused process also lengthens a round trip`;
 }
 
 /** The server's lease may include a cooldown or a minimum hold time. */

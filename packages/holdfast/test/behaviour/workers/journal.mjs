@@ -1,6 +1,9 @@
 /** The journal of a stress test process: it logs each event when it learns of it. */
 import { openSync, writeSync } from 'node:fs';
 
+/** These processes are paused for longer than their ttl: during a hold, or while a grant is in flight. */
+const EXPECTED_WARNINGS = ['HOLDFAST_CLOSE_TO_TTL', 'HOLDFAST_TTL_TOO_SHORT'];
+
 /** Logs to `file`, including unhandled rejections, uncaught exceptions and warnings. */
 export function journal(file) {
   const out = openSync(file, 'a');
@@ -10,9 +13,8 @@ export function journal(file) {
   const fault = (what) => (error) => record('fault', { what: `${what}: ${error?.stack}` });
   process.on('unhandledRejection', fault('unhandled rejection'));
   process.on('uncaughtException', fault('uncaught exception'));
-  // On a busy machine, a warning that a hold came close to its ttl is legitimate.
   process.on('warning', (warning) => {
-    if (warning.code !== 'HOLDFAST_CLOSE_TO_TTL') fault('warning')(warning);
+    if (!EXPECTED_WARNINGS.includes(warning.code)) fault('warning')(warning);
   });
   return record;
 }
