@@ -3,6 +3,8 @@ import { startWorker, type Worker } from '@holdfast/testkit';
 import { unhandled } from './bounded.ts';
 
 const TIMEOUT_MS = 120_000;
+/** The default of Node 20. That of Node 24 grows with the machine's memory. */
+const NODE_OPTIONS = `--max-semi-space-size=16 ${process.env.NODE_OPTIONS ?? ''}`;
 
 /** Each worker's script calls `serve`. */
 export class Pool<Assignment, Job extends object, Reply> implements AsyncDisposable {
@@ -13,7 +15,9 @@ export class Pool<Assignment, Job extends object, Reply> implements AsyncDisposa
   /** @param script relative to `dist`, since workers run the built code even in tests */
   constructor(script: string, assignments: readonly Assignment[]) {
     const url = new URL(`../dist/${script}`, import.meta.url);
-    this.workers = assignments.map((one) => startWorker(url, { env: { ASSIGNMENT: JSON.stringify(one) } }));
+    this.workers = assignments.map((one) =>
+      startWorker(url, { env: { NODE_OPTIONS, ASSIGNMENT: JSON.stringify(one) } }),
+    );
     this.ready = Promise.all(this.workers.map((worker) => worker.waitFor(() => true, TIMEOUT_MS)));
     this.ready.catch(() => {});
   }

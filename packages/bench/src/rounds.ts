@@ -1,5 +1,6 @@
 /**
- * Interleaves the rounds of all contenders, so that a slow phase of the machine affects them alike. One that
+ * Interleaves the rounds of all contenders, so that a slow phase of the machine affects them alike. Every
+ * other round runs in reverse, since a contender also suffers from its predecessor's clean-up. One that
  * hangs or throws is dropped.
  */
 import { within } from './bounded.ts';
@@ -43,7 +44,7 @@ export async function inRounds<T>(
       steps.set(runner, step);
     });
   for (let i = 0; i < rounds; i++)
-    for (const runner of runners)
+    for (const runner of i % 2 === 0 ? runners : runners.toReversed())
       await unlessFailed(runner, async () => {
         const one = await steps.get(runner)?.();
         if (one !== undefined) runner.measured.push(one);

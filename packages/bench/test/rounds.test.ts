@@ -6,17 +6,17 @@ import { inRounds, warmUntilFlat } from '../src/rounds.ts';
 
 const named = (id: string): Contender => ({ ...contenderOf('floor'), id });
 
-test('interleaves rounds, discards the warm-up, and drops a contender that throws', async () => {
+test('alternates the order of rounds, discards the warm-up, and drops a contender that throws', async () => {
   const order: string[] = [];
   const runners = await inRounds([named('a'), named('b'), named('c')], 2, async ({ id }) => {
     if (id === 'b') throw new Error('no luck');
     return async () => order.push(id);
   });
-  expect(order).toEqual(['a', 'c', 'a', 'c', 'a', 'c']);
+  expect(order).toEqual(['a', 'c', 'a', 'c', 'c', 'a']);
   expect(runners).toMatchObject([
-    { measured: [3, 5] },
+    { measured: [3, 6] },
     { failed: 'no luck', measured: [] },
-    { measured: [4, 6] },
+    { measured: [4, 5] },
   ]);
 });
 

@@ -17,7 +17,7 @@ export const weight: Part = {
   what: 'the cold start: import and first lock',
   async run({ quick }) {
     await using server = await startServer();
-    const runners = await inRounds(headliners, quick ? 1 : 11, async ({ id }) => async () => {
+    const runners = await inRounds(headliners, quick ? 1 : 21, async ({ id }) => async () => {
       await using worker = new Pool<object, Job, ColdStart>('parts/weight-worker.js', [{}]);
       return (await worker.run({ contender: originalId(id), port: server.port }))[0];
     });

@@ -3,7 +3,6 @@ import { startServer } from '@holdfast/testkit';
 import { type Contender, controlOf, originalId } from '../../libraries/contender.ts';
 import { holdfast } from '../../libraries/holdfast.ts';
 import { redisSemaphore } from '../../libraries/redis-semaphore.ts';
-import { redlock5 } from '../../libraries/redlock5.ts';
 import { NETWORK_LABELS, startProxy } from '../../link/link.ts';
 import { atLeast, type Column, type Part, type Row, ratioOf, type Settings, type Table } from '../../part.ts';
 import { inRounds, medianRow, type Runner, warmUntilFlat } from '../../rounds.ts';
@@ -31,14 +30,14 @@ const VARIANTS: readonly Variant[] = [
     id: 'market',
     scope: 'item',
     network: 'loopback',
-    runMs: 300,
-    rounds: 15,
+    runMs: 150,
+    rounds: 40,
     targets: [
       [transact, 1.2],
       [use, 1],
     ],
   },
-  { id: 'market-lan', scope: 'item', network: 'lan', runMs: 300, rounds: 7, targets: [[transact, 1.8]] },
+  { id: 'market-lan', scope: 'item', network: 'lan', runMs: 200, rounds: 14, targets: [[transact, 1.8]] },
   { id: 'market-one-lock', scope: 'market', network: 'lan', runMs: 800, rounds: 3, targets: [] },
 ];
 
@@ -121,9 +120,9 @@ export const market: Part = {
   what: 'the marketplace, with a lock per item and with one lock',
   async run(settings) {
     const runners = [
-      ...(await measure([transact, redisSemaphore, controlOf(transact), use, redlock5], settings)),
-      // These are in no ratio, so they run after the libraries' processes have ended, which saves memory.
-      ...(await measure([watch, script], settings)),
+      ...(await measure([transact, redisSemaphore, controlOf(transact), use, watch], settings)),
+      // It is too far ahead for the machine's drift to matter, and running it afterwards saves memory.
+      ...(await measure([script], settings)),
     ];
     return VARIANTS.map((variant) =>
       tableOf(
