@@ -66,7 +66,8 @@ Examples:
 Read-only, and never prints values. Recognises the locks of Holdfast, Redlock,
 redis-semaphore, redis-py, Redisson, Sidekiq, Laravel, Celery, ShedLock and
 others, and detects hand-written locks by name and value. Adds a note for a
-Holdfast lock that is held far longer than usual while others wait.
+Holdfast lock that is held far longer than usual while others wait, that has made
+a run skip, or that has been renewed for over an hour.
 
 Exit status: 1 if a likely or certain lock will never expire, otherwise 0.`;
 

@@ -69,7 +69,7 @@ export interface TurnOptions {
    * With `true`, a process that gets the lock passes it on to those of its own callers that were waiting at
    * that moment, once each and 64 at most, with a round trip every 20 ms at most. Then the next process gets
    * it. Use it for a busy lock or semaphore with many callers in each process. Default false: the callers of
-   * all processes are served in FIFO order.
+   * all processes are served in FIFO order, unless they keep running out of time: then the newest goes first.
    */
   readonly localTurns?: boolean | undefined;
 }
