@@ -6,7 +6,7 @@
 import { within } from './bounded.ts';
 import { type Contender, messageOf } from './libraries/contender.ts';
 import { type Row, rowOf } from './part.ts';
-import { median } from './stats.ts';
+import { median, trimmedMean } from './stats.ts';
 
 const ROUND_TIMEOUT_MS = 300_000;
 
@@ -56,13 +56,13 @@ export async function inRounds<T>(
 const MAX_WARM_UP_STEPS = 20;
 
 /**
- * Repeats a step until the last three are no more than 3 % faster than the three before. V8 keeps optimising
+ * Repeats a step until the last five are no more than 3 % faster than the five before. V8 keeps optimising
  * for tens of thousands of calls, and for longer in a larger library.
  * @param step resolves with its rate
  */
 export async function warmUntilFlat(step: () => Promise<number>): Promise<void> {
   const rates: number[] = [];
-  const isFlat = () => rates.length >= 6 && median(rates.slice(-3)) <= 1.03 * median(rates.slice(-6, -3));
+  const isFlat = () => rates.length >= 10 && median(rates.slice(-5)) <= 1.03 * median(rates.slice(-10, -5));
   while (!isFlat() && rates.length < MAX_WARM_UP_STEPS) rates.push(await step());
 }
 
@@ -75,16 +75,16 @@ async function unlessFailed<T>(runner: Runner<T>, step: () => Promise<void>): Pr
   }
 }
 
-/** The median of each figure over the rounds. */
-export function medianRow<T>(
+/** The trimmed mean of each figure over the rounds. */
+export function meanRow<T>(
   { contender, measured, failed }: Runner<T>,
   figuresOf: (round: T, index: number) => Record<string, number>,
 ): Row {
   if (failed !== undefined) return rowOf(contender, {}, `did not run: ${failed}`);
   const rounds = measured.map(figuresOf);
-  const medians = [...new Set(rounds.flatMap(Object.keys))].map((id) => [
+  const means = [...new Set(rounds.flatMap(Object.keys))].map((id) => [
     id,
-    median(rounds.flatMap((round) => round[id] ?? [])),
+    trimmedMean(rounds.flatMap((round) => round[id] ?? [])),
   ]);
-  return rowOf(contender, Object.fromEntries(medians));
+  return rowOf(contender, Object.fromEntries(means));
 }

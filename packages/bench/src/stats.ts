@@ -16,3 +16,12 @@ export function jain(shares: readonly number[]): number {
 export const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 
 export const mean = (values: readonly number[]): number => sum(values) / values.length;
+
+/**
+ * The mean without the highest and the lowest tenth. A shared machine switches between two speeds, and the
+ * median would jump from one to the other.
+ */
+export function trimmedMean(values: readonly number[]): number {
+  const cut = Math.floor(values.length / 10);
+  return mean(values.toSorted((a, b) => a - b).slice(cut, values.length - cut));
+}

@@ -31,8 +31,8 @@ test('skips a contender after a failed round', async () => {
 });
 
 test.each([
-  { risesFor: 1, steps: 6 },
-  { risesFor: 8, steps: 12 },
+  { risesFor: 1, steps: 10 },
+  { risesFor: 8, steps: 15 },
   { risesFor: Infinity, steps: 20 },
 ])('warms up for $steps steps if the rate rises for $risesFor', async ({ risesFor, steps }) => {
   let taken = 0;

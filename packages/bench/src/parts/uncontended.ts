@@ -8,12 +8,12 @@ import { headliners, withDefaults } from '../libraries/index.ts';
 import { startLink } from '../link/link.ts';
 import { atMost, type Column, figureOf, type Part, type Row, type Table, type Target } from '../part.ts';
 import { Pool } from '../pool.ts';
-import { inRounds, medianRow, warmUntilFlat } from '../rounds.ts';
+import { inRounds, meanRow, warmUntilFlat } from '../rounds.ts';
 import { commandUs, resetStats } from '../server-usage.ts';
 import type { Assignment, Job } from './uncontended-worker.ts';
 
 const IN_FLIGHT = 64;
-const WARM_UP_CALLS = 2_000;
+const WARM_UP_CALLS = 1_200;
 
 interface Size {
   readonly rounds: number;
@@ -67,7 +67,7 @@ async function measure(
   );
   const bare = runners.find(({ contender }) => contender.id === 'floor')?.measured ?? [];
   return runners.map((runner) =>
-    medianRow(runner, (round, i) => {
+    meanRow(runner, (round, i) => {
       const toBare = (key: keyof typeof round) => round[key] / (bare[i]?.[key] ?? Number.NaN);
       return {
         ...round,

@@ -4,7 +4,7 @@ import { originalId } from '../libraries/contender.ts';
 import { headliners } from '../libraries/index.ts';
 import type { Column, Part } from '../part.ts';
 import { Pool } from '../pool.ts';
-import { inRounds, medianRow } from '../rounds.ts';
+import { inRounds, meanRow } from '../rounds.ts';
 import type { ColdStart, Job } from './weight-worker.ts';
 
 const COLUMNS: readonly Column[] = [
@@ -21,7 +21,7 @@ export const weight: Part = {
       await using worker = new Pool<object, Job, ColdStart>('parts/weight-worker.js', [{}]);
       return (await worker.run({ contender: originalId(id), port: server.port }))[0];
     });
-    const rows = runners.map((runner) => medianRow(runner, (round) => round));
+    const rows = runners.map((runner) => meanRow(runner, (round) => round));
     const notes = ['In a new process, on loopback, once the Redis client has connected.'];
     return [{ id: 'weight', title: 'The cold start', columns: COLUMNS, rows, aims: [], notes }];
   },

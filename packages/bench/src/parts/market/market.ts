@@ -5,12 +5,12 @@ import { holdfast } from '../../libraries/holdfast.ts';
 import { redisSemaphore } from '../../libraries/redis-semaphore.ts';
 import { NETWORK_LABELS, startProxy } from '../../link/link.ts';
 import { atLeast, type Column, type Part, type Row, ratioOf, type Settings, type Table } from '../../part.ts';
-import { inRounds, medianRow, type Runner, warmUntilFlat } from '../../rounds.ts';
+import { inRounds, meanRow, type Runner, warmUntilFlat } from '../../rounds.ts';
 import { script, transact, watch } from './techniques.ts';
 import { type Job, Traders } from './traders.ts';
 
 const PER_ROLE = 5;
-const WARM_UP: Job = { scope: 'item', network: 'loopback', runMs: 700 };
+const WARM_UP: Job = { scope: 'item', network: 'loopback', runMs: 600 };
 const BRIEF_MS = 100;
 const use: Contender = { ...holdfast, label: 'Holdfast, use()' };
 
@@ -30,8 +30,8 @@ const VARIANTS: readonly Variant[] = [
     id: 'market',
     scope: 'item',
     network: 'loopback',
-    runMs: 150,
-    rounds: 40,
+    runMs: 120,
+    rounds: 60,
     targets: [
       [transact, 1.2],
       [use, 1],
@@ -127,7 +127,7 @@ export const market: Part = {
     return VARIANTS.map((variant) =>
       tableOf(
         variant,
-        runners.map((runner) => medianRow(runner, (round) => round.get(variant.id) ?? {})),
+        runners.map((runner) => meanRow(runner, (round) => round.get(variant.id) ?? {})),
       ),
     );
   },
