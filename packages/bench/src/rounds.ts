@@ -75,16 +75,17 @@ async function unlessFailed<T>(runner: Runner<T>, step: () => Promise<void>): Pr
   }
 }
 
-/** The trimmed mean of each figure over the rounds. */
-export function meanRow<T>(
+/** Each figure, summarised over the rounds. */
+export function summaryRow<T>(
   { contender, measured, failed }: Runner<T>,
   figuresOf: (round: T, index: number) => Record<string, number>,
+  summarise: (values: readonly number[]) => number = trimmedMean,
 ): Row {
   if (failed !== undefined) return rowOf(contender, {}, `did not run: ${failed}`);
   const rounds = measured.map(figuresOf);
-  const means = [...new Set(rounds.flatMap(Object.keys))].map((id) => [
+  const figures = [...new Set(rounds.flatMap(Object.keys))].map((id) => [
     id,
-    trimmedMean(rounds.flatMap((round) => round[id] ?? [])),
+    summarise(rounds.flatMap((round) => round[id] ?? [])),
   ]);
-  return rowOf(contender, Object.fromEntries(means));
+  return rowOf(contender, Object.fromEntries(figures));
 }

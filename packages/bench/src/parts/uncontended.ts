@@ -8,7 +8,7 @@ import { headliners, withDefaults } from '../libraries/index.ts';
 import { startLink } from '../link/link.ts';
 import { atMost, type Column, figureOf, type Part, type Row, type Table, type Target } from '../part.ts';
 import { Pool } from '../pool.ts';
-import { inRounds, meanRow, warmUntilFlat } from '../rounds.ts';
+import { inRounds, summaryRow, warmUntilFlat } from '../rounds.ts';
 import { commandUs, resetStats } from '../server-usage.ts';
 import type { Assignment, Job } from './uncontended-worker.ts';
 
@@ -67,7 +67,7 @@ async function measure(
   );
   const bare = runners.find(({ contender }) => contender.id === 'floor')?.measured ?? [];
   return runners.map((runner) =>
-    meanRow(runner, (round, i) => {
+    summaryRow(runner, (round, i) => {
       const toBare = (key: keyof typeof round) => round[key] / (bare[i]?.[key] ?? Number.NaN);
       return {
         ...round,

@@ -4,7 +4,8 @@ import { originalId } from '../libraries/contender.ts';
 import { headliners } from '../libraries/index.ts';
 import type { Column, Part } from '../part.ts';
 import { Pool } from '../pool.ts';
-import { inRounds, meanRow } from '../rounds.ts';
+import { inRounds, summaryRow } from '../rounds.ts';
+import { quantile } from '../stats.ts';
 import type { ColdStart, Job } from './weight-worker.ts';
 
 const COLUMNS: readonly Column[] = [
@@ -21,8 +22,10 @@ export const weight: Part = {
       await using worker = new Pool<object, Job, ColdStart>('parts/weight-worker.js', [{}]);
       return (await worker.run({ contender: originalId(id), port: server.port }))[0];
     });
-    const rows = runners.map((runner) => meanRow(runner, (round) => round));
-    const notes = ['In a new process, on loopback, once the Redis client has connected.'];
+    // A start has a firm minimum, and interference adds up to as much again.
+    const lowerQuartile = (values: readonly number[]) => quantile(values, 0.25);
+    const rows = runners.map((runner) => summaryRow(runner, (round) => round, lowerQuartile));
+    const notes = ['In a new process, on loopback, once the Redis client has connected. Lower quartiles.'];
     return [{ id: 'weight', title: 'The cold start', columns: COLUMNS, rows, aims: [], notes }];
   },
 };

@@ -5,7 +5,7 @@ import { holdfast } from '../../libraries/holdfast.ts';
 import { redisSemaphore } from '../../libraries/redis-semaphore.ts';
 import { NETWORK_LABELS, startProxy } from '../../link/link.ts';
 import { atLeast, type Column, type Part, type Row, ratioOf, type Settings, type Table } from '../../part.ts';
-import { inRounds, meanRow, type Runner, warmUntilFlat } from '../../rounds.ts';
+import { inRounds, type Runner, summaryRow, warmUntilFlat } from '../../rounds.ts';
 import { script, transact, watch } from './techniques.ts';
 import { type Job, Traders } from './traders.ts';
 
@@ -127,7 +127,7 @@ export const market: Part = {
     return VARIANTS.map((variant) =>
       tableOf(
         variant,
-        runners.map((runner) => meanRow(runner, (round) => round.get(variant.id) ?? {})),
+        runners.map((runner) => summaryRow(runner, (round) => round.get(variant.id) ?? {})),
       ),
     );
   },
