@@ -5,7 +5,6 @@ import { headliners } from '../libraries/index.ts';
 import type { Column, Part } from '../part.ts';
 import { Pool } from '../pool.ts';
 import { inRounds, summaryRow } from '../rounds.ts';
-import { quantile } from '../stats.ts';
 import type { ColdStart, Job } from './weight-worker.ts';
 
 const COLUMNS: readonly Column[] = [
@@ -23,9 +22,9 @@ export const weight: Part = {
       return (await worker.run({ contender: originalId(id), port: server.port }))[0];
     });
     // A start has a firm minimum, and interference adds up to as much again.
-    const lowerQuartile = (values: readonly number[]) => quantile(values, 0.25);
-    const rows = runners.map((runner) => summaryRow(runner, (round) => round, lowerQuartile));
-    const notes = ['In a new process, on loopback, once the Redis client has connected. Lower quartiles.'];
+    const fastest = (values: readonly number[]) => Math.min(...values);
+    const rows = runners.map((runner) => summaryRow(runner, (round) => round, fastest));
+    const notes = ['In a new process, on loopback, once the Redis client has connected. The fastest of all rounds.'];
     return [{ id: 'weight', title: 'The cold start', columns: COLUMNS, rows, aims: [], notes }];
   },
 };
