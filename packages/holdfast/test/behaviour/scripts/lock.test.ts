@@ -214,7 +214,7 @@ describe('renew', () => {
 
 describe('guard', () => {
   const increment = (value: string, number: number, pttl = HOUR) =>
-    run('guard', ['lock', 'guard', 'data'], [`${value} 100 0 `, number, '1 0 INCR'], { pttl });
+    run('guard', ['lock', 'guard', 'data'], [`${value} 100 0 `, number, 'guard', 'k INCR'], { pttl });
 
   test('runs each call once, whenever its copies arrive, and starts over for the next lease', async () => {
     await hold(`${A}:7`);
@@ -237,14 +237,14 @@ describe('guard', () => {
 });
 
 describe.each([
-  ['guard', ['lock2', 'lock', 'guard2', 'guard', 'data'], 1],
-  ['guard', ['lock2', 'lock', 'data'], ''],
-  ['commit', [...KEYS.map((key) => `${key}2`), ...KEYS, 'record', 'data'], ''],
-] as const)('%s %j %j', (script, keys, second) => {
+  ['guard', ['lock2', 'lock', 'guard2', 'guard', 'data'], [1, 'guard']],
+  ['guard', ['lock2', 'lock', 'data'], ['', 'reads']],
+  ['commit', [...KEYS.map((key) => `${key}2`), ...KEYS, 'record', 'data'], ['']],
+] as const)('%s %j %j', (script, keys, args) => {
   test.each(NOT_OURS)('replies $reply and changes nothing if it finds $stored', async ({ stored, reply }) => {
     if (stored !== null) await hold(stored, 3);
     await Promise.all([enqueue(entry(C)), command('SET', 'lock2', `${A}:6`, 'PX', HOUR)]);
-    expect(await run(script, [...keys], [`${A}:6 0 0 ${A}:7 0 0 `, second, '1 0 INCR'])).toBe(`${reply} 2`);
+    expect(await run(script, [...keys], [`${A}:6 0 0 ${A}:7 0 0 `, ...args, 'k INCR'])).toBe(`${reply} 2`);
     expect([await holder(), await hoursLeft('lock')]).toEqual([stored, stored === null ? -2 : 3]);
     expect([await queue(), await command('GET', 'lock2')]).toEqual([[entry(C)], `${A}:6`]);
     expect(await command('EXISTS', 'fence', 'guard', 'record', 'data')).toBe(0);
@@ -264,20 +264,20 @@ describe('guard-end', () => {
 });
 
 describe('commit', () => {
-  const commit = (write = '1 0 INCR') =>
+  const commit = (write = 'k INCR') =>
     run('commit', [...KEYS, 'record', 'data'], [`${A}:7 0 0 `, OWN, write]);
 
   test('writes once, and tells a duplicate so, even after the next holder has started', async () => {
     await Promise.all([hold(`${A}:7`), enqueue(entry(B, OWN))]);
-    expect(await commit()).toBe(`done ${B} ${NOW} ${NOW} ${HOUR} ok 1`);
+    expect(await commit()).toBe(`done ${B} ${NOW} ${NOW} ${HOUR}`);
     expect(await commit()).toBe('again lost');
     expect([await holder(), await command('GET', 'data')]).toEqual([`${B}:${NOW}`, '1']);
   });
 
   test('tells a duplicate that a write had failed', async () => {
     await Promise.all([hold(`${A}:7`), command('SET', 'data', 'no list')]);
-    expect(await commit('1 0 LLEN')).toMatch(/^done released error /);
-    expect(await commit('1 0 LLEN')).toBe('failed expired');
+    expect(await commit('k LLEN')).toMatch(/^done released error /);
+    expect(await commit('k LLEN')).toBe('failed expired');
   });
 
   test.each([
@@ -285,7 +285,8 @@ describe('commit', () => {
     ['an error', () => command('SET', 'queue', 'another type')],
   ])('writes once although %s keep the lock from being released', async (_, prepare) => {
     await Promise.all([hold(`${A}:7`), prepare()]);
-    expect([await commit(), await commit()]).toEqual(['done more ok 1', 'again more']);
+    expect([await commit(), await commit()]).toEqual(['done more', 'again more']);
+    expect(await command('GET', 'data')).toBe('1');
     expect([await holder(), await hoursLeft('record')]).toEqual([`${A}:7`, 24]);
   });
 });
