@@ -246,6 +246,7 @@ function sharingWith(commit: string): void {
 
   test('all processes exit cleanly after close', async () => {
     for (const { worker } of both.all) worker.send({ command: 'end' });
-    for (const { worker } of both.all) expect(await worker.exited).toEqual({ code: 0, signal: null });
+    for (const { worker } of both.all)
+      expect(await worker.exited, worker.stderr).toEqual({ code: 0, signal: null });
   });
 }

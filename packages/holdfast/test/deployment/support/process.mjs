@@ -172,8 +172,15 @@ const COMMANDS = {
     return faults;
   },
   async end() {
+    let step = 'closing Holdfast';
+    setTimeout(() => {
+      console.error(`${process.argv[2]} is stuck ${step}, with ${process.getActiveResourcesInfo()}`);
+      process.exit(1);
+    }, 45_000).unref();
     await Promise.all(Object.values(on).map((holdfast) => holdfast.close()));
+    step = 'closing its clients';
     await Promise.all([counter, ...connections].map(({ quit }) => quit()));
+    step = 'exiting';
     process.disconnect();
   },
 };
