@@ -24,7 +24,9 @@ export const weight: Part = {
     // A start has a firm minimum, and interference adds up to as much again.
     const fastest = (values: readonly number[]) => Math.min(...values);
     const rows = runners.map((runner) => summaryRow(runner, (round) => round, fastest));
-    const notes = ['In a new process, on loopback, once the Redis client has connected. The fastest of all rounds.'];
+    const notes = [
+      'In a new process, on loopback, once the Redis client has connected. The fastest of all rounds.',
+    ];
     return [{ id: 'weight', title: 'The cold start', columns: COLUMNS, rows, aims: [], notes }];
   },
 };
