@@ -88,7 +88,10 @@ export async function acquire<R extends Requestable, L, T>(
         unused = grant;
         if (request.isWaiting) grant.signal = request.patience.signal;
         request.endWait({ grant });
-        if (needsConfirmation(session, grant)) await confirm(session, request, grant);
+        if (needsConfirmation(session, grant) && !(await confirm(session, request, grant))) {
+          giveBack(request, grant);
+          continue;
+        }
         assertAdmitted(request);
         const { cache } = session.store;
         if (cache?.followsReplies === false) cache.invalidate();

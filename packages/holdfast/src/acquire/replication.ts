@@ -15,15 +15,22 @@ export function needsConfirmation({ store }: Session, { turn }: Granted): boolea
   return (store.minReplicas > 0 || store.topologyCheck !== undefined) && turn === undefined;
 }
 
-/** Rejects if the grant must not be used, or the request is cancelled. */
-export function confirm(session: Session, request: Request, grant: Granted): Promise<void> {
+/**
+ * Resolves with false if the grant has to be requested again. Rejects if it must not be used, or the request
+ * is cancelled.
+ */
+export function confirm(session: Session, request: Request, grant: Granted): Promise<boolean> {
   return new Promise((resolve, reject) => {
     request.onCancel(reject);
     check(session, request, grant).then(resolve, reject);
   });
 }
 
-async function check(session: Session, { target, ttlMs }: Request, grant: Granted): Promise<void> {
+async function check(
+  session: Session,
+  { target, ttlMs, details }: Request,
+  grant: Granted,
+): Promise<boolean> {
   const { store, commandTimeoutMs, clock } = session;
   const { minReplicas } = store;
   // The same error, but with the name of this lock.
@@ -35,6 +42,8 @@ async function check(session: Session, { target, ttlMs }: Request, grant: Grante
       target,
       `${replicas} of ${minReplicas} replicas confirmed the lease in time, so it was released`,
     );
-  if (validUntil(grant.startedAt, grant.leaseMs) <= clock.now())
-    throw notReplicated(target, "the lease expired before the replicas' confirmation arrived");
+  if (validUntil(grant.startedAt, grant.leaseMs) > clock.now()) return true;
+  // The Cluster check runs only once, so it cannot delay another request.
+  if (minReplicas === 0 && !details.adopts) return false;
+  throw notReplicated(target, "the lease expired before the replicas' confirmation arrived");
 }
