@@ -39,13 +39,15 @@ class SharedSubscriber {
   }
 
   private connect(open: Open): Promise<Subscriber> {
-    return open({
+    const events: Required<SubscriberEvents> = {
       message: (channel, text) => this.owners.get(channel)?.message(channel, text),
       resubscribed: () => {
         for (const member of [...this.members]) member.resubscribed();
       },
+      failing: (channel, reason) => this.owners.get(channel)?.failing?.(channel, reason),
       dropped: (channel) => this.owners.get(channel)?.dropped(channel),
-    });
+    };
+    return open(events);
   }
 
   private partOf(subscriber: Subscriber, events: SubscriberEvents): Subscriber {
@@ -63,7 +65,8 @@ class SharedSubscriber {
       close: async () => {
         if (!this.members.delete(events)) return;
         const channels = [...this.owners].filter(([, owner]) => owner === events).map(([channel]) => channel);
-        if (this.members.size > 0) await Promise.all(channels.map(unsubscribe));
+        // Closing never waits for the server: it may be silent, and this connection keeps no process alive.
+        if (this.members.size > 0) for (const channel of channels) void unsubscribe(channel);
         else {
           this.opening = undefined;
           this.owners.clear();

@@ -83,6 +83,31 @@ describe.each(KINDS)('%s: a server at its connection limit', (kind) => {
     }
   });
 
+  test('causes polling and a warning if a working subscriber connection breaks and cannot be replaced', async () => {
+    paceClock(server);
+    await using holder = await open(server.port, { kind });
+    await using waiter = await open(server.port, { kind });
+    const warnings = warningsOf(waiter.holdfast);
+    const name = freshName();
+    const lease = await holder.holdfast.lock(name).acquire();
+    const waiting = waiter.holdfast.lock(name).use(() => performance.now(), { waitMs: 60_000 });
+    await queued(server, name, 1);
+    // Lets the waiter's own check of its subscription finish.
+    await pass(200);
+    await server.command('CONFIG', 'SET', 'maxclients', 1);
+    try {
+      await server.command('CLIENT', 'KILL', 'TYPE', 'pubsub');
+      await pass(6_000);
+      const releasedAt = performance.now();
+      await lease.release();
+      const servedAt = await waiting;
+      expect(warnings.map(({ code }) => code)).toEqual(['HOLDFAST_NO_MESSAGES']);
+      expect(servedAt - releasedAt).toBeLessThan(SOON_MS);
+    } finally {
+      await server.command('CONFIG', 'SET', 'maxclients', 10_000);
+    }
+  });
+
   test('serves a single waiter promptly', async () => {
     paceClock(server);
     await using holder = await open(server.port, { kind });

@@ -1,4 +1,5 @@
 /** Programs that make a Holdfast object for each request, all on one client. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
@@ -38,3 +39,30 @@ test.each(KINDS)(
     await eventually(async () => (await connections()) === before);
   },
 );
+
+test.each(KINDS)('with %s one of them closes while the server is silent', async (kind) => {
+  await using holder = await open(server.port);
+  await using staying = await open(server.port, { kind });
+  const leaving = new Holdfast(staying.client, { commandTimeoutMs: 1_000 });
+  const name = freshName();
+  const channels = async () => ((await server.command('PUBSUB', 'CHANNELS')) as string[]).length;
+  const lease = await holder.holdfast.lock(name).acquire();
+  const held = await holder.holdfast.lock(freshName()).acquire();
+  const left = leaving.lock(name).use(() => {});
+  const stayed = staying.holdfast.lock(held.name).use(() => 'served');
+  await Promise.all([name, held.name].map((one) => queued(server, one, 1)));
+  await lease.release();
+  await left;
+  await leaving.inspect(name);
+  const before = await channels();
+
+  server.stop();
+  try {
+    expect(await Promise.race([leaving.close(), sleep(3_000, 'still closing')])).toBeUndefined();
+  } finally {
+    server.cont();
+  }
+  await eventually(async () => (await channels()) === before - 1);
+  await held.release();
+  expect(await stayed).toBe('served');
+});
