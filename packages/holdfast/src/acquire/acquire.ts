@@ -90,6 +90,7 @@ export async function acquire<R extends Requestable, L, T>(
         request.endWait({ grant });
         if (needsConfirmation(session, grant) && !(await confirm(session, request, grant))) {
           giveBack(request, grant);
+          if (request.details.adopts) return ifTaken(request);
           continue;
         }
         assertAdmitted(request);

@@ -26,11 +26,7 @@ export function confirm(session: Session, request: Request, grant: Granted): Pro
   });
 }
 
-async function check(
-  session: Session,
-  { target, ttlMs, details }: Request,
-  grant: Granted,
-): Promise<boolean> {
+async function check(session: Session, { target, ttlMs }: Request, grant: Granted): Promise<boolean> {
   const { store, commandTimeoutMs, clock } = session;
   const { minReplicas } = store;
   // The same error, but with the name of this lock.
@@ -44,6 +40,6 @@ async function check(
     );
   if (validUntil(grant.startedAt, grant.leaseMs) > clock.now()) return true;
   // The Cluster check runs only once, so it cannot delay another request.
-  if (minReplicas === 0 && !details.adopts) return false;
+  if (minReplicas === 0) return false;
   throw notReplicated(target, "the lease expired before the replicas' confirmation arrived");
 }
