@@ -147,8 +147,8 @@ export class Poller {
     if (!waiter.joined) void this.poll(waiter);
     else this.schedulePoll(waiter, position);
     if (before === undefined || !position.isNew || waiter !== this.first) return;
-    // Nothing else explains why it was dropped.
-    if (joined) this.messages.lostPlace(this.target, before.at);
+    // Nothing before or during the poll explains why it was dropped.
+    if (joined && waiter.joined) this.messages.lostPlace(this.target, before.at);
     this.placeLost(waiter);
   }
 
