@@ -14,8 +14,8 @@ export function onAbort(signal: AbortSignal | undefined, then: () => void): () =
   const all = watchers.get(signal) ?? watch(signal);
   all.add(then);
   return () => {
-    all.delete(then);
-    if (all.size === 0) unwatch(signal);
+    // By the time of a second call, the signal's listener may belong to other waits.
+    if (all.delete(then) && all.size === 0) unwatch(signal);
   };
 }
 
