@@ -4,7 +4,8 @@ import { withCallerStack } from '../caller-stack.ts';
 import type { LeaseLostError } from '../errors.ts';
 import { checkTtlMs } from '../options/values.ts';
 import type { ReleaseOutcome } from '../protocol/grant.ts';
-import { withCheckOnRead } from '../util/abort.ts';
+import { firstOf, withCheckOnRead } from '../util/abort.ts';
+import type { Hold } from './hold.ts';
 import { assertBound, Lease } from './lease.ts';
 import type { RenewOutcome } from './watchdog.ts';
 
@@ -21,7 +22,8 @@ export class LeaseSet implements AsyncDisposable {
    * The fencing token of each lease, by name. Send each one only to the resource that its own lock protects.
    */
   readonly fencingTokens: Readonly<Record<string, number>>;
-  #signal: AbortSignal | undefined;
+  /** The release ends it, since the signal of a reentrant lock can outlive the set. */
+  #firstLoss: ReturnType<typeof firstOf> | undefined;
 
   /** @internal */
   constructor(
@@ -53,11 +55,8 @@ export class LeaseSet implements AsyncDisposable {
    * Aborts as soon as one of the leases is lost, with its `LeaseLostError` as the reason; see `Lease.signal`.
    */
   get signal(): AbortSignal {
-    this.#signal ??= withCheckOnRead(
-      AbortSignal.any(this.leases.map(({ signal }) => signal)),
-      () => this.lost,
-    );
-    return this.#signal;
+    this.#firstLoss ??= firstLossOf(this.leases.map(Lease.holdOf));
+    return this.#firstLoss.signal;
   }
 
   /**
@@ -93,6 +92,8 @@ export class LeaseSet implements AsyncDisposable {
       return (['lost', 'expired'] as const).find((one) => outcomes.includes(one)) ?? 'released';
     } catch (error) {
       throw withCallerStack(error);
+    } finally {
+      this.#firstLoss?.forget();
     }
   }
 
@@ -102,10 +103,18 @@ export class LeaseSet implements AsyncDisposable {
    */
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.leases.toReversed().map((lease) => lease[Symbol.asyncDispose]()));
+    this.#firstLoss?.forget();
   }
 
   /** Returns a summary that is safe to log, without any `holderId`. */
   toJSON(): object {
     return { leases: this.leases.map((lease) => lease.toJSON()) };
   }
+}
+
+/** It refers to the holds instead of their leases, so that a set that has leaked is still noticed. */
+function firstLossOf(holds: readonly Hold[]): ReturnType<typeof firstOf> {
+  const first = firstOf(holds.map(({ signal }) => signal));
+  withCheckOnRead(first.signal, () => holds.some(({ lost }) => lost !== undefined));
+  return first;
 }

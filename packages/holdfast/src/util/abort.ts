@@ -61,6 +61,8 @@ const isAborted = Object.getOwnPropertyDescriptor(AbortSignal.prototype, 'aborte
 /**
  * Makes `signal.aborted` and `signal.throwIfAborted()` call `check` first, which may abort the signal. So
  * they are right even in code that blocks the event loop, where no timer can run.
+ * @param signal never one of `AbortSignal.any`: Node reads its `aborted` inside `addEventListener`, where an
+ *   abort would miss the new listener. Use `firstOf`.
  */
 export function withCheckOnRead(signal: AbortSignal, check: () => void): AbortSignal {
   const aborted = () => {

@@ -26,7 +26,11 @@ test.for(['in memory', 'on a server'])(
       args: [JSON.stringify({ module: release?.module, port: server?.port })],
       execArgv: ['--expose-gc'],
     });
-    const { calls } = await worker.waitFor<{ calls: number }>(() => true, 500_000);
+    const { calls } = await worker
+      .waitFor<{ calls: number }>(() => true, 500_000)
+      .catch((error) => {
+        throw new Error(`in the case "${worker.stdout.trim().split('\n').at(-1)}": ${error.message}`);
+      });
     expect(calls).toBeGreaterThan(4_000);
     const measure = () => {
       worker.send('measure');

@@ -27,15 +27,19 @@ it('each leaked lease is reported once, and stays held', async () => {
   void holdfast.semaphore('permit', { limit: 2 }).tryAcquire();
   void holdfast.readWrite('reader').read.acquire();
   void holdfast.all(['set']).acquire();
+  void holdfast
+    .all(['watched'])
+    .acquire()
+    .then(({ signal }) => signal.addEventListener('abort', () => {}));
   void holdfast.lock('hung').use(() => new Promise(() => {}));
   await nested.use(async () => void (await nested.acquire()));
   await eventually(async () => {
     await renewalsWithGc(holdfast);
-    return warnings.length >= 6;
+    return warnings.length >= 7;
   });
   await renewalsWithGc(holdfast);
   const names = warnings.map(({ message }) => /"(\w+)"/.exec(message)?.[1]).sort();
-  expect(names).toEqual(['hung', 'lock', 'nested', 'permit', 'reader', 'set']);
+  expect(names).toEqual(['hung', 'lock', 'nested', 'permit', 'reader', 'set', 'watched']);
   expect(warnings[0]).toEqual({
     code: 'HOLDFAST_LEASE_LEAKED',
     message: expect.stringMatching(/use\(\).*maxHoldMs/),

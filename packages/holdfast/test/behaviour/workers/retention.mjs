@@ -40,14 +40,14 @@ function abortedSoon(data) {
   return controller.signal;
 }
 
-/**
- * `blocker` takes the name in another instance: for the whole case (`held`), or only at its start
- * (`contended`).
- */
 /** A new string each time, so that a call that keeps one shows in the size of the heap. */
 const largeText = () => Buffer.alloc(100_000, 'x').toString();
 
 const cases = [];
+/**
+ * `blocker` takes the name in another instance: for the whole case (`held`), or only at its start
+ * (`contended`).
+ */
 const add = (title, call, blocker, blocks) => cases.push({ title, call, blocker, blocks });
 const lockOf = (holdfast, name) => holdfast.lock(name);
 const semaphoreOf = (holdfast, name) => holdfast.semaphore(name, { limit: 1, slots: true });
@@ -58,6 +58,9 @@ function addWaiting(title, use, blocker) {
   const succeeds = (name, data) => use(name, () => data.length, { signal: lasting });
   add(`${title}, free`, (name, data, i) => succeeds(`${name}:${i}`, data));
   add(`${title}, contended`, succeeds, blocker, 'contended');
+  add(`${title}, leaves an abort listener`, (name, data, i) =>
+    use(`${name}:${i}`, ({ signal }) => signal.addEventListener('abort', () => data)),
+  );
   add(`${title}, throws`, (name, data) => assert.rejects(use(name, throwing(data)), { name: 'RangeError' }));
   const fails = (optionsOf, error) => (name, data) =>
     assert.rejects(
@@ -283,7 +286,10 @@ for (const [holder, waiter] of [
 
 const before = await heapUsed();
 const held = new Map();
-for (const [i, one] of cases.entries()) held.set(one.title, await play(one, `case${i}`));
+for (const [i, one] of cases.entries()) {
+  console.log(one.title);
+  held.set(one.title, await play(one, `case${i}`));
+}
 
 process.on('message', async () => {
   const grownBytes = (await heapUsed()) - before;
