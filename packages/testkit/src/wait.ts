@@ -89,10 +89,9 @@ export async function freePort(): Promise<number> {
     const { first, count } = attempt < 100 ? ownPorts() : ALL_PORTS;
     const port = first + Math.floor(Math.random() * count);
     if (allocated.has(port)) continue;
-    if ((await canListen(port)) && (await canListen(port + BUS_OFFSET))) {
-      allocated.add(port);
-      return port;
-    }
+    // Before the probes, since a concurrent call may draw the same port.
+    allocated.add(port);
+    if ((await canListen(port)) && (await canListen(port + BUS_OFFSET))) return port;
   }
   throw new Error(`no free port found between ${FIRST_PORT} and ${FIRST_PORT + PORTS - 1}`);
 }

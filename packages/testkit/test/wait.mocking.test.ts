@@ -67,3 +67,18 @@ test('aborted resolves for both a future and a past abort', async () => {
   controller.abort();
   await seen;
 });
+
+test('concurrent calls that draw the same port do not both get it', async () => {
+  // The second call starts at each step of the first one's probes in turn.
+  for (let ticks = 0; ticks < 10; ticks++) {
+    const drawn = Math.random();
+    const draw = () => {
+      using _ = vi.spyOn(Math, 'random').mockReturnValueOnce(drawn);
+      return freePort();
+    };
+    const first = draw();
+    for (let i = 0; i < ticks; i++) await new Promise((resolve) => process.nextTick(resolve));
+    const [one, other] = await Promise.all([first, draw()]);
+    expect(one).not.toBe(other);
+  }
+});
