@@ -64,6 +64,8 @@ describe('a server', () => {
   test('can be awaited while it is still loading', { tags: ['extended'] }, async () => {
     // Loading takes over 10 s, and the server replies after every 1,024 commands that it has replayed.
     await server.command('CONFIG', 'SET', 'key-load-delay', 250);
+    // The writes would need about a hundred fsyncs, and survive the kill without any.
+    await server.command('CONFIG', 'SET', 'appendfsync', 'no');
     await server.command('CONFIG', 'REWRITE');
     await server.pipeline(Array.from({ length: 40_000 }, (_, i) => ['SET', `key ${i}`, i]));
     await server.kill9();

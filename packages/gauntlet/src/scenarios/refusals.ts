@@ -35,8 +35,11 @@ const KEYS = 8_000;
 /** Time until the slowest client is connected again. */
 const RECONNECT_MS = 3_000;
 
+/** Fills without fsync, which would make the pipeline time out on a slow disk. */
 async function fill(server: RedisProcess): Promise<void> {
+  await server.command('CONFIG', 'SET', 'appendfsync', 'no');
   await server.pipeline(Array.from({ length: KEYS }, (_, i) => ['SET', `many:${i}`, 'x']));
+  await server.command('CONFIG', 'SET', 'appendfsync', 'always');
 }
 
 /** While the server is loading its data, it replies to every command with LOADING. */
