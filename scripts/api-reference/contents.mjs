@@ -66,6 +66,7 @@ export const PAGES = [
       holdfast: [
         'Lock',
         'Lease',
+        'anySignal',
         'LeaseOptions',
         'LockOptions',
         'AcquireOptions',

@@ -1,7 +1,7 @@
 /** Whoever listens to a signal that has not aborted yet is told when it does. */
 import { getEventListeners } from 'node:events';
 import { expect, test, vi } from 'vitest';
-import type { Holdfast } from '../../../src/index.ts';
+import { anySignal, type Holdfast } from '../../../src/index.ts';
 import { useForStream } from '../../../src/integrations/http/index.ts';
 import { controlled, serversForFile, stoppedClock, TTL, VALID } from '../support/controlled.ts';
 import { freshName } from '../support/server.ts';
@@ -19,6 +19,8 @@ const calls: Record<string, (holdfast: Holdfast, work: Work) => Promise<unknown>
   'all().transact()': (one, work) => setOf(one).transact([], (_, tx) => work(tx)),
   'singleFlight()': (one, work) => one.singleFlight(freshName(), work),
   'useForStream()': (one, work) => useForStream(setOf(one), work),
+  'anySignal()': (one, work) =>
+    setOf(one).use(({ signal }) => work({ signal: anySignal([new AbortController().signal, signal]) })),
   'lead()': (one, work) => {
     const stop = new AbortController();
     const once: Work = (term) => {
