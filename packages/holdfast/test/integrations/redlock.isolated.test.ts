@@ -8,6 +8,7 @@ import Redlock, {
   Lock,
   ResourceLockedError,
 } from '../../src/integrations/redlock/index.ts';
+import { block } from '../behaviour/support/time.ts';
 
 const NO_RETRY = { retryCount: 0 };
 
@@ -292,4 +293,14 @@ test('accepts several databases of one server as a quorum', async () => {
   await refusal(redlock.acquire(['a'], 60_000));
   await lock.release();
   await redlock.quit();
+});
+
+test('using() acquires again if another routine has blocked the event loop beyond the expiry', async () => {
+  const valid: boolean[] = [];
+  const using = () =>
+    one.using([fresh()], 1_000, async (_, { lock }) => {
+      if (valid.push(lock.expiration > Date.now()) === 1) block(1_050);
+    });
+  await Promise.allSettled([using(), using()]);
+  expect(valid).toEqual([true, true]);
 });

@@ -188,6 +188,12 @@ export class Redlock extends EventEmitter {
     if (typeof routine !== 'function') throw argumentError('INVARIANT: routine is not a function.');
     const settings = typeof second === 'function' ? this.settings : { ...this.settings, ...second };
     const context = { lock: await this.acquire(resources, duration, settings), extensions: 0 };
+    // Another routine may have blocked the event loop since the reply.
+    for (let attempt = 1; context.lock.expiration <= Date.now(); attempt++) {
+      if (attempt >= retryPolicyOf(settings, () => true).maxAttempts)
+        throw new ExecutionError('The lock expired before the routine could begin.', context.lock.attempts);
+      context.lock = await this.acquire(resources, duration, settings);
+    }
     const controller = new AbortController();
     const untilThresholdMs = duration - settings.automaticExtensionThreshold;
     const keepAlive = new KeepAlive({
