@@ -71,8 +71,7 @@ export class LeaseNote {
   private readonly publish = (): void => {
     const { waits, hold } = this;
     this.stopTimer();
-    if (waits.size === 0 || waits.size > MAX_WAITS || hold.reference.hold === undefined || this.isForbidden)
-      this.withdraw();
+    if (waits.size === 0 || waits.size > MAX_WAITS || !hold.isTracked || this.isForbidden) this.withdraw();
     else {
       this.write(JSON.stringify([...waits]));
       this.timer = backgroundTimeout(this.publish, REFRESH_MS).unref();
