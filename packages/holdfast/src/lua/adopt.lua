@@ -3,7 +3,7 @@
 -- KEYS[2] fence
 -- ARGV[1] from      the expected prefix of the value, e.g. holderId:token
 -- ARGV[2] holderId  the adopter
--- ARGV[3] ttlMs     a later expiry is kept if `from` has a token
+-- ARGV[3] ttlMs     a later expiry is kept, since the caller may never get the reply
 -- ARGV[4] stamp     the token that a quorum proposes; '' = this server generates it
 -- ARGV[5] cooldownMs  the lease counts as expired if no more than this is left
 -- Returns {'granted', token, leaseMs, nowUs}, {'yours', …} (a resent command), {'stale', fence, '', nowUs} or
@@ -31,5 +31,5 @@ if ARGV[4] ~= '' and tonumber(ARGV[4]) <= last then return { 'stale', string.for
 local token = ARGV[4] ~= '' and ARGV[4] or nextToken(now, last)
 keepToken(KEYS[2], token, member or 'queued', member)
 if ARGV[4] ~= '' then redis.call('pexpire', KEYS[2], tostring(QUORUM_FENCE_TTL_MS)) end
-redis.call('set', KEYS[1], ARGV[2] .. ':' .. token, 'px', string.find(ARGV[1], ':', 1, true) and extendedMs or ARGV[3])
+redis.call('set', KEYS[1], ARGV[2] .. ':' .. token, 'px', extendedMs)
 return { 'granted', token, ARGV[3], now }

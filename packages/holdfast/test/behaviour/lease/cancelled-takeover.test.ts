@@ -1,0 +1,47 @@
+import { describe, expect, test } from 'vitest';
+import { controlled, serversForFile, TTL } from '../support/controlled.ts';
+import { freshName } from '../support/server.ts';
+
+const server = serversForFile(3);
+
+describe.each([
+  ['one server', () => server()],
+  ['a quorum', () => [0, 1, 2].map((i) => server(i))],
+])('on %s', (_, servers) => {
+  async function owned() {
+    const [owner, replica] = await Promise.all([controlled(servers()), controlled(servers())]);
+    const lock = owner.holdfast.lock(freshName());
+    (await lock.acquire({ identifier: 'ann' })).detach();
+    await owner.idle();
+    return { lock, ...replica, leftMs: () => server().command('PTTL', lock.name) };
+  }
+
+  test.each(['signal', 'drain', 'close', 'error'])(
+    'a takeover that ends by %s neither frees nor shortens the hold of its owner',
+    async (how) => {
+      const { lock, holdfast, wires, idle, leftMs } = await owned();
+      const abort = new AbortController();
+      const sent = Promise.all(wires.map((wire) => wire.hold('adopt')));
+      const options = { identifier: 'ann', ttlMs: TTL / 10, signal: abort.signal };
+      const ended = Promise.allSettled([holdfast.lock(lock.name).tryAcquire(options)]);
+      const calls = await sent;
+      for (const call of calls) await call.run();
+      if (how === 'signal') abort.abort();
+      else if (how === 'error') for (const call of calls) call.fail('ERR a proxy has failed');
+      else void holdfast.close({ drainMs: how === 'drain' ? TTL : 0 });
+      for (const call of calls) await call.reply();
+      expect(await ended).toMatchObject([{ status: 'rejected' }]);
+      await idle();
+      expect(await leftMs()).toBeGreaterThan(TTL / 2);
+      expect(await lock.tryAcquire({ identifier: 'bob' })).toBeUndefined();
+      expect(await lock.tryAcquire({ identifier: 'ann' })).toBeDefined();
+    },
+  );
+
+  test('a takeover without renewal ends after its own ttl', async () => {
+    const { lock, holdfast, idle, leftMs } = await owned();
+    await holdfast.lock(lock.name).acquire({ identifier: 'ann', ttlMs: TTL / 10, renew: false });
+    await idle();
+    expect(await leftMs()).toBeLessThanOrEqual(TTL / 10);
+  });
+});
