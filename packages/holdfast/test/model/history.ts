@@ -22,6 +22,10 @@ export interface Attempt extends Span {
   readonly options: LeaseOptions & { readonly waitMs: number };
   readonly identifier?: string | undefined;
   readonly nested?: boolean;
+  /** The call whose work has made this one. */
+  readonly outer?: Attempt;
+  /** What the caller got, whether that was valid when its work began, and when the work ended. */
+  work?: { readonly tokens: Readonly<Record<string, number>>; readonly wasHeld: boolean; to: number };
   /** The hold that is adopted or upgraded. */
   readonly continues?: Hold;
   /** `granted`, `busy`, `aborted`, or the name of the error. */

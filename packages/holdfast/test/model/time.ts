@@ -1,11 +1,13 @@
 /** The clock of the scenarios: the real one, or a simulated one for those in memory. */
 import { vi } from 'vitest';
+import { block as blockThread } from '../behaviour/support/time.ts';
 
 const STEP_MS = 5;
 const realImmediate = setImmediate;
 
 let lastReading = 0;
 let repeats = 0;
+let blockedMs = 0;
 
 /** Strictly increasing, so that events keep their order while simulated time stands still. */
 export function now(): number {
@@ -16,6 +18,12 @@ export function now(): number {
 }
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Lets time pass without running a timer or a microtask. */
+export function block(ms: number): void {
+  if (vi.isFakeTimers()) blockedMs += ms;
+  else blockThread(ms);
+}
 
 /** Like `AbortSignal.timeout`, which ignores fake timers. */
 export function abortAfter(ms: number): AbortSignal {
@@ -29,6 +37,8 @@ export async function inSimulatedTime(work: () => Promise<void>): Promise<void> 
   vi.useFakeTimers({
     toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance', 'Date'],
   });
+  const simulatedNow = performance.now.bind(performance);
+  performance.now = () => simulatedNow() + blockedMs;
   let settled = false;
   const working = work();
   void Promise.allSettled([working]).then(() => {
