@@ -56,9 +56,10 @@ describe.each(USABLES)('%s', (_, of) => {
       await sleep(500);
       await holdfast.close({ drainMs: 1_000 });
       expect(warnings).toEqual([
+        { code: 'HOLDFAST_STILL_RUNNING', message: expect.stringContaining('"job"') },
         { code: 'HOLDFAST_DRAIN_TIMEOUT', message: expect.stringContaining('"job"') },
       ]);
-      expect(warnings[0]?.message).not.toContain('quick');
+      expect(warnings[1]?.message).not.toContain('quick');
     }));
 
   test('says so if its grants expire on the way', () =>
