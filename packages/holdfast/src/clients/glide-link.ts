@@ -1,5 +1,4 @@
 import { isRefusal, type Link, type LinkEvents } from './link.ts';
-import type { ProbeLink } from './reconnect-probe.ts';
 
 /**
  * A GLIDE client that can be duplicated: its class has `createClient`, and it keeps its configuration in
@@ -46,6 +45,9 @@ const SUBSCRIBER_OPTIONS = {
   inflightRequestsLimit: undefined,
   requestTimeout: 2_000,
 };
+
+/** GLIDE always reconnects. This delays it until `Subscriptions` has replaced the link. */
+const NO_RECONNECT = { connectionBackoff: { numberOfRetries: 1, factor: 30_000, exponentBase: 2 } };
 
 /** A subscription that is not confirmed within this time fails, and `Subscriptions` retries it. */
 const SUBSCRIBE_TIMEOUT_MS = 500;
@@ -153,7 +155,7 @@ export class GlideLink implements Link {
   }
 
   private async connect(template: GlideTemplate): Promise<void> {
-    const created = await duplicate(template, ({ channel, message }) =>
+    const created = await duplicate(template, this.sharded, ({ channel, message }) =>
       this.events.message(String(channel), String(message)),
     );
     if (this.destroyed) return created.close();
@@ -210,17 +212,11 @@ export class GlideLink implements Link {
   }
 }
 
-/** Unlike a `GlideLink`, it has no subscriptions to end, so it closes at once. */
-export function openGlideProbe(template: GlideTemplate): ProbeLink {
-  const ready = duplicate(template, () => {});
-  return {
-    ready: ready.then((connection) => connection.socket?.unref?.()),
-    ping: async () => (await ready).ping(),
-    destroy: () => void ready.then((connection) => connection.close()).catch(() => {}),
-  };
-}
-
-function duplicate(template: GlideTemplate, callback: (message: Message) => void): Promise<GlideConnection> {
+function duplicate(
+  template: GlideTemplate,
+  isCluster: boolean,
+  callback: (message: Message) => void,
+): Promise<GlideConnection> {
   const { config, constructor: itsClass } = template as unknown as {
     config: { advancedConfiguration?: object };
     constructor: { createClient(configuration: object): Promise<GlideConnection> };
@@ -232,6 +228,7 @@ function duplicate(template: GlideTemplate, callback: (message: Message) => void
   return itsClass.createClient({
     ...config,
     ...SUBSCRIBER_OPTIONS,
+    ...(!isCluster && NO_RECONNECT),
     pubsubSubscriptions,
     advancedConfiguration,
   });

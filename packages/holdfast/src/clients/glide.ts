@@ -2,9 +2,8 @@ import { classify } from '../failure.ts';
 import { type Client, type Command, wireArguments } from './client.ts';
 import { clientError } from './client-error.ts';
 import { followingNewMaster } from './demoted-master.ts';
-import { GlideLink, type GlideTemplate, openGlideProbe } from './glide-link.ts';
+import { GlideLink, type GlideTemplate } from './glide-link.ts';
 import type { LinkEvents } from './link.ts';
-import { ReconnectProbe } from './reconnect-probe.ts';
 import { Subscriptions } from './subscriptions.ts';
 
 /** A client of Valkey GLIDE 2.5 or later: `GlideClient`. */
@@ -36,9 +35,6 @@ const HEARTBEAT = { pingEveryMs: 1_000, timeoutMs: 5_000 };
  * reply, and nobody would learn what the script has done.
  */
 const AS_BYTES = { decoder: 0 };
-
-/** GLIDE hides its connection's state. It counts as lost for this long after a timeout, or until a reply. */
-const DISCONNECTED_MS = 2_000;
 
 function asText(reply: unknown): unknown {
   if (Array.isArray(reply)) return reply.map(asText);
@@ -79,25 +75,17 @@ function adapterOf(client: GlideLike, { kind, cluster }: Pick<Client, 'kind' | '
     );
   const [address] = config.addresses;
   const readsFromReplicas = (config.readFrom ?? 'primary') !== 'primary';
-  let unansweredAt = -Infinity;
-  const probe = new ReconnectProbe({
-    isPaused: () => performance.now() - unansweredAt < DISCONNECTED_MS,
-    open: () => openGlideProbe(client),
-    remedy: 'connectionBackoff: { numberOfRetries: 2, factor: 100, exponentBase: 2 }',
-  });
+  // GLIDE hides the state of its connection. In a cluster, one command says nothing about the other nodes.
+  let isUnanswered = false;
   async function send(command: Command): Promise<unknown> {
     const options = cluster ? { ...AS_BYTES, route: routeOf(command) } : AS_BYTES;
     try {
       const reply = await client.customCommand([command.name, ...wireArguments(command)], options);
-      unansweredAt = -Infinity;
+      isUnanswered = false;
       return asText(reply);
     } catch (error) {
       const restored = restoreServerMessage(error);
-      // In a cluster, a probe could reach another node than the command.
-      if (!cluster && classify(restored).kind === 'unreachable') {
-        unansweredAt = performance.now();
-        probe.start();
-      }
+      isUnanswered = !cluster && classify(restored).kind === 'unreachable';
       throw restored;
     }
   }
@@ -114,12 +102,11 @@ function adapterOf(client: GlideLike, { kind, cluster }: Pick<Client, 'kind' | '
     drops: 0, // GLIDE never sends a command twice, and has no event for lost connections
     // No `sendPair`: with more than about fifty commands in flight, GLIDE changes their order.
     send: cluster && readsFromReplicas ? followingNewMaster(send) : send,
-    reconnectRemedy: () => probe.remedy(),
     async openSubscriber(events) {
       const open = (_: unknown, link: LinkEvents) => new GlideLink(client, cluster, link);
-      return new Subscriptions({ open, pulse: HEARTBEAT }, events);
+      return new Subscriptions({ open, pulse: HEARTBEAT, isDisconnected: () => isUnanswered }, events);
     },
-    detach: () => probe.close(),
+    detach() {},
   };
 }
 

@@ -93,10 +93,8 @@ function reachable(client: IoredisClusterLike, address: string): { host?: string
 function watchNodes(client: IoredisClusterLike): DropWatch {
   const watched = new Map<object, DropWatch>();
   let gone = 0;
-  let lastRemoved: ClusterNode | undefined;
   const add = (node: ClusterNode) => watched.has(node) || watched.set(node, watchDrops(node));
   const remove = (node: ClusterNode) => {
-    lastRemoved = node;
     gone += 1 + (watched.get(node)?.count() ?? 0);
     watched.get(node)?.detach();
     watched.delete(node);
@@ -104,11 +102,8 @@ function watchNodes(client: IoredisClusterLike): DropWatch {
   for (const node of client.nodes('all')) add(node);
   client.on('+node', add).on('-node', remove);
   const tlsErrors = new ClusterTlsErrors(client);
-  // A client that pauses has no nodes, so the probe duplicates one that it had.
-  const pauses = watchPauses(client, 'clusterRetryStrategy', (override) => {
-    if (lastRemoved === undefined) throw new Error('the cluster client has not discovered any nodes yet');
-    return lastRemoved.duplicate(override);
-  });
+  // By default, its pauses start at 100 ms and grow by only 2 ms, so they need no probe.
+  const pauses = watchPauses(client, 'clusterRetryStrategy');
   return {
     reconnectRemedy: pauses.reconnectRemedy,
     tlsError: () => tlsErrors.current,

@@ -43,6 +43,7 @@ export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
   const drops = shareWatch(client, () => watchConnection(client));
   const send = (command: Command) =>
     callIoredis(client, client.options, command.name, wireArguments(command));
+  const isDisconnected = () => ['close', 'reconnecting', 'connecting'].includes(client.status);
   return {
     kind,
     keyPrefix,
@@ -54,6 +55,7 @@ export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
     get drops() {
       return drops.count();
     },
+    isDisconnected,
     send,
     sendPair: (first, second) => [send(first), send(second)],
     tlsError: client.options.tls ? watchTlsErrors(client) : undefined,
@@ -61,7 +63,7 @@ export function fromIoredis(client: IoredisLike, kind = 'ioredis'): Client {
     reconnectRemedy: () => drops.reconnectRemedy?.(),
     async openSubscriber(events) {
       const open = openIoredisLink((override) => client.duplicate(override));
-      return new Subscriptions({ open: (_, link) => open(link) }, events);
+      return new Subscriptions({ open: (_, link) => open(link), isDisconnected }, events);
     },
     detach: () => drops.detach(),
   };

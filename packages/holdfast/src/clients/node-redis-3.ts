@@ -60,7 +60,11 @@ export function fromNodeRedis3(client: NodeRedis3Like): Client {
         ? 'node-redis 3 has no option for this; `client.stream.destroy()` makes it reconnect'
         : undefined,
     async openSubscriber(events) {
-      return new Subscriptions({ open: (_, link) => openNodeRedis3Link(client, link) }, events);
+      const isDisconnected = () => client.ready === false;
+      return new Subscriptions(
+        { open: (_, link) => openNodeRedis3Link(client, link), isDisconnected },
+        events,
+      );
     },
     detach() {},
   };

@@ -42,6 +42,7 @@ export function fromNodeRedis4(client: NodeRedis4Like): Client {
     },
   };
   const drops = watchDrops(client, 'reconnecting');
+  const isDisconnected = () => client.isReady === false && client.isOpen;
   let wasOpen = client.isOpen;
   return {
     kind: 'node-redis 4',
@@ -55,13 +56,14 @@ export function fromNodeRedis4(client: NodeRedis4Like): Client {
     get drops() {
       return drops.count();
     },
+    isDisconnected,
     send,
     sendPair: (first, second) => [send(first), send(second)],
     tlsError: endpointOf(template)?.tls ? watchTlsErrors(client) : undefined,
     deadConnectionRemedy: () => (client.isReady ? replaceRemedy('disconnect') : undefined),
     async openSubscriber(events) {
       const open = openNodeRedisLink(() => oneShot(template));
-      return new Subscriptions({ open: (_, link) => open(link) }, events);
+      return new Subscriptions({ open: (_, link) => open(link), isDisconnected }, events);
     },
     detach: () => drops.detach(),
   };

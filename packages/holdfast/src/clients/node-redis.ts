@@ -1,9 +1,8 @@
 import { type Client, type Command, wireArguments } from './client.ts';
 import { nodeRedisCache } from './client-cache.ts';
 import { checkedPrefix } from './client-error.ts';
-import type { Emitter } from './drops.ts';
+import { ADVISED_PAUSE_MS, type Emitter } from './drops.ts';
 import { type NodeRedisTemplate, oneShot, openNodeRedisLink } from './node-redis-link.ts';
-import { ADVISED_PAUSE_MS, ReconnectProbe } from './reconnect-probe.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { watchTlsErrors } from './tls-errors.ts';
 import { sendOn } from './unwritten.ts';
@@ -35,14 +34,9 @@ export interface NodeRedisPoolLike {
 export function fromNodeRedis(client: NodeRedisLike): Client {
   const keyPrefix = prefixOf(client);
   const open = openNodeRedisLink(() => oneShot(client));
-  // Nothing ends a pause of node-redis except `destroy()`, which would reject the user's queued commands.
-  const isPaused = () => client.isReady === false && client.isOpen;
-  const remedy = `socket: { reconnectStrategy: (retries) => Math.min(retries * 50, ${ADVISED_PAUSE_MS}) }`;
-  const probe = new ReconnectProbe({ isPaused, open, remedy });
-  const send = (command: Command) => {
-    if (isPaused()) probe.start();
-    return sendOn(client, (options) => client.sendCommand(wireCommand(command, keyPrefix), options));
-  };
+  const isDisconnected = () => client.isReady === false && client.isOpen;
+  const send = (command: Command) =>
+    sendOn(client, (options) => client.sendCommand(wireCommand(command, keyPrefix), options));
   return {
     kind: 'node-redis',
     keyPrefix,
@@ -57,17 +51,25 @@ export function fromNodeRedis(client: NodeRedisLike): Client {
     get drops() {
       return Math.max(0, client.socketEpoch - 1);
     },
+    isDisconnected,
     send,
     // node-redis sends all commands of one turn of the event loop in one write, in their order.
     sendPair: (first, second) => [send(first), send(second)],
     tlsError: endpointOf(client)?.tls ? watchTlsErrors(client) : undefined,
     deadConnectionRemedy: () => (client.isReady ? replaceRemedy('destroy') : undefined),
-    reconnectRemedy: () => probe.remedy(),
+    reconnectRemedy: () => (isDisconnected() ? reconnectRemedy(client) : undefined),
     async openSubscriber(events) {
-      return new Subscriptions({ open: (_, link) => open(link) }, events);
+      return new Subscriptions({ open: (_, link) => open(link), isDisconnected }, events);
     },
-    detach: () => probe.close(),
+    detach() {},
   };
+}
+
+/** Only a fixed pause shows in the options, and the client's events do not tell its length. */
+function reconnectRemedy({ options }: NodeRedisLike): string | undefined {
+  const { reconnectStrategy: pauseMs } = (options?.socket ?? {}) as { reconnectStrategy?: unknown };
+  if (typeof pauseMs !== 'number' || pauseMs <= ADVISED_PAUSE_MS) return undefined;
+  return `socket: { reconnectStrategy: (retries) => Math.min(retries * 50, ${ADVISED_PAUSE_MS}) }`;
 }
 
 /** For a pool, which has no `sendPair`, since commands on different connections may overtake each other. */

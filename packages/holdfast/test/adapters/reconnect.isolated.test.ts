@@ -78,28 +78,20 @@ const STRATEGIES: readonly [ClientName, string, (port: number) => object][] = [
   ['ioredis 6', 'retryStrategy', () => ({ retryStrategy: () => HOUR_MS })],
   ['ioredis 5', 'retryStrategy', () => ({ retryStrategy: () => HOUR_MS, enableOfflineQueue: false })],
   ['node-redis 6', 'reconnectStrategy', (port) => ({ socket: { host, port, reconnectStrategy: HOUR_MS } })],
-  [
-    'GLIDE',
-    'connectionBackoff',
-    () => ({ connectionBackoff: { numberOfRetries: 1, factor: HOUR_MS, exponentBase: 2 } }),
-  ],
 ];
 
-/** Makes calls fail until `bringBack` has taken effect. Returns the warnings before and after it. */
-async function warningsOf(holdfast: Holdfast, bringBack: () => Promise<void>): Promise<string[][]> {
+/** Makes calls fail until there is a warning. */
+async function warningsOf(holdfast: Holdfast): Promise<string[]> {
   const warnings = recorded(holdfast, 'warning');
   const messages = () =>
     warnings.filter(({ code }) => code === 'HOLDFAST_SLOW_RECONNECT').map(({ message }) => message);
-  const fail = (waitMs: number) => Promise.allSettled([holdfast.lock(fresh('slow')).acquire({ waitMs })]);
-  await fail(PROBE_MS);
-  const before = messages();
-  await bringBack();
-  await eventually(() => fail(100).then(() => messages().length > 0));
-  await fail(100);
-  return [before, messages()];
+  const fail = () => Promise.allSettled([holdfast.lock(fresh('slow')).acquire({ waitMs: 100 })]);
+  await eventually(() => fail().then(() => messages().length > 0));
+  await fail();
+  return messages();
 }
 
-describe.concurrent("the user's own strategy is kept, and named once the server is back", () => {
+describe.concurrent("the user's own strategy is named, and causes no probe", () => {
   for (const [kind, option, optionsFor] of STRATEGIES)
     test.skipIf(!(kind in clients))(kind, tierOf(kind), async ({ expect }) => {
       await using proxy = await startProxy(await server());
@@ -111,8 +103,11 @@ describe.concurrent("the user's own strategy is kept, and named once the server 
       await one.holdfast.lock(fresh('warm')).use(() => {}, { waitMs: 45_000 });
       await proxy.refuse();
       proxy.cut();
-      const warnings = await warningsOf(one.holdfast, () => proxy.refuse(false));
-      expect(warnings).toEqual([[], [expect.stringContaining(`${option}: `)]]);
+      expect(await warningsOf(one.holdfast)).toEqual([expect.stringContaining(`${option}: `)]);
+      const { accepted } = proxy.stats;
+      await proxy.refuse(false);
+      await sleep(PROBE_MS);
+      expect(proxy.stats.accepted).toBe(accepted);
     });
 
   test('ioredis 6 Cluster', { tags: ['extended'] }, async ({ expect, onTestFinished }) => {
@@ -126,10 +121,6 @@ describe.concurrent("the user's own strategy is kept, and named once the server 
     await using holdfast = new Holdfast(client, { commandTimeoutMs: 500 });
     await client.ping();
     await Promise.all(cluster.nodes.map((node) => node.server.kill9()));
-    const warnings = await warningsOf(holdfast, async () => {
-      await eventually(() => client.status === 'reconnecting');
-      await Promise.all(cluster.nodes.map((node) => node.server.start()));
-    });
-    expect(warnings).toEqual([[], [expect.stringContaining('clusterRetryStrategy: ')]]);
+    expect(await warningsOf(holdfast)).toEqual([expect.stringContaining('clusterRetryStrategy: ')]);
   });
 });

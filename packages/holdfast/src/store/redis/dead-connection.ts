@@ -51,7 +51,7 @@ export class DeadConnectionWatch {
     if (remedy !== undefined)
       this.warn(
         'HOLDFAST_SLOW_RECONNECT',
-        `has not reconnected although the server is back, so calls fail and leases can expire. Shorten its pauses with the option \`${remedy}\``,
+        `makes long pauses between attempts to reconnect, so calls can fail and leases can expire after the server is back. Shorten its pauses with the option \`${remedy}\``,
       );
   }
 
