@@ -49,7 +49,8 @@ export function fromNodeRedis(client: NodeRedisLike): Client {
     },
     // The count needs no listener. Removing a listener from node-redis's proxies can remove others, too.
     get drops() {
-      return Math.max(0, client.socketEpoch - 1);
+      // It grows before the reconnect, so that the first queued acquire carries the text of its script.
+      return Math.max(0, client.socketEpoch - (client.isReady === false ? 0 : 1));
     },
     isDisconnected,
     send,

@@ -16,6 +16,11 @@ const AS_STRINGS = { typeMapping: {} };
  * connection, all are written in the same turn.
  */
 const NO_TIMEOUT = { typeMapping: {}, timeout: undefined };
+/**
+ * While it is disconnected, the client drops each command after that timeout, and the retry then comes after
+ * later calls. A longer one keeps their order through a restart, and still bounds the client's queue.
+ */
+const OFFLINE = { typeMapping: {}, timeout: 30_000 };
 
 type Send = (options: object) => Promise<unknown>;
 
@@ -33,10 +38,16 @@ const known = new WeakMap<Emitter, Unwritten>();
  */
 export function sendOn(client: Connection, send: Send, event = 'reconnecting'): Promise<unknown> {
   // node-redis 6 does not have the bug.
-  if ('_keyPrefix' in client) return send(client.isReady ? NO_TIMEOUT : AS_STRINGS);
+  if ('_keyPrefix' in client) return send(client.isReady ? NO_TIMEOUT : whileNotReady(client));
   const unwritten = known.get(client) ?? new Unwritten(client, event);
   known.set(client, unwritten);
   return unwritten.send(send);
+}
+
+/** A timeout that the user has chosen applies as it is. */
+function whileNotReady(client: Connection): object {
+  const { options } = client as { options?: { commandOptions?: object } };
+  return client.isReady === false && !('timeout' in (options?.commandOptions ?? {})) ? OFFLINE : AS_STRINGS;
 }
 
 class Unwritten {
