@@ -1,0 +1,11 @@
+-- After a restart that kept the queue, processes reconnect at different times, and the release of the first
+-- would skip the waiters of all others. So for a moment, a waiter from before the restart counts as alive
+-- without a subscription. It gets a lease until that moment ends, and finds it when it polls.
+
+-- Returns the length of that lease in ms, or nothing. INFO has the uptime only in whole seconds.
+local function restartGraceMs(waitedUs, nowUs)
+  local ok, info = pcall(redis.call, 'info', 'server')
+  local uptime = ok and type(info) == 'string' and string.match(info, 'uptime_in_seconds:(%d+)')
+  local upUs = uptime and uptime * 1000000 + nowUs % 1000000
+  if upUs and waitedUs > upUs and upUs < RESTART_GRACE_US then return math.ceil((RESTART_GRACE_US - upUs) / 1000) end
+end
