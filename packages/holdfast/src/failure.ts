@@ -64,7 +64,14 @@ export function classify(error: unknown): Failure {
   if (word === 'WRONGTYPE') return { kind: 'wrong type', word };
   if (TRANSIENT.has(word)) return { kind: 'refused now', word };
   if (PERMANENT.has(word)) return { kind: 'refused', word };
-  return { kind: 'unreachable', word: '' };
+  return isErrorReply(error) ? { kind: 'refused', word: 'ERR' } : { kind: 'unreachable', word: '' };
+}
+
+/** For a reply without a known code, which only the client's class of error tells from a lost connection. */
+function isErrorReply(error: unknown): boolean {
+  // Envoy answers for a server that it cannot reach, for example with "no upstream host".
+  if (!(error instanceof Error) || /\bupstream\b/.test(error.message)) return false;
+  return error.name === 'ReplyError' || /^(SimpleError|BlobError|ErrorReply)$/.test(error.constructor.name);
 }
 
 /** The client speaks to one node of a Cluster, so it cannot reach the names on the other nodes. */

@@ -11,9 +11,6 @@ import { SilenceTimer } from '../util/silence-timer.ts';
 /** Lets the request that is in flight time out first, since its error names the cause. */
 const GRACE_MS = 25;
 
-/** At the start of a spike, a saturated server may reply to nobody in time for a second or two. */
-const MAX_SILENT_MS = 3_000;
-
 export class Outage {
   /** The last failure since the last reply. */
   error: unknown;
@@ -47,11 +44,6 @@ export class Outage {
         else if (this.inFlight === 0 && this.error === undefined) this.restart(Infinity);
       },
     );
-  }
-
-  /** Whether requests have gone unanswered for so long that waiting callers are no sign of contention. */
-  get isLong(): boolean {
-    return this.clock.now() - this.since > MAX_SILENT_MS;
   }
 
   /** For a request that was not tracked. */

@@ -147,6 +147,9 @@ function restoreServerMessage(error: unknown): unknown {
   if (!(error instanceof Error)) return error;
   const [, renamed, word, text] = SERVER_ERROR.exec(error.message) ?? [];
   const match = renamed === undefined ? word : (ERROR_CODES[renamed] ?? renamed);
+  // GLIDE takes the first word of any other reply for its code.
+  const isReply = error.name === 'RequestError' && /^[A-Z]\w*: /.test(error.message);
   if (match !== undefined) error.message = `${match} ${text?.trim()}`;
+  if (isReply && classify(error).kind === 'unreachable') error.message = `ERR ${error.message}`;
   return error;
 }

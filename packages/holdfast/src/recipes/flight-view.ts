@@ -7,7 +7,6 @@ import { aheadMs, type ClockPair } from '../protocol/validity.ts';
 import type { FlightState, StoredResult } from '../store/results.ts';
 import type { CallLimits } from '../store/target.ts';
 import type { Clock } from '../util/clock.ts';
-import { LastReply } from '../util/last-reply.ts';
 import { decodeError } from './codec.ts';
 import { latestCall, type Outcome } from './outcome.ts';
 
@@ -27,7 +26,6 @@ export class FlightView {
   sawFailure = false;
   /** When the lock was last seen to pass from one holder to another. */
   takenOverAt = -Infinity;
-  readonly lastReply = new LastReply();
   private first: (Omit<FlightState, 'result'> & { readonly lastCall: number }) | undefined;
   private holder: { token: number; expiresAt: number; longestMs: number; seenAt: number } | undefined;
   /** The best reading of the server's clock. */
@@ -38,13 +36,15 @@ export class FlightView {
     private readonly clock: Clock,
   ) {}
 
+  get hasRead(): boolean {
+    return this.first !== undefined;
+  }
+
   async read(limits: CallLimits): Promise<FlightState> {
     const sentAt = this.clock.now();
     // A caller that comes after this request is sent may have come after a `forget`.
     const lastCall = latestCall();
     const state = await this.stored.read(this.first?.lastRun, limits);
-    this.lastReply.record(this.clock.now());
-    this.lastReply.measure(this.clock.now() - sentAt);
     const { result, ...rest } = state;
     this.first ??= { ...rest, lastCall };
     const { first } = this;

@@ -25,6 +25,7 @@ async function pause(proxy: TcpProxy, client: object): Promise<Redis> {
   proxy.cut();
   await new Promise((resolve) => redis.once('reconnecting', resolve));
   clearTimeout(Reflect.get(redis, 'reconnectTimeout'));
+  redis.emit('reconnecting', HOUR_MS);
   return redis;
 }
 
