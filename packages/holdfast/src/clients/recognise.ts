@@ -2,19 +2,19 @@ import { otherCopyText } from '../util/messages.ts';
 import { type BunRedisLike, fromBun } from './bun.ts';
 import type { Client } from './client.ts';
 import { clientError } from './client-error.ts';
-import { fromGlide, fromGlideCluster, type GlideClusterLike, type GlideLike } from './glide.ts';
-import { fromIoredis, type IoredisLike } from './ioredis.ts';
-import { fromIoredisCluster, type IoredisClusterLike } from './ioredis-cluster.ts';
+import { fromGlide, fromGlideCluster, type GlideClusterLike, type GlideLike } from './glide/glide.ts';
+import { fromIoredis, type IoredisLike } from './ioredis/ioredis.ts';
+import { fromIoredisCluster, type IoredisClusterLike } from './ioredis/ioredis-cluster.ts';
 import {
   fromNodeRedis,
   fromNodeRedisPool,
   type NodeRedisLike,
   type NodeRedisPoolLike,
-} from './node-redis.ts';
-import { fromNodeRedis3, type NodeRedis3Like } from './node-redis-3.ts';
-import { fromNodeRedis4, type NodeRedis4Like } from './node-redis-4.ts';
-import { fromNodeRedisCluster, type NodeRedisClusterLike } from './node-redis-cluster.ts';
-import { fromNodeRedisSentinel, type NodeRedisSentinelLike } from './node-redis-sentinel.ts';
+} from './node-redis/node-redis.ts';
+import { fromNodeRedis3, type NodeRedis3Like } from './node-redis/node-redis-3.ts';
+import { fromNodeRedis4, type NodeRedis4Like } from './node-redis/node-redis-4.ts';
+import { fromNodeRedisCluster, type NodeRedisClusterLike } from './node-redis/node-redis-cluster.ts';
+import { fromNodeRedisSentinel, type NodeRedisSentinelLike } from './node-redis/node-redis-sentinel.ts';
 import { sharingSubscriber } from './shared-subscriber.ts';
 import { fromUpstash, type UpstashLike } from './upstash.ts';
 

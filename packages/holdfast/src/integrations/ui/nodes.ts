@@ -1,8 +1,8 @@
 /** The servers to watch: a single one, or each master of a Cluster. */
 
 import type { Client } from '../../clients/client.ts';
-import { fromIoredis, type IoredisLike } from '../../clients/ioredis.ts';
-import { fromNodeRedis, type NodeRedisLike } from '../../clients/node-redis.ts';
+import { fromIoredis, type IoredisLike } from '../../clients/ioredis/ioredis.ts';
+import { fromNodeRedis, type NodeRedisLike } from '../../clients/node-redis/node-redis.ts';
 import { recogniseClient } from '../../clients/recognise.ts';
 import { argumentError } from '../../util/argument-errors.ts';
 

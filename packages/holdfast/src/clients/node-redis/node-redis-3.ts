@@ -1,8 +1,8 @@
-import { type Client, type Command, wireArguments } from './client.ts';
-import { checkedPrefix } from './client-error.ts';
-import type { Emitter } from './drops.ts';
-import type { Link, LinkEvents } from './link.ts';
-import { Subscriptions } from './subscriptions.ts';
+import { type Client, type Command, wireArguments } from '../client.ts';
+import { checkedPrefix } from '../client-error.ts';
+import type { Emitter } from '../drops.ts';
+import type { Link, LinkEvents } from '../link.ts';
+import { Subscriptions } from '../subscriptions.ts';
 
 type Callback = (error: Error | null, reply?: unknown) => void;
 

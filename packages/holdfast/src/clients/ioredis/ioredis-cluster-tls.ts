@@ -3,9 +3,9 @@
  * and reports only that they were closed. So after such a failure, this opens one more connection to see the
  * error.
  */
-import type { Emitter } from './drops.ts';
+import type { Emitter } from '../drops.ts';
+import { watchTlsErrors } from '../tls-errors.ts';
 import { catchErrors, type IoredisConnection, ONE_SHOT } from './ioredis-link.ts';
-import { watchTlsErrors } from './tls-errors.ts';
 
 interface Node {
   readonly options: { readonly tls?: unknown };

@@ -1,9 +1,9 @@
-import type { Client, Command } from './client.ts';
-import { type Emitter, watchDrops } from './drops.ts';
+import type { Client, Command } from '../client.ts';
+import { type Emitter, watchDrops } from '../drops.ts';
+import { Subscriptions } from '../subscriptions.ts';
+import { watchTlsErrors } from '../tls-errors.ts';
 import { endpointOf, replaceRemedy, wireCommand } from './node-redis.ts';
 import { type NodeRedisConnection, oneShot, openNodeRedisLink } from './node-redis-link.ts';
-import { Subscriptions } from './subscriptions.ts';
-import { watchTlsErrors } from './tls-errors.ts';
 
 interface Sending {
   sendCommand(args: string[]): Promise<unknown>;

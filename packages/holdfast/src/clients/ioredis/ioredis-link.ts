@@ -1,5 +1,5 @@
-import type { Emitter } from './drops.ts';
-import { type Link, type LinkEvents, movedTo } from './link.ts';
+import type { Emitter } from '../drops.ts';
+import { type Link, type LinkEvents, movedTo } from '../link.ts';
 
 /** The part of an ioredis or iovalkey client that a subscriber connection uses. */
 export interface IoredisConnection extends Emitter {

@@ -1,4 +1,4 @@
-import type { Client } from './client.ts';
+import type { Client } from '../client.ts';
 import { fromIoredis, type IoredisLike } from './ioredis.ts';
 import { fromIoredisCluster, type IoredisClusterLike } from './ioredis-cluster.ts';
 
