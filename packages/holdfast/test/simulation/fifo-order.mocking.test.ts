@@ -1,6 +1,6 @@
 /**
- * Random mixes of callers against a plain FIFO queue. Nobody runs out of time, so no abort, cancelled batch,
- * shutdown, stall or silent process may change the order. `HOLDFAST_SEED` runs one seed.
+ * Random loads against a plain FIFO queue. None is a lasting overload, so no abort, cancelled batch, shutdown,
+ * stall, crash or silent process may change the order. `HOLDFAST_SEED` runs one seed.
  */
 import { beforeAll, expect, test, vi } from 'vitest';
 import type { Holdfast } from '../../src/index.ts';
@@ -90,3 +90,62 @@ for (const seed of SEEDS)
       });
     },
   );
+
+const ROUND_TRIP_MS = 2;
+const lock: Call = (holdfast, work, patience) => holdfast.lock('name').use(work, patience);
+const permit: Call = (holdfast, work, patience) =>
+  holdfast.semaphore('name', { limit: 1 }).use(work, patience);
+const setupOf = (seed: number) => ({
+  call: seed % 3 ? lock : permit,
+  roundTripMs: ROUND_TRIP_MS,
+  holdMs: 20,
+});
+
+function overtaken(callers: readonly Caller[]): number {
+  const served = callers.filter(({ servedAt }) => servedAt !== undefined) as Required<Caller>[];
+  return served.filter((one) =>
+    served.some(
+      ({ calledAt, servedAt }) => calledAt > one.calledAt + ROUND_TRIP_MS && servedAt < one.servedAt,
+    ),
+  ).length;
+}
+
+for (const seed of SEEDS) {
+  // A few timeouts follow the stall with these two seeds.
+  const tier = { tags: seed === 11 ? [] : seed === 18 ? ['extended'] : ['extended', 'nightly'] };
+  const fault = seed % 2 ? 'a dead holder' : 'a slow holder';
+
+  test(`at a load of 0.8, ${fault} costs as many timeouts as in a FIFO queue (seed ${seed})`, tier, () =>
+    Spike.play(seed, libraries, setupOf(seed), async (spike) => {
+      const [waitMs, meanMs] = [10_000, 150];
+      const dies: Call = (holdfast) =>
+        (seed % 3 ? holdfast.lock('name') : holdfast.semaphore('name')).acquire({ renew: false });
+      let freeAt = spike.time.now + waitMs;
+      const stall = spike.call(seed % 2 ? { waitMs, call: dies } : { waitMs, holdMs: waitMs });
+      await pause(2 * ROUND_TRIP_MS);
+      let timeoutsOfFifo = 0;
+      const callers = await spike.openLoop(800 / meanMs, 2.5 * waitMs, () => {
+        const holdMs = meanMs * (0.25 + 1.5 * Math.random());
+        if (freeAt > spike.time.now + waitMs) timeoutsOfFifo++;
+        else freeAt = Math.max(freeAt, spike.time.now) + holdMs + 2 * ROUND_TRIP_MS;
+        return { waitMs, holdMs };
+      });
+      await stall;
+      expect(overtaken(callers)).toBe(0);
+      expect(callers.filter(({ error }) => error).length).toBeLessThanOrEqual(timeoutsOfFifo + 2);
+    }),
+  );
+
+  test(`callers that cancel one after the other do not reorder their batch (seed ${seed})`, tier, () =>
+    Spike.play(seed, libraries, setupOf(seed), async (spike) => {
+      const calls: Promise<Caller>[] = [];
+      const [holdMs, firstTurn, everyMs] = [400, oneOf(3, 6, 9), oneOf(5, 20, 100)];
+      for (let i = 0; i < 30; i++) {
+        const abortsAfterMs = i >= 20 && i < 26 ? (firstTurn + i - 19.5) * holdMs : 100_000;
+        calls.push(spike.call({ ...spike.abortsAfter(abortsAfterMs), waitMs: Infinity, holdMs }));
+        await pause(everyMs);
+      }
+      expect(overtaken(await Promise.all(calls))).toBe(0);
+    }),
+  );
+}

@@ -1,13 +1,13 @@
 -- What the server knows about callers that run out of time: see overload.lua. There is at most one record for
 -- each class of patience, which is one character of the holderId (protocol/holder-id.ts). It is a member of
--- the `offers` key, 'overload class strikes sinceUs lastUs patienceUs cause isNew', with a score between -1
+-- the `offers` key, 'overload class strikes sinceUs lastUs patienceUs abort isNew', with a score between -1
 -- and 0, which all versions ignore when they look for offers.
 --
 --   strikes      rises with each turn before which a caller ran out of time
 --   sinceUs      when the first of those turns was
 --   lastUs       when the last caller ran out of time
 --   patienceUs   how much time that caller had
---   cause        'timeout', or 'abort' if it may have been cancelled for another reason
+--   abort        always this word. Only 1.4 reads it, and writes 'timeout' for a case that it counts faster
 --   isNew        '1' if there has been no turn since
 
 local function classOf(holder)
@@ -19,9 +19,9 @@ local function readRecord(offers, class, nowUs)
   local score = '-0.' .. class
   local member = redis.call('zrange', offers, score, score, 'byscore')[1]
   if not member then return nil end
-  local strikes, sinceUs, lastUs, patienceUs, cause, isNew = string.match(member, '(%d+) (%d+) (%d+) (%d+) (%a+) (%d)$')
+  local strikes, sinceUs, lastUs, patienceUs, isNew = string.match(member, '(%d+) (%d+) (%d+) (%d+) %a+ (%d)$')
   local record = {
-    class = class, member = member, cause = cause, isNew = isNew,
+    class = class, member = member, isNew = isNew,
     strikes = strikes + 0, sinceUs = sinceUs + 0, lastUs = lastUs + 0, patienceUs = patienceUs + 0,
   }
   return math.abs(nowUs - lastUs) < 2 * patienceUs and record, member
@@ -31,7 +31,7 @@ local function writeRecord(offers, record)
   local ttlMs = math.max(redis.call('pttl', offers), 2 * record.patienceUs / 1000)
   -- Remove first: a server that is out of memory allows a removal, and then any later write.
   redis.call('zrem', offers, record.member or '')
-  redis.call('zadd', offers, '-0.' .. record.class, string.format('overload %d %.0f %.0f %.0f %.0f %s %s',
-    record.class, record.strikes, record.sinceUs, record.lastUs, record.patienceUs, record.cause, record.isNew))
+  redis.call('zadd', offers, '-0.' .. record.class, string.format('overload %d %.0f %.0f %.0f %.0f abort %s',
+    record.class, record.strikes, record.sinceUs, record.lastUs, record.patienceUs, record.isNew))
   redis.call('pexpire', offers, string.format('%.0f', ttlMs))
 end
