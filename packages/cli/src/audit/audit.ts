@@ -17,6 +17,13 @@ import type { Finding } from './finding.ts';
 import { canMigrate } from './layouts.ts';
 import { type LongHold, longHoldBlock, longHolds } from './long-holds.ts';
 import { type Contents, type Observed, observe } from './observe.ts';
+import {
+  agreedOverloads,
+  type Overload,
+  overloadBlock,
+  overloadsAmong,
+  possibleHelperKeys,
+} from './overloads.ts';
 import { Progress } from './progress.ts';
 import { deadQueues } from './queues.ts';
 import { classify, isSuspect, libraryLabel, type Rules } from './rules.ts';
@@ -35,18 +42,28 @@ interface AuditResult {
   readonly locks: Map<string, number>;
   readonly findings: Finding[];
   readonly held: HeldLock[];
+  /** For each server, by key. */
+  readonly overloads: Map<string, Overload>[];
 }
 
-interface Report extends Omit<AuditResult, 'held'> {
+interface Report extends Omit<AuditResult, 'held' | 'overloads'> {
   /** How many findings of low confidence were left out. */
   readonly hidden: number;
   readonly notes: readonly LongHold[];
+  readonly overloaded: readonly Overload[];
 }
 
 export async function audit(options: AuditOptions): Promise<number> {
   const connections = await openConnections(options);
   await requireScan(connections);
-  const result: AuditResult = { looked: 0, complete: true, locks: new Map(), findings: [], held: [] };
+  const result: AuditResult = {
+    looked: 0,
+    complete: true,
+    locks: new Map(),
+    findings: [],
+    held: [],
+    overloads: [],
+  };
   for (const server of servers(connections)) {
     if (connections.length === 1 || server.redis.status === 'ready')
       await auditServer(server, options, result);
@@ -63,7 +80,8 @@ export async function audit(options: AuditOptions): Promise<number> {
   const never = result.findings.filter(({ severity, sure }) => severity === 'never' && sure !== 'possible');
   const shown = result.findings.filter(({ sure }) => options.all || sure !== 'possible').sort(worstFirst);
   const hidden = result.findings.length - shown.length;
-  const report: Report = { looked, complete, locks, findings: shown, hidden, notes };
+  const overloaded = agreedOverloads(result.overloads, connections.length);
+  const report: Report = { looked, complete, locks, findings: shown, hidden, notes, overloaded };
   if (options.json) process.stdout.write(jsonDocument({ ...report, locks: Object.fromEntries(locks) }));
   else process.stdout.write(text(report, never.length, options));
   if (needsPrefix && (prefixes.length > 0 || !(complete || options.json)))
@@ -82,6 +100,8 @@ async function auditServer(
   const observer = { redis, noTouch, isSuspect: (contents: Contents) => isSuspect(contents, rules) };
   const total = await keyCount(redis);
   const seen = new Set<string>();
+  const overloads = new Map<string, Overload>();
+  result.overloads.push(overloads);
   const scan = async (pattern: string): Promise<number> => {
     using progress = new Progress(display, total, options.json === true);
     let found = 0;
@@ -91,7 +111,9 @@ async function auditServer(
       const fresh = [...new Set(keys)].filter((key) => !seen.has(key));
       for (const key of fresh) seen.add(key);
       result.looked += fresh.length;
-      await auditKeys(redis, await observe(observer, fresh, page), rules, result);
+      const ours = await auditKeys(redis, await observe(observer, fresh, page), rules, result);
+      const unscanned = pattern === '*' ? [] : ours.flatMap(({ key }) => possibleHelperKeys(key));
+      for (const one of await overloadsAmong(redis, [...fresh, ...unscanned])) overloads.set(one.key, one);
       progress.update(page.looked);
     });
     result.complete &&= cut === undefined;
@@ -104,12 +126,13 @@ async function auditServer(
   }
 }
 
+/** Returns the keys that are Holdfast's locks. */
 async function auditKeys(
   redis: Redis,
   observed: readonly Observed[],
   rules: Rules,
   result: AuditResult,
-): Promise<void> {
+): Promise<Observed[]> {
   const ours: Observed[] = [];
   for (const one of observed) {
     const { library, findings } = classify(one, rules);
@@ -119,6 +142,7 @@ async function auditKeys(
   }
   result.findings.push(...(await deadQueues(redis, observed)));
   result.held.push(...(await heldLocks(redis, ours, MIN_LONG_HOLD_MS)));
+  return ours;
 }
 
 /** Uses the server's clock, because the local one may be wrong. */
@@ -136,7 +160,13 @@ function worstFirst(a: Finding, b: Finding): number {
 
 function text(report: Report, never: number, options: AuditOptions): string {
   const end = report.looked === 0 ? [warn(noKeys(report, options))] : summary(report, never);
-  return [...report.findings.flatMap(block), ...report.notes.flatMap(longHoldBlock), ...end, ''].join('\n');
+  return [
+    ...report.findings.flatMap(block),
+    ...report.overloaded.flatMap(overloadBlock),
+    ...report.notes.flatMap(longHoldBlock),
+    ...end,
+    '',
+  ].join('\n');
 }
 
 /** An empty scan must not read like a clean bill of health. */
@@ -159,7 +189,8 @@ function block({ key, type, problem, severity, sure, what, ttlMs, idleMs, why, t
   ];
 }
 
-function summary({ looked, complete, locks, findings, hidden, notes }: Report, never: number): string[] {
+function summary(report: Report, never: number): string[] {
+  const { looked, complete, locks, findings, hidden, notes, overloaded } = report;
   const shown = findings.length;
   const libraries = [...locks].map(([library, count]) => `${count} ${libraryLabel(library)}`).join(', ');
   const more = complete ? '' : ' (incomplete; raise --sample to scan more)';
@@ -182,6 +213,11 @@ function summary({ looked, complete, locks, findings, hidden, notes }: Report, n
           ),
         ]
       : []),
-    ...(shown + hidden + notes.length === 0 && locks.size > 0 ? [good('No problems found.')] : []),
+    ...(overloaded.length > 0
+      ? [warn(`${overloaded.length} ${overloaded.length === 1 ? 'lock is' : 'locks are'} overloaded.`)]
+      : []),
+    ...(shown + hidden + notes.length + overloaded.length === 0 && locks.size > 0
+      ? [good('No problems found.')]
+      : []),
   ];
 }

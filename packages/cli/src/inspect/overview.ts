@@ -110,8 +110,9 @@ export function requireReadable({ entries, failures = [], unread = 0 }: Overview
   if (failure !== undefined && failures.length + unread === entries.length) throw failure;
 }
 
-/** Highest for a lock with waiters; then a missed renewal, held, cooling down or unknown, and idle. */
+/** Highest for an overload; then waiters, a missed renewal, held, cooling down or unknown, and idle. */
 export function urgency(entry: Entry): number {
+  if (entry.overloaded) return 5;
   if (entry.queueLength) return 4;
   if (entry.holders.some(({ missedRenewalMs }) => missedRenewalMs !== undefined)) return 3;
   if (entry.holders.length > 0) return 2;

@@ -3,8 +3,9 @@
 -- KEYS[1] lock
 -- KEYS[2] fence
 -- KEYS[3] queue
+-- KEYS[4] offers
 -- Returns {state ('free', 'ours' or 'foreign'), holder, remainingMs, token, queueLength, nowUs, {clientId,
--- ticket, …} (the first 100)}; all strings
+-- ticket, …} (the first 100), overload state}; all strings
 --! fence
 local value = redis.call('get', KEYS[1])
 local state, holder, token = 'free', '', ''
@@ -23,6 +24,7 @@ local queued = redis.call('zrange', KEYS[3], 0, 99, 'withscores')
 for i = 1, #queued, 2 do
   waiters[i], waiters[i + 1] = string.match(queued[i], '^[^.]+%.(%S+) ') or '', queued[i + 1]
 end
+--! overload-state
 return {
   state,
   string.sub(holder or '', 27),
@@ -31,4 +33,5 @@ return {
   tostring(redis.call('zcard', KEYS[3])),
   string.format('%.0f', nowUs),
   waiters,
+  overloadState(KEYS[3], KEYS[4]),
 }

@@ -2,11 +2,12 @@
 -- Read-only.
 -- KEYS[1] leases
 -- KEYS[2] turns
+-- KEYS[3] offers
 -- ARGV[1] from       the minimum expiry in µs, exclusive with a leading '('. Results are sorted by expiry
 -- ARGV[2] count      page size
--- Returns {nowUs, queueLength, {clientId, wants, ticket, …}, {holder, mode, token, upgraded or '', endsUs,
--- …}}; all strings. Leases that have expired are included until they are dropped. For an upgrade, `wants` is
--- '^'.
+-- Returns {nowUs, queueLength, {clientId, wants, ticket, …}, overload state, {holder, mode, token,
+-- upgraded or '', endsUs, …}}; all strings. Leases that have expired are included until they are dropped.
+-- For an upgrade, `wants` is '^'.
 --! now-us
 local nowUs, clockError = clockUs()
 if clockError then return clockError end
@@ -28,4 +29,6 @@ for i = 1, #ends, 2 do
     leases[#leases + 1] = field
   end
 end
-return { string.format('%.0f', nowUs), tostring(redis.call('zcard', KEYS[2])), waiters, leases }
+--! overload-state
+local overload = overloadState(KEYS[2], KEYS[3])
+return { string.format('%.0f', nowUs), tostring(redis.call('zcard', KEYS[2])), waiters, overload, leases }

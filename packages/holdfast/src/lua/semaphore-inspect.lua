@@ -2,11 +2,12 @@
 -- Read-only.
 -- KEYS[1] permits
 -- KEYS[2] waiters
+-- KEYS[3] offers
 -- ARGV[1] from       the minimum expiry in µs, exclusive with a leading '('; '' = unexpired leases. Results
 --                    are sorted by expiry
 -- ARGV[2] count      page size
--- Returns {nowUs, limit or '', queueLength, {clientId, permits, ticket, …}, {holder, permits, token, slots,
--- endsUs, …}}; all strings
+-- Returns {nowUs, limit or '', queueLength, {clientId, permits, ticket, …}, overload state, {holder,
+-- permits, token, slots, endsUs, …}}; all strings
 --! now-us
 local nowUs, clockError = clockUs()
 if clockError then return clockError end
@@ -34,4 +35,6 @@ for i = 1, #ends, 2 do
     leases[#leases + 1] = field
   end
 end
-return { string.format('%.0f', nowUs), limit or '', tostring(redis.call('zcard', KEYS[2])), waiters, leases }
+--! overload-state
+local overload = overloadState(KEYS[2], KEYS[3])
+return { string.format('%.0f', nowUs), limit or '', tostring(redis.call('zcard', KEYS[2])), waiters, overload, leases }

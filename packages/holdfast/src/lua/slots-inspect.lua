@@ -1,8 +1,9 @@
 -- Returns a semaphore's state on this node, for `inspect`: never the secret part of a holderId. Read-only.
 -- KEYS[1] permits
 -- KEYS[2] waiters
+-- KEYS[3] offers
 -- Returns {nowUs, limit or '', queueLength, {slot, holder, token, endsUs, …}, {clientId, permits, ticket, …}
--- (the first 100)}
+-- (the first 100), overload state}
 --! now-us
 local nowUs, clockError = clockUs()
 if clockError then return clockError end
@@ -20,4 +21,6 @@ for i = 1, #first, 2 do
   local clientId, permits = string.match(first[i], '^hf1%-[%w_-]+%.([%w_-]+) %d+ (%d+) ')
   for _, field in ipairs({ clientId, permits, first[i + 1] }) do waiters[#waiters + 1] = field end
 end
-return { string.format('%.0f', nowUs), limit or '', tostring(redis.call('zcard', KEYS[2])), held, waiters }
+--! overload-state
+local overload = overloadState(KEYS[2], KEYS[3])
+return { string.format('%.0f', nowUs), limit or '', tostring(redis.call('zcard', KEYS[2])), held, waiters, overload }

@@ -1,0 +1,88 @@
+/** Finds overloaded names without `inspect`, since the read-only user of `audit` may not run scripts. */
+import type { Redis } from 'ioredis';
+import { bad, bold, dim } from '../format/color.ts';
+import { visible } from '../format/printable.ts';
+import { OVERLOAD } from '../inspect/overload.ts';
+import { pipelined } from '../inspect/scan.ts';
+import {
+  classesGivingUp,
+  helperKeysAt,
+  isOverloaded,
+  locationsIn,
+  majorityOf,
+  namespacesOf,
+  offersKeyOf,
+  parseHelperKey,
+} from '../internal.ts';
+
+export interface Overload {
+  readonly key: string;
+  readonly waiting: number;
+}
+
+const DENIED = Symbol('denied');
+/** Where a queue entry has its class of patience: `PATIENCE_CLASS_AT` in the library's scripts. */
+const PATIENCE_CLASS_INDEX = 25;
+
+/** The helper keys that a lock may have, under each prefix. `--prefix` may hide them from the scan. */
+export function possibleHelperKeys(key: string): string[] {
+  return namespacesOf(key)
+    .usual.flatMap((namespace) => locationsIn(namespace, key, ''))
+    .flatMap((location) => helperKeysAt(location, ''));
+}
+
+/** Checks the queues among these keys. */
+export async function overloadsAmong(redis: Redis, keys: readonly string[]): Promise<Overload[]> {
+  const queues = keys.flatMap((queue) => {
+    const helper = parseHelperKey(queue);
+    return helper?.isQueue ? [{ queue, key: helper.mainKey }] : [];
+  });
+  const offers = await pipelined(
+    redis,
+    queues,
+    ({ queue }) => ['ZRANGE', offersKeyOf(queue), '0', '-1'],
+    DENIED,
+  );
+  const found = queues.map(async ({ queue, key }, i) => {
+    const members = offers[i];
+    if (!Array.isArray(members) || members.length === 0) return [];
+    const [[seconds, micros], waiting, ...ends] = await Promise.all([
+      redis.time(),
+      redis.zcard(queue),
+      redis.zrange(queue, '0', '99', 'WITHSCORES'),
+      redis.zrange(queue, '-100', '-1', 'WITHSCORES'),
+    ]);
+    const nowUs = Number(seconds) * 1e6 + Number(micros);
+    const waiters = ends
+      .flat()
+      .flatMap((entry, at, all) =>
+        at % 2 === 0
+          ? [{ patienceClass: entry.charCodeAt(PATIENCE_CLASS_INDEX), ticket: Number(all[at + 1]) }]
+          : [],
+      );
+    return isOverloaded(classesGivingUp(members, nowUs), waiters, nowUs) ? [{ key, waiting }] : [];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/**
+ * The names that a majority has found overloaded, the longest queue first.
+ * @param nodes the size of the quorum; 1 for a single server or a Cluster
+ */
+export function agreedOverloads(
+  byServer: readonly ReadonlyMap<string, Overload>[],
+  nodes: number,
+): Overload[] {
+  return [...new Map(byServer.flatMap((found) => [...found])).values()]
+    .filter(({ key }) => byServer.filter((found) => found.has(key)).length >= majorityOf(nodes))
+    .sort((a, b) => b.waiting - a.waiting);
+}
+
+export function overloadBlock({ key, waiting }: Overload): string[] {
+  return [
+    `${bad(OVERLOAD.mark)}  ${bold(visible(key))}  ${dim(`(${waiting} waiting)`)}`,
+    `  why: ${OVERLOAD.meaning}`,
+    `  fix: ${OVERLOAD.fix}`,
+    '',
+  ];
+}
