@@ -3,33 +3,40 @@
  * summary is read at most once a minute.
  */
 
-import { readSummary, summaryKey } from '../../admin/hold-summaries.ts';
+import { readSummary, type Summary, summaryAges, summaryKey } from '../../admin/hold-summaries.ts';
 import { type Location, namespaceOf } from '../../admin/location.ts';
 import { adviceFrom, type HoldAdvice } from '../../hold-times/advice.ts';
 import type { Sender } from './sender.ts';
+
+export interface DatedAdvice extends HoldAdvice {
+  readonly ageMs: number;
+}
 
 const CACHE_MS = 60_000;
 const MAX_PROCESSES = 100;
 
 export class HoldTimesReader {
-  private readonly cache = new Map<string, { readonly text: unknown; readonly readAt: number }>();
+  private readonly cache = new Map<string, { readonly summary: Summary; readonly readAt: number }>();
 
   constructor(private readonly client: Sender) {}
 
-  async about(location: Location, clientIds: Iterable<string>): Promise<HoldAdvice | undefined> {
+  async about(location: Location, clientIds: Iterable<string>): Promise<DatedAdvice | undefined> {
     const ids = [...new Set(clientIds)].filter((id) => id !== '').slice(0, MAX_PROCESSES);
     const summaries = await Promise.all(ids.map((id) => this.of(summaryKey(id, namespaceOf(location)))));
-    const [advice] = adviceFrom(summaries, location.name);
-    return advice;
+    const [advice] = adviceFrom(
+      summaries.map(({ text }) => text),
+      location.name,
+    );
+    return advice && { ...advice, ageMs: summaryAges(summaries).get(advice.template) ?? 0 };
   }
 
-  private async of(key: string): Promise<unknown> {
+  private async of(key: string): Promise<Summary> {
     const now = performance.now();
     const known = this.cache.get(key);
-    if (known !== undefined && now - known.readAt < CACHE_MS) return known.text;
-    const text = await readSummary(this.client, key);
+    if (known !== undefined && now - known.readAt < CACHE_MS) return known.summary;
+    const summary = await readSummary(this.client, key);
     for (const [id, { readAt }] of this.cache) if (now - readAt > CACHE_MS) this.cache.delete(id);
-    this.cache.set(key, { text, readAt: now });
-    return text;
+    this.cache.set(key, { summary, readAt: now });
+    return summary;
   }
 }
