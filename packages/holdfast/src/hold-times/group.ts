@@ -85,6 +85,15 @@ function groupFrom(told: Record<string, unknown> | null): Group[] {
   return [group];
 }
 
+/** The group with the most specific template that a name belongs to. */
+export function closestTo<G extends { readonly template: string }>(
+  name: string,
+  groups: readonly G[],
+): G | undefined {
+  const about = groups.filter(({ template }) => isOf(template, name));
+  return about.sort((a, b) => b.template.length - a.template.length)[0];
+}
+
 /** Whether a name belongs to a template like `order:*:pay`. */
 export function isOf(template: string, name: string): boolean {
   const [first = '', ...parts] = template.split('*');
