@@ -95,7 +95,7 @@ export function closestTo<G extends { readonly template: string }>(
 }
 
 /** Whether a name belongs to a template like `order:*:pay`. */
-export function isOf(template: string, name: string): boolean {
+function isOf(template: string, name: string): boolean {
   const [first = '', ...parts] = template.split('*');
   if (parts.length === 0) return name === template;
   const last = parts.pop() ?? '';
