@@ -2,7 +2,7 @@ import type { Part } from '../part.ts';
 import { dropIns } from './drop-ins.ts';
 import { growth } from './growth.ts';
 import { market } from './market/market.ts';
-import { overload } from './overload/overload.ts';
+import { flood, overload } from './overload/overload.ts';
 import { quorum } from './quorum.ts';
 import { recovery } from './recovery.ts';
 import { semaphore } from './semaphore.ts';
@@ -16,6 +16,7 @@ export const defaultParts: readonly Part[] = [uncontended, overload, market, wei
 
 export const parts: readonly Part[] = [
   ...defaultParts,
+  flood,
   otherClients,
   tightLoop,
   singleFlight,

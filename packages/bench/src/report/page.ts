@@ -31,6 +31,7 @@ const MAX_BUSY = 0.25;
 const TOPICS: Readonly<Record<string, string>> = {
   uncontended: 'the free lock',
   overload: 'the busy lock and the spike',
+  flood: 'the flood',
   market: 'the marketplace',
   weight: 'the cold start',
 };
