@@ -17,13 +17,7 @@ import type { Finding } from './finding.ts';
 import { canMigrate } from './layouts.ts';
 import { type LongHold, longHoldBlock, longHolds } from './long-holds.ts';
 import { type Contents, type Observed, observe } from './observe.ts';
-import {
-  agreedOverloads,
-  type Overload,
-  overloadBlock,
-  overloadsAmong,
-  possibleHelperKeys,
-} from './overloads.ts';
+import { type Overload, overloadBlock, overloadsAmong, possibleHelperKeys } from './overloads.ts';
 import { Progress } from './progress.ts';
 import { deadQueues } from './queues.ts';
 import { classify, isSuspect, libraryLabel, type Rules } from './rules.ts';
@@ -42,8 +36,8 @@ interface AuditResult {
   readonly locks: Map<string, number>;
   readonly findings: Finding[];
   readonly held: HeldLock[];
-  /** For each server, by key. */
-  readonly overloads: Map<string, Overload>[];
+  /** By key, since each node of a quorum has the same lock. */
+  readonly overloads: Map<string, Overload>;
 }
 
 interface Report extends Omit<AuditResult, 'held' | 'overloads'> {
@@ -62,7 +56,7 @@ export async function audit(options: AuditOptions): Promise<number> {
     locks: new Map(),
     findings: [],
     held: [],
-    overloads: [],
+    overloads: new Map(),
   };
   for (const server of servers(connections)) {
     if (connections.length === 1 || server.redis.status === 'ready')
@@ -80,7 +74,7 @@ export async function audit(options: AuditOptions): Promise<number> {
   const never = result.findings.filter(({ severity, sure }) => severity === 'never' && sure !== 'possible');
   const shown = result.findings.filter(({ sure }) => options.all || sure !== 'possible').sort(worstFirst);
   const hidden = result.findings.length - shown.length;
-  const overloaded = agreedOverloads(result.overloads, connections.length);
+  const overloaded = [...result.overloads.values()].sort((a, b) => b.waiting - a.waiting);
   const report: Report = { looked, complete, locks, findings: shown, hidden, notes, overloaded };
   if (options.json) process.stdout.write(jsonDocument({ ...report, locks: Object.fromEntries(locks) }));
   else process.stdout.write(text(report, never.length, options));
@@ -100,8 +94,6 @@ async function auditServer(
   const observer = { redis, noTouch, isSuspect: (contents: Contents) => isSuspect(contents, rules) };
   const total = await keyCount(redis);
   const seen = new Set<string>();
-  const overloads = new Map<string, Overload>();
-  result.overloads.push(overloads);
   const scan = async (pattern: string): Promise<number> => {
     using progress = new Progress(display, total, options.json === true);
     let found = 0;
@@ -113,7 +105,8 @@ async function auditServer(
       result.looked += fresh.length;
       const ours = await auditKeys(redis, await observe(observer, fresh, page), rules, result);
       const unscanned = pattern === '*' ? [] : ours.flatMap(({ key }) => possibleHelperKeys(key));
-      for (const one of await overloadsAmong(redis, [...fresh, ...unscanned])) overloads.set(one.key, one);
+      for (const one of await overloadsAmong(redis, [...fresh, ...unscanned]))
+        result.overloads.set(one.key, one);
       progress.update(page.looked);
     });
     result.complete &&= cut === undefined;

@@ -9,7 +9,6 @@ import {
   helperKeysAt,
   isOverloaded,
   locationsIn,
-  majorityOf,
   namespacesOf,
   offersKeyOf,
   parseHelperKey,
@@ -63,19 +62,6 @@ export async function overloadsAmong(redis: Redis, keys: readonly string[]): Pro
     return isOverloaded(classesGivingUp(members, nowUs), waiters, nowUs) ? [{ key, waiting }] : [];
   });
   return (await Promise.all(found)).flat();
-}
-
-/**
- * The names that a majority has found overloaded, the longest queue first.
- * @param nodes the size of the quorum; 1 for a single server or a Cluster
- */
-export function agreedOverloads(
-  byServer: readonly ReadonlyMap<string, Overload>[],
-  nodes: number,
-): Overload[] {
-  return [...new Map(byServer.flatMap((found) => [...found])).values()]
-    .filter(({ key }) => byServer.filter((found) => found.has(key)).length >= majorityOf(nodes))
-    .sort((a, b) => b.waiting - a.waiting);
 }
 
 export function overloadBlock({ key, waiting }: Overload): string[] {
