@@ -52,6 +52,40 @@ test('advice() reports tail hold times per name template, and suggests options',
   await holdfast.close();
 });
 
+const WAITS: Record<string, (holdfast: Holdfast, signal: AbortSignal) => Promise<unknown>> = {
+  lock: (holdfast, signal) => holdfast.lock('busy').acquire({ signal }),
+  localTurns: (holdfast, signal) => holdfast.lock('busy', { localTurns: true }).acquire({ signal }),
+  semaphore: (holdfast, signal) => holdfast.semaphore('seats', { limit: 1 }).acquire({ signal }),
+  readWrite: (holdfast, signal) => holdfast.readWrite('page').read.acquire({ signal }),
+  all: (holdfast, signal) => holdfast.all(['busy', 'free']).acquire({ signal }),
+  singleFlight: (holdfast, signal) => holdfast.singleFlight('busy', () => 1, { signal }),
+};
+
+test.each(Object.entries(WAITS))("a signal's deadline counts as a timeout of %s", async (_, wait) => {
+  await using holder = await open(server.port);
+  await using here = await open(server.port);
+  await holder.holdfast.lock('busy').acquire();
+  await holder.holdfast.semaphore('seats', { limit: 1 }).acquire();
+  await holder.holdfast.readWrite('page').write.acquire();
+  const deadline = AbortSignal.timeout(0);
+  await eventually(() => deadline.aborted);
+  const isQueued = async () => (await allKeys(server)).some((key) => /:(queue|waiters|turns):/.test(key));
+  for (const reason of [undefined, null, deadline.reason]) {
+    const controller = new AbortController();
+    const waiting = wait(here.holdfast, controller.signal).catch(() => {});
+    await eventually(isQueued);
+    // This reply comes after the one that begins the wait.
+    await here.holdfast.inspect('free');
+    controller.abort(reason);
+    await waiting;
+    await eventually(async () => !(await isQueued()));
+  }
+  const [advice] = here.holdfast.advice().filter(({ waits }) => waits > 0);
+  expect(advice).toMatchObject({ waits: 3, timeouts: 1 });
+  expect(advice?.suggests).toEqual({});
+  expect(advice?.text.join(' ')).toContain('shorten the hold, split the lock, or set maxWaiters');
+});
+
 test('a long-running process publishes its hold times in a small expiring key', async () => {
   await using here = await open(server.port);
   const summaries = async () => (await allKeys(server)).filter((key) => key.endsWith(':holds'));

@@ -1,0 +1,30 @@
+import type { Cluster, Redis } from 'ioredis';
+import { eventually } from '../../../../testkit/src/index.ts';
+
+const PATIENCE_US = 600e6;
+
+/**
+ * Takes a name, and stores the state of an overload that lasts for minutes, whatever the machine's speed.
+ * Returns a function that ends it. `simulation/overload-mark` has overloads that arise by themselves.
+ */
+export async function overloadQueue(
+  target: { acquire(): Promise<unknown> },
+  nodes: readonly (Redis | Cluster)[],
+  queue: string,
+): Promise<() => Promise<unknown>> {
+  const offers = queue.replace(/:(queue|waiters|turns):/, ':offers:');
+  await target.acquire();
+  for (let i = 0; i < 2; i++) target.acquire().catch(() => {});
+  for (const redis of nodes) {
+    await eventually(async () => (await redis.zcard(queue)) === 2);
+    const [first = '', ticket] = await redis.zrange(queue, '0', '0', 'WITHSCORES');
+    const [its, nowUs] = [first.charCodeAt(25), Number(ticket)];
+    await redis.zincrby(queue, -0.6 * PATIENCE_US, first);
+    await redis.zadd(
+      offers,
+      `-0.${its}`,
+      `overload ${its} 8 ${nowUs - PATIENCE_US} ${nowUs} ${PATIENCE_US} timeout 0`,
+    );
+  }
+  return () => Promise.all(nodes.map((redis) => redis.del(offers)));
+}
