@@ -2,6 +2,8 @@ import type { Cluster, Redis } from 'ioredis';
 import { eventually } from '../../../../testkit/src/index.ts';
 
 const PATIENCE_US = 600e6;
+/** A script, so that it runs on the queue's node. */
+const SUBSCRIBERS = "return redis.call('pubsub', ARGV[1], ARGV[2])[2]";
 
 /**
  * Takes a name, and stores the state of an overload that lasts for minutes, whatever the machine's speed.
@@ -18,6 +20,11 @@ export async function overloadQueue(
   for (const redis of nodes) {
     await eventually(async () => (await redis.zcard(queue)) === 2);
     const [first = '', ticket] = await redis.zrange(queue, '0', '0', 'WITHSCORES');
+    // An old waiter whose process has not subscribed would be dropped, and rejoin with its real ticket.
+    const [kind, channel = ''] = first.split(' ').slice(-2);
+    await eventually(() =>
+      redis.eval(SUBSCRIBERS, 1, queue, kind === 's' ? 'shardnumsub' : 'numsub', channel),
+    );
     const [its, nowUs] = [first.charCodeAt(25), Number(ticket)];
     await redis.zincrby(queue, -0.6 * PATIENCE_US, first);
     await redis.zadd(
