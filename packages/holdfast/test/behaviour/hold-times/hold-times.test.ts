@@ -76,8 +76,10 @@ test.each(Object.entries(WAITS))("a signal's deadline counts as a timeout of %s"
     await eventually(isQueued);
     // This reply comes after the one that begins the wait.
     await here.holdfast.inspect('free');
+    // The wait of a flight ends after its caller has left.
+    const ended = new Promise((resolve) => here.holdfast.on('waited', resolve));
     controller.abort(reason);
-    await waiting;
+    await Promise.all([waiting, ended]);
     await eventually(async () => !(await isQueued()));
   }
   const [advice] = here.holdfast.advice().filter(({ waits }) => waits > 0);

@@ -16,17 +16,18 @@ export async function overloadQueue(
 ): Promise<() => Promise<unknown>> {
   const offers = queue.replace(/:(queue|waiters|turns):/, ':offers:');
   await target.acquire();
-  for (let i = 0; i < 2; i++) target.acquire().catch(() => {});
+  target.acquire().catch(() => {});
   for (const redis of nodes) {
-    await eventually(async () => (await redis.zcard(queue)) === 2);
+    await eventually(async () => (await redis.zcard(queue)) === 1);
     const [first = '', ticket] = await redis.zrange(queue, '0', '0', 'WITHSCORES');
-    // An old waiter whose process has not subscribed would be dropped, and rejoin with its real ticket.
+    // An old waiter whose process has not subscribed would be dropped.
     const [kind, channel = ''] = first.split(' ').slice(-2);
     await eventually(() =>
       redis.eval(SUBSCRIBERS, 1, queue, kind === 's' ? 'shardnumsub' : 'numsub', channel),
     );
     const [its, nowUs] = [first.charCodeAt(25), Number(ticket)];
-    await redis.zincrby(queue, -0.6 * PATIENCE_US, first);
+    // A copy under another holderId, since a real waiter of a quorum may write its own ticket again.
+    await redis.zadd(queue, nowUs - 0.6 * PATIENCE_US, `hf1-${'0'.repeat(21)}${first.slice(25)}`);
     await redis.zadd(
       offers,
       `-0.${its}`,
