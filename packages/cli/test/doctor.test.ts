@@ -11,7 +11,7 @@ import {
   startServer,
 } from '../../testkit/src/index.ts';
 import type { Finding } from '../src/audit/finding.ts';
-import { permissionsCheck, probePermissions } from '../src/doctor/permissions.ts';
+import { databaseCheck, permissionsCheck, probePermissions } from '../src/doctor/permissions.ts';
 import { run } from './support/cli.ts';
 import { doctor } from './support/doctor.ts';
 
@@ -164,12 +164,13 @@ test('names each command of its own ACL rule when only that one is denied', {
   const checks = new Map<string, unknown>();
   for (const denied of rule.filter((word) => word.startsWith('+'))) {
     await server.command(...rule.filter((word) => word !== denied));
-    const { found, status } = permissionsCheck(await probe());
+    const probed = await probe();
+    const { found, status } = databaseCheck(probed)[0] ?? permissionsCheck(probed);
     expect(found.split(' ')).toContain(denied);
     checks.set(denied, status);
   }
   // The library's own rule in docs/operations/permissions.md has no +scan.
-  expect([checks.get('+zadd'), checks.get('+scan')]).toEqual(['bad', 'ok']);
+  expect([checks.get('+zadd'), checks.get('+scan'), checks.get('+select')]).toEqual(['bad', 'ok', 'warn']);
   await server.command(...rule);
   await server.command('FLUSHALL');
   expect(permissionsCheck(await probe()).found).toBe('user app: nothing denied');

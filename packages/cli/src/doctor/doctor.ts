@@ -10,7 +10,7 @@ import { auditAclLine } from './acl.ts';
 import { type Check, checks, clocks } from './checks.ts';
 import { type Facts, readFacts } from './facts.ts';
 import { testLocks } from './lock-test.ts';
-import { commandsCheck, permissionsCheck, probePermissions } from './permissions.ts';
+import { commandsCheck, databaseCheck, permissionsCheck, probePermissions } from './permissions.ts';
 
 interface Node {
   readonly server: string;
@@ -45,7 +45,11 @@ export async function doctor(options: ConnectionOptions): Promise<number> {
   const permissions = probed.filter((one) => one !== undefined);
   const nodes = [...facts.map((one) => ({ server: one.display, checks: checks(one, quorum) })), ...down];
   // Quorum nodes usually agree, so print each distinct result once.
-  const access = [...permissions.map(permissionsCheck), ...permissions.flatMap(commandsCheck)];
+  const access = [
+    ...permissions.map(permissionsCheck),
+    ...permissions.flatMap(databaseCheck),
+    ...permissions.flatMap(commandsCheck),
+  ];
   const distinct = new Map(access.map((check) => [check.found, check]));
   const common = [clocks(facts), ...distinct.values(), await testLocks(options, cluster)];
   // The oldest server must know every command in the rule.
