@@ -2,6 +2,7 @@
 import { EXIT } from './format/exit.ts';
 import { Failure } from './format/failure.ts';
 import { report } from './format/report.ts';
+import { flushMessages } from './format/stderr.ts';
 
 /** A broken pipe (`holdfast ls | head`), or a closed terminal. */
 const BROKEN_PIPE = new Set(['EPIPE', 'EIO']);
@@ -22,6 +23,7 @@ export function handleOutputErrors(json: boolean): void {
  * Resolves when all output has been written. `process.exit` would drop what a full pipe has not accepted yet.
  */
 export async function flushOutput(): Promise<void> {
+  await flushMessages();
   await Promise.all([process.stdout, process.stderr].map(flush));
 }
 

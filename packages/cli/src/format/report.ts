@@ -2,11 +2,12 @@
 import { toFailure } from './failure.ts';
 import { printable } from './printable.ts';
 import { redact } from './redact.ts';
+import { writeMessage } from './stderr.ts';
 
 export function report(error: unknown, json: boolean): number {
   const { message, exitCode } = toFailure(error);
   const line = redact(message).replace(/\s*\n\s*/g, ' ');
-  process.stderr.write(
+  writeMessage(
     json ? `${JSON.stringify({ error: { message: line, exitCode } })}\n` : `holdfast: ${printable(line)}\n`,
   );
   return exitCode;
@@ -15,5 +16,5 @@ export function report(error: unknown, json: boolean): number {
 /** Prints an informational message to stderr. */
 export function note(text: string, json = false): void {
   const line = redact(text);
-  process.stderr.write(json ? `${JSON.stringify({ note: line })}\n` : `holdfast: ${printable(line)}\n`);
+  writeMessage(json ? `${JSON.stringify({ note: line })}\n` : `holdfast: ${printable(line)}\n`);
 }

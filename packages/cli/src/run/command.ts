@@ -1,21 +1,17 @@
-/** The child process that runs under the lock, in its own process group and with inherited stdio. */
+/** The child process that runs under the lock, in its own session and with inherited stdio. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../format/exit.ts';
 import { cannotRun } from './hint.ts';
-
-const POLL_MS = 20;
-/** How long to wait after SIGKILL. Only uninterruptible sleep delays the exit. */
-const KILL_TIMEOUT_MS = 2_000;
+import { Job, kill } from './job.ts';
 
 export class Command {
   /** The exit code, or 128 plus the signal number. */
   readonly exited: Promise<number>;
   readonly pid: number;
+  readonly job: Job;
   readonly #child: ChildProcess;
-  #isTerminating = false;
 
   /**
    * Resolves when the command runs. Rejects with exit code 127 if it does not exist, and with 126 if it
@@ -43,49 +39,20 @@ export class Command {
   private constructor(child: ChildProcess, exited: Promise<unknown[]>) {
     this.#child = child;
     this.pid = child.pid ?? 0;
+    this.job = new Job(this.pid);
     this.exited = exited.then(([code, signal]) =>
       typeof code === 'number' ? code : EXIT.signal + signalNumber(String(signal)),
     );
   }
 
-  signalGroup(signal: NodeJS.Signals): void {
-    this.#kill(-this.pid, signal);
+  /** The signal that has killed the command, if any. */
+  get killedBy(): NodeJS.Signals | null {
+    return this.#child.signalCode;
   }
 
-  signalCommand(signal: NodeJS.Signals): void {
-    if (this.#child.exitCode === null && this.#child.signalCode === null) this.#kill(this.pid, signal);
-  }
-
-  /**
-   * Sends SIGTERM to the process group, and SIGKILL after `killAfterMs`. Resolves when the group has exited.
-   */
-  async terminate(killAfterMs: number): Promise<void> {
-    // Many programs treat a second SIGTERM as "quit now".
-    if (!this.#isTerminating) this.signalGroup('SIGTERM');
-    this.#isTerminating = true;
-    this.signalGroup('SIGCONT'); // a stopped process would not handle SIGTERM
-    if (await this.#waitForExit(killAfterMs)) return;
-    this.signalGroup('SIGKILL');
-    await this.#waitForExit(KILL_TIMEOUT_MS);
-  }
-
-  async #waitForExit(withinMs: number): Promise<boolean> {
-    const until = performance.now() + withinMs;
-    while (this.#kill(-this.pid, 0)) {
-      if (performance.now() >= until) return false;
-      await sleep(POLL_MS);
-    }
-    return true;
-  }
-
-  /** Returns false if there is no such process. */
-  #kill(pid: number, signal: NodeJS.Signals | 0): boolean {
-    try {
-      return process.kill(pid, signal);
-    } catch (error) {
-      // EPERM: the process exists, but now runs as another user.
-      return (error as NodeJS.ErrnoException).code === 'EPERM';
-    }
+  /** Signals the command, but not the rest of its job. */
+  signal(signal: NodeJS.Signals): void {
+    if (this.#child.exitCode === null && this.killedBy === null) kill(this.pid, signal);
   }
 }
 
