@@ -11,6 +11,7 @@ import { candidatesIn, scriptCandidate, textCandidates } from './inventory/candi
 import { indirectCandidates } from './inventory/indirect.ts';
 import { withCandidates } from './inventory/inventory.ts';
 import { Sites } from './inventory/sites.ts';
+import { unreadScripts } from './inventory/unread-scripts.ts';
 import { withIgnoredOptions } from './rules/ignored-options.ts';
 import { judge, type Verdict } from './rules/judge.ts';
 import { withMisreadReply } from './rules/misread-reply.ts';
@@ -53,9 +54,16 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
       ),
   );
   const sites = new Sites(units, symbols);
-  const all = [...candidates, ...missed, ...indirectCandidates(sites, candidates)];
+  const { scriptSites } = interpreter.sender;
+  const traced = new Set([...scriptSites.values()].flatMap((at) => [...at.keys()]));
+  const all = [
+    ...candidates,
+    ...missed,
+    ...indirectCandidates(sites, candidates),
+    ...unreadScripts(sites, symbols, traced),
+  ];
   const verdicts = judge(paths).map((one) =>
     withMisreadReply(withIgnoredOptions(one, candidates, sources), sources),
   );
-  return withCandidates(verdicts, all, interpreter.sender.scriptSites, sites);
+  return withCandidates(verdicts, all, scriptSites, sites);
 }

@@ -1,6 +1,6 @@
 /** Call resolution: by the receiver's class, by its declared type, or else by name.  */
 
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import type { Call, Class, Code, Fn, Parameter } from '../syntax/code.ts';
 import { verbOf } from './command.ts';
 import type { Scope } from './scope.ts';
@@ -98,8 +98,11 @@ function byReceiver(
     return near.find((fn) => fn.parameters.length === call.args.length) ?? near[0];
   };
   const isCommand = verbOf(call.name) !== undefined;
-  // `redis.set(…)` is a client call, even in a project that has a redis.js.
-  if (isCommand && types.some((type) => /^(redis|jedis|(redis)?client|conn)$/.test(type))) return undefined;
+  // `redis.set(…)` is a client call, even in a project that has a redis.js, unless its type is the project's.
+  if (isCommand && types.some((type) => /^(redis|jedis|(redis)?client|conn)$/.test(type)))
+    return best(
+      callable.filter((fn) => isOnRedis(symbols, fn) && isMethodOfType(fn, declared ?? name, scope)),
+    );
   const typed = callable.filter(({ owner, unit }) =>
     [owner?.name ?? '', ...(owner?.parents ?? []), basename(unit.path).replace(/\.\w+$/, '')].some(
       (one) => one !== '' && types.includes(normalised(one)),
@@ -118,6 +121,14 @@ function byReceiver(
     scope.unit,
   );
   return near.length === 1 ? near[0] : undefined;
+}
+
+/** Whether a type such as `RedisClient` or `*store.Client` names the method's class, and not a library's. */
+function isMethodOfType({ owner, unit }: Fn, type: string, scope: Scope): boolean {
+  const [, qualifier, name] = /(?:(\w+)\.)?(\w+)\W*$/.exec(type) ?? [];
+  // Inside a wrapper, its own name stands for the client that it wraps.
+  if (owner === undefined || owner.name !== name || scope.class?.name === name) return false;
+  return qualifier === undefined || (qualifier !== 'redis' && qualifier === basename(dirname(unit.path)));
 }
 
 /** Of the implementations of an interface, only the one on Redis matters. */

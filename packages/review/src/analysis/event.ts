@@ -60,11 +60,12 @@ export type Event =
         | 'clean'
         | 'wait'
         | 'again'
-        | 'caught'
         | 'agree'
         | 'offline';
     })
   | (Common & { readonly what: 'write' | 'swap'; readonly value: Value; readonly timeout: Timeout })
+  /** `deliberate`: the path threw, as opposed to a call that is only assumed to fail. */
+  | (Common & { readonly what: 'caught'; readonly deliberate?: boolean })
   /** A branch on whether the key exists. */
   | (Common & { readonly what: 'present' | 'absent' })
   /** A branch on whether the stored value is the one that this process wrote. */

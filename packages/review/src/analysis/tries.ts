@@ -70,7 +70,9 @@ export class Tries {
     const interpreter = this.#interpreter;
     const handler = code.catches.find((one) => catches(one, thrown.value));
     if (handler === undefined) return [thrown];
-    const caught = interpreter.note({ ...thrown.state, failed: true }, scope, handler.line, 'caught', '');
+    const caught = interpreter.note({ ...thrown.state, failed: true }, scope, handler.line, 'caught', '', {
+      deliberate: !thrown.state.failed,
+    });
     const noted = connects(code.body) ? interpreter.note(caught, scope, handler.line, 'offline', '') : caught;
     const state = handler.name ? set(noted, `${scope.id}.${handler.name}`, { is: 'error' }) : noted;
     return interpreter.run(handler.body, state, scope).map((one) => {

@@ -2,6 +2,7 @@
 import { type Acquire, callStack, type Event, type Timeout } from '../analysis/event.ts';
 import { identity, plain, type Value } from '../analysis/value.ts';
 import { groupBy } from '../multimap.ts';
+import { FORCED, RENEW, words } from '../vocabulary.ts';
 import type { Fault } from './fault.ts';
 import type { Access, Hold } from './hold.ts';
 import { locationId, locationOf } from './location.ts';
@@ -51,6 +52,7 @@ export function checkLock(lock: Lock): {
   const contexts = groupBy(holds, ({ entry }) => entry);
   violations.push(
     ...contexts.flatMap((context) => deletesWhenRefused(context, won)),
+    ...deletesFirst(own),
     ...[...contexts.flatMap(failsOpen), ...offline].slice(0, 1),
   );
   return { timeout, violations, latent };
@@ -156,11 +158,12 @@ function deletesWhenRefused(holds: readonly Hold[], won: readonly Hold[]): Viola
     (hold) =>
       !hold.truncated && (hold.deletes.length > 0 || hold.waits || hold.failed || hold.result === '{error}'),
   );
+  const alwaysIfCaught = refused.every((hold) => !hold.catchesOwnError || hold.deletes.length > 0);
   return refused.flatMap((hold) =>
     hold.deletes
       .filter(
         ({ event, guard, ttl, clock }) =>
-          !event.failed &&
+          (!event.failed || (hold.catchesOwnError && alwaysIfCaught && releases.has(locationId(event)))) &&
           (guard === 'none' || guard === 'other') &&
           ttl === undefined &&
           clock === undefined,
@@ -185,6 +188,26 @@ function deletesWhenRefused(holds: readonly Hold[], won: readonly Hold[]): Viola
         ];
       }),
   );
+}
+
+/**
+ * The function makes sure that the key is gone before it acquires it, whoever holds it. A delete that depends on
+ * anything but the key's existence may be a deliberate takeover. Takes the holds of one entry point.
+ */
+function deletesFirst(holds: readonly Hold[]): Violation[] {
+  const histories = holds
+    .map(({ before }) => before)
+    .filter((before) => !before.some(({ what }) => what === 'acquire'));
+  const isAlwaysGone = histories.every(
+    (before) =>
+      before.every(({ what }) => /^(read|present|absent|delete)$/.test(what)) &&
+      before.some(({ what }) => what === 'delete' || what === 'absent'),
+  );
+  const deleted = histories.flat().find(({ what }) => what === 'delete');
+  if (!isAlwaysGone || deleted === undefined) return [];
+  const { scope, function: name } = locationOf(deleted);
+  if (scope.fn !== holds[0]?.entry || FORCED.test(words(name)) || RENEW.test(words(name))) return [];
+  return [{ ...violation('breaks-others-lock', deleted), inferred: true }];
 }
 
 /** The call that leads to `target`, in the innermost function that also leads to `sibling`. */
