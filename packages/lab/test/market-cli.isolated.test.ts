@@ -66,3 +66,18 @@ test('run --market puts the diagrams and the charts on one page', async () => {
   expect(html).toContain('class="sequence"');
   expect(html).toContain('class="chart"');
 });
+
+test.each([['market'], ['run', '0', '--market']])(
+  '%s reports a failed cell beside the others',
+  async (...args) => {
+    const failures = [{ label: 'WATCH', load: { listers: 5, buyers: 1 }, reason: 'a worker died' }];
+    vi.spyOn(market, 'run').mockResolvedValue({ ...MARKET.result, failures });
+    const folder = mkdtempSync(join(tmpdir(), 'holdfast-lab-'));
+    const { code, stdout } = await run(...args, '--html', join(folder, 'lab.html'));
+    const html = readFileSync(join(folder, 'lab.html'), 'utf8');
+    rmSync(folder, { recursive: true });
+    expect(code).toBe(1);
+    expect(stdout).toContain('table of 2');
+    for (const text of [stdout, html]) expect(text).toContain('WATCH at 5+1 failed: a worker died');
+  },
+);

@@ -26,6 +26,7 @@ describe('a short run of every strategy', () => {
   }, SLOW_MACHINE_MS);
 
   test('conserves money and items', () => {
+    expect(result.failures).toEqual([]);
     expect(result.cells.map(({ way }) => way)).toEqual([...PROTECTED, ...PROTECTED]);
   });
 
@@ -113,8 +114,11 @@ test(
   async () => {
     // Five buyers at a market that is almost empty: they collide constantly.
     const loads = [{ listers: 1, buyers: 5, opening: 5 }];
-    const run = runMarket({ seconds: 2, loads, strategies: ['unprotected'] });
-    await expect(run).rejects.toThrow(/^no protection at 1\+5: .*was sold twice, to buyer\d and to buyer\d/);
+    const { cells, failures } = await runMarket({ seconds: 2, loads, strategies: ['unprotected'] });
+    expect(cells).toEqual([]);
+    expect(failures[0]?.reason).toMatch(
+      /^money or items were lost or duplicated: .*was sold twice, to buyer\d and to buyer\d/,
+    );
   },
   SLOW_MACHINE_MS,
 );

@@ -76,6 +76,7 @@ const cell = (label: string, operationsPerSecond: number): MarketReport['result'
 export const MARKET: MarketReport = {
   result: {
     ...{ server: 'Redis 7.0.15', node: 'v20.19.0', cpus: 2, seconds: 5 },
+    failures: [],
     cells: [cell(`WATCH ${EVIL}`, 400), cell('Holdfast, item', 4_000)],
   },
   expectations: [

@@ -1,7 +1,12 @@
 /** `holdfast-lab market`. */
 import { bad, type Cleanup, dim, good, jsonDocument } from '@holdfast/example-common';
 import { wrap } from '../report/format.ts';
-import type { Expectation, MarketFigures, MarketReport } from '../report/market-view.ts';
+import {
+  type Expectation,
+  type MarketFigures,
+  type MarketReport,
+  outcomesOf,
+} from '../report/market-view.ts';
 import { page } from '../report/page.ts';
 import { checkHtmlFile, writeHtmlFile } from './html-file.ts';
 import type { MarketOptions } from './options.ts';
@@ -34,9 +39,8 @@ export async function marketCommand(
   const measured = await measureMarket(market, options.seconds, cleanup);
   process.stdout.write(options.json ? jsonDocument(marketJson(measured)) : marketText(market, measured));
   writeHtmlFile(options.html, () => page({ market: measured }));
-  // An expectation about times that does not hold is not a failure. Only lost money or items are one, and
-  // they end the run with an error.
-  return 0;
+  // An expectation about times that does not hold is not a failure.
+  return measured.result.failures.length > 0 ? 1 : 0;
 }
 
 export async function measureMarket(
@@ -60,8 +64,9 @@ export function marketJson({ result, expectations }: MarketReport): object {
   return { ...result, expectations };
 }
 
-export function marketText(market: Market, { result, expectations }: MarketReport): string {
-  const held = expectations.flatMap(({ holds, text, why }) => {
+export function marketText(market: Market, report: MarketReport): string {
+  const { result } = report;
+  const held = outcomesOf(report).flatMap(({ holds, text, why }) => {
     const [first = '', ...more] = wrap(text, screenWidth() - 2);
     const reason = why === undefined ? [] : wrap(`Why: ${why}`, screenWidth() - 2).map(dim);
     return [`${holds ? good('✓') : bad('✗')} ${first}`, ...[...more, ...reason].map((line) => `  ${line}`)];

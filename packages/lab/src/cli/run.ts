@@ -14,7 +14,7 @@ export const DEFAULT_BOUND = 2_000;
 /** With this bound, all steps together end within 90 s, even on a slow machine. */
 export const ALL_STEPS_BOUND = 1_500;
 
-/** Resolves with the exit code: 1 if a scenario did not end as expected. */
+/** Resolves with the exit code: 1 if a scenario did not end as expected, or a cell of the market failed. */
 export async function runCommand(
   { steps, market }: Lab,
   names: readonly string[],
@@ -33,5 +33,5 @@ export async function runCommand(
   writeHtmlFile(options.html, () => page({ run, market: measured }));
   const wrong = unexpected(run.steps);
   for (const sentence of wrong) process.stderr.write(`${sentence}\n`);
-  return wrong.length > 0 ? 1 : 0;
+  return wrong.length > 0 || (measured && measured.result.failures.length > 0) ? 1 : 0;
 }

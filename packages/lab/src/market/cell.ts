@@ -2,16 +2,18 @@
  * Measures one locking strategy under one load: opens the market, lets the workers trade, and checks the
  * result.
  */
+import { availableParallelism, loadavg } from 'node:os';
 import { startWorker, type Worker } from '@holdfast/testkit';
 import type { Redis } from 'ioredis';
 import { MarketBrokenError, violations } from './check.ts';
 import { type CpuTime, cpuTime, spent } from './cpu-time.ts';
-import { buyers, type Load, labelOf, open, openingOf, sellers } from './data.ts';
+import { buyers, type Load, open, openingOf, sellers } from './data.ts';
 import type { Assignment, Finished, FromWorker, Go, Role } from './protocol.ts';
 import { readMarket } from './read-market.ts';
 import type { Cell } from './result.ts';
-import { STRATEGY_LABELS, type StrategyName } from './strategies/index.ts';
+import type { StrategyName } from './strategies/index.ts';
 import { summary } from './summary.ts';
+import { number } from './text.ts';
 
 /**
  * The relative path is right from both `src` (in tests) and `dist`. Worker processes always run the built
@@ -35,12 +37,12 @@ export interface CellPlan {
 
 /** @throws MarketBrokenError if money or items were lost or duplicated */
 export async function runCell(redis: Redis, plan: CellPlan): Promise<Cell> {
-  const { way, load } = plan;
+  const { load } = plan;
   await open(redis, load);
   const { finished, processor } = await trade(redis, plan);
   const journals = finished.map(({ journal }) => journal);
   const wrong = violations(await readMarket(redis, load), load, journals);
-  if (wrong.length > 0) throw new MarketBrokenError(`${STRATEGY_LABELS[way]} at ${labelOf(load)}`, wrong);
+  if (wrong.length > 0) throw new MarketBrokenError('money or items were lost or duplicated', wrong);
   return summary(
     plan,
     finished.map(({ measured }) => measured),
@@ -79,6 +81,19 @@ function spawnWorker(assignment: Assignment): Worker {
   return startWorker(SCRIPT, { env: { ASSIGNMENT: JSON.stringify(assignment) } });
 }
 
-function waitForMessage(worker: Worker, type: FromWorker['type'], withinMs: number): Promise<FromWorker> {
-  return worker.waitFor<FromWorker>((message) => message.type === type, withinMs);
+async function waitForMessage(
+  worker: Worker,
+  type: FromWorker['type'],
+  withinMs: number,
+): Promise<FromWorker> {
+  try {
+    return await worker.waitFor<FromWorker>((message) => message.type === type, withinMs);
+  } catch (cause) {
+    const failed = `a worker failed to ${type === 'ready' ? 'start' : 'finish'}`;
+    if (!worker.running) throw new Error(`${failed}: ${(cause as Error).message}`, { cause });
+    const load = `the load average is ${number(loadavg()[0] ?? 0)} on ${availableParallelism()} cores`;
+    throw new Error(`${failed} within ${number(withinMs / 1_000)} s; the machine may be too busy (${load})`, {
+      cause,
+    });
+  }
 }

@@ -9,13 +9,17 @@ export function holdfastAhead(chapter: Cell | undefined, holdfast: Cell | undefi
   const why =
     holdfast.way === 'holdfast-market' ? whyOnMarket(chapter, holdfast) : whyOnItem(chapter, holdfast);
   const wait = { cells, shown: ms, better: 'less', why } as const;
+  const beats = (figure: string) => `we expect Holdfast to beat the chapter's lock in ${figure}`;
+  const book = chapter.chapter
+    ? ` (${chapter.chapter.under ? 'under ' : ''}${ms(chapter.chapter.meanWaitMs)} in the chapter)`
+    : '';
   const all = [
-    compared({ ...wait, what: 'mean purchase latency', by: ({ buying }) => buying.meanMs }),
-    compared({ ...wait, what: 'p99 purchase latency', by: ({ buying }) => buying.p99Ms }),
+    compared({ ...wait, claim: beats(`mean purchase latency${book}`), by: ({ buying }) => buying.meanMs }),
+    compared({ ...wait, claim: beats('p99 purchase latency'), by: ({ buying }) => buying.p99Ms }),
     compared({
       cells,
       why,
-      what: 'operations per second',
+      claim: beats('operations per second'),
       by: (cell) => cell.operationsPerSecond,
       shown: (value) => `${number(value)}/s`,
       better: 'more',

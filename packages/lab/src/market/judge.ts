@@ -1,7 +1,6 @@
 /** Compares an expectation with the measurements. */
 import { labelOf } from './data.ts';
 import type { Cell } from './result.ts';
-import { number } from './text.ts';
 
 export interface Expectation {
   readonly holds: boolean;
@@ -14,7 +13,8 @@ export interface Expectation {
 const LEVEL = 1.05;
 
 interface Compared {
-  readonly what: string;
+  /** What is expected, and by whom. */
+  readonly claim: string;
   readonly cells: readonly [one: Cell, other: Cell];
   readonly by: (cell: Cell) => number;
   readonly shown: (value: number) => string;
@@ -26,13 +26,25 @@ interface Compared {
 }
 
 /** Expects the second cell to be better than the first. */
-export function compared({ what, cells, by, shown, better, times = LEVEL, why }: Compared): Expectation {
+export function compared({ claim, cells, by, shown, better, times = LEVEL, why }: Compared): Expectation {
   const [one, other] = cells;
   const ratio = better === 'more' ? by(other) / by(one) : by(one) / by(other);
   const figures = `${shown(by(other))} (${other.label}) against ${shown(by(one))} (${one.label})`;
-  const holds = ratio >= times;
-  const verdict = ratio >= 1 ? `${number(ratio)} times better` : `${number(1 / ratio)} times worse`;
-  return judged(holds, `${what} at ${labelOf(other.load)}: ${figures}, ${verdict}`, why);
+  const measured = `${claim}. Measured at ${labelOf(other.load)}: ${figures}`;
+  if (!(by(one) > 0 && by(other) > 0))
+    return judged(
+      false,
+      `${measured}, too few operations to compare`,
+      'the run was too short; raise --seconds.',
+    );
+  // Rounded down, so that a near miss does not read as the expected factor.
+  const factor = Math.floor((100 * by(other)) / by(one)) / 100;
+  const isLevel = Math.max(ratio, 1 / ratio) < LEVEL;
+  return judged(
+    ratio >= times,
+    `${measured}, ${isLevel ? 'about the same' : `${factor} times as high`}`,
+    why,
+  );
 }
 
 /** @param why the reason, which is given only if the expectation does not hold */

@@ -7,7 +7,7 @@ import { startServer } from '@holdfast/testkit';
 import { Redis } from 'ioredis';
 import { runCell } from './cell.ts';
 import type { Load } from './data.ts';
-import type { Cell, MarketResult } from './result.ts';
+import type { Cell, FailedCell, MarketResult } from './result.ts';
 import { PROTECTED, STRATEGY_LABELS, type StrategyName } from './strategies/index.ts';
 
 const LOADS: readonly Load[] = [
@@ -35,7 +35,7 @@ export interface MarketProgress {
 /** With ten minutes for each of eighteen cells, a run takes three hours. */
 export const MAX_SECONDS = 600;
 
-/** @throws MarketBrokenError if a run has lost or duplicated money or items */
+/** A cell that fails is listed in `failures`, and the run continues. */
 export async function runMarket(options: MarketOptions = {}): Promise<MarketResult> {
   const { seconds = 5, loads = LOADS, strategies = PROTECTED, onProgress = () => {} } = options;
   if (!(seconds > 0 && seconds <= MAX_SECONDS)) {
@@ -45,19 +45,21 @@ export async function runMarket(options: MarketOptions = {}): Promise<MarketResu
   const redis = new Redis({ host: '127.0.0.1', port: server.port });
   const plans = loads.flatMap((load) => strategies.map((way) => ({ way, load, seconds })));
   const cells: Cell[] = [];
+  const failures: FailedCell[] = [];
   try {
-    for (const plan of plans) {
-      onProgress({
-        done: cells.length,
-        of: plans.length,
-        now: { label: STRATEGY_LABELS[plan.way], load: plan.load },
-      });
-      cells.push(await runCell(redis, plan));
+    for (const [done, plan] of plans.entries()) {
+      const now = { label: STRATEGY_LABELS[plan.way], load: plan.load };
+      onProgress({ done, of: plans.length, now });
+      try {
+        cells.push(await runCell(redis, plan));
+      } catch (error) {
+        failures.push({ way: plan.way, ...now, reason: (error as Error).message });
+      }
     }
   } finally {
     redis.disconnect();
   }
-  onProgress({ done: cells.length, of: plans.length, now: undefined });
+  onProgress({ done: plans.length, of: plans.length, now: undefined });
   const { label } = server.binary;
-  return { server: label, node: process.version, cpus: availableParallelism(), seconds, cells };
+  return { server: label, node: process.version, cpus: availableParallelism(), seconds, cells, failures };
 }

@@ -70,6 +70,12 @@ export interface MarketResult {
   /** How long each cell has run, without its warm-up. */
   readonly seconds: number;
   readonly cells: readonly Cell[];
+  readonly failures: readonly FailedCell[];
+}
+
+/** A cell without figures, because a process failed or because money or items were lost. */
+export interface FailedCell extends Pick<Cell, 'way' | 'label' | 'load'> {
+  readonly reason: string;
 }
 
 export function cellOf({ cells }: MarketResult, way: StrategyName, load: string): Cell | undefined {

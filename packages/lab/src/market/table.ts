@@ -49,7 +49,7 @@ export function marketLegend({ server, node, cpus, seconds }: MarketResult): str
   return [
     `${server}, Node ${node}, ${cpus} cores; ${number(seconds)} s per line.`,
     'wait: time from picking a listing to completing a purchase; op: a listing or a purchase; 60 s: scaled to the run length in Redis in Action, chapter 6 ("the chapter").',
-    'Retries are restarted operations. Polling for a lock and losing a listing to another buyer count as wait time; polling an empty market counts as neither. All money and items were accounted for after each run.',
+    'Retries are restarted operations. Polling for a lock and losing a listing to another buyer count as wait time; polling an empty market counts as neither. All money and items were accounted for after each run in the table.',
   ];
 }
 

@@ -34,6 +34,7 @@ export interface MarketFigures {
   /** How long each cell has run. */
   readonly seconds: number;
   readonly cells: readonly MarketCell[];
+  readonly failures: readonly (Pick<MarketCell, 'label' | 'load'> & { readonly reason: string })[];
 }
 
 export interface Expectation {
@@ -66,15 +67,25 @@ export function marketCharts({ cells }: Pick<MarketFigures, 'cells'>): Chart[] {
   ];
 }
 
-export function marketSection({ result, expectations }: MarketReport): Markup {
+/** The cells that failed, and then the expectations. */
+export function outcomesOf({ result, expectations }: MarketReport): Expectation[] {
+  const failed = result.failures.map((cell) => ({
+    holds: false,
+    text: `${cell.label} at ${loadOf(cell)} failed: ${cell.reason}`,
+  }));
+  return [...failed, ...expectations];
+}
+
+export function marketSection(report: MarketReport): Markup {
+  const { result } = report;
   const { server, node, cpus, seconds } = result;
-  const held = expectations.map(
+  const held = outcomesOf(report).map(
     ({ holds, text, why }) =>
       markup`<li class="${holds ? 'holds' : 'fails'}">${text}${why && markup`<p class="small">Why: ${why}</p>`}</li>\n`,
   );
   return markup`<section id="market">
 <h2>The marketplace</h2>
-<p>Listers and buyers trade on one market, each in a separate process. Each locking strategy ran for ${number(seconds)} s under each load, on ${server}, Node ${node}, ${cpus} cores. All money and items were accounted for after each run.</p>
+<p>Listers and buyers trade on one market, each in a separate process. Each locking strategy ran for ${number(seconds)} s under each load, on ${server}, Node ${node}, ${cpus} cores. All money and items were accounted for after each run in the table.</p>
 <div class="charts">${marketCharts(result).map((chart) => markup`<figure>${barChart(chart)}</figure>\n`)}</div>
 ${table(result)}
 ${held.length > 0 ? markup`<h3>Expectations</h3>\n<ul class="expectations">${held}</ul>` : undefined}
@@ -123,6 +134,6 @@ function chaptersFigures({ operationsOver, retries, meanWaitMs, under }: Chapter
   ];
 }
 
-function loadOf({ load }: MarketCell): string {
+function loadOf({ load }: Pick<MarketCell, 'load'>): string {
   return `${load.listers}+${load.buyers}`;
 }
