@@ -17,6 +17,7 @@ test.each([
   [{ agoS: 200 }, false],
   [{ patienceClass: 67 }, false],
   [{ waitedS: [49, 1] }, false],
+  [{ waitedS: [50, 26] }, false],
   [{ waitedS: [50, 25] }, true],
   [{ waitedS: [125, 1] }, true],
   [{ waitedS: [126, 1] }, false],

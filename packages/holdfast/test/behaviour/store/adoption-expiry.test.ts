@@ -63,7 +63,7 @@ describe.each([
   ['a lock', () => onServer('lock')],
   ['a permit', () => onServer('semaphore')],
   ['a quorum slot', onQuorumNode],
-])('adopting %s', (_, hold) => {
+])('adopting %s', (what, hold) => {
   test('is refused during the cooldown', async () => {
     const { from, adopt } = await hold();
     for (const value of [from.value, 'hf1-old'])
@@ -77,11 +77,11 @@ describe.each([
     expect(hours(await lease())).toBe(2);
   });
 
-  test('by identifier sets the ttl, and a resent request extends the lease', async () => {
+  test("by identifier keeps a lock's later expiry, and a resent request extends the lease", async () => {
     const { adopt, lease } = await hold();
     for (const ttl of [1, 3]) {
       await adopt({ value: 'hf1-old', slots: [] }, ttl * HOUR);
-      expect(hours(await lease())).toBe(ttl);
+      expect(hours(await lease())).toBe(what === 'a lock' ? Math.max(ttl, 2) : ttl);
     }
   });
 });
