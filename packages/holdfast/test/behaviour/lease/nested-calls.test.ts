@@ -24,7 +24,9 @@ test('inner reentrant calls reject with the loss of the outer lease, until the o
       await expect(wallet.use(save)).rejects.toBe(lost);
       await expect(wallet.tryAcquire()).rejects.toBe(lost);
       await expect(wallet.transact([], (_, tx) => tx.write(['SET', key, 90]))).rejects.toBe(lost);
-      await expect(holdfast.all([wallet, freshName()]).use(() => {})).rejects.toBe(lost);
+      await expect(holdfast.all([wallet, freshName()], { waitMs: Infinity }).use(() => {})).rejects.toBe(
+        lost,
+      );
       await expect(holdfast.lock(freshName()).use(() => wallet.use(save))).rejects.toBe(lost);
       return AsyncResource.bind(() => wallet.use(save));
     },
