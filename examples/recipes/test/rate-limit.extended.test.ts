@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../packages/testkit/src/index.ts';
 import { type Fleet, SHORT_TTL, startFleet } from './harness/fleet.ts';
@@ -21,6 +22,19 @@ describe.concurrent('rate limiting', () => {
     expectWithinLimit(fleet, 1_000);
   });
 
+  it('counts only the starts, while the strict form counts running calls too', async () => {
+    const constants = { 'rate-limit': { WINDOW_MS, TIMEOUT_MS: 600_000, MAX_HOLD_MS: 600_000 } };
+    await using fleet = await startFleet('rate-limit', { constants });
+    void burst(fleet, 5, (replica, n) => replica.call('request', n, { until: 'never' }));
+    await fleet.journal.started(15);
+    void burst(fleet, 5, (replica, n) => replica.call('strictRequest', n, { until: 'never' }));
+    await fleet.journal.started(20);
+    await fleet.queued('crm:calls', 10, 'waiters');
+    await sleep(3 * WINDOW_MS);
+    expect(tally(fleet.journal.outcomes())).toEqual({ running: 20 });
+    expectWithinLimit(fleet);
+  });
+
   it('keeps to the limit during a rolling restart, and makes no call that it reports as failed', async () => {
     await using fleet = await startFleet('rate-limit', { constants: FASTER });
     const replies = await trafficDuring(
@@ -35,7 +49,7 @@ describe.concurrent('rate limiting', () => {
   it('goes on after a replica is killed with all permits', async () => {
     await using fleet = await startFleet('rate-limit', { constants: FASTER, options: SHORT_TTL });
     const [first, second] = fleet.replicas;
-    for (let n = 0; n < 10; n++) void first.call('request', n, { until: 'never' });
+    for (let n = 0; n < 10; n++) void first.call('strictRequest', n, { until: 'never' });
     await fleet.journal.started(5);
     await first.kill();
     await Promise.all(Array.from({ length: 10 }, (_, n) => second.call('request', 10 + n)));
@@ -46,7 +60,7 @@ describe.concurrent('rate limiting', () => {
   it('reports the result of a call that has lost its permit', async () => {
     await using fleet = await startFleet('rate-limit', { constants: FASTER });
     const [first] = fleet.replicas;
-    const reply = first.call('request', 1, { until: 'finish' });
+    const reply = first.call('strictRequest', 1, { until: 'finish' });
     await fleet.journal.started();
     await fleet.server.command('DEL', 'lock:crm:calls');
     first.open('finish');
