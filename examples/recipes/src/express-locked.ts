@@ -1,11 +1,11 @@
 // express-locked.ts
 import type { NextFunction, Request, Response } from 'express';
-import type { Lease, Lock, Semaphore } from 'holdfast';
+import type { Lease, Lock, ReadWrite, Semaphore } from 'holdfast';
 import { useForRequest } from 'holdfast/http';
 import { isUnavailable } from './unavailable.js';
 
 export function locked<Req extends Request>(
-  lockOf: (req: Req) => Lock | Semaphore,
+  lockOf: (req: Req) => Lock | Semaphore | ReadWrite['read'],
   handler: (req: Req, res: Response, lease: Lease) => unknown,
 ) {
   return (req: Req, res: Response, next: NextFunction) =>

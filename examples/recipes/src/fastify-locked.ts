@@ -1,11 +1,11 @@
 // fastify-locked.ts
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Lease, Lock, Semaphore } from 'holdfast';
+import type { Lease, Lock, ReadWrite, Semaphore } from 'holdfast';
 import { useForRequest } from 'holdfast/http';
 import { isUnavailable } from './unavailable.js';
 
 export function locked<Req extends FastifyRequest>(
-  lockOf: (request: Req) => Lock | Semaphore,
+  lockOf: (request: Req) => Lock | Semaphore | ReadWrite['read'],
   handler: (request: Req, reply: FastifyReply, lease: Lease) => unknown,
 ) {
   return async (request: Req, reply: FastifyReply) => {

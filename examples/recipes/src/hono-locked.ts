@@ -1,5 +1,5 @@
 // hono-locked.ts
-import type { Lease, Lock, Semaphore } from 'holdfast';
+import type { Lease, Lock, ReadWrite, Semaphore } from 'holdfast';
 import { useForStream } from 'holdfast/http';
 import { isUnavailable } from './unavailable.js';
 
@@ -9,7 +9,7 @@ interface HonoContext {
   finalized: boolean;
   body(data: null, status: 503, headers: Record<string, string>): Response;
 }
-type LockOf<C> = (c: C) => Lock | Semaphore;
+type LockOf<C> = (c: C) => Lock | Semaphore | ReadWrite['read'];
 type Handler<C> = (c: C, lease: Lease) => Response | Promise<Response>;
 
 export const locked = <C extends HonoContext>(lockOf: LockOf<C>, handler: Handler<C>) =>

@@ -1,6 +1,6 @@
 // koa-locked.ts
 import type { ServerResponse } from 'node:http';
-import type { Lease, Lock, Semaphore } from 'holdfast';
+import type { Lease, Lock, ReadWrite, Semaphore } from 'holdfast';
 import { useForRequest } from 'holdfast/http';
 import { isUnavailable } from './unavailable.js';
 
@@ -11,7 +11,7 @@ interface KoaContext {
 }
 
 export function locked<Context extends KoaContext>(
-  lockOf: (ctx: Context) => Lock | Semaphore,
+  lockOf: (ctx: Context) => Lock | Semaphore | ReadWrite['read'],
   handler: (ctx: Context, lease: Lease) => unknown,
 ) {
   return (ctx: Context) =>

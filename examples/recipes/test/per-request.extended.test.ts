@@ -138,24 +138,21 @@ describe.each(['Express', 'Fastify'])('a lock per request in %s', (FRAMEWORK) =>
     expect(app.journal.peak()).toBe(1);
   });
 
-  it.concurrent('finishes the running request in a rolling restart, and sends waiters elsewhere', async () => {
+  it.concurrent('finishes the running and the waiting request in a rolling restart', async () => {
     await using app = await start();
     for (const [i, old] of app.replicas.entries()) {
       const running = app.checkOut(old, { job: `running ${i}`, plan: { until: 'finish' } });
       await app.journal.started(1, `running ${i}`);
-      const waiter = app.checkOut(old, { job: `retried ${i}` });
+      const waiter = app.checkOut(old, { job: `waiting ${i}` });
       await app.waiting(1);
       const fresh = await app.start();
       app.replicas[i] = fresh;
       await old.terminate();
-      expect(await waiter).toMatchObject({ status: 503 });
-      const retry = app.checkOut(fresh, { job: `retried ${i}` });
-      await app.waiting(1);
       old.open('finish');
-      expect(tally(await Promise.all([running, retry]))).toEqual({ 200: 2 });
+      expect(tally(await Promise.all([running, waiter]))).toEqual({ 200: 2 });
       expect(await old.exited).toEqual({ code: 0, signal: null });
     }
-    expect(jobs(app)).toEqual([0, 1, 2].flatMap((i) => [`running ${i} done`, `retried ${i} done`]));
+    expect(jobs(app)).toEqual([0, 1, 2].flatMap((i) => [`running ${i} done`, `waiting ${i} done`]));
     expect(app.journal.peak()).toBe(1);
   });
 });

@@ -5,7 +5,7 @@ import { withRateLimit } from '../../src/job-rate.js';
 import { limited } from '../../src/on-demand/bullmq-limited.js';
 import { limiterOf } from '../../src/tenant-limits.js';
 
-export default async ({ holdfast, stopping, work, record }) => {
+export default async ({ holdfast, work, record }) => {
   const connection = new Redis(process.env.QUEUE_URL, { maxRetriesPerRequest: null });
   const queue = new Queue('exports', { connection });
   const processor = limited(
@@ -23,12 +23,12 @@ export default async ({ holdfast, stopping, work, record }) => {
   const stalls = JSON.parse(process.env.STALLS);
   const worker = new Worker('exports', processor, { connection, concurrency: 4, ...stalls });
   await worker.waitUntilReady();
-  stopping.addEventListener('abort', async () => {
-    await worker.close();
-    await queue.close();
-    connection.disconnect();
-  });
   return {
+    async finishRequests() {
+      await worker.close();
+      await queue.close();
+      connection.disconnect();
+    },
     async add(tenant, count, plan = {}) {
       record('added');
       await queue.addBulk(Array.from({ length: count }, () => ({ name: 'export', data: { tenant, plan } })));

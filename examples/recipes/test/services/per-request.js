@@ -5,8 +5,9 @@ import express from 'express';
 import fastify from 'fastify';
 import { locked as inExpress } from '../../src/express-locked.js';
 import { locked as inFastify } from '../../src/fastify-locked.js';
+import { closerOf } from '../../src/graceful-shutdown.js';
 
-export default async ({ holdfast, stopping, work, record }) => {
+export default async ({ holdfast, work, record }) => {
   const optionsOf = ({ query }) => JSON.parse(query.options);
   const cart = (request) => {
     record('arrived', { job: request.query.job });
@@ -51,7 +52,6 @@ export default async ({ holdfast, stopping, work, record }) => {
     );
     const server = app.listen(0, '127.0.0.1');
     await once(server, 'listening');
-    stopping.addEventListener('abort', () => server.close());
     return server;
   }
 
@@ -66,12 +66,14 @@ export default async ({ holdfast, stopping, work, record }) => {
       inFastify(exports, async (request, reply) => download(request, reply.raw)),
     );
     await app.listen({ port: 0, host: '127.0.0.1' });
-    stopping.addEventListener('abort', () => app.close());
     return app.server;
   }
 
   const server = await (process.env.FRAMEWORK === 'Express' ? startExpress() : startFastify());
   const { port } = server.address();
   record('listening', { port });
-  return { waiting: async () => (await holdfast.inspect('cart')).queueLength ?? 0 };
+  return {
+    finishRequests: closerOf(server),
+    waiting: async () => (await holdfast.inspect('cart')).queueLength ?? 0,
+  };
 };

@@ -1,0 +1,18 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { WebSocketServer } from 'ws';
+import { closerOf } from '../../src/graceful-shutdown.js';
+import { seated } from '../../src/websocket-seat.js';
+
+export default async ({ holdfast, stopping }) => {
+  function seatsOf({ url }) {
+    if (url === '/stranger') throw new Error('not logged in');
+    return holdfast.semaphore(`seats:${url.slice(1)}`, { limit: 2, waitMs: 600_000 });
+  }
+  const server = createServer().on(
+    'upgrade',
+    seated(seatsOf, new WebSocketServer({ noServer: true }), stopping),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return { port: () => server.address().port, finishRequests: closerOf(server) };
+};
