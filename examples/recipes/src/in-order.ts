@@ -1,0 +1,9 @@
+import type { Holdfast } from 'holdfast';
+
+const MAX_HOLD_MS = 60_000; // well above your slowest handler
+
+/** Call it as each message arrives, before any `await`. */
+export function inOrder<T>(holdfast: Holdfast, chat: string, handle: (signal: AbortSignal) => Promise<T>) {
+  const lock = holdfast.lock(`chat:${chat}`, { waitMs: Infinity, maxHoldMs: MAX_HOLD_MS });
+  return lock.use(({ signal }) => handle(signal), { keepResult: true });
+}
