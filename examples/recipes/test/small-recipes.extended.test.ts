@@ -1,0 +1,51 @@
+/** Recipes that two instances in one process can show. */
+import { readFileSync } from 'node:fs';
+import { Holdfast } from 'holdfast';
+import { Redis } from 'ioredis';
+import { expect, it, onTestFinished } from 'vitest';
+import { sharedServer } from '../../../packages/holdfast/test/suites/shared-server.ts';
+import { eventually } from '../../../packages/testkit/src/index.ts';
+import { adoptOrAcquire } from '../src/adopt-or-acquire.ts';
+import { requestLockOf } from '../src/request-lock.ts';
+import { holdFor } from '../src/user-lock.ts';
+
+const server = sharedServer();
+
+function instance(): Holdfast {
+  const redis = new Redis(server.url);
+  const holdfast = new Holdfast(redis, { waitMs: 60_000 }).on('warning', () => {});
+  onTestFinished(() => holdfast.close().finally(() => redis.disconnect()));
+  return holdfast;
+}
+
+it("requestLock runs one function at a time, and keeps a refresh's result after a lost lease", async () => {
+  const [first, second] = [requestLockOf(instance()), requestLockOf(instance())];
+  const refresh = async () => server.command('SET', 'uses', Number(await server.command('GET', 'uses')) + 1);
+  await Promise.all(Array.from({ length: 20 }, (_, n) => (n % 2 ? first : second)('session', refresh)));
+  expect(await server.command('GET', 'uses')).toBe('20');
+  expect(await first('session', () => server.command('DEL', 'session'))).toBe(1);
+});
+
+it('a job that comes twice waits for its first run, and a late one still gets the lock', async () => {
+  const [web, worker] = [instance(), instance()];
+  const lease = await web.lock('order').acquire();
+  const job = { name: 'order', lease: lease.detach({ ttlMs: 60_000 }) };
+  const adopted = await adoptOrAcquire(worker, job);
+  const duplicate = adoptOrAcquire(worker, job);
+  await eventually(async () => (await web.inspect('order')).queueLength === 1);
+  await adopted.release();
+  const late = { name: 'order', lease: (await duplicate).detach({ ttlMs: 200 }) };
+  await eventually(async () => (await server.command('EXISTS', 'order')) === 0);
+  expect((await adoptOrAcquire(worker, late)).isHeld).toBe(true);
+});
+
+it("the guide's line releases a user's lock on a double click", async () => {
+  const guide = readFileSync(new URL('../../../docs/guides/deploying.md', import.meta.url), 'utf8');
+  const release = new Function('report', `return ${/^await (.*) \/\/ releases it/m.exec(guide)?.[1]}`);
+  const locks = [instance().lock('report'), instance().lock('report')] as const;
+  for (let n = 0; n < 20; n++) {
+    await holdFor(locks[0], 'ann');
+    await Promise.all(locks.map((lock) => release(lock)));
+    expect(await server.command('EXISTS', 'report')).toBe(0);
+  }
+});
