@@ -3,7 +3,7 @@
  * lease is lost.
  */
 import { machineNow, sendReport } from '@holdfast/example-common/worker';
-import type { Holdfast, Semaphore, SemaphoreLease, Slot } from 'holdfast';
+import { anySignal, type Holdfast, type Semaphore, type SemaphoreLease, type Slot } from 'holdfast';
 import { SEATS, type StreamStats, type WorkerEvent } from './protocol.ts';
 import { eventIds } from './sse.ts';
 
@@ -77,7 +77,7 @@ export class Subscriber {
   /** Handing `lease.signal` to the request is all it takes: a lost lease closes the connection. */
   private async listen(lease: SemaphoreLease): Promise<StreamStats> {
     const received = { token: lease.fencingToken, renewals: 0, events: 0, missed: 0 };
-    const signal = AbortSignal.any([lease.signal, this.leave.signal]);
+    const signal = anySignal([lease.signal, this.leave.signal]);
     try {
       const response = await fetch(this.stream, { signal, headers: this.ticket(lease) });
       if (!response.ok || !response.body) throw new Error(`the stream returned ${response.status}`);
