@@ -41,4 +41,20 @@ describe.concurrent('messages in order', () => {
     await Promise.all(replies);
     expectOrder(fleet, 21);
   });
+
+  it('keeps it for a message that arrives as Redis dies', NIGHTLY, async () => {
+    await using fleet = await startFleet('in-order');
+    const [replica] = fleet.replicas;
+    const replies = [replica.call('receive', 0)];
+    await replies[0];
+    fleet.server.stop();
+    for (const n of upTo(20)) {
+      replies.push(replica.call('receive', n + 1));
+      await sleep(250);
+      if (n === 0) await fleet.server.kill9();
+    }
+    await fleet.server.start();
+    await Promise.all(replies);
+    expectOrder(fleet, 21);
+  });
 });
