@@ -28,6 +28,11 @@ const VERSIONS = [
     commit: RELEASES['1.3.0'],
     programs: ['core', 'any-client', 'any-client-entries', 'typed-client', 'http'],
   },
+  {
+    version: '1.4.0',
+    commit: RELEASES['1.4.0'],
+    programs: ['core', 'any-client', 'any-client-entries', 'typed-client', 'http'],
+  },
 ];
 const ALL = [...new Set(VERSIONS.flatMap(({ programs }) => programs))];
 
