@@ -11,7 +11,8 @@ export const CLIENTS = [
   'iovalkey',
   'GLIDE',
 ] as const;
-export type ClientKind = (typeof CLIENTS)[number];
+/** node-redis 3 takes part only in runs that ask for it. */
+export type ClientKind = (typeof CLIENTS)[number] | 'node-redis 3';
 
 export type Topology =
   | { readonly kind: 'single'; readonly ports: readonly [number] }

@@ -4,6 +4,7 @@ import { clientClockSemaphore } from './client-clock-semaphore.ts';
 import type { Control } from './control.ts';
 import { counterFence } from './counter-fence.ts';
 import { messageOnly } from './message-only.ts';
+import { oneVote } from './one-vote.ts';
 import { setnxExpire } from './setnx-expire.ts';
 
 export const controls: Readonly<Record<string, Control>> = {
@@ -12,4 +13,5 @@ export const controls: Readonly<Record<string, Control>> = {
   clientClockSemaphore,
   messageOnly,
   counterFence,
+  oneVote,
 };

@@ -1,7 +1,15 @@
 /** The faults, keyed by the name used in schedules. */
 import type { Fault } from './fault.ts';
-import { delay, delayHolderRequests, halfOpen, loseHolderReplies, loseReplies, reset } from './network.ts';
-import { killHolder, killWaiter, stopHolder } from './processes.ts';
+import {
+  delay,
+  delayHolderRequests,
+  halfOpen,
+  loseHolderReplies,
+  loseReplies,
+  partitionHolder,
+  reset,
+} from './network.ts';
+import { killHolder, killWaiter, redeployHolder, stopHolder } from './processes.ts';
 import { clockBack, clockForward, noPermission, outOfMemory, readOnly } from './refusals.ts';
 import { restartWithData, restartWithoutData, restoreOlder } from './restarts.ts';
 import {
@@ -22,6 +30,7 @@ export const faults = {
   killHolder,
   killWaiter,
   stopHolder,
+  redeployHolder,
   killConnections,
   killSubscriptions,
   noMessages,
@@ -33,6 +42,7 @@ export const faults = {
   loseReplies,
   loseHolderReplies,
   halfOpen,
+  partitionHolder,
   delay,
   delayHolderRequests,
   reset,

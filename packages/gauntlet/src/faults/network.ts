@@ -34,16 +34,47 @@ export const loseReplies = onOneProxy('replies dropped', (proxy, random, ttlMs) 
   silent(proxy, 'down', ttlMs * random.between(0.3, 1.5)),
 );
 
+async function proxiesOfHolder(
+  targets: FaultTargets,
+  random: Random,
+): Promise<readonly TcpProxy[] | undefined> {
+  const pid = await pickProcess(targets, random, 'holders');
+  const holder = targets.pool.running.find((one) => one.pid === pid);
+  return holder && targets.proxies[holder.index];
+}
+
+/** Each affected link either drops or delays its traffic, in one direction or both. */
+export const partitionHolder: Fault = {
+  what: 'holder cut off from one, several or all nodes',
+  graceMs: oneTtlPlusReconnect,
+  async inject(targets, random) {
+    const proxies = await proxiesOfHolder(targets, random);
+    if (proxies === undefined) return undefined;
+    const first = random.pick(proxies);
+    const forMs = targets.ttlMs * random.between(0, 2);
+    const cutOff = async (proxy: TcpProxy): Promise<void> => {
+      const direction = random.pick(['up', 'down', 'both'] as const);
+      if (random.below(2) === 0) return await silent(proxy, direction, forMs);
+      proxy.silence(direction);
+      await sleep(forMs);
+      proxy.heal();
+    };
+    await Promise.all(proxies.filter((proxy) => proxy === first || random.below(4) === 0).map(cutOff));
+    return {};
+  },
+  // A link that one fault heals while another drops its bytes would carry a corrupt stream.
+  exclusive: true,
+};
+
 /** Likely to hit a release, or the writes of a transaction. */
 function onHolderProxy(what: string, inject: OnProxy): Fault {
   return {
     what,
     graceMs: oneTtlPlusReconnect,
     async inject(targets, random) {
-      const pid = await pickProcess(targets, random, 'holders');
-      const holder = targets.pool.running.find((one) => one.pid === pid);
-      if (holder === undefined) return undefined;
-      await inject(random.pick(targets.proxies[holder.index] ?? []), random, targets.ttlMs);
+      const proxies = await proxiesOfHolder(targets, random);
+      if (proxies === undefined) return undefined;
+      await inject(random.pick(proxies), random, targets.ttlMs);
       return {};
     },
   };

@@ -47,3 +47,12 @@ export const stopHolder: Fault = {
     return pid !== undefined && (await targets.pool.stop(pid, forMs)) ? { pid } : undefined;
   },
 };
+
+export const redeployHolder: Fault = {
+  what: 'holder drained and replaced',
+  graceMs: () => 0,
+  async inject(targets, random) {
+    const pid = await pickProcess(targets, random, 'holders');
+    return pid !== undefined && (await targets.pool.redeploy(pid)) ? { pid } : undefined;
+  },
+};

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Exit, startWorker, type Worker } from '@holdfast/testkit';
 import { derived } from '../random.ts';
-import { clientsFor, type Topology } from '../topology.ts';
+import { type ClientKind, clientsFor, type Topology } from '../topology.ts';
 import type { Spike, WorkerSettings } from '../worker/settings.ts';
 
 const SCRIPT = new URL('../worker/main.js', import.meta.url);
@@ -24,6 +24,8 @@ export type Workload = Omit<WorkerSettings, 'topology' | 'client' | 'file' | 're
 export interface PoolOptions {
   readonly workload: Workload;
   readonly workers: number;
+  /** The workers take these in turn. Default: all that support the servers. */
+  readonly clients?: readonly ClientKind[] | undefined;
   readonly topologyOf: (worker: number) => Topology;
   readonly folder: string;
   readonly resource: string;
@@ -74,6 +76,17 @@ export class WorkerPool implements AsyncDisposable {
     return true;
   }
 
+  /** Like `kill`, but the worker closes its instance with `drainMs` while its callers are at work. */
+  async redeploy(pid: number): Promise<boolean> {
+    const index = this.#indexOf(pid);
+    const worker = this.#workers[index];
+    if (worker === undefined || this.#ending) return false;
+    this.#dead.add(worker);
+    await this.#end(worker, 'drain');
+    this.#relaunch(index);
+    return true;
+  }
+
   async stop(pid: number, forMs: number): Promise<boolean> {
     const worker = this.#workers[this.#indexOf(pid)];
     if (worker === undefined || this.#ending) return false;
@@ -101,12 +114,12 @@ export class WorkerPool implements AsyncDisposable {
   async end(): Promise<void> {
     this.#ending = true;
     await Promise.all(this.#starting);
-    await Promise.all(this.#workers.map((worker) => this.#end(worker)));
+    await Promise.all(this.#workers.map((worker) => this.#end(worker, 'end')));
   }
 
-  async #end(worker: Worker): Promise<void> {
+  async #end(worker: Worker, how: 'end' | 'drain'): Promise<void> {
     if (this.#options.isControl) return void (await worker.kill9());
-    if (worker.running) worker.send('end');
+    if (worker.running) worker.send(how);
     const exit = await Promise.race([worker.exited, sleep(this.#exitTimeoutMs, undefined, { ref: false })]);
     if (exit === undefined) this.faults.push(`a worker did not exit: ${worker.stderr}`);
     else if (exit.code !== 0 || worker.stderr !== '') this.faults.push(describeExit(exit, worker.stderr));
@@ -139,7 +152,9 @@ export class WorkerPool implements AsyncDisposable {
     const { workload, topologyOf, folder, resource, seed, env, libraryOf } = this.#options;
     const topology = topologyOf(index);
     const clients =
-      workload.subject.kind === 'control' ? CONTROL_CLIENTS : clientsFor(topology, workload.minReplicas);
+      workload.subject.kind === 'control'
+        ? CONTROL_CLIENTS
+        : (this.#options.clients ?? clientsFor(topology, workload.minReplicas));
     const file = join(folder, `worker-${this.files.length}.jsonl`);
     const client = clients[index % clients.length];
     const library = libraryOf?.(index);

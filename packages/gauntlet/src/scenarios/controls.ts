@@ -123,6 +123,22 @@ const cases: readonly ControlCase[] = [
     found: found('C3'),
     wanted: () => 1,
   },
+  {
+    what: 'a lock over three nodes that settles for one vote',
+    plan: {
+      ...ALL_WAIT,
+      subject: control('oneVote'),
+      names: ['a'],
+      workers: 4,
+      durationMs: 3_000,
+      ttlMs: 5_000,
+      longHolds: 0,
+    },
+    testbed: { nodes: 3 },
+    of: 'two holders (C1)',
+    found: found('C1'),
+    wanted: () => 1,
+  },
 ];
 
 /** How many of them run at the same time. Their speed does not matter. */

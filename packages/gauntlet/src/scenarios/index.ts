@@ -6,6 +6,7 @@ import { clocks } from './clocks.ts';
 import { cluster } from './cluster.ts';
 import { connections } from './connections.ts';
 import { controls } from './controls.ts';
+import { deployments } from './deployments.ts';
 import { leader } from './leader.ts';
 import { overload } from './overload.ts';
 import { probes } from './probes.ts';
@@ -14,6 +15,7 @@ import { quorum } from './quorum.ts';
 import { refusals } from './refusals.ts';
 import { restarts } from './restarts.ts';
 import type { Scenario } from './scenario.ts';
+import { semaphores } from './semaphores.ts';
 import { sentinel } from './sentinel.ts';
 import { severalLocks } from './several.ts';
 import { stalls } from './stalls.ts';
@@ -24,6 +26,8 @@ import { versions } from './versions.ts';
 export const scenarios: readonly Scenario[] = [
   calm,
   processes,
+  semaphores,
+  deployments,
   blocked,
   connections,
   stalls,

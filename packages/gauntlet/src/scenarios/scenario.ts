@@ -1,5 +1,6 @@
 /** A scenario of the gauntlet, and its outcomes. */
 
+import type { Evidence } from '../check/evidence.ts';
 import type { Violation } from '../check/violation.ts';
 import { faults } from '../faults/index.ts';
 import type { Result } from '../harness/trial.ts';
@@ -41,7 +42,7 @@ export type Status = 'held' | 'violated' | 'inconclusive';
 
 export function statusOf({ violations, hits }: Outcome): Status {
   if (violations.length > 0) return 'violated';
-  return hits.some((one) => one.hits < one.wanted) ? 'inconclusive' : 'held';
+  return areEnough(hits) ? 'held' : 'inconclusive';
 }
 
 /** Some faults find no target. At least this fraction of the planned ones must hit. */
@@ -72,6 +73,18 @@ export function outcomeOf({ what, result, planned = {}, wanted = {}, notes = [] 
     ...(violations.length > 0 && { folder }),
   };
 }
+
+/** What a run must have seen to prove anything about leases that are contended, renewed and overrun. */
+export function contentionIn({ leases, writes, ttlMs }: Evidence, acquisitions: number): Hits[] {
+  const renewed = leases.filter(({ from, to }) => to - from > ttlMs);
+  return [
+    { fault: 'acquisitions', hits: leases.length, wanted: acquisitions },
+    { fault: 'leases renewed past their ttl', hits: renewed.length, wanted: 2 },
+    { fault: 'late writes refused', hits: writes.filter(({ accepted }) => !accepted).length, wanted: 1 },
+  ];
+}
+
+export const areEnough = (all: readonly Hits[]): boolean => all.every(({ hits, wanted }) => hits >= wanted);
 
 function titleOf(fault: string): string {
   return fault in faults ? faults[fault as keyof typeof faults].what : (TITLES[fault] ?? fault);

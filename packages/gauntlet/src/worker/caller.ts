@@ -49,9 +49,14 @@ const BLOCK_TTLS = 1.6;
 
 /** @param index counts the callers of this process */
 export async function runCaller(caller: Caller, index: number): Promise<void> {
-  const { names, pinned } = caller.settings;
-  const own = pinned ? names[index % names.length] : undefined;
-  while (!caller.ending()) await callOnce(caller, own ?? caller.random.pick(names));
+  while (!caller.ending()) await callOnce(caller, nextName(caller, index));
+}
+
+function nextName({ settings: { names, pinned, crowdMs }, random }: Caller, index: number): string {
+  if (!pinned && crowdMs === 0) return random.pick(names);
+  // All processes share the monotonic clock.
+  const turn = pinned ? index : Math.floor(Number(process.hrtime.bigint()) / 1e6 / crowdMs);
+  return names[turn % names.length] as string;
 }
 
 /** @param patience is set for a caller of a spike */
@@ -74,7 +79,7 @@ export async function callOnce(caller: Caller, name: string, patience?: Patience
 function permitsOf({ settings: { subject }, random }: Caller): number {
   if (subject.kind === 'readWrite') return random.below(4) === 0 ? subject.limit : 1;
   if (subject.kind !== 'semaphore') return 1;
-  return random.below(16) === 0 ? subject.limit : 1 + random.below(Math.min(2, subject.limit));
+  return random.below(16) === 0 ? subject.limit : 1 + random.below(Math.ceil(subject.limit / 2));
 }
 
 interface Request {
@@ -99,6 +104,7 @@ async function acquire(caller: Caller, request: Request): Promise<Hold | undefin
     const { name: why = '', message } = error as Error;
     const isAllowed =
       isOwnTimeout(mode, why) ||
+      (why === 'ClosedError' && caller.ending()) ||
       settings.allowedErrors.includes(why) ||
       isAllowedIfShort(settings, mode, why);
     record(isAllowed ? 'none' : 'fault', { id, why, what: `${mode} for ${name}: ${why}: ${message}` });

@@ -2,6 +2,8 @@
  * Creates clients with their default reconnect behaviour. A process loads only the client library that it
  * uses.
  */
+import { createRequire } from 'node:module';
+import { promisify } from 'node:util';
 import type { ClientKind, Topology } from '../topology.ts';
 
 export interface Connected {
@@ -98,6 +100,7 @@ interface NodeLibrary {
 }
 
 async function nodeRedis(topology: Topology, kind: ClientKind): Promise<Connected> {
+  if (kind === 'node-redis 3') return nodeRedis3(topology);
   const library = await load<NodeLibrary>(NODE, kind);
   const client = nodeClient(library, topology);
   client.on('error', () => {});
@@ -111,4 +114,10 @@ function nodeClient(library: NodeLibrary, topology: Topology): NodeClient {
   if (topology.kind === 'sentinel')
     return library.createSentinel({ name: topology.master, sentinelRootNodes: topology.ports.map(at) });
   return library.createClient({ socket: at(topology.ports[0] ?? 0) });
+}
+
+function nodeRedis3({ ports }: Topology): Connected {
+  const client = createRequire(import.meta.url)('redis3').createClient(at(ports[0] ?? 0));
+  client.on('error', () => {});
+  return { client, ping: promisify(client.ping).bind(client), end: async () => client.end(true) };
 }

@@ -3,6 +3,8 @@
  * Holdfast, and the broken locks in `controls/`.
  */
 import type { Holdfast } from 'holdfast';
+import type { Random } from '../random.ts';
+import type { Subject } from './settings.ts';
 
 export interface Hold {
   readonly fencingToken: number;
@@ -42,23 +44,41 @@ export function libraryLock(holdfast: Holdfast, { ttlMs }: Settings): Lockable {
   };
 }
 
+/** Adopts each lease twice at once, as after a duplicate delivery by a job queue. Only one may succeed. */
+export function libraryAdopted(holdfast: Holdfast, { ttlMs }: Settings): Lockable {
+  return {
+    async acquire(name, { waitMs = 0 }) {
+      const text = (await holdfast.lock(name, { ttlMs }).acquire({ waitMs })).detach({ ttlMs });
+      const results = await Promise.allSettled([holdfast.adopt(text), holdfast.adopt(text)]);
+      const [lease, second] = results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+      if (second !== undefined) throw new Error('the lease was adopted twice');
+      if (lease === undefined) throw (results[0] as PromiseRejectedResult).reason;
+      return holdOf(lease, [[0, lease.fencingToken]]);
+    },
+  };
+}
+
 export function librarySemaphore(
   holdfast: Holdfast,
-  { ttlMs, limit, slots }: Settings & { readonly limit: number; readonly slots: boolean },
+  { ttlMs, limit, slots, mixed }: Settings & Extract<Subject, { kind: 'semaphore' }>,
+  random: Random,
 ): Lockable {
   return {
     async acquire(name, { permits, waitMs, signal }) {
-      const semaphore = holdfast.semaphore(name, { ttlMs, limit, slots });
+      const options = mixed ? { slots: random.below(2) === 0, renew: random.below(8) > 0 } : { slots };
+      const semaphore = holdfast.semaphore(name, { ttlMs, limit, ...options });
       const lease = await (waitMs === undefined
         ? semaphore.tryAcquire({ permits })
         : semaphore.acquire({ permits, waitMs, ...(signal && { signal }) }));
-      return (
-        lease &&
-        holdOf(
-          lease,
-          lease.slots.map(({ slot, fencingToken }) => [slot, fencingToken] as const),
-        )
-      );
+      if (lease === undefined) return undefined;
+      const tokens = lease.slots.map(({ slot, fencingToken }) => [slot, fencingToken] as const);
+      // C1 finds a slot that was given out twice.
+      if (
+        tokens.length !== (options.slots ? permits : 0) ||
+        tokens.some(([slot]) => slot < 0 || slot >= limit)
+      )
+        throw new Error(`invalid slots for ${permits} permits: ${JSON.stringify(lease.slots)}`);
+      return holdOf(lease, tokens);
     },
   };
 }
