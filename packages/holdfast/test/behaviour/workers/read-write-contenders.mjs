@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
-import { connectAs } from './stress-connect.mjs';
+import { connectAs } from './connect-as.mjs';
 
 const { title, ports, place, name, number: key, ttlMs, members, rounds } = JSON.parse(process.argv[2]);
 const { client, end } = await connectAs(title, ports);

@@ -1,6 +1,6 @@
 /** Acquires one side of a read-write lock (or only waits for it), says so, and goes on until it is killed. */
 import { Holdfast } from 'holdfast';
-import { connectAs } from './stress-connect.mjs';
+import { connectAs } from './connect-as.mjs';
 
 const { title, ports, name, side, ttlMs, upgrades } = JSON.parse(process.argv[2]);
 const { client } = await connectAs(title, ports);
