@@ -1,10 +1,6 @@
-/**
- * Runs the scenarios in sequence. A failed scenario is rerun with the same seed to see whether it reproduces.
- */
+/** Runs the scenarios in sequence. */
 import type { Context, Outcome, Scenario } from './scenarios/scenario.ts';
 import { type Status, statusOf } from './scenarios/scenario.ts';
-
-const RERUNS = 5;
 
 export interface ScenarioResult {
   readonly scenario: Scenario;
@@ -35,20 +31,14 @@ async function runOne(
   const from = performance.now();
   const outcomes = await scenario.run(context);
   const result = { scenario, outcomes, tookMs: performance.now() - from };
-  if (worstStatus(outcomes) === 'violated') {
-    // Print this now, in case the reruns are interrupted.
-    for (const { what, violations } of outcomes)
-      for (const { check, text } of violations.slice(0, 3)) log(`    ${what}: ${check}: ${text}`);
-    await rerun(scenario, context, log);
-  }
+  if (worstStatus(outcomes) === 'held') return result;
+  // Print this now, in case a later scenario hangs.
+  for (const { what, violations } of outcomes)
+    for (const { check, text } of violations.slice(0, 3)) log(`    ${what}: ${check}: ${text}`);
+  log(
+    `Replay: npm run gauntlet --${context.full ? ' --full' : ''} --only ${scenario.id} --seed ${context.seed}`,
+  );
   return result;
-}
-
-async function rerun(scenario: Scenario, context: Context, log: (text: string) => void): Promise<void> {
-  log(`${scenario.id} failed; rerunning ${RERUNS} times with seed ${context.seed}`);
-  let times = 0;
-  for (let i = 0; i < RERUNS; i++) if (worstStatus(await scenario.run(context)) === 'violated') times++;
-  log(`${scenario.id} failed again in ${times} of ${RERUNS} reruns`);
 }
 
 /** The worst result among the outcomes. */

@@ -216,7 +216,7 @@ async function work(caller: Caller, { id, name, permits }: Request, hold: Hold):
 }
 
 /** Blocks the event loop, like a long computation or garbage collection. */
-function block({ settings, record }: Caller, id: string): void {
+export function block({ settings, record }: Caller, id: string): void {
   const ms = settings.ttlMs * BLOCK_TTLS;
   record('block', { id, ms });
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);

@@ -6,6 +6,7 @@
 import { openHistory } from '@holdfast/testkit';
 
 const TICK_MS = 10;
+const TICKS_PER_HEARTBEAT = 10;
 /** If a timer is later than this, the process did not run. */
 const LATE_MS = 15;
 
@@ -44,10 +45,12 @@ export function journal(file: string, { onTick, started }: Watcher): Record {
 
 function watchTime(record: Record, onTick: (ranMs: number) => void): void {
   let last = process.hrtime.bigint();
+  let ticks = 0;
   setInterval(() => {
     const now = process.hrtime.bigint();
     const gapMs = Number(now - last) / 1e6;
     if (gapMs > TICK_MS + LATE_MS) record('late', { from: last, ms: gapMs });
+    if (++ticks % TICKS_PER_HEARTBEAT === 0) record('running', { t: now });
     onTick(Math.min(gapMs, TICK_MS));
     last = now;
   }, TICK_MS).unref();
