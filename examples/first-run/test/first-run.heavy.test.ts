@@ -38,7 +38,11 @@ describe('the first run', () => {
     expect(result).toMatchObject({ workers: 'processes', skipped: null, stopped: { refused: true } });
     expect(result.withoutLock.sold - result.withoutLock.stock).toBe(result.withoutLock.oversold);
     expect(result.withLock).toMatchObject({ stock: 200, sold: 200, oversold: 0, overlaps: 0 });
-    expect(result.withLock.medianMs).toBeLessThanOrEqual(result.withLock.p99Ms);
+    const { handOffs, medianMs, p99Ms, tookMs } = result.withLock;
+    expect(medianMs).toBeGreaterThan(0);
+    expect(p99Ms).toBeGreaterThan(medianMs);
+    // Hand-offs happen in turn, and half of them take at least the median.
+    expect(tookMs).toBeGreaterThan((handOffs / 2) * medianMs);
     expect(Number.isSafeInteger(result.stopped.token)).toBe(true);
     expect(result.stopped.token).toBeLessThan(result.stopped.highest);
     expect(result.killed.nextAfterMs).toBeGreaterThan(0);

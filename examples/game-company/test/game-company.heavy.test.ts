@@ -38,7 +38,9 @@ describe('the game company', { tags: ['extended'] }, () => {
       expect(Math.max(...scene.mostAtOnce)).toBe(scene.highest);
       expect(scene.highest).toBeLessThanOrEqual(5);
       expect(scene.busy).toBeGreaterThan(0);
-      expect(scene.busyMedianMs).toBeLessThanOrEqual(scene.busyP99Ms);
+      expect(scene.busyMedianMs).toBeGreaterThan(0);
+      expect(scene.busyP99Ms).toBeGreaterThan(scene.busyMedianMs);
+      expect(scene.tookMs).toBeGreaterThan(scene.busyMedianMs);
     }
     expect(killed.dead.length).toBeGreaterThan(0);
     expect(killed.callsMeanwhile).toBeGreaterThan(0);

@@ -7,7 +7,7 @@ const VARIANTS: readonly (readonly [ClientName, string, object])[] = [
   [
     'ioredis 6',
     'keyPrefix, database 3, lazy, no offline queue',
-    { keyPrefix: 'app:', db: 3, lazyConnect: true, enableOfflineQueue: true },
+    { keyPrefix: 'app:', db: 3, lazyConnect: true, enableOfflineQueue: false },
   ],
   ['ioredis 6', 'automatic pipelines', { enableAutoPipelining: true, stringNumbers: true }],
   ['ioredis 5', 'keyPrefix with a tag', { keyPrefix: '{app}:', db: 2 }],

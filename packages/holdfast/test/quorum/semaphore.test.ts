@@ -1,5 +1,6 @@
 /** A semaphore over a quorum never has more holders than its limit, whatever the order of messages. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../../../testkit/src/index.ts';
 import { seededRandom } from '../../../testkit/src/random.ts';
 import type { SemaphoreLease } from '../../src/index.ts';
 import { FOREVER_MS } from '../suites/backend.ts';
@@ -45,6 +46,28 @@ describe('a semaphore over three nodes', () => {
     for (const proxy of peers.flatMap(({ proxies }) => proxies))
       proxy.delay({ upMs: random() * 4, downMs: random() * 4 });
   }
+
+  it.for([undefined, 9])(
+    'all() goes by the stored limit of a tenant whose limit option is %s',
+    async (limit) => {
+      await using peer = await nodes.open();
+      const { holdfast } = peer;
+      const id = freshName();
+      const total = holdfast.semaphore(`${id}:global`, { limit: 3 });
+      const tenant = holdfast.semaphore(`${id}:tenant`, { limit: 1 });
+      const running = await tenant.acquire();
+      await total.use(() => {});
+      await peer.drain();
+      const job = () => holdfast.all([total, holdfast.semaphore(tenant.name, { limit })]).use(() => {});
+      const jobs = Array.from({ length: 10 }, job);
+      await eventually(async () => (await tenant.inspect()).queueLength === 10, {
+        what: 'all wait for the tenant',
+      });
+      await eventually(async () => (await total.inspect()).held === 0, { what: 'the total is free' });
+      await running.release();
+      await Promise.all(jobs);
+    },
+  );
 
   it(`${ROUNDS} rounds of random delays with limit ${LIMIT} never admit ${LIMIT + 1}`, {
     tags: ['extended'],
