@@ -2,6 +2,7 @@
 import { afterAll, beforeAll } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import type { Holdfast, HoldfastOptions } from '../../src/index.ts';
+import { PATIENT } from './timeouts.ts';
 
 export interface Backend {
   /** A new instance, with a client of its own where there is one. */
@@ -38,8 +39,6 @@ export const SHORT_WAIT_MS = 1_000;
 export const FOREVER_MS = 600_000;
 /** For a lease that is meant to expire. A grant that takes longer than its ttl to arrive is declined. */
 export const SHORT_TTL_MS = 500;
-/** The contracts run on healthy servers, so only a slow machine could make the default timeouts expire. */
-const LONG_TIMEOUTS = { waitMs: 45_000, commandTimeoutMs: 30_000 };
 
 /**
  * Returns the longest duration that a server can report for something that begins from now on. The margin is
@@ -80,7 +79,7 @@ export function withInstances(
 
   beforeAll(async () => {
     backend = await start();
-    const [here, there] = [await backend.open(LONG_TIMEOUTS), await backend.open(LONG_TIMEOUTS)];
+    const [here, there] = [await backend.open(PATIENT), await backend.open(PATIENT)];
     opened.push(here, there);
     ready({ here, there });
   }, 60_000);
@@ -90,7 +89,7 @@ export function withInstances(
   });
 
   return async (options) => {
-    const one = await backend.open({ ...LONG_TIMEOUTS, ...options });
+    const one = await backend.open({ ...PATIENT, ...options });
     opened.push(one);
     if (options?.label !== undefined) await introduced(one, options.label);
     return one;

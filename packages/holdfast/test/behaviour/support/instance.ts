@@ -5,6 +5,7 @@ import { createClient, type RedisClientOptions } from 'redis';
 import { Holdfast, type HoldfastOptions } from '../../../src/index.ts';
 import { type Address, type ClientName, clients, reusingClientClass } from '../../suites/clients.ts';
 import { glide } from '../../suites/glide.ts';
+import { PATIENT } from '../../suites/timeouts.ts';
 
 export interface Instance<Client = object> extends AsyncDisposable {
   readonly holdfast: Holdfast;
@@ -16,7 +17,7 @@ export interface Instance<Client = object> extends AsyncDisposable {
 /** The two clients with which most tests run. */
 export const KINDS = ['ioredis 6', 'node-redis 6'] as const satisfies readonly ClientName[];
 
-/** Opens an instance with a connected client. */
+/** Opens an instance with a connected client, and with timeouts that outlast a busy machine. */
 export async function open(
   where: number | Address,
   {
@@ -26,7 +27,7 @@ export async function open(
   }: HoldfastOptions & { kind?: ClientName; client?: object } = {},
 ): Promise<Instance> {
   const address = typeof where === 'number' ? { port: where } : where;
-  return instanceOf(await clients[kind](address, client), options);
+  return instanceOf(await clients[kind](address, client), { ...PATIENT, ...options });
 }
 
 export function instanceOf<Client extends object>(
@@ -95,7 +96,10 @@ export const UNCONNECTED: readonly {
 
 /** Several processes' worth of instances, of both clients, closed together. */
 export function several(port: number, count: number) {
-  const all = Array.from({ length: count }, (_, i): Instance => (i % 2 ? nodeRedis(port) : ioredis(port)));
+  const all = Array.from(
+    { length: count },
+    (_, i): Instance => (i % 2 ? nodeRedis(port, PATIENT) : ioredis(port, PATIENT)),
+  );
   return {
     all,
     async [Symbol.asyncDispose]() {

@@ -9,6 +9,7 @@ import {
 } from '../../../../testkit/src/index.ts';
 import { Holdfast, type HoldfastOptions } from '../../../src/index.ts';
 import { type Address, type ClientName, clients } from '../../suites/clients.ts';
+import { PATIENT } from '../../suites/timeouts.ts';
 
 let names = 0;
 /** A lock's name that no other test of the file uses. */
@@ -52,7 +53,7 @@ export async function openQuorum(
   const made = await Promise.all(addresses.map((address) => clients[kind](address, clientOptions)));
   const holdfast = new Holdfast(
     made.map(({ client }) => client),
-    options,
+    { ...PATIENT, ...options },
   );
   return {
     holdfast,
