@@ -1,3 +1,4 @@
+import { createTagsFilter } from '@vitest/runner/utils';
 import type { Reporter, SerializedError, TestCase, TestModule, TestRunEndReason, Vitest } from 'vitest/node';
 
 const SLOW_FILE_MS = 20_000;
@@ -5,17 +6,41 @@ const SLOW_FILE_MS = 20_000;
 /**
  * Prints a summary at the end of the output: a line `FAILED: …` for each failure, and
  * `N passed, N failed, N skipped`. It is printed even if the run was aborted. Failures outside of a test (in
- * a file, a hook, an unhandled rejection) are counted, too. Tests of other tiers (`--tags-filter=TAG` or
- * `!TAG`) get a line of their own, so "skipped" means that a test could not run. Slow files are listed first.
+ * a file, a hook, an unhandled rejection) are counted, too. Tests of other tiers (`--tags-filter`) get a
+ * line of their own, so "skipped" means that a test could not run. Such tests are listed as `NOT RUN: …`,
+ * unless their note begins with "not applicable". If a timeout ends the run, `UNFINISHED: …` names what was
+ * running.
  */
 export default class CountsReporter implements Reporter {
   #lines = ['0 passed, 1 failed, 0 skipped'];
-  #filters: readonly string[] = [];
+  #isSelected: (test: TestCase) => boolean = () => true;
+  readonly #running = new Map<string, string>();
 
   /** Prints at the exit of the process, so that the summary comes after those of all other reporters. */
   onInit({ config }: Vitest): void {
-    this.#filters = config.tagsFilter ?? [];
-    process.once('exit', () => console.log(this.#lines.join('\n')));
+    const isInTier = createTagsFilter(config.tagsFilter ?? [], config.tags);
+    this.#isSelected = ({ tags, fullName }) =>
+      isInTier(tags) && (config.testNamePattern?.test(fullName.replaceAll(' > ', ' ')) ?? true);
+    process.once('exit', () => {
+      const unfinished = [...this.#running.values()].map((what) => `UNFINISHED: ${what}`);
+      console.log([...unfinished, ...this.#lines].join('\n'));
+    });
+  }
+
+  onTestModuleQueued({ id, relativeModuleId }: TestModule): void {
+    this.#running.set(id, relativeModuleId);
+  }
+
+  onTestModuleEnd({ id }: TestModule): void {
+    this.#running.delete(id);
+  }
+
+  onTestCaseReady({ id, module, fullName }: TestCase): void {
+    this.#running.set(id, `${module.relativeModuleId} > ${fullName}`);
+  }
+
+  onTestCaseResult({ id }: TestCase): void {
+    this.#running.delete(id);
   }
 
   onTestRunEnd(
@@ -24,7 +49,7 @@ export default class CountsReporter implements Reporter {
     reason: TestRunEndReason,
   ): void {
     const collected = modules.flatMap((one) => [...one.children.allTests()]);
-    const tests = collected.filter((test) => !this.#filters.some((filter) => isFilteredOut(test, filter)));
+    const tests = collected.filter((test) => test.result().state !== 'skipped' || this.#isSelected(test));
     const count = (...wanted: string[]) =>
       tests.filter((test) => wanted.includes(test.result().state)).length;
     const failures = [
@@ -39,6 +64,7 @@ export default class CountsReporter implements Reporter {
     this.#lines = [
       ...slowFiles(modules),
       ...(others > 0 ? [tiers] : []),
+      ...new Set(tests.flatMap(notRun)),
       ...failures.map((failure) => `FAILED: ${failure}`),
       `${count('passed')} passed, ${failed} failed, ${skipped} skipped`,
     ];
@@ -56,9 +82,11 @@ function slowFiles(modules: readonly TestModule[]): string[] {
     .map(({ file, ms }) => `Slow: ${Math.round(ms / 1_000)} s ${file}`);
 }
 
-function isFilteredOut(test: TestCase, filter: string): boolean {
-  if (test.result().state !== 'skipped') return false;
-  return filter.startsWith('!') ? test.tags.includes(filter.slice(1)) : !test.tags.includes(filter);
+function notRun(test: TestCase): string[] {
+  const result = test.result();
+  if (result.state !== 'skipped' || result.note?.startsWith('not applicable')) return [];
+  const why = (result.note ?? test.fullName).replace('NOT RUN: ', '');
+  return [`NOT RUN: ${test.module.relativeModuleId}: ${why}`];
 }
 
 function failedTest(test: TestCase): string {

@@ -13,11 +13,18 @@ function lastLines(fixture: string, ...options: string[]): string[] {
   const reporters = ['--reporter', 'default', '--reporter', REPORTER];
   const { stdout } = spawnSync(process.execPath, [VITEST, ...args, ...reporters], { encoding: 'utf8' });
   const lines = stdout.trimEnd().split('\n');
-  return [...lines.filter((line) => /^(FAILED:|Of Vitest's) /.test(line)), ...lines.slice(-1)];
+  return [
+    ...lines.filter((line) => /^(FAILED:|UNFINISHED:|NOT RUN: pass\S+|Of Vitest's) /.test(line)),
+    ...lines.slice(-1),
+  ];
 }
 
 test.each([
-  ['pass', ['1 passed, 0 failed, 2 skipped']],
+  ['pass', ['NOT RUN: pass.fixture.mjs: is skipped', '1 passed, 0 failed, 2 skipped']],
+  [
+    'hang',
+    ['UNFINISHED: hang.fixture.mjs', 'UNFINISHED: hang.fixture.mjs > hangs', '0 passed, 1 failed, 0 skipped'],
+  ],
   [
     'fail',
     [
@@ -38,7 +45,7 @@ test.each([
 ])('the last lines of a run: %s', (fixture, lines) => expect(lastLines(fixture)).toEqual(lines));
 
 test.each([
-  ['!extended', '2 belong to other tiers and 0', '1 passed, 0 failed, 0 skipped'],
+  ['!(extended)', '2 belong to other tiers and 0', '1 passed, 0 failed, 0 skipped'],
   ['extended', '1 belong to other tiers and 1', '1 passed, 0 failed, 1 skipped'],
 ])('tests of the other tier do not count as skipped: %s', (filter, split, line) => {
   expect(lastLines('tiers', `--tags-filter=${filter}`)).toEqual([

@@ -5,8 +5,8 @@ import type { Fault, FaultTargets } from '../faults/fault.ts';
 import { derived, seeded } from '../random.ts';
 import type { ScheduledFault } from './schedule.ts';
 
-/** Retries for a fault that finds no target, because the process was just killed or is still starting. */
-const RETRIES = 3;
+/** Retries for a fault that finds no target. On a busy machine, killed processes take seconds to return. */
+const RETRIES = 40;
 const RETRY_MS = 250;
 
 export interface Injected {

@@ -190,59 +190,57 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
 
   // With GLIDE a subscription took more than five seconds to come back in one of ten runs: docs/stack/adapters.md
   // says so.
-  const inTime = test.skipIf(name === 'GLIDE');
-  inTime(
-    'keeps sharded subscriptions through a slot migration, a manual failover and a master crash',
-    async () => {
-      await using one = await opened();
-      await using listener = await listening(one.client);
-      const { log, subscriber, expectEachOnce } = listener;
-      await expectEachOnce('before');
+  test('keeps sharded subscriptions through a slot migration, a manual failover and a master crash', async ({
+    skip,
+  }) => {
+    skip(name === 'GLIDE', 'not applicable: GLIDE resubscribes too slowly');
+    await using one = await opened();
+    await using listener = await listening(one.client);
+    const { log, subscriber, expectEachOnce } = listener;
+    await expectEachOnce('before');
 
-      const slot = keySlot('wake:{a}');
-      const from = await cluster.nodeForSlot(slot);
-      const masters = new Set(
-        await Promise.all(['wake:{b}', 'wake:{c}'].map((c) => cluster.nodeForSlot(keySlot(c)))),
-      );
-      const to = [...masters].find((node) => node !== from);
-      if (!to) throw new Error('no other master');
-      await cluster.migrateSlot(slot, cluster.nodes.indexOf(to));
-      await allBack(2000);
-      await eventually(() => log.resubscribed > 0);
-      await expectEachOnce('migrated');
-      await cluster.migrateSlot(slot, cluster.nodes.indexOf(from));
-      await allBack(2000);
-      await expectEachOnce('migrated back');
+    const slot = keySlot('wake:{a}');
+    const from = await cluster.nodeForSlot(slot);
+    const masters = new Set(
+      await Promise.all(['wake:{b}', 'wake:{c}'].map((c) => cluster.nodeForSlot(keySlot(c)))),
+    );
+    const to = [...masters].find((node) => node !== from);
+    if (!to) throw new Error('no other master');
+    await cluster.migrateSlot(slot, cluster.nodes.indexOf(to));
+    await allBack(2000);
+    await eventually(() => log.resubscribed > 0);
+    await expectEachOnce('migrated');
+    await cluster.migrateSlot(slot, cluster.nodes.indexOf(from));
+    await allBack(2000);
+    await expectEachOnce('migrated back');
 
-      const told = log.resubscribed;
-      const [replica] = cluster.replicasOf(cluster.nodes.indexOf(from));
-      if (!replica) throw new Error('no replica');
-      await cluster.failover(replica);
-      await eventually(async () => (await cluster.nodeForSlot(slot)) === replica);
-      // Possibly on the replica, which also receives every message.
-      await eventually(() => log.resubscribed > told);
+    const told = log.resubscribed;
+    const [replica] = cluster.replicasOf(cluster.nodes.indexOf(from));
+    if (!replica) throw new Error('no replica');
+    await cluster.failover(replica);
+    await eventually(async () => (await cluster.nodeForSlot(slot)) === replica);
+    // Possibly on the replica, which also receives every message.
+    await eventually(() => log.resubscribed > told);
 
-      await expectEachOnce('failed over');
+    await expectEachOnce('failed over');
 
-      await cluster.settled();
-      const toldBefore = log.resubscribed;
-      const dropsBefore = one.client.drops;
-      await replica.server.kill9();
-      await eventually(async () => (await cluster.nodeForSlot(slot)) === from, { withinMs: 15_000 });
-      await allBack(2500);
-      await eventually(() => log.resubscribed > toldBefore);
-      await expectEachOnce('promoted');
-      await eventually(() => one.client.send({ name: 'SET', keys: ['{a}k'], tail: ['v'] }), {
-        withinMs: 10_000,
-      });
-      await replica.server.start();
-      expect(log.dropped).toEqual([]);
-      if (one.client.kind === 'ioredis') expect(one.client.drops).toBeGreaterThan(dropsBefore);
-      await subscriber.unsubscribe('wake:{a}');
-      await eventually(async () => !(await subscribedAtOwner('wake:{a}')));
-    },
-    60_000,
-  );
+    await cluster.settled();
+    const toldBefore = log.resubscribed;
+    const dropsBefore = one.client.drops;
+    await replica.server.kill9();
+    await eventually(async () => (await cluster.nodeForSlot(slot)) === from, { withinMs: 15_000 });
+    await allBack(2500);
+    await eventually(() => log.resubscribed > toldBefore);
+    await expectEachOnce('promoted');
+    await eventually(() => one.client.send({ name: 'SET', keys: ['{a}k'], tail: ['v'] }), {
+      withinMs: 10_000,
+    });
+    await replica.server.start();
+    expect(log.dropped).toEqual([]);
+    if (one.client.kind === 'ioredis') expect(one.client.drops).toBeGreaterThan(dropsBefore);
+    await subscriber.unsubscribe('wake:{a}');
+    await eventually(async () => !(await subscribedAtOwner('wake:{a}')));
+  }, 60_000);
 });
 
 if (!glide) test.skip('NOT RUN: GLIDE does not load here', () => {});

@@ -4,6 +4,7 @@ import { backendOf, shared } from '../suites/backends.ts';
 import { clusters } from '../suites/clients.ts';
 import { contract } from '../suites/contract.ts';
 import { glide } from '../suites/glide.ts';
+import { nightlyUnless } from '../suites/tiers.ts';
 
 const cluster = shared(() => startCluster({ masters: 3, replicasPerMaster: 1 }));
 for (const [title, make] of Object.entries(clusters)) {
@@ -11,7 +12,7 @@ for (const [title, make] of Object.entries(clusters)) {
     const { ports } = await cluster();
     return backendOf(() => make(ports));
   };
-  describe('Cluster', () => contract(title, start));
+  describe('Cluster', nightlyUnless(title === 'node-redis 6 createCluster'), () => contract(title, start));
 }
 
 if (!glide) test.skip('NOT RUN: GLIDE does not load here', () => {});

@@ -4,7 +4,7 @@ import { Holdfast, MemoryServer } from '../../src/index.ts';
 import { contract } from '../suites/contract.ts';
 import { memoryBackend } from '../suites/memory-backend.ts';
 
-describe('in real time', { tags: ['extended'] }, () => contract('in memory', memoryBackend));
+describe('in real time', { tags: ['nightly'] }, () => contract('in memory', memoryBackend));
 
 test('in memory a waiter that polls while its grant is in flight keeps the lock', async () => {
   // A waiter polls as soon as it has subscribed, a few microtasks after joining the queue.

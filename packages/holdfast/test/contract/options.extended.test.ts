@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** The contract with common client options. */
 import { serverBackend, sharedServer } from '../suites/backends.ts';
 import type { ClientName } from '../suites/clients.ts';

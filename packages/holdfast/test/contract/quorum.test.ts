@@ -7,7 +7,7 @@ import { backendOf, shared } from '../suites/backends.ts';
 import { type ClientName, clients } from '../suites/clients.ts';
 import { contract } from '../suites/contract.ts';
 import { glide } from '../suites/glide.ts';
-import { extendedUnless } from '../suites/tiers.ts';
+import { nightlyUnless } from '../suites/tiers.ts';
 
 const nodes = shared(async () => {
   const servers = await startServers(3, {});
@@ -32,6 +32,6 @@ const QUORUMS: readonly (readonly ClientName[])[] = [
 ];
 
 for (const [i, names] of QUORUMS.entries())
-  describe('three servers', extendedUnless(i === 0), () =>
+  describe('three servers', nightlyUnless(i === 0), () =>
     contract(`quorum of ${names.join(', ')}`, () => quorumBackend(names), 'any'),
   );

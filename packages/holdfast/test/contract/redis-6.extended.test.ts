@@ -4,7 +4,7 @@ import { olderServers, type ServerBinary, startSentinel, startServers } from '..
 import { backendOf, serverBackend, shared, sharedServer } from '../suites/backends.ts';
 import { clients, type Made, sentinels } from '../suites/clients.ts';
 import { contract } from '../suites/contract.ts';
-import { nightlyUnless } from '../suites/tiers.ts';
+import { NIGHTLY, nightlyUnless } from '../suites/tiers.ts';
 
 const { servers: binaries, missing } = await olderServers();
 
@@ -17,7 +17,10 @@ for (const binary of binaries)
 function contractsOn(binary: ServerBinary): void {
   const server = sharedServer({ binary });
   contract('node-redis 6', () => serverBackend('node-redis 6', server()));
+  describe('on several servers', NIGHTLY, () => contractsOnSeveral(binary));
+}
 
+function contractsOnSeveral(binary: ServerBinary): void {
   const group = shared(() => startSentinel({ replicas: 1, sentinels: 1, server: { binary } }));
   contract('ioredis 6 with Sentinel', async () => {
     const { masterName, sentinelPorts } = await group();

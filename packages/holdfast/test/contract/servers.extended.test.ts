@@ -19,11 +19,11 @@ it('reports which servers were tested', () => {
 
 const CLIENTS = ['ioredis 6', 'node-redis 6', 'iovalkey'] as const;
 
-// Each server meets one client on every change, and the others nightly.
-for (const [i, binary] of servers.slice(1).entries()) {
+// The newest server gets the whole contract on every change.
+for (const binary of servers.slice(1)) {
   const server = sharedServer({ binary });
   for (const client of CLIENTS) {
-    describe(binary.label, nightlyUnless(client === CLIENTS[i % CLIENTS.length]), () =>
+    describe(binary.label, nightlyUnless(binary === servers.at(-1) && client === 'iovalkey'), () =>
       contract(client, () => serverBackend(client, server())),
     );
   }

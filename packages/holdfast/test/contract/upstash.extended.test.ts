@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { beforeEach } from 'vitest';
 import { backendOf, shared } from '../suites/backends.ts';
 import { contract } from '../suites/contract.ts';
@@ -6,7 +7,7 @@ import { NEED_A_FAIR_QUEUE, startBridge } from '../suites/upstash.ts';
 beforeEach(({ task, skip }) =>
   skip(
     NEED_A_FAIR_QUEUE.some((title) => title.test(task.name)),
-    'polling waiters are not served in order',
+    'not applicable: polling waiters are not served in order',
   ),
 );
 

@@ -1,4 +1,5 @@
 /** Strict programs compile against the declarations of each released version, and of this one. */
+
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { RELEASES, whyMissing } from '../../../testkit/src/index.ts';
+import { nightlyUnless } from '../suites/tiers.ts';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 const PROGRAMS = fileURLToPath(new URL('./programs/', import.meta.url));
@@ -49,10 +51,11 @@ async function compile(folder: string, config: object): Promise<string> {
   );
 }
 
-test.for([...VERSIONS, { version: 'the working copy', commit: undefined, programs: ALL }])(
-  '$version',
-  { timeout: 180_000 },
-  async ({ commit, programs }, { skip }) => {
+for (const { version, commit, programs } of [
+  ...VERSIONS,
+  { version: 'the working copy', commit: undefined, programs: ALL },
+])
+  test(version, { timeout: 180_000, ...nightlyUnless(commit === undefined) }, async ({ skip }) => {
     const missing = commit && whyMissing(commit);
     if (missing) skip(`NOT RUN: ${missing}`);
     const folder = mkdtempSync(join(tmpdir(), 'holdfast-declarations-'));
@@ -72,5 +75,4 @@ test.for([...VERSIONS, { version: 'the working copy', commit: undefined, program
     );
     const check = { rootDir: '.', noEmit: true, composite: false, paths: ENTRIES };
     expect(await compile(folder, { include: ['*.ts'], compilerOptions: check })).toBe('');
-  },
-);
+  });

@@ -1,7 +1,7 @@
 /**
  * Small scenarios in virtual time: the unmodified library and scripts run against a model server, with
  * network delays, partitions and disconnects, in processes that are paused and killed. Each is generated from
- * a seed: `HOLDFAST_SEED=123` runs only that one, and `HOLDFAST_SEEDS=5000` sets how many run.
+ * a seed: `HOLDFAST_SEED=123` runs only that one, and `HOLDFAST_SEEDS=5000` sets how many run from there.
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { scripts } from '../../src/lua/generated-all.ts';
@@ -40,7 +40,7 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
 
     test('keeps its guarantees in every scenario', { timeout: 60_000 + 5_000 * seeds }, async () => {
       const first = HOLDFAST_SEED === undefined ? 1 : Number(HOLDFAST_SEED);
-      const last = HOLDFAST_SEED === undefined ? seeds : first;
+      const last = HOLDFAST_SEED === undefined ? seeds : first + (SEEDS ?? 1) - 1;
       const found: string[] = [];
       let grants = 0;
       for (let seed = first; seed <= last && found.length < 5; seed++) {

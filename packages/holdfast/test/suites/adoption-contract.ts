@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { type Holdfast, type Lease, NotAdoptedError } from '../../src/index.ts';
 import { type Backend, fresh, withInstances } from './backend.ts';
+import { SAMPLE } from './tiers.ts';
 
 interface Kind {
   readonly what: string;
@@ -92,19 +93,23 @@ export function adoptionContract(
       expect(await again.release()).toBe('released');
     });
 
-    it('a lease granted from the queue is detached with its full ttl, and its old process may close', async () => {
-      const [name, old] = [fresh('queued'), await another()];
-      const first = await there.lock(name).acquire();
-      const waiting = old.lock(name).acquire({ ttlMs: 60_000 });
-      await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(1));
-      await first.release();
-      const text = (await waiting).detach();
-      await old.close();
-      await eventually(async () => expect((await here.inspect(name)).remainingMs).toBeGreaterThan(30_000));
-      const adopted = await there.adopt(text);
-      expect((await here.inspect(name)).queueLength).toBe(0);
-      expect(await adopted.release()).toBe('released');
-      expect(await (await here.lock(name).acquire({ waitMs: 0 })).release()).toBe('released');
-    });
+    it(
+      'a lease granted from the queue is detached with its full ttl, and its old process may close',
+      SAMPLE,
+      async () => {
+        const [name, old] = [fresh('queued'), await another()];
+        const first = await there.lock(name).acquire();
+        const waiting = old.lock(name).acquire({ ttlMs: 60_000 });
+        await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(1));
+        await first.release();
+        const text = (await waiting).detach();
+        await old.close();
+        await eventually(async () => expect((await here.inspect(name)).remainingMs).toBeGreaterThan(30_000));
+        const adopted = await there.adopt(text);
+        expect((await here.inspect(name)).queueLength).toBe(0);
+        expect(await adopted.release()).toBe('released');
+        expect(await (await here.lock(name).acquire({ waitMs: 0 })).release()).toBe('released');
+      },
+    );
   });
 }

@@ -17,6 +17,7 @@ import {
   stopwatch,
   withInstances,
 } from './backend.ts';
+import { SAMPLE } from './tiers.ts';
 
 export function lockContract(title: string, start: () => Promise<Backend>, overQuorum: boolean): void {
   describe.concurrent(`lock contract: ${title}`, () => {
@@ -26,7 +27,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       ({ here, there } = opened);
     });
 
-    it('a held lock is busy for everybody else, and free after its release', async () => {
+    it('a held lock is busy for everybody else, and free after its release', SAMPLE, async () => {
       const name = fresh('busy');
       const lease = await here.lock(name).acquire();
       expect(await here.lock(name).tryAcquire()).toBeUndefined();
@@ -44,7 +45,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await leases[0]?.release();
     });
 
-    it('waiters are served in arrival order, each as soon as the one before releases', async () => {
+    it('waiters are served in arrival order, each as soon as the one before releases', SAMPLE, async () => {
       const name = fresh('order');
       const first = await here.lock(name, { ttlMs: 60_000 }).acquire();
       const served: number[] = [];
@@ -88,7 +89,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(tokens.every(Number.isSafeInteger)).toBe(true);
     });
 
-    it('a wait that times out rejects with AcquireTimeoutError and leaves the queue', async () => {
+    it('a wait that times out rejects with AcquireTimeoutError and leaves the queue', SAMPLE, async () => {
       const name = fresh('timeout');
       await using held = await here.lock(name).acquire();
       // Its connection may still be opening.
@@ -113,21 +114,25 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await expect(there.lock(name).acquire({ waitMs: 0 })).rejects.toBeInstanceOf(AcquireTimeoutError);
     });
 
-    it("an aborted wait rejects with the signal's reason, untouched, and leaves the queue", async () => {
-      const name = fresh('abort');
-      await using _held = await here.lock(name).acquire();
-      const reason = { my: 'reason' };
-      const abort = new AbortController();
-      const waiting = there
-        .lock(name)
-        .acquire({ signal: abort.signal })
-        .catch((e: unknown) => e);
-      await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(1));
-      abort.abort(reason);
-      expect(await waiting).toBe(reason);
-      await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(0));
-      await expect(there.lock(name).tryAcquire({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
-    });
+    it(
+      "an aborted wait rejects with the signal's reason, untouched, and leaves the queue",
+      SAMPLE,
+      async () => {
+        const name = fresh('abort');
+        await using _held = await here.lock(name).acquire();
+        const reason = { my: 'reason' };
+        const abort = new AbortController();
+        const waiting = there
+          .lock(name)
+          .acquire({ signal: abort.signal })
+          .catch((e: unknown) => e);
+        await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(1));
+        abort.abort(reason);
+        expect(await waiting).toBe(reason);
+        await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(0));
+        await expect(there.lock(name).tryAcquire({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
+      },
+    );
 
     it('the signal given to acquire does not end the hold', async () => {
       const abort = new AbortController();
@@ -144,19 +149,23 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       expect(lease.signal.aborted).toBe(false);
     });
 
-    it('a lease is renewed for as long as its process lives, and never after its release', async () => {
-      const name = fresh('renewed');
-      const one = await another();
-      const renewals: number[] = [];
-      one.on('renewed', ({ remainingMs }) => renewals.push(remainingMs));
-      const lease = await one.lock(name, { ttlMs: 3_000 }).acquire();
-      await eventually(() => expect(renewals.length).toBeGreaterThan(2), { withinMs: 15_000 });
-      expect(lease.signal.aborted).toBe(false);
-      expect(await there.lock(name).tryAcquire()).toBeUndefined();
-      await lease.release();
-      await using next = await there.lock(name, { renew: false }).acquire();
-      expect(next.fencingToken).toBeGreaterThan(lease.fencingToken);
-    });
+    it(
+      'a lease is renewed for as long as its process lives, and never after its release',
+      SAMPLE,
+      async () => {
+        const name = fresh('renewed');
+        const one = await another();
+        const renewals: number[] = [];
+        one.on('renewed', ({ remainingMs }) => renewals.push(remainingMs));
+        const lease = await one.lock(name, { ttlMs: 3_000 }).acquire();
+        await eventually(() => expect(renewals.length).toBeGreaterThan(2), { withinMs: 15_000 });
+        expect(lease.signal.aborted).toBe(false);
+        expect(await there.lock(name).tryAcquire()).toBeUndefined();
+        await lease.release();
+        await using next = await there.lock(name, { renew: false }).acquire();
+        expect(next.fencingToken).toBeGreaterThan(lease.fencingToken);
+      },
+    );
 
     it('without renewal the signal aborts before anybody else gets the lock', async () => {
       const name = fresh('expiry');
@@ -209,7 +218,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await expect(lock.use(slow)).rejects.toBeInstanceOf(LeaseLostError);
     });
 
-    it('inspect reports who holds, since when, and how many wait', async () => {
+    it('inspect reports who holds, since when, and how many wait', SAMPLE, async () => {
       const elapsedMs = stopwatch();
       const name = fresh('inspect');
       const labelled = await another({ label: 'the worker' });
@@ -228,7 +237,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await (await waiting).release();
     });
 
-    it('names with special characters are distinct locks', async () => {
+    it('names with special characters are distinct locks', SAMPLE, async () => {
       const leases = await Promise.all(NAMES.map((name) => here.lock(name).acquire({ waitMs: 5_000 })));
       for (const name of NAMES) expect(await there.lock(name).tryAcquire(), name).toBeUndefined();
       const waits = NAMES.map((name) => there.lock(name).acquire());
@@ -249,7 +258,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await expect(a.lock(name).acquire({ waitMs: 0 })).rejects.toBeInstanceOf(AcquireTimeoutError);
     });
 
-    it('close cancels waits, aborts and releases leases, and rejects further calls', async () => {
+    it('close cancels waits, aborts and releases leases, and rejects further calls', SAMPLE, async () => {
       const name = fresh('close');
       const one = await another();
       const lease = await one.lock(name).acquire();
@@ -296,7 +305,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       }
     });
 
-    it('forceRelease by token ends that lease only, and hands off to the next waiter', async () => {
+    it('forceRelease by token ends that lease only, and hands off to the next waiter', SAMPLE, async () => {
       const name = fresh('force');
       const first = await there.lock(name, { ttlMs: 60_000, renew: false }).acquire();
       const waiting = there.lock(name).acquire();

@@ -23,6 +23,7 @@ import {
   stopwatch,
   withInstances,
 } from './backend.ts';
+import { SAMPLE } from './tiers.ts';
 
 const lostOf = ({ signal }: ReadWriteLease) => aborted(signal);
 const caught = (promise: Promise<unknown>) =>
@@ -334,37 +335,41 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       await nothingLeft(one);
     });
 
-    it('upgrade waits for the readers, blocks new ones, and has priority over all waiters', async () => {
-      const [one, two] = both('upgrade');
-      const lease = await one.upgradeable.acquire();
-      const { fencingToken, holderId, signal } = lease;
-      const readers = [await two.read.acquire(), await one.read.acquire()];
-      const writing = watched(two.write.acquire());
-      await queueOf(one, 1);
-      const upgraded = watched(lease.upgrade());
-      await queueOf(one, 2);
-      const reading = watched(two.read.acquire());
-      await queueOf(one, 3);
-      expect((await two.inspect()).queue.map(({ wants }) => wants)).toEqual(['upgrade', 'write', 'read']);
-      expect(lease.mode).toBe('upgradeable');
-      await readers[0]?.release();
-      expect(await two.read.tryAcquire()).toBeUndefined();
-      expect(upgraded.settled).toBe(false);
-      await readers[1]?.release();
-      await upgraded.promise;
-      expect(lease).toMatchObject({ mode: 'write', holderId });
-      expect(lease.fencingToken).toBeGreaterThan(fencingToken);
-      expect(lease.signal).toBe(signal);
-      const seen = await two.inspect();
-      expect(seen).toMatchObject({ state: 'writing', readers: 0, queueLength: 2 });
-      expect(seen.leases).toMatchObject([{ mode: 'write', fencingToken: lease.fencingToken }]);
-      expect([writing.settled, reading.settled]).toEqual([false, false]);
-      await lease.upgrade();
-      expect(await lease.release()).toBe('released');
-      await (await writing.promise).release();
-      await (await reading.promise).release();
-      await nothingLeft(one);
-    });
+    it(
+      'upgrade waits for the readers, blocks new ones, and has priority over all waiters',
+      SAMPLE,
+      async () => {
+        const [one, two] = both('upgrade');
+        const lease = await one.upgradeable.acquire();
+        const { fencingToken, holderId, signal } = lease;
+        const readers = [await two.read.acquire(), await one.read.acquire()];
+        const writing = watched(two.write.acquire());
+        await queueOf(one, 1);
+        const upgraded = watched(lease.upgrade());
+        await queueOf(one, 2);
+        const reading = watched(two.read.acquire());
+        await queueOf(one, 3);
+        expect((await two.inspect()).queue.map(({ wants }) => wants)).toEqual(['upgrade', 'write', 'read']);
+        expect(lease.mode).toBe('upgradeable');
+        await readers[0]?.release();
+        expect(await two.read.tryAcquire()).toBeUndefined();
+        expect(upgraded.settled).toBe(false);
+        await readers[1]?.release();
+        await upgraded.promise;
+        expect(lease).toMatchObject({ mode: 'write', holderId });
+        expect(lease.fencingToken).toBeGreaterThan(fencingToken);
+        expect(lease.signal).toBe(signal);
+        const seen = await two.inspect();
+        expect(seen).toMatchObject({ state: 'writing', readers: 0, queueLength: 2 });
+        expect(seen.leases).toMatchObject([{ mode: 'write', fencingToken: lease.fencingToken }]);
+        expect([writing.settled, reading.settled]).toEqual([false, false]);
+        await lease.upgrade();
+        expect(await lease.release()).toBe('released');
+        await (await writing.promise).release();
+        await (await reading.promise).release();
+        await nothingLeft(one);
+      },
+    );
 
     it('an upgrade without readers is immediate, is renewed, and can be downgraded', async () => {
       const [one, two] = both('at-once', { ttlMs: 3_000 });

@@ -11,6 +11,7 @@ import {
   type LockSet,
 } from '../../src/index.ts';
 import { type Backend, FOREVER_MS, fresh, SHORT_WAIT_MS, withInstances } from './backend.ts';
+import { SAMPLE } from './tiers.ts';
 
 export function severalContract(title: string, start: () => Promise<Backend>): void {
   describe.concurrent(`multiple locks: ${title}`, () => {
@@ -21,7 +22,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
     });
     const isFree = async (name: string) => (await here.inspect(name)).holder === undefined;
 
-    it('acquires all locks or none', async () => {
+    it('acquires all locks or none', SAMPLE, async () => {
       const [a, b, c] = [fresh('a'), fresh('b'), fresh('c')];
       const all = here.all([c, a, b, a]);
       expect(all.names).toEqual([a, b, c]);
@@ -39,7 +40,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await one.release();
     });
 
-    it('transact() works wherever guard() does, and loses no update', async () => {
+    it('transact() works wherever guard() does, and loses no update', SAMPLE, async () => {
       const tag = `{${fresh('bank')}}`;
       const [a, b, key] = [`${tag}:a`, `${tag}:b`, `${tag}:count`];
       const increment = (lock: Lock | LockSet) =>
@@ -227,7 +228,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       await older.release();
     });
 
-    it('the younger of two deadlocked callers is the victim', async () => {
+    it('the younger of two deadlocked callers is the victim', SAMPLE, async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       const one = await here.lock(a).acquire();
       const other = await there.lock(b).acquire();
