@@ -1,4 +1,4 @@
-// Fails if a standard test asserts an upper bound on real elapsed time, which a busy machine would exceed.
+// Fails if a test of the gate asserts an upper bound on real elapsed time, which a busy machine would exceed.
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { parseAst } from 'rolldown/parseAst';
@@ -18,7 +18,7 @@ const files = execFileSync('git', ['ls-files', '*.test.ts', '*-contract.ts', ':!
 
 for (const file of files) {
   const source = readFileSync(file, 'utf8');
-  if (!source.includes('toBeLessThan') || file.endsWith('.extended.test.ts')) continue;
+  if (!source.includes('toBeLessThan') || source.includes('@module-tag nightly')) continue;
   for (const { start } of boundsOnRealTime(source)) {
     const line = source.slice(0, start).split('\n').length;
     console.error(
@@ -31,9 +31,9 @@ for (const file of files) {
 function boundsOnRealTime(source) {
   const textOf = (node) => (node ? source.slice(node.start, node.end) : '');
   const calls = [...callsIn(parseAst(source, { lang: 'ts' }))];
-  const isExtended = (call) =>
+  const isNightly = (call) =>
     TEST_OR_SUITE.test(textOf(call.callee)) &&
-    call.arguments.some((one) => one.type === 'ObjectExpression' && /tags: \['extended'\]/.test(textOf(one)));
+    call.arguments.some((one) => one.type === 'ObjectExpression' && /tags: \['nightly'\]/.test(textOf(one)));
   const tests = calls.filter((call) => TEST.test(textOf(call.callee)));
   const clocks = calls.filter((call) => CONTROLS_THE_CLOCK.test(textOf(call.callee)));
   // A clock outside of all tests is in a hook or a helper, and counts for the whole file.
@@ -45,7 +45,7 @@ function boundsOnRealTime(source) {
       ELAPSED.test(textOf(call.callee.object.arguments?.[0])) &&
       // A limit that is measured too grows with the load.
       !ELAPSED.test(textOf(call.arguments[0])) &&
-      !calls.some((outer) => contains(outer, call) && isExtended(outer)) &&
+      !calls.some((outer) => contains(outer, call) && isNightly(outer)) &&
       !isControlled(call),
   );
 }

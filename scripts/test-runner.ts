@@ -1,9 +1,15 @@
 import { type RunnerTestFile, TestRunner } from 'vitest';
 
+/** Each test of a recipe starts a server and three processes. These cover most of the library's calls. */
+const SAMPLE_RECIPES = /\/(cache-fill|edit-lock|frameworks|graceful-shutdown|leader|tenant-limits)\./;
+
 /** Tags all tests of a `*.extended.test.ts` file, so that one filter selects whole files and single tests. */
 export default class TaggingRunner extends TestRunner {
   override onCollectStart(file: RunnerTestFile): void {
-    if (file.name.endsWith('.extended.test.ts')) file.tags = [...(file.tags ?? []), 'extended'];
+    if (file.name.endsWith('.extended.test.ts')) {
+      const isNightly = file.name.startsWith('examples/recipes/') && !SAMPLE_RECIPES.test(file.name);
+      file.tags = [...(file.tags ?? []), isNightly ? 'nightly' : 'extended'];
+    }
     super.onCollectStart(file);
   }
 }

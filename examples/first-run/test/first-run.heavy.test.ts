@@ -30,7 +30,7 @@ describe('the first run', () => {
   });
 
   test('--json prints the measurements, and nothing else', {
-    tags: ['extended'],
+    tags: ['nightly'],
   }, async () => {
     const { code, stdout, stderr } = await run(['--json']);
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -50,7 +50,7 @@ describe('the first run', () => {
   });
 
   test('the REDIS_URL server is left unchanged, and its password is not shown', {
-    tags: ['extended'],
+    tags: ['nightly'],
   }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
     await server.command('SET', 'mine', 'untouched');
@@ -115,7 +115,7 @@ describe('startup errors', () => {
 });
 
 /** One at a time: each program starts five processes, and its leases are short. */
-describe('Ctrl-C', () => {
+describe('Ctrl-C', { tags: ['nightly'] }, () => {
   async function interruptAt(moment: string): Promise<void> {
     const program = start();
     await program.printed(moment);

@@ -9,7 +9,7 @@ const run = (args: string[] = [], env: Record<string, string> = {}) => start(arg
 /** Unpack a server first if necessary, so that it does not count against a test's timeout. */
 beforeAll(() => findServer(), 200_000);
 
-describe('the game company', { tags: ['extended'] }, () => {
+describe('the game company', { tags: ['nightly'] }, () => {
   test('exceeds the limit without a semaphore and not with one, in plain text', async () => {
     const { code, stdout, stderr } = await run();
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -80,7 +80,7 @@ describe('startup errors', () => {
   });
 });
 
-describe('Ctrl-C', { tags: ['extended'] }, () => {
+describe('Ctrl-C', { tags: ['nightly'] }, () => {
   test.each(['With a semaphore', 'SIGKILL to process'])(
     'at "%s" exits with 130 and leaves no worker and no server behind',
     async (moment) => {

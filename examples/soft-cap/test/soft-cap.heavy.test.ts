@@ -16,7 +16,7 @@ beforeAll(() => findServer(), 200_000);
  */
 describe('the soft-cap example', { timeout: 120_000 }, () => {
   test.concurrent('--json prints one document: the database never sees more than the limits allow', {
-    tags: ['extended'],
+    tags: ['nightly'],
   }, async () => {
     const { code, stdout, stderr } = await start(['--json']).ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -65,7 +65,7 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
   }
 
   test.concurrent('prints plain text and leaves the REDIS_URL server unchanged', {
-    tags: ['extended'],
+    tags: ['nightly'],
   }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
     await server.command('SET', 'mine', 'untouched');
@@ -91,7 +91,7 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
 
   test.each(['1  The limit is 4', '3  The operator lowers it'])(
     'Ctrl-C at "%s" exits with 130 and leaves no process behind',
-    { tags: ['extended'] },
+    { tags: ['nightly'] },
     interruptAt,
   );
 

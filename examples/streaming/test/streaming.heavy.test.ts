@@ -17,7 +17,7 @@ beforeAll(() => findServer(), 200_000);
  */
 describe('the streaming example', { timeout: 120_000 }, () => {
   test.concurrent('--json prints one document: never more connections than slots, despite failures', {
-    tags: ['extended'],
+    tags: ['nightly'],
   }, async () => {
     const { code, stdout, stderr } = await start(['--json']).ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -57,7 +57,7 @@ describe('the streaming example', { timeout: 120_000 }, () => {
   }
 
   test.concurrent('prints plain text and leaves the REDIS_URL server unchanged', {
-    tags: ['extended'],
+    tags: ['nightly'],
   }, async () => {
     await using server = await startServer({ password: 'se/cr et' });
     await server.command('SET', 'mine', 'untouched');
@@ -83,7 +83,7 @@ describe('the streaming example', { timeout: 120_000 }, () => {
 
   test.each(['1  The slots fill', 'Nothing gets through', 'SIGKILL'])(
     'Ctrl-C at "%s" exits with 130 and leaves no process behind',
-    { tags: ['extended'] },
+    { tags: ['nightly'] },
     interruptAt,
   );
 

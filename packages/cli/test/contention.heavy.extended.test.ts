@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Many concurrent `holdfast run` processes. */
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

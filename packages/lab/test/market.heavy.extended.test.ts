@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { startServer } from '@holdfast/testkit';
 import { Redis, type RedisKey } from 'ioredis';
 import { beforeAll, describe, expect, test } from 'vitest';

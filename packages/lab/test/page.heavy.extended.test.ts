@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** The page in a browser. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

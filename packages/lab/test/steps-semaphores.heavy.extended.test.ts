@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Steps 4 to 7: every interleaving of every scenario, and its shortest failure. */
 import { describe, expect, test, vi } from 'vitest';
 import { explore } from '../src/explore/explore.ts';

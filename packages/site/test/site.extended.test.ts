@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Builds the site with one lab step, under a base path as on GitHub Pages. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

@@ -61,6 +61,11 @@ export function newerServers(): Promise<ServerList> {
   return gather(NEWER);
 }
 
+/** Redis 8.8 from conda-forge. None of Debian's servers has `DELEX`. */
+export function redisWithDelex(): Promise<ServerList> {
+  return gather(['redis-8.8']);
+}
+
 /** Redis 6.0 from Debian and 6.2 from conda-forge, if they can be run here. */
 export function olderServers(): Promise<ServerList> {
   return gather(OLDER);
@@ -94,7 +99,7 @@ async function gather(specs: string[]): Promise<ServerList> {
 
 function resolveServer(spec: string): Promise<Tried> {
   if (spec === 'own') return tryFindServer();
-  if (spec === 'redis-6.2') return condaRedis('6.2');
+  if (/^redis-\d+\.\d+$/.test(spec)) return condaRedis(spec.slice('redis-'.length));
   const [, suite, kind] = /^([a-z]+)-(redis|valkey)$/.exec(spec) ?? [];
   return suite ? suiteServer(suite, `${kind}-server`) : tryServer({ command: spec });
 }

@@ -40,7 +40,7 @@ describe('transact matches MULTI through', SLOW, () => {
 for (const binary of binaries) {
   describe(`transact matches MULTI on ${binary.label}`, {
     ...SLOW,
-    ...nightlyUnless(binary === byVersion[0] || binary === byVersion.at(-1)),
+    ...nightlyUnless(binary === byVersion[0]),
   }, () => {
     const server = sharedServer({ binary });
     for (const client of [PREFIXED, NODE_REDIS])
@@ -63,7 +63,7 @@ for (const binary of binaries.filter((one) => [binaries[0], byVersion[0], byVers
     afterAll(() => cluster?.shutdown());
 
     for (const client of binary === binaries[0] ? CLUSTER_CLIENTS : CLUSTER_CLIENTS.slice(0, 1))
-      test(client.name, async () => {
+      test(client.name, nightlyUnless(client === CLUSTER_CLIENTS[0]), async () => {
         const { server } = await cluster.nodeForSlot(keySlot(TAG));
         // One slot is on the lock's node, and the other is not.
         await expectNoDifference({ server, client, foreignKeys: ['{a}:near', '{b}:far'], count: 120 });

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** `holdfast review` works from the packed packages, in a project that has nothing else. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

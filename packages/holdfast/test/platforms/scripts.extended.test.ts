@@ -1,9 +1,11 @@
 /** Repeats the tests of single scripts, which reach the rare branches, in Lua 5.4 and on Redis 6. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, test } from 'vitest';
 import { olderServers, type RedisProcess } from '../../../testkit/src/index.ts';
 import { type ScriptEngine, setScriptEngine } from '../behaviour/support/scripts.ts';
+import { nightlyUnless } from '../suites/tiers.ts';
 import { lua54On } from './support/lua-54.ts';
 
 const folder = fileURLToPath(new URL('../', import.meta.url));
@@ -23,10 +25,15 @@ const ENGINES: [string, ScriptEngine][] = [
   ],
   ...servers.map((binary): [string, ScriptEngine] => [binary.label, { binary }]),
 ];
+const ON_EVERY_CHANGE = ['Lua 5.4 with scores as numbers', servers[0]?.label];
 
 for (const [i, [title, engine]] of ENGINES.entries())
-  describe.each(files.map((file) => [file.slice(folder.length), file]))(`${title}: %s`, async (_, file) => {
-    setScriptEngine(engine);
-    // The query makes it a new module, which registers its tests again.
-    await import(/* @vite-ignore */ `${file}?engine=${i}`);
-  });
+  describe.each(files.map((file) => [file.slice(folder.length), file]))(
+    `${title}: %s`,
+    nightlyUnless(ON_EVERY_CHANGE.includes(title)),
+    async (_, file) => {
+      setScriptEngine(engine);
+      // The query makes it a new module, which registers its tests again.
+      await import(/* @vite-ignore */ `${file}?engine=${i}`);
+    },
+  );

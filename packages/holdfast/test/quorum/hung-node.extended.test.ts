@@ -1,8 +1,10 @@
 /** One node of three is stopped or unreachable. It delays each process at most once. */
+
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { isWaitedIn } from '../suites/listening.ts';
 import { withoutLongTimers } from '../suites/long-timers.mjs';
+import { DEFAULT_TIMEOUTS } from '../suites/timeouts.ts';
 import { freshName, Nodes, openQuorum, type Peer, queueKey } from './support/nodes.ts';
 import { took } from './support/outcomes.ts';
 
@@ -14,7 +16,7 @@ let nodes: Nodes;
 let peers: Peer[];
 beforeEach(async () => {
   nodes = await Nodes.start(3);
-  peers = await Promise.all([0, 1].map(() => nodes.openFar({ ttlMs: 60_000 })));
+  peers = await Promise.all([0, 1].map(() => nodes.openFar({ ...DEFAULT_TIMEOUTS, ttlMs: 60_000 })));
 });
 afterEach(async () => {
   for (const server of nodes.servers) server.cont();
@@ -48,16 +50,22 @@ for (const how of Object.keys(HOW))
   describe(how, () => {
     const [one, two] = [() => peers[0] as Peer, () => peers[1] as Peer];
 
-    it.each([0, 2])('as node %i: acquire and release take about as long as before', async (node) => {
-      const before = median(await turns(one(), freshName()));
-      HOW[how]?.(node);
-      const name = freshName();
-      await turns(one(), name, 1);
-      const times = await withoutLongTimers(() => turns(one(), name));
-      expect(median(times)).toBeLessThan(10 * before + 30);
-    });
+    it.each([0, 2])(
+      'as node %i: acquire and release take about as long as before',
+      { tags: ['nightly'] },
+      async (node) => {
+        const before = median(await turns(one(), freshName()));
+        HOW[how]?.(node);
+        const name = freshName();
+        await turns(one(), name, 1);
+        const times = await withoutLongTimers(() => turns(one(), name));
+        expect(median(times)).toBeLessThan(10 * before + 30);
+      },
+    );
 
-    it('two contenders make progress without repeatedly waiting for the node', async () => {
+    it('two contenders make progress without repeatedly waiting for the node', {
+      tags: ['nightly'],
+    }, async () => {
       const name = freshName();
       HOW[how]?.(1);
       const both = await Promise.all([turns(one(), name), turns(two(), name)]);

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Direction, eventually } from '../../../testkit/src/index.ts';
 import { QuorumError } from '../../src/index.ts';
 import { paceSuiteClock } from '../behaviour/support/paced-clock.ts';
-import { extendedUnless } from '../suites/tiers.ts';
+import { nightlyUnless } from '../suites/tiers.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 import { failureOf, took } from './support/outcomes.ts';
 
@@ -40,7 +40,7 @@ describe.each([
 ] as const)('lost %s', (_, how) => {
   paceSuiteClock(() => nodes.servers);
   for (const lost of COMBINATIONS)
-    it.concurrent(`at the three nodes: ${lost.join(', ')}`, extendedUnless(isQuick(lost)), async () => {
+    it.concurrent(`at the three nodes: ${lost.join(', ')}`, nightlyUnless(isQuick(lost)), async () => {
       await using one = await nodes.openFar({ commandTimeoutMs: DEADLINE_MS, ttlMs: TTL_MS });
       const name = freshName('lost');
       for (const [i, proxy] of one.proxies.entries()) {

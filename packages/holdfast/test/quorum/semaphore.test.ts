@@ -70,7 +70,7 @@ describe('a semaphore over three nodes', () => {
   );
 
   it(`${ROUNDS} rounds of random delays with limit ${LIMIT} never admit ${LIMIT + 1}`, {
-    tags: ['extended'],
+    tags: ['nightly'],
     timeout: 300_000,
   }, async () => {
     let fullRounds = 0;

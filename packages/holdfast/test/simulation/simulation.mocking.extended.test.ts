@@ -52,14 +52,18 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
       if (HOLDFAST_SEED === undefined) expect(grants).toBeGreaterThan(5 * seeds);
     });
 
-    test.skipIf(HOLDFAST_SEED !== undefined)('violates its guarantees with a mutated script', async () => {
-      expect(await violationsWith(kind, CONTESTS[kind].control, (text) => !EXPIRY.test(text))).not.toEqual(
-        [],
-      );
-    });
+    test.skipIf(HOLDFAST_SEED !== undefined)(
+      'violates its guarantees with a mutated script',
+      { tags: ['nightly'] },
+      async () => {
+        expect(await violationsWith(kind, CONTESTS[kind].control, (text) => !EXPIRY.test(text))).not.toEqual(
+          [],
+        );
+      },
+    );
   });
 
-describe.skipIf(HOLDFAST_SEED !== undefined)('the expiry check detects', () => {
+describe.skipIf(HOLDFAST_SEED !== undefined)('the expiry check detects', { tags: ['nightly'] }, () => {
   const EXTENDS = "math.max(tonumber(ARGV[2]), redis.call('pttl', KEYS[1]))";
 
   test('a confirmation that does not extend its offer', async () => {

@@ -110,7 +110,9 @@ describe('a queue', () => {
     expect(Math.max(...handOffs.map(({ pops }) => pops))).toBe(500);
   });
 
-  test('of five thousand live waiters: a hand-off costs the server no more than with one', async () => {
+  test('of five thousand live waiters: a hand-off costs the server no more than with one', {
+    tags: ['nightly'],
+  }, async () => {
     const [alone] = await firstHandOffs(1);
     const contended = await firstHandOffs(5_000);
     expect(contended).toHaveLength(20);

@@ -183,7 +183,7 @@ describe('in a cluster', () => {
   });
 
   test('a lock recovers within seconds after its master is killed, with greater tokens', {
-    tags: ['extended'],
+    tags: ['nightly'],
   }, async () => {
     await using load = new Load(freshName('killed'));
     const slot = keySlot(load.name);

@@ -64,7 +64,7 @@ describe('a cycle', () => {
     return { ends, foundMs: performance.now() - last, names };
   }
 
-  test('of 2 to 6 processes has one victim, and ends soon, 30 times', { tags: ['extended'] }, async () => {
+  test('of 2 to 6 processes has one victim, and ends soon, 30 times', { tags: ['nightly'] }, async () => {
     paceClock(server);
     const took: number[] = [];
     for (let round = 0; round < 30; round++) {

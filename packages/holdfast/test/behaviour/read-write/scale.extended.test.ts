@@ -49,7 +49,7 @@ const OPERATIONS: Record<string, (lock: ReadWrite) => Promise<unknown>> = {
 };
 
 describe('a read-write lock', { timeout: 90_000 }, () => {
-  test('sends as many commands with 10,000 readers as with 10', async () => {
+  test('sends as many commands with 10,000 readers as with 10', { tags: ['nightly'] }, async () => {
     await using one = await open(server.port);
     const seen: Record<string, { calls: number; us: string }[]> = {};
     for (const readers of [10, 10_000]) {

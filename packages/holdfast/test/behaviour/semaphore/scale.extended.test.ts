@@ -77,7 +77,7 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     proxy.delay({});
   });
 
-  test('inspect lists all 100,000 leases', async () => {
+  test('inspect lists all 100,000 leases', { tags: ['nightly'] }, async () => {
     await using one = await open(server.port);
     const seats = one.holdfast.semaphore(freshName('crowd'), { limit: 1_000_000, ttlMs: 600_000 });
     await using lease = await seats.acquire();
@@ -142,7 +142,9 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     expect(await seats.inspect()).toMatchObject({ held: 0, free: 2_001 });
   });
 
-  test('does not iterate over its leases: as many commands with 5,000 held as with 5', async () => {
+  test('does not iterate over its leases: as many commands with 5,000 held as with 5', {
+    tags: ['nightly'],
+  }, async () => {
     await using one = await open(server.port);
     const counts: number[] = [];
     for (const held of [5, 5_000]) {

@@ -64,9 +64,9 @@ test('twenty minutes after its last grant nothing is left of a name, however it 
   ];
   for (const grant of grants) {
     await grant();
-    for (const ms of await fences()) {
-      expect(ms).toBeGreaterThan(15 * MINUTE_MS);
-      expect(ms).toBeLessThanOrEqual(20 * MINUTE_MS);
+    for (const ttl of await fences()) {
+      expect(ttl).toBeGreaterThan(15 * MINUTE_MS);
+      expect(ttl).toBeLessThanOrEqual(20 * MINUTE_MS);
     }
     await older();
   }
