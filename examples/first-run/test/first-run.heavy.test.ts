@@ -129,11 +129,10 @@ describe('Ctrl-C', { tags: ['nightly'] }, () => {
 
   test.each(['Without a lock', 'A holder is killed', 'SIGSTOP'])(
     'at "%s" exits with 130 and leaves no worker and no server behind',
-    { tags: ['extended'] },
     interruptAt,
   );
 
-  test('leaves no keys behind on the REDIS_URL server', { tags: ['extended'] }, async () => {
+  test('leaves no keys behind on the REDIS_URL server', async () => {
     await using server = await startServer();
     const program = start([], { REDIS_URL: server.url });
     await program.printed('SIGSTOP');
@@ -142,7 +141,7 @@ describe('Ctrl-C', { tags: ['nightly'] }, () => {
     expect(await server.command('KEYS', '*')).toEqual([]);
   });
 
-  test('right at the start exits with 130 too', { tags: ['extended'] }, async () => {
+  test('right at the start exits with 130 too', async () => {
     const program = start();
     await eventually(() => program.descendants().length > 0, { what: 'a first child' });
     const below = program.interrupt();
