@@ -138,7 +138,7 @@ test.each(['ioredis', 'node-redis'])(
   'no holderId or password appears in events, errors, warnings or output: %s',
   async (kind) => {
     const worker = startWorker(EVERYTHING, { args: [kind, String(server.port), SECRET] });
-    const report = await worker.waitFor<Report>((message) => message?.holderIds !== undefined, 20_000);
+    const report = await worker.waitFor<Report>((message) => message?.holderIds !== undefined);
     await worker.exited;
     const printed = worker.stdout + worker.stderr;
     const all = [...report.seen, ...report.codes.map(String), printed];

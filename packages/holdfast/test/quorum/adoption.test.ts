@@ -4,7 +4,7 @@ import { Nodes } from './support/nodes.ts';
 
 it('does not report a lease as gone while an unreachable node may complete its majority', async () => {
   await using nodes = await Nodes.start(3);
-  await using one = await nodes.open({ ttlMs: 600_000 });
+  await using one = await nodes.open({ commandTimeoutMs: 3_000 });
   const lease = await one.holdfast.lock('job').acquire();
   await eventually(async () => (await lease.renew()) && (await nodes.values('job')).every(Boolean));
   const text = lease.detach();

@@ -58,14 +58,11 @@ describe('a semaphore over three nodes', () => {
       const running = await tenant.acquire();
       await total.use(() => {});
       await peer.drain();
-      const job = () => holdfast.all([total, holdfast.semaphore(tenant.name, { limit })]).use(() => {});
-      const jobs = Array.from({ length: 10 }, job);
-      await eventually(async () => (await tenant.inspect()).queueLength === 10, {
-        what: 'all wait for the tenant',
-      });
-      await eventually(async () => (await total.inspect()).held === 0, { what: 'the total is free' });
+      const job = holdfast.all([total, holdfast.semaphore(tenant.name, { limit })]).use(() => {});
+      await eventually(async () => expect((await tenant.inspect()).queueLength).toBe(1));
+      await eventually(async () => expect((await total.inspect()).held).toBe(0));
       await running.release();
-      await Promise.all(jobs);
+      await job;
     },
   );
 

@@ -84,7 +84,7 @@ describe('the queue', () => {
     await end(alive);
   });
 
-  test('5,000 waiters of one process are all served, in order', { tags: ['extended'] }, async () => {
+  test('5,000 waiters of one process are all served, in order', { tags: ['nightly'] }, async () => {
     const name = freshName('crowd');
     await using holder = await open(server.port);
     // Without renewals, so that a process that is busy for a second is not skipped.

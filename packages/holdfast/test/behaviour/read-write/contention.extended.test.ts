@@ -113,7 +113,7 @@ describe.each(KINDS)('killed: %s', { timeout: 90_000 }, (kind) => {
   });
 });
 
-describe('a workload', { timeout: 90_000 }, () => {
+describe('a workload', { tags: ['nightly'], timeout: 90_000 }, () => {
   test('of processes on every client, one of them killed, has no lost updates or unstable reads', async () => {
     await using one = await open(server.port);
     const lock = one.holdfast.readWrite(freshName('crowd'));
