@@ -22,11 +22,11 @@ export function cooldownContract(title: string, start: () => Promise<Backend>): 
 
     it('an unreleased lease keeps the lock taken for minHoldMs, even if its ttl is shorter', async () => {
       const name = fresh('crash');
-      const options = { minHoldMs: MIN_HOLD_MS, ttlMs: 90, renew: false };
+      const options = { minHoldMs: 1_500, ttlMs: 1_000, renew: false };
       const lease = await here.lock(name, options).acquire();
-      expect(lease.remainingMs()).toBeLessThanOrEqual(90);
+      expect(lease.remainingMs()).toBeLessThanOrEqual(options.ttlMs);
       const next = await there.lock(name).acquire();
-      expect(between(lease, next)).toBeGreaterThanOrEqual(MIN_HOLD_MS);
+      expect(between(lease, next)).toBeGreaterThanOrEqual(options.minHoldMs);
       await next.release();
     });
 

@@ -306,13 +306,13 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
 
     it('cooldownMs applies after an expiry, but not after a release', async () => {
       const name = fresh('cooldown');
-      const lock = here.lock(name, { ttlMs: 100, renew: false, cooldownMs: 400 });
+      const lock = here.lock(name, { ttlMs: 1_000, renew: false, cooldownMs: 400 });
       await (await lock.acquire()).release();
       const began = performance.now();
       const lease = await lock.acquire();
-      expect(lease.remainingMs()).toBeLessThanOrEqual(100);
+      expect(lease.remainingMs()).toBeLessThanOrEqual(1_000);
       const next = await there.lock(name, { cooldownMs: 400 }).acquire();
-      expect(performance.now() - began).toBeGreaterThan(490);
+      expect(performance.now() - began).toBeGreaterThan(1_390);
       expect(lease.lost).toMatchObject({ reason: 'expired' });
       expect(await lease.release()).toBe('expired');
       expect(next.lost).toBeUndefined();
