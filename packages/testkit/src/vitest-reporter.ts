@@ -21,6 +21,8 @@ export default class CountsReporter implements Reporter {
     const isInTier = createTagsFilter(config.tagsFilter ?? [], config.tags);
     this.#isSelected = ({ tags, fullName }) =>
       isInTier(tags) && (config.testNamePattern?.test(fullName.replaceAll(' > ', ' ')) ?? true);
+    // Vitest exits only after a timer, and a repeated signal would end it first, without an `exit` event.
+    process.prependListener('SIGTERM', () => process.exit(143));
     process.once('exit', () => {
       const unfinished = [...this.#running.values()].map((what) => `UNFINISHED: ${what}`);
       console.log([...unfinished, ...this.#lines].join('\n'));

@@ -7,7 +7,7 @@ import { type ClientKind, clientsFor, type Topology } from '../topology.ts';
 import type { Spike, WorkerSettings } from '../worker/settings.ts';
 
 const SCRIPT = new URL('../worker/main.js', import.meta.url);
-const START_MS = 30_000;
+const START_MS = 120_000;
 /** The controls support only this client. */
 const CONTROL_CLIENTS = ['ioredis 6'] as const;
 /** How long a process may take to exit after it has closed everything. */
