@@ -52,39 +52,37 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
       if (HOLDFAST_SEED === undefined) expect(grants).toBeGreaterThan(5 * seeds);
     });
 
-    test.skipIf(HOLDFAST_SEED !== undefined)(
-      'violates its guarantees with a mutated script',
-      { tags: ['nightly'] },
-      async () => {
+    if (HOLDFAST_SEED === undefined)
+      test('violates its guarantees with a mutated script', { tags: ['nightly'] }, async () => {
         expect(await violationsWith(kind, CONTESTS[kind].control, (text) => !EXPIRY.test(text))).not.toEqual(
           [],
         );
-      },
-    );
+      });
   });
 
-describe.skipIf(HOLDFAST_SEED !== undefined)('the expiry check detects', { tags: ['nightly'] }, () => {
-  const EXTENDS = "math.max(tonumber(ARGV[2]), redis.call('pttl', KEYS[1]))";
+if (HOLDFAST_SEED === undefined)
+  describe('the expiry check detects', { tags: ['nightly'] }, () => {
+    const EXTENDS = "math.max(tonumber(ARGV[2]), redis.call('pttl', KEYS[1]))";
 
-  test('a confirmation that does not extend its offer', async () => {
-    const control = ['acquire', EXTENDS, "redis.call('pttl', KEYS[1])"] as const;
-    expect(await violationsWith('lock', control, (text) => text.includes(SHORT_START))).not.toEqual([]);
-  });
+    test('a confirmation that does not extend its offer', async () => {
+      const control = ['acquire', EXTENDS, "redis.call('pttl', KEYS[1])"] as const;
+      expect(await violationsWith('lock', control, (text) => text.includes(SHORT_START))).not.toEqual([]);
+    });
 
-  test('a reservation of tokens that shortens the lease', async () => {
-    const control = ['turnsRenew', EXTENDS, 'ARGV[2]'] as const;
-    expect(
-      await violationsWith('lock with local turns', control, (text) => text.includes(LATE_DEADLINE)),
-    ).not.toEqual([]);
-  });
+    test('a reservation of tokens that shortens the lease', async () => {
+      const control = ['turnsRenew', EXTENDS, 'ARGV[2]'] as const;
+      expect(
+        await violationsWith('lock with local turns', control, (text) => text.includes(LATE_DEADLINE)),
+      ).not.toEqual([]);
+    });
 
-  test('a renewal that is 5 % too short', async () => {
-    const control = ['semaphoreRenew', 'nowUs + ARGV[4] * 1000', 'nowUs + ARGV[4] * 950'] as const;
-    expect(await violationsWith('semaphore', control, (text) => text.includes(LATE_DEADLINE))).not.toEqual(
-      [],
-    );
+    test('a renewal that is 5 % too short', async () => {
+      const control = ['semaphoreRenew', 'nowUs + ARGV[4] * 1000', 'nowUs + ARGV[4] * 950'] as const;
+      expect(await violationsWith('semaphore', control, (text) => text.includes(LATE_DEADLINE))).not.toEqual(
+        [],
+      );
+    });
   });
-});
 
 /** Runs with a mutated script until there is a violation that `counts`. */
 async function violationsWith(
