@@ -117,7 +117,9 @@ function nodeClient(library: NodeLibrary, topology: Topology): NodeClient {
 }
 
 function nodeRedis3({ ports }: Topology): Connected {
-  const client = createRequire(import.meta.url)('redis3').createClient(at(ports[0] ?? 0));
+  // It has no types to import.
+  const require = createRequire(import.meta.url);
+  const client = require('redis3').createClient(at(ports[0] ?? 0));
   client.on('error', () => {});
   return { client, ping: promisify(client.ping).bind(client), end: async () => client.end(true) };
 }
