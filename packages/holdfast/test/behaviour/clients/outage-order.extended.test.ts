@@ -14,7 +14,10 @@ const USABLES = [
 ];
 
 describe.concurrent.each(KINDS)('with %s', (kind) => {
-  test('a release after a restart does not skip a waiter that has yet to reconnect', async ({ expect }) => {
+  // Both clients have to be back within the server's grace of 4 s.
+  test('a release after a restart does not skip a waiter that has yet to reconnect', {
+    tags: ['nightly'],
+  }, async ({ expect }) => {
     await using server = await startServer();
     await using proxy = await startProxy(server);
     await using early = await open(server.port, { kind, ...PATIENT });
