@@ -24,7 +24,7 @@ test('the sidebar opens with the pages that a newcomer needs, and collapses the 
   const shown = sidebar
     .filter(({ collapsed }) => !collapsed)
     .map(({ items }) => items.map(({ text }) => text));
-  expect(shown).toEqual([['Locks', 'Semaphores', 'Before production']]);
+  expect(shown).toEqual([['Which one do I need?', 'Locks', 'Semaphores', 'Before production']]);
 });
 
 test.each([
