@@ -76,6 +76,8 @@ describe.each(KINDS)('foreign messages on the channel of a process: %s', (kind) 
       messages.push(Buffer.from(Array.from({ length: 100 }, (_, n) => (n * i) % 256)));
     }
     const huge = ['x'.repeat(1 << 20), `${holderId} ${'9'.repeat(1 << 20)} 1 1`, Buffer.alloc(1 << 20, 0xff)];
+    // A new subscription is followed by a probe and a poll, which must not be counted.
+    for (let i = 0; i < 3; i++) await waiter.holdfast.inspect(lease.name);
     const before = await commandCounts(server);
     const sent = await server.pipeline([...messages, ...huge].map((text) => ['PUBLISH', channel, text]));
     expect(sent).toEqual([...messages, ...huge].map(() => 1));
