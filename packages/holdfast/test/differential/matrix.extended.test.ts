@@ -28,7 +28,10 @@ for (const { what, why } of lists.flatMap(({ missing }) => missing))
 
 describe('transact matches MULTI through', SLOW, () => {
   const server = sharedServer();
-  for (const client of OTHERS) test(client.name, () => expectNoDifference({ server, client, count: 120 }));
+  for (const client of OTHERS)
+    test(client.name, nightlyUnless(client.name === 'GLIDE'), () =>
+      expectNoDifference({ server, client, count: 120 }),
+    );
 
   test('Upstash', async () => {
     await using bridge = await startBridge();

@@ -38,58 +38,54 @@ function anyRequest(seed: number, holdfast: Holdfast, patience: Patience) {
 }
 
 for (const seed of SEEDS)
-  test(
-    `callers are served as by a FIFO queue (seed ${seed})`,
-    seed <= 3 ? {} : { tags: ['extended'] },
-    () => {
-      /** Tokens increase with each grant, so they show the order in which the server has served. */
-      const callWith =
-        (granted: (token: number) => void): Call =>
-        async (holdfast, work, patience) => {
-          await using lease = await anyRequest(seed, holdfast, patience);
-          granted(lease.fencingToken);
-          await work();
-        };
-      const setup = { call: callWith(() => {}), roundTripMs: 10, holdMs: 1 };
-      return Spike.play(seed, libraries, setup, async (spike) => {
-        type Process = Caller['process'];
-        const [, stalling, closing, silent] = spike.processes as [Process, Process, Process, Process];
-        const { time } = spike;
-        const batch: AbortController[] = [];
-        const sometime = (run: () => unknown) => pause(2_000 + Math.random() * 3_000).then(run);
-        const faults = [
-          sometime(() => batch.map((one) => one.abort())),
-          sometime(() => time.as(closing, () => closing.holdfast.close())),
-          sometime(() => (stalling.pausedUntil = time.now + 600)),
-          sometime(() => (silent.pausedUntil = time.now + 100_000)),
-        ];
-        const anySignal = oneOf(
-          () => undefined,
-          () => spike.abortsAfter(120_000).signal,
-        );
+  test(`callers are served as by a FIFO queue (seed ${seed})`, seed <= 3 ? {} : { tags: ['nightly'] }, () => {
+    /** Tokens increase with each grant, so they show the order in which the server has served. */
+    const callWith =
+      (granted: (token: number) => void): Call =>
+      async (holdfast, work, patience) => {
+        await using lease = await anyRequest(seed, holdfast, patience);
+        granted(lease.fencingToken);
+        await work();
+      };
+    const setup = { call: callWith(() => {}), roundTripMs: 10, holdMs: 1 };
+    return Spike.play(seed, libraries, setup, async (spike) => {
+      type Process = Caller['process'];
+      const [, stalling, closing, silent] = spike.processes as [Process, Process, Process, Process];
+      const { time } = spike;
+      const batch: AbortController[] = [];
+      const sometime = (run: () => unknown) => pause(2_000 + Math.random() * 3_000).then(run);
+      const faults = [
+        sometime(() => batch.map((one) => one.abort())),
+        sometime(() => time.as(closing, () => closing.holdfast.close())),
+        sometime(() => (stalling.pausedUntil = time.now + 600)),
+        sometime(() => (silent.pausedUntil = time.now + 100_000)),
+      ];
+      const anySignal = oneOf(
+        () => undefined,
+        () => spike.abortsAfter(120_000).signal,
+      );
 
-        const fifo: { arrival: number; token?: number }[] = [];
-        const calls: Promise<Caller>[] = [];
-        for (let arrival = 0; arrival < CALLERS; arrival++) {
-          const process = oneOf(...spike.processes);
-          let signal = anySignal();
-          if (Math.random() < 0.3) signal = batch[batch.push(new AbortController()) - 1]?.signal;
-          else if (Math.random() < 0.1) signal = spike.abortsAfter(Math.random() * 5_000).signal;
-          const place: (typeof fifo)[number] = { arrival };
-          if (process !== silent) fifo.push(place);
-          const call = callWith((token) => Object.assign(place, { token }));
-          const job = { call, waitMs: oneOf(200_000, 200_000, Infinity), holdMs: oneOf(0, 20, 300) };
-          calls.push(spike.call(signal ? { ...job, signal } : job, process));
-          await pause(15);
-        }
-        await Promise.all([...calls, ...faults]);
+      const fifo: { arrival: number; token?: number }[] = [];
+      const calls: Promise<Caller>[] = [];
+      for (let arrival = 0; arrival < CALLERS; arrival++) {
+        const process = oneOf(...spike.processes);
+        let signal = anySignal();
+        if (Math.random() < 0.3) signal = batch[batch.push(new AbortController()) - 1]?.signal;
+        else if (Math.random() < 0.1) signal = spike.abortsAfter(Math.random() * 5_000).signal;
+        const place: (typeof fifo)[number] = { arrival };
+        if (process !== silent) fifo.push(place);
+        const call = callWith((token) => Object.assign(place, { token }));
+        const job = { call, waitMs: oneOf(200_000, 200_000, Infinity), holdMs: oneOf(0, 20, 300) };
+        calls.push(spike.call(signal ? { ...job, signal } : job, process));
+        await pause(15);
+      }
+      await Promise.all([...calls, ...faults]);
 
-        const served = fifo.filter(({ token }) => token !== undefined);
-        expect(served.length).toBeGreaterThan(CALLERS / 5);
-        expect(served.toSorted((a, b) => (a.token as number) - (b.token as number))).toEqual(served);
-      });
-    },
-  );
+      const served = fifo.filter(({ token }) => token !== undefined);
+      expect(served.length).toBeGreaterThan(CALLERS / 5);
+      expect(served.toSorted((a, b) => (a.token as number) - (b.token as number))).toEqual(served);
+    });
+  });
 
 const ROUND_TRIP_MS = 2;
 const lock: Call = (holdfast, work, patience) => holdfast.lock('name').use(work, patience);
@@ -112,7 +108,7 @@ function overtaken(callers: readonly Caller[]): number {
 
 for (const seed of SEEDS) {
   // A few timeouts follow the stall with these two seeds.
-  const tier = { tags: seed === 11 ? [] : seed === 18 ? ['extended'] : ['extended', 'nightly'] };
+  const tier = { tags: seed === 11 ? [] : seed === 18 ? ['extended'] : ['nightly'] };
   const fault = seed % 2 ? 'a dead holder' : 'a slow holder';
 
   test(`at a load of 0.8, ${fault} costs as many timeouts as in a FIFO queue (seed ${seed})`, tier, () =>

@@ -2,6 +2,7 @@
  * Read-write locks under contention: processes on every client, some of them killed. Writers are exclusive,
  * and nobody starves.
  */
+// @module-tag nightly
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { eventually, seededRandom, startWorker, type Worker } from '../../../../testkit/src/index.ts';
 import type { ReadWrite } from '../../../src/index.ts';
