@@ -1,4 +1,4 @@
-import { Cluster as Cluster6 } from 'ioredis';
+import { Cluster as Cluster6, Redis as Redis6 } from 'ioredis';
 import { Cluster as Cluster5 } from 'ioredis5';
 import { Cluster as ValkeyCluster } from 'iovalkey';
 import * as redis6 from 'redis';
@@ -241,6 +241,17 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
     await subscriber.unsubscribe('wake:{a}');
     await eventually(async () => !(await subscribedAtOwner('wake:{a}')));
   }, 60_000);
+});
+
+test('a node that leaves an ioredis Cluster before its connection closes counts as a drop', () => {
+  const raw = new Cluster6([], { lazyConnect: true });
+  const client = fromIoredisCluster(raw);
+  const node = new Redis6({ lazyConnect: true });
+  raw.emit('+node', node);
+  raw.emit('-node', node);
+  node.emit('close');
+  expect(client.drops).toBe(1);
+  client.detach();
 });
 
 if (!glide) test.skip('NOT RUN: GLIDE does not load here', () => {});

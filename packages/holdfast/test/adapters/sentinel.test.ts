@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events';
 import { Redis as Redis6 } from 'ioredis';
 import { Redis as Redis5 } from 'ioredis5';
 import { Redis as Valkey } from 'iovalkey';
@@ -42,6 +43,16 @@ function nodeRedis(library: unknown, RESP: 2 | 3, keyPrefix?: string) {
     return { client, end: () => raw.destroy() };
   };
 }
+
+test('a command that node-redis sends again counts as a drop', async () => {
+  const master = Object.assign(new EventEmitter(), { sendCommand: async () => 'PONG' }) as never;
+  const client = fromNodeRedisSentinel({
+    isOpen: true,
+    _execute: (_, task) => task(master).then(() => task(master)),
+  });
+  await client.send({ name: 'PING', keys: [], tail: [] });
+  expect(client.drops).toBe(1);
+});
 
 // Concurrent, since they mostly wait for the failover.
 describe.concurrent.each([

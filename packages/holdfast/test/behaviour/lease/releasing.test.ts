@@ -55,6 +55,17 @@ test('a failed release warns in each outage', async () => {
   expect(warnings.length).toBe(2);
 });
 
+test('a release that timed out is retried without another call', async () => {
+  await using proxy = await startProxy(server);
+  await using holder = ioredis(proxy.port, { commandTimeoutMs: TIMEOUT_MS });
+  const lease = await holder.holdfast.lock(freshName(), { ttlMs: 60_000 }).acquire();
+  const late = recorded(holder.holdfast, 'releasedLate');
+  proxy.silence('both');
+  await expect(lease.release()).rejects.toThrow(/no reply/);
+  proxy.heal();
+  await eventually(() => late.length === 1);
+});
+
 test('close() retries failed releases once', async () => {
   await using proxy = await startProxy(server);
   await using holder = ioredis(proxy.port, { commandTimeoutMs: TIMEOUT_MS });
