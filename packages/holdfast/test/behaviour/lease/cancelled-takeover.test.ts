@@ -45,3 +45,32 @@ describe.each([
     expect(await leftMs()).toBeLessThanOrEqual(TTL / 10);
   });
 });
+
+describe('a takeover over a quorum', () => {
+  const nodes = () => [0, 1, 2].map((i) => server(i));
+  const leftMs = (name: string) => Promise.all(nodes().map((node) => node.command('PTTL', name)));
+
+  async function owned() {
+    const { holdfast, idle } = await controlled(nodes());
+    const lock = holdfast.lock(freshName());
+    (await lock.acquire({ identifier: 'ann', ttlMs: TTL / 10 })).detach();
+    await idle();
+    await server(1).command('DEL', lock.name);
+    return { lock, idle };
+  }
+
+  test('does not extend a lease on a minority, which could then block the lock forever', async () => {
+    const { lock, idle } = await owned();
+    await server(2).command('SET', lock.name, 'somebody', 'PX', String(TTL));
+    expect(await lock.tryAcquire({ identifier: 'ann' })).toBeUndefined();
+    await idle();
+    expect((await leftMs(lock.name))[0]).toBeLessThanOrEqual(TTL / 10);
+  });
+
+  test('extends a lease on a majority, and restores it on the other nodes', async () => {
+    const { lock, idle } = await owned();
+    await lock.acquire({ identifier: 'ann' });
+    await idle();
+    for (const ms of await leftMs(lock.name)) expect(ms).toBeGreaterThan(TTL / 2);
+  });
+});
