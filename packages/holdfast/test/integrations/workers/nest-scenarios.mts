@@ -266,6 +266,35 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
     return { locksLeft: await redis.exists('leader'), warnings };
   },
 
+  async backlog() {
+    let sent = 0;
+    let mails: Promise<unknown>[] = [];
+    let closing: Promise<void> | undefined;
+    class Jobs {
+      @Locked('backlog:mail') async mail() {
+        sent++;
+      }
+      @Locked('backlog:job') async job() {
+        mails = [this.mail(), this.mail(), holdfast.lock(foreign).use(() => sent++)].map(outcome);
+        await until(async () => (await holdfast.inspect(busy.name)).queueLength === 2);
+        closing = app.close();
+        await cancelledByDrain;
+        await sleep(25);
+        // The first mail is granted right after this job has ended.
+        void busy.release();
+      }
+    }
+    const foreign = 'backlog:foreign';
+    await redis.set(foreign, 'x', 'PX', LONG);
+    const app = await boot([Jobs]);
+    const holdfast = app.get(Holdfast);
+    const busy = await holdfast.lock('backlog:mail').acquire();
+    const cancelledByDrain = outcome(holdfast.lock(foreign).acquire());
+    await app.get(Jobs).job();
+    await closing;
+    return { outcomes: await Promise.all(mails), sent };
+  },
+
   async drainTimeout() {
     const app = await boot([Lazy], [holdfastModule({ drainMs: 30 })]);
     const error = await new Promise<Error>((error) =>
