@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { Holdfast } from '../../../src/index.ts';
 import { controlled, serversForFile, TTL } from '../support/controlled.ts';
 import { freshName } from '../support/server.ts';
 
@@ -72,5 +73,17 @@ describe('a takeover over a quorum', () => {
     await lock.acquire({ identifier: 'ann' });
     await idle();
     for (const ms of await leftMs(lock.name)) expect(ms).toBeGreaterThan(TTL / 2);
+  });
+});
+
+test.each(['Redis', 'memory'])('in %s, the second renewal shortens a takeover to its ttl', async (store) => {
+  await using holdfast = store === 'memory' ? Holdfast.inMemory() : (await controlled(server())).holdfast;
+  const lock = holdfast.lock(freshName());
+  await lock.acquire({ identifier: 'ann', ttlMs: TTL });
+  const lease = await lock.acquire({ identifier: 'ann', ttlMs: TTL / 10 });
+  await lease.renew();
+  await lease.renew();
+  expect(await holdfast.inspect(lock.name)).toMatchObject({
+    remainingMs: expect.toSatisfy((ms: number) => ms <= TTL / 10),
   });
 });
