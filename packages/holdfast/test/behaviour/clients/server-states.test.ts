@@ -66,3 +66,17 @@ describe.concurrent.each(Object.entries(CLIENTS))('with %s', (_, client) => {
     expect(wrong).toEqual([]);
   });
 });
+
+test('a command that times out is not blamed on a refusal from before it', async ({ expect }) => {
+  await using server = await startServer();
+  await using one = await open(server.port, { commandTimeoutMs: 2_000 });
+  const semaphore = one.holdfast.semaphore('seats', { limit: 1 });
+  await server.command('CONFIG', 'SET', 'min-replicas-to-write', 1);
+  await expect(semaphore.setLimit(2)).rejects.toThrow('NOREPLICAS');
+  await server.command('CONFIG', 'SET', 'min-replicas-to-write', 0);
+  await semaphore.setLimit(3);
+  await server.stop();
+  const error = await semaphore.setLimit(9).catch(String);
+  await Promise.all([one.end(), server.kill9()]);
+  expect(error).toMatch(/^ConnectionError/);
+});
