@@ -46,7 +46,7 @@ if (!/^- /m.test(unreleased)) fail('CHANGELOG.md has nothing under "Unreleased"'
 
 for (const [file, texts] of Object.entries(VERSION_FILES))
   for (const [i, before] of texts(current).entries()) replaceInFile(file, before, texts(version)[i]);
-replaceInFile('CHANGELOG.md', HEADING, `${HEADING}\n### New\n\n### Fixed\n\n## ${version}\n`);
+replaceInFile('CHANGELOG.md', HEADING, `## ${version}\n`);
 
 if (!process.argv.includes('--no-check')) run('npm', 'run', 'check');
 run('git', 'commit', '--quiet', '--all', '--message', `Release ${version}`);

@@ -37,14 +37,12 @@ test('a release has its version everywhere, a heading in the changelog, and a ma
   run('git', 'clone', '--quiet', ROOT, '.');
   expect(() => run('node', 'scripts/release.mjs', '1.x')).toThrow(/expected a version such as 1\.2\.3/);
   const changelog = join(copy, 'CHANGELOG.md');
-  writeFileSync(changelog, readFileSync(changelog, 'utf8').replace('### New\n', '### New\n\n- Something.\n'));
+  writeFileSync(changelog, '# Changelog\n\n## Unreleased\n\n- Something.\n\n## 1.0.0\n');
   run('git', 'commit', '--quiet', '--all', '--message', 'Something new');
   run('node', 'scripts/release.mjs', '9.8.7', '--no-check');
   expect(run('git', 'describe')).toBe('v9.8.7\n');
   expect(run('git', 'status', '--porcelain')).toBe('');
-  expect(readFileSync(changelog, 'utf8')).toMatch(
-    /^## Unreleased\n\n### New\n\n### Fixed\n\n## 9\.8\.7\n\n/m,
-  );
+  expect(readFileSync(changelog, 'utf8')).toBe('# Changelog\n\n## 9.8.7\n\n- Something.\n\n## 1.0.0\n');
   expect(() => run('node', 'scripts/release.mjs', '9.8.8', '--no-check')).toThrow(
     /nothing under "Unreleased"/,
   );
