@@ -1,4 +1,5 @@
-import { type Holdfast, HoldfastError, LeaseLostError } from 'holdfast';
+import type { Holdfast } from 'holdfast';
+import { isUnavailable } from './unavailable.js';
 
 const WAIT_MS = 2_000;
 const MAX_HOLD_MS = 30_000;
@@ -10,8 +11,7 @@ export async function renderOrShed(holdfast: Holdfast, render: (signal: AbortSig
     const body = await renderer.use(({ signal }) => render(signal), { waitMs: WAIT_MS, keepResult: true });
     return { status: 200, body };
   } catch (error) {
-    if (error instanceof LeaseLostError) throw error; // the render had started, so do not invite a retry
-    if (error instanceof HoldfastError) return { status: 503, body: error.code };
+    if (isUnavailable(error)) return { status: 503, body: error.code };
     throw error;
   }
 }
