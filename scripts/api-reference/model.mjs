@@ -117,8 +117,9 @@ function sectionOf(declaration, name) {
   const members = membersOf(declaration).filter((one) => exports.length > 0 || one.name !== 'constructor');
   const bases = [];
   for (const { base, ...code } of basesOf(declaration)) {
-    // A base that the same entry does not export is an implementation detail, but its members are public.
-    if (base && !EXPORTS.some((one) => one.declaration === base && one.entry === exports[0]?.entry))
+    // A base that neither this entry nor the main one exports is a detail, but its members are public.
+    const entries = [exports[0]?.entry, 'holdfast'];
+    if (base && !EXPORTS.some((one) => one.declaration === base && entries.includes(one.entry)))
       members.push(...membersOf(base).filter((member) => !members.some((own) => own.name === member.name)));
     else bases.push(code);
   }
