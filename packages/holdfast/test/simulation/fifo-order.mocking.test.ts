@@ -133,7 +133,7 @@ for (const seed of SEEDS) {
           return { waitMs, holdMs };
         });
         await stall;
-        // A new seed can put a burst above capacity into the stall: see "Overload" in docs/reference/safety.md.
+        // A new seed can put a burst above capacity into the stall: see docs/guides/overload.md.
         const isBurst = seed > FIXED_SEEDS && timeoutsOfFifo >= TIMEOUTS_OF_A_BURST;
         skip(isBurst, 'not applicable: these arrivals exceed the capacity');
         expect(overtaken(callers)).toBe(0);
