@@ -4,12 +4,13 @@
  */
 import { RELEASES, releaseOf, whyMissing } from '@holdfast/testkit';
 import { accountsOf, WALLETS } from '../books.ts';
+import type { Evidence } from '../check/evidence.ts';
 import { groupBy } from '../check/group-by.ts';
 import type { FaultName } from '../faults/index.ts';
 import { startTestbed, type TestbedOptions } from '../harness/testbed.ts';
 import { type Result, runTrial, type TrialPlan } from '../harness/trial.ts';
 import { SPIKES } from './overload.ts';
-import { type Hits, type Outcome, outcomeOf, type Scenario } from './scenario.ts';
+import { areEnough, type Hits, type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 import { TRANSFERS } from './transfers.ts';
 
 const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError', 'QuorumError'];
@@ -90,8 +91,10 @@ const MIN_SUCCESSIONS = 3;
 /** The module of each of `VERSIONS`; `undefined` for the working copy. */
 type Modules = readonly (string | undefined)[];
 
+type Observed = Pick<Result, 'evidence' | 'books'>;
+
 /** For each name, who held it, in order. */
-function holdersOf({ evidence, books }: Result): { readonly library: string | undefined }[][] {
+function holdersOf({ evidence, books }: Observed): { readonly library: string | undefined }[][] {
   if (books === undefined) return [...groupBy(evidence.leases, ({ name }) => name).values()];
   const transfers = new Map(evidence.transfers.map((one) => [one.id, one]));
   return WALLETS.map((wallet) =>
@@ -101,7 +104,7 @@ function holdersOf({ evidence, books }: Result): { readonly library: string | un
   );
 }
 
-function successions(result: Result, modules: Modules): Hits[] {
+function successions(result: Observed, modules: Modules): Hits[] {
   const pairs = holdersOf(result).flatMap((all) =>
     all
       .slice(1)
@@ -125,9 +128,12 @@ async function run(
   // Two workers per version. Workers take the clients in turn, so the reversal gives each version two clients.
   const libraries = [...modules, ...modules.toReversed()];
   const libraryOf = (worker: number) => libraries[worker % libraries.length];
+  // The order of transfers is known only from the books, after the run.
+  const isEnough = (evidence: Evidence): boolean =>
+    evidence.transfers.length > 0 || areEnough(successions({ evidence, books: undefined }, modules));
   const result = await runTrial(
     servers,
-    { ...WORKLOAD, ...subject, planned, libraryOf, durationMs: 18_000 },
+    { ...WORKLOAD, ...subject, planned, libraryOf, isEnough, durationMs: 18_000 },
     seed,
   );
   const outcome = outcomeOf({ what, result, planned });
