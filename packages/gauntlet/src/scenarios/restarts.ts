@@ -12,7 +12,10 @@ import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError', 'ServerRefusedError'];
 const WORKLOAD = { workers: 5, callers: 4, ttlMs: 400, allowedErrors: ALLOWED_ERRORS } as const;
 
-interface Part {
+/** For this long after a restart, a release waits for queue entries whose process is gone. */
+const RESTART_GRACE_MS = 5_000;
+
+interface Part extends Pick<TrialPlan, 'isEnough'> {
   readonly what: string;
   readonly testbed: TestbedOptions;
   readonly planned: Readonly<Partial<Record<FaultName, number>>>;
@@ -40,15 +43,18 @@ const parts: readonly Part[] = [
     planned: { restoreOlder: 6 },
     wanted: { restoreOlder: 5 },
     durationMs: 8_000,
+    // The restored queues name workers that no longer wait. If those exited now, that would be a second fault.
+    isEnough: ({ leases, injections }) =>
+      leases.some(({ from }) => injections.every(({ to }) => from > to + RESTART_GRACE_MS)),
   },
 ];
 
 async function run(
-  { what, testbed, planned, durationMs, wanted = {} }: Part,
+  { what, testbed, planned, wanted = {}, ...duration }: Part,
   seed: number,
 ): Promise<Outcome> {
   await using servers = await startTestbed(testbed);
-  const plan: TrialPlan = { ...WORKLOAD, planned, durationMs };
+  const plan: TrialPlan = { ...WORKLOAD, planned, ...duration };
   return outcomeOf({ what, result: await runTrial(servers, plan, seed), planned, wanted });
 }
 
