@@ -49,30 +49,50 @@ describe.each([
 
 describe('a takeover over a quorum', () => {
   const nodes = () => [0, 1, 2].map((i) => server(i));
-  const leftMs = (name: string) => Promise.all(nodes().map((node) => node.command('PTTL', name)));
 
   async function owned() {
-    const { holdfast, idle } = await controlled(nodes());
-    const lock = holdfast.lock(freshName());
-    (await lock.acquire({ identifier: 'ann', ttlMs: TTL / 10 })).detach();
-    await idle();
-    await server(1).command('DEL', lock.name);
-    return { lock, idle };
+    const owner = await controlled(nodes());
+    const lock = owner.holdfast.lock(freshName());
+    (await lock.acquire({ identifier: 'ann' })).detach();
+    await owner.idle();
+    return { lock, ...owner };
   }
 
-  test('does not extend a lease on a minority, which could then block the lock forever', async () => {
+  test('lets a minority expire although its owner retries, since it could block the lock forever', async () => {
     const { lock, idle } = await owned();
+    await server(1).command('DEL', lock.name);
     await server(2).command('SET', lock.name, 'somebody', 'PX', String(TTL));
-    expect(await lock.tryAcquire({ identifier: 'ann' })).toBeUndefined();
-    await idle();
-    expect((await leftMs(lock.name))[0]).toBeLessThanOrEqual(TTL / 10);
+    for (const ttlMs of [TTL, 10 * TTL]) {
+      expect(await lock.tryAcquire({ identifier: 'ann', ttlMs })).toBeUndefined();
+      await idle();
+    }
+    const leftMs = await server(0).command('PTTL', lock.name);
+    expect(leftMs).toBeGreaterThan(TTL / 2);
+    expect(leftMs).toBeLessThanOrEqual(TTL);
   });
 
-  test('extends a lease on a majority, and restores it on the other nodes', async () => {
-    const { lock, idle } = await owned();
-    await lock.acquire({ identifier: 'ann' });
+  test('leaves the lock with its owner if a node that fails may complete the majority', async () => {
+    const { lock, wires, idle } = await owned();
+    await server(1).command('DEL', lock.name);
+    const sent = wires[2].hold('adopt');
+    const abort = new AbortController();
+    const ended = Promise.allSettled([lock.tryAcquire({ identifier: 'ann', signal: abort.signal })]);
+    (await sent).fail('ERR a proxy has failed');
+    abort.abort();
+    expect(await ended).toMatchObject([{ status: 'rejected' }]);
     await idle();
-    for (const ms of await leftMs(lock.name)) expect(ms).toBeGreaterThan(TTL / 2);
+    expect(await lock.tryAcquire({ identifier: 'ann' })).toBeDefined();
+  });
+
+  test('succeeds although another one of the same owner follows at once', async () => {
+    const [{ lock, wires }, replica] = await Promise.all([owned(), controlled(nodes())]);
+    const sent = Promise.all(wires.map((wire) => wire.hold('adopt')));
+    const first = lock.tryAcquire({ identifier: 'ann' });
+    const calls = await sent;
+    for (const call of calls) await call.run();
+    expect(await replica.holdfast.lock(lock.name).tryAcquire({ identifier: 'ann' })).toBeDefined();
+    for (const call of calls) await call.reply();
+    expect(await first).toBeDefined();
   });
 });
 
