@@ -74,10 +74,10 @@ describe('a takeover over a quorum', () => {
   test('leaves the lock with its owner if a node that fails may complete the majority', async () => {
     const { lock, wires, idle } = await owned();
     await server(1).command('DEL', lock.name);
-    const sent = wires[2].hold('adopt');
+    const sent = wires[2]?.hold('adopt');
     const abort = new AbortController();
     const ended = Promise.allSettled([lock.tryAcquire({ identifier: 'ann', signal: abort.signal })]);
-    (await sent).fail('ERR a proxy has failed');
+    (await sent)?.fail('ERR a proxy has failed');
     abort.abort();
     expect(await ended).toMatchObject([{ status: 'rejected' }]);
     await idle();
