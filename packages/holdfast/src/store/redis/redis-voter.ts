@@ -30,6 +30,8 @@ export type Vote = { readonly serverUs?: number | undefined } & (
       readonly kind: 'yes';
       /** True if the node had reserved the lock for this waiter. */
       readonly kept: boolean;
+      /** For an adoption: how long the replaced lease would have lasted, if that is known. */
+      readonly replacedMs?: number | undefined;
     }
   /**
    * The stamp is not newer than the fence of the node, which may have reserved the lock for the next attempt.
@@ -134,10 +136,11 @@ export class RedisVoter {
   }
 }
 
-/** `status, token | fence | who, leaseMs, nowUs` */
-function adoptVote([status, told = '', , nowUs]: readonly string[]): Vote {
+/** `status, token | fence | who, leaseMs, nowUs, replacedMs` */
+function adoptVote([status, told = '', , nowUs, leftMs]: readonly string[]): Vote {
   const serverUs = Number(nowUs);
-  if (status === 'granted' || status === 'yours') return { kind: 'yes', serverUs, kept: false };
+  const replacedMs = Number(leftMs) >= 0 ? Number(leftMs) : undefined;
+  if (status === 'granted' || status === 'yours') return { kind: 'yes', serverUs, kept: false, replacedMs };
   if (status === 'stale') return { kind: 'stale', serverUs, fence: Number(told) };
   return notThere(serverUs, told);
 }

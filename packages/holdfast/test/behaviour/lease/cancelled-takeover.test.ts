@@ -71,17 +71,40 @@ describe('a takeover over a quorum', () => {
     expect(leftMs).toBeLessThanOrEqual(TTL);
   });
 
-  test('leaves the lock with its owner if a node that fails may complete the majority', async () => {
+  test('neither extends nor frees the lease if a node that fails may complete the majority', async () => {
     const { lock, wires, idle } = await owned();
     await server(1).command('DEL', lock.name);
     const sent = wires[2]?.hold('adopt');
     const abort = new AbortController();
-    const ended = Promise.allSettled([lock.tryAcquire({ identifier: 'ann', signal: abort.signal })]);
-    (await sent)?.fail('ERR a proxy has failed');
+    const options = { identifier: 'ann', ttlMs: 10 * TTL, signal: abort.signal };
+    const ended = Promise.allSettled([lock.tryAcquire(options)]);
+    const failing = await sent;
+    await idle();
+    failing?.fail('ERR a proxy has failed');
     abort.abort();
     expect(await ended).toMatchObject([{ status: 'rejected' }]);
     await idle();
+    const leftMs = await server(0).command('PTTL', lock.name);
+    expect(leftMs).toBeGreaterThan(TTL / 2);
+    expect(leftMs).toBeLessThan(2 * TTL);
+    expect(await lock.tryAcquire({ identifier: 'bob' })).toBeUndefined();
     expect(await lock.tryAcquire({ identifier: 'ann' })).toBeDefined();
+  });
+
+  test('does not shorten the lease of a later takeover when it fails', async () => {
+    const [{ lock, wires, idle }, replica] = await Promise.all([owned(), controlled(nodes())]);
+    const sent = Promise.all([wires[1]?.hold('adopt'), wires[2]?.hold('adopt')]);
+    const abort = new AbortController();
+    const ended = Promise.allSettled([lock.tryAcquire({ identifier: 'ann', signal: abort.signal })]);
+    const failing = await sent;
+    await idle();
+    await replica.holdfast.lock(lock.name).acquire({ identifier: 'ann', ttlMs: 10 * TTL });
+    await replica.idle();
+    for (const call of failing) call?.fail('ERR a proxy has failed');
+    abort.abort();
+    expect(await ended).toMatchObject([{ status: 'rejected' }]);
+    await idle();
+    expect(await server(0).command('PTTL', lock.name)).toBeGreaterThan(5 * TTL);
   });
 
   test('succeeds although another one of the same owner follows at once', async () => {
