@@ -1,5 +1,6 @@
 /** Recipes that two instances in one process can show. */
 import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
@@ -11,9 +12,9 @@ import { holdFor } from '../src/user-lock.ts';
 
 const server = sharedServer();
 
-function instance(): Holdfast {
+function instance(waitMs = 60_000): Holdfast {
   const redis = new Redis(server.url);
-  const holdfast = new Holdfast(redis, { waitMs: 60_000 }).on('warning', () => {});
+  const holdfast = new Holdfast(redis, { waitMs }).on('warning', () => {});
   onTestFinished(() => holdfast.close().finally(() => redis.disconnect()));
   return holdfast;
 }
@@ -37,6 +38,16 @@ it('a job that comes twice waits for its first run, and a late one still gets th
   const late = { name: 'order', lease: (await duplicate).detach({ ttlMs: 200 }) };
   await eventually(async () => (await server.command('EXISTS', 'order')) === 0);
   expect((await adoptOrAcquire(worker, late)).isHeld).toBe(true);
+});
+
+it("a late job outlasts the instance's waitMs behind another holder", async () => {
+  const [web, worker] = [instance(), instance(200)];
+  const job = { name: 'export', lease: (await web.lock('export').acquire()).detach({ ttlMs: 200 }) };
+  const other = await web.lock('export').acquire();
+  const late = Promise.allSettled([adoptOrAcquire(worker, job)]);
+  await sleep(1_000);
+  await other.release();
+  expect(await late).toMatchObject([{ status: 'fulfilled' }]);
 });
 
 it("the guide's line releases a user's lock on a double click", async () => {
