@@ -7,7 +7,7 @@
 -- ARGV[4] stamp     the token that a quorum proposes; '' = this server generates it
 -- ARGV[5] cooldownMs  the lease counts as expired if no more than this is left
 -- Returns {'granted', token, leaseMs, nowUs}, {'yours', …} (a resent command), {'stale', fence, '', nowUs} or
--- {'gone', who, '', nowUs}; all strings. With a stamp, 'granted' ends with the ms that the old lease had left.
+-- {'gone', who, '', nowUs}; all strings
 --! fence
 --! now-text
 local now, clockError = clockText()
@@ -32,4 +32,4 @@ local token = ARGV[4] ~= '' and ARGV[4] or nextToken(now, last)
 keepToken(KEYS[2], token, member or 'queued', member)
 if ARGV[4] ~= '' then redis.call('pexpire', KEYS[2], tostring(QUORUM_FENCE_TTL_MS)) end
 redis.call('set', KEYS[1], ARGV[2] .. ':' .. token, 'px', extendedMs)
-return { 'granted', token, ARGV[3], now, ARGV[4] ~= '' and string.format('%.0f', leftMs) or nil }
+return { 'granted', token, ARGV[3], now }

@@ -100,11 +100,6 @@ export function nobody(token: number): string {
   return `${HOLDER_MARK}nobody${String(token).padStart(16, '0')}${NOBODY}`;
 }
 
-/** Turns a lease's value into such a reservation, as the scripts do. */
-export function withoutHolder(value: string): string {
-  return nobody(Number(valueParts(value)[1])) + value.slice(value.indexOf('.') + 1);
-}
-
 export interface PublicHolder {
   /** `''`: nobody holds it any more, but `minHoldMs` keeps it reserved. */
   readonly clientId: string;

@@ -30,8 +30,6 @@ export type Vote = { readonly serverUs?: number | undefined } & (
       readonly kind: 'yes';
       /** True if the node had reserved the lock for this waiter. */
       readonly kept: boolean;
-      /** For an adoption: how long the replaced lease would have lasted, if that is known. */
-      readonly replacedMs?: number | undefined;
     }
   /**
    * The stamp is not newer than the fence of the node, which may have reserved the lock for the next attempt.
@@ -94,6 +92,12 @@ export class RedisVoter {
     );
   }
 
+  /** Whether the node has the lease, in the form of a vote. Read-only. */
+  async has(from: ReplacedLease, limits: CallLimits): Promise<Vote> {
+    const value = (await this.lock.value(limits)) ?? '';
+    return value.startsWith(from.value) ? YES : notThere(undefined, 'somebody else');
+  }
+
   /** The node's vote on an adoption; `held` if it does not have the lease. */
   async adopt(from: ReplacedLease, { holderId, ttlMs, stamp }: Ballot, limits: CallLimits): Promise<Vote> {
     const { lock } = this;
@@ -136,17 +140,16 @@ export class RedisVoter {
   }
 }
 
-/** `status, token | fence | who, leaseMs, nowUs, replacedMs` */
-function adoptVote([status, told = '', , nowUs, leftMs]: readonly string[]): Vote {
+/** `status, token | fence | who, leaseMs, nowUs` */
+function adoptVote([status, told = '', , nowUs]: readonly string[]): Vote {
   const serverUs = Number(nowUs);
-  const replacedMs = Number(leftMs) >= 0 ? Number(leftMs) : undefined;
-  if (status === 'granted' || status === 'yours') return { kind: 'yes', serverUs, kept: false, replacedMs };
+  if (status === 'granted' || status === 'yours') return { kind: 'yes', serverUs, kept: false };
   if (status === 'stale') return { kind: 'stale', serverUs, fence: Number(told) };
   return notThere(serverUs, told);
 }
 
 /** The reply if the node does not have the lease: who holds the lock instead. */
-export function notThere(serverUs: number, who: string): Vote {
+export function notThere(serverUs: number | undefined, who: string): Vote {
   return { kind: 'held', serverUs, who, remainingMs: -1, foreign: false, rank: 0, isNew: false };
 }
 

@@ -1,4 +1,5 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { eventually } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
 import { controlled, serversForFile, TTL } from '../support/controlled.ts';
 import { freshName } from '../support/server.ts';
@@ -58,53 +59,44 @@ describe('a takeover over a quorum', () => {
     return { lock, ...owner };
   }
 
-  test('lets a minority expire although its owner retries, since it could block the lock forever', async () => {
-    const { lock, idle } = await owned();
-    await server(1).command('DEL', lock.name);
-    await server(2).command('SET', lock.name, 'somebody', 'PX', String(TTL));
-    for (const ttlMs of [TTL, 10 * TTL]) {
-      expect(await lock.tryAcquire({ identifier: 'ann', ttlMs })).toBeUndefined();
+  test.each(['refuses', 'fails'])(
+    'writes nothing without a majority if a node %s, since retries could keep a minority forever',
+    async (how) => {
+      const { lock, wires, idle } = await owned();
+      const value = await server(0).command('GET', lock.name);
+      await server(1).command('DEL', lock.name);
+      if (how === 'refuses') await server(2).command('SET', lock.name, 'somebody', 'PX', String(TTL));
+      else {
+        await server(2).command('ACL', 'SETUSER', 'default', '-eval', '-evalsha');
+        onTestFinished(async () => void (await server(2).command('ACL', 'SETUSER', 'default', '+@all')));
+      }
+      const abort = new AbortController();
+      const options = { identifier: 'ann', ttlMs: 10 * TTL, signal: abort.signal };
+      const attempt = lock.tryAcquire(options).catch(() => undefined);
+      if (how === 'fails') {
+        // The call retries for as long as the node fails.
+        await eventually(() => (['readText', 'adopt'] as const).some((name) => wires[0]?.sent(name)[1]));
+        abort.abort();
+      }
+      expect(await attempt).toBeUndefined();
       await idle();
-    }
-    const leftMs = await server(0).command('PTTL', lock.name);
-    expect(leftMs).toBeGreaterThan(TTL / 2);
-    expect(leftMs).toBeLessThanOrEqual(TTL);
-  });
+      expect(await server(0).command('GET', lock.name)).toBe(value);
+      expect(await server(0).command('PTTL', lock.name)).toBeLessThanOrEqual(TTL);
+    },
+  );
 
-  test('neither extends nor frees the lease if a node that fails may complete the majority', async () => {
+  test('leaves the lock with its owner if a node of a bare majority fails halfway', async () => {
     const { lock, wires, idle } = await owned();
     await server(1).command('DEL', lock.name);
     const sent = wires[2]?.hold('adopt');
     const abort = new AbortController();
-    const options = { identifier: 'ann', ttlMs: 10 * TTL, signal: abort.signal };
-    const ended = Promise.allSettled([lock.tryAcquire(options)]);
-    const failing = await sent;
-    await idle();
-    failing?.fail('ERR a proxy has failed');
+    const ended = Promise.allSettled([lock.tryAcquire({ identifier: 'ann', signal: abort.signal })]);
+    (await sent)?.fail('ERR a proxy has failed');
     abort.abort();
     expect(await ended).toMatchObject([{ status: 'rejected' }]);
     await idle();
-    const leftMs = await server(0).command('PTTL', lock.name);
-    expect(leftMs).toBeGreaterThan(TTL / 2);
-    expect(leftMs).toBeLessThan(2 * TTL);
     expect(await lock.tryAcquire({ identifier: 'bob' })).toBeUndefined();
     expect(await lock.tryAcquire({ identifier: 'ann' })).toBeDefined();
-  });
-
-  test('does not shorten the lease of a later takeover when it fails', async () => {
-    const [{ lock, wires, idle }, replica] = await Promise.all([owned(), controlled(nodes())]);
-    const sent = Promise.all([wires[1]?.hold('adopt'), wires[2]?.hold('adopt')]);
-    const abort = new AbortController();
-    const ended = Promise.allSettled([lock.tryAcquire({ identifier: 'ann', signal: abort.signal })]);
-    const failing = await sent;
-    await idle();
-    await replica.holdfast.lock(lock.name).acquire({ identifier: 'ann', ttlMs: 10 * TTL });
-    await replica.idle();
-    for (const call of failing) call?.fail('ERR a proxy has failed');
-    abort.abort();
-    expect(await ended).toMatchObject([{ status: 'rejected' }]);
-    await idle();
-    expect(await server(0).command('PTTL', lock.name)).toBeGreaterThan(5 * TTL);
   });
 
   test('succeeds although another one of the same owner follows at once', async () => {
