@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import type { Server as HttpServer, ServerResponse } from 'node:http';
 import { Server } from 'node:net';
 import type { Holdfast } from 'holdfast';
@@ -14,6 +15,7 @@ export function shutDownGracefully(
   finishRequests?: () => Promise<unknown>, // for an HTTP server: closerOf(server)
 ) {
   const stopping = new AbortController();
+  setMaxListeners(0, stopping.signal); // any number of calls may wait on it
   async function stop() {
     if (stopping.signal.aborted) process.exit(130); // a second Ctrl-C exits immediately
     stopping.abort();
