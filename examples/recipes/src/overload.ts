@@ -1,4 +1,4 @@
-import type { Holdfast } from 'holdfast';
+import { ClosedError, type Holdfast } from 'holdfast';
 import { isUnavailable } from './unavailable.js';
 
 const WAIT_MS = 2_000;
@@ -11,7 +11,8 @@ export async function renderOrShed(holdfast: Holdfast, render: (signal: AbortSig
     const body = await renderer.use(({ signal }) => render(signal), { waitMs: WAIT_MS, keepResult: true });
     return { status: 200, body };
   } catch (error) {
-    if (isUnavailable(error)) return { status: 503, body: error.code };
+    // A deployment rejects the waiting calls, which is not worth a log entry.
+    if (error instanceof ClosedError || isUnavailable(error)) return { status: 503, body: error.code };
     throw error;
   }
 }
