@@ -64,6 +64,15 @@ const FAULTS = {
   },
 };
 
+it('outlasts a silence of several command timeouts, in the first call of every kind', async () => {
+  await using server = await startServer();
+  const instances = await Promise.all(CALLS.map(() => open(server.port, { commandTimeoutMs: 200 })));
+  await server.command('CLIENT', 'PAUSE', 1_000);
+  const calls = instances.map(({ holdfast }, i) => CALLS[i]?.(holdfast, { waitMs: 60_000 }).catch(String));
+  expect(await Promise.all(calls)).toEqual(CALLS.map(() => 'done'));
+  await Promise.all(instances.map((one) => one[Symbol.asyncDispose]()));
+});
+
 describe.concurrent('waitMs: Infinity', () => {
   it.each(Object.entries(FAULTS))('survives %s with a warning, in every kind of call', async (_, strike) => {
     await using server = await startServer();
