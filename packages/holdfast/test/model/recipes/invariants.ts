@@ -177,6 +177,9 @@ function* secondFailure(log: RecipeLog): Violations {
       const mayFollow = ({ from, to }: Span) =>
         to > first.to && history.healthyMs(call.from, from) <= allowing(log, SETTLED_MS);
       if (log.forgets.some(mayFollow)) continue;
+      // After a forceRelease, a process follows its own run until the next renewal.
+      if (runs.some((run) => run.instance === call.instance && isEvicted(log, run) && overlap(run, call)))
+        continue;
       if (runs.some((run) => run.call === call && run.from > second.to))
         yield ['a third process tried after two failures', `${call.id} after ${second.id}`];
       else if (history.healthyMs(second.to, call.to) > allowing(log, SLACK_MS))
@@ -198,9 +201,12 @@ function* deadlines(log: RecipeLog): Violations {
     if (call.outcome !== 'AcquireTimeoutError') continue;
     if (to - from + allowing(log, SETTLED_MS) < waitOf(call))
       yield ['singleFlight gave up before waitMs', id];
-    const ends = runs.filter((run) => overlap(run, call)).map((run) => run.call.request.end);
-    const deaths = ends.filter((end) => end === 'die').length;
-    if (request.waitMs === undefined && deaths === 1 && !ends.includes('hang') && calmUntil(log, to))
+    const during = runs.filter((run) => overlap(run, call));
+    const [dead, ...more] = during.filter((run) => run.call.request.end === 'die');
+    // The callers of a process that really dies do not wait for anything.
+    const survivesOne = dead !== undefined && dead.instance !== call.instance && more.length === 0;
+    const hangs = during.some((run) => run.call.request.end === 'hang');
+    if (request.waitMs === undefined && survivesOne && !hangs && calmUntil(log, to))
       yield ['the default wait did not outlast a takeover', id];
   }
 }
