@@ -95,3 +95,9 @@ export function withInstances(
     return one;
   };
 }
+
+/** On Cloudflare Workers, the clock can stand still for a round trip, so two holders can be equally old. */
+export function clockTick(): Promise<unknown> {
+  const at = performance.now();
+  return eventually(() => performance.now() > at);
+}

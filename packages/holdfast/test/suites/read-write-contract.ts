@@ -15,6 +15,7 @@ import {
 } from '../../src/index.ts';
 import {
   type Backend,
+  clockTick,
   FOREVER_MS,
   fresh,
   NAMES,
@@ -565,7 +566,9 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
     it('detects a cycle of readers, writers and upgrades, and rejects the youngest holder', async () => {
       const [one, two] = both('circle');
       const [mine, theirs] = both('crossing');
-      const [written, alsoWritten] = [await one.write.acquire(), await theirs.write.acquire()];
+      const written = await one.write.acquire();
+      await clockTick();
+      const alsoWritten = await theirs.write.acquire();
       const first = mine.read.acquire({ within: written });
       await queueOf(mine, 1);
       const error = await caught(two.read.acquire({ within: alsoWritten }));
@@ -581,6 +584,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
       // An upgrade waits for a reader, which waits for a lock that the upgrader holds.
       const key = fresh('key');
       const reader = await two.read.acquire();
+      await clockTick();
       let freed: Promise<Lease> | undefined;
       await here.lock(key).use(async () => {
         const lease = await one.upgradeable.acquire();
@@ -596,6 +600,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
 
       // A reader that requests the write lock waits for the upgrade, which waits for that reader.
       const lease = await one.upgradeable.acquire();
+      await clockTick();
       const newer = await two.read.acquire();
       const upgraded = lease.upgrade();
       await queueOf(one, 1);

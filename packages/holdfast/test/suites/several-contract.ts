@@ -10,7 +10,7 @@ import {
   type Lock,
   type LockSet,
 } from '../../src/index.ts';
-import { type Backend, FOREVER_MS, fresh, SHORT_WAIT_MS, withInstances } from './backend.ts';
+import { type Backend, clockTick, FOREVER_MS, fresh, SHORT_WAIT_MS, withInstances } from './backend.ts';
 import { SAMPLE } from './tiers.ts';
 
 export function severalContract(title: string, start: () => Promise<Backend>): void {
@@ -217,6 +217,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
     it('the oldest holder is not the victim, even if its wait closed the cycle', async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       const older = await here.lock(a).acquire();
+      await clockTick();
       const younger = await there.lock(b).acquire();
       const first = there.lock(a).acquire({ within: younger });
       const told = first.catch((reason: unknown) => reason);
@@ -231,6 +232,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
     it('the younger of two deadlocked callers is the victim', SAMPLE, async () => {
       const [a, b] = [fresh('a'), fresh('b')];
       const one = await here.lock(a).acquire();
+      await clockTick();
       const other = await there.lock(b).acquire();
       const first = here.lock(b).acquire({ within: one, waitMs: FOREVER_MS });
       await eventually(async () => expect((await here.inspect(b)).queueLength).toBe(1));
