@@ -44,12 +44,20 @@ export function libraryLock(holdfast: Holdfast, { ttlMs }: Settings): Lockable {
   };
 }
 
+/** A process that is stopped for longer than the ttl while it awaits the reply is told to try again. */
+function adopt(holdfast: Holdfast, text: string): ReturnType<Holdfast['adopt']> {
+  return holdfast.adopt(text).catch((error: Error) => {
+    if (!error.message.includes('the reply took longer than ttlMs')) throw error;
+    return adopt(holdfast, text);
+  });
+}
+
 /** Adopts each lease twice at once, as after a duplicate delivery by a job queue. Only one may succeed. */
 export function libraryAdopted(holdfast: Holdfast, { ttlMs }: Settings): Lockable {
   return {
     async acquire(name, { waitMs = 0 }) {
       const text = (await holdfast.lock(name, { ttlMs }).acquire({ waitMs })).detach({ ttlMs });
-      const results = await Promise.allSettled([holdfast.adopt(text), holdfast.adopt(text)]);
+      const results = await Promise.allSettled([adopt(holdfast, text), adopt(holdfast, text)]);
       const [lease, second] = results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
       if (second !== undefined) throw new Error('the lease was adopted twice');
       if (lease === undefined) throw (results[0] as PromiseRejectedResult).reason;
