@@ -11,17 +11,28 @@ export async function runBatch<T>(
   call: (item: T, signal: AbortSignal) => Promise<void>, // does the work, and marks the item as done
   stop: AbortSignal, // lets running calls finish, and starts no further ones
 ) {
-  const options = { waitMs: Infinity, maxHoldMs: MAX_HOLD_MS, keepResult: true, signal: stop };
+  const options = {
+    waitMs: Infinity,
+    maxHoldMs: MAX_HOLD_MS,
+    keepResult: true,
+    signal: stop,
+  };
   const result = { done: 0, failed: 0, stopped: false };
   const pending = new Set<Promise<void>>();
 
   async function run(item: T) {
     try {
       // A lost permit neither aborts a call nor makes it count as failed.
-      await semaphore.use(() => call(item, AbortSignal.timeout(TIMEOUT_MS)), options);
+      await semaphore.use(
+        () => call(item, AbortSignal.timeout(TIMEOUT_MS)),
+        options,
+      );
       result.done++;
     } catch (error) {
-      if (error instanceof ClosedError || (stop.aborted && error === stop.reason)) {
+      if (
+        error instanceof ClosedError ||
+        (stop.aborted && error === stop.reason)
+      ) {
         result.stopped = true;
       } else {
         result.failed++;

@@ -8,5 +8,9 @@ export function cachedProduct<T>(
   query: (id: number, signal: AbortSignal) => Promise<T>,
 ) {
   const options = { keepMs: 60_000, maxHoldMs: MAX_HOLD_MS };
-  return holdfast.singleFlight(`product:${id}`, ({ signal }) => query(id, signal), options);
+  return holdfast.singleFlight(
+    `product:${id}`,
+    ({ signal }) => query(id, signal),
+    options,
+  );
 }

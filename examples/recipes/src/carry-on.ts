@@ -1,4 +1,9 @@
-import { ConnectionError, type Holdfast, QuorumError, ServerRefusedError } from 'holdfast';
+import {
+  ConnectionError,
+  type Holdfast,
+  QuorumError,
+  ServerRefusedError,
+} from 'holdfast';
 
 const MAX_OUTAGE_MS = 500;
 const TIMEOUT_MS = 15_000;
@@ -11,7 +16,11 @@ export async function withLockIfPossible<T>(
   name: string,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const lock = holdfast.lock(name, { waitMs: 30_000, maxOutageMs: MAX_OUTAGE_MS, maxHoldMs: MAX_HOLD_MS });
+  const lock = holdfast.lock(name, {
+    waitMs: 30_000,
+    maxOutageMs: MAX_OUTAGE_MS,
+    maxHoldMs: MAX_HOLD_MS,
+  });
   let hasStarted = false;
   const start = () => {
     hasStarted = true;
@@ -20,8 +29,11 @@ export async function withLockIfPossible<T>(
   try {
     return await lock.use(start, { keepResult: true });
   } catch (error) {
-    if (hasStarted || !REDIS_FAULTS.some((fault) => error instanceof fault)) throw error;
-    console.warn(`The lock is unavailable, so the work runs without it: ${error}`);
+    if (hasStarted || !REDIS_FAULTS.some((fault) => error instanceof fault))
+      throw error;
+    console.warn(
+      `The lock is unavailable, so the work runs without it: ${error}`,
+    );
     return await start();
   }
 }

@@ -12,16 +12,21 @@ export function claim(
   user: string,
   takeOverFrom?: string, // the owner whom the user has chosen to replace
 ): Promise<{ owner: string; fencingToken?: number }> {
-  return holdfast.lock(`edit:${doc}`).transact([['GET', `editor:${doc}`]], ([owner], tx) => {
-    if (owner !== null && owner !== user && owner !== takeOverFrom) return { owner };
-    tx.write(['SET', `editor:${doc}`, user, 'PX', HOLD_MS]);
-    return { owner: user, fencingToken: tx.fencingToken };
-  });
+  return holdfast
+    .lock(`edit:${doc}`)
+    .transact([['GET', `editor:${doc}`]], ([owner], tx) => {
+      if (owner !== null && owner !== user && owner !== takeOverFrom)
+        return { owner };
+      tx.write(['SET', `editor:${doc}`, user, 'PX', HOLD_MS]);
+      return { owner: user, fencingToken: tx.fencingToken };
+    });
 }
 
 /** Ends the hold, unless it has passed to another user. */
 export function leave(holdfast: Holdfast, doc: string, user: string) {
-  return holdfast.lock(`edit:${doc}`).transact([['GET', `editor:${doc}`]], ([owner], tx) => {
-    if (owner === user) tx.write(['DEL', `editor:${doc}`]);
-  });
+  return holdfast
+    .lock(`edit:${doc}`)
+    .transact([['GET', `editor:${doc}`]], ([owner], tx) => {
+      if (owner === user) tx.write(['DEL', `editor:${doc}`]);
+    });
 }

@@ -9,7 +9,10 @@ export function locked<Req extends Request>(
   handler: (req: Req, res: Response, lease: Lease) => unknown,
 ) {
   return (req: Req, res: Response, next: NextFunction) =>
-    useForRequest(lockOf(req), res, (lease) => handler(req, res, lease)).catch((error) =>
-      isUnavailable(error) && !res.headersSent ? res.status(503).set('Retry-After', '1').end() : next(error),
+    useForRequest(lockOf(req), res, (lease) => handler(req, res, lease)).catch(
+      (error) =>
+        isUnavailable(error) && !res.headersSent
+          ? res.status(503).set('Retry-After', '1').end()
+          : next(error),
     );
 }

@@ -42,10 +42,13 @@ export function closerOf(server: HttpServer) {
   });
   return async () => {
     isClosing = true;
-    for (const response of open) if (!response.headersSent) response.setHeader('Connection', 'close');
+    for (const response of open)
+      if (!response.headersSent) response.setHeader('Connection', 'close');
     // A client may be about to reuse an idle connection, which `server.close()` would end at once.
     const timer = setInterval(() => server.closeIdleConnections(), 1_000);
-    await new Promise((resolve) => Server.prototype.close.call(server, resolve));
+    await new Promise((resolve) =>
+      Server.prototype.close.call(server, resolve),
+    );
     clearInterval(timer);
   };
 }

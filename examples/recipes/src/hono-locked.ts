@@ -12,15 +12,25 @@ interface HonoContext {
 type LockOf<C> = (c: C) => Lock | Semaphore | ReadWrite['read'];
 type Handler<C> = (c: C, lease: Lease) => Response | Promise<Response>;
 
-export const locked = <C extends HonoContext>(lockOf: LockOf<C>, handler: Handler<C>) =>
-  route((c: C, signal) => lockOf(c).use((lease) => handler(c, lease), { signal }));
+export const locked = <C extends HonoContext>(
+  lockOf: LockOf<C>,
+  handler: Handler<C>,
+) =>
+  route((c: C, signal) =>
+    lockOf(c).use((lease) => handler(c, lease), { signal }),
+  );
 
-export const lockedStream = <C extends HonoContext>(lockOf: LockOf<C>, handler: Handler<C>) =>
+export const lockedStream = <C extends HonoContext>(
+  lockOf: LockOf<C>,
+  handler: Handler<C>,
+) =>
   route(async (c: C, signal) => {
     const over = new AbortController();
     async function answer(lease: Lease) {
       const response = await handler(c, lease);
-      const piped = response.body?.pipeThrough(new TransformStream(), { signal: over.signal });
+      const piped = response.body?.pipeThrough(new TransformStream(), {
+        signal: over.signal,
+      });
       return new Response(piped, response);
     }
     const held = await useForStream(lockOf(c), answer, { signal });
@@ -35,7 +45,9 @@ export const lockedStream = <C extends HonoContext>(lockOf: LockOf<C>, handler: 
     return held;
   });
 
-function route<C extends HonoContext>(serve: (c: C, signal: AbortSignal) => Promise<Response>) {
+function route<C extends HonoContext>(
+  serve: (c: C, signal: AbortSignal) => Promise<Response>,
+) {
   return (c: C) => {
     const answered = new AbortController(); // perhaps by middleware
     if (c.finalized) answered.abort();

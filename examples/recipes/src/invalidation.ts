@@ -3,9 +3,17 @@ import type { Holdfast } from 'holdfast';
 const KEEP_MS = 60_000;
 const MAX_HOLD_MS = 5_000; // below waitMs, so that a waiting process has time to take over
 
-export function readPrice<T>(holdfast: Holdfast, id: number, query: (signal: AbortSignal) => Promise<T>) {
+export function readPrice<T>(
+  holdfast: Holdfast,
+  id: number,
+  query: (signal: AbortSignal) => Promise<T>,
+) {
   const options = { keepMs: KEEP_MS, maxHoldMs: MAX_HOLD_MS };
-  return holdfast.singleFlight(`price:${id}`, ({ signal }) => query(signal), options);
+  return holdfast.singleFlight(
+    `price:${id}`,
+    ({ signal }) => query(signal),
+    options,
+  );
 }
 
 /**

@@ -20,8 +20,15 @@ export async function callApi(
   send: (timeout: AbortSignal) => Promise<Response>,
   signal?: AbortSignal, // cancels the waits, but no request that has been sent
 ) {
-  const running = holdfast.semaphore(`api:${account}:running`, { limit: AT_ONCE, maxHoldMs: MAX_HOLD_MS });
-  const rate = { limit: PER_WINDOW, minHoldMs: WINDOW_MS, minHoldFrom: 'release' } as const;
+  const running = holdfast.semaphore(`api:${account}:running`, {
+    limit: AT_ONCE,
+    maxHoldMs: MAX_HOLD_MS,
+  });
+  const rate = {
+    limit: PER_WINDOW,
+    minHoldMs: WINDOW_MS,
+    minHoldFrom: 'release',
+  } as const;
   const starts = holdfast.semaphore(`api:${account}:starts`, rate);
   const pause = `api:${account}:pause`;
   const options = { waitMs: Infinity, keepResult: true, signal };
@@ -29,14 +36,16 @@ export async function callApi(
   async function exchange() {
     const response = await send(AbortSignal.timeout(TIMEOUT_MS));
     const { status, headers } = response;
-    if (status === 429) await redis.eval(EXTEND_PAUSE, 1, pause, retryAfterMs(headers));
+    if (status === 429)
+      await redis.eval(EXTEND_PAUSE, 1, pause, retryAfterMs(headers));
     return { status, headers, body: await response.text() };
   }
 
   /** Sends nothing if a pause began, or a permit was lost, while it waited. */
   async function attempt(permit: Lease) {
     const started = await starts.use(async (start) => {
-      if ((await redis.exists(pause)) || !permit.isHeld || !start.isHeld) return undefined;
+      if ((await redis.exists(pause)) || !permit.isHeld || !start.isHeld)
+        return undefined;
       const reply = exchange();
       reply.catch(() => {}); // it is awaited below, so that a slow call counts as only one start
       return { reply };
@@ -56,6 +65,8 @@ export async function callApi(
 /** The header has seconds or a date. The result is between a second and an hour. */
 function retryAfterMs(headers: Headers): number {
   const value = headers.get('Retry-After') ?? '';
-  const ms = Number.isNaN(Number(value)) ? Date.parse(value) - Date.now() : Number(value) * 1_000;
+  const ms = Number.isNaN(Number(value))
+    ? Date.parse(value) - Date.now()
+    : Number(value) * 1_000;
   return ms > 1_000 ? Math.min(Math.ceil(ms), 3_600_000) : 1_000;
 }

@@ -10,9 +10,15 @@ const FENCE = `INSERT INTO fences VALUES ($1, $2)
 type Work<T> = (client: PoolClient, signal: AbortSignal) => Promise<T>;
 
 /** Runs `work` in a transaction, under the lock. Resolves with its result once that is committed. */
-export function lockedTransaction<T>(lock: Lock, pool: Pool, work: Work<T>): Promise<T> {
+export function lockedTransaction<T>(
+  lock: Lock,
+  pool: Pool,
+  work: Work<T>,
+): Promise<T> {
   // A committed update must not be retried.
-  return lock.use((lease) => fencedTransaction(lock.name, lease, pool, work), { keepResult: true });
+  return lock.use((lease) => fencedTransaction(lock.name, lease, pool, work), {
+    keepResult: true,
+  });
 }
 
 /** The same for a lease that you already hold, or for a leader's term. */
@@ -29,16 +35,24 @@ export async function fencedTransaction<T>(
   const ended = new AbortController();
   const lost = once(signal, 'abort', { signal: ended.signal }).catch(ignore);
   try {
-    await client.query(`BEGIN; SET LOCAL idle_in_transaction_session_timeout = ${IDLE_MS}`);
+    await client.query(
+      `BEGIN; SET LOCAL idle_in_transaction_session_timeout = ${IDLE_MS}`,
+    );
     const { rowCount } = await client.query(FENCE, [name, fencingToken]);
-    if (rowCount === 0) throw new Error(`stale fencing token: a later holder of ${name} has written`);
+    if (rowCount === 0)
+      throw new Error(
+        `stale fencing token: a later holder of ${name} has written`,
+      );
     signal.throwIfAborted();
     const result = work(client, signal);
     await Promise.race([result, lost]);
     signal.throwIfAborted();
     const value = await result;
     const { command } = await client.query('COMMIT');
-    if (command !== 'COMMIT') throw new Error('the transaction was rolled back after a failed statement');
+    if (command !== 'COMMIT')
+      throw new Error(
+        'the transaction was rolled back after a failed statement',
+      );
     committed = true;
     return value;
   } finally {

@@ -7,7 +7,11 @@ const MAX_HOLD_MS = 30_000; // for a call that ignores its timeout
 type Call<T> = (timeout: AbortSignal) => Promise<T>;
 
 /** Starts at most five calls in any second, across all processes. `signal` cancels the wait. */
-export async function rateLimited<T>(holdfast: Holdfast, call: Call<T>, signal?: AbortSignal): Promise<T> {
+export async function rateLimited<T>(
+  holdfast: Holdfast,
+  call: Call<T>,
+  signal?: AbortSignal,
+): Promise<T> {
   async function start(timeout: AbortSignal) {
     const reply = call(timeout);
     reply.catch(() => {}); // it is awaited below, after the release
@@ -18,8 +22,21 @@ export async function rateLimited<T>(holdfast: Holdfast, call: Call<T>, signal?:
 }
 
 /** Counts each call until a second after it has ended. */
-export function strictlyRateLimited<T>(holdfast: Holdfast, call: Call<T>, signal?: AbortSignal): Promise<T> {
-  const calls = holdfast.semaphore('crm:calls', { limit: 5, minHoldMs: WINDOW_MS, minHoldFrom: 'release' });
-  const options = { waitMs: Infinity, maxHoldMs: MAX_HOLD_MS, keepResult: true, signal };
+export function strictlyRateLimited<T>(
+  holdfast: Holdfast,
+  call: Call<T>,
+  signal?: AbortSignal,
+): Promise<T> {
+  const calls = holdfast.semaphore('crm:calls', {
+    limit: 5,
+    minHoldMs: WINDOW_MS,
+    minHoldFrom: 'release',
+  });
+  const options = {
+    waitMs: Infinity,
+    maxHoldMs: MAX_HOLD_MS,
+    keepResult: true,
+    signal,
+  };
   return calls.use(() => call(AbortSignal.timeout(TIMEOUT_MS)), options);
 }

@@ -8,13 +8,18 @@ export function syncOnRequest(
   holdfast: Holdfast,
   sync: (signal: AbortSignal) => Promise<void>, // reads the current state, and publishes it
 ) {
-  const lock = holdfast.lock('sync', { maxWaiters: 1, waitMs: Infinity, maxHoldMs: MAX_HOLD_MS });
+  const lock = holdfast.lock('sync', {
+    maxWaiters: 1,
+    waitMs: Infinity,
+    maxHoldMs: MAX_HOLD_MS,
+  });
   async function requestSync() {
     try {
       await lock.use(({ signal }) => sync(signal));
     } catch (error) {
       if (error instanceof QueueFullError) return; // the queued run will see this change
-      if (!(error instanceof ClosedError)) console.error('The sync failed:', error);
+      if (!(error instanceof ClosedError))
+        console.error('The sync failed:', error);
     }
   }
   setInterval(requestSync, CATCH_UP_MS).unref(); // makes up for a run that failed, or whose process ended

@@ -10,8 +10,15 @@ export async function workOnShards(
   work: (shard: Slot, signal: AbortSignal) => Promise<void>, // runs until the signal aborts
   stopping: AbortSignal,
 ) {
-  const workers = holdfast.semaphore('workers', { limit: SHARDS, waitMs: Infinity });
-  const shards = holdfast.semaphore('shards', { limit: SHARDS, slots: true, waitMs: Infinity });
+  const workers = holdfast.semaphore('workers', {
+    limit: SHARDS,
+    waitMs: Infinity,
+  });
+  const shards = holdfast.semaphore('shards', {
+    limit: SHARDS,
+    slots: true,
+    waitMs: Infinity,
+  });
   const mine = new Set<AbortController>();
 
   function takeShard() {
@@ -19,15 +26,23 @@ export async function workOnShards(
     const signal = anySignal([stopping, surplus.signal]);
     mine.add(surplus);
     shards
-      .use((lease) => work(lease.slots[0] as Slot, anySignal([signal, lease.signal])), { signal, within: [] })
+      .use(
+        (lease) =>
+          work(lease.slots[0] as Slot, anySignal([signal, lease.signal])),
+        { signal, within: [] },
+      )
       .catch((error) => signal.aborted || console.error(error))
       .finally(() => mine.delete(surplus));
   }
 
   async function balance(membership: Lease) {
     while (true) {
-      const tokens = (await workers.inspect()).leases.map(({ fencingToken }) => fencingToken);
-      const rank = tokens.sort((a, b) => a - b).indexOf(membership.fencingToken);
+      const tokens = (await workers.inspect()).leases.map(
+        ({ fencingToken }) => fencingToken,
+      );
+      const rank = tokens
+        .sort((a, b) => a - b)
+        .indexOf(membership.fencingToken);
       if (rank < 0) return; // the membership is lost, so join again
       const share = Math.ceil((SHARDS - rank) / tokens.length);
       for (const surplus of [...mine].slice(share)) surplus.abort();

@@ -23,7 +23,8 @@ export async function exchangeRates(
   );
   if (last === null) return refreshed;
   refreshed.catch((error) => {
-    if (!(error instanceof ClosedError)) console.error('The refresh failed:', error);
+    if (!(error instanceof ClosedError))
+      console.error('The refresh failed:', error);
   });
   return last;
 }

@@ -14,7 +14,11 @@ export async function handleWebhook(
   const name = `webhook:${eventId}`;
   const options = { keepMs: KEEP_MS, maxHoldMs: MAX_HOLD_MS, codec };
   try {
-    const receipt = await holdfast.singleFlight(name, ({ signal }) => charge(name, signal), options);
+    const receipt = await holdfast.singleFlight(
+      name,
+      ({ signal }) => charge(name, signal),
+      options,
+    );
     return { status: 200, receipt };
   } catch (error) {
     if (error instanceof ResultError) return { status: 200, error }; // charged; only the receipt is missing

@@ -15,12 +15,19 @@ interface WebSocket extends EventEmitter {
 }
 interface WebSocketServer extends EventEmitter {
   clients: Set<WebSocket>;
-  handleUpgrade(request: IncomingMessage, socket: Socket, head: Buffer, done: (ws: WebSocket) => void): void;
+  handleUpgrade(
+    request: IncomingMessage,
+    socket: Socket,
+    head: Buffer,
+    done: (ws: WebSocket) => void,
+  ): void;
 }
 
 /** Returns an `upgrade` listener. Each socket holds a permit until it closes. */
 export function seated(
-  seatsOf: (request: IncomingMessage) => Lock | Semaphore | Promise<Lock | Semaphore>,
+  seatsOf: (
+    request: IncomingMessage,
+  ) => Lock | Semaphore | Promise<Lock | Semaphore>,
   wss: WebSocketServer,
   stopping?: AbortSignal,
 ) {
@@ -34,12 +41,17 @@ export function seated(
   return async (request: IncomingMessage, socket: Socket, head: Buffer) => {
     const response = new ServerResponse(request);
     const accept = () =>
-      wss.handleUpgrade(request, socket, head, (ws) => wss.emit('connection', ws, request));
+      wss.handleUpgrade(request, socket, head, (ws) =>
+        wss.emit('connection', ws, request),
+      );
     try {
       response.assignSocket(socket.on('error', () => {})); // the response now ends when the socket closes
-      await useForRequest(await seatsOf(request), response, accept, { signal: stopping });
+      await useForRequest(await seatsOf(request), response, accept, {
+        signal: stopping,
+      });
     } catch (error) {
-      if (stopping?.aborted || isUnavailable(error)) response.writeHead(503).end(() => socket.destroy());
+      if (stopping?.aborted || isUnavailable(error))
+        response.writeHead(503).end(() => socket.destroy());
       else socket.destroy();
     }
   };

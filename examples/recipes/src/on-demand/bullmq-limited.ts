@@ -3,7 +3,10 @@ import { AcquireTimeoutError } from 'holdfast';
 
 const RETRY_MS = 500;
 
-type Limiter = (work: (signal: AbortSignal) => unknown, waitMs: number) => Promise<unknown>;
+type Limiter = (
+  work: (signal: AbortSignal) => unknown,
+  waitMs: number,
+) => Promise<unknown>;
 
 /** A BullMQ processor that runs a job if its permits are free, and otherwise postpones it. */
 export function limited(
@@ -19,11 +22,15 @@ export function limited(
         return work(job, signal);
       }, 0);
     } catch (error) {
-      const wasInterrupted = permits?.aborted && permits.reason.reason !== 'max-hold';
+      const wasInterrupted =
+        permits?.aborted && permits.reason.reason !== 'max-hold';
       if (permits && !wasInterrupted) throw error; // the job itself has failed
       if (!(error instanceof AcquireTimeoutError)) console.error(error);
     }
-    await job.moveToDelayed(Date.now() + Math.round(RETRY_MS * (1 + Math.random())), token);
+    await job.moveToDelayed(
+      Date.now() + Math.round(RETRY_MS * (1 + Math.random())),
+      token,
+    );
     throw new DelayedError();
   };
 }

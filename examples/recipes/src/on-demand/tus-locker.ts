@@ -9,17 +9,28 @@ const WAIT_MS = 45_000; // above ttlMs plus the cooldown, to outlast a crashed r
 export function tusLocker(holdfast: Holdfast, stopping: AbortSignal): Locker {
   return {
     newLock(id) {
-      const upload = holdfast.lock(`upload:${id}`, { waitMs: WAIT_MS, cooldownMs: COOLDOWN_MS });
-      const isWanted = async () => Boolean((await holdfast.inspect(upload.name)).queueLength);
+      const upload = holdfast.lock(`upload:${id}`, {
+        waitMs: WAIT_MS,
+        cooldownMs: COOLDOWN_MS,
+      });
+      const isWanted = async () =>
+        Boolean((await holdfast.inspect(upload.name)).queueLength);
       let lease: Lease | undefined;
       let timer: NodeJS.Timeout | undefined;
       return {
         async lock(signal, requestRelease) {
           lease = await upload.acquire({ signal }).catch((error) => {
-            throw signal.aborted || error instanceof AcquireTimeoutError ? ERRORS.ERR_LOCK_TIMEOUT : error;
+            throw signal.aborted || error instanceof AcquireTimeoutError
+              ? ERRORS.ERR_LOCK_TIMEOUT
+              : error;
           });
           timer = setInterval(async () => {
-            if (stopping.aborted || !lease?.isHeld || (await isWanted().catch(() => false))) requestRelease();
+            if (
+              stopping.aborted ||
+              !lease?.isHeld ||
+              (await isWanted().catch(() => false))
+            )
+              requestRelease();
           }, POLL_MS);
         },
         async unlock() {

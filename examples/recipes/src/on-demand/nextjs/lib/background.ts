@@ -18,7 +18,10 @@ let drained: Promise<unknown> | undefined;
 for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   const handlers = process.listeners(signal);
   process.removeAllListeners(signal).on(signal, async () => {
-    drained ??= Promise.allSettled([holdfast.close({ drainMs: 10_000 }), ui.close()]);
+    drained ??= Promise.allSettled([
+      holdfast.close({ drainMs: 10_000 }),
+      ui.close(),
+    ]);
     await drained;
     for (const handler of handlers) handler(signal);
   });

@@ -5,10 +5,16 @@ import { Redis } from 'ioredis';
 
 function connect() {
   // `next build` also evaluates this module. With lazyConnect, the build needs no Redis.
-  const redis = new Redis(process.env.REDIS_URL ?? 'redis://127.0.0.1:6379', { lazyConnect: true });
+  const redis = new Redis(process.env.REDIS_URL ?? 'redis://127.0.0.1:6379', {
+    lazyConnect: true,
+  });
   return {
     holdfast: new Holdfast(redis, { prefix: 'lock' }),
-    ui: dashboard(redis, { prefix: 'lock', token: process.env.LOCKS_TOKEN, tokenFor: 'everything' }),
+    ui: dashboard(redis, {
+      prefix: 'lock',
+      token: process.env.LOCKS_TOKEN,
+      tokenFor: 'everything',
+    }),
   };
 }
 

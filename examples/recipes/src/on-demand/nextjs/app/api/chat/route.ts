@@ -7,5 +7,7 @@ const model = holdfast.semaphore('model', { limit: 3, maxHoldMs: 300_000 });
 
 export async function POST(request: Request) {
   const question = await request.json();
-  return useForStream(model, ({ signal }) => askModel(question, signal), { signal: request.signal });
+  return useForStream(model, ({ signal }) => askModel(question, signal), {
+    signal: request.signal,
+  });
 }
