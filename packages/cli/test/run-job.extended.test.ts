@@ -213,6 +213,22 @@ describe.concurrent('a step that outlives its script', () => {
     expect(site.rows).toEqual(IN_ORDER);
   });
 
+  test.each([
+    ['KILL', 137],
+    ['ALRM', 142],
+  ])('keeps the lock if another process has killed the script with SIG%s', async (signal, code) => {
+    const site = new Site();
+    const script = `(kill -${signal} $$; sh step.sh); true`;
+    const { says, exitCode } = site.start(...site.holdfastRun(), 'sh', '-c', script);
+    await site.wrote(1);
+    const next = site.nextHolder();
+    await Promise.race([next, says(/still running/)]);
+    site.finish();
+    await next;
+    expect(site.rows).toEqual(IN_ORDER);
+    expect(await exitCode).toBe(code);
+  });
+
   test('is left alone, without the lock, if the script exits by itself', async () => {
     const site = new Site();
     expect(await site.start(...site.holdfastRun(), 'sh', '-c', 'sh stubborn.sh & exit 3').exitCode).toBe(3);
@@ -229,6 +245,73 @@ describe.concurrent('a step that outlives its script', () => {
       expect(await rowsOf('holdfast', ['sh', '-c', 'timeout 60 sh step.sh; true'], ending)).toEqual(IN_ORDER);
     },
   );
+});
+
+describe.runIf(hasLinuxTools).concurrent('SIGINT', () => {
+  /** bash continues after Ctrl-C unless its child dies of the signal. */
+  function startCaller(site: Site, ...command: string[]) {
+    const script = '"$@"; echo "continued after $?" >> rows';
+    const { child, says, exitCode } = site.start('setsid', 'bash', '-c', script, 'caller', ...command);
+    async function pressCtrlC(): Promise<void> {
+      process.kill(-(child.pid as number), 'SIGINT');
+      await exitCode;
+    }
+    return { says, pressCtrlC };
+  }
+  const trapping = (action: string) => [
+    'sh',
+    '-c',
+    `trap '${action}' INT; echo started >> rows; ${UNTIL_TOLD}`,
+  ];
+
+  test.each([
+    ['flock', '-'],
+    ['holdfast', '-'],
+    ['holdfast', 'exit 130'],
+  ])("stops the script that called %s, if the command's trap is '%s'", async (tool, action) => {
+    const site = new Site();
+    const wrapper = tool === 'flock' ? ['flock', 'lock'] : site.holdfastRun();
+    const { pressCtrlC } = startCaller(site, ...wrapper, ...trapping(action));
+    await site.wrote(1);
+    await pressCtrlC();
+    expect(site.rows).toEqual(['started']);
+    expect(await redis.exists(site.name)).toBe(0);
+  });
+
+  test('stops the calling script during the wait for the lock', async () => {
+    const site = new Site();
+    await using _ = await holdfast.lock(site.name).acquire({ ttlMs: 60_000 });
+    const { says, pressCtrlC } = startCaller(site, ...site.holdfastRun('-v', '--wait', '1m'), 'true');
+    await says(/waiting for job/);
+    await pressCtrlC();
+    expect(site.rows).toEqual([]);
+  });
+
+  test('leaves the exit code to a command that handles it', async () => {
+    const site = new Site();
+    const { pressCtrlC } = startCaller(site, ...site.holdfastRun(), ...trapping('exit 3'));
+    await site.wrote(1);
+    await pressCtrlC();
+    expect(site.rows).toEqual(['started', 'continued after 3']);
+  });
+
+  test("leaves the caller's pipe blocking", async () => {
+    const site = new Site();
+    const caller = ['sh', '-c', '{ "$@"; grep flags /proc/self/fdinfo/1; } | cat >> rows', 'caller'];
+    await site.start(...caller, ...site.holdfastRun(), 'sh', '-c', `kill -INT $PPID; ${UNTIL_TOLD}`).exitCode;
+    expect(site.rows).toEqual(['flags:\t01']);
+  });
+
+  test('is only an exit code if run did not receive it', async () => {
+    const site = new Site();
+    expect(await site.start(...site.holdfastRun(), 'sh', '-c', 'kill -INT $$').exitCode).toBe(130);
+  });
+
+  test.runIf(hasContainers)('is only an exit code as PID 1', async () => {
+    const site = new Site();
+    const command = ['sh', '-c', `kill -INT $PPID; ${UNTIL_TOLD}`];
+    expect(await site.start(...CONTAINER, ...site.holdfastRun(), ...command).exitCode).toBe(130);
+  });
 });
 
 describe.runIf(hasContainers).concurrent('in a container', () => {

@@ -19,6 +19,7 @@ export class Signals implements Disposable {
   constructor() {
     for (const signal of JOB_SIGNALS) process.on(signal, this.#onJobSignal);
     for (const signal of COMMAND_SIGNALS) process.on(signal, this.#onCommandSignal);
+    process.once('SIGINT', reraiseAtExit);
     // A suspended process cannot renew, and the command would keep running without the lock.
     process.on('SIGTSTP', this.#onStop);
   }
@@ -34,12 +35,11 @@ export class Signals implements Disposable {
   }
 
   /**
-   * Whether a signal has ended the command. One that handles the signal may exit with any code, and one that
-   * does not may die of a broadcast before that reaches this process.
+   * Whether a signal has ended the command. One that handles a forwarded signal may exit with any code, and
+   * a signal may also come from elsewhere, such as the out-of-memory killer.
    */
   get haveStoppedCommand(): boolean {
-    const killedBy = this.#target?.killedBy;
-    return this.#wasAskedToStop || [...JOB_SIGNALS, ...COMMAND_SIGNALS].some((one) => one === killedBy);
+    return this.#wasAskedToStop || Boolean(this.#target?.killedBy);
   }
 
   /**
@@ -54,6 +54,7 @@ export class Signals implements Disposable {
   [Symbol.dispose](): void {
     for (const signal of JOB_SIGNALS) process.off(signal, this.#onJobSignal);
     for (const signal of COMMAND_SIGNALS) process.off(signal, this.#onCommandSignal);
+    process.off('SIGINT', reraiseAtExit);
     process.off('SIGTSTP', this.#onStop);
   }
 
@@ -70,4 +71,23 @@ export class Signals implements Disposable {
 
   readonly #onStop = (): void =>
     note('ignoring SIGTSTP: if suspended, holdfast would lose the lock while the command keeps running');
+}
+
+interface StdioStream {
+  readonly _handle?: { setBlocking?(isBlocking: boolean): void };
+}
+
+/**
+ * Dies of SIGINT instead of exiting with 130. A shell reports both as 130, but bash takes an exit to mean that
+ * Ctrl-C was handled, and continues its script. PID 1 is immune to the signal, and exits as usual.
+ */
+function reraiseAtExit(): void {
+  process.once('exit', (code) => {
+    if (code !== EXIT.signal + signalNumber('SIGINT')) return;
+    // Node.js makes pipes non-blocking for all processes that share them, and undoes that only when it exits.
+    for (const stream of [process.stdout, process.stderr] as StdioStream[])
+      stream._handle?.setBlocking?.(true);
+    process.removeAllListeners('SIGINT');
+    process.kill(process.pid, 'SIGINT');
+  });
 }
