@@ -35,6 +35,13 @@ type Work = (term: Term) => unknown;
 const OPTIONS = ['ttlMs', 'renewEveryMs', 'cooldownMs', 'signal'];
 /** Between two campaigns. It grows while terms end early or the lock cannot be used. */
 const BACKOFF = { firstMs: 100, maxMs: 5_000 };
+/** This many early returns in a row suggest that the function leaves its work running. */
+const SUSPICIOUS_RETURNS = 3;
+const RETURNED_EARLY =
+  "the leader's function keeps returning early. That ends its term, so timers or consumers that it has started now run without the lock. Wait for the signal, and then stop them: if (!signal.aborted) await events.once(signal, 'abort')";
+
+/** `served`: the term lasted for a while, or until its lease was lost. The others end a campaign early. */
+type Outcome = 'served' | 'returned' | 'failed';
 
 export async function lead(
   context: Context,
@@ -57,11 +64,16 @@ export async function lead(
   const forgetClosing = onAbort(session.closing, () =>
     stop.abort(new ClosedError('this Holdfast instance is closing', stored)),
   );
+  let earlyReturns = 0;
   try {
     for (let attempt = 0; !stop.signal.aborted; attempt++) {
       // A closed client does not come back, and retrying would keep the process alive.
       session.store.assertUsable(stored);
-      if (await campaign(session, lock, fn, stop.signal)) attempt = 0;
+      const outcome = await campaign(session, lock, fn, stop.signal);
+      if (outcome === 'served') attempt = 0;
+      earlyReturns = outcome === 'returned' ? earlyReturns + 1 : 0;
+      if (earlyReturns === SUSPICIOUS_RETURNS && !stop.signal.aborted)
+        session.events.warn('HOLDFAST_LEADER_RETURNED', prefixed(stored, RETURNED_EARLY), name);
       await pause(backoffMs(attempt, BACKOFF, Math.random()), stop.signal);
     }
   } finally {
@@ -70,16 +82,14 @@ export async function lead(
   }
 }
 
-/**
- * Waits for the lock and serves one term. Resolves with whether the backoff starts over, because `fn` has not
- * ended early by itself.
- */
+/** Waits for the lock and serves one term. */
 async function campaign(
   { clock, events }: Session,
   lock: Lock,
   fn: Work,
   stop: AbortSignal,
-): Promise<boolean> {
+): Promise<Outcome> {
+  let outcome: Outcome = 'returned';
   let term: { readonly lease: Lease; readonly startedAt: number } | undefined;
   try {
     await lock.use(
@@ -90,6 +100,7 @@ async function campaign(
       { signal: stop },
     );
   } catch (error) {
+    outcome = 'failed';
     const lost = term?.lease.lost;
     if (term !== undefined && lost !== undefined && isCausedBy(error, lost)) {
       if (!stop.aborted && events.isNewOutage('HOLDFAST_LEADERSHIP_LOST', Lease.holdOf(term.lease)))
@@ -99,9 +110,9 @@ async function campaign(
       events.warnEachTime('HOLDFAST_LEADER_FAILED', prefixed({ kind: 'lock', name: lock.name }, what));
     }
   }
-  return (
-    term !== undefined && (term.lease.lost !== undefined || clock.now() - term.startedAt > BACKOFF.maxMs)
-  );
+  const hasServed =
+    term !== undefined && (term.lease.lost !== undefined || clock.now() - term.startedAt > BACKOFF.maxMs);
+  return hasServed ? 'served' : outcome;
 }
 
 async function serve(lease: Lease, fn: Work, stop: AbortSignal): Promise<void> {

@@ -29,11 +29,39 @@ it('backs off after errors and returns, and reports each error', async () => {
   expect(terms.length).toBeGreaterThan(12);
   expect(terms.length).toBeLessThan(32);
   expect(terms.every(({ signal }) => signal.aborted)).toBe(true);
-  expect(warnings).toEqual(
-    Array(2).fill({ code: 'HOLDFAST_LEADER_FAILED', message: expect.stringContaining('no database') }),
-  );
+  expect(warnings).toEqual([
+    ...Array(2).fill({ code: 'HOLDFAST_LEADER_FAILED', message: expect.stringContaining('no database') }),
+    { code: 'HOLDFAST_LEADER_RETURNED', message: expect.stringMatching(/"job".*once\(signal, 'abort'\)/) },
+  ]);
   await holdfast.close();
   await leading;
+});
+
+it.each([
+  ['return return return', 1],
+  ['return return return work return return return', 1],
+  ['return return work return return', 0],
+  ['return return throw return return', 0],
+  ['return return resign', 0],
+  ['lose lose lose', 0],
+])('after the terms "%s", has warned of early returns %i times', async (terms, count) => {
+  useFakeTimers();
+  await using holdfast = Holdfast.inMemory({ ttlMs: 1_000 });
+  const warnings = warningsOf(holdfast);
+  const stop = new AbortController();
+  const plan = terms.split(' ');
+  async function serve({ signal }: Term): Promise<void> {
+    const step = plan.shift();
+    if (step === 'throw') throw new Error('no database');
+    if (step === 'work') await new Promise((resolve) => setTimeout(resolve, 6_000));
+    if (step === 'resign') stop.abort();
+    if (step === 'lose') await holdfast.lock('job').forceRelease();
+    if (step === 'lose' || step === undefined) await aborted(signal);
+  }
+  void holdfast.lead('job', serve, { signal: stop.signal });
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(plan).toEqual([]);
+  expect(warnings.filter(({ code }) => code === 'HOLDFAST_LEADER_RETURNED')).toHaveLength(count);
 });
 
 it('does not campaign while the function of a lost term still runs', async () => {
