@@ -9,6 +9,7 @@ export const ENTRIES = {
   './nestjs': 'integrations/nestjs/index',
   './node-cron': 'integrations/node-cron/index',
   './opentelemetry': 'integrations/opentelemetry/index',
+  './shutdown': 'integrations/shutdown/index',
   './ui': 'integrations/ui/index',
   './redlock': 'integrations/redlock/index',
   './redlock4': 'integrations/redlock4/index',

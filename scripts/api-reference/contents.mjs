@@ -200,6 +200,7 @@ export const PAGES = [
       ],
       'holdfast/node-cron': ['runCoordinator', 'RunCoordinatorOptions'],
       'holdfast/opentelemetry': ['instrument', 'InstrumentOptions'],
+      'holdfast/shutdown': ['shutDownGracefully', 'ShutdownOptions'],
       'holdfast/ui': ['dashboard', 'DashboardOptions', 'Dashboard'],
     },
   },

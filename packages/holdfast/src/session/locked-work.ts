@@ -37,14 +37,20 @@ export class LockedWork {
     this.running.giveUp();
   }
 
+  /** The quoted names of what is running, for a message. Empty if nothing is. */
+  describe(): string {
+    const names = [...new Set(this.registry.all().flatMap((work) => work.names))];
+    const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+    return names.slice(0, MAX_NAMED).map(quote).join(', ') + more;
+  }
+
   /** For the end of a drain. */
   warnIfUnfinished(events: Events): void {
-    const names = [...new Set(this.registry.all().flatMap((work) => work.names))];
-    if (names.length === 0) return;
-    const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+    const names = this.describe();
+    if (names === '') return;
     events.warn(
       'HOLDFAST_DRAIN_TIMEOUT',
-      `drainMs ran out while the shutdown waited for the functions or leases of ${names.slice(0, MAX_NAMED).map(quote).join(', ')}${more}; raise drainMs, release leases before closing, and make functions stop when their signal aborts`,
+      `drainMs ran out while the shutdown waited for the functions or leases of ${names}; raise drainMs, release leases before closing, and make functions stop when their signal aborts`,
     );
   }
 }

@@ -1,0 +1,116 @@
+/**
+ * The signals, steps and deadline of a shutdown. A process has only one, and its services take each step
+ * together: otherwise one of them could close a client or an instance that another still needs.
+ */
+import { setMaxListeners } from 'node:events';
+import { ClosedError } from '../../errors.ts';
+import { type HoldfastLocks, internalsOf } from '../../holdfast-locks.ts';
+import { MAX_WAIT_MS } from '../../options/values.ts';
+import type { PendingAcquire, Session } from '../../session/session.ts';
+import { afterPendingIo, pause } from '../../util/deadline.ts';
+import type { Connections } from './connections.ts';
+
+const DEFAULT_GRACE_MS = 25_000;
+/** npm and shells repeat a signal immediately. A person presses Ctrl-C again later. */
+const REPEAT_MS = 1_000;
+const POLL_MS = 10;
+
+/** The arguments of one call of `shutDownGracefully`. */
+interface Service {
+  readonly holdfast: HoldfastLocks;
+  readonly connections: Connections | undefined;
+  readonly graceMs: number | undefined;
+  readonly beforeDrain: (() => unknown) | undefined;
+  readonly afterDrain: (() => unknown) | undefined;
+}
+
+export class ProcessShutdown {
+  private readonly stopping = new AbortController();
+  private readonly services: Service[] = [];
+  private readonly runningSteps: string[] = [];
+  private finished: Promise<void> = Promise.resolve();
+  private deadlineAt = Infinity;
+
+  constructor() {
+    setMaxListeners(0, this.stopping.signal);
+    process.on('SIGTERM', () => this.begin()).on('SIGINT', () => this.begin());
+  }
+
+  add(service: Service): AbortSignal {
+    const { signal } = this.stopping;
+    this.services.push(service);
+    if (signal.aborted) this.finished = this.finished.then(() => this.stop([service]));
+    return signal;
+  }
+
+  private begin(): void {
+    if (this.stopping.signal.aborted) return;
+    const graceMs = Math.max(...this.services.map((service) => service.graceMs ?? 0)) || DEFAULT_GRACE_MS;
+    this.deadlineAt = performance.now() + graceMs;
+    // It keeps the process alive during the steps, so that a hook that never settles is reported.
+    const deadline = setTimeout(() => this.exit(1, `exceeded graceMs (${graceMs} ms)`), graceMs);
+    const allowInterrupt = () => process.on('SIGINT', () => this.exit(130, 'was interrupted'));
+    setTimeout(afterPendingIo, REPEAT_MS, allowInterrupt).unref();
+    this.finished = this.stop([...this.services]).then(() => {
+      deadline.unref();
+      // The channel to its parent would keep a worker of node:cluster alive.
+      process.channel?.unref?.();
+    });
+  }
+
+  private async stop(services: readonly Service[]): Promise<void> {
+    const step = (name: string, run: (service: Service) => unknown) =>
+      Promise.all(services.map((service) => this.runStep(name, () => run(service))));
+    const sessions = sessionsOf(services);
+    const waiting = (): PendingAcquire[] => sessions.flatMap((session) => session.acquires.all());
+    const earlier = new Set(waiting());
+
+    this.stopping.abort(new ClosedError('the process is shutting down'));
+    // Leaders step down now, so that they hand over even if a request or a hook hangs.
+    for (const session of sessions) session.announceClosing();
+    await Promise.all([
+      step("the server's requests, streams and WebSockets", ({ connections }) => connections?.close()),
+      step('beforeDrain', ({ beforeDrain }) => beforeDrain?.()),
+    ]);
+
+    // Nobody awaits a listener that cleans up under a lock, and the drain would reject its call. Half of the
+    // remaining time is kept for the work itself.
+    await new Promise<void>(afterPendingIo);
+    const cleanups = new Set(waiting().filter((call) => !earlier.has(call)));
+    const drainAt = (performance.now() + this.deadlineAt) / 2;
+    while (performance.now() < drainAt && waiting().some((call) => cleanups.has(call))) await pause(POLL_MS);
+
+    // A drain that timed out would release the locks of running work, so only the exit may end this one.
+    await step('the drain', ({ holdfast }) => holdfast.close({ drainMs: MAX_WAIT_MS }));
+    await step('afterDrain', ({ afterDrain }) => afterDrain?.());
+  }
+
+  private async runStep(name: string, run: () => unknown): Promise<void> {
+    this.runningSteps.push(name);
+    try {
+      await run();
+    } catch (error) {
+      console.error(`holdfast: ${name} failed during the shutdown:`, error);
+      process.exitCode ||= 1;
+    }
+    this.runningSteps.splice(this.runningSteps.indexOf(name), 1);
+  }
+
+  /** Writes to stderr, since a warning or an asynchronous logger would not be flushed before the exit. */
+  private exit(code: number, what: string): void {
+    const steps = [...new Set(this.runningSteps)].join(' and ');
+    const sessions = sessionsOf(this.services);
+    const locks = sessions.flatMap((session) => session.running.describe() || []).join(', ');
+    let message = `holdfast: the shutdown ${what}`;
+    if (steps) message += ` while waiting for ${steps}`;
+    else if (sessions.every((session) => session.closed))
+      message += ' because something keeps the process alive; close clients, pools and timers in afterDrain';
+    if (locks) message += `; cutting off the work that holds ${locks}`;
+    console.error(message);
+    process.exit(code);
+  }
+}
+
+function sessionsOf(services: readonly Service[]): Session[] {
+  return [...new Set(services.map(({ holdfast }) => internalsOf(holdfast).context.session))];
+}
