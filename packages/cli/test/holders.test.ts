@@ -35,6 +35,19 @@ test('rows, wait chains and show begin with the oldest holder, and JSON with the
   ]);
 });
 
+test('show and run say who has reserved a lock', { tags: ['extended'] }, async () => {
+  const staging = instanceOn(server.url, { prefix: 'lock', label: 'staging\n' });
+  await staging.lock('report', { minHoldMs: 600_000 }).use(() => {});
+  const [shown, wholeKey, skipped] = await Promise.all([
+    run(server.url, ['show', 'report', '--prefix', 'lock']),
+    run(server.url, ['show', 'lock:report', '--json']),
+    run(server.url, ['run', 'report', '--prefix', 'lock', '--no-wait', '--', 'true']),
+  ]);
+  expect(shown.stdout).toMatch(/^Reserved: by \S+ \(staging\\n\), which acquired it at 2\S+Z$/m);
+  expect(JSON.parse(wholeKey.stdout)).toMatchObject({ holders: [], reservedBy: { pid: process.pid } });
+  expect(skipped.stderr).toMatch(/last acquired at 2\S+Z by \S+ \(staging\\n\)/);
+});
+
 test('release --holder takes a label, or the whole HOLDER column', { tags: ['extended'] }, async () => {
   for (const label of ['pdf worker', 'pdf', 'mail\tworker']) await pdf(label).acquire();
   expect(await run(server.url, ['release', 'pdf', '--holder', 'pdf'])).toMatchObject({ code: 0 });

@@ -1,11 +1,12 @@
 /** Describes the current holder for the messages that `run` prints if the lock is busy. */
 import type { ProcessCard } from 'holdfast';
+import { sender } from '../connect/sender.ts';
 import { onEachServer, type Session } from '../connect/session.ts';
 import { formatDuration } from '../format/duration.ts';
 import { visible } from '../format/printable.ts';
 import { note } from '../format/report.ts';
 import { type Entry, type Holder, INSPECT, oldestHolder, withAliveKeys } from '../inspect/entry.ts';
-import { lockKeys, parseProcessInfo, processKey } from '../internal.ts';
+import { type Location, readReservedBy } from '../internal.ts';
 
 /** Shorter waits are not reported. */
 const LONG_MS = 1_000;
@@ -33,7 +34,7 @@ export async function describeHolder(session: Session, entry: Entry | undefined)
     return ` (${held} of ${limit ?? '?'} permits held${soon}${who})`;
   }
   if (freeAgainInMs !== undefined)
-    return ` (${cooldownText(freeAgainInMs)})${await lastHolderText(session, entry.name)}`;
+    return ` (${cooldownText(freeAgainInMs)})${await lastHolderText(session, entry)}`;
   const who = oldest === undefined ? entry.note : holderText(oldest);
   return who === undefined ? '' : ` (${who})`;
 }
@@ -44,21 +45,23 @@ function holderText({ holder, heldForMs, fencingToken, missedRenewalMs }: Holder
   return `${formatProcess(holder)}, for ${formatDuration(heldForMs)}${since}${missed}`;
 }
 
-/** `inspect` reports no holder for a reserved lock, but its value still names the last one. */
-async function lastHolderText(session: Session, name: string): Promise<string> {
-  const { prefix } = session;
-  const texts = await onEachServer(session, async (client) => {
-    const value = await client.get(lockKeys(name, { prefix, clientPrefix: '' }).lock);
-    const [, clientId, token] = /\.([\w-]+):(\d+)$/.exec(value ?? '') ?? [];
-    if (clientId === undefined) return '';
-    const holder = parseProcessInfo(clientId, (await client.get(processKey(clientId, prefix))) ?? undefined);
-    return `; last acquired at ${grantTime(Number(token))} by ${formatProcess(holder)}`;
-  });
-  return texts.find(Boolean) ?? '';
+/** Adds who has reserved the lock, if it is cooling down. */
+export async function withReservedBy(session: Session, entry: Entry, location: Location): Promise<Entry> {
+  if (entry.kind !== 'lock' || entry.freeAgainInMs === undefined) return entry;
+  const found = await onEachServer(session, (client) =>
+    readReservedBy(sender(client), location, entry.fencingToken),
+  );
+  return { ...entry, reservedBy: found.find((one) => one?.host !== undefined) ?? found.find(Boolean) };
+}
+
+async function lastHolderText(session: Session, entry: Entry): Promise<string> {
+  const location = { name: entry.name, prefix: session.prefix, clientPrefix: '' };
+  const { reservedBy, fencingToken = 0 } = await withReservedBy(session, entry, location);
+  return reservedBy ? `; last acquired at ${grantTime(fencingToken)} by ${formatProcess(reservedBy)}` : '';
 }
 
 /** The fencing token is the time of the grant in µs. */
-function grantTime(fencingToken: number): string {
+export function grantTime(fencingToken: number): string {
   return new Date(fencingToken / 1_000).toISOString().replace(/\.\d+/, '');
 }
 
