@@ -1,0 +1,107 @@
+// A service with holdfast/shutdown. Its arguments choose the parts, and it reports events as IPC messages.
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import { createRequire } from 'node:module';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Holdfast } from 'holdfast';
+import { shutDownGracefully } from 'holdfast/shutdown';
+import { Redis } from 'ioredis';
+
+const LONG = 600_000;
+const { port, prefix, parts, packages, tls, graceMs = LONG } = JSON.parse(process.argv[2]);
+const load = (name) => createRequire(`${packages}/`)(name);
+const connection = { host: '127.0.0.1', port };
+const redis = new Redis(connection).on('error', () => {});
+await redis.ping();
+const commandTimeoutMs = parts.includes('impatient') ? 1_000 : LONG;
+const holdfast = new Holdfast(redis, { prefix, ttlMs: LONG, waitMs: LONG, commandTimeoutMs });
+// The listener stays, and keeps the IPC channel open like that of a cluster worker.
+const released = new Promise((resolve) => process.on('message', resolve));
+const never = () => new Promise(() => {});
+const order = () => holdfast.lock('cart').use(() => redis.incr(`${prefix}-orders`).then(String));
+const options = { graceMs, afterDrain: () => redis.disconnect() };
+
+async function handle({ url }, response) {
+  if (url === '/large') return response.end(Buffer.alloc(32e6));
+  if (url === '/stream') response.write('.');
+  if (url !== '/') {
+    process.send('request');
+    await released;
+  }
+  const body = await order();
+  if (!response.headersSent) response.writeHead(200, { connection: 'keep-alive' });
+  response.end(body);
+}
+
+async function listen(server) {
+  options.server = Object.assign(server, { keepAliveTimeout: LONG });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+}
+
+const PARTS = {
+  impatient() {},
+  http: () => listen(createServer(handle)),
+  https: () =>
+    listen(createTlsServer({ cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile) }, handle)),
+  async express() {
+    const app = (await import('express')).default();
+    await listen(createServer(app.get('/', async (_, response) => response.send(await order()))));
+  },
+  async fastify() {
+    const app = (await import('fastify')).default().get('/', order);
+    app.addHook('onClose', async () => redis.disconnect());
+    await app.listen({ host: '127.0.0.1', port: 0 });
+    Object.assign(options, { server: app.server, afterDrain: () => app.close() });
+  },
+  ws() {
+    const wss = new (load('ws').WebSocketServer)({ server: options.server });
+    wss.on('connection', (ws) => ws.on('close', order).on('close', () => sleep(50).then(order)));
+    options.beforeDrain = () => {
+      for (const ws of wss.clients) ws.close(1001);
+    };
+  },
+  bullmq() {
+    const job = () => released.then(order);
+    const worker = new (load('bullmq').Worker)(prefix, job, { connection, concurrency: 5 });
+    options.beforeDrain = () => worker.close();
+  },
+  leader: () =>
+    new Promise((elected) => {
+      void holdfast.lead('leader', ({ signal }) => {
+        elected();
+        return once(signal, 'abort');
+      });
+    }),
+  job: () =>
+    new Promise((started) => {
+      void holdfast.lock('report').use(async ({ signal }) => {
+        started();
+        await released;
+        console.log(signal.aborted ? 'aborted' : 'finished');
+      });
+    }),
+  earlierCall: () => shutDownGracefully(holdfast, { afterDrain: () => redis.disconnect() }),
+  lateStart() {
+    options.server = createServer(handle);
+    options.beforeDrain = () => listen(options.server);
+    options.afterDrain = () => shutDownGracefully(holdfast, { afterDrain: () => redis.disconnect() });
+  },
+  unawaitedCleanup: () => (options.beforeDrain = () => void Promise.all([order(), order(), order()])),
+  beforeThrows: () => (options.beforeDrain = () => JSON.parse('{')),
+  afterRejects() {
+    options.afterDrain = async () => {
+      redis.disconnect();
+      throw new Error('the pool is broken');
+    };
+  },
+  beforeHangs: () => (options.beforeDrain = never),
+  afterHangs: () => (options.afterDrain = () => never(redis.disconnect())),
+  clientStaysOpen: () => (options.afterDrain = undefined),
+};
+for (const part of parts) await PARTS[part]();
+
+const stopping = shutDownGracefully(holdfast, options);
+stopping.addEventListener('abort', () => process.send(stopping.reason.name));
+process.send(options.server?.address()?.port ?? 0);
