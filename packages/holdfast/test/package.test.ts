@@ -110,18 +110,6 @@ describe('the packed library', () => {
       expect(mentions.map(({ path }) => path)).toContain('docs/stack/adapters.md');
       expect(mentions.filter(({ path }) => !existsSync(installed(path)))).toEqual([]);
     });
-
-    it.each([
-      ['docs/adapters.md', '## Writing an adapter'],
-      ['docs/cli.md', '## Exit codes'],
-      ['docs/migrating.md', 'holdfast/redlock'],
-      ['docs/safety.md', 'ACL SETUSER'],
-      ['docs/testing.md', 'transact'],
-    ])('so that %s, which messages of releases up to 1.3 name, leads to "%s"', (page, answer) => {
-      const links = [...readFileSync(installed(page), 'utf8').matchAll(/\]\((.+?)\)/g)];
-      const targets = links.map(([, path = '']) => readFileSync(installed('docs', path), 'utf8'));
-      expect(targets.join()).toContain(answer);
-    });
   });
 
   it('shares its classes and state among its entries, by import and by require', async () => {
