@@ -12,7 +12,7 @@ export async function importUnlessRunning(
     const { acquired } = await lock.tryUse(({ signal }) => runImport(signal));
     return acquired ? 'imported' : 'skipped';
   } catch (error) {
-    if (error instanceof ClosedError) return 'skipped'; // this process is shutting down
+    if (error instanceof ClosedError) return 'skipped'; // we are shutting down
     console.error('The import failed:', error);
     return 'failed';
   }

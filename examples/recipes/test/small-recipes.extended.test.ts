@@ -52,7 +52,7 @@ it("a late job outlasts the instance's waitMs behind another holder", async () =
 
 it("the guide's line releases a user's lock on a double click", async () => {
   const guide = readFileSync(new URL('../../../docs/guides/pass-a-lock.md', import.meta.url), 'utf8');
-  const release = new Function('report', `return ${/^await (.*) \/\/ releases it/m.exec(guide)?.[1]}`);
+  const release = new Function('report', `return ${/^await (report\.tryUse.*)/m.exec(guide)?.[1]}`);
   const locks = [instance().lock('report'), instance().lock('report')] as const;
   for (let n = 0; n < 20; n++) {
     await holdFor(locks[0], 'ann');
