@@ -16,8 +16,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The Debian jobs use Node 20.
-        node: [22, 24]
+        # The Debian jobs use Node 24.
+        node: [20, 22]
     steps:
       - uses: actions/checkout@v4
         with:
