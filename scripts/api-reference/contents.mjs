@@ -180,11 +180,15 @@ export const PAGES = [
     file: 'integrations.md',
     title: 'Integrations',
     summary:
-      '`holdfast/http`, `holdfast/nestjs`, `holdfast/node-cron`, `holdfast/opentelemetry` and `holdfast/ui`',
+      '`holdfast/http`, the wrappers for Express, Fastify, Koa and Hono, `holdfast/nestjs`, `holdfast/node-cron`, `holdfast/opentelemetry` and `holdfast/ui`',
     guides:
       'The guides are [HTTP requests and streams](../stack/http.md), [NestJS](../stack/nestjs.md), [Scheduled jobs](../guides/scheduled-jobs.md), [Metrics and traces](../operations/telemetry.md) and [Dashboard](../tools/ui.md).',
     exports: {
-      'holdfast/http': ['useForRequest', 'useForStream'],
+      'holdfast/http': ['useForRequest', 'useForStream', 'isUnavailable'],
+      'holdfast/express': ['locked'],
+      'holdfast/fastify': ['locked'],
+      'holdfast/koa': ['locked'],
+      'holdfast/hono': ['locked', 'lockedStream'],
       'holdfast/nestjs': [
         'HoldfastModule',
         'HoldfastModuleOptions',

@@ -23,6 +23,12 @@ const onOneLine = (type) =>
     .replace(/;\s*}/g, ' }')
     .replace(/\s+/g, ' ');
 
+/** Exports of the same name on one page are told apart by their entry points. */
+function titleOf({ name, exports }, sections) {
+  const isShared = sections.filter((other) => other.name === name && other.exports.length > 0).length > 1;
+  return isShared && exports[0] ? `${name} (${exports[0].entry.replace('holdfast/', '')})` : name;
+}
+
 /**
  * Gives each section and method a heading that is unique on its page. A method that two classes share is
  * explained under the first.
@@ -40,7 +46,7 @@ function placesOf(pages) {
     }
     for (const section of sections) {
       const { declaration, name, kind, members } = section;
-      place(declaration, section, name, `${name} (${kind})`);
+      place(declaration, section, titleOf(section, sections), `${name} (${kind})`);
       for (const method of members.filter(({ isMethod, node }) => isMethod && !places.has(node))) {
         const member = `${name}.${method.name}`.replace('.[', '[');
         place(method.node, section, method.name === 'constructor' ? `new ${name}` : member);
@@ -150,7 +156,7 @@ function sectionBlocks(section, places, { link, prose, known, typeList }) {
 const contentsOf = ({ sections }, { link }) =>
   sections
     .filter(({ exports }) => exports.length > 0)
-    .map(({ name, declaration }) => link(name, declaration))
+    .map((section) => link(titleOf(section, sections), section.declaration))
     .join(', ');
 
 /** @type {(pages: object[]) => Map<string, string>} The text of each file. */

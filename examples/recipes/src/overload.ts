@@ -1,5 +1,5 @@
 import { ClosedError, type Holdfast } from 'holdfast';
-import { isUnavailable } from './unavailable.js';
+import { isUnavailable } from 'holdfast/http';
 
 const WAIT_MS = 2_000;
 const MAX_HOLD_MS = 30_000;

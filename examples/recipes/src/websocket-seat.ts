@@ -2,8 +2,7 @@ import type { EventEmitter } from 'node:events';
 import { type IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Lock, Semaphore } from 'holdfast';
-import { useForRequest } from 'holdfast/http';
-import { isUnavailable } from './unavailable.js';
+import { isUnavailable, useForRequest } from 'holdfast/http';
 
 const PING_MS = 15_000;
 const CLOSE_MS = 2_000; // how long a peer may take to confirm a close

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import express from 'express';
 import fastify from 'fastify';
-import { locked as inExpress } from '../../src/express-locked.js';
-import { locked as inFastify } from '../../src/fastify-locked.js';
+import { locked as inExpress } from 'holdfast/express';
+import { locked as inFastify } from 'holdfast/fastify';
 import { closerOf } from '../../src/graceful-shutdown.js';
 
 export default async ({ holdfast, work, record }) => {

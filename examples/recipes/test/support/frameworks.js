@@ -1,4 +1,4 @@
-// One route in each framework, through its recipe or through `useForStream` alone. `produce(lease)` resolves
+// One route in each framework, through its wrapper or through `useForStream` alone. `produce(lease)` resolves
 // with a Node stream, which is sent as server-sent events.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -6,11 +6,11 @@ import { createRequire } from 'node:module';
 import { Readable } from 'node:stream';
 import express from 'express';
 import fastify from 'fastify';
+import { locked as inExpress } from 'holdfast/express';
+import { locked as inFastify } from 'holdfast/fastify';
+import { lockedStream as inHono } from 'holdfast/hono';
 import { useForRequest, useForStream } from 'holdfast/http';
-import { locked as inExpress } from '../../src/express-locked.ts';
-import { locked as inFastify } from '../../src/fastify-locked.ts';
-import { lockedStream as inHono } from '../../src/hono-locked.ts';
-import { locked as inKoa } from '../../src/koa-locked.ts';
+import { locked as inKoa } from 'holdfast/koa';
 
 export { seated } from '../../src/websocket-seat.ts';
 
@@ -22,7 +22,7 @@ export function frameworksIn(packages) {
 
   // Express logs errors in every other environment.
   const withExpress = (route) => express().set('env', 'test').post('/', route);
-  const withKoa = (route) => Object.assign(new (require('koa'))(), { silent: true }).use(route).callback();
+  const withKoa = (route) => new (require('koa'))().use(route).callback();
   async function withFastify(route) {
     const app = await fastify().post('/', route);
     await app.ready();

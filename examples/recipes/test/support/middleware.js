@@ -1,15 +1,15 @@
-// Each framework's recipe behind its compression, ETag, timeout and error middleware. Only /timeout has a
+// Each framework's wrapper behind its compression, ETag, timeout and error middleware. Only /timeout has a
 // timeout, and /error fails after the handler. `produce()` resolves with a string or a Node stream.
 import { createRequire } from 'node:module';
 import { pipeline, Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import express from 'express';
 import fastify from 'fastify';
+import { locked as inExpress } from 'holdfast/express';
+import { locked as inFastify } from 'holdfast/fastify';
+import { locked as inHono, lockedStream } from 'holdfast/hono';
 import { useForStream } from 'holdfast/http';
-import { locked as inExpress } from '../../src/express-locked.ts';
-import { locked as inFastify } from '../../src/fastify-locked.ts';
-import { locked as inHono, lockedStream } from '../../src/hono-locked.ts';
-import { locked as inKoa } from '../../src/koa-locked.ts';
+import { locked as inKoa } from 'holdfast/koa';
 
 const TIMEOUT_MS = 50;
 

@@ -8,7 +8,7 @@ import { argumentError } from '../../util/argument-errors.ts';
 
 /** Anything that has `use`: a lock, a semaphore, one side of a read-write lock, or `holdfast.all()`. */
 export interface Usable<Lease, Options> {
-  use(fn: (lease: Lease) => Promise<void>, options?: Options): Promise<unknown>;
+  use(fn: (lease: Lease) => Promise<unknown>, options?: Options): Promise<unknown>;
 }
 
 export function checkCall(call: string, lock: unknown, fn: unknown): void {

@@ -1,0 +1,48 @@
+/** `holdfast/express`: a lock or a permit for each request of a route. */
+import type { NextFunction, Request, Response } from 'express';
+import type { Lease } from '../../lease/lease.ts';
+import { checkRoute, RETRY_AFTER, rethrowUnlessUnavailable } from '../http/route.ts';
+import type { Usable } from '../http/usable.ts';
+import { useForRequest } from '../http/use-for-request.ts';
+
+/**
+ * Wraps an Express handler in `useForRequest`: it runs under the lock that `lockOf` returns, which is held
+ * until the handler has settled and the response has ended. The lease takes the place of `next`.
+ *
+ * If the lock cannot be acquired (see `isUnavailable`), the answer is 503 with `Retry-After: 1`, and any cause
+ * but a busy lock goes to `console.error`. Once the handler has begun, every error goes to your error handler.
+ * @example
+ * import express from 'express';
+ * import { locked } from 'holdfast/express';
+ *
+ * express().post('/carts/:id', locked(
+ *   (req) => holdfast.lock(`cart:${req.params.id}`, { maxHoldMs: 30_000 }),
+ *   async (req, res, { signal }) => res.json(await work(signal)),
+ * ));
+ */
+export function locked<
+  Req extends Request<unknown, unknown, unknown, unknown> = Request,
+  Held extends { readonly signal: AbortSignal } = Lease,
+  Res extends Response = Response,
+>(
+  lockOf: (req: Req) => Usable<Held, never>,
+  handler: (req: Req, res: Res, lease: Held) => unknown,
+): (req: Req, res: Res, next: NextFunction) => Promise<void> {
+  checkRoute('locked', lockOf, handler);
+  async function serve(req: Req, res: Res): Promise<void> {
+    let hasBegun = false;
+    await useForRequest(lockOf(req), res, (lease) => {
+      hasBegun = true;
+      return handler(req, res, lease);
+    }).catch((error: unknown) => {
+      if (hasBegun || res.headersSent) throw error;
+      rethrowUnlessUnavailable(error, console.error);
+      res.status(503).set(RETRY_AFTER).end();
+    });
+  }
+  // Express 4 ignores a handler's promise. Without an error, `next` would go on to the next route.
+  return (req, res, next) =>
+    serve(req, res).catch((error: unknown) =>
+      next(error || new Error('the handler failed without an error')),
+    );
+}

@@ -1,0 +1,94 @@
+/** `holdfast/hono`: a lock or a permit for each request of a route. */
+import type { Context } from 'hono';
+import type { Lease } from '../../lease/lease.ts';
+import { checkRoute, RETRY_AFTER, rethrowUnlessUnavailable } from '../http/route.ts';
+import { checkCall, type Usable } from '../http/usable.ts';
+import { useForStream } from '../http/use-for-stream.ts';
+
+/**
+ * Wraps a Hono handler in `use`: it runs under the lock that `lockOf` returns, which is released before the
+ * response is sent. The lease takes the place of `next`. For a streamed response, call `lockedStream`.
+ *
+ * If the lock cannot be acquired (see `isUnavailable`), the answer is 503 with `Retry-After: 1`, and any cause
+ * but a busy lock goes to `console.error`. Once the handler has begun, every error goes to `app.onError`.
+ * @example
+ * import { Hono } from 'hono';
+ * import { locked } from 'holdfast/hono';
+ *
+ * new Hono().post('/index', locked(
+ *   () => holdfast.lock('index', { maxHoldMs: 30_000 }),
+ *   async (c, { signal }) => c.json(await work(signal)),
+ * ));
+ */
+export function locked<C extends Context, Held extends { readonly signal: AbortSignal } = Lease>(
+  lockOf: (c: C) => Usable<Held, { signal?: AbortSignal | undefined }>,
+  handler: (c: C, lease: Held) => Response | Promise<Response>,
+): (c: C) => Promise<Response> {
+  checkRoute('locked', lockOf, handler);
+  return route(handler, async (c, respond, signal) => {
+    const lock = lockOf(c);
+    checkCall('locked(lockOf, handler)', lock, handler);
+    return (await lock.use(respond, { signal })) as Response;
+  });
+}
+
+/**
+ * The wrapper for a Hono handler that streams. As in `useForStream`, the lock is held until the body has been
+ * sent, or the client has left. On Node.js, it is also released once middleware has sent another response.
+ * It answers 503 in the same cases as the wrapper for ordinary handlers.
+ * @example
+ * import { Hono } from 'hono';
+ * import { lockedStream } from 'holdfast/hono';
+ *
+ * new Hono().post('/chat', lockedStream(
+ *   () => holdfast.semaphore('model', { limit: 3, maxHoldMs: 300_000 }),
+ *   (c, { signal }) => fetch('https://example.com/chat', { signal }),
+ * ));
+ */
+export function lockedStream<C extends Context, Held extends { readonly signal: AbortSignal } = Lease>(
+  lockOf: (c: C) => Usable<Held, { signal?: AbortSignal | undefined }>,
+  handler: (c: C, lease: Held) => Response | Promise<Response>,
+): (c: C) => Promise<Response> {
+  checkRoute('lockedStream', lockOf, handler);
+  return route(handler, async (c, respond, signal) => {
+    const over = new AbortController();
+    async function answer(lease: Held): Promise<Response> {
+      const response = await respond(lease);
+      const piped = response.body?.pipeThrough(new TransformStream(), { signal: over.signal });
+      return new Response(piped, response);
+    }
+    const held = await useForStream(lockOf(c), answer, { signal });
+    const { body } = held;
+    function end(): void {
+      over.abort(); // middleware may go on reading a response that will never be sent
+      body?.cancel().catch(() => {}); // or it may have dropped it
+    }
+    // In a timer, since Node's Readable.toWeb() can crash the process if it is cancelled as a read begins.
+    if (signal.aborted) setTimeout(end);
+    else signal.addEventListener('abort', () => setTimeout(end));
+    return held;
+  });
+}
+
+/** `serve` calls `respond` under the lock. Its `signal` aborts when nobody waits for the response any more. */
+function route<C extends Context, Held>(
+  handler: (c: C, lease: Held) => Response | Promise<Response>,
+  serve: (c: C, respond: (lease: Held) => Promise<Response>, signal: AbortSignal) => Promise<Response>,
+): (c: C) => Promise<Response> {
+  return (c) => {
+    const answered = new AbortController(); // perhaps by middleware
+    if (c.finalized) answered.abort();
+    Object(c.env).outgoing?.once?.('close', () => answered.abort());
+    const signal = AbortSignal.any([c.req.raw.signal, answered.signal]);
+    let hasBegun = false;
+    async function respond(lease: Held): Promise<Response> {
+      hasBegun = true;
+      return await handler(c, lease);
+    }
+    return serve(c, respond, signal).catch((error: unknown) => {
+      if (hasBegun) throw error;
+      if (!signal.aborted) rethrowUnlessUnavailable(error, console.error);
+      return c.body(null, 503, RETRY_AFTER);
+    });
+  };
+}

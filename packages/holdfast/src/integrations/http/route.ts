@@ -1,0 +1,26 @@
+/** What the `locked` wrappers of all frameworks share. */
+import { shown } from '../../options/values.ts';
+import { argumentError } from '../../util/argument-errors.ts';
+import { isBusy, isUnavailable } from './unavailable.ts';
+
+export const RETRY_AFTER = { 'Retry-After': '1' };
+
+export function checkRoute(call: string, lockOf: unknown, handler: unknown): void {
+  if (typeof lockOf !== 'function')
+    throw argumentError(
+      `${call}(lockOf, handler): lockOf must be a function, such as () => holdfast.lock(name), got ${shown(lockOf)}`,
+    );
+  if (typeof handler !== 'function')
+    throw argumentError(
+      `${call}(lockOf, handler): handler must be a function, got ${shown(handler)}; ${call} wraps a route's handler, and is not a middleware`,
+    );
+}
+
+/**
+ * For an error that came before the handler began. Returns if the answer is 503, and throws it otherwise. The
+ * framework never sees the error behind a 503, so an outage has to be logged here.
+ */
+export function rethrowUnlessUnavailable(error: unknown, log: (error: Error) => unknown): void {
+  if (!isUnavailable(error)) throw error;
+  if (!isBusy(error)) log(error);
+}

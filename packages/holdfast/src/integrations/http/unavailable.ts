@@ -1,0 +1,40 @@
+/** Which errors deserve a 503. */
+import {
+  AcquireTimeoutError,
+  ClosedError,
+  ConnectionError,
+  QueueFullError,
+  QuorumError,
+  ServerRefusedError,
+} from '../../errors.ts';
+
+/**
+ * Whether an error means a busy lock, an outage or a shutdown, so that a later attempt may succeed. It logs
+ * nothing: log the error yourself, or an outage will look like a busy lock.
+ *
+ * Answer 503 only if your work has not begun, since clients repeat such a request. `guard`, `transact` and a
+ * second lock inside your function can throw these errors after something has been written.
+ * @example
+ * import { isUnavailable } from 'holdfast/http';
+ *
+ * const statusOf = (error: unknown) => (isUnavailable(error) ? 503 : 500);
+ */
+export function isUnavailable(
+  error: unknown,
+): error is
+  | AcquireTimeoutError
+  | QueueFullError
+  | ConnectionError
+  | ServerRefusedError
+  | QuorumError
+  | ClosedError {
+  return (
+    isBusy(error) ||
+    [ConnectionError, ServerRefusedError, QuorumError, ClosedError].some((type) => error instanceof type)
+  );
+}
+
+/** Contention, as opposed to a fault. */
+export function isBusy(error: unknown): boolean {
+  return error instanceof AcquireTimeoutError || error instanceof QueueFullError;
+}

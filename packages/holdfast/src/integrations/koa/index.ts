@@ -1,0 +1,48 @@
+/** `holdfast/koa`: a lock or a permit for each request of a route. */
+import type { Context, ExtendableContext } from 'koa';
+import type { Lease } from '../../lease/lease.ts';
+import { checkRoute, RETRY_AFTER, rethrowUnlessUnavailable } from '../http/route.ts';
+import type { Usable } from '../http/usable.ts';
+import { useForRequest } from '../http/use-for-request.ts';
+
+/**
+ * Wraps a Koa handler in `useForRequest`: it runs under the lock that `lockOf` returns, which is held until
+ * the handler has settled and the response has ended. The lease takes the place of `next`.
+ *
+ * If the lock cannot be acquired (see `isUnavailable`), the answer is 503 with `Retry-After: 1`, and any cause
+ * but a busy lock goes to the app's `error` event. Once the handler has begun, its errors are thrown as usual.
+ * @example
+ * import { locked } from 'holdfast/koa';
+ *
+ * const rebuild = locked(
+ *   () => holdfast.lock('index', { maxHoldMs: 30_000 }),
+ *   async (ctx, { signal }) => {
+ *     await work(signal);
+ *     ctx.body = 'done';
+ *   },
+ * );
+ */
+export function locked<
+  Ctx extends ExtendableContext = Context,
+  Held extends { readonly signal: AbortSignal } = Lease,
+>(
+  lockOf: (ctx: Ctx) => Usable<Held, never>,
+  handler: (ctx: Ctx, lease: Held) => unknown,
+): (ctx: Ctx) => Promise<void> {
+  checkRoute('locked', lockOf, handler);
+  return async (ctx) => {
+    let hasBegun = false;
+    // Koa sends the response only after its middleware has returned, so this cannot await the release.
+    await new Promise((resolve, reject) => {
+      useForRequest(lockOf(ctx), ctx.res, async (lease) => {
+        hasBegun = true;
+        resolve(await handler(ctx, lease));
+      }).then(resolve, reject);
+    }).catch((error: unknown) => {
+      if (hasBegun) throw error;
+      rethrowUnlessUnavailable(error, (cause) => ctx.app.emit('error', cause, ctx));
+      ctx.status = 503;
+      ctx.set(RETRY_AFTER);
+    });
+  };
+}
