@@ -10,7 +10,7 @@ const start = (PING_MS = 600_000) =>
   startFleet('websocket-seat', {
     onDemand: 'ws',
     options: { ttlMs: 600_000 },
-    constants: { 'websocket-seat': { PING_MS } },
+    constants: { 'on-demand/websocket-seat': { PING_MS } },
   });
 
 async function dial(fleet: Fleet, replica: Replica, user: string) {

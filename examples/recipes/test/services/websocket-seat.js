@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { WebSocketServer } from 'ws';
 import { closerOf } from '../../src/graceful-shutdown.js';
-import { seated } from '../../src/websocket-seat.js';
+import { seated } from '../../src/on-demand/websocket-seat.js';
 
 export default async ({ holdfast, stopping }) => {
   function seatsOf({ url }) {

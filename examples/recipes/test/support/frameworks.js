@@ -12,7 +12,7 @@ import { lockedStream as inHono } from 'holdfast/hono';
 import { useForRequest, useForStream } from 'holdfast/http';
 import { locked as inKoa } from 'holdfast/koa';
 
-export { seated } from '../../src/websocket-seat.ts';
+export { seated } from '../../src/on-demand/websocket-seat.ts';
 
 const SSE = 'text/event-stream';
 
