@@ -7,6 +7,7 @@ import { type DynamicModule, Inject, Module } from '@nestjs/common';
 import { HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import { Holdfast } from '../../holdfast.ts';
 import { applications, bindProvider } from './applications.ts';
+import { queueWorkersOf } from './queue-workers.ts';
 
 type Phase = 'init' | 'destroy' | 'beforeShutdown' | 'shutdown';
 
@@ -28,26 +29,18 @@ class Lifecycle {
 
   private async begin(phase: Phase): Promise<void> {
     const shutdown = applications.get(this.holdfast)?.shutdown;
-    if (phase === 'init') {
-      shutdown?.trackRequests(this.http.httpAdapter?.getHttpServer());
-      for (const { providers, controllers } of this.modules.values())
-        for (const { instance } of [...providers.values(), ...controllers.values()])
-          bindProvider(instance, this.holdfast);
-      return;
-    }
-    await shutdown?.beginPhase();
-    // Redis modules usually disconnect in the last phase.
-    if (phase === 'shutdown') await shutdown?.releaseAll();
+    const instances = [...this.modules.values()]
+      .flatMap(({ providers, controllers }) => [...providers.values(), ...controllers.values()])
+      .map(({ instance }) => instance);
+    if (phase !== 'init') return await shutdown?.drain(queueWorkersOf(instances));
+    shutdown?.trackRequests(this.http.httpAdapter?.getHttpServer());
+    for (const instance of instances) bindProvider(instance, this.holdfast);
   }
 
   private async end(phase: Phase): Promise<void> {
-    const shutdown = applications.get(this.holdfast)?.shutdown;
-    if (phase === 'shutdown') {
-      await this.holdfast.close();
-      shutdown?.dispose();
-      applications.delete(this.holdfast);
-    }
-    shutdown?.endPhase();
+    if (phase !== 'shutdown') return;
+    await (applications.get(this.holdfast)?.shutdown ?? this.holdfast).close();
+    applications.delete(this.holdfast);
   }
 }
 

@@ -18,8 +18,8 @@ export interface HoldfastModuleOptions extends HoldfastOptions {
    */
   readonly client: unknown;
   /**
-   * How long shutdown waits in total for HTTP requests in flight and for work that holds a lock, in ms.
-   * Default 10,000.
+   * How long shutdown waits in total for HTTP requests in flight, active BullMQ jobs, and work that holds or
+   * waits for a lock, in ms. Default 10,000.
    */
   readonly drainMs?: number | undefined;
 }

@@ -240,21 +240,21 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
   },
 
   async hooks() {
-    const client = new Redis(url);
+    let heldInLastHook = 0;
     class Outbox {
       flushed = false;
       @Locked('flush') async onModuleDestroy() {
         this.flushed = await isHeld();
       }
-      onApplicationShutdown() {
-        return client.quit();
+      async onApplicationShutdown() {
+        heldInLastHook = await redis.exists('leader');
       }
     }
     // The lease below is never released, so it uses up the drain.
-    const app = await boot([Outbox], [holdfastModule({ client, drainMs: 200 })]);
+    const app = await boot([Outbox], [holdfastModule({ drainMs: 200 })]);
     await app.get(Holdfast).lock('leader').acquire();
     await app.close();
-    return { flushed: app.get(Outbox).flushed, locksLeft: await redis.exists('leader') };
+    return { flushed: app.get(Outbox).flushed, heldInLastHook, locksLeft: await redis.exists('leader') };
   },
 
   async leader() {
@@ -278,7 +278,7 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
         mails = [this.mail(), this.mail(), holdfast.lock(foreign).use(() => sent++)].map(outcome);
         await until(async () => (await holdfast.inspect(busy.name)).queueLength === 2);
         closing = app.close();
-        await cancelledByDrain;
+        await drainBegan;
         await sleep(25);
         // The first mail is granted right after this job has ended.
         void busy.release();
@@ -289,7 +289,7 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
     const app = await boot([Jobs]);
     const holdfast = app.get(Holdfast);
     const busy = await holdfast.lock('backlog:mail').acquire();
-    const cancelledByDrain = outcome(holdfast.lock(foreign).acquire());
+    const drainBegan = holdfast.lead(foreign, () => {});
     await app.get(Jobs).job();
     await closing;
     return { outcomes: await Promise.all(mails), sent };
@@ -339,7 +339,7 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
       @Post('pay') @Locked('late') async pay() {
         ran.push('pay');
       }
-      @Post('busy') @Locked('busy') async busy() {}
+      @Post('busy') @Locked('busy', { waitMs: Infinity }) async busy() {}
       @Post('unlocked') unlocked() {}
       @Locked('late') async flush() {
         ran.push('hook');
