@@ -70,7 +70,7 @@ test('replaces only the generated blocks, and flags results from a busy machine'
   const page = 'before\n<!-- generated: machine -->stale<!-- end -->\nafter';
   const filled = fillPage(page, [result]);
   expect(filled).toMatch(/^before\n.*Measured 2026-12-02 on 2 cores.*\nafter$/s);
-  expect(filled).not.toMatch(/stale|Provisional/);
+  expect(filled).not.toMatch(/stale|Provisional|For one/);
   expect(fillPage(filled, [{ ...result, busy: 0.9 }])).toContain('Provisional');
   expect(() => fillPage(page.replace('machine', 'typo'), [])).toThrow('unknown block typo');
 });

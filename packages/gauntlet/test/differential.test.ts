@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { compare } from '../src/differential/compare.ts';
 import { type Metrics, metricsOf, type Trace } from '../src/differential/measure.ts';
 import type { Cell } from '../src/differential/run.ts';
-import { tableOf } from '../src/differential/table.ts';
+import { tablesOf } from '../src/differential/table.ts';
 
 const ZERO = { overlaps: 0, lost: 0, failed: 0, idleMs: 0 };
 const NO_OUTAGE = { from: 0, to: 0, hosts: [] };
@@ -83,7 +83,9 @@ describe('the comparison', () => {
   });
 
   it('sums the cells of each fault in its table', () => {
-    const table = tableOf([cell({ lost: 1, idleMs: 900 }), cell({ idleMs: 1_200 }, { overlaps: 3 })]);
-    expect(table).toContain('| partition-4s | 0/1/0/2 | 3/0/0/0 |');
+    const table = tablesOf([cell({ lost: 1, idleMs: 900 }), cell({ idleMs: 1_200 }, { overlaps: 3 })]);
+    expect(table).toContain('|times that two holders overlapped|0|3|\n|lost leases|1|0|\n|failed calls|0|0|');
+    // There is no row for the failed calls, in which the libraries agree.
+    expect(table.match(/(?<=a host is cut off for 4 s).*/g)).toEqual(['|0|3|', '|1|0|', '|2|0|']);
   });
 });

@@ -9,15 +9,16 @@ const MAX_NOISE = 1.1;
 type Line = readonly [label: string, table: string, column: string, ours?: string];
 
 const LINES: readonly Line[] = [
-  ['free lock: latency on loopback, µs', 'uncontended', 'pairUs'],
+  ['free lock: acquire and release on a local Redis, µs', 'uncontended', 'pairUs'],
   ['free lock: server time, µs', 'uncontended', 'serverUs'],
   ['busy lock: mean wait, ms', 'busy', 'mean'],
-  ['busy lock: p99 wait, ms', 'busy', 'p99'],
-  ['spike: finished calls/s', 'spike', 'perSecond'],
-  ['spike with a deadline: finished calls/s', 'spike-deadline', 'perSecond'],
-  ['market, fine locks, loopback: deals/s', 'market', 'perSecond', 'holdfast-transact'],
-  ['market, fine locks, 2 ms: deals/s', 'market-lan', 'perSecond', 'holdfast-transact'],
-  ['market, coarse lock, 2 ms: deals/s', 'market-one-lock', 'perSecond', 'holdfast-transact'],
+  ['busy lock: median wait, ms', 'busy', 'p50'],
+  ['busy lock: 99th percentile of the wait, ms', 'busy', 'p99'],
+  ['threefold overload: finished calls/s', 'spike', 'perSecond'],
+  ['threefold overload, work with a deadline: finished calls/s', 'spike-deadline', 'perSecond'],
+  ['marketplace, a lock per item, local Redis: deals/s', 'market', 'perSecond', 'holdfast-transact'],
+  ['marketplace, a lock per item, 2 ms round trip: deals/s', 'market-lan', 'perSecond', 'holdfast-transact'],
+  ['marketplace, one lock, 2 ms round trip: deals/s', 'market-one-lock', 'perSecond', 'holdfast-transact'],
   ['cold start: import and first lock, ms', 'weight', 'coldMs'],
 ];
 
@@ -35,7 +36,7 @@ export function headlineOf(tables: readonly Table[]): Headline {
     const table = tables.find(({ id }) => id === tableId);
     const column = table?.columns.find(({ id }) => id === columnId);
     if (table === undefined || column === undefined) continue;
-    const cells = [ours, controlId(ours), 'redis-semaphore', 'redlock5', 'watch'].map((rowId) => {
+    const cells = [ours, 'redis-semaphore', 'redlock5', 'watch'].map((rowId) => {
       const row = table.rows.find(({ id }) => id === rowId);
       return row === undefined ? '' : figureText(row, column);
     });
@@ -43,11 +44,11 @@ export function headlineOf(tables: readonly Table[]): Headline {
     const both = [ours, controlId(ours)].map((rowId) => figureOf(table.rows, rowId, columnId));
     if (!(Math.max(...both) <= MAX_NOISE * Math.min(...both))) noisy.push(label);
   }
-  return { head: ['', 'Holdfast', 'control', 'redis-semaphore', 'redlock 5', 'WATCH'], rows, noisy };
+  return { head: ['', 'Holdfast', 'redis-semaphore', 'redlock 5', 'WATCH, no lock'], rows, noisy };
 }
 
 export function noiseText({ noisy }: Headline): string {
   return noisy.length === 0
-    ? 'The control, a second entry of Holdfast, is within a tenth of the first in every row.'
-    : `This run was too noisy. The two entries of Holdfast differ by more than a tenth in: ${noisy.join('; ')}.`;
+    ? 'To measure the noise, Holdfast ran twice. Its two results are within a tenth of each other in every row.'
+    : `This run was too noisy. Holdfast ran twice, and its results differ by more than a tenth in: ${noisy.join('; ')}.`;
 }

@@ -30,7 +30,7 @@ const MAX_BUSY = 0.25;
 /** Where the page shows each part. */
 const TOPICS: Readonly<Record<string, string>> = {
   uncontended: 'the free lock',
-  overload: 'the busy lock and the spike',
+  overload: 'the busy lock, the overload',
   flood: 'the flood',
   market: 'the marketplace',
   weight: 'the cold start',
@@ -47,7 +47,9 @@ function machine(results: readonly Result[]): string {
     const setup = `Measured ${date}${atCommit(commit)} on ${cores} cores (${cpu}), shared by the server and all clients: ${[`Node ${node}`, os, server, ...packages].join(', ')}.`;
     topics.set(setup, [...(topics.get(setup) ?? []), ...parts.map(({ id }) => TOPICS[id] ?? id)]);
   }
-  const lines = [...topics].map(([setup, all]) => `**For ${[...new Set(all)].join(', ')}.** ${setup}`);
+  const lines = [...topics].map(([setup, all]) =>
+    topics.size === 1 ? setup : `**For ${[...new Set(all)].join(', ')}.** ${setup}`,
+  );
   const noisy = results
     .filter(({ busy, quick }) => quick || busy > MAX_BUSY)
     .flatMap(({ parts }) => parts.map(({ id }) => id));

@@ -26,6 +26,8 @@ interface Targets {
 
 export interface Fault {
   readonly id: string;
+  /** What happens, for the tables. */
+  readonly description: string;
   readonly durationMs: number;
   /** The hosts that cannot acquire a lock during the fault. */
   readonly cutsOff: readonly Host[];
@@ -38,6 +40,7 @@ export interface Fault {
 function stall(name: string, durationMs: number, nodes?: number): Fault {
   return {
     id: `${name}-${durationMs / 1_000}s`,
+    description: `${nodes === 1 ? 'one node of three' : 'Redis'} stalls for ${durationMs / 1_000} s`,
     durationMs,
     cutsOff: HOSTS,
     async inject({ servers }) {
@@ -48,10 +51,17 @@ function stall(name: string, durationMs: number, nodes?: number): Fault {
   };
 }
 
+const SYMPTOMS: Readonly<Record<Direction, string>> = {
+  both: 'is cut off',
+  up: 'cannot send',
+  down: 'gets no replies',
+};
+
 /** Delivers everything afterwards, as TCP does by retransmitting. */
 function partition(name: string, direction: Direction, durationMs: number): Fault {
   return {
     id: `${name}-${durationMs / 1_000}s`,
+    description: `a host ${SYMPTOMS[direction]} for ${durationMs / 1_000} s`,
     durationMs,
     cutsOff: ['victim'],
     async inject({ proxies }) {
@@ -64,6 +74,7 @@ function partition(name: string, direction: Direction, durationMs: number): Faul
 
 const dropThenReset: Fault = {
   id: 'drop-then-reset',
+  description: `a host loses packets for ${SHORT_MS / 1_000} s, then reconnects`,
   durationMs: SHORT_MS,
   cutsOff: ['victim'],
   async inject({ proxies }) {
@@ -78,6 +89,7 @@ const dropThenReset: Fault = {
 
 const largeReply: Fault = {
   id: 'large-reply',
+  description: `a large reply occupies a client for ${SHORT_MS / 1_000} s`,
   durationMs: SHORT_MS,
   cutsOff: ['victim'],
   throttled: true,
@@ -90,7 +102,7 @@ const largeReply: Fault = {
 };
 
 export const faults: readonly Fault[] = [
-  { id: 'none', durationMs: 0, cutsOff: [], inject: async () => {} },
+  { id: 'none', description: 'no fault', durationMs: 0, cutsOff: [], inject: async () => {} },
   largeReply,
   dropThenReset,
   ...[SHORT_MS, LONG_MS].flatMap((ms) => [

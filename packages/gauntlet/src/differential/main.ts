@@ -8,7 +8,7 @@ import { compare, MAX_LAG_MS } from './compare.ts';
 import { faults } from './faults.ts';
 import { librariesWith } from './libraries.ts';
 import { type Cell, runFault } from './run.ts';
-import { tableOf } from './table.ts';
+import { tablesOf } from './table.ts';
 
 interface Options {
   readonly full?: true;
@@ -61,7 +61,7 @@ if (options.json)
   console.log(JSON.stringify({ server: server.label, node: process.version, findings, cells }));
 else {
   console.log(`${server.label}; Node ${process.version}; round trips of ${matrix.rtts.join(', ')} ms`);
-  console.log(`overlaps/leases lost/failed calls/idle seconds\n\n${tableOf(cells)}\n`);
+  console.log(`\n${tablesOf(cells)}\n`);
   for (const [tradeOff, all] of groupBy(findings, ({ tradeOff }) => tradeOff))
     if (tradeOff !== undefined) console.log(`Trade-off in ${all.length} comparisons: ${tradeOff}`);
     else for (const { text } of all) console.log(`WORSE: ${text}`);
