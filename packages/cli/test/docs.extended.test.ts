@@ -12,7 +12,7 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const execute = promisify(execFile);
 const pages = ['cli', 'run', 'inspect', 'release', 'audit', 'doctor']
   .map((name) => `docs/tools/${name}.md`)
-  .concat('docs/guides/scheduled-jobs.md', 'README.md');
+  .concat('docs/guides/scheduled-jobs.md', 'docs/operations/troubleshooting.md', 'README.md');
 
 const examples = pages.flatMap((page) => {
   const blocks = readFileSync(join(ROOT, page), 'utf8').matchAll(/^```sh\n(.*?)^```$/gms);
