@@ -1,5 +1,6 @@
 /** Pure rules that decide whether a key is a lock, and what is wrong with it. */
 import { formatDuration } from '../format/duration.ts';
+import { publicHolderOf } from '../internal.ts';
 import { type Confidence, type Finding, type Problem, TEXTS } from './finding.ts';
 import { BULL_ACTIVE, isRedisson, libraryByName, REDISSON_QUEUE, SIDEKIQ_PRIVATE_QUEUE } from './layouts.ts';
 import { nameHints } from './names.ts';
@@ -60,9 +61,11 @@ function classifyString(observed: Observed, rules: Rules): Verdict {
   const shape = shapeOf(value, rules.nowMs);
   const known = recogniseString(observed, shape);
   if (known === undefined) return NO_LOCK;
+  // A lock that is only reserved, as by a weekly job, is meant to last, and has no holder that could crash.
+  const isReserved = shape === 'holdfast' && publicHolderOf(value).clientId === '';
   // A Holdfast lease can be legitimately idle: a one-hour lease is renewed every 20 minutes.
   const problems = expiryProblems(observed, rules).filter(
-    (one) => one !== 'idle' || known.library !== 'Holdfast',
+    (one) => (one !== 'idle' || known.library !== 'Holdfast') && (one !== 'long expiry' || !isReserved),
   );
   const counter = nameHints(observed.key).semaphore && (shape === 'number' || shape === 'constant');
   if (counter && observed.ttlMs === undefined) {
