@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { AnyPrefix } from '../../admin/any-prefix.ts';
+import { Shards } from '../../admin/shards.ts';
 import type { Client } from '../../clients/client.ts';
 import { recogniseClient } from '../../clients/recognise.ts';
 import { Holdfast } from '../../holdfast.ts';
@@ -57,13 +58,15 @@ export class Dashboard {
     const { by = () => 'unknown user', maxLocks = MAX_LOCKS, always = false, tokenFor = 'changes' } = options;
     const { hosts = LOOPBACK, release = false, token = randomBytes(24).toString('base64url') } = options;
     this.token = token;
-    this.#holdfast = new Holdfast(client, { prefix: options.prefix, label: 'holdfast ui' });
-    this.#client = recogniseClient(client);
+    const shards = Shards.of(client as object, withTimeout);
+    const adapter = () => shards?.adapter() ?? recogniseClient(client);
+    this.#holdfast = new Holdfast(adapter(), { prefix: options.prefix, label: 'holdfast ui' });
+    this.#client = adapter();
     const prefix = checkPrefix(options.prefix);
     const holdTimesOf = async (name: string) => (await this.#parts.details.of(name)).holdTimes;
-    const watch = new Watch(client, this.#client, { prefix, maxLocks, always, holdTimesOf });
+    const watch = new Watch(shards, this.#client, { prefix, maxLocks, always, holdTimesOf });
     const create = (other: object, settings: object) => new Holdfast(other, settings);
-    this.#locks = new AnyPrefix([client], prefix, { own: this.#holdfast, create }, withTimeout);
+    this.#locks = new AnyPrefix([adapter()], prefix, { own: this.#holdfast, create }, withTimeout);
     const context = { locks: this.#locks, client: senderOf(this.#client), history: watch.history, by };
     const { host, port } = this.#client.endpoint ?? {};
     this.#parts = {

@@ -1,30 +1,30 @@
-/** The servers to watch: a single one, or each master of a Cluster. */
+/** The servers to watch: a single one, or each primary of a Cluster that replies. */
 
-import type { Client } from '../../clients/client.ts';
-import { fromIoredis, type IoredisLike } from '../../clients/ioredis/ioredis.ts';
-import { fromNodeRedis, type NodeRedisLike } from '../../clients/node-redis/node-redis.ts';
+import type { Shards } from '../../admin/shards.ts';
 import { recogniseClient } from '../../clients/recognise.ts';
 import { argumentError } from '../../util/argument-errors.ts';
+import { type Sender, senderOf } from './sender.ts';
+import { readSnapshot } from './snapshot.ts';
 
-interface Cluster {
-  readonly kind?: string;
-  nodes?(role: 'master'): IoredisLike[];
-  readonly masters?: readonly unknown[];
-  nodeClient?(node: unknown): NodeRedisLike | Promise<NodeRedisLike>;
+interface Nodes {
+  /** By address. */
+  readonly nodes: ReadonlyMap<string, Sender>;
+  /** The server's clock, in ms since the epoch. */
+  readonly nowMs: number;
 }
 
-/**
- * Called before each poll, since the masters of a Cluster may change. The caller has to detach the clients.
- */
-export async function nodesOf(client: unknown): Promise<readonly Client[]> {
-  const { nodes, masters, nodeClient } = client as Cluster;
-  if (nodes !== undefined)
-    return (client as Required<Cluster>).nodes('master').map((one) => fromIoredis(one));
-  if (masters !== undefined && nodeClient !== undefined) {
-    const all = masters.map((one) => (client as Required<Cluster>).nodeClient(one));
-    return (await Promise.all(all)).map((one) => fromNodeRedis(one));
-  }
-  return [recogniseClient(client)];
+/** Called before each poll, since the primaries of a Cluster may change. */
+export async function nodesOf(sender: Sender, shards: Shards | undefined, prefix: string): Promise<Nodes> {
+  const readClock = async () => (await readSnapshot(sender, [`${prefix}holdfast:trace`])).nowMs;
+  if (shards === undefined) return { nodes: new Map([['', sender]]), nowMs: await readClock() };
+  // A command waits for the client to discover its nodes.
+  if (shards.primaries().length === 0) await readClock();
+  const primaries = await shards.check();
+  const nodes = new Map(primaries.map(({ address, send }) => [address, senderOf({ send, cluster: false })]));
+  const [first] = nodes.values();
+  if (first === undefined) throw new Error('Redis is not responding');
+  const [seconds, micros] = (await first.send({ name: 'TIME', keys: [] })) as unknown[];
+  return { nodes, nowMs: Number(seconds) * 1_000 + Number(micros) / 1_000 };
 }
 
 /**

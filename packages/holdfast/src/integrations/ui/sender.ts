@@ -9,7 +9,7 @@ import { DeadlineError, Deferred } from '../../util/deadline.ts';
 
 export type Sender = Pick<Client, 'send' | 'cluster'>;
 
-export function senderOf(client: Client): Sender {
+export function senderOf(client: Sender): Sender {
   return { cluster: client.cluster, send: (command) => withTimeout(client.send(command)) };
 }
 

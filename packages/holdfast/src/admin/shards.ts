@@ -1,0 +1,150 @@
+/**
+ * Tracks which primaries of a Cluster reply, so that the tools can show the other shards while one is down.
+ */
+import type { Client } from '../clients/client.ts';
+import { fromIoredis, type IoredisLike } from '../clients/ioredis/ioredis.ts';
+import { fromNodeRedis, type NodeRedisLike } from '../clients/node-redis/node-redis.ts';
+import { recogniseClient } from '../clients/recognise.ts';
+import { classify } from '../failure.ts';
+import { keySlot } from '../protocol/hash-slot.ts';
+
+export interface Primary extends Pick<Client, 'send'> {
+  readonly address: string;
+}
+
+interface IoredisCluster {
+  readonly slots: readonly (readonly string[])[];
+  nodes(role: 'all'): IoredisLike[];
+  refreshSlotsCache(done: () => void): void;
+}
+
+interface NodeRedisCluster {
+  readonly masters: readonly { readonly address: string }[];
+  readonly slots: readonly { readonly master: { readonly address: string } }[];
+  nodeClient(node: unknown): NodeRedisLike | Promise<NodeRedisLike>;
+}
+
+type Cluster = IoredisCluster | NodeRedisCluster;
+type WithTimeout = (reply: Promise<unknown>) => Promise<unknown>;
+
+/** SCAN is never redirected, so without a refresh the client would miss failovers and new shards. */
+const REFRESH_MS = 2_000;
+/** A Cluster forgets the address of a primary if another node has appeared at that address. */
+const NO_ADDRESS = 'an unknown address';
+
+export class Shards {
+  /** The addresses of the primaries that did not reply to the last `check()`. */
+  unreachable: readonly string[] = [];
+  private readonly silent = new Set<string>();
+  private readonly pinging = new Set<string>();
+  private refreshedAt = -Infinity;
+
+  /** `undefined` unless `client` is a cluster client of ioredis, iovalkey or node-redis. */
+  static of(client: object, withTimeout: WithTimeout): Shards | undefined {
+    const isCluster = 'refreshSlotsCache' in client || 'nodeClient' in client;
+    return isCluster ? new Shards(client as Cluster, withTimeout) : undefined;
+  }
+
+  private constructor(
+    private readonly cluster: Cluster,
+    private readonly withTimeout: WithTimeout,
+  ) {}
+
+  /** The primaries that the client knows. Empty until it has connected. */
+  primaries(): Primary[] {
+    const { cluster } = this;
+    if ('masters' in cluster)
+      return cluster.masters.map((node) =>
+        primaryAt(node.address, async () => fromNodeRedis(await cluster.nodeClient(node))),
+      );
+    // ioredis drops a dead node from `nodes()`, but not from `slots`.
+    const addresses = new Set(cluster.slots.flatMap(([address = NO_ADDRESS]) => address));
+    return [...addresses].map((address) =>
+      primaryAt(address, async () => {
+        const node = cluster
+          .nodes('all')
+          .find(({ options }) => `${options.host}:${options.port}` === address);
+        if (node === undefined) throw noReply(address);
+        return fromIoredis(node);
+      }),
+    );
+  }
+
+  /**
+   * Resolves with the primaries that reply. A silent one delays only the first check: later checks ping it
+   * without waiting.
+   */
+  async check(): Promise<Primary[]> {
+    await this.refresh();
+    const { silent } = this;
+    const all = this.primaries();
+    for (const address of silent) if (!all.some((one) => one.address === address)) silent.delete(address);
+    await Promise.all(all.map((one) => (silent.has(one.address) ? void this.ping(one) : this.ping(one))));
+    this.unreachable = all.map(({ address }) => address).filter((address) => silent.has(address));
+    return all.filter(({ address }) => !silent.has(address));
+  }
+
+  /**
+   * The address of the key's primary, if that is unreachable.
+   * @param key including the client's own prefix
+   */
+  unreachableFor(key: string | undefined): string | undefined {
+    if (key === undefined || this.unreachable.length === 0) return undefined;
+    const { cluster } = this;
+    const slot = keySlot(key);
+    const address =
+      ('masters' in cluster ? cluster.slots[slot]?.master.address : cluster.slots[slot]?.[0]) ?? NO_ADDRESS;
+    return this.unreachable.includes(address) ? address : undefined;
+  }
+
+  /**
+   * A new adapter whose commands for an unreachable shard fail at once. The process info of a holder can be
+   * on any shard, so reading a lock on a healthy one would otherwise take several timeouts.
+   */
+  adapter(): Client {
+    const client = recogniseClient(this.cluster);
+    const send: Client['send'] = (command) => {
+      const [key] = command.keys;
+      const address = this.unreachableFor(key && client.keyPrefix + key);
+      return address === undefined ? client.send(command) : Promise.reject(noReply(address));
+    };
+    return Object.create(client, { send: { value: send } });
+  }
+
+  private async refresh(): Promise<void> {
+    const { cluster } = this;
+    if ('masters' in cluster || performance.now() - this.refreshedAt < REFRESH_MS) return;
+    await this.withTimeout(new Promise<void>((done) => cluster.refreshSlotsCache(done))).catch(() => {});
+    this.refreshedAt = performance.now();
+  }
+
+  private async ping({ address, send }: Primary): Promise<void> {
+    if (this.pinging.has(address)) return;
+    this.pinging.add(address);
+    const replies = await this.withTimeout(send({ name: 'PING', keys: [] })).then(
+      () => true,
+      // A missing permission is no outage. The command that needs it reports it.
+      (error: unknown) => classify(error).kind === 'refused',
+    );
+    this.pinging.delete(address);
+    if (replies) this.silent.delete(address);
+    else this.silent.add(address);
+  }
+}
+
+function primaryAt(address: string, open: () => Promise<Client>): Primary {
+  return {
+    address,
+    async send(command) {
+      const client = await open();
+      const reply = client.send(command);
+      // Detach before the reply, which may never come.
+      client.detach();
+      return await reply;
+    },
+  };
+}
+
+function noReply(address: string): Error {
+  return new Error(`the shard at ${address} is not responding`);
+}
