@@ -2,7 +2,15 @@
 
 import type { Redis } from 'ioredis';
 import { requireScan } from '../connect/endpoint.ts';
-import { type ConnectionOptions, openConnections, type Server, servers } from '../connect/session.ts';
+import {
+  checkShards,
+  requireAllServers,
+  type Server,
+  servers,
+  tolerate,
+  unreachableShards,
+} from '../connect/servers.ts';
+import { type ConnectionOptions, openConnections } from '../connect/session.ts';
 import { bad, bold, dim, good, warn } from '../format/color.ts';
 import { formatDuration } from '../format/duration.ts';
 import { EXIT } from '../format/exit.ts';
@@ -45,6 +53,8 @@ interface Report extends Omit<AuditResult, 'held' | 'overloads'> {
   readonly hidden: number;
   readonly notes: readonly LongHold[];
   readonly overloaded: readonly Overload[];
+  /** The servers that could not be read; `undefined` if there are none. */
+  readonly unreachable: readonly string[] | undefined;
 }
 
 export async function audit(options: AuditOptions): Promise<number> {
@@ -58,9 +68,14 @@ export async function audit(options: AuditOptions): Promise<number> {
     held: [],
     overloads: new Map(),
   };
+  await checkShards(connections);
+  const failed = unreachableShards(connections);
   for (const server of servers(connections)) {
     if (connections.length === 1 || server.redis.status === 'ready')
-      await auditServer(server, options, result);
+      await auditServer(server, options, result).catch((error: unknown) => {
+        tolerate(error, connections);
+        failed.push(server.display);
+      });
     else {
       note(`${server.display} is unreachable; its keys were not scanned`, options.json);
       result.complete = false;
@@ -75,11 +90,22 @@ export async function audit(options: AuditOptions): Promise<number> {
   const shown = result.findings.filter(({ sure }) => options.all || sure !== 'possible').sort(worstFirst);
   const hidden = result.findings.length - shown.length;
   const overloaded = [...result.overloads.values()].sort((a, b) => b.waiting - a.waiting);
-  const report: Report = { looked, complete, locks, findings: shown, hidden, notes, overloaded };
+  const unreachable = failed.length > 0 ? failed : undefined;
+  const report: Report = {
+    looked,
+    complete: complete && !unreachable,
+    locks,
+    findings: shown,
+    hidden,
+    notes,
+    overloaded,
+    unreachable,
+  };
   if (options.json) process.stdout.write(jsonDocument({ ...report, locks: Object.fromEntries(locks) }));
   else process.stdout.write(text(report, never.length, options));
   if (needsPrefix && (prefixes.length > 0 || !(complete || options.json)))
     note(`to audit the locks of one application, ${passPrefixText(prefixes)}`, options.json);
+  requireAllServers(unreachable);
   return never.length > 0 ? EXIT.found : EXIT.ok;
 }
 
@@ -152,7 +178,8 @@ function worstFirst(a: Finding, b: Finding): number {
 }
 
 function text(report: Report, never: number, options: AuditOptions): string {
-  const end = report.looked === 0 ? [warn(noKeys(report, options))] : summary(report, never);
+  const end =
+    report.looked === 0 && !report.unreachable ? [warn(noKeys(report, options))] : summary(report, never);
   return [
     ...report.findings.flatMap(block),
     ...report.overloaded.flatMap(overloadBlock),
@@ -183,10 +210,11 @@ function block({ key, type, problem, severity, sure, what, ttlMs, idleMs, why, t
 }
 
 function summary(report: Report, never: number): string[] {
-  const { looked, complete, locks, findings, hidden, notes, overloaded } = report;
+  const { looked, complete, locks, findings, hidden, notes, overloaded, unreachable } = report;
   const shown = findings.length;
   const libraries = [...locks].map(([library, count]) => `${count} ${libraryLabel(library)}`).join(', ');
-  const more = complete ? '' : ' (incomplete; raise --sample to scan more)';
+  const why = unreachable ? `could not read ${unreachable.join(', ')}` : 'raise --sample to scan more';
+  const more = complete ? '' : ` (incomplete; ${why})`;
   return [
     `Scanned ${looked} ${looked === 1 ? 'key' : 'keys'}${more}: ${libraries || 'no locks found'}.`,
     ...([...locks.keys()].some(canMigrate)
@@ -198,7 +226,9 @@ function summary(report: Report, never: number): string[] {
         ]
       : []),
     ...(never > 0 ? [bad(`${never} will never expire.`)] : []),
-    ...(never === 0 && shown > 0 && notes.length === 0 ? [good('All confirmed locks will expire.')] : []),
+    ...(never === 0 && shown > 0 && notes.length === 0 && !unreachable
+      ? [good('All confirmed locks will expire.')]
+      : []),
     ...(notes.length > 0
       ? [
           warn(
@@ -209,7 +239,7 @@ function summary(report: Report, never: number): string[] {
     ...(overloaded.length > 0
       ? [warn(`${overloaded.length} ${overloaded.length === 1 ? 'lock is' : 'locks are'} overloaded.`)]
       : []),
-    ...(shown + hidden + notes.length + overloaded.length === 0 && locks.size > 0
+    ...(shown + hidden + notes.length + overloaded.length === 0 && locks.size > 0 && !unreachable
       ? [good('No problems found.')]
       : []),
   ];

@@ -3,10 +3,10 @@
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
 import { registerSecret } from '../format/redact.ts';
-import { majorityOf, tlsFailure } from '../internal.ts';
+import { majorityOf, Shards, tlsFailure } from '../internal.ts';
 import type { Address } from './address.ts';
 import { connectionError, Unreachable } from './errors.ts';
-import { TIMEOUT_MS, withTimeout } from './timeout.ts';
+import { connectTimeoutMs, DISCOVERY_MS, TIMEOUT_MS, withTimeout } from './timeout.ts';
 import { withTlsCause } from './tls.ts';
 import { ignoreLaterTlsErrors } from './tls-sockets.ts';
 
@@ -18,6 +18,12 @@ type Options = Omit<RedisOptions, 'replyMapping'>;
 export interface Connection {
   readonly address: Address;
   readonly client: Client;
+  /** Set for a Cluster. */
+  readonly shards: Shards | undefined;
+}
+
+function connectionOf(address: Address, client: Client): Connection {
+  return { address, client, shards: Shards.of(client, (reply) => withTimeout(TIMEOUT_MS, reply)) };
 }
 
 /** Resolves once the server replies. From then on, the client reconnects automatically. */
@@ -40,14 +46,14 @@ async function connectOnce(
 ): Promise<Connection> {
   const attempt = open(address, tlsOptions, overrides);
   try {
-    await withTimeout(TIMEOUT_MS, attempt.client.connect());
+    await withTimeout(connectTimeoutMs(address.hosts), attempt.client.connect());
     await withTimeout(TIMEOUT_MS, handshake(attempt.client, address));
   } catch (error) {
     attempt.client.disconnect();
     throw attempt.lastError() ?? error;
   }
   attempt.connected();
-  return { address, client: attempt.client };
+  return connectionOf(address, attempt.client);
 }
 
 /** How long to wait for the other servers once a majority is connected. */
@@ -77,7 +83,9 @@ export async function connectMajority(
         if (errors.size > addresses.length - majority) resolve();
       };
       const succeeded = () => void (++up >= majority && resolve());
-      all.push(withTimeout(TIMEOUT_MS, firstHandshake(client, address)).then(succeeded, failed));
+      all.push(
+        withTimeout(connectTimeoutMs(address.hosts), firstHandshake(client, address)).then(succeeded, failed),
+      );
     }
   });
   await withTimeout(STRAGGLERS_MS, Promise.all(all)).catch(() => {});
@@ -88,7 +96,7 @@ export async function connectMajority(
     );
     throw new Unreachable(`${majority} of ${addresses.length} servers are required: ${reasons.join('; ')}`);
   }
-  return attempts.map(({ address, client }) => ({ address, client }));
+  return attempts.map(({ address, client }) => connectionOf(address, client));
 }
 
 /** Rejects at the first error, although the client keeps trying to connect. */
@@ -107,15 +115,17 @@ function firstHandshake(client: Client, address: Address): Promise<unknown> {
  * `doctor`.
  */
 async function handshake(client: Client, { db }: Address): Promise<void> {
+  // One node has already replied, and a PING might go to another that is down.
+  if (client instanceof Cluster) return;
   // If the server refuses the database, ioredis itself would silently use database 0.
-  if (client instanceof Redis && db > 0) await client.select(db);
+  if (db > 0) await client.select(db);
   await client.ping().catch((error: Error) => {
     if (!error.message.startsWith('NOPERM')) throw error;
   });
   // After a failed AUTH, the PING may succeed as the default user. ioredis reports the failure a tick later,
   // and closes the socket.
   await new Promise(setImmediate);
-  if (client instanceof Redis && !client.stream.writable) throw new Error('Connection is closed.');
+  if (!client.stream.writable) throw new Error('Connection is closed.');
 }
 
 /**
@@ -150,6 +160,7 @@ function open(address: Address, tlsOptions: TlsOptions, overrides: Options = {})
     client,
     connected: () => {
       reconnects = true;
+      if (client instanceof Cluster) client.options.slotsRefreshTimeout = DISCOVERY_MS;
     },
     lastError: () => last,
   };
@@ -175,13 +186,16 @@ function create(address: Address, retryDelay: (times: number) => number | null, 
     retryStrategy: retryDelay,
     ...overrides,
   };
+  const discoveryMs = hosts.length > 1 ? DISCOVERY_MS : TIMEOUT_MS;
   if (kind === 'cluster')
     return new Cluster([...hosts], {
-      redisOptions: common,
+      // Commands for a replaced primary are resent only once its connection has closed.
+      redisOptions: { ...common, disconnectTimeout: 100 },
       lazyConnect: true,
       clusterRetryStrategy: retryDelay,
-      shardedSubscribers: true,
-      slotsRefreshTimeout: TIMEOUT_MS,
+      // The check asks a random node, and would keep `doctor` from examining a Cluster that is down.
+      enableReadyCheck: false,
+      slotsRefreshTimeout: discoveryMs,
       // Connect to the nodes by name, since their certificates contain names.
       ...(tls && {
         dnsLookup: (host: string, found: (error: null, address: string) => void) => found(null, host),
@@ -195,6 +209,7 @@ function create(address: Address, retryDelay: (times: number) => number | null, 
       sentinels: [...hosts],
       name: master ?? '',
       sentinelRetryStrategy: retryDelay,
+      sentinelCommandTimeout: discoveryMs,
       ...(sentinelPassword && { sentinelPassword }),
       ...(tls && { enableTLSForSentinelMode: true }),
     });

@@ -2,8 +2,8 @@
  * A throwaway connection for commands that may be unsupported. twemproxy closes the connection on such a
  * command, and an ordinary client would reconnect and resend it forever.
  */
-import { Redis } from 'ioredis';
-import { TIMEOUT_MS, withTimeout } from './timeout.ts';
+import { Redis, type RedisOptions } from 'ioredis';
+import { connectTimeoutMs, withTimeout } from './timeout.ts';
 
 export interface Reply {
   readonly value?: unknown;
@@ -26,7 +26,7 @@ export async function toReply(request: Promise<unknown>): Promise<Reply> {
 export class Probe implements Disposable {
   readonly #redis: Redis;
 
-  constructor({ options }: Redis) {
+  constructor({ options }: { readonly options: RedisOptions }) {
     this.#redis = new Redis({
       ...options,
       replyMapping: 'legacy',
@@ -44,7 +44,8 @@ export class Probe implements Disposable {
   /** Connects on demand. Send one command at a time, so that a closed connection can be attributed to it. */
   async send(name: string, ...args: string[]): Promise<Reply> {
     const redis = this.#redis;
-    if (redis.status !== 'ready') await withTimeout(TIMEOUT_MS, redis.connect());
+    if (redis.status !== 'ready')
+      await withTimeout(connectTimeoutMs(redis.options.sentinels ?? []), redis.connect());
     try {
       return await toReply(redis.call(name.toLowerCase(), ...args));
     } catch (error) {

@@ -1,7 +1,6 @@
 /** Opens a Holdfast instance from the connection options. */
 
 import { Holdfast, type HoldfastOptions } from 'holdfast';
-import { Redis } from 'ioredis';
 import { CLUSTER_NODE_MESSAGE, unavailable, usage } from '../format/failure.ts';
 import { note } from '../format/report.ts';
 import { inCliTerms } from '../format/wording.ts';
@@ -12,6 +11,7 @@ import { endpointKinds } from './endpoint.ts';
 import { replaceDeadConnections } from './liveness.ts';
 import { splitUrls, trimUrl } from './normalize.ts';
 import { type RetryPolicy, withRetries } from './retry.ts';
+import { checkShards } from './servers.ts';
 import { type TlsFlags, tlsOptionsOf } from './tls.ts';
 
 export interface ConnectionOptions extends TlsFlags {
@@ -49,8 +49,8 @@ export async function openSession(options: ConnectionOptions): Promise<AdminSess
     await session[Symbol.asyncDispose]();
     throw unavailable(CLUSTER_NODE_MESSAGE);
   }
-  const clients = session.connections.map(({ client }) => client);
-  const locks = new AnyPrefix(clients, session.prefix, {
+  await checkShards(session.connections);
+  const locks = new AnyPrefix(libraryClients(session.connections), session.prefix, {
     own: session.holdfast,
     create: (client, settings) => new Holdfast(client, settings),
   });
@@ -80,7 +80,7 @@ export async function connectSession(
   const clients = connections.map(({ client }) => client);
   const prefix = options.prefix?.replace(/:$/, '');
   const settings = { ...overrides, ...(prefix !== undefined && { prefix }) };
-  const holdfast = createOrDisconnect(() => new Holdfast(clients, settings), clients);
+  const holdfast = createOrDisconnect(() => new Holdfast(libraryClients(connections), settings), clients);
   return {
     holdfast,
     connections,
@@ -91,6 +91,10 @@ export async function connectSession(
       for (const client of clients) client.disconnect();
     },
   };
+}
+
+function libraryClients(connections: readonly Connection[]): object[] {
+  return connections.map(({ client, shards }) => shards?.adapter() ?? client);
 }
 
 function createOrDisconnect(create: () => Holdfast, clients: readonly { disconnect(): void }[]): Holdfast {
@@ -139,31 +143,18 @@ function addressOf(url: string | undefined): [address: string, source: string] {
     : [REDIS_URL, 'from REDIS_URL'];
 }
 
-export interface Server {
-  /** The address for messages. */
-  readonly display: string;
-  readonly redis: Redis;
-}
-
-/** All servers to examine: each connection's server, or each master of a Cluster. */
-export function servers(connections: readonly Connection[]): Server[] {
-  return connections.flatMap(({ client, address }) => {
-    if (client instanceof Redis) return [{ display: address.display, redis: client }];
-    return client.nodes('master').map((redis) => {
-      const { host, port } = redis.options;
-      return { display: `${host}:${port}`, redis };
-    });
-  });
-}
-
 /**
  * Sends an optional request to each connected server, and resolves with the replies of those that succeed.
+ * @param key skips the request if the shard of this key is known to be unreachable
  */
 export async function onEachServer<T>(
   { connections }: Pick<Session, 'connections'>,
   request: (client: Client) => Promise<T>,
+  key?: string,
 ): Promise<T[]> {
-  const ready = connections.filter(({ client }) => client.status === 'ready');
+  const ready = connections.filter(
+    ({ client, shards }) => client.status === 'ready' && shards?.unreachableFor(key) === undefined,
+  );
   const results = await Promise.allSettled(ready.map(({ client }) => request(client)));
   return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
 }

@@ -86,7 +86,7 @@ async function tryWrite(probe: Probe, prefix: string): Promise<string | undefine
       '',
       'XX',
     );
-    if (!error?.startsWith('MOVED')) return error?.startsWith('NOPERM') ? undefined : error;
+    if (!/^(MOVED|ASK) /.test(error ?? '')) return error?.startsWith('NOPERM') ? undefined : error;
   }
   return undefined;
 }

@@ -111,7 +111,7 @@ class LockTest implements AsyncDisposable {
         status: 'bad',
         found: 'two holders: different connections acquired the same lock',
         means:
-          'this address leads to independent servers; route all connections to one master, or use a quorum',
+          'this address leads to independent servers; route all connections to one primary, or use a quorum',
       };
     const { message, exitCode } = toFailure(error);
     const reason = printable(redact(message));

@@ -26,8 +26,8 @@ async function matches(
 ): Promise<{ keys: string[]; complete: boolean }> {
   if (session.prefix !== '' || pattern.startsWith('*')) return { keys: [], complete: true };
   try {
-    const { found, cut } = await findAll(session, `*:${keyPattern(pattern, '')}`, BOUNDS);
-    return { keys: found.map(({ name }) => name), complete: cut === undefined };
+    const { found, cut, unreachable } = await findAll(session, `*:${keyPattern(pattern, '')}`, BOUNDS);
+    return { keys: found.map(({ name }) => name), complete: cut === undefined && unreachable === undefined };
   } catch {
     return { keys: [], complete: false };
   }

@@ -1,21 +1,16 @@
 /** Collects all locks and semaphores with their holders, for `ls` and `top`. */
 
 import { NO_SCAN_MESSAGE } from '../connect/endpoint.ts';
-import { type AdminSession, type Server, servers } from '../connect/session.ts';
+import { type Server, servers, tolerate, unreachableShards } from '../connect/servers.ts';
+import type { AdminSession } from '../connect/session.ts';
 import { EXIT } from '../format/exit.ts';
 import { Failure, toFailure, unavailable } from '../format/failure.ts';
 import { redact } from '../format/redact.ts';
 import { type Entry, INSPECT, isIdle, lookUp, placeholderEntry } from './entry.ts';
-import { type Bounds, type Found, type Scan, scanLocks, type Truncation } from './scan.ts';
+import { type Bounds, type Found, type Scan, scanLocks } from './scan.ts';
 
-export interface Overview {
+export interface Overview extends Omit<Scan, 'found'> {
   readonly entries: readonly Entry[];
-  readonly looked: number;
-  readonly cut: Truncation | undefined;
-  /** How many keys the user may not read. */
-  readonly denied: number;
-  /** The prefixes that the scan came across. */
-  readonly prefixes?: readonly string[];
   /** How many entries the time limit left unread. */
   readonly unread?: number;
   /** One for each entry whose inspection failed. */
@@ -38,11 +33,21 @@ export async function scanServers(
 ): Promise<Scan> {
   if (session.proxied) throw unavailable(NO_SCAN_MESSAGE);
   const { connections, quorum } = session;
-  const results = await Promise.allSettled(servers(connections).map(scan));
+  const all = servers(connections);
+  const unreachable = unreachableShards(connections);
+  const results = await Promise.allSettled(all.map(scan));
   const scans = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
-  const failure = results.find((result) => result.status === 'rejected');
-  // A minority of a quorum may be down.
-  if (failure !== undefined && !(quorum && scans.length > results.length / 2)) throw failure.reason;
+  for (const [i, { display }] of all.entries()) {
+    const result = results[i];
+    if (result?.status !== 'rejected') continue;
+    if (quorum) {
+      // A majority has every lock, so the rest may be down.
+      if (scans.length <= all.length / 2) throw result.reason;
+    } else {
+      tolerate(result.reason, connections);
+      unreachable.push(display);
+    }
+  }
   const found = new Map(scans.flatMap((part) => part.found.map((one) => [one.name, one])));
   return {
     found: [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
@@ -50,6 +55,7 @@ export async function scanServers(
     cut: scans.find(({ cut }) => cut !== undefined)?.cut,
     denied: scans.reduce((sum, { denied }) => sum + denied, 0),
     prefixes: [...new Set(scans.flatMap(({ prefixes = [] }) => prefixes))].sort(),
+    unreachable: unreachable.length > 0 ? unreachable : undefined,
   };
 }
 
@@ -57,7 +63,7 @@ export async function scanServers(
  * An empty list must not look like an all-clear if the locks may be among the keys that the user cannot read.
  */
 export function requireAccess(scan: Scan): Scan {
-  if (scan.found.length > 0 || scan.denied === 0) return scan;
+  if (scan.found.length > 0 || scan.denied === 0 || scan.unreachable) return scan;
   const advice = 'pass a --prefix whose keys this user may read';
   throw new Failure(
     `permission denied: ${deniedText(scan.denied)}, and there is no lock among the others; ${advice}`,

@@ -1,5 +1,6 @@
 /** Finds the prefixes that applications use, for advice after a scan that stopped early or found nothing. */
-import { type Session, servers } from '../connect/session.ts';
+import { servers, unreachableShards } from '../connect/servers.ts';
+import type { Session } from '../connect/session.ts';
 import { shellWord } from '../format/suggest.ts';
 import { prefixOfHelperKey } from '../internal.ts';
 import { scanKeys } from './scan.ts';
@@ -42,7 +43,8 @@ function seenText(seen: readonly string[]): string {
 
 /** Advice for a `--prefix` under which nothing was found, if it seems to be mistyped. */
 export async function wrongPrefixHint(target: Target): Promise<string | undefined> {
-  if (target.prefix === '' || target.proxied) return undefined;
+  if (target.prefix === '' || target.proxied || unreachableShards(target.connections).length > 0)
+    return undefined;
   const own = target.prefix.replace(/:$/, '');
   const { seen, cut } = await search(target);
   if (seen.includes(own) || (seen.length === 0 && !cut)) return undefined;

@@ -40,6 +40,8 @@ export interface Scan {
   readonly denied: number;
   /** The prefixes of the helper keys that it came across. */
   readonly prefixes?: readonly string[];
+  /** The primaries of a Cluster that could not be read; `undefined` if there are none. */
+  readonly unreachable?: readonly string[] | undefined;
 }
 
 export interface ScanOptions extends Bounds {

@@ -1,4 +1,5 @@
 /** Reads what the live view shows, continuing the scan of each server from one refresh to the next. */
+import { checkShards } from '../connect/servers.ts';
 import type { AdminSession } from '../connect/session.ts';
 import { inspectAll, type Overview, scanServers } from '../inspect/overview.ts';
 import { passPrefixText, prefixesInUse, wrongPrefixHint } from '../inspect/prefixes.ts';
@@ -29,6 +30,7 @@ export class LiveReader {
 
   async read(): Promise<LiveOverview> {
     const { session, pattern, bounds } = this;
+    await checkShards(session.connections);
     const startedAt = performance.now();
     // A sweep that fails is dropped, because it may have passed keys without reading them.
     const previous = this.sweeps;
