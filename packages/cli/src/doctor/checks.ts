@@ -19,7 +19,9 @@ const MAX_SKEW_MS = 500;
 const SLOW_MS = 50;
 const NEARLY_FULL = 0.9;
 const IGNORED_IN_SCRIPTS =
-  'this version ignores min-replicas-to-write in scripts, so a replaced master keeps granting locks: upgrade to Redis 6.0.17, 6.2.7 or later';
+  'this version ignores min-replicas-to-write in scripts, so a replaced primary keeps granting locks: upgrade to Redis 6.0.17, 6.2.7 or later';
+const ENABLE_AOF =
+  '"CONFIG SET appendonly yes" and "CONFIG REWRITE" (if you only edit the file, the server restarts empty)';
 
 export function checks(facts: Facts, quorum: boolean): Check[] {
   const ratings: Record<string, Rating | undefined> = {
@@ -61,7 +63,16 @@ const CLUSTER: Rating = {
 const WRITE_ERRORS: readonly (readonly [error: RegExp, check: string, remedy: string])[] = [
   [/^OOM/, 'memory', 'the server is out of memory: raise maxmemory or delete keys'],
   [/^MISCONF/, 'persistence', 'the server cannot write to disk: check its free space and its log'],
-  [/^NOREPLICAS/, 'replicas', 'fewer replicas are connected than min-replicas-to-write requires'],
+  [
+    /^NOREPLICAS/,
+    'replicas',
+    'fewer replicas are connected than min-replicas-to-write requires: reconnect one, or lower that setting',
+  ],
+  [
+    /^CLUSTERDOWN/,
+    'cluster',
+    'a Cluster needs a majority of its primaries, and by default a primary for every slot',
+  ],
   [/^(?!READONLY)/, 'server', 'the server must accept writes'],
 ];
 
@@ -117,7 +128,8 @@ function memory({ info }: Facts): Rating {
   const limited = Number(info.maxmemory) > 0;
   const found = `maxmemory-policy ${policy}, maxmemory ${limited ? info.maxmemory_human : 'unlimited'}`;
   if (policy !== 'noeviction') {
-    const means = 'held locks can be evicted under memory pressure; set maxmemory-policy to noeviction';
+    const means =
+      'held locks can be evicted under memory pressure; set maxmemory-policy to noeviction, or move the locks to another server if this one is a cache, whose writes would then fail';
     return limited
       ? { status: 'bad', found, means }
       : { status: 'warn', found, means: `once maxmemory is set, ${means}` };
@@ -139,7 +151,7 @@ function persistence({ info, config }: Facts, quorum: boolean): Rating {
     return {
       status: quorum ? 'warn' : 'note',
       found,
-      means: `a machine crash can lose recently granted locks; ${setting} ${durable} prevents that`,
+      means: `a machine crash can lose recently granted locks; ${setting} ${durable} prevents that, but makes every write wait for the disk`,
     };
   };
   if (info.kvrocks_version !== undefined) return rateLog('RocksDB', 'rocksdb.write_options.sync', 'yes');
@@ -148,8 +160,8 @@ function persistence({ info, config }: Facts, quorum: boolean): Rating {
   const snapshots = config.save === '' ? 'none' : `snapshots only (save ${config.save})`;
   const found = config.save === undefined ? 'no append-only file, snapshots unknown' : snapshots;
   const means = quorum
-    ? 'a node that restarts empty can grant a held lock again; set appendonly yes and appendfsync always'
-    : 'a restart loses held locks (holders notice at their next renewal; tokens keep increasing); set appendonly yes';
+    ? `a node that restarts empty can grant a held lock again; run "CONFIG SET appendfsync always", ${ENABLE_AOF}`
+    : `a restart loses held locks (holders notice at their next renewal; tokens keep increasing); run ${ENABLE_AOF}`;
   return { status: quorum ? 'bad' : 'warn', found, means };
 }
 
@@ -159,22 +171,31 @@ export function replication({ info, config }: Pick<Facts, 'info' | 'config'>, qu
     return {
       status: 'bad',
       found: 'this is a replica',
-      means: 'replicas are read-only; connect to the master, or use redis-sentinel://',
+      means: 'replicas are read-only; connect to the primary, or use redis-sentinel://',
     };
   const count = Number(info.connected_slaves ?? 0);
   if (count === 0)
     return { status: 'ok', found: 'none', means: 'no failover can lose a lock, but there is no standby' };
   const found = `${count}, min-replicas-to-write ${config['min-replicas-to-write'] ?? 'unknown'}`;
-  // `minReplicas` is not available in a Cluster.
-  const mitigation = info.cluster_enabled === '1' ? 'min-replicas-to-write 1 on each node' : 'minReplicas';
   const means = quorum
     ? 'quorum nodes should not fail over: a promoted replica may be missing recent votes'
-    : `replication is asynchronous, so a failover can lose a recent lock; ${mitigation} reduces the risk, and fencing tokens protect your data`;
+    : `replication is asynchronous, so a failover can lose a recent lock; fencing tokens protect your data; ${replicaAdvice({ info, config }, count)}`;
   return {
     status: 'warn',
     found,
     means: ignoresMinReplicas(info) ? `${means}; ${IGNORED_IN_SCRIPTS}` : means,
   };
+}
+
+/** A failover uses up one replica, so a setting that requires all of them turns it into an outage. */
+function replicaAdvice({ info, config }: Pick<Facts, 'info' | 'config'>, count: number): string {
+  if (Number(config['min-replicas-to-write']) >= count)
+    return `after a failover, the new primary would refuse every write: add a replica, or run "CONFIG SET min-replicas-to-write ${count - 1}" on each node`;
+  // `minReplicas` is not available in a Cluster.
+  const setting = info.cluster_enabled === '1' ? 'min-replicas-to-write' : 'minReplicas';
+  return count > 1
+    ? `setting ${setting} to 1 reduces the risk, but stops ${setting === 'minReplicas' ? 'acquires' : 'all writes'} while no replica is connected`
+    : `do not set ${setting} without a second replica, or locks stop working after a failover`;
 }
 
 /** Redis 6.0.17 and 6.2.7 were the first to apply `min-replicas-to-write` to scripts. */
@@ -195,7 +216,7 @@ function collisions({ collisions: all }: Facts): Rating | undefined {
     status: 'warn',
     found: printable(found.join('; ')),
     means:
-      'one lock has two queues and two token sequences, so hand-offs can take seconds and tokens can decrease; use the same prefix everywhere',
+      'one lock has two queues and two token sequences, so hand-offs can take seconds and tokens can decrease; use the same prefix everywhere, and adjust the names so that each key stays the same',
   };
 }
 
@@ -211,7 +232,7 @@ function encryption({ encrypted, local }: Facts): Rating {
   return {
     status: 'warn',
     found: 'none',
-    means: 'holderIds and passwords are sent in plain text; use rediss://',
+    means: 'holderIds and passwords are sent in plain text; enable TLS on the server, and then use rediss://',
   };
 }
 
@@ -238,12 +259,13 @@ export function clocks(all: readonly Facts[]): Check {
         status: 'warn',
         found,
         means:
-          'the nodes have clock skew; stepping a clock forward to correct it expires leases early, so use NTP',
+          'the nodes have clock skew; stepping a clock forward to correct it expires leases early, so let NTP slew it',
       }
     : {
         check,
         status: 'ok',
         found,
-        means: "leases expire by the server's clock; use NTP, since a forward jump expires them early",
+        means:
+          "leases expire by the server's clock; let NTP slew it, since a forward jump expires them early",
       };
 }
