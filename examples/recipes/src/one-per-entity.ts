@@ -17,7 +17,7 @@ export function deposit(holdfast: Holdfast, { id, wallet, cents }: Payment) {
     ],
     ([balance, credited], tx) => {
       if (credited) return;
-      // Redis applies these writes together, and only if the lock is still held.
+      // Redis applies these together, and only if the lock is still held.
       tx.write(['SET', `balance:${wallet}`, Number(balance) + cents]);
       tx.write(['SET', `credited:${id}`, 1, 'EX', 7 * 86_400]);
     },
