@@ -1,8 +1,4 @@
-import { once } from 'node:events';
-import { Agent, createServer, get } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { closerOf } from '../src/graceful-shutdown.ts';
+import { describe, expect, it } from 'vitest';
 import { type Fleet, type Plan, SHORT_TTL, startFleet } from './harness/fleet.ts';
 import { trafficDuring } from './harness/traffic.ts';
 
@@ -51,23 +47,15 @@ describe.concurrent('graceful shutdown', () => {
   });
 
   it('ends work that outlasts the grace period before the next holder starts', async () => {
-    const constants = { 'graceful-shutdown': { GRACE_MS: 500 } };
-    await using fleet = await startFleet('graceful-shutdown', { constants, options: SHORT_TTL });
+    await using fleet = await startFleet('graceful-shutdown', { options: SHORT_TTL });
     const { seller, next } = await startSale(fleet, { until: 'never', ignoresSignal: true });
     const sold = next.call('sell');
+    await seller.call('setGrace', 500);
     await seller.terminate();
     expect(await seller.exited).toEqual({ code: 1, signal: null });
     expect(await sold).not.toHaveProperty('error');
     expect(fleet.journal.outcomes()).toEqual(['killed', 'done']);
     expect(fleet.journal.peak()).toBe(1);
-  });
-
-  it('exits at the second signal', async () => {
-    await using fleet = await startFleet('graceful-shutdown');
-    const { seller } = await startSale(fleet, { until: 'never' });
-    await seller.terminate();
-    process.kill(seller.worker.pid, 'SIGINT');
-    expect(await seller.exited).toEqual({ code: 130, signal: null });
   });
 
   it.for(['READONLY', 'OOM', 'an outage'] as const)(
@@ -83,32 +71,4 @@ describe.concurrent('graceful shutdown', () => {
       await heal();
     },
   );
-});
-
-// Not concurrent, since it controls the clock.
-it('tells busy and idle keep-alive clients to close, and resets none of them', async () => {
-  const server = createServer(({ url }, response) => void (url === '/busy' || response.end()));
-  server.keepAliveTimeout = 600_000;
-  const close = closerOf(server);
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
-  const [busy, idle, silent] = [1, 2, 3].map(() => new Agent({ keepAlive: true }));
-  const request = (agent: Agent | undefined, path = '/') =>
-    new Promise((resolve) => {
-      get({ host: '127.0.0.1', port, path, agent }, (response) =>
-        response.resume().on('end', () => resolve(response.headers.connection)),
-      ).on('error', (error: NodeJS.ErrnoException) => resolve(error.code));
-    });
-  expect([await request(idle), await request(silent)]).toEqual(['keep-alive', 'keep-alive']);
-  const inProgress = request(busy, '/busy');
-  const [, response] = await once(server, 'request');
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-  onTestFinished(() => void vi.useRealTimers());
-  const closed = close();
-  response.end();
-  vi.advanceTimersByTime(999);
-  expect(await Promise.all([inProgress, request(idle)])).toEqual(['close', 'close']);
-  vi.advanceTimersByTime(1); // closes the connection of the silent client
-  await closed;
-  expect(await request(busy)).toBe('ECONNREFUSED');
 });

@@ -1,11 +1,11 @@
-// One replica of a service: a client, an instance, the graceful shutdown recipe, and a file of
+// One replica of a service: a client, an instance, the graceful shutdown, and a file of
 // `../services`, whose functions the test calls over IPC.
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openHistory } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
+import { shutDownGracefully } from 'holdfast/shutdown';
 import { Redis } from 'ioredis';
-import { shutDownGracefully } from '../../src/graceful-shutdown.js';
 
 const { service, replica, journal, url, options } = JSON.parse(process.argv[2]);
 const history = openHistory(journal);
@@ -15,7 +15,10 @@ const redis = new Redis(url).on('error', () => {});
 const holdfast = new Holdfast(redis, { prefix: 'lock', ...options });
 holdfast.on('warning', ({ code, message }) => record('warning', { code, message }));
 holdfast.on('lost', ({ name }) => record('lost', { name }));
-const stopping = shutDownGracefully(holdfast, redis, async () => functions.finishRequests?.());
+const stopping = shutDownGracefully(holdfast, {
+  beforeDrain: () => functions.finishRequests?.(),
+  afterDrain: () => redis.disconnect(),
+});
 stopping.addEventListener('abort', () => {
   record('stopping');
   process.channel.unref(); // a real service has no IPC channel to keep it alive

@@ -11,7 +11,7 @@ const WORKSPACE = fileURLToPath(new URL('../../', import.meta.url));
 // Below node_modules, so that the copies find the packages as a user's program would.
 const CACHE = join(WORKSPACE, '../../node_modules/.cache');
 
-/** New values for top-level constants, by module: `{ 'graceful-shutdown': { DRAIN_MS: 500 } }`. */
+/** New values for top-level constants, by module: `{ 'websocket-seat': { PING_MS: 500 } }`. */
 export type Constants = Record<string, Record<string, number>>;
 
 /** Returns the folder of the copy. The caller removes it. */

@@ -5,7 +5,7 @@ import express from 'express';
 import fastify from 'fastify';
 import { locked as inExpress } from 'holdfast/express';
 import { locked as inFastify } from 'holdfast/fastify';
-import { closerOf } from '../../src/graceful-shutdown.js';
+import { shutDownGracefully } from 'holdfast/shutdown';
 
 export default async ({ holdfast, work, record }) => {
   const optionsOf = ({ query }) => JSON.parse(query.options);
@@ -72,6 +72,7 @@ export default async ({ holdfast, work, record }) => {
   const server = await (process.env.FRAMEWORK === 'Express' ? startExpress() : startFastify());
   const { port } = server.address();
   record('listening', { port });
+  shutDownGracefully(holdfast, { server });
   return {
     finishRequests: closerOf(server),
     waiting: async () => (await holdfast.inspect('cart')).queueLength ?? 0,

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { FileStore } from '@tus/file-store';
 import { Server } from '@tus/server';
-import { closerOf } from '../../src/graceful-shutdown.js';
+import { shutDownGracefully } from 'holdfast/shutdown';
 import { tusLocker } from '../../src/on-demand/tus-locker.js';
 
 export default async ({ holdfast, stopping, record, replica }) => {
@@ -21,5 +21,6 @@ export default async ({ holdfast, stopping, record, replica }) => {
   const tus = new Server({ path: '/files', datastore, locker: tusLocker(holdfast, stopping) });
   const server = tus.listen(0, '127.0.0.1');
   await once(server, 'listening');
-  return { url: () => `http://127.0.0.1:${server.address().port}/files`, finishRequests: closerOf(server) };
+  shutDownGracefully(holdfast, { server });
+  return { url: () => `http://127.0.0.1:${server.address().port}/files` };
 };

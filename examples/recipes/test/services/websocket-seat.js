@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { shutDownGracefully } from 'holdfast/shutdown';
 import { WebSocketServer } from 'ws';
-import { closerOf } from '../../src/graceful-shutdown.js';
 import { seated } from '../../src/on-demand/websocket-seat.js';
 
 export default async ({ holdfast, stopping }) => {
@@ -14,5 +14,6 @@ export default async ({ holdfast, stopping }) => {
     seated(seatsOf, new WebSocketServer({ noServer: true }), stopping),
   );
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  return { port: () => server.address().port, finishRequests: closerOf(server) };
+  shutDownGracefully(holdfast, { server });
+  return { port: () => server.address().port };
 };

@@ -4,7 +4,7 @@ import { dashboard } from 'holdfast/ui';
 import { Redis } from 'ioredis';
 
 function connect() {
-  // `next build` also evaluates this module. With lazyConnect, the build needs no Redis.
+  // `next build` also runs this. With lazyConnect, it needs no Redis.
   const redis = new Redis(process.env.REDIS_URL ?? 'redis://127.0.0.1:6379', {
     lazyConnect: true,
   });
