@@ -180,7 +180,7 @@ export const PAGES = [
     file: 'integrations.md',
     title: 'Integrations',
     summary:
-      '`holdfast/http`, the wrappers for Express, Fastify, Koa and Hono, `holdfast/nestjs`, `holdfast/node-cron`, `holdfast/opentelemetry` and `holdfast/ui`',
+      '`holdfast/http`, the wrappers for Express, Fastify, Koa and Hono, `holdfast/nestjs`, `holdfast/node-cron`, `holdfast/opentelemetry`, `holdfast/shutdown` and `holdfast/ui`',
     guides:
       'The guides are [HTTP requests and streams](../stack/http.md), [NestJS](../stack/nestjs.md), [Scheduled jobs](../guides/scheduled-jobs.md), [Metrics and traces](../operations/telemetry.md) and [Dashboard](../tools/ui.md).',
     exports: {

@@ -74,7 +74,6 @@ export default async ({ holdfast, work, record }) => {
   record('listening', { port });
   shutDownGracefully(holdfast, { server });
   return {
-    finishRequests: closerOf(server),
     waiting: async () => (await holdfast.inspect('cart')).queueLength ?? 0,
   };
 };
