@@ -1,14 +1,14 @@
 import { ClosedError, type Semaphore } from 'holdfast';
 
-const MAX_PENDING = 20; // running or waiting in this process; at least the semaphore's limit
+const MAX_PENDING = 20; // running or waiting; at least the semaphore's limit
 const TIMEOUT_MS = 25_000; // well above your slowest call
-const MAX_HOLD_MS = 30_000; // for a call that ignores its timeout
+const MAX_HOLD_MS = TIMEOUT_MS + 5_000; // for a call that ignores its timeout
 
-/** Calls `call` for each item under the semaphore's limit. Settles only when no call is running any more. */
+/** Settles only when no call is running any more. */
 export async function runBatch<T>(
   semaphore: Semaphore,
   items: Iterable<T> | AsyncIterable<T>,
-  call: (item: T, signal: AbortSignal) => Promise<void>, // does the work, and marks the item as done
+  call: (item: T, signal: AbortSignal) => Promise<void>,
   stop: AbortSignal, // lets running calls finish, and starts no further ones
 ) {
   const options = {

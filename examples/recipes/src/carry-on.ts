@@ -7,17 +7,16 @@ import {
 
 const MAX_OUTAGE_MS = 500;
 const TIMEOUT_MS = 15_000;
-const MAX_HOLD_MS = 20_000; // for work that ignores its timeout
+const MAX_HOLD_MS = TIMEOUT_MS + 5_000; // for work that ignores its timeout
 const REDIS_FAULTS = [ConnectionError, ServerRefusedError, QuorumError];
 
-/** Runs `work` once: under the lock if Redis is available, and otherwise without it. */
 export async function withLockIfPossible<T>(
   holdfast: Holdfast,
   name: string,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const lock = holdfast.lock(name, {
-    waitMs: 30_000,
+    waitMs: MAX_HOLD_MS + 10_000,
     maxOutageMs: MAX_OUTAGE_MS,
     maxHoldMs: MAX_HOLD_MS,
   });
@@ -31,9 +30,7 @@ export async function withLockIfPossible<T>(
   } catch (error) {
     if (hasStarted || !REDIS_FAULTS.some((fault) => error instanceof fault))
       throw error;
-    console.warn(
-      `The lock is unavailable, so the work runs without it: ${error}`,
-    );
+    console.warn(`Running without the lock: ${error}`);
     return await start();
   }
 }

@@ -2,10 +2,7 @@ import type { Holdfast } from 'holdfast';
 
 const HOLD_MS = 60_000; // the page sends a heartbeat every 15 s
 
-/**
- * Starts or prolongs a user's hold on a document. The user may edit if they are the `owner` in the result.
- * After a rejection, it is safe to call it again.
- */
+/** Starts or prolongs a hold. Only the result's `owner` may edit. */
 export function claim(
   holdfast: Holdfast,
   doc: string,

@@ -1,16 +1,17 @@
 import type { Holdfast } from 'holdfast';
 
 const JOBS_PER_SECOND = 20;
+const limitVersion = 1; // raise it whenever you change JOBS_PER_SECOND
 
 type Limiter = (
   work: (signal: AbortSignal) => unknown,
   waitMs: number,
 ) => Promise<unknown>;
 
-/** Adds a rate limit that counts only the jobs that have their permits. */
 export function withRateLimit(holdfast: Holdfast, limit: Limiter): Limiter {
   const starts = holdfast.semaphore('job-starts', {
     limit: JOBS_PER_SECOND,
+    limitVersion,
     minHoldMs: 1_000,
   });
   return (work, waitMs) =>

@@ -4,15 +4,15 @@ import type { Redis } from 'ioredis';
 
 const AT_ONCE = 5;
 const PER_WINDOW = 10;
-const WINDOW_MS = 1_100; // the API's second, plus a margin for requests that arrive late
+const limitVersion = 1; // raise it whenever you change one of these two
+const WINDOW_MS = 1_100; // the API's window, plus a margin for network delays
 const TIMEOUT_MS = 20_000; // well above your slowest call
-const MAX_HOLD_MS = 60_000; // above the timeout plus ttlMs
 const MAX_TRIES = 5;
 
 const EXTEND_PAUSE = `if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[1]) then
   redis.call('SET', KEYS[1], 1, 'PX', ARGV[1]) end`;
 
-/** Sends a request within the account's limits, and repeats it after a 429. Resolves with the last reply. */
+/** Repeats the request after a 429, and resolves with the last reply. */
 export async function callApi(
   holdfast: Holdfast,
   redis: Redis,
@@ -22,14 +22,14 @@ export async function callApi(
 ) {
   const running = holdfast.semaphore(`api:${account}:running`, {
     limit: AT_ONCE,
-    maxHoldMs: MAX_HOLD_MS,
+    limitVersion,
   });
-  const rate = {
+  const starts = holdfast.semaphore(`api:${account}:starts`, {
     limit: PER_WINDOW,
+    limitVersion,
     minHoldMs: WINDOW_MS,
     minHoldFrom: 'release',
-  } as const;
-  const starts = holdfast.semaphore(`api:${account}:starts`, rate);
+  });
   const pause = `api:${account}:pause`;
   const options = { waitMs: Infinity, keepResult: true, signal };
 
@@ -47,8 +47,8 @@ export async function callApi(
       if ((await redis.exists(pause)) || !permit.isHeld || !start.isHeld)
         return undefined;
       const reply = exchange();
-      reply.catch(() => {}); // it is awaited below, so that a slow call counts as only one start
-      return { reply };
+      reply.catch(() => {}); // it is awaited below
+      return { reply }; // in an object, or `use` would wait for it
     }, options);
     return await started?.reply;
   }
@@ -62,7 +62,7 @@ export async function callApi(
   }
 }
 
-/** The header has seconds or a date. The result is between a second and an hour. */
+/** The header has seconds or a date. Pauses last from a second to an hour. */
 function retryAfterMs(headers: Headers): number {
   const value = headers.get('Retry-After') ?? '';
   const ms = Number.isNaN(Number(value))

@@ -2,14 +2,15 @@ import { once } from 'node:events';
 import type { Lock, Term } from 'holdfast';
 import type { Pool, PoolClient } from 'pg';
 
-const IDLE_MS = 10_000; // PostgreSQL rolls back a transaction that sends nothing for this long
+const IDLE_MS = 10_000; // PostgreSQL rolls back after this much silence
 
 const FENCE = `INSERT INTO fences VALUES ($1, $2)
-  ON CONFLICT (name) DO UPDATE SET token = excluded.token WHERE fences.token <= excluded.token`;
+  ON CONFLICT (name) DO UPDATE SET token = excluded.token
+  WHERE fences.token <= excluded.token`;
 
 type Work<T> = (client: PoolClient, signal: AbortSignal) => Promise<T>;
 
-/** Runs `work` in a transaction, under the lock. Resolves with its result once that is committed. */
+/** Resolves with the result of `work` once that is committed. */
 export function lockedTransaction<T>(
   lock: Lock,
   pool: Pool,
@@ -57,6 +58,7 @@ export async function fencedTransaction<T>(
     return value;
   } finally {
     ended.abort();
-    client.off('error', ignore).release(!committed); // true closes the connection, which rolls back
+    // release(true) closes the connection, which rolls back.
+    client.off('error', ignore).release(!committed);
   }
 }

@@ -2,7 +2,7 @@ import type { Holdfast } from 'holdfast';
 
 /** For `new NodeOAuthClient({ requestLock: requestLockOf(holdfast), … })`. */
 export function requestLockOf(holdfast: Holdfast) {
-  // The client gives a refresh 30 s. The lease has to outlast that even if it cannot be renewed.
+  // The client gives a refresh 30 s.
   const options = {
     ttlMs: 45_000,
     maxHoldMs: 45_000,

@@ -3,10 +3,10 @@ import { ClosedError, type Holdfast, QueueFullError } from 'holdfast';
 const MAX_HOLD_MS = 60_000;
 const CATCH_UP_MS = 5 * 60_000;
 
-/** Returns a function to call after every change. That function never rejects. */
+/** The returned function never rejects. */
 export function syncOnRequest(
   holdfast: Holdfast,
-  sync: (signal: AbortSignal) => Promise<void>, // reads the current state, and publishes it
+  sync: (signal: AbortSignal) => Promise<void>,
 ) {
   const lock = holdfast.lock('sync', {
     maxWaiters: 1,
@@ -17,11 +17,11 @@ export function syncOnRequest(
     try {
       await lock.use(({ signal }) => sync(signal));
     } catch (error) {
-      if (error instanceof QueueFullError) return; // the queued run will see this change
+      if (error instanceof QueueFullError) return; // a run is already queued
       if (!(error instanceof ClosedError))
         console.error('The sync failed:', error);
     }
   }
-  setInterval(requestSync, CATCH_UP_MS).unref(); // makes up for a run that failed, or whose process ended
+  setInterval(requestSync, CATCH_UP_MS).unref();
   return requestSync;
 }

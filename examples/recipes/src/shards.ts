@@ -1,49 +1,57 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { anySignal, type Holdfast, type Lease, type Slot } from 'holdfast';
+import {
+  anySignal,
+  type Holdfast,
+  type SemaphoreLease,
+  type Slot,
+} from 'holdfast';
 
 const SHARDS = 12;
+const limitVersion = 1; // raise it whenever you change SHARDS
 const BALANCE_MS = 1_000;
+const RESTART_MS = 1_000;
 
-/** Runs `work` for this process's share of the shards, until `stopping` aborts. Never rejects. */
+/** Runs `work` for this process's shards until `stopping` aborts. */
 export async function workOnShards(
   holdfast: Holdfast,
-  work: (shard: Slot, signal: AbortSignal) => Promise<void>, // runs until the signal aborts
+  work: (shard: Slot, signal: AbortSignal) => Promise<void>,
   stopping: AbortSignal,
 ) {
-  const workers = holdfast.semaphore('workers', {
-    limit: SHARDS,
-    waitMs: Infinity,
-  });
-  const shards = holdfast.semaphore('shards', {
-    limit: SHARDS,
-    slots: true,
-    waitMs: Infinity,
-  });
+  const options = { limit: SHARDS, limitVersion, waitMs: Infinity };
+  const workers = holdfast.semaphore('workers', options);
+  const shards = holdfast.semaphore('shards', { ...options, slots: true });
   const mine = new Set<AbortController>();
+
+  async function keepWorking(lease: SemaphoreLease, stop: AbortSignal) {
+    const signal = anySignal([stop, lease.signal]);
+    while (true) {
+      try {
+        await work(lease.slots[0] as Slot, signal);
+      } catch (error) {
+        if (!signal.aborted) console.error(error);
+      }
+      await sleep(RESTART_MS, undefined, { signal });
+    }
+  }
 
   function takeShard() {
     const surplus = new AbortController();
     const signal = anySignal([stopping, surplus.signal]);
     mine.add(surplus);
+    // within: [] tells deadlock detection that balance() does not await this.
     shards
-      .use(
-        (lease) =>
-          work(lease.slots[0] as Slot, anySignal([signal, lease.signal])),
-        { signal, within: [] },
-      )
+      .use((lease) => keepWorking(lease, signal), { signal, within: [] })
       .catch((error) => signal.aborted || console.error(error))
       .finally(() => mine.delete(surplus));
   }
 
-  async function balance(membership: Lease) {
+  async function balance(membership: SemaphoreLease) {
     while (true) {
-      const tokens = (await workers.inspect()).leases.map(
-        ({ fencingToken }) => fencingToken,
-      );
-      const rank = tokens
-        .sort((a, b) => a - b)
-        .indexOf(membership.fencingToken);
+      const { leases } = await workers.inspect();
+      const tokens = leases.map((l) => l.fencingToken).sort((a, b) => a - b);
+      const rank = tokens.indexOf(membership.fencingToken);
       if (rank < 0) return; // the membership is lost, so join again
+      // The oldest workers get the remainder: 12 over 5 is 3, 3, 2, 2, 2.
       const share = Math.ceil((SHARDS - rank) / tokens.length);
       for (const surplus of [...mine].slice(share)) surplus.abort();
       while (mine.size < share) takeShard();
@@ -55,7 +63,7 @@ export async function workOnShards(
     await workers.use(balance, { signal: stopping }).catch(async (error) => {
       if (stopping.aborted) return;
       console.error(error);
-      for (const shard of mine) shard.abort(); // the other workers no longer count this one
+      for (const shard of mine) shard.abort(); // the others will take them
       await sleep(BALANCE_MS);
     });
   }

@@ -3,9 +3,8 @@ import type { Redis } from 'ioredis';
 
 const FRESH_MS = 60_000;
 const MAX_AGE_MS = 3_600_000;
-const MAX_HOLD_MS = 5_000; // below waitMs, so that a waiting process has time to take over
+const MAX_HOLD_MS = 5_000; // below waitMs, so that a waiter can take over
 
-/** Resolves with the last value at once, and refreshes it in the background. Waits only if there is none. */
 export async function exchangeRates(
   holdfast: Holdfast,
   redis: Redis,

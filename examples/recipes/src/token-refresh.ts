@@ -1,14 +1,11 @@
 import type { Holdfast } from 'holdfast';
 import type { Redis } from 'ioredis';
 
+const CACHE_MS = 50 * 60_000; // below the access token's lifetime
 const TIMEOUT_MS = 60_000; // well above your provider's slowest reply
-const TTL_MS = 30_000; // a replica that loses Redis keeps the lock for 20 to 30 s
-const MAX_HOLD_MS = TIMEOUT_MS + 10_000; // the lock has to outlast the request
+const TTL_MS = 30_000; // without Redis, the lock lasts another 20 to 30 s
+const MAX_HOLD_MS = TIMEOUT_MS + 10_000; // has to outlast the request
 
-/**
- * `refresh` loads the refresh token, makes your OAuth request, stores the new refresh token, and resolves
- * with the access token.
- */
 export async function accessToken(
   holdfast: Holdfast,
   redis: Redis,
@@ -22,9 +19,9 @@ export async function accessToken(
       async ({ signal }) => {
         if (await redis.exists('crm:token')) return;
         signal.throwIfAborted();
-        // The request spends the refresh token, so a lost lease must not abort it.
+        // This spends the refresh token, so a lost lease must not abort it.
         const token = await refresh(AbortSignal.timeout(TIMEOUT_MS));
-        await redis.set('crm:token', token, 'EX', 3_000);
+        await redis.set('crm:token', token, 'PX', CACHE_MS);
       },
       { ttlMs: TTL_MS, maxHoldMs: MAX_HOLD_MS, waitMs: MAX_HOLD_MS },
     );

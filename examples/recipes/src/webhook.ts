@@ -1,11 +1,11 @@
 import { deserialize, serialize } from 'node:v8';
 import { type Holdfast, ResultError } from 'holdfast';
 
-const KEEP_MS = 3 * 86_400_000; // at least as long as the sender keeps retrying
+const KEEP_MS = 3 * 86_400_000; // at least as long as the sender retries
 const MAX_HOLD_MS = 60_000; // well above your slowest payment
-const codec = { encode: serialize, decode: deserialize }; // unlike JSON, it preserves a BigInt
+const codec = { encode: serialize, decode: deserialize }; // preserves BigInt
 
-/** Charges once for all deliveries of an event. Never rejects. After a 503, the sender delivers it again. */
+/** Never rejects. After a 503, the sender delivers the event again. */
 export async function handleWebhook(
   holdfast: Holdfast,
   eventId: string,
@@ -21,7 +21,7 @@ export async function handleWebhook(
     );
     return { status: 200, receipt };
   } catch (error) {
-    if (error instanceof ResultError) return { status: 200, error }; // charged; only the receipt is missing
-    return { status: 503, error };
+    // After a ResultError, the charge is done, and only the receipt is missing.
+    return { status: error instanceof ResultError ? 200 : 503, error };
   }
 }

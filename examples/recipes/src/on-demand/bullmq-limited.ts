@@ -1,5 +1,5 @@
 import { DelayedError, type Job, type Processor } from 'bullmq';
-import { AcquireTimeoutError } from 'holdfast';
+import { AcquireTimeoutError, type LeaseLostError } from 'holdfast';
 
 const RETRY_MS = 500;
 
@@ -8,7 +8,6 @@ type Limiter = (
   waitMs: number,
 ) => Promise<unknown>;
 
-/** A BullMQ processor that runs a job if its permits are free, and otherwise postpones it. */
 export function limited(
   limiterOfJob: (job: Job) => Promise<Limiter>,
   work: (job: Job, signal: AbortSignal) => unknown,
@@ -22,8 +21,8 @@ export function limited(
         return work(job, signal);
       }, 0);
     } catch (error) {
-      const wasInterrupted =
-        permits?.aborted && permits.reason.reason !== 'max-hold';
+      const loss: LeaseLostError | undefined = permits?.reason;
+      const wasInterrupted = loss && loss.reason !== 'max-hold';
       if (permits && !wasInterrupted) throw error; // the job itself has failed
       if (!(error instanceof AcquireTimeoutError)) console.error(error);
     }

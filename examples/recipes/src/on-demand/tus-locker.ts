@@ -2,10 +2,9 @@ import { ERRORS, type Locker } from '@tus/server';
 import { AcquireTimeoutError, type Holdfast, type Lease } from 'holdfast';
 
 const POLL_MS = 1_000;
-const COOLDOWN_MS = 5_000; // above POLL_MS plus the server's lockDrainTimeout, which is 3 s
-const WAIT_MS = 45_000; // above ttlMs plus the cooldown, to outlast a crashed replica
+const COOLDOWN_MS = POLL_MS + 4_000; // tus's lockDrainTimeout is 3 s
+const WAIT_MS = COOLDOWN_MS + 40_000; // add more than ttlMs, to outlast a crash
 
-/** For `new Server({ locker: tusLocker(holdfast, stopping), … })`. */
 export function tusLocker(holdfast: Holdfast, stopping: AbortSignal): Locker {
   return {
     newLock(id) {

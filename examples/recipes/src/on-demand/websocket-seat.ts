@@ -1,32 +1,15 @@
-import type { EventEmitter } from 'node:events';
 import { type IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Lock, Semaphore } from 'holdfast';
+import type { Semaphore } from 'holdfast';
 import { isUnavailable, useForRequest } from 'holdfast/http';
+import type { WebSocket, WebSocketServer } from 'ws';
 
 const PING_MS = 15_000;
 const CLOSE_MS = 2_000; // how long a peer may take to confirm a close
 
-interface WebSocket extends EventEmitter {
-  ping(): void;
-  close(code: number): void;
-  terminate(): void;
-}
-interface WebSocketServer extends EventEmitter {
-  clients: Set<WebSocket>;
-  handleUpgrade(
-    request: IncomingMessage,
-    socket: Socket,
-    head: Buffer,
-    done: (ws: WebSocket) => void,
-  ): void;
-}
-
-/** Returns an `upgrade` listener. Each socket holds a permit until it closes. */
+/** Returns an `upgrade` listener. A socket holds a permit until it closes. */
 export function seated(
-  seatsOf: (
-    request: IncomingMessage,
-  ) => Lock | Semaphore | Promise<Lock | Semaphore>,
+  seatsOf: (request: IncomingMessage) => Semaphore | Promise<Semaphore>,
   wss: WebSocketServer,
   stopping?: AbortSignal,
 ) {
@@ -44,11 +27,12 @@ export function seated(
         wss.emit('connection', ws, request),
       );
     try {
-      response.assignSocket(socket.on('error', () => {})); // the response now ends when the socket closes
-      await useForRequest(await seatsOf(request), response, accept, {
-        signal: stopping,
-      });
+      // The response now ends when the socket closes, or the peer resets it.
+      response.assignSocket(socket.on('error', () => {}));
+      const seats = await seatsOf(request);
+      await useForRequest(seats, response, accept, { signal: stopping });
     } catch (error) {
+      if (error !== stopping?.reason) console.error(error);
       if (stopping?.aborted || isUnavailable(error))
         response.writeHead(503).end(() => socket.destroy());
       else socket.destroy();
