@@ -134,4 +134,11 @@ describe.concurrent('a batch under a limit', () => {
     expectEachDoneOnce(fleet, 1_300);
     expect(fleet.journal.peak()).toBeLessThanOrEqual(10);
   });
+
+  it.for([1, 50])('reads %i items ahead if MAX_PENDING says so', async (MAX_PENDING) => {
+    await using fleet = await startFleet('batch', { constants: { batch: { MAX_PENDING } } });
+    const { value } = await fleet.replicas[0].call('batch', { count: 100, limit });
+    expect(value).toEqual({ done: 100, failed: 0, stopped: false, readAhead: MAX_PENDING });
+    expect(fleet.journal.peak()).toBeLessThanOrEqual(10);
+  });
 });

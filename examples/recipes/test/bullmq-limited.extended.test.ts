@@ -70,7 +70,9 @@ describe.concurrent('limits per tenant in a BullMQ worker', () => {
   });
 
   it('spends a rate limit only on jobs that start', async () => {
-    await using app = await start({ constants: { 'job-rate': { JOBS_PER_SECOND: 4 } } });
+    await using app = await start({
+      constants: { 'job-rate': { JOBS_PER_SECOND: 4 }, 'on-demand/bullmq-limited': { RETRY_MS: 1_000 } },
+    });
     const { journal } = app;
     await app.add('busy', 2, { until: 'finish', hasRateLimit: true });
     await journal.started(2);

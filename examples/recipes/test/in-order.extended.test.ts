@@ -42,7 +42,8 @@ describe.concurrent('messages in order', () => {
     expectOrder(fleet, 21);
   });
 
-  it('keeps it for a message that arrives as Redis dies', NIGHTLY, async () => {
+  // The guide says that a call in flight can be overtaken.
+  it('handles each message once and alone if Redis dies meanwhile', NIGHTLY, async () => {
     await using fleet = await startFleet('in-order');
     const [replica] = fleet.replicas;
     const replies = [replica.call('receive', 0)];
@@ -55,6 +56,37 @@ describe.concurrent('messages in order', () => {
     }
     await fleet.server.start();
     await Promise.all(replies);
-    expectOrder(fleet, 21);
+    const handled = fleet.journal.runs().map(({ job }) => Number(job));
+    expect(handled.sort((a, b) => a - b)).toEqual(upTo(21));
+    expect(fleet.journal.peak()).toBe(1);
+  });
+
+  it('keeps it across processes', async () => {
+    await using fleet = await startFleet('in-order');
+    const replies = [fleet.replicas[0].call('receive', 0, { until: 'finish' })];
+    await fleet.journal.started();
+    for (const i of [1, 1, 0, 2, 2, 1, 0] as const) {
+      replies.push(fleet.replicas[i].call('receive', replies.length));
+      await fleet.queued('chat:7', replies.length - 1);
+    }
+    fleet.replicas[0].open('finish');
+    await Promise.all(replies);
+    expectOrder(fleet, 8);
+  });
+
+  it("handles messages that handlers pass to each other's chats, or to their own", async () => {
+    await using fleet = await startFleet('in-order');
+    const [a, b, c] = fleet.replicas;
+    const replies = [a.call('forward', 'a', 'b'), b.call('forward', 'b', 'a'), c.call('forward', 'c', 'c')];
+    await fleet.journal.started(3);
+    for (const replica of fleet.replicas) replica.open('forward');
+    expect(await Promise.all(replies)).toEqual(Array(3).fill({ value: 'handled' }));
+  });
+
+  it('goes on after a handler that hangs', async () => {
+    await using fleet = await startFleet('in-order', { constants: { 'in-order': { MAX_HOLD_MS: 3_000 } } });
+    const [replica] = fleet.replicas;
+    await Promise.all([replica.call('receive', 0, { until: 'never' }), replica.call('receive', 1)]);
+    expect(fleet.journal.outcomes()).toEqual(['aborted', 'done']);
   });
 });

@@ -4,7 +4,7 @@ import { burst, trafficDuring } from './harness/traffic.ts';
 
 const PATIENT = {
   options: { waitMs: 60_000 },
-  constants: { invalidation: { KEEP_MS: 600_000, MAX_HOLD_MS: 60_000 } },
+  constants: { 'cache-fill': { KEEP_MS: 600_000, MAX_HOLD_MS: 60_000 } },
 };
 
 describe.concurrent('invalidation after a write', () => {
@@ -28,7 +28,7 @@ describe.concurrent('invalidation after a write', () => {
     await fleet.journal.started();
     await writer.call('write');
     const later = burst(fleet, 1, (replica) => replica.call('read'));
-    await fleet.queued('price:1', 2);
+    await fleet.queued('product:1', 2);
     reader.open('finish');
     expect(await early).toEqual({ value: 0 });
     expect(await later).toEqual(Array(3).fill({ value: 1 }));

@@ -99,4 +99,15 @@ describe.concurrent('a new message stops the running answer', () => {
     expect(await next).toEqual(ANSWERED);
     expect(fleet.journal.peak()).toBe(1);
   });
+
+  it('gives up after WAIT_MS, and ends an answer that hangs after MAX_HOLD_MS', async () => {
+    const constants = { 'latest-answer': { POLL_MS: 20, WAIT_MS: 3_000, MAX_HOLD_MS: 12_000 } };
+    await using fleet = await startFleet('latest-answer', { constants });
+    const [first, second] = fleet.replicas;
+    void first.call('message', 'old', { ...ENDLESS, ignoresSignal: true });
+    await fleet.journal.started();
+    expect(await second.call('message', 'early')).toMatchObject({ error: { name: 'AcquireTimeoutError' } });
+    await eventually(() => fleet.journal.events('lost').length > 0);
+    expect(await second.call('message', 'late')).toEqual(ANSWERED);
+  });
 });

@@ -41,7 +41,7 @@ describe('calling a limited API', () => {
     await expectLimitsAroundPause(fleet, 300, 2);
   });
 
-  it('does so with a pause that is longer than MAX_HOLD_MS', NIGHTLY, async () => {
+  it('does so with a pause of over a minute', NIGHTLY, async () => {
     await using fleet = await startFleet('limited-api');
     await expectLimitsAroundPause(fleet, 1_000, 65);
   });
@@ -82,5 +82,33 @@ describe('calling a limited API', () => {
     await heal();
     expect(await replies).toEqual({ '200 ok': 30 });
     expect(api.calls).toHaveLength(30);
+  });
+
+  it('makes five calls a minute', NIGHTLY, async () => {
+    await using fleet = await startFleet('limited-api', {
+      constants: { 'limited-api': { PER_WINDOW: 5, WINDOW_MS: 66_000 } },
+    });
+    const api = await startApi(60_000, ({ response }) => response.end('ok'), { atOnce: 5, perWindow: 5 });
+    expect(await requests(fleet, api.url, 3)).toEqual({ '200 ok': 9 });
+    expect(fleet.journal.events('lost')).toEqual([]);
+  });
+
+  it('follows lower limits for an account that is in use', async () => {
+    await using fleet = await startFleet('limited-api', { constants: { 'limited-api': { WINDOW_MS: 330 } } });
+    await requests(fleet, 'data:,ok', 1);
+    await fleet.deploy({ 'limited-api': { AT_ONCE: 2, PER_WINDOW: 3, limitVersion: 2 } });
+    const api = await startApi(300, ({ response }) => setTimeout(() => response.end('ok'), 30), {
+      atOnce: 2,
+      perWindow: 3,
+    });
+    expect(await requests(fleet, api.url, 4)).toEqual({ '200 ok': 12 });
+  });
+
+  it('frees the permit of a reply that hangs, and obeys another MAX_TRIES', async () => {
+    const constants = { 'limited-api': { AT_ONCE: 1, TIMEOUT_MS: 5_000, MAX_TRIES: 1 } };
+    await using fleet = await startFleet('limited-api', { constants });
+    const api = await startApi(1_000, ({ response }, n) => n === 1 || response.writeHead(429).end('no'));
+    expect(await requests(fleet, api.url, 1)).toEqual({ TimeoutError: 1, '429 no': 2 });
+    expect(api.calls).toHaveLength(3);
   });
 });

@@ -141,7 +141,7 @@ it('the single statement of docs/recipes/postgres.md reads a write in flight, an
   const page = readFileSync(new URL('../../../docs/recipes/postgres.md', import.meta.url), 'utf8');
   const [, statement = ''] = /^```sql\n(.*?)^```$/ms.exec(page) ?? [];
   const pool = poolForTest();
-  for (const [table] of page.matchAll(/CREATE TABLE [^']+/g)) await pool.query(table);
+  for (const [table] of page.matchAll(/CREATE TABLE [^;`]+/g)) await pool.query(table);
   const run = async (db: pg.Pool | pg.PoolClient, token: number, balance: number | null) =>
     (await db.query(statement, ['wallet:7', token, 7, balance])).rows;
   const [older, newer] = [2 ** 50, 2 ** 50 + 1];

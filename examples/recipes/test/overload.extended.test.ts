@@ -11,7 +11,7 @@ async function get(replica: Replica, plan?: object): Promise<string> {
 
 describe.concurrent('overload', () => {
   it('sheds all of a burst that does not fit into the queues, and serves the rest', async () => {
-    await using fleet = await startFleet('overload', { constants: { overload: { WAIT_MS: 60_000 } } });
+    await using fleet = await startFleet('overload', { env: { WAIT_MS: '60000' } });
     const [first] = fleet.replicas;
     const running = Promise.all([1, 2].map(() => get(first, { until: 'finish' })));
     await fleet.journal.started(2);
@@ -51,7 +51,7 @@ describe.concurrent('overload', () => {
 
   it('does not disguise a render that hangs or throws as overload, and recovers', async () => {
     await using fleet = await startFleet('overload', {
-      constants: { overload: { MAX_HOLD_MS: 3_000, WAIT_MS: 60_000 } },
+      env: { MAX_HOLD_MS: '3000', WAIT_MS: '60000' },
     });
     const [first, second, third] = fleet.replicas;
     expect(tally(await Promise.all([1, 2].map(() => get(first, { until: 'never' }))))).toEqual({
@@ -63,7 +63,7 @@ describe.concurrent('overload', () => {
 
   it('serves a page that was finished after its permit was lost', async () => {
     await using fleet = await startFleet('overload', {
-      constants: { overload: { MAX_HOLD_MS: 2_000, WAIT_MS: 60_000 } },
+      env: { MAX_HOLD_MS: '2000', WAIT_MS: '60000' },
     });
     expect(await get(fleet.replicas[0], { ms: 3_000, ignoresSignal: true })).toBe('200 page');
   });

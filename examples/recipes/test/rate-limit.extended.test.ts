@@ -22,16 +22,14 @@ describe.concurrent('rate limiting', () => {
     expectWithinLimit(fleet, 1_000);
   });
 
-  it('counts only the starts, while the strict form counts running calls too', async () => {
-    const constants = { 'rate-limit': { WINDOW_MS, TIMEOUT_MS: 600_000, MAX_HOLD_MS: 600_000 } };
+  it('counts running calls', async () => {
+    const constants = { 'rate-limit': { WINDOW_MS, TIMEOUT_MS: 600_000 } };
     await using fleet = await startFleet('rate-limit', { constants });
     void burst(fleet, 5, (replica, n) => replica.call('request', n, { until: 'never' }));
-    await fleet.journal.started(15);
-    void burst(fleet, 5, (replica, n) => replica.call('strictRequest', n, { until: 'never' }));
-    await fleet.journal.started(20);
+    await fleet.journal.started(5);
     await fleet.queued('crm:calls', 10, 'waiters');
     await sleep(3 * WINDOW_MS);
-    expect(tally(fleet.journal.outcomes())).toEqual({ running: 20 });
+    expect(tally(fleet.journal.outcomes())).toEqual({ running: 5 });
     expectWithinLimit(fleet);
   });
 
@@ -49,7 +47,7 @@ describe.concurrent('rate limiting', () => {
   it('goes on after a replica is killed with all permits', async () => {
     await using fleet = await startFleet('rate-limit', { constants: FASTER, options: SHORT_TTL });
     const [first, second] = fleet.replicas;
-    for (let n = 0; n < 10; n++) void first.call('strictRequest', n, { until: 'never' });
+    for (let n = 0; n < 10; n++) void first.call('request', n, { until: 'never' });
     await fleet.journal.started(5);
     await first.kill();
     await Promise.all(Array.from({ length: 10 }, (_, n) => second.call('request', 10 + n)));
@@ -60,7 +58,7 @@ describe.concurrent('rate limiting', () => {
   it('reports the result of a call that has lost its permit', async () => {
     await using fleet = await startFleet('rate-limit', { constants: FASTER });
     const [first] = fleet.replicas;
-    const reply = first.call('strictRequest', 1, { until: 'finish' });
+    const reply = first.call('request', 1, { until: 'finish' });
     await fleet.journal.started();
     await fleet.server.command('DEL', 'lock:crm:calls');
     first.open('finish');
@@ -93,5 +91,16 @@ describe.concurrent('rate limiting', () => {
     expect([...(await early), ...(await late)].filter(({ error }) => error)).toEqual([]);
     expect(tally(fleet.journal.outcomes())).toEqual({ done: 36 });
     expectWithinLimit(fleet);
+  });
+
+  it('follows a lower limit, with a window that is longer than the timeout', async () => {
+    await using fleet = await startFleet('rate-limit', { constants: FASTER });
+    await fleet.replicas[0].call('request', 'old');
+    await fleet.deploy({
+      'rate-limit': { PER_WINDOW: 2, limitVersion: 2, WINDOW_MS: 1_500, TIMEOUT_MS: 500 },
+    });
+    await burst(fleet, 2, (replica) => replica.call('request', 'new', { ignoresSignal: true }));
+    expect(tally(fleet.journal.outcomes('call new'))).toEqual({ done: 6 });
+    expect(peakRate(fleet.journal.runs('call new'), 1_498)).toBeLessThanOrEqual(2);
   });
 });

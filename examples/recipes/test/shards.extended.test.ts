@@ -4,8 +4,8 @@ import { type Fleet, SHORT_TTL, startFleet } from './harness/fleet.ts';
 import { tally } from './harness/traffic.ts';
 
 const NIGHTLY = { tags: ['extended', 'nightly'], timeout: 180_000 };
-const FASTER = { constants: { shards: { BALANCE_MS: 200 } } };
-const SHARDS = Array.from({ length: 12 }, (_, n) => `shard ${n}`);
+const FASTER = { constants: { shards: { BALANCE_MS: 200, RESTART_MS: 200 } } };
+const shardsUpTo = (length: number) => Array.from({ length }, (_, n) => `shard ${n}`);
 
 const running = ({ journal }: Fleet) => journal.runs().filter(({ outcome }) => outcome === 'running');
 
@@ -17,11 +17,13 @@ async function expectShares(fleet: Fleet, shares: number[]): Promise<void> {
       shards: new Set(runs.map(({ job }) => job)),
     };
   }
-  await expect.poll(state, { timeout: 45_000 }).toEqual({ shares, shards: new Set(SHARDS) });
+  await expect
+    .poll(state, { timeout: 45_000 })
+    .toEqual({ shares, shards: new Set(shardsUpTo(shares.reduce((a, b) => a + b))) });
 }
 
 function expectNoOverlap({ journal }: Fleet): void {
-  expect(SHARDS.filter((shard) => journal.peak(shard) !== 1)).toEqual([]);
+  expect(journal.runs().filter(({ job }) => journal.peak(job) !== 1)).toEqual([]);
 }
 
 describe('spreading shards', () => {
@@ -60,5 +62,34 @@ describe('spreading shards', () => {
     await fleet.server.command('FLUSHALL');
     await fleet.journal.started(before + 12);
     await expectShares(fleet, [3, 3, 3, 3]);
+  });
+
+  it.for([
+    ['throws', { throws: 'wrong password' }],
+    ['returns at once', {}],
+  ] as const)('serves the other shards beside one whose work %s', async ([, plan]) => {
+    await using fleet = await startFleet('shards', {
+      ...FASTER,
+      env: { PLANS: JSON.stringify({ 0: plan }) },
+    });
+    const { journal } = fleet;
+    const healthy = () => running(fleet).filter(({ job }) => job !== 'shard 0');
+    const shares = () => Object.values(tally(healthy().map(({ replica }) => replica))).sort();
+    await expect.poll(shares, { timeout: 45_000 }).toEqual([3, 4, 4]);
+    const before = new Set(healthy().map(({ start }) => start));
+    for (const replica of fleet.replicas) replica.open('fail');
+    await eventually(() => healthy().filter(({ start }) => !before.has(start)).length === 11);
+    await journal.started(journal.runs('shard 0').length + 1, 'shard 0');
+    expectNoOverlap(fleet);
+  });
+
+  it('follows a higher and a lower number of shards', NIGHTLY, async () => {
+    await using fleet = await startFleet('shards', FASTER);
+    await expectShares(fleet, [4, 4, 4]);
+    await fleet.deploy({ shards: { SHARDS: 16, limitVersion: 2 } });
+    await expectShares(fleet, [5, 5, 6]);
+    await fleet.deploy({ shards: { SHARDS: 2, limitVersion: 3 } });
+    await expectShares(fleet, [1, 1]);
+    expectNoOverlap(fleet);
   });
 });

@@ -63,4 +63,12 @@ describe.concurrent('serving a stale value while refreshing', () => {
       expect(fleet.journal.outcomes()).toEqual([outcome, 'done']);
     },
   );
+
+  it('serves a fresh value although MAX_AGE_MS is shorter than FRESH_MS', async () => {
+    const constants = { 'stale-while-refreshing': { FRESH_MS: 600_000, MAX_AGE_MS: 100 } };
+    await using fleet = await startFleet('stale-while-refreshing', { constants });
+    await fleet.replicas[0].call('get', 'old');
+    await eventually(async () => (await fleet.server.command('EXISTS', 'rates:last')) === 0);
+    expect(await fleet.replicas[1].call('get', 'new')).toEqual(OLD);
+  });
 });

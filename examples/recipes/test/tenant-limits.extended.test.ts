@@ -133,4 +133,15 @@ describe.concurrent('a limit per tenant and in total', () => {
     expect(fleet.journal.outcomes()).toEqual(done(6));
     expect(fleet.journal.peak()).toBe(1);
   });
+
+  it('follows a higher total after a deployment', { tags: ['nightly'] }, async () => {
+    await using fleet = await startFleet('tenant-limits');
+    const tenant = { id: 'big', limit: 20 };
+    await submit(fleet.replicas[0], tenant);
+    await fleet.deploy({ 'tenant-limits': { TOTAL: 9, limitVersion: 2 } });
+    const jobs = submit(fleet.replicas[0], tenant, 15, { until: 'finish' });
+    await fleet.journal.started(10);
+    expect(await finishAll(fleet, 'finish', jobs)).toEqual(done(15));
+    expect(fleet.journal.peak()).toBe(9);
+  });
 });

@@ -87,4 +87,13 @@ describe.concurrent('token refresh', () => {
     expect(await fleet.replicas[0].call('token')).toHaveProperty('value');
     expect(fleet.journal.outcomes()).toEqual(['done']);
   });
+
+  it('refreshes again after CACHE_MS', async () => {
+    await using fleet = await startFleet('token-refresh', {
+      constants: { 'token-refresh': { CACHE_MS: 2_000 } },
+    });
+    await eventually(() => fleet.replicas[0].call('token').then(() => fleet.journal.runs().length > 1));
+    const [first, second] = fleet.journal.runs();
+    expect(Number(second?.start) - Number(first?.end)).toBeGreaterThan(1_998);
+  });
 });

@@ -12,7 +12,8 @@ const chunkAt = (offset: number) => ({
   'Upload-Offset': `${offset}`,
   'Content-Type': 'application/offset+octet-stream',
 });
-const start = (options = {}) => startFleet('tus-locker', { onDemand: '@tus/server', options });
+const start = (options = {}, constants = {}) =>
+  startFleet('tus-locker', { onDemand: '@tus/server', options, constants });
 
 /** Sends half a file to the first replica, and stalls. Returns a function that resumes on the second. */
 async function stallUpload(fleet: Fleet): Promise<() => Promise<void>> {
@@ -62,12 +63,16 @@ describe("@tus/server's Locker", { timeout: 360_000 }, () => {
     await expectResume();
   });
 
-  it('ends an upload that has lost its lease before the next one writes', NIGHTLY, async () => {
-    await using fleet = await start(SHORT_TTL);
-    const expectResume = await stallUpload(fleet);
-    const heal = await fleet.fault('READONLY');
-    await eventually(() => fleet.journal.events('lost').length > 0);
-    await heal();
-    await expectResume();
-  });
+  it.for([1_000, 4_000])(
+    'ends an upload that has lost its lease before the next one writes (POLL_MS %i)',
+    NIGHTLY,
+    async (POLL_MS) => {
+      await using fleet = await start(SHORT_TTL, { 'on-demand/tus-locker': { POLL_MS } });
+      const expectResume = await stallUpload(fleet);
+      const heal = await fleet.fault('READONLY');
+      await eventually(() => fleet.journal.events('lost').length > 0);
+      await heal();
+      await expectResume();
+    },
+  );
 });

@@ -72,4 +72,13 @@ describe.concurrent('idempotent webhook', () => {
     expect(await fleet.replicas[1].call('deliver', 'a')).toEqual(PAID);
     expect(fleet.journal.outcomes()).toEqual(['aborted', 'done']);
   });
+
+  it('remembers an event for three weeks if KEEP_MS says so', async () => {
+    await using fleet = await startFleet('webhook', {
+      ...PATIENT,
+      constants: { webhook: { KEEP_MS: 21 * 86_400_000 } },
+    });
+    for (const replica of fleet.replicas) expect(await replica.call('deliver', 'a')).toEqual(PAID);
+    expect(fleet.journal.outcomes()).toEqual(['done']);
+  });
 });

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { eventually } from '../../../packages/testkit/src/index.ts';
 import { type Fleet, startFleet } from './harness/fleet.ts';
 import type { Replica } from './harness/replica.ts';
 
@@ -10,7 +11,7 @@ const start = (PING_MS = 600_000) =>
   startFleet('websocket-seat', {
     onDemand: 'ws',
     options: { ttlMs: 600_000 },
-    constants: { 'on-demand/websocket-seat': { PING_MS } },
+    constants: { 'on-demand/websocket-seat': { PING_MS, CLOSE_MS: 3_000 } },
   });
 
 async function dial(fleet: Fleet, replica: Replica, user: string) {
@@ -48,6 +49,7 @@ describe('a seat for each WebSocket', { timeout: 360_000 }, () => {
       signal: null,
       stderr: '',
     });
+    expect(fleet.journal.runs().filter(({ replica }) => replica === old.name)).toHaveLength(17);
     await Promise.all([connect(fleet, other), connect(fleet, other)]);
   });
 
@@ -75,5 +77,14 @@ describe('a seat for each WebSocket', { timeout: 360_000 }, () => {
     await connect(fleet, second);
     await once(idle, 'ping');
     expect(idle.readyState).toBe(idle.OPEN);
+  });
+
+  it('logs the errors of the login and the handler, and frees the seat', async () => {
+    await using fleet = await start();
+    const [replica] = fleet.replicas;
+    for (const user of ['stranger', 'buggy', 'buggy', 'buggy']) await dial(fleet, replica, user);
+    const logged = () => replica.worker.stderr.match(/^\w*Error: .*/gm) ?? [];
+    await eventually(() => logged().length === 4);
+    expect(new Set(logged())).toEqual(new Set(['Error: not logged in', 'TypeError: a bug in the handler']));
   });
 });

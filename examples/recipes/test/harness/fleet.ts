@@ -20,7 +20,7 @@ import {
 import { Journal, type Run } from './journal.ts';
 import { linkInto, type OnDemand } from './on-demand.ts';
 import { Replica } from './replica.ts';
-import { type Constants, stage } from './stage.ts';
+import { type Constants, setConstants, stage } from './stage.ts';
 
 /** What `work` does. By default it succeeds at once. */
 export interface Plan {
@@ -109,6 +109,12 @@ class Fleet implements AsyncDisposable {
         stderr: '',
       });
     }
+  }
+
+  /** Edits the recipe, and rolls the change out. Redis keeps its data. */
+  deploy(constants: Constants): Promise<void> {
+    setConstants(this.folder, constants);
+    return this.rollingRestart();
   }
 
   /** Waits until `count` callers are in the server's `queue` of a lock, or the `waiters` of a semaphore. */

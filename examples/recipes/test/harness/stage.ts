@@ -21,10 +21,14 @@ export function stage(constants: Constants): string {
   for (const part of ['package.json', 'src', 'test/services', 'test/harness/host.js'])
     cpSync(join(WORKSPACE, part), join(folder, part), { recursive: true });
   compile(join(folder, 'src'));
+  setConstants(folder, constants);
+  return folder;
+}
+
+export function setConstants(folder: string, constants: Constants): void {
   for (const [module, values] of Object.entries(constants))
     for (const [name, value] of Object.entries(values))
       setConstant(join(folder, `src/${module}.js`), name, value);
-  return folder;
 }
 
 /** Writes a `.js` file beside each `.ts` file. */

@@ -1,4 +1,5 @@
-import { readPrice, writePrice } from '../../src/invalidation.js';
+import { cachedProduct } from '../../src/cache-fill.js';
+import { updateProduct } from '../../src/invalidation.js';
 
 // A key stands in for the database row. Each write raises the price by one.
 export default ({ holdfast, redis, work }) => {
@@ -6,7 +7,7 @@ export default ({ holdfast, redis, work }) => {
   return {
     /** The plan runs after the row has been read. */
     read: (plan) =>
-      readPrice(holdfast, 1, async (signal) => {
+      cachedProduct(holdfast, 1, async (_, signal) => {
         const price = Number(await redis.get('row'));
         await work('query', plan, signal);
         return price;
@@ -14,7 +15,7 @@ export default ({ holdfast, redis, work }) => {
     /** Resolves with the new price. */
     write(throwsAfterCommit) {
       let price;
-      const written = writePrice(holdfast, 1, async () => {
+      const written = updateProduct(holdfast, 1, async () => {
         price = await redis.incr('row');
         if (throwsAfterCommit) throw new Error(throwsAfterCommit);
       });

@@ -1,5 +1,5 @@
 /**
- * An API that allows each account five calls at a time and ten in a window, and answers 403 to a call that
+ * An API that limits each account's calls at a time and in a window, and answers 403 to a call that
  * breaks a limit. It dates a call by its header `sent`, since a busy machine can delay it by any time.
  */
 import { once } from 'node:events';
@@ -17,16 +17,20 @@ interface Call {
 export const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 /** `answer` gets each call that keeps the limits. */
-export async function startApi(windowMs: number, answer: (call: Call, n: number) => unknown) {
+export async function startApi(
+  windowMs: number,
+  answer: (call: Call, n: number) => unknown,
+  { atOnce, perWindow } = { atOnce: 5, perWindow: 10 },
+) {
   const calls: Call[] = [];
   const server = createServer(({ headers }, response) => {
     const call = { account: String(headers.account), sentMs: Number(headers.sent) / 1e6, response };
     calls.push(call);
     const own = calls.filter(({ account }) => account === call.account);
     const times = own.map(({ sentMs }) => sentMs).sort((a, b) => a - b);
-    if (own.filter(({ response }) => !response.writableEnded && !response.destroyed).length > 5)
+    if (own.filter(({ response }) => !response.writableEnded && !response.destroyed).length > atOnce)
       response.writeHead(403).end('too many at once');
-    else if (times.some((ms, i) => (times[i + 10] ?? Infinity) - ms < windowMs))
+    else if (times.some((ms, i) => (times[i + perWindow] ?? Infinity) - ms < windowMs))
       response.writeHead(403).end('too fast');
     else answer(call, calls.length);
   });
