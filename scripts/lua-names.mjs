@@ -30,9 +30,14 @@ const targetsOf = (node) =>
     (target) => target?.type === 'Identifier' && node.type !== 'MemberExpression',
   );
 
-/** Returns the names of a part's functions. It may contain nothing else, so including it has no effect. */
+/**
+ * Returns the names that a part defines: functions, and variables without a value in which those cache
+ * something. It may contain nothing else, so including it has no effect.
+ */
 export function functionsOf(file, source) {
-  return parse(file, source).body.map((statement) => {
+  return parse(file, source).body.flatMap((statement) => {
+    if (statement.type === 'LocalStatement' && statement.init.length === 0)
+      return statement.variables.map(({ name }) => name);
     if (statement.type !== 'FunctionDeclaration' || !statement.isLocal)
       fail(file, statement, 'a part may only define local functions');
     return statement.identifier.name;
