@@ -2,6 +2,7 @@
 import type { Client } from '../../clients/client.ts';
 import { classify } from '../../failure.ts';
 import type { Script } from '../../lua/script.ts';
+import { afterPendingIo } from '../../util/deadline.ts';
 import type { LastReply } from '../last-reply.ts';
 import { nodeOf } from './loaded-scripts.ts';
 
@@ -18,9 +19,17 @@ class NodeReplies {
   private latest = 0;
 
   sent(now: number): number {
-    this.silentSince = Math.min(this.silentSince, now);
+    if (this.silentSince === Infinity) {
+      this.silentSince = now;
+      afterPendingIo(this.written);
+    }
     return ++this.latest;
   }
+
+  /** node-redis writes at the end of the turn, so a blocked event loop delays the command itself. */
+  private readonly written = (): void => {
+    if (this.silentSince < Infinity) this.silentSince = performance.now();
+  };
 
   replied(number: number, sentAt: number): void {
     const now = performance.now();
