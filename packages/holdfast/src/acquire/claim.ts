@@ -23,6 +23,10 @@ export interface Claim {
    */
   countAsWait(): void;
   newHolderId(): string;
+  /** Whether it ends without an error only if it gets the lease, or finds others in the way. */
+  readonly isTry?: boolean;
+  /** Moves the deadline of a try whose lease has expired in transit. False if it has no retries left. */
+  allowRetry?(): boolean;
   beforePoll?(): void;
   /** The first request has not got the lease. From now on, the claim enforces its own deadline. */
   beginWait(isBlocked: boolean): void;

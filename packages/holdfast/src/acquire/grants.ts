@@ -2,6 +2,7 @@
  * Turns a reply or a message into a waiter's grant, and decides whether its caller may use that as it is.
  * These functions change nothing; the waiter acts on their results.
  */
+import { OWN_EXPIRY } from '../errors.ts';
 import { cooldownOf } from '../lease/wrapper.ts';
 import type { Granted, QueueEntry } from '../protocol/grant.ts';
 import { handedOffAt, validUntil } from '../protocol/validity.ts';
@@ -92,7 +93,7 @@ export function isStale(waiter: Grantee, { startedAt, leaseMs }: Granted): boole
 export function whyExpired({ session }: Grantee, { startedAt, leaseMs }: Granted): string | undefined {
   const now = session.clock.now();
   if (now < validUntil(startedAt, leaseMs)) return undefined;
-  return `it was granted, but the lease of ${leaseMs} ms expired during the round trip of ${Math.round(now - startedAt)} ms; raise ttlMs, or maxHoldMs if that is shorter (both are in milliseconds). A blocked event loop or a paused process also lengthens a round trip`;
+  return `${OWN_EXPIRY} of ${leaseMs} ms expired during the round trip of ${Math.round(now - startedAt)} ms; raise ttlMs, or maxHoldMs if that is shorter (both are in milliseconds). A blocked event loop or a paused process also lengthens a round trip`;
 }
 
 /** The server's lease may include a cooldown or a minimum hold time. */

@@ -1,6 +1,4 @@
-/**
- * Gives back what an acquire has on the server but no caller gets: its place in the queue, a lease, or both.
- */
+/** Rolls back an abandoned acquire: its place in the queue, a lease, or both. */
 import { isRecoverable } from '../failure.ts';
 import type { QueueEntry } from '../protocol/grant.ts';
 import type { Session } from '../session/session.ts';

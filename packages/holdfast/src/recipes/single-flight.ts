@@ -2,7 +2,7 @@
 import type { Context } from '../acquire/context.ts';
 import { throwWithCallerStack, withCallerStack } from '../caller-stack.ts';
 import { HoldfastError } from '../errors.ts';
-import { heldByCaller } from '../lease/held-by-caller.ts';
+import { admitCaller, explainIndependence, heldByCaller, isIndependent } from '../lease/held-by-caller.ts';
 import type { Lease } from '../lease/lease.ts';
 import { checkFunction } from '../lease/use.ts';
 import { checkAcquireOptions } from '../options/checks.ts';
@@ -86,8 +86,7 @@ export class SingleFlight {
     const lock = session.store.lock(name);
     const stored = featureOf(session.store, 'singleFlight')(name);
     signal?.throwIfAborted();
-    const { holds } = caller;
-    session.assertOpen(lock, holds);
+    const holds = admitCaller(session, lock, caller.within);
     // A recursive call would wait for its own flight. In a separate one, it gets the lock's `DeadlockError`.
     const isRecursive = holds.some(({ target }) => target.key === lock.key);
     const waitMs = caller.settings.waitMs || session.commandTimeoutMs;
@@ -101,6 +100,7 @@ export class SingleFlight {
     try {
       return await decode(lock, caller.codec, await caller.payload.promise);
     } catch (error) {
+      if (isIndependent(caller.within)) explainIndependence(session, error);
       // An error about another name comes from the function.
       throw error instanceof HoldfastError && error.lockName === name
         ? withCallerStack(error, signal)

@@ -11,9 +11,12 @@ export interface Distant {
   cut(): void;
 }
 
-/** With `sharded`, the shard probe finds several servers, so no script spans two names, as in a Cluster. */
+/**
+ * With `sharded`, the shard probe finds several servers, so no script spans two names, as in a Cluster. With
+ * several `nodes`, the instance uses a quorum.
+ */
 export type OpenDistant = (
-  options?: HoldfastOptions & { roundTripMs?: number; sharded?: boolean },
+  options?: HoldfastOptions & { roundTripMs?: number; sharded?: boolean; nodes?: number },
 ) => Distant;
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -22,22 +25,26 @@ export const sleep = (ms: number): Promise<void> => new Promise((resolve) => set
 export async function inVirtualTime<T>(scenario: (open: OpenDistant) => Promise<T>): Promise<T> {
   const time = new VirtualTime();
   const owner = { pausedUntil: 0, isDead: false };
-  const server = new ModelServer(() => 1_797_000_000_000 + time.now);
+  const servers: ModelServer[] = [];
   const instances: Holdfast[] = [];
-  const open: OpenDistant = ({ roundTripMs = 0, sharded = false, ...options } = {}) => {
-    const connection = new Connection({ time, server, random: () => 0.1, log: () => {} }, owner, true);
+  const open: OpenDistant = ({ roundTripMs = 0, sharded = false, nodes = 1, ...options } = {}) => {
     const sent: Command[] = [];
     let isCut = false;
     const halfWay = () =>
       new Promise<void>((resolve) => time.at(time.now + roundTripMs / 2, 'arrival', owner, resolve));
-    const send = async (command: Command) => {
-      sent.push(command);
-      await (isCut ? new Promise(() => {}) : halfWay());
-      const reply = await connection.send(command).finally(halfWay);
-      return sharded && command.name === 'DEL' && command.keys.length > 1 ? 1 : reply;
-    };
-    const client = Object.create(connection, { send: { value: send } });
-    const holdfast = new Holdfast(client, options);
+    const clients = Array.from({ length: nodes }, (_, node) => {
+      const server = servers[node] ?? new ModelServer(() => 1_797_000_000_000 + time.now);
+      servers[node] = server;
+      const connection = new Connection({ time, server, random: () => 0.1, log: () => {} }, owner, true);
+      const send = async (command: Command) => {
+        sent.push(command);
+        await (isCut ? new Promise(() => {}) : halfWay());
+        const reply = await connection.send(command).finally(halfWay);
+        return sharded && command.name === 'DEL' && command.keys.length > 1 ? 1 : reply;
+      };
+      return Object.create(connection, { send: { value: send } });
+    });
+    const holdfast = new Holdfast(nodes > 1 ? clients : clients[0], options);
     holdfast.on('warning', () => {});
     instances.push(holdfast);
     return { holdfast, sent, cut: () => (isCut = true) };

@@ -68,7 +68,7 @@ describe.each(USABLES)('%s', (_, of) => {
       const [job, warnings] = [of(holdfast), recorded(holdfast, 'warning')];
       const why = /lease of 30 ms expired during the round trip of \d+ ms; raise ttlMs/;
       const once = [{ code: 'HOLDFAST_TTL_TOO_SHORT', message: expect.stringMatching(why) }];
-      expect(await job.tryAcquire()).toBeUndefined();
+      await expect(job.tryAcquire()).rejects.toThrow(why);
       expect(warnings).toEqual(once);
       await expect(job.acquire({ waitMs: 0 })).rejects.toThrow(why);
       await expect(job.acquire({ waitMs: 1_000 })).rejects.toThrow(why);

@@ -110,8 +110,8 @@ describe('if the last renewal gets no reply', () => {
     expect(await outcomeWith(() => ({ waitMs: 3_000 }))).toEqual([true, 3_000]);
   });
 
-  test('the call fails when a part expires', async () => {
-    expect(await outcomeWith(() => ({ waitMs: 30_000 }))).toEqual(['LeaseLostError', 10_000]);
+  test('with a longer wait, it starts when the renewal times out', async () => {
+    expect(await outcomeWith(() => ({ waitMs: 30_000 }))).toEqual([true, 5_000]);
   });
 
   test('a signal still ends the call', async () => {

@@ -1,7 +1,7 @@
 /** What contention costs an `all()`, and how its wait ends. In virtual time, so the durations are exact. */
 import { describe, expect, test } from 'vitest';
-import { REPLY_GRACE_MS } from '../../src/acquire/waiter.ts';
 import type { AllPart, Holdfast } from '../../src/index.ts';
+import { REPLY_GRACE_MS } from '../../src/util/deadline.ts';
 import { inVirtualTime, sleep } from './distant.ts';
 
 const namesOf = (count: number) => Array.from({ length: count }, (_, i) => `row:${1_000 + i}`);

@@ -146,17 +146,20 @@ describe('the validity of a lease', () => {
 
   test.each([
     [VALID - 1, 1],
-    [VALID, undefined],
-  ])('whose reply took %i ms is %s for tryAcquire, which releases a useless one', async (tookMs, validMs) => {
-    const { holdfast, wire, clock, name, idle, holder } = await setUp();
-    const [request, trying] = [wire.hold('acquire'), holdfast.lock(name).tryAcquire()];
-    await request;
-    clock.block(tookMs);
-    await (await request).reply();
-    const lease = await trying.catch(() => undefined);
-    await idle();
-    expect([lease?.remainingMs(), await holder()]).toEqual([validMs, lease?.holderId ?? null]);
-  });
+    [VALID, VALID],
+  ])(
+    'whose reply took %i ms is %s for tryAcquire, which requests an expired one again',
+    async (tookMs, validMs) => {
+      const { holdfast, wire, clock, name, idle, holder } = await setUp();
+      const [request, trying] = [wire.hold('acquire'), holdfast.lock(name).tryAcquire()];
+      await request;
+      clock.block(tookMs);
+      await (await request).reply();
+      const lease = await trying;
+      await idle();
+      expect([lease?.remainingMs(), await holder()]).toEqual([validMs, lease?.holderId ?? null]);
+    },
+  );
 });
 
 test('a lease that expired before the reply to its poll was read is requested again', async () => {

@@ -65,7 +65,7 @@ describeUnconnected(({ open }) => {
     const lock = late.holdfast.lock(freshName(), { ttlMs: 100 });
     await lock.tryAcquire().then((lease) => lease?.release());
     proxy.delay({ downMs: 300 });
-    expect(await lock.tryAcquire()).toBeUndefined();
+    await expect(lock.tryAcquire()).rejects.toThrow('expired during the round trip');
     await expect(lock.acquire({ waitMs: 900 })).rejects.toThrow(
       /expired during the round trip of \d+ ms; raise ttlMs/,
     );

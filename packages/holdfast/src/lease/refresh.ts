@@ -1,0 +1,54 @@
+/** The renewal of leases that have aged before anybody could work under them. */
+import { MAX_WAIT_MS } from '../options/values.ts';
+import { onAbort } from '../util/abort.ts';
+import { monotonicClock } from '../util/clock.ts';
+import { afterPendingIo, REPLY_GRACE_MS } from '../util/deadline.ts';
+import { withResolvers } from '../util/resolvers.ts';
+import { SilenceTimer } from '../util/silence-timer.ts';
+import type { Hold } from './hold.ts';
+
+/** With less than this fraction of a lease left, its renewal is due. */
+const MIN_LEFT = 2 / 3;
+/** A reply may be late because other functions ran, but also because the link is slow. */
+const MAX_RENEWALS = 5;
+
+export const fullMs = ({ ttlMs, settings }: Hold): number => Math.min(ttlMs, settings.maxHoldMs ?? Infinity);
+export const isDue = (hold: Hold): boolean => hold.remainingMs() < fullMs(hold) * MIN_LEFT;
+
+/**
+ * Sets the leases to their full ttl again. If that fails, or takes until `deadlineAt`, they are accepted with
+ * the time that they have left: under overload every call is that late, and none would be served otherwise.
+ * Also ends when the signal aborts. Never rejects, so check the signal and the leases afterwards.
+ */
+export async function refresh(
+  holds: readonly Hold[],
+  deadlineAt: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { promise, resolve } = withResolvers<void>();
+  let isOver = false;
+  const acceptAsTheyAre = () => {
+    for (const hold of holds) hold.receivedAt = monotonicClock.now();
+  };
+  const renew = async () => {
+    for (let attempt = 0; attempt < MAX_RENEWALS; attempt++) {
+      const outcomes = await Promise.all(holds.map((hold) => hold.renew()));
+      if (isOver) return;
+      if (outcomes.some((one) => one !== 'renewed')) return acceptAsTheyAre();
+      if (!holds.some(isDue)) return;
+    }
+  };
+  const timeUp = () => {
+    // In this order, a lease counts as aged again if another function blocks the event loop in between.
+    acceptAsTheyAre();
+    afterPendingIo(resolve);
+  };
+  const leftMs = Math.min(Math.max(deadlineAt - monotonicClock.now(), REPLY_GRACE_MS), MAX_WAIT_MS);
+  const timer = new SilenceTimer({ timeUp }, leftMs);
+  const forgetSignal = onAbort(signal, resolve);
+  void renew().then(resolve);
+  await promise;
+  isOver = true;
+  timer.clear();
+  forgetSignal();
+}
