@@ -165,14 +165,11 @@ describe.concurrent('running work', () => {
     expect(await service.orders()).toBe(3);
   });
 
-  test.for([
-    ['SIGTERM', 1_200],
-    ['SIGINT', 0],
-  ] as const)('survives a %s that is repeated after %i ms', async ([signal, delayMs]) => {
-    await using service = await start(['job']);
-    await service.signal(signal);
-    await sleep(delayMs);
-    process.kill(service.pid, signal);
+  test('survives a SIGINT that is repeated at once, and a later SIGTERM', async () => {
+    await using service = await start(['job', 'repeatsSigint']);
+    await service.signal('SIGINT');
+    await sleep(1_500);
+    process.kill(service.pid, 'SIGTERM');
     service.send('finish');
     expect(await service.end()).toEqual(CLEAN);
     expect(service.stdout).toBe('finished\n');

@@ -29,9 +29,10 @@ export class Connections {
   private readonly transports = new Set<Socket>();
 
   constructor(server: unknown) {
-    if (!(server instanceof HttpServer || server instanceof HttpsServer))
+    // Bun's version of node:http is not built on net.Server.
+    if (!(server instanceof Server && (server instanceof HttpServer || server instanceof HttpsServer)))
       throw argumentError(
-        `server: expected a server of node:http or node:https, got ${typeof server === 'function' ? 'a function' : shown(server)}; pass the result of app.listen() in Express and Koa, or app.server in Fastify. Close any other server, such as one for HTTP/2, in beforeDrain`,
+        `server: expected Node's HTTP or HTTPS server, got ${typeof server === 'function' ? 'a function' : shown(server)}; pass the result of app.listen() in Express and Koa, or app.server in Fastify. Close any other server, such as Bun's or one for HTTP/2, in beforeDrain`,
       );
     this.server = server;
     const accepted = server instanceof HttpsServer ? this.transports : this.sockets;

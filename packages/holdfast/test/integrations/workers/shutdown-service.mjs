@@ -82,6 +82,12 @@ const PARTS = {
         console.log(signal.aborted ? 'aborted' : 'finished');
       });
     }),
+  repeatsSigint: () =>
+    process.once('SIGINT', () => {
+      process.kill(process.pid, 'SIGINT');
+      // A busy process sees the repeat late.
+      queueMicrotask(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100));
+    }),
   earlierCall: () => shutDownGracefully(holdfast, { afterDrain: () => redis.disconnect() }),
   lateStart() {
     options.server = createServer(handle);
