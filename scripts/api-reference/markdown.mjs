@@ -1,9 +1,20 @@
 // Renders the pages of the API reference as Markdown that GitHub, an editor and the site can all show.
+import { execFileSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { INTRODUCTION } from './contents.mjs';
 
 /** @import { Code, Member, Section } from './model.mjs' */
 
 const NOTICE = '<!-- Generated from the doc comments by npm run generate. Do not edit. -->';
+
+const BIOME = fileURLToPath(new URL('../../node_modules/.bin/biome', import.meta.url));
+
+/** The site shows 80 columns, and a doc comment may be wider. */
+function narrowed(example) {
+  if (!/.{81}/.test(example)) return example;
+  const args = ['format', '--line-width=80', '--stdin-file-path=example.ts'];
+  return execFileSync(BIOME, args, { input: example, encoding: 'utf8' }).trimEnd();
+}
 
 const fenced = (text) => `\`\`\`ts\n${text}\n\`\`\``;
 const anchorOf = (heading) =>
@@ -100,7 +111,7 @@ function linksFrom(file, pages, places) {
 }
 
 const capitalised = (word) => word[0].toUpperCase() + word.slice(1);
-const examplesOf = ({ examples }) => examples.flatMap((code) => ['Example:', fenced(code)]);
+const examplesOf = ({ examples }) => examples.flatMap((code) => ['Example:', fenced(narrowed(code))]);
 
 /** @type {(section: Section) => string} */
 function originOf({ name, kind, exports }) {

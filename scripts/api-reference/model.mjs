@@ -31,7 +31,7 @@ const KINDS = {
   VariableDeclaration: 'constant',
 };
 
-const SIGNATURE_WIDTH = 100;
+const SIGNATURE_WIDTH = 80;
 
 const EXPORTS = Object.entries(ENTRIES).flatMap(([path, module]) => {
   const file = fileURLToPath(new URL(`../../packages/holdfast/dist/${module}.d.ts`, import.meta.url));
