@@ -6,7 +6,7 @@ import { buildSite } from './build.ts';
 import { deadLinks } from './dead-links.ts';
 import { LAB_PAGES, writeLabPages } from './lab.ts';
 import { repositoryUrl } from './links.ts';
-import { readSidebar } from './navigation.ts';
+import { manualSidebar, readSidebar } from './navigation.ts';
 import { readPages } from './pages.ts';
 import { serveSite } from './serve.ts';
 import { installTools, ROOT } from './tools.ts';
@@ -36,10 +36,7 @@ async function build(outDir: string, base: string, steps: readonly string[]): Pr
   const { repository } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const targets = { pages: [...pages.keys()], repository: repositoryUrl(repository, process.env) };
   const api = readSidebar(pages.get(API_INDEX) ?? '', targets, API_INDEX).flatMap(({ items }) => items);
-  const sidebar = [
-    ...readSidebar(pages.get('docs/README.md') ?? '', targets),
-    { text: 'API', items: api, collapsed: true },
-  ];
+  const sidebar = [...manualSidebar(pages, targets), { text: 'API', items: api, collapsed: true }];
   console.error(`Building ${pages.size} pages…`);
   await buildSite(pages, { outDir, base, sidebar, lab: LAB_PAGES, targets });
   console.error(`Running the lab (steps: ${steps})…`);

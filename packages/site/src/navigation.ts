@@ -15,7 +15,7 @@ export interface NavGroup {
   readonly collapsed?: boolean;
 }
 
-export function readSidebar(index: string, targets: LinkTargets, file = 'docs/README.md'): NavGroup[] {
+export function readSidebar(index: string, targets: LinkTargets, file: string): NavGroup[] {
   return index
     .split(/^(?=###? )/m)
     .slice(1)
@@ -28,6 +28,15 @@ export function readSidebar(index: string, targets: LinkTargets, file = 'docs/RE
       }),
     }))
     .filter(({ items }) => items.length > 0);
+}
+
+/** The recipes have an index of their own, whose entries join their group. */
+export function manualSidebar(pages: ReadonlyMap<string, string>, targets: LinkTargets): NavGroup[] {
+  const groupsOf = (file: string) => readSidebar(pages.get(file) ?? '', targets, file);
+  const recipes = groupsOf('docs/recipes/README.md').flatMap(({ items }) => items);
+  return groupsOf('docs/README.md').map((group) =>
+    group.text === 'Recipes' ? { ...group, items: [...group.items, ...recipes] } : group,
+  );
 }
 
 /** VitePress renders labels as HTML. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { deadLinks } from '../src/dead-links.ts';
 import { repositoryUrl, resolveLink } from '../src/links.ts';
-import { readSidebar } from '../src/navigation.ts';
+import { manualSidebar } from '../src/navigation.ts';
 import { readPages } from '../src/pages.ts';
 import { ROOT } from '../src/tools.ts';
 
@@ -12,7 +12,7 @@ const repository = 'https://github.com/owner/name';
 
 test('the sidebar lists every page of docs/', () => {
   const pages = readPages(ROOT);
-  const sidebar = readSidebar(pages.get('docs/README.md') ?? '', { pages: [...pages.keys()], repository });
+  const sidebar = manualSidebar(pages, { pages: [...pages.keys()], repository });
   const links = sidebar.flatMap(({ items }) => items.map(({ link }) => link));
   const expected = [...pages.keys()].filter((file) => /^docs\/(?!api|decisions)\w+\/(?!README)/.test(file));
   expect(expected.filter((file) => !links.includes(`/${file.replace(/md$/, 'html')}`))).toEqual([]);
@@ -20,11 +20,11 @@ test('the sidebar lists every page of docs/', () => {
 
 test('the sidebar opens with the pages that a newcomer needs, and collapses the rest', () => {
   const pages = readPages(ROOT);
-  const sidebar = readSidebar(pages.get('docs/README.md') ?? '', { pages: [...pages.keys()], repository });
+  const sidebar = manualSidebar(pages, { pages: [...pages.keys()], repository });
   const shown = sidebar
     .filter(({ collapsed }) => !collapsed)
     .map(({ items }) => items.map(({ text }) => text));
-  expect(shown).toEqual([['Which one do I need?', 'Locks', 'Semaphores', 'Before production']]);
+  expect(shown).toEqual([['Installing', 'Which one do I need?', 'Locks', 'Semaphores', 'Before production']]);
 });
 
 test.each([

@@ -37,6 +37,10 @@ test('the API reference has public members with their doc comments, and no inter
   expect(reference).not.toMatch(/@internal|#private|holdOf|WeightedSemaphore/);
 });
 
+test('a warning has an anchor', () => {
+  expect(readFileSync(join(outDir, 'docs/reference/errors.html'), 'utf8')).toContain('id="HOLDFAST_POLLING"');
+});
+
 test('refuses to overwrite a non-empty directory', async () => {
   await expect(build()).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('is not empty') });
 });
@@ -136,9 +140,22 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     }
   });
 
+  test.each([768, 1024, 1280, 1440, 1920])('80 columns of code do not wrap at %i px', async (width) => {
+    const { tab, visit } = await open(width, 'light');
+    await visit('docs/start/locks.html');
+    const rowsOf = (columns: number) =>
+      tab.evaluate(`{
+        const line = document.querySelector('.vp-doc pre .line');
+        line.textContent = 'x'.repeat(${columns});
+        line.getClientRects().length;
+      }`);
+    expect(await rowsOf(80)).toBe(1);
+    expect(await rowsOf(200)).toBeGreaterThan(1);
+  });
+
   test('on a phone, a table cell shows the name of its column', async () => {
     const { tab, visit } = await open(375, 'light');
-    await visit('docs/start/locks.html');
+    await visit('docs/reference/options.html');
     const label = `getComputedStyle(document.querySelector('td:nth-child(2)'), '::before').content`;
     expect(await tab.evaluate(label)).toContain('default');
   });
@@ -151,6 +168,13 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     ['rate limit', 'docs/recipes/limit-a-rate.html'],
     ['NestJS', 'docs/stack/nestjs.html'],
     ['shutdown', 'docs/guides/shutdown.html'],
+    ['troubleshooting', 'docs/operations/troubleshooting.html'],
+    ['stuck', 'docs/operations/troubleshooting.html#a-lock-is-stuck'],
+    ['ran twice', 'docs/operations/troubleshooting.html#a-job-ran-twice'],
+    ['limit ignored', 'docs/operations/troubleshooting.html#my-new-limit-is-ignored'],
+    ['retry', 'docs/operations/troubleshooting.html#how-do-i-retry'],
+    ['extend', 'docs/operations/troubleshooting.html#how-do-i-extend-a-lock'],
+    ['Express middleware', 'docs/stack/http.html'],
   ])('a search for "%s" finds %s first', async (query, page) => {
     const { tab } = await open(1280, 'light');
     await tab.getByRole('button', { name: 'Search' }).click();

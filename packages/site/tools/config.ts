@@ -2,7 +2,7 @@
 import { slug } from 'github-slugger';
 import { defineConfig } from 'vitepress';
 import type { SiteData } from '../src/build.ts';
-import { githubMarkdown, labelCells, rewriteLinks } from './markdown.ts';
+import { anchorCodes, githubMarkdown, labelCells, rewriteLinks } from './markdown.ts';
 import { search } from './search.ts';
 import { STYLE } from './style.ts';
 
@@ -27,6 +27,7 @@ export function siteConfig({ base, outDir, sidebar, lab, targets }: SiteData) {
         githubMarkdown(md);
         rewriteLinks(md, targets);
         labelCells(md);
+        anchorCodes(md);
       },
     },
     themeConfig: {

@@ -59,3 +59,14 @@ export function labelCells(md: MarkdownRenderer): void {
     }
   });
 }
+
+/** Lets a link point at the row of an error or warning, as in `errors.html#HOLDFAST_POLLING`. */
+export function anchorCodes(md: MarkdownRenderer): void {
+  md.core.ruler.after('inline', 'anchor-codes', ({ tokens }) => {
+    for (const [i, token] of tokens.entries()) {
+      if (token.type !== 'tr_open') continue;
+      const code = /^`(\w*HOLDFAST_\w+)`/.exec(tokens[i + 2]?.content ?? '')?.[1];
+      if (code) token.attrSet('id', code);
+    }
+  });
+}

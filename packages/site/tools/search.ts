@@ -12,6 +12,8 @@ export const search: NonNullable<DefaultTheme.Config['search']> = {
       searchOptions: {
         // Otherwise "Next.js" would find every "next".
         combineWith: 'AND',
+        // Allow a typo only in long words, or "stuck" would find "stack".
+        fuzzy: (term) => term.length > 5 && 0.2,
         boost: { title: 10, titles: 2, text: 1 },
         boostDocument(id: string, _term, section) {
           // Every export and method in the API reference has a heading, which would outrank the manual's.

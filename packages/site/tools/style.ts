@@ -1,7 +1,8 @@
 /** Additions to VitePress's default theme. */
 
-/** Long lines wrap instead of scrolling, except in plain text, which may be a diagram. */
+/** 80 columns fit on a desktop. Longer lines wrap, except in plain text, which may be a diagram. */
 const CODE = `
+  #app .vp-doc div[class*=language-] code { font-size: 12.5px; padding: 0 10px }
   #app .vp-doc div[class*=language-]:not(.language-text) code {
     width: auto; white-space: pre-wrap; overflow-wrap: anywhere
   }`;
