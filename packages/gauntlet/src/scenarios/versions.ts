@@ -61,7 +61,7 @@ const parts: readonly Part[] = [
     names: ['gauntlet:doc:a', 'gauntlet:doc:b'],
   },
   {
-    what: '6 wallets: transact() beside use() with guard()',
+    what: '6 wallets: old and new transact(), and use() with guard()',
     testbed: { proxiedWorkers: WORKERS },
     planned: { ...PROCESSES, ...CONNECTIONS, loseHolderReplies: 6, reset: 6 },
     ...TRANSFERS,

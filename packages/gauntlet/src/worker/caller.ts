@@ -89,11 +89,12 @@ interface Request {
 }
 
 async function acquire(caller: Caller, request: Request): Promise<Hold | undefined> {
-  const { record, resource, settings } = caller;
+  const { record, resource } = caller;
   const { id, name, permits } = request;
   const mode = pickMode(caller);
   record('ask', { id, name, mode, permits });
   if (mode === 'wait') resource.setWaiting(id, name, true);
+  const calledAt = performance.now();
   try {
     const hold = await sendRequest(caller, request, mode);
     if (hold === undefined) return void record('none', { id, why: 'busy' });
@@ -101,13 +102,10 @@ async function acquire(caller: Caller, request: Request): Promise<Hold | undefin
     recordGrant(caller, id, hold);
     return hold;
   } catch (error) {
-    const { name: why = '', message } = error as Error;
-    const isAllowed =
-      isOwnTimeout(mode, why) ||
-      (why === 'ClosedError' && caller.ending()) ||
-      settings.allowedErrors.includes(why) ||
-      isAllowedIfShort(settings, mode, why);
-    record(isAllowed ? 'none' : 'fault', { id, why, what: `${mode} for ${name}: ${why}: ${message}` });
+    const { name: why = '' } = error as Error;
+    const isOrdinary = isOwnTimeout(mode, why) || (why === 'ClosedError' && caller.ending());
+    if (!isOrdinary) recordRejection(caller, `${mode} for ${name}`, error as Error, calledAt, mode);
+    record('none', { id, why });
     return undefined;
   } finally {
     if (mode === 'wait') resource.setWaiting(id, name, false);
@@ -130,18 +128,34 @@ async function acquireImpatiently(
     patience.by === 'signal'
       ? [settings.waitMs, AbortSignal.timeout(patience.ms), 'TimeoutError']
       : [patience.ms, undefined, 'AcquireTimeoutError'];
+  const calledAt = performance.now();
   try {
     const call = () => lockable.acquire(name, { permits, waitMs, signal });
     const hold = await pending.within(patience.ms + COMMAND_TIMEOUT_MS, `spike on ${name}`, call);
     if (hold !== undefined) recordGrant(caller, id, hold);
     return hold;
   } catch (error) {
-    const { name: why = '', message } = error as Error;
+    const { name: why = '' } = error as Error;
     // C14 judges a ConnectionError, since that depends on the stalls of the machine.
-    const isAllowed = [timeout, 'ConnectionError', ...settings.allowedErrors].includes(why);
-    record(isAllowed ? 'none' : 'fault', { id, why, what: `spike on ${name}: ${why}: ${message}` });
+    if (why !== timeout && why !== 'ConnectionError')
+      recordRejection(caller, `spike on ${name}`, error as Error, calledAt);
+    record('none', { id, why });
     return undefined;
   }
+}
+
+/** An error that the run allows still needs a fault around it, unless the callers have caused a deadlock. */
+export function recordRejection(
+  { settings, record }: Caller,
+  call: string,
+  { name, message }: Error,
+  calledAt: number,
+  mode: AcquireMode = 'wait',
+): void {
+  const what = `${call}: ${name}: ${message}`;
+  if (!settings.allowedErrors.includes(name) && !isAllowedIfShort(settings, mode, name))
+    record('fault', { what });
+  else if (name !== 'DeadlockError') record('rejected', { what, tookMs: performance.now() - calledAt });
 }
 
 /** Whether a fault explains this error of a call whose own deadline is shorter than the fault. */

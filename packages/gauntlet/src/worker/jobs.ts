@@ -1,6 +1,6 @@
 /** One caller's loop of synchronous jobs. Their grants arrive together, and some outlast the ttl. */
 import type { Holdfast, Lease } from 'holdfast';
-import { block, type Caller } from './caller.ts';
+import { block, type Caller, recordRejection } from './caller.ts';
 
 export async function runJobs(holdfast: Holdfast, caller: Caller): Promise<void> {
   const { settings, record, random } = caller;
@@ -8,10 +8,10 @@ export async function runJobs(holdfast: Holdfast, caller: Caller): Promise<void>
     record('job', { remainingMs: lease.remainingMs(), name: lease.name });
     if (random.next() < settings.blocks) block(caller, caller.nextId());
   };
-  const failed = ({ name, message }: Error): void => {
-    if (!settings.allowedErrors.includes(name)) record('fault', { what: `job: ${name}: ${message}` });
-  };
   const { names, waitMs } = settings;
-  while (!caller.ending())
+  while (!caller.ending()) {
+    const calledAt = performance.now();
+    const failed = (error: Error): void => recordRejection(caller, 'job', error, calledAt);
     await Promise.all(names.map((name) => holdfast.lock(name).use(job, { waitMs }).catch(failed)));
+  }
 }

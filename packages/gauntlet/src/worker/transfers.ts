@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { GuardedCommand, Holdfast, Lease } from 'holdfast';
 import { accountsOf, ENTRIES_KEY, type Entry, OPENING_BALANCE } from '../books.ts';
-import { type Caller, COMMAND_TIMEOUT_MS } from './caller.ts';
+import { type Caller, COMMAND_TIMEOUT_MS, recordRejection } from './caller.ts';
 
 /** The reads, the writes and the release, each of which may time out. */
 const COMMANDS_MS = 3 * COMMAND_TIMEOUT_MS;
@@ -25,23 +25,23 @@ export async function runTransfers(holdfast: Holdfast, caller: Caller): Promise<
   const { settings, random, record, resource, pending } = caller;
   const { names, library, waitMs, ttlMs } = settings;
   while (!caller.ending()) {
-    // Released versions have only `guard()`, which checks one lock.
-    const method = library === undefined ? random.pick(METHODS) : 'use';
     const name = random.pick(names);
+    // Versions before 1.2 have only `guard()`, which checks one lock.
+    const method = 'transact' in holdfast.lock(name) ? random.pick(METHODS) : 'use';
     const others = method === 'all' ? [random.pick(names.filter((one) => one !== name))] : [];
     const transfer: Transfer = { id: caller.nextId(), wallets: [name, ...others] };
     const { id } = transfer;
     record('transfer', { id, method, library });
     resource.setWaiting(id, name, true);
     const deadlineMs = waitMs + LONG_HOLD_TTLS * ttlMs + COMMANDS_MS;
+    const calledAt = performance.now();
     const outcome = await pending
       .within(deadlineMs, `${method} for ${name}`, () => send(holdfast, caller, method, transfer))
       .then(
         () => 'resolved',
-        ({ name: why, message }: Error) => {
-          if (!settings.allowedErrors.includes(why))
-            record('fault', { what: `${method} for ${name}: ${why}: ${message}` });
-          return why;
+        (error: Error) => {
+          recordRejection(caller, `${method} for ${name}`, error, calledAt);
+          return error.name;
         },
       );
     record('transferred', { id, outcome });

@@ -90,6 +90,16 @@ const COMMANDS = {
     await Promise.all(lists.map(loop));
     return jobs;
   },
+  /** Adds 30 to a counter by reading and writing it, under one lock and under two. */
+  async increment({ where, name }) {
+    const key = `count:${name}`;
+    const add = ([count], tx) => tx.write(['SET', key, Number(count) + 1]);
+    const loop = async (locks) => {
+      for (let i = 0; i < 15; i++)
+        await locks.transact([['GET', key]], add, { ttlMs: 60_000, waitMs: 60_000 });
+    };
+    await Promise.all([on[where].lock(name), on[where].all([name, `${name}:other`])].map(loop));
+  },
   'set the limit': ({ where, name, limit }) => on[where].semaphore(name).setLimit(limit),
   /** Resolves when the function of `singleFlight` starts. It runs until 'finish flight'. */
   'start flight': ({ where, name, ...options }) =>
