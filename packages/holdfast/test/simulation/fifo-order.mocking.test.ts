@@ -89,8 +89,6 @@ for (const seed of SEEDS)
   });
 
 const ROUND_TRIP_MS = 2;
-/** The fewest that can start the overload rule. */
-const TIMEOUTS_OF_A_BURST = 4;
 const lock: Call = (holdfast, work, patience) => holdfast.lock('name').use(work, patience);
 const permit: Call = (holdfast, work, patience) =>
   holdfast.semaphore('name', { limit: 1 }).use(work, patience);
@@ -126,15 +124,19 @@ for (const seed of SEEDS) {
         const stall = spike.call(seed % 2 ? { waitMs, call: dies } : { waitMs, holdMs: waitMs });
         await pause(2 * ROUND_TRIP_MS);
         let timeoutsOfFifo = 0;
+        // How far the work that has arrived is ahead of the time that has passed.
+        let [workUntil, peakExcessMs] = [spike.time.now, 0];
         const callers = await spike.openLoop(800 / meanMs, 2.5 * waitMs, () => {
           const holdMs = meanMs * (0.25 + 1.5 * Math.random());
+          workUntil += holdMs + 2 * ROUND_TRIP_MS;
+          peakExcessMs = Math.max(peakExcessMs, workUntil - spike.time.now);
           if (freeAt > spike.time.now + waitMs) timeoutsOfFifo++;
           else freeAt = Math.max(freeAt, spike.time.now) + holdMs + 2 * ROUND_TRIP_MS;
           return { waitMs, holdMs };
         });
         await stall;
-        // A new seed can put a burst above capacity into the stall: see docs/guides/overload.md.
-        const isBurst = seed > FIXED_SEEDS && timeoutsOfFifo >= TIMEOUTS_OF_A_BURST;
+        // A new seed can put a burst above capacity into the stall: see docs/internals/queueing.md.
+        const isBurst = seed > FIXED_SEEDS && peakExcessMs > waitMs / 8;
         skip(isBurst, 'not applicable: these arrivals exceed the capacity');
         expect(overtaken(callers)).toBe(0);
         expect(callers.filter(({ error }) => error).length).toBeLessThanOrEqual(timeoutsOfFifo + 2);
