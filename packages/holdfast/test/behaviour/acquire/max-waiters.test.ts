@@ -40,6 +40,16 @@ describe.each([false, true])('maxWaiters with localTurns: %s', (localTurns) => {
     expect(await calls.finish()).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9].slice(maxWaiters));
   });
 
+  it('counts the waiters of a burst once its first caller holds the lock', async () => {
+    await using one = await open(server.port, { localTurns });
+    const lock = one.holdfast.lock(fresh('free'), { maxWaiters: 2 });
+    const [first, ...waiting] = [lock.acquire(), lock.use(() => {}), lock.use(() => {})];
+    const lease = await first;
+    expect(await errorOf(() => lock.acquire())).toBeInstanceOf(QueueFullError);
+    await lease.release();
+    await Promise.all(waiting);
+  });
+
   it('admits the oldest of a burst on a held lock, and ignores the waiters of other instances', async () => {
     await using one = await open(server.port, { localTurns });
     await using other = await open(server.port);

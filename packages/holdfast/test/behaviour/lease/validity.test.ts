@@ -517,3 +517,14 @@ describe('the lock is released', () => {
     expect(await server().command('EXISTS', name)).toBe(0);
   });
 });
+
+test('a lease that has run out before its renewal is refused counts as expired, not as deleted', async () => {
+  const { lease, wire, clock, name } = await holding();
+  clock.block(TTL / 2);
+  const [sent, renewing] = [wire.hold('renew'), lease.renew()];
+  const renewal = await sent;
+  clock.block(TTL / 2);
+  await server().command('DEL', name);
+  await renewal.reply();
+  expect([await renewing, lease.lost?.reason]).toEqual(['lost', 'expired']);
+});
