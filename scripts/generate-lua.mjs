@@ -3,7 +3,7 @@
 // headers. Each part is written once, and the scripts are joined when the module loads.
 // Usage: generate-lua.mjs [--check] [FOLDER]. `--check` writes nothing, and fails if a module is out of date.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { BUILT_IN, checkNames, functionsOf } from './lua-names.mjs';
@@ -24,14 +24,14 @@ const NOT_FOR_LOCKS =
  * reads the reply to its first renewal. An adoption is undone when no reply arrives at all. A distant node's
  * vote has to arrive within the ttl.
  */
-const isSentOnce = (file) => /(^|-)(release|undo|commit|guard-end|renew|vote)\.lua$/.test(file);
+const isSentOnce = (file) => /(^|-)(release|undo|commit|guard-end|renew|vote)\.lua$/.test(basename(file));
 
 const read = (file) => readFileSync(join(folder, file), 'utf8');
 const filesIn = (subfolder) =>
-  readdirSync(join(folder, subfolder))
+  readdirSync(join(folder, subfolder), { recursive: true })
     .filter((file) => file.endsWith('.lua'))
-    .map((file) => subfolder + file)
-    .sort();
+    .map((file) => subfolder + file.replaceAll('\\', '/'))
+    .sort((a, b) => (basename(a) < basename(b) ? -1 : 1));
 const isPart = (file) => file.startsWith('parts/');
 const nameOf = (file) => file.replace(/^.*\/|\.lua$/g, '').replace(/-(\w)/g, (_, next) => next.toUpperCase());
 
@@ -141,7 +141,8 @@ function checkHeader(file) {
   if (!/^-- Returns /m.test(source)) throw new Error(`${file}: the header has no "Returns" line`);
 }
 
-const scripts = filesIn('');
+/** A script is named after its file, so file names are unique across the folders. */
+const scripts = filesIn('').filter((file) => !/^(parts|admin)\//.test(file));
 /** Only the command line and the dashboard load these. */
 const adminScripts = filesIn('admin/');
 for (const file of filesIn('parts/').filter((one) => one !== CONSTANTS_FILE && one !== PRELUDE_FILE)) {
@@ -162,8 +163,8 @@ for (const file of [...scripts, ...adminScripts]) {
 const includedBy = (files) =>
   files.flatMap(piecesOf).flatMap(({ file }) => (file ? [...includedBy([file]), file] : []));
 
-const forLocks = scripts.filter((file) => !NOT_FOR_LOCKS.test(file));
-const others = scripts.filter((file) => NOT_FOR_LOCKS.test(file));
+const forLocks = scripts.filter((file) => !NOT_FOR_LOCKS.test(basename(file)));
+const others = scripts.filter((file) => NOT_FOR_LOCKS.test(basename(file)));
 const inLocks = [...new Set(includedBy(forLocks))];
 const inOthers = [...new Set(includedBy(others))];
 const exported = inOthers.filter((file) => inLocks.includes(file));
@@ -183,7 +184,7 @@ function entryOf(file) {
   const prelude = needsPrelude(bodyOf(file)) ? reference('REDIS_6_PRELUDE') : '';
   const isIncluded = inLocks.includes(file) || inOthers.includes(file);
   const text = prelude + (isIncluded ? reference(constantOf(file)) : templateOf(file));
-  const flags = [isSentOnce(file) && 'once: true', /(^|-)acquire\b/.test(file) && 'acquires: true'];
+  const flags = [isSentOnce(file) && 'once: true', /(^|-)acquire\b/.test(basename(file)) && 'acquires: true'];
   const options = flags.some(Boolean) ? `, { ${flags.filter(Boolean).join(', ')} }` : '';
   return `  ${nameOf(file)}: new Script(\`${text}\`${options}),\n`;
 }

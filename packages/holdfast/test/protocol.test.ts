@@ -28,7 +28,7 @@ function assemble(file: string, mayBeRedis6 = false): string {
   const opening = fromPage(/^1\. Replace each line `--! script NAME` with the line `(.+?)`/m);
   const part = fromPage(/^2\. Replace each line `--! NAME`.* with the contents of `(.+?)`.* repeat this/m);
   let text = read(file).replace(/^--! script (\S+)$/gm, (_, name: string) => {
-    const camelCase = name.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
+    const camelCase = name.replace(/.*\//, '').replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
     return `${opening.replace('name', camelCase)}\n${read(`${name}.lua`)}end`;
   });
   const include = /^ *--! (\S+)$/m;
@@ -111,12 +111,18 @@ describe.each([
     const names = args.replace(/[[\]]| or holderId/g, '').split(', ');
     const given = names.slice(0, names.findLastIndex((one) => one in values) + 1);
     const argv = given.map((one) => values[one] ?? '');
-    return evaluate(assemble(`${name}.lua`, mayBeRedis6), keys.split(', ').map(keyOf), argv);
+    return evaluate(
+      assemble(fromPage(new RegExp(`/lua/(\\S+/${name}\\.lua)`)), mayBeRedis6),
+      keys.split(', ').map(keyOf),
+      argv,
+    );
   }
 
   test('every script compiles', async () => {
-    const files = readdirSync(FOLDER).filter((file) => file.endsWith('.lua'));
-    expect(files).toContain('commit.lua');
+    const files = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' }).filter((file) =>
+      /^(?!parts|admin).*\.lua$/.test(file),
+    );
+    expect(files).toContain('transaction/commit.lua');
     for (const file of files)
       expect(await server.command('SCRIPT', 'LOAD', assemble(file, mayBeRedis6)), file).toMatch(/^\w{40}$/);
   });
@@ -179,7 +185,7 @@ describe.each([
     await server.command('SET', 'stock', '7', 'PX', TTL_MS);
     const keys = [...['`K`', 'fence', 'queue', 'offers'].map(keyOf), 'stock'];
     const args = [newHolder().holderId, TTL_MS, 4, 'k GET'];
-    const reply = await evaluate(assemble('acquire-all-read.lua', mayBeRedis6), keys, args);
+    const reply = await evaluate(assemble('transaction/acquire-all-read.lua', mayBeRedis6), keys, args);
     expect((reply as unknown[]).flat()).toEqual(expect.arrayContaining(['granted', '$7']));
     expect(await lock().tryAcquire()).toBeUndefined();
   });
@@ -189,12 +195,14 @@ describe.each([
     const keys = ['`K`', 'waiters', 'offers'].map(keyOf);
     const { holderId } = newHolder();
     const acquire = [holderId, 1, TTL_MS, 1, 0, '', '', 300_000];
-    const reply = await evaluate(assemble('semaphore-acquire.lua', mayBeRedis6), keys, acquire);
+    const reply = await evaluate(assemble('semaphore/semaphore-acquire.lua', mayBeRedis6), keys, acquire);
     const [status, , token = ''] = String(reply).split(' ');
     expect(status).toBe('granted');
     expect(await semaphore.tryAcquire()).toBeUndefined();
     const release = [holderId, 1, token, 0, '', 0, ''];
-    expect(await evaluate(assemble('semaphore-release.lua', mayBeRedis6), keys, release)).toBe('released');
+    expect(await evaluate(assemble('semaphore/semaphore-release.lua', mayBeRedis6), keys, release)).toBe(
+      'released',
+    );
     expect(await semaphore.use((lease) => lease.fencingToken)).toBeGreaterThan(Number(token));
   });
 });

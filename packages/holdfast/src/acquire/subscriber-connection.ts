@@ -18,7 +18,7 @@ const IDLE_MS = 5_000;
 /** If nobody has waited for this long, it is no longer known whether messages are missing on a channel. */
 const PAUSE_MS = 1_000;
 const RETRY = { firstMs: 100, maxMs: 5_000 };
-/** The error of `lua/pubsub-probe.lua` if the subscription is on another server than the scripts. */
+/** The error of `lua/common/pubsub-probe.lua` if the subscription is on another server than the scripts. */
 const NOT_COUNTED = /counts no subscriber/;
 
 export interface ConnectionEvents {

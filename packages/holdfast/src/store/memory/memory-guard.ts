@@ -1,4 +1,4 @@
-/** `guard()` and `transact()` in memory. It mirrors `lua/guard.lua`, and no call is ever repeated. */
+/** `guard()` and `transact()` in memory. It mirrors `guard.lua`, and no call is ever repeated. */
 
 import { ServerRefusedError } from '../../errors.ts';
 import { keysOf } from '../../protocol/command-keys.ts';

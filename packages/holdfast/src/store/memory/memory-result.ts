@@ -1,4 +1,4 @@
-/** The outcome of `singleFlight` in memory. It mirrors `lua/result-*.lua`. */
+/** The outcome of `singleFlight` in memory. It mirrors `lua/single-flight/`. */
 import { MAX_WAIT_MS } from '../../options/values.ts';
 import { tokenIn } from '../../protocol/holder-id.ts';
 import { backgroundTimeout } from '../../util/background.ts';

@@ -1,6 +1,6 @@
 /**
  * Finds out whether the server would accept a command of a transaction, and which of its words are keys. The
- * usual commands are known in advance. For any other, it asks the server once (`lua/command-info.lua`).
+ * usual commands are known in advance. For any other, it asks the server once (`command-info.lua`).
  */
 import { ServerRefusedError, type Subject } from '../../errors.ts';
 import { scripts } from '../../lua/generated.ts';

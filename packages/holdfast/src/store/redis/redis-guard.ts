@@ -1,4 +1,4 @@
-/** Runs the user's commands on a real server. See `lua/guard.lua` and `lua/commit.lua`. */
+/** Runs the user's commands on a real server. See `lua/transaction/`. */
 
 import { scripts } from '../../lua/generated.ts';
 import { keysOf } from '../../protocol/command-keys.ts';

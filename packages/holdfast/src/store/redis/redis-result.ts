@@ -1,4 +1,4 @@
-/** The outcome of `singleFlight` on a real server. See `lua/result-*.lua`. */
+/** The outcome of `singleFlight` on a real server. See `lua/single-flight/`. */
 import { scripts } from '../../lua/generated-all.ts';
 import { flightKeys, type KeyRules } from '../../protocol/keys.ts';
 import type { FlightState, StoredResult } from '../results.ts';

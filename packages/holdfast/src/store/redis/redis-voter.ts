@@ -1,4 +1,4 @@
-/** One node of a quorum: its vote on an attempt to take a lock. See `lua/vote.lua`. */
+/** One node of a quorum: its vote on an attempt to take a lock. See `lua/quorum-lock/vote.lua`. */
 
 import { GivenUpError } from '../../errors.ts';
 import { scripts } from '../../lua/generated-all.ts';

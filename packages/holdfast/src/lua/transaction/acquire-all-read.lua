@@ -5,7 +5,7 @@
 -- ARGV[3] keyCount  how many keys belong to the locks
 -- ARGV[4…]  the reads: see parts/read-commands.lua
 -- Returns {the reply of acquire-all.lua}, after a grant with the results of parts/run-reads.lua
---! script acquire-all
+--! script lock/acquire-all
 local lockKeys = {}
 for i = 1, tonumber(ARGV[3]) do lockKeys[i] = KEYS[i] end
 local reply = acquireAll(lockKeys, { ARGV[1], ARGV[2] })

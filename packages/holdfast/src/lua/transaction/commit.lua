@@ -11,7 +11,7 @@
 --! check-leases
 --! run-commands
 --! admit-writes
---! script release
+--! script lock/release
 local leases, gone = checkLeases(KEYS, ARGV[1], 4)
 local record, fields, failedWrites = KEYS[4 * #leases + 1], { 'done', nil }, nil
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
