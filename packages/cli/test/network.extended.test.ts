@@ -14,7 +14,8 @@ import {
   type TcpProxy,
 } from '../../testkit/src/index.ts';
 import { replaceDeadConnections } from '../src/connect/liveness.ts';
-import { connectSession, servers as nodesOf } from '../src/connect/session.ts';
+import { servers as nodesOf } from '../src/connect/servers.ts';
+import { connectSession } from '../src/connect/session.ts';
 import { folder, type Started, start } from './support/cli.ts';
 
 const dir = folder();

@@ -41,7 +41,6 @@ async function expectPartialResults(fail: (server: RedisProcess) => unknown): Pr
     partial('ls'),
     partial('ls', '--names', '--json'),
     ...['ls', 'top', 'audit', 'doctor'].map((command) => partial(command, '--json')),
-    partial('show', NAMES[2]),
   ]);
   const unreachable = [addressOf(server)];
   const locks = NAMES.slice(0, 2).map((name) => ({ name, held: 1 }));
@@ -60,6 +59,11 @@ async function expectPartialResults(fail: (server: RedisProcess) => unknown): Pr
   };
   const down = { server: unreachable[0], checks: [{ status: 'bad', found: 'unreachable' }] };
   expect(report).toMatchObject({ nodes: [healthy, healthy, down], missing: [], unreachable });
+  // After retries, the message would be that of a timeout.
+  expect(await run(url, ['show', NAMES[2]])).toMatchObject({
+    code: 69,
+    stderr: `holdfast: the shard at ${addressOf(server)} is not responding\n`,
+  });
   expect(await run(url, ['release', NAMES[0], '--force'])).toMatchObject({ code: 0 });
   expect(await run(url, ['run', NAMES[0], '--', 'true'])).toMatchObject({ code: 0 });
 }

@@ -5,6 +5,7 @@ import type { Client } from '../clients/client.ts';
 import { fromIoredis, type IoredisLike } from '../clients/ioredis/ioredis.ts';
 import { fromNodeRedis, type NodeRedisLike } from '../clients/node-redis/node-redis.ts';
 import { recogniseClient } from '../clients/recognise.ts';
+import { GivenUpError } from '../errors.ts';
 import { classify } from '../failure.ts';
 import { keySlot } from '../protocol/hash-slot.ts';
 
@@ -145,6 +146,7 @@ function primaryAt(address: string, open: () => Promise<Client>): Primary {
   };
 }
 
+/** The library would retry any other connection error until its timeout. */
 function noReply(address: string): Error {
-  return new Error(`the shard at ${address} is not responding`);
+  return Object.assign(new GivenUpError(undefined), { message: `the shard at ${address} is not responding` });
 }
