@@ -1,10 +1,10 @@
 /**
  * What runs during a procedure: an instance on ioredis and one on node-redis, with default settings. Each has
  * long leases that the other keeps trying to take, and both contend for short ones. The witness is a count
- * of the functions that are running, which asks neither Holdfast nor Redis.
+ * of the functions that believe they hold each name, which is kept outside Holdfast and Redis.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Holdfast } from '../../../holdfast/src/index.ts';
+import { Holdfast, type Lease } from '../../../holdfast/src/index.ts';
 import type { Made } from '../../../holdfast/test/suites/clients.ts';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
 
@@ -17,7 +17,7 @@ export type Connect = (client: 'ioredis 6' | 'node-redis 6') => Promise<Made>;
 export class Application implements AsyncDisposable {
   /** Overlaps, lost leases and failed calls. */
   private readonly faults: string[] = [];
-  private readonly running = new Map<string, number>();
+  private readonly running = new Map<Lease, string>();
   private readonly longLeases = new Set<string>();
   private readonly loops = new Set<{ successes: number }>();
   private readonly stops: (() => Promise<void>)[] = [];
@@ -77,20 +77,20 @@ export class Application implements AsyncDisposable {
     const hold = (name: string) =>
       holdfast.lock(name).use((lease) => {
         this.longLeases.add(name);
-        return this.work(name, 1, Promise.race([aborted(signal), aborted(lease.signal)]));
+        return this.work(lease, name, 1, Promise.race([aborted(signal), aborted(lease.signal)]));
       });
     // A try does not wait for the server, so it may fail during a procedure.
     const intrude = (name: string) =>
       holdfast
         .lock(name)
-        .tryUse(() => this.work(name))
+        .tryUse((lease) => this.work(lease, name))
         .catch(() => {});
 
     const tasks = [
       ...TAGS.map((tag) => hold(`long${tag}${id}`).catch(failed)),
-      ...TAGS.map((tag) => repeat(() => holdfast.lock(tag).use(() => this.work(tag)))),
+      ...TAGS.map((tag) => repeat(() => holdfast.lock(tag).use((lease) => this.work(lease, tag)))),
       ...[1, 2].map(() =>
-        repeat(() => holdfast.semaphore('pool', { limit: 2 }).use(() => this.work('pool', 2))),
+        repeat(() => holdfast.semaphore('pool', { limit: 2 }).use((lease) => this.work(lease, 'pool', 2))),
       ),
       repeat(() => Promise.all([...this.longLeases].map(intrude))),
     ];
@@ -103,11 +103,12 @@ export class Application implements AsyncDisposable {
     await eventually(() => TAGS.every((tag) => this.longLeases.has(`long${tag}${id}`)));
   }
 
-  private async work(name: string, limit = 1, done: Promise<void> = sleep(250)): Promise<void> {
-    const count = (this.running.get(name) ?? 0) + 1;
-    this.running.set(name, count);
-    if (count > limit) this.faults.push(`overlap: ${name}`);
+  private async work(lease: Lease, name: string, limit = 1, done: Promise<void> = sleep(250)): Promise<void> {
+    // A holder that knows of its loss does not count. A blocked event loop delays its signal, but not `isHeld`.
+    const others = [...this.running].filter(([other, held]) => held === name && other.isHeld);
+    if (others.length >= limit) this.faults.push(`overlap: ${name}`);
+    this.running.set(lease, name);
     await done;
-    this.running.set(name, (this.running.get(name) ?? 0) - 1);
+    this.running.delete(lease);
   }
 }

@@ -19,7 +19,8 @@ import { roleOf } from '../../../testkit/src/replica.ts';
 import { Application, type Connect } from './application.ts';
 import { codeOf, hasTools, run, shell, type Variables } from './page.ts';
 
-const OPTIONS = { skip: !hasTools(), concurrent: true, timeout: 300_000 };
+// Not concurrent: node-redis blocks the event loop for each new connection, which would stall the other tests.
+const OPTIONS = { skip: !hasTools(), timeout: 300_000 };
 const POLLING = { withinMs: 60_000, everyMs: 250 };
 const CLIENTS = { 'ioredis 6': 'ioredis 6 with Sentinel', 'node-redis 6': 'node-redis 6 createSentinel' };
 
@@ -44,7 +45,7 @@ function connectTo(group: SentinelGroup, ports = group.sentinelPorts): Connect {
   return (client) => sentinels[CLIENTS[client]]?.(group.masterName, ports) as Promise<Made>;
 }
 
-function variablesOf(group: SentinelGroup, sentinel = group.sentinels[0] as RedisProcess): Variables {
+function variablesOf(group: SentinelGroup, sentinel = group.sentinels.at(-1) as RedisProcess): Variables {
   return { NAME: group.masterName, SENTINEL: sentinel.url, OLD: group.master.url };
 }
 
@@ -62,27 +63,28 @@ async function agreedPrimary(group: SentinelGroup): Promise<{ HOST: string; PORT
 const overlaps = (faults: string[]): string[] => faults.filter((fault) => fault.startsWith('overlap'));
 
 describe('a planned failover', OPTIONS, () => {
-  for (const binary of binaries)
-    test.for([1, 2])(`costs no lease and no call on ${binary.label}, replicas: %i`, async (replicas) => {
-      await using group = await startGroup({ replicas, server: { binary } });
-      await using application = await Application.start(connectTo(group));
-      const variables = variablesOf(group);
-      expect((await run('check replicas', variables)).match(/state=online/g)).toHaveLength(replicas);
-      if (before62.includes(binary)) {
-        await run('stop and fail over', { ...variables, SERVER_PID: String(group.master.pid) });
-        await group.failedOver(group.master.port);
-        const { HOST, PORT } = await agreedPrimary(group);
-        appendFileSync(join(group.master.dir, 'server.conf'), `replicaof ${HOST} ${PORT}\n`);
-        await group.master.start();
-      } else {
-        expect(await run('failover.sh', variables)).toContain('Done');
-      }
-      // Before the restart, which would move clients that the script has left behind.
-      expect(await application.faultsAfterOneTtl()).toEqual([]);
-      await group.master.restart();
-      expect(await roleOf(group.master)).toBe('slave');
-      await group.agreed();
-    });
+  test.for(binaries)('costs no lease and no call on $label', async (binary) => {
+    // Sentinel takes longer with two replicas. The other tests have one.
+    const replicas = 2;
+    await using group = await startGroup({ replicas, server: { binary } });
+    await using application = await Application.start(connectTo(group));
+    const variables = variablesOf(group);
+    expect((await run('check replicas', variables)).match(/state=online/g)).toHaveLength(replicas);
+    if (before62.includes(binary)) {
+      await run('stop and fail over', { ...variables, SERVER_PID: String(group.master.pid) });
+      await group.failedOver(group.master.port);
+      const { HOST, PORT } = await agreedPrimary(group);
+      appendFileSync(join(group.master.dir, 'server.conf'), `replicaof ${HOST} ${PORT}\n`);
+      await group.master.start();
+    } else {
+      expect(await run('failover.sh', variables)).toContain('Done');
+    }
+    // Before the restart, which would move clients that the script has left behind.
+    expect(await application.faultsAfterOneTtl()).toEqual([]);
+    await group.master.restart();
+    expect(await roleOf(group.master)).toBe('slave');
+    await group.agreed();
+  });
 
   test('costs no lease and no call with min-replicas-to-write and impatient Sentinels', async () => {
     await using group = await startGroup({
@@ -111,7 +113,7 @@ describe('a failover that fails', OPTIONS, () => {
   async function setPriority(group: SentinelGroup, priority: number): Promise<void> {
     await group.replica.command('CONFIG', 'SET', 'replica-priority', priority);
     const known = async () =>
-      String(await group.sentinels[0]?.command('SENTINEL', 'REPLICAS', group.masterName));
+      String(await group.sentinels.at(-1)?.command('SENTINEL', 'REPLICAS', group.masterName));
     await eventually(async () => (await known()).includes(`slave-priority,${priority},`), POLLING);
   }
 
@@ -151,7 +153,7 @@ describe('a failover that fails', OPTIONS, () => {
     await group.replica.command('ACL', 'SETUSER', 'default', '-slaveof', '-replicaof');
     await expect(run('failover.sh', variablesOf(group))).rejects.toThrow('still paused');
     await recover(group);
-    const state = await group.sentinels[0]?.command('SENTINEL', 'MASTER', group.masterName);
+    const state = await group.sentinels.at(-1)?.command('SENTINEL', 'MASTER', group.masterName);
     expect(String(state)).not.toContain('failover_in_progress');
     expect(await group.master.command('SET', 'writable', 1)).toBe('OK');
     expect(overlaps(await application.faultsAfterOneTtl())).toEqual([]);
@@ -217,7 +219,7 @@ test('replacing all Sentinels costs no lease and no call, nor does the next fail
     }
   }
   await eventually(
-    async () => String(await group.sentinels[0]?.command('INFO')).includes('slaves=1'),
+    async () => String(await group.sentinels.at(-1)?.command('INFO')).includes('slaves=1'),
     POLLING,
   );
   expect(await run('failover.sh', variablesOf(group))).toContain('Done');
