@@ -28,6 +28,19 @@ async function job(options: string, script = 'echo up; exec sleep 100'): Promise
   return started;
 }
 
+test('a monthly job runs once, and the tools report its reservation in days', async () => {
+  const line = 'run invoices --prefix monthly --at-least 27d23h';
+  expect(await holdfast(`${line} true`)).toMatchObject({ code: 0, stderr: '' });
+  const [skipped, shown] = await Promise.all([
+    holdfast(`${line} --no-wait true`),
+    holdfast('show monthly:invoices'),
+  ]);
+  expect(skipped).toMatchObject({ code: 75, stderr: expect.stringContaining('available in 28 days') });
+  expect(shown.stdout).toMatch(/available in 28 days\nReserved: by .*run true/);
+  expect(await redis.keys('monthly:holdfast:process:*:alive')).toEqual([]);
+  expect((await holdfast('release monthly:invoices --force')).code).toBe(0);
+});
+
 describe('--at-most', () => {
   test('holds the lock until the command has cleaned up, and exits with 124', async () => {
     const file = join(dir, 'cleaned');

@@ -73,6 +73,8 @@ describe('usage errors exit with 64', { tags: ['extended'] }, () => {
     ['an option before the subcommand', ['--url', 'x', 'ls'], /go after the subcommand/],
     ['help for an unknown subcommand', ['help', 'walk'], /unknown command 'walk'/],
     ['an invalid duration', ['run', 'x', '--ttl', 'soon', '--', 'true'], /500ms, 30s, 1m30s/],
+    ['a reservation of over a year', ['run', 'x', '--at-least', '367d', '--', 'true'], /at most 366d/],
+    ['a permit for a week', ['run', 'x', '--limit', '2', '--at-least', '7d', '--', 'true'], /omit --limit/],
     ['a ttl of three days', ['run', 'x', '--ttl', '3d', '--', 'true'], /at most 1d/],
     ['permits without a limit', ['run', 'x', '--permits', '2', '--', 'true'], /--limit/],
     [

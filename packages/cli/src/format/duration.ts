@@ -21,7 +21,7 @@ export function duration(input: string): number {
   const parts = WHOLE.test(text) ? [...text.matchAll(PART)] : [];
   const ms = parts.reduce((sum, [, value, unit = '']) => sum + Number(value) * msOf(unit), 0);
   if (parts.length === 0 || Number.isNaN(ms))
-    throw new InvalidArgumentError('Expected a duration such as 500ms, 30s, 1m30s or 2h.');
+    throw new InvalidArgumentError('Expected a duration such as 500ms, 30s, 1m30s, 2h or 7d.');
   return Math.round(ms);
 }
 

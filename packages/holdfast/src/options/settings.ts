@@ -6,9 +6,9 @@ import type { LeaseOptions, MinHoldFrom, TurnOptions } from './types.ts';
 import {
   boolean,
   bound,
+  checkMinHoldMs,
   checkTtlMs,
   integer,
-  MAX_TTL_MS,
   MAX_WAIT_MS,
   MAX_WAITERS,
   shown,
@@ -79,10 +79,7 @@ export function withLeaseOptions(
       options.maxHoldMs === undefined
         ? settings.maxHoldMs
         : integer('maxHoldMs', options.maxHoldMs, 1, MAX_WAIT_MS),
-    minHoldMs:
-      options.minHoldMs === undefined
-        ? settings.minHoldMs
-        : integer('minHoldMs', options.minHoldMs, 0, MAX_TTL_MS),
+    minHoldMs: options.minHoldMs === undefined ? settings.minHoldMs : checkMinHoldMs(options.minHoldMs, kind),
     minHoldFrom:
       options.minHoldFrom === undefined ? settings.minHoldFrom : checkMinHoldFrom(options.minHoldFrom),
     localTurns:

@@ -11,6 +11,8 @@ export const MAX_TTL_MS = 24 * 60 * 60 * 1000;
  * number in JavaScript.
  */
 export const MAX_LOCK_TTL_MS = 4e15;
+/** The longest that a lock stays reserved or a result is kept: a leap year. It does not fit one timer. */
+export const MAX_PERIOD_MS: number = 366 * MAX_TTL_MS;
 /** A finite wait has to fit one timer. */
 export const MAX_WAIT_MS: number = MAX_TIMER_MS;
 /** The most pending acquires of one instance. */
@@ -20,6 +22,15 @@ const MAX_NAME_BYTES = 512;
 
 export function checkTtlMs(ttlMs: number, kind?: Subject['kind']): number {
   return integer('ttlMs', ttlMs, 1, kind === 'lock' ? MAX_LOCK_TTL_MS : MAX_TTL_MS);
+}
+
+/** The key of a semaphore may expire after little more than a day, as may a read-write lock's in old versions. */
+export function checkMinHoldMs(minHoldMs: number, kind?: Subject['kind']): number {
+  if (kind !== 'lock' && typeof minHoldMs === 'number' && minHoldMs > MAX_TTL_MS)
+    throw rangeError(
+      `minHoldMs: expected at most a day (${MAX_TTL_MS} ms) wherever it can apply to a semaphore or read-write lock, got ${minHoldMs}; for up to 366 days, set it on a plain lock`,
+    );
+  return integer('minHoldMs', minHoldMs, 0, kind === 'lock' ? MAX_PERIOD_MS : MAX_TTL_MS);
 }
 
 export function checkToken(fencingToken: number): number {

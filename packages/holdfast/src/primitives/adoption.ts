@@ -34,8 +34,8 @@ export async function adopt(
   defaults: LeaseSettings,
   options: LeaseOptions | undefined,
 ): Promise<Lease> {
-  const own = withLeaseOptions(defaults, options);
   const detached = parseDetached(text);
+  const own = withLeaseOptions(defaults, options, detached.kind);
   const { stored, toLease } = kindOf(context, detached);
   assertSameKey(detached, stored.key);
   const cooled = (target: Acquirable, settings: LeaseSettings) =>

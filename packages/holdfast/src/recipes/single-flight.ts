@@ -8,7 +8,7 @@ import { checkFunction } from '../lease/use.ts';
 import { checkAcquireOptions } from '../options/checks.ts';
 import { type LeaseSettings, recipeSettings } from '../options/settings.ts';
 import type { AcquireOptions } from '../options/types.ts';
-import { integer, MAX_WAIT_MS } from '../options/values.ts';
+import { integer, MAX_PERIOD_MS } from '../options/values.ts';
 import { featureOf } from '../store/capabilities.ts';
 import type { StoredResult } from '../store/results.ts';
 import type { StoredLock } from '../store/stored.ts';
@@ -37,8 +37,7 @@ export interface SingleFlightOptions<T = unknown, Encoded extends string | Uint8
   /** Ends this caller's wait with `signal.reason`. A run in progress continues. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * How long after the end of this run later callers get its result, too, in ms: 0 to 2,147,483,647. Default
-   * 0.
+   * How long after the end of this run later callers get its result, too, in ms: up to 366 days. Default 0.
    */
   readonly keepMs?: number | undefined;
   /**
@@ -129,7 +128,7 @@ export class SingleFlight {
     return {
       fn,
       codec: checkCodec(codec),
-      keepMs: integer('keepMs', keepMs, 0, MAX_WAIT_MS),
+      keepMs: integer('keepMs', keepMs, 0, MAX_PERIOD_MS),
       settings: recipeSettings(this.defaults, options),
       within,
       holds: heldByCaller(this.context.session, within),

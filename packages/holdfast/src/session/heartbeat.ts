@@ -3,8 +3,10 @@
  * problems to warn of.
  */
 
+import { PROCESS_INFO_TTL_MS } from '../store/redis/redis-store.ts';
 import { inRootContext } from '../util/background.ts';
 import { hostName } from '../util/host-name.ts';
+import type { ObservedHold } from './observer.ts';
 import type { Renewing } from './renewal-scheduler.ts';
 import type { Session } from './session.ts';
 
@@ -14,6 +16,8 @@ import type { Session } from './session.ts';
 const INTERVAL_MS = 60_000;
 /** The shortest time between two writes, for a server that loses its data again and again. */
 const MIN_INTERVAL_MS = 1_000;
+/** A reservation may begin at the release, some time after the last write. */
+const RESERVATION_MARGIN_MS = 5 * INTERVAL_MS;
 
 /**
  * Renewed together with the leases, since a process that holds one lock for hours acquires nothing in that
@@ -24,6 +28,7 @@ export class Heartbeat implements Renewing {
   renewAt = -Infinity;
   place = -1;
   private writtenAt = -Infinity;
+  private infoTtlMs: number = PROCESS_INFO_TTL_MS;
 
   constructor(
     private readonly session: Session,
@@ -31,6 +36,14 @@ export class Heartbeat implements Renewing {
   ) {
     session.renewals.add(this);
     session.observe(this);
+  }
+
+  /** The info has to outlast a reservation, so that the tools can name a process that has long exited. */
+  holdBegan({ settings }: ObservedHold): undefined {
+    const neededMs = settings.minHoldMs + RESERVATION_MARGIN_MS;
+    if (neededMs <= this.infoTtlMs) return;
+    this.infoTtlMs = neededMs;
+    inRootContext(() => this.beat());
   }
 
   dataLost(): void {
@@ -57,7 +70,9 @@ export class Heartbeat implements Renewing {
   refresh(): Promise<void> {
     const { session } = this;
     const info = JSON.stringify({ host: hostName(), pid: process.pid, label: this.label });
-    return session.inBackground(session.store.announce(session.clientId, info, session.limits()));
+    return session.inBackground(
+      session.store.announce(session.clientId, info, session.limits(), this.infoTtlMs),
+    );
   }
 
   private async advise(): Promise<void> {

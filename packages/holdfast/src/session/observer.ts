@@ -10,6 +10,7 @@ export interface ObservedHold {
   /** An upgrade changes this. */
   readonly fencingToken: number;
   readonly ttlMs: number;
+  readonly settings: { readonly minHoldMs: number };
   /** Whether it is renewed in the background. */
   readonly isRenewed: boolean;
 }
@@ -31,7 +32,7 @@ export type HoldEnded = (end: HoldEnd, hold: ObservedHold) => void;
  * at the end. None may throw.
  */
 export interface Observer {
-  holdBegan?(hold: ObservedHold): HoldEnded;
+  holdBegan?(hold: ObservedHold): HoldEnded | undefined;
   waitBegan?(target: Target): (end: WaitEnd) => void;
   /** The server may have lost all its data. */
   dataLost?(): void;

@@ -3,6 +3,7 @@
  * the grant, in µs.
  */
 import { describe, expect, it } from 'vitest';
+import { eventually } from '../../../testkit/src/index.ts';
 import type { Holdfast } from '../../src/index.ts';
 import { type Backend, fresh, withInstances } from './backend.ts';
 
@@ -29,6 +30,25 @@ export function cooldownContract(title: string, start: () => Promise<Backend>): 
       expect(between(lease, next)).toBeGreaterThanOrEqual(options.minHoldMs);
       await next.release();
     });
+
+    it.each(['grant', 'release'] as const)(
+      'a year from the %s survives a hand-off and an adoption',
+      async (minHoldFrom) => {
+        const [name, minHoldMs] = [fresh('yearly'), 366 * 86_400_000];
+        const first = await there.lock(name).acquire();
+        const waiting = here.lock(name, { minHoldMs, minHoldFrom }).acquire();
+        await eventually(async () => (await there.inspect(name)).queueLength === 1);
+        await first.release();
+        const adopted = await there.adopt(await (await waiting).detach());
+        await adopted.renew();
+        await adopted.release();
+        const leftMs = await eventually(async () => (await here.inspect(name)).freeAgainInMs);
+        expect(Number(leftMs) / minHoldMs).toBeCloseTo(1, 4);
+        expect(await here.lock(name).tryAcquire()).toBeUndefined();
+        await here.lock(name).forceRelease(adopted.fencingToken);
+        await here.lock(name).use(() => {});
+      },
+    );
 
     it('a grant that no caller received is freed immediately', async () => {
       const [a, b] = [fresh('a'), fresh('b')];

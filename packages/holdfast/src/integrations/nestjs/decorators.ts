@@ -8,7 +8,7 @@ import {
 } from '../../options/checks.ts';
 import { DEFAULT_SETTINGS, withLeaseOptions } from '../../options/settings.ts';
 import type { AcquireOptions, LockOptions, SemaphoreOptions } from '../../options/types.ts';
-import { MAX_TTL_MS } from '../../options/values.ts';
+import { MAX_PERIOD_MS } from '../../options/values.ts';
 import { argumentError } from '../../util/argument-errors.ts';
 import type { NameOf } from './names.ts';
 import { type Site, wrapMethod } from './wrap-method.ts';
@@ -130,15 +130,11 @@ function validateLock(options: LockOptions): void {
 /** `@Interval` counts from each replica's startup, so their ticks are spread over the whole period. */
 function tickHoldMs({ metadata, warn }: Site, { minHoldMs }: TickOptions): number {
   const interval = metadata('SCHEDULE_INTERVAL_OPTIONS') as { timeout: number } | undefined;
-  const neededMs = Math.floor((interval?.timeout ?? 0) * INTERVAL_SHARE);
+  const neededMs = Math.min(MAX_PERIOD_MS, Math.floor((interval?.timeout ?? 0) * INTERVAL_SHARE));
   if (!(neededMs > minHoldMs)) return minHoldMs;
-  const remedy =
-    neededMs > MAX_TTL_MS
-      ? 'minHoldMs cannot cover more than a day, so use @Cron'
-      : `using ${neededMs} instead. Set minHoldMs to ${neededMs}, or use @Cron`;
   warn(
     'HOLDFAST_INTERVAL_TICK',
-    `@Interval fires at a different time on each replica, so minHoldMs ${minHoldMs} would allow several runs per period; ${remedy}`,
+    `@Interval fires at a different time on each replica, so minHoldMs ${minHoldMs} would allow several runs per period; using ${neededMs} instead. Set minHoldMs to ${neededMs}, or use @Cron`,
   );
-  return Math.min(neededMs, MAX_TTL_MS);
+  return neededMs;
 }

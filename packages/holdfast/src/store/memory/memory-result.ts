@@ -23,7 +23,8 @@ export function memoryResult(server: MemoryServer, lock: MemoryName): StoredResu
     const ms = Math.min(MAX_WAIT_MS, Math.max(MIN_STORED_MS, (flight.result?.validUntil ?? 0) - clock.now()));
     const expire = () => {
       const isMarked = server.names.get(lock.key)?.kind === 'lock' && forgottenAt(flight) !== undefined;
-      if (isMarked) store(flight);
+      // A result may be kept for longer than one timer can wait.
+      if (isMarked || (flight.result?.validUntil ?? 0) > clock.now()) store(flight);
       else flights.delete(lock.key);
     };
     clearTimeout(flight.expiry);

@@ -324,6 +324,17 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
     return { runs: grantsMs, warnings };
   },
 
+  async weeklyInterval() {
+    class Jobs {
+      @Interval(7 * 86_400_000) @OncePerTick('digest', { minHoldMs: 20 }) async digest() {}
+    }
+    const app = await boot([Jobs], [ScheduleModule.forRoot(), holdfastModule()]);
+    await app.get(Jobs).digest();
+    const { remainingMs } = await app.get(Holdfast).inspect('digest');
+    await app.close();
+    return remainingMs;
+  },
+
   async options(json) {
     return await boot([], [holdfastModule(JSON.parse(json))]).then(
       () => 'started',
