@@ -51,6 +51,15 @@ describe.concurrent('leader', () => {
     );
   });
 
+  it('keeps its term if the relay returns at once, and the pause is longer than a round may take', async () => {
+    const constants = { leader: { POLL_MS: 3_500, MAX_ROUND_MS: 3_000 } };
+    await using fleet = await startFleet('leader', { constants });
+    const { leader, token } = await leaderOf(fleet);
+    await leader.call('planNextRound', { ms: 0 });
+    await eventually(() => tokensOf(fleet).length >= 3, { withinMs: 45_000 });
+    expect(new Set(tokensOf(fleet))).toEqual(new Set([token]));
+  });
+
   it('stops relaying during READONLY, and resumes afterwards', async () => {
     await using fleet = await startFleet('leader', { options: SHORT_TTL });
     const { token } = await leaderOf(fleet);
