@@ -38,6 +38,10 @@ test('a monthly job runs once, and the tools report its reservation in days', as
   expect(skipped).toMatchObject({ code: 75, stderr: expect.stringContaining('available in 28 days') });
   expect(shown.stdout).toMatch(/available in 28 days\nReserved: by .*run true/);
   expect(await redis.keys('monthly:holdfast:process:*:alive')).toEqual([]);
+  expect(await holdfast('audit --prefix monthly')).toMatchObject({
+    code: 0,
+    stdout: expect.not.stringContaining('long expiry'),
+  });
   expect((await holdfast('release monthly:invoices --force')).code).toBe(0);
 });
 
