@@ -382,6 +382,16 @@ test.concurrent('the command does not start if a slow server lets the lease expi
   await says(/the command was not started/);
 });
 
+test.concurrent('a free lock is not reported as busy if each grant expires on its way', async () => {
+  await using proxy = await startProxy(server);
+  proxy.delay({ downMs: 100 });
+  const site = new Site();
+  const options = `--url redis://127.0.0.1:${proxy.port} --ttl 80ms --no-wait --busy-exit 0 --quiet`;
+  const { says, exitCode } = site.start(...site.holdfastRun(...options.split(' ')), 'true');
+  expect(await exitCode).toBe(76);
+  await says(/--ttl.*the command was not started/);
+});
+
 describe.runIf(hasTmux('holdfast run on a terminal')).concurrent('on a terminal', () => {
   async function typed(site: Site, line: string) {
     const terminal = new Terminal(site.name);

@@ -4,10 +4,12 @@ import type { AcquireOptions, HoldfastOptions, Lease } from 'holdfast';
 import { followFailovers } from '../connect/client.ts';
 import { connectSession, printWarnings, type Session } from '../connect/session.ts';
 import { formatDuration } from '../format/duration.ts';
+import { EXIT } from '../format/exit.ts';
 import { Failure } from '../format/failure.ts';
 import { visible } from '../format/printable.ts';
 import { note } from '../format/report.ts';
 import { oldestHolder } from '../inspect/entry.ts';
+import { isOwnExpiry } from '../internal.ts';
 import { describeHolder, inspectBusy, reportLongWait } from './busy.ts';
 import { markSkipped } from './marks.ts';
 import type { RunOptions } from './options.ts';
@@ -72,6 +74,11 @@ export class Wait {
     } catch (error) {
       if (this.#signals.interruptedBy !== undefined) return this.#signals.exitCode;
       if ((error as { code?: string }).code !== 'HOLDFAST_ACQUIRE_TIMEOUT') throw error;
+      if (isOwnExpiry(error))
+        throw new Failure(
+          `${visible(name)}: the lease expired before it could be used (try a longer --ttl); the command was not started`,
+          EXIT.lost,
+        );
       return await this.#busy(session, name);
     }
   }
