@@ -56,12 +56,12 @@ export class Shards {
     const { cluster } = this;
     if ('masters' in cluster)
       return cluster.masters.map((node) =>
-        primaryAt(node.address, async () => fromNodeRedis(await cluster.nodeClient(node))),
+        this.primaryAt(node.address, async () => fromNodeRedis(await cluster.nodeClient(node))),
       );
     // ioredis drops a dead node from `nodes()`, but not from `slots`.
     const addresses = new Set(cluster.slots.flatMap(([address = NO_ADDRESS]) => address));
     return [...addresses].map((address) =>
-      primaryAt(address, async () => {
+      this.primaryAt(address, async () => {
         const node = cluster
           .nodes('all')
           .find(({ options }) => `${options.host}:${options.port}` === address);
@@ -131,19 +131,14 @@ export class Shards {
     if (replies) this.silent.delete(address);
     else this.silent.add(address);
   }
-}
 
-function primaryAt(address: string, open: () => Promise<Client>): Primary {
-  return {
-    address,
-    async send(command) {
+  private primaryAt(address: string, open: () => Promise<Client>): Primary {
+    const send: Client['send'] = async (command) => {
       const client = await open();
-      const reply = client.send(command);
-      // Detach before the reply, which may never come.
-      client.detach();
-      return await reply;
-    },
-  };
+      return await this.withTimeout(client.send(command)).finally(() => client.detach());
+    };
+    return { address, send };
+  }
 }
 
 /** The library would retry any other connection error until its timeout. */
