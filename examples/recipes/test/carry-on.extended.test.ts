@@ -16,7 +16,7 @@ describe.concurrent('carrying on without Redis', () => {
       const replies = await burst(fleet, 30, (replica) => replica.call('render'));
       await heal();
       expect(tally(replies.map(({ value }) => value))).toEqual({ image: 90 });
-      await eventually(() => fleet.replicas[0].worker.stderr.includes('without it'));
+      await eventually(() => fleet.replicas[0].worker.stderr.includes('Running without the lock'));
       expect(tally(fleet.journal.outcomes())).toEqual({ done: 90 });
     },
   );
