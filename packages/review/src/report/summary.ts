@@ -111,8 +111,8 @@ export function summary(scan: Scan): string[] {
   return [headline(scan), ...rest];
 }
 
-/** Everything that forbids an all-clear. Generated and binary files are not the user's source code. */
-export function doubts(scan: Scan): string[] {
+/** Why the review is inconclusive. Generated and binary files are not the user's source code. */
+export function inconclusiveReasons(scan: Scan): string[] {
   const unread = [
     scan.broken,
     scan.skipped.get('too large') ?? [],
@@ -138,7 +138,7 @@ function headline(scan: Scan): string {
   const size = `${pluralise(files, 'file')} (${pluralise(lines, 'line')})`;
   const ignored = scan.silenced.length + scan.inventory.filter(({ silenced }) => silenced).length;
   const silenced = ignored > 0 ? `, ${ignored} silenced` : '';
-  const open = doubts(scan).join(', ');
+  const open = inconclusiveReasons(scan).join(', ');
   if (findings.length === 0)
     return open === ''
       ? `${locks}. No bugs found${silenced} in ${size}.`

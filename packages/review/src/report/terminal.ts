@@ -6,7 +6,7 @@ import { EXTEND, RELEASE } from '../rules/explain.ts';
 import type { Scan } from '../scan.ts';
 import { type Bug, bugsOf, fixesOf } from './bugs.ts';
 import { caveatSections, inventorySections, type Section } from './inventory.ts';
-import { doubts, printable, summary } from './summary.ts';
+import { inconclusiveReasons, printable, summary } from './summary.ts';
 import { columnsOf, fits, truncated, wrapped, wrappedCommand } from './wrap.ts';
 
 type Format = Extract<Parameters<typeof styleText>[0], string>;
@@ -99,7 +99,7 @@ function excerpt({ line, code }: DetailedFinding, isFirst: boolean, columns: num
 
 function coloured(scan: Scan, columns: number): string[] {
   const [first = '', ...rest] = summary(scan);
-  const colour = scan.findings.length > 0 ? 'red' : doubts(scan).length > 0 ? 'yellow' : 'green';
+  const colour = scan.findings.length > 0 ? 'red' : inconclusiveReasons(scan).length > 0 ? 'yellow' : 'green';
   return [
     ...painted(colour, wrapped(first, columns)),
     ...painted(

@@ -54,7 +54,7 @@ export function classify(lock: Lock): Classification {
   const completed = won.filter((hold) => !hold.failed && !hold.truncated);
   const released = completed.some(releases);
   const kept = completed.some(
-    (hold) => !releases(hold) && !hold.asked && hold.works.size > 0 && hold.ends === 'return',
+    (hold) => !releases(hold) && !hold.readsKey && hold.works.size > 0 && hold.ends === 'return',
   );
   const releasers = [...elsewhere.deletes.map(({ event }) => event), ...elsewhere.releases].map((event) =>
     words(locationOf(event).function),
@@ -157,7 +157,7 @@ function differ(won: readonly Hold[], refused: readonly Hold[]): boolean {
         .filter(({ failed }) => !failed)
         .map(
           (hold) =>
-            `${hold.ends} ${hold.result} ${hold.says} ${hold.waits} ${hold.deletes.length} ${[...hold.works].join()}`,
+            `${hold.ends} ${hold.result} ${hold.returnsTruthy} ${hold.waits} ${hold.deletes.length} ${[...hold.works].join()}`,
         ),
     );
   const [yes, no] = [behaviours(won), behaviours(refused)];

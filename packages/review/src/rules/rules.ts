@@ -174,7 +174,7 @@ function deletesWhenRefused(holds: readonly Hold[], won: readonly Hold[]): Viola
         // the keys it has just set.
         if (
           hold.overwritten ||
-          (!isRelease && hold.asked && locationOf(event).scope !== locationOf(hold.acquire).scope) ||
+          (!isRelease && hold.readsKey && locationOf(event).scope !== locationOf(hold.acquire).scope) ||
           (event.atomic !== undefined && event.atomic === hold.acquire.atomic) ||
           (isRelease && (!always || hold.recurses))
         )
@@ -247,16 +247,22 @@ function failsOpen(holds: readonly Hold[]): Violation[] {
       hold.ends === 'return' &&
       !hold.reportsError &&
       !hold.recurses &&
-      ((hold.says === true && signals) ||
+      ((hold.returnsTruthy === true && signals) ||
         (isComplete && [...hold.works].some((work) => protectedWork.has(work)))),
   );
   return open
-    ? [{ ...violation('fails-open', open.agreed ?? open.acquire), key: open.acquire.key, inferred: true }]
+    ? [
+        {
+          ...violation('fails-open', open.failOpenEvent ?? open.acquire),
+          key: open.acquire.key,
+          inferred: true,
+        },
+      ]
     : [];
 }
 
 /** Whether a truthy result of the function means that the lock was acquired. */
 function returnsSuccess(holds: readonly Hold[]): boolean {
-  const truthy = holds.filter(({ says, failed }) => says === true && !failed);
+  const truthy = holds.filter(({ returnsTruthy, failed }) => returnsTruthy === true && !failed);
   return truthy.some(({ got }) => got === 'yes') && !truthy.some(({ got }) => got === 'no');
 }
