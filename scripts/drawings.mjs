@@ -12,14 +12,14 @@ import { scenarioReport } from '../packages/lab/dist/report/report.js';
 import { rowsOf } from '../packages/lab/dist/report/sequence.js';
 import { STYLE } from '../packages/lab/dist/report/style.js';
 import { steps } from '../packages/lab/dist/steps/index.js';
-import { EXPLAINED } from '../packages/review/dist/rules/explain.js';
+import { RULES } from '../packages/review/dist/rules/rules.js';
 
 const FILE = fileURLToPath(new URL('../packages/review/drawings.json', import.meta.url));
 
 await runToEnd(async (cleanup) => {
   const { label, connections } = await ownServer(cleanup);
   const drawings = {};
-  for (const [fault, { shown }] of Object.entries(EXPLAINED)) {
+  for (const [fault, { shown }] of Object.entries(RULES)) {
     const scenario = steps
       .find(({ id }) => id === shown.step)
       ?.scenarios.find(({ name }) => name === shown.scenario);

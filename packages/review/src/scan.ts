@@ -10,11 +10,11 @@ import { groupBy } from './multimap.ts';
 import { diagramCommand } from './report/hint.ts';
 import { review } from './review.ts';
 import { clientOf } from './rules/detect-client.ts';
-import { EXPLAINED } from './rules/explain.ts';
 import type { Confidence } from './rules/fault.ts';
 import { hasLiteral } from './rules/hold.ts';
 import type { Verdict } from './rules/judge.ts';
-import type { Violation } from './rules/rules.ts';
+import type { Violation } from './rules/rule.ts';
+import { RULES } from './rules/rules.ts';
 import { ttlOf } from './rules/ttl.ts';
 import { REDIS } from './vocabulary.ts';
 
@@ -182,7 +182,7 @@ function explained(
   shown: string,
 ): DetailedFinding {
   const { text, language, context } = source;
-  const { title, why, fix } = EXPLAINED[fault];
+  const { title, why, fix } = RULES[fault];
   const from = Math.max(1, line - CONTEXT_LINES);
   const code = text
     .split('\n')

@@ -8,14 +8,8 @@ import type { SymbolTable } from '../analysis/symbols.ts';
 import type { Call, Code, Unit } from '../syntax/code.ts';
 import { keyNameOf, namesIn, parts } from '../syntax/walk.ts';
 import { words } from '../vocabulary.ts';
-import {
-  type Pattern,
-  patternOf,
-  patternOfScript,
-  timeoutOfCall,
-  timeoutOfScript,
-  verbOfCall,
-} from './patterns.ts';
+import { type Pattern, patternOf, timeoutOfCall, verbOfCall } from './patterns.ts';
+import { patternOfScript, timeoutOfScript } from './script-patterns.ts';
 
 export interface Candidate {
   readonly file: string;

@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import type { DetailedFinding } from '../finding.ts';
-import { EXTEND, RELEASE } from '../rules/explain.ts';
 import type { Fault } from '../rules/fault.ts';
+import { EXTEND, RELEASE } from '../rules/fixes.ts';
 import type { Scan } from '../scan.ts';
 import { type Bug, bugsOf, fixesOf } from './bugs.ts';
 import { caveatSections } from './inventory.ts';

@@ -3,8 +3,9 @@ import { createHash } from 'node:crypto';
 import { relative, sep } from 'node:path';
 import type { DetailedFinding } from '../finding.ts';
 import { CLIENTS } from '../rules/clients.ts';
-import { EXPLAINED, type Explanation } from '../rules/explain.ts';
 import { FAULTS } from '../rules/fault.ts';
+import type { Rule } from '../rules/rule.ts';
+import { RULES } from '../rules/rules.ts';
 import { ttlOf } from '../rules/ttl.ts';
 import type { Scan } from '../scan.ts';
 import { entries } from './summary.ts';
@@ -12,7 +13,7 @@ import { entries } from './summary.ts';
 /** Silenced findings are left out, because GitHub ignores `suppressions` and would raise alerts for them. */
 export function sarif(scan: Scan): string {
   const rules = FAULTS.map((id) => {
-    const { title, why, fix } = EXPLAINED[id];
+    const { title, why, fix } = RULES[id];
     return {
       id,
       shortDescription: { text: title },
@@ -70,7 +71,7 @@ function result(
   };
 }
 
-function generalFix(fix: Explanation['fix']): string {
+function generalFix(fix: Rule['fix']): string {
   const ttl = ttlOf(undefined, 'no', 'javascript');
   const [lock, semaphore] = [fix(CLIENTS.ioredis, ttl, 'lock'), fix(CLIENTS.ioredis, ttl, 'semaphore')];
   return lock === semaphore

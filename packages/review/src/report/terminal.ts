@@ -2,7 +2,7 @@
 
 import { styleText } from 'node:util';
 import type { DetailedFinding } from '../finding.ts';
-import { EXTEND, RELEASE } from '../rules/explain.ts';
+import { EXTEND, RELEASE } from '../rules/fixes.ts';
 import type { Scan } from '../scan.ts';
 import { type Bug, bugsOf, fixesOf } from './bugs.ts';
 import { caveatSections, inventorySections, type Section } from './inventory.ts';

@@ -31,7 +31,7 @@ const LIKELY = 3;
 const CERTAIN = 5;
 
 export function classify(lock: Lock): Classification {
-  const { acquire, holds, keys, elsewhere } = lock;
+  const { acquire, holds, won, keys, elsewhere } = lock;
   if (acquire.library !== undefined) return { status: 'judged', sure: 'certain' };
   const at = locationOf(acquire);
   const name = words(at.function);
@@ -48,7 +48,6 @@ export function classify(lock: Lock): Classification {
   if (named === 0 && keys.every((one) => one.includes('{random}')))
     return notALock('the key is random, so it is never contended');
 
-  const won = holds.filter(({ got }) => got === 'yes');
   const refused = holds.filter(({ got }) => got === 'no');
   const releases = (hold: Hold): boolean => hold.deletes.length + hold.releases.length > 0;
   const completed = won.filter((hold) => !hold.failed && !hold.truncated);

@@ -10,8 +10,10 @@ import type { Client } from './clients.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
 import { type Lock, locksOf } from './lock.ts';
 import { ignoresRefusal } from './refusal.ts';
-import { checkLock, type Violation } from './rules.ts';
+import type { Violation } from './rule.ts';
+import { RULES } from './rules.ts';
 import { semaphoresOf } from './semaphore.ts';
+import { timeoutOf } from './timeout.ts';
 
 export type Verdict = Classification & {
   readonly file: string;
@@ -80,7 +82,9 @@ export function judge(interpreted: readonly Path[]): Verdict[] {
       const { acquire, holds, keys } = lock;
       const { file, line, function: name } = locationOf(acquire);
       const classification = classify(lock);
-      const { timeout, violations, latent } = checkLock(lock);
+      const timeout = timeoutOf(lock);
+      const found = Object.values(RULES).flatMap((rule) => rule.checkLock?.(lock) ?? []);
+      const latent = found.filter(({ fault }) => timeout === 'no' && RULES[fault].needsExpiry);
       const isJudged = classification.status === 'judged';
       const note = noteOn(lock);
       const overwrites = writes.filter(
@@ -96,7 +100,7 @@ export function judge(interpreted: readonly Path[]): Verdict[] {
         timeout,
         expiry: expiryOfLock(lock),
         ...(isJudged && note && { note }),
-        violations: isJudged ? violations : [],
+        violations: isJudged ? found.filter((one) => !latent.includes(one)) : [],
         latent,
         covers: [
           ...[...new Set(holds.map((hold) => hold.acquire))].flatMap(framesOf),

@@ -14,6 +14,8 @@ import { type Bypasses, bypassesOf, skipsAcquire } from './offline.ts';
 export interface Lock {
   readonly acquire: Acquire;
   readonly holds: readonly Hold[];
+  /** The holds whose acquire succeeded. */
+  readonly won: readonly Hold[];
   /** Its key in each calling context. */
   readonly keys: readonly string[];
   readonly bypasses: Bypasses;
@@ -32,12 +34,12 @@ export function locksOf(paths: readonly Path[]): Lock[] {
   const skipping = paths.filter(skipsAcquire);
   const locks = groupBy(paths.flatMap(holdsOf), ({ acquire }) => locationId(acquire)).flatMap(
     (holds): Lock[] => {
-      const won = holds.filter(({ got }) => got === 'yes').map(({ acquire }) => acquire);
-      const acquire = won.find(({ key }) => hasLiteral(key)) ?? won[0];
+      const won = holds.filter(({ got }) => got === 'yes');
+      const acquire = (won.find((hold) => hasLiteral(hold.acquire.key)) ?? won[0])?.acquire;
       const elsewhere = { deletes: [], expires: [], clocks: [], releases: [], looked: false };
       if (acquire === undefined) return [];
-      const keys = [...new Set(won.map(({ key }) => key))];
-      return [{ acquire, bypasses: bypassesOf(acquire, holds, skipping), holds, keys, elsewhere }];
+      const keys = [...new Set(won.map((hold) => hold.acquire.key))];
+      return [{ acquire, bypasses: bypassesOf(acquire, holds, skipping), holds, won, keys, elsewhere }];
     },
   );
   const owners = new Map<string, readonly Lock[]>();

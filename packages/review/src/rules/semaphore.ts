@@ -8,7 +8,7 @@ import { ACQUIRE, MONEY, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.
 import { hasLiteral, sameKey } from './hold.ts';
 import type { Verdict } from './judge.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
-import { violation } from './rules.ts';
+import { violation } from './rule.ts';
 
 type Change = Extract<Event, { what: 'enter' | 'leave' }>;
 

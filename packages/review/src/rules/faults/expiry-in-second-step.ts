@@ -1,0 +1,41 @@
+/** Example: `SETNX key token` or `INCR key`, and then `EXPIRE key 30`. */
+import { callStack } from '../../analysis/event.ts';
+import { atomicAcquire } from '../fixes.ts';
+import type { Hold } from '../hold.ts';
+import type { Lock } from '../lock.ts';
+import { type Rule, type Violation, violation } from '../rule.ts';
+import { expiries } from '../timeout.ts';
+
+export const expiryInSecondStep: Rule = {
+  title: 'The expiry is set by a second command',
+  why: 'If the holder crashes between the two commands, the lock never expires.',
+  fix: atomicAcquire,
+  shown: { step: '2', scenario: 'a crash between SETNX and EXPIRE' },
+  checkLock: check,
+};
+
+function check({ won }: Lock): Violation[] {
+  const hold = won.find(expiresSeparately);
+  return hold ? [secondStep(hold)] : [];
+}
+
+/** If one wrapper sends both commands, the bug is the wrapper's and not that of each caller. */
+function secondStep(hold: Hold): Violation {
+  const { scope, line } = hold.acquire;
+  const sendsBoth = expiries(hold).some(({ event }) =>
+    callStack(event).some((frame) => frame.scope === scope),
+  );
+  return {
+    ...violation('expiry-in-second-step', hold.acquire),
+    ...(sendsBoth && { file: scope.unit.path, line }),
+  };
+}
+
+function expiresSeparately(hold: Hold): boolean {
+  const [first] = expiries(hold);
+  return (
+    hold.acquire.timeout === 'no' &&
+    first !== undefined &&
+    (first.event.atomic === undefined || first.event.atomic !== hold.acquire.atomic)
+  );
+}

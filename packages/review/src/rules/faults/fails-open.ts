@@ -1,0 +1,63 @@
+/** Example: `try { return await acquire() } catch { return true }`, or `if (!redis) return true`. */
+import { groupBy } from '../../multimap.ts';
+import type { Hold } from '../hold.ts';
+import { locationOf } from '../location.ts';
+import type { Lock } from '../lock.ts';
+import { type Rule, type Violation, violation } from '../rule.ts';
+
+export const failsOpen: Rule = {
+  title: 'The lock fails open on errors',
+  why: 'While Redis is unreachable, every process proceeds as if it held the lock.',
+  fix: () =>
+    'fail if Redis is unavailable, or retry until a deadline; proceed only if Redis granted the lock',
+  shown: { step: '11', scenario: 'an error is treated as success' },
+  checkLock: check,
+};
+
+function check({ acquire, holds, bypasses }: Lock): Violation[] {
+  const own = holds.filter(({ entry }) => entry === locationOf(acquire).scope.fn);
+  const offline = [...(returnsSuccess(own) ? bypasses.grants : []), ...bypasses.works].map(
+    (event): Violation => ({ ...violation('fails-open', event), key: acquire.key, inferred: true }),
+  );
+  return [...groupBy(holds, ({ entry }) => entry).flatMap(proceedsAfterError), ...offline].slice(0, 1);
+}
+
+/** After an error, the code does what otherwise only a holder does. Takes the holds of one entry point. */
+function proceedsAfterError(holds: readonly Hold[]): Violation[] {
+  const won = holds.filter(({ got, failed }) => got === 'yes' && !failed);
+  const refused = holds.filter(({ got }) => got === 'no');
+  const unprotected = new Set(refused.flatMap((hold) => [...hold.works]));
+  const protectedWork = new Set(
+    won.flatMap((hold) => [...hold.criticalSection]).filter((work) => !unprotected.has(work)),
+  );
+  // Where paths were cut or merged, work may only seem to be the holder's.
+  const isComplete =
+    refused.length > 0 &&
+    !holds.some(({ shallow }) => shallow) &&
+    !refused.some(({ truncated }) => truncated);
+  const signals = returnsSuccess(holds);
+  const open = holds.find(
+    (hold) =>
+      hold.got === 'error' &&
+      hold.ends === 'return' &&
+      !hold.reportsError &&
+      !hold.recurses &&
+      ((hold.returnsTruthy === true && signals) ||
+        (isComplete && [...hold.works].some((work) => protectedWork.has(work)))),
+  );
+  return open
+    ? [
+        {
+          ...violation('fails-open', open.failOpenEvent ?? open.acquire),
+          key: open.acquire.key,
+          inferred: true,
+        },
+      ]
+    : [];
+}
+
+/** Whether a truthy result of the function means that the lock was acquired. */
+function returnsSuccess(holds: readonly Hold[]): boolean {
+  const truthy = holds.filter(({ returnsTruthy, failed }) => returnsTruthy === true && !failed);
+  return truthy.some(({ got }) => got === 'yes') && !truthy.some(({ got }) => got === 'no');
+}

@@ -1,0 +1,32 @@
+/** What a rule consists of, and what it reports. */
+import type { Event } from '../analysis/event.ts';
+import type { Client } from './clients.ts';
+import type { Fault } from './fault.ts';
+import { locationOf } from './location.ts';
+import type { Lock } from './lock.ts';
+import type { Ttl } from './ttl.ts';
+
+export interface Rule {
+  readonly title: string;
+  readonly why: string;
+  readonly fix: (client: Client, ttl: Ttl, kind: 'lock' | 'semaphore') => string;
+  /** The lab scenario that its diagram shows. */
+  readonly shown: { readonly step: string; readonly scenario: string };
+  /** The bug does harm only if the lock expires, because otherwise it cannot change hands while it is held. */
+  readonly needsExpiry?: true;
+  readonly checkLock?: (lock: Lock) => Violation[];
+}
+
+export interface Violation {
+  readonly fault: Fault;
+  readonly file: string;
+  readonly line: number;
+  readonly key: string;
+  /** Inferred from names or from a comparison of paths, so never `certain`. */
+  readonly inferred?: boolean;
+}
+
+export function violation(fault: Fault, event: Event): Violation {
+  const { file, line } = locationOf(event);
+  return { fault, file, line, key: event.key };
+}
