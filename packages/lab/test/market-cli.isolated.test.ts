@@ -47,6 +47,19 @@ test('market prints the table and the outcome of each expectation', async () => 
   expect(stderr).toMatch(/^1\/2 WATCH .*, 5\+5\n2\/2 Holdfast, item, 5\+5\n$/);
 });
 
+test("market states the chapter's comparison before the verdicts", async () => {
+  const cells = ['WATCH/MULTI/EXEC', "chapter's lock, market", "chapter's lock, item"].flatMap((label, i) =>
+    MARKET.result.cells.slice(0, 1).map((cell) => ({ ...cell, label, bought: i * 1_000 })),
+  );
+  vi.spyOn(market, 'run').mockResolvedValue({ ...MARKET.result, cells });
+  expect((await run('market')).stdout).toContain(`five buyers for 5 s:
+With WATCH and no lock: 0 trades and 12 retries.
+With one lock for the whole market: 1,000 trades and 12 retries. A buyer waited 1.25 ms on average.
+With a lock for each item: 2,000 trades and 12 retries. A buyer waited 1.25 ms on average.
+
+✓ Retries`);
+});
+
 test('market --json prints one document, with the requested duration', async () => {
   const { stdout } = await run('market', '--json', '--seconds', '0.5');
   expect(JSON.parse(stdout)).toMatchObject({

@@ -1,6 +1,7 @@
 /** `holdfast-lab market`. */
 import { bad, type Cleanup, dim, good, jsonDocument } from '@holdfast/example-common';
 import { wrap } from '../report/format.ts';
+import { chapterComparison } from '../report/market-comparison.ts';
 import {
   type Expectation,
   type MarketFigures,
@@ -72,5 +73,7 @@ export function marketText(market: Market, report: MarketReport): string {
     return [`${holds ? good('✓') : bad('✗')} ${first}`, ...[...more, ...reason].map((line) => `  ${line}`)];
   });
   const legend = market.legend(result).flatMap((sentence) => wrap(sentence, screenWidth()));
-  return `${[market.table(result, screenWidth()), ...legend, '', ...held].join('\n')}\n`;
+  const comparison = chapterComparison(result).flatMap((sentence) => wrap(sentence, screenWidth()));
+  const ending = comparison.length > 0 ? [...comparison, '', ...held] : held;
+  return `${[market.table(result, screenWidth()), ...legend, '', ...ending].join('\n')}\n`;
 }

@@ -1,6 +1,7 @@
 /** The part of the page about the marketplace: charts, the table, and the expectations. */
 import { number } from '@holdfast/example-common';
 import { barChart, type Chart } from './bar-chart.ts';
+import { chapterComparison } from './market-comparison.ts';
 import { type Markup, markup } from './markup.ts';
 
 /** The data of one cell that the page needs. */
@@ -88,6 +89,7 @@ export function marketSection(report: MarketReport): Markup {
 <p>Listers and buyers trade on one market, each in a separate process. Each locking strategy ran for ${number(seconds)} s under each load, on ${server}, Node ${node}, ${cpus} cores. All money and items were accounted for after each run in the table.</p>
 <div class="charts">${marketCharts(result).map((chart) => markup`<figure>${barChart(chart)}</figure>\n`)}</div>
 ${table(result)}
+${chapterComparison(result).map((sentence) => markup`<p>${sentence}</p>\n`)}
 ${held.length > 0 ? markup`<h3>Expectations</h3>\n<ul class="expectations">${held}</ul>` : undefined}
 </section>`;
 }

@@ -77,6 +77,14 @@ async function workWithPermit(actor: Actor): Promise<string> {
   return 'not acquired';
 }
 
+async function countThenAdd(actor: Actor): Promise<void> {
+  if (Number(await actor.send('ZCARD', PERMITS)) >= 1) return;
+  const id = actor.id();
+  await actor.send('ZADD', PERMITS, 0, id);
+  await work(actor);
+  await actor.send('ZREM', PERMITS, id);
+}
+
 async function permitLeaked({ outcomes: { A, B }, read }: FinalState): Promise<string | undefined> {
   if (A?.is !== 'crashed' || B?.is !== 'done' || B.value !== 'not acquired') return undefined;
   return (await read('GET', PERMITS)) === '1' ? 'A crashed and leaked its permit' : undefined;
@@ -85,8 +93,7 @@ async function permitLeaked({ outcomes: { A, B }, read }: FinalState): Promise<s
 export const moreFaults: Step = {
   id: '11',
   name: 'more faults',
-  about:
-    'Other common mistakes around SET NX PX that holdfast review finds. Each one defeats the guarantee of that command.',
+  about: 'Other common mistakes in locks and semaphores, which holdfast review finds in source code.',
   scenarios: [
     {
       name: 'a blind DEL after the lease has expired',
@@ -154,6 +161,13 @@ export const moreFaults: Step = {
       actors: { A: workWithPermit, B: workWithPermit },
       faults: [{ is: 'crash', actor: 'A' }],
       verdict: permitLeaked,
+      expects: 'bug',
+    },
+    {
+      name: 'a semaphore that counts and then adds',
+      about: 'A and B both count the holders, see that the only permit is free, and add themselves.',
+      shows: [PERMITS],
+      actors: { A: countThenAdd, B: countThenAdd },
       expects: 'bug',
     },
   ],
