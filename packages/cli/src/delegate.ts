@@ -12,7 +12,9 @@ const IN_A_CLONE = 'from a clone of the Holdfast repository: npm ci && npm run';
 const ADVICE: Readonly<Record<Subcommand, string>> = {
   bench: `It is not on npm. Run it ${IN_A_CLONE} bench -- --quick`,
   lab: `It is not on npm. Run it ${IN_A_CLONE} lab -- list`,
-  review: `It is not on npm yet. Run it ${IN_A_CLONE} holdfast -- review /path/to/code`,
+  review:
+    'It is not on npm yet. In a clone of the Holdfast repository, run `npm ci && npm run build && npm pack ./packages/review`. ' +
+    'Then, in your project, run `npm install --save-dev /path/to/clone/holdfast-review-*.tgz`',
 };
 
 /** Runs the program with inherited stdio, and resolves with its exit code. */

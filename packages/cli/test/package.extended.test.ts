@@ -85,6 +85,7 @@ test('a global install includes the man page', () => {
 test('explains how to get missing optional packages', () => {
   const program = join(project, 'node_modules/.bin/holdfast');
   expect(() => execute(program, 'lab')).toThrow(/@holdfast\/lab is not installed/);
+  expect(() => execute(program, 'review')).toThrow(/npm pack .*npm install --save-dev /);
   const { scripts } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));
   for (const [subcommand, script] of Object.entries({ lab: 'lab', bench: 'bench', review: 'holdfast' })) {
     expect(() => execute(program, subcommand)).toThrow(`npm ci && npm run ${script} -- `);
