@@ -62,8 +62,27 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
     ...indirectCandidates(sites, candidates),
     ...unreadScripts(sites, symbols, traced),
   ];
-  const verdicts = judge(paths).map((one) =>
+  const verdicts = judge(paths, (entry, keys) => interpreter.pathsInOutage(entry, keys)).map((one) =>
     withMisreadReply(withIgnoredOptions(one, candidates, sources), sources),
   );
-  return withCandidates(verdicts, all, scriptSites, sites);
+  return [
+    ...withCandidates(verdicts, all, scriptSites, sites),
+    ...[...interpreter.oversized].map(oversizedValue),
+  ];
+}
+
+function oversizedValue([file, line]: readonly [string, number]): Verdict {
+  return {
+    status: 'not-understood',
+    reason: 'a value is too large to trace, so this file was not fully checked',
+    priority: 'high',
+    file,
+    line,
+    function: '',
+    key: '{…}',
+    kind: 'lock',
+    timeout: 'unknown',
+    violations: [],
+    covers: [],
+  };
 }

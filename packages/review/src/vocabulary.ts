@@ -17,7 +17,8 @@ export const LOCK_KEY =
   /\b(\w?locks?|mutex(es)?|semaphores?|leases?)\b(?<!\b[bcf]locks?)(?! (file|out|icon))/;
 export const SEMAPHORE = /semaphor|\bsem\b|semname|\bpermits?\b|\bslots?\b|concurren|\bin ?flight\b/;
 /** A flag that marks work in progress: weaker evidence than `LOCK`. */
-export const BUSY = /\b(running|processing|busy|in progress|inflight|syncing|owner|guard|claim|hold)\b/;
+export const BUSY =
+  /\b(running|processing|busy|in progress|inflight|(sync|import|export|rebuild|refresh|reindex|migrat)ing|owner|guard|claim|hold)\b/;
 export const ACQUIRE =
   /\b(ac?quire|obtain|take|enter|claim|grab|reserve|hold|begin|start|checkout)|^(try ?|get |do |with )?lock/;
 export const RELEASE =
@@ -43,3 +44,11 @@ export const REMOVE =
   /\b(h?del|getdel|delete|unlink|remove|[zsl]rem|decr?(by)?|decrement|decrease|forget|clear|drop|evict|unset|destroy|erase|discard|(lock)?release|un ?lock|free|leave)\b/;
 export const REDIS =
   /redis(?!play|tribut|cover|patch)|valkey|keydb|jedis|lettuce|upstash|\brdb\b|\brclient\b|\bkv\b/i;
+/** A counter or a collection of work in progress: weaker evidence than `SEMAPHORE`. */
+export const ACTIVE =
+  /\b(active|running|busy|ongoing|processing|parallel|in (use|progress)|holders|leases|workers)\b/;
+/** Collections that have a maximum size, but whose entries are meant to outlive the process that adds them. */
+export const CAPPED_DATA =
+  /\b(wait(ing|ers|list)?|queued?|backlog|members?(hip)?|favou?rites?|bookmarks?|wishlist|cart|attendees|bookings?|logins?|devices)\b/;
+/** The values that turn a flag off. This pattern matches the value itself. */
+export const OFF = /^(0|false|no|off|idle|free|unlocked|released|)$/i;

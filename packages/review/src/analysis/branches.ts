@@ -1,4 +1,5 @@
 /** What a condition says about a lock, on each branch. */
+import { OFF } from '../vocabulary.ts';
 import { contains, identity, plain, same, truth, type Value } from './value.ts';
 
 export interface Branch {
@@ -68,16 +69,20 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
   const all: Value = { is: 'text', parts: [a, b] };
   const stored = storedIn(all);
   const [read, operand] = a.is === 'stored' ? [a, b] : [b, a];
-  if (read.is === 'stored' && operand.is === 'constant' && (read.exists || (equality && !operand.value))) {
-    const whenPresent = equality ? Boolean(operand.value) === isEqual : op.startsWith(read === a ? '>' : '<');
+  const isOff = operand.is === 'constant' && OFF.test(String(operand.value ?? ''));
+  if (read.is === 'stored' && operand.is === 'constant' && (read.exists || (equality && isOff))) {
+    const whenPresent = equality ? isOff !== isEqual : op.startsWith(read === a ? '>' : '<');
     return both((yes) => existence(read, yes === whenPresent));
   }
+  const withZero = [a, b].some((one) => number(one) === 0) && ![a, b].some((one) => 'subtracted' in one);
   const ordering = op in OPPOSITE;
   // A token may contain the time. Only an ordering lets the clock decide.
   if (stored !== undefined && ordering && contains(all, 'clock'))
     return both(() => ({ event: { what: 'clock', key: stored } }));
   if (stored !== undefined && ordering)
-    return both((yes) => ({ event: { what: 'limit', key: stored, same: yes } }));
+    return both((yes) => ({
+      event: { what: 'limit', key: stored, same: yes, above: isAbove(op, a, b, yes), withZero },
+    }));
   const [timed, limit] = a.is === 'remaining' ? [a, b] : [b, a];
   if (timed.is === 'remaining') return remaining(timed, timed === a ? op : (OPPOSITE[op] ?? op), limit);
   if (contains(all, 'count')) {
@@ -93,6 +98,7 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
           same: yes,
           taken: isTaken(op, a, b, yes),
           above: isAbove(op, a, b, yes),
+          withZero,
         },
       }));
     // INCR replies 1 if the key did not exist.
@@ -129,10 +135,10 @@ function isTaken(op: string, a: Value, b: Value, yes: boolean): boolean | undefi
 
 /** Whether this is the branch for a high count, if that can be told. */
 function isAbove(op: string, a: Value, b: Value, yes: boolean): boolean | undefined {
-  const [count, bound] = a.is === 'count' ? [a, b] : [b, a];
-  if (count.is !== 'count') return undefined;
+  const [count, bound] = a.is === 'count' || (a.is === 'stored' && b.is !== 'count') ? [a, b] : [b, a];
+  if (count.is !== 'count' && count.is !== 'stored') return undefined;
   if (op in OPPOSITE) return op.startsWith(count === a ? '>' : '<') === (count.subtracted ? !yes : yes);
-  return op === (yes ? '==' : '!=') && number(bound) !== 0 ? true : undefined;
+  return op === (yes ? '==' : '!=') && truth(bound) !== false ? true : undefined;
 }
 
 function errorIs(error: Value & { is: 'error' }, other: Value): Branch {

@@ -1,6 +1,6 @@
 /** Standard library functions that matter to a lock: random values, clocks, strings and conversions. */
 import { COLLECTION } from './command.ts';
-import { type Arg, contains, identity, NULL, plain, text, unknown, type Value } from './value.ts';
+import { type Arg, contains, identity, lengthOf, NULL, plain, text, unknown, type Value } from './value.ts';
 
 const RANDOM =
   /uuid|guid|ulid|ksuid|nanoid|cuid|random|uniqid|objectid|securerandom|token_(hex|urlsafe|bytes)|getrandbits|\brand(int)?\b|mt_rand|nextint|nextlong|nextbytes|\bxid\b/i;
@@ -30,6 +30,10 @@ export function isLogging(name: string, of: Value | undefined): boolean {
 export function known(name: string, of: Value | undefined, args: readonly Arg[]): Value | undefined {
   const values = args.map(({ value }) => value);
   const whole = of?.is === 'unknown' ? `${of.name}.${name}` : name;
+  const length = lengthOf(name, of ?? values[0] ?? NULL);
+  if (length !== undefined) return length;
+  if (/^Object\.(keys|values)$/.test(whole) && values[0]?.is === 'unknown' && values[0].membersOf)
+    return values[0];
   if (of?.is === 'random') return of;
   if (of?.is === 'made' && COLLECTION.test(of.name))
     return unknown(`${name}(${values.map(identity).join()})`);

@@ -18,6 +18,10 @@ interface Summary {
   releases: boolean;
   /** Deletes or extends any key. */
   removes: boolean;
+  /** Changes a particular counter or collection, as opposed to any key that it is given. */
+  counts: boolean;
+  /** Contains `<`, `>`, `<=` or `>=`. */
+  compares: boolean;
   size: number;
   readonly calls: Set<string>;
 }
@@ -29,7 +33,7 @@ const MAX_DEFINITIONS = 6;
 /** Smaller functions are always inlined, because they may build a key or a token. */
 const SMALL = 60;
 const SENDS = /(?<![bc])lock|mutex|semaphore|^(do|call|sendcommand|execute_?command|rawcommand|execute)$/i;
-const REMOVES = /^(h?del|getdel|expire|decr|[zs]rem|zremrangebyscore|[lr]push|lockrelease)$/;
+const REMOVES = /^(h?del|getdel|expire|decr|[zsl]rem|zremrangebyscore|[lr]push|lockrelease)$/;
 const RUNS_SCRIPT = /^eval(?!uat)|(?<!va)lua|(?<!de|sub|tran|java|type)script/i;
 
 export class CallGraph {
@@ -38,6 +42,8 @@ export class CallGraph {
   readonly #files: Set<string>;
   readonly #summaries = new Map<Fn, Summary>();
   readonly #lockers: ReadonlySet<string>;
+  readonly #adders: ReadonlySet<string>;
+  readonly #removers: ReadonlySet<string>;
   readonly #senders: ReadonlySet<string>;
 
   constructor(units: readonly Unit[], symbols: SymbolTable, candidates: readonly Candidate[]) {
@@ -47,18 +53,26 @@ export class CallGraph {
     const all = units.flatMap((unit) => [...unit.functions, ...unit.nested]);
     this.#lockers = this.#callersOf(all, ({ locks }) => locks);
     this.#senders = this.#callersOf(all, ({ sends }) => sends);
+    this.#adders = this.#callersOf(all, ({ counts }) => counts, 1);
+    this.#removers = this.#callersOf(all, ({ removes }) => removes, 1);
     for (const fn of all)
       if (this.#summary(fn).acquires || (LOCK.test(words(fn.name)) && this.#calls(fn, this.#lockers)))
         this.#files.add(fn.unit.path);
   }
 
   isEntryPoint(fn: Fn): boolean {
-    const { acquires, releases, removes, size } = this.#summary(fn);
+    const { acquires, releases, removes, compares, size } = this.#summary(fn);
     const mayRelease =
       removes ||
       ((size < SMALL || RELEASE.test(words(fn.name)) || RENEW.test(words(fn.name))) && this.sends(fn));
+    // The check, the increment and the decrement of a semaphore may each have a function of their own.
+    const mayCheck = compares && size < SMALL * 3 && this.sends(fn);
     return (
-      acquires || releases || (this.#files.has(fn.unit.path) && mayRelease) || this.#calls(fn, this.#lockers)
+      acquires ||
+      releases ||
+      (this.#files.has(fn.unit.path) && (mayRelease || mayCheck)) ||
+      (this.#calls(fn, this.#adders) && this.#calls(fn, this.#removers)) ||
+      this.#calls(fn, this.#lockers)
     );
   }
 
@@ -94,13 +108,13 @@ export class CallGraph {
     return false;
   }
 
-  #callersOf(all: readonly Fn[], isTarget: (summary: Summary) => boolean): Set<string> {
+  #callersOf(all: readonly Fn[], isTarget: (summary: Summary) => boolean, maxDepth = MAX_DEPTH): Set<string> {
     const names = new Set<string>();
     const named = all.filter(
       (fn) =>
         !COMMON_NAME.test(fn.name) && this.#symbols.functions(fn.name, fn.unit).length <= MAX_DEFINITIONS,
     );
-    for (let depth = 0; depth < MAX_DEPTH; depth++)
+    for (let depth = 0; depth < maxDepth; depth++)
       for (const fn of named.filter((one) =>
         depth === 0 ? isTarget(this.#summary(one)) : this.#calls(one, names),
       ))
@@ -117,6 +131,8 @@ export class CallGraph {
       sends: false,
       releases: false,
       removes: false,
+      counts: false,
+      compares: false,
       size: 0,
       calls: new Set(),
     };
@@ -126,9 +142,10 @@ export class CallGraph {
     walk(fn.body, (code) => {
       summary.size++;
       if (code.is === 'yield') summary.sends = true;
+      if (code.is === 'binary' && /^[<>]=?$/.test(code.op)) summary.compares = true;
       if (code.is !== 'call') return;
       summary.calls.add(code.name);
-      const pattern = this.#candidates.get(code)?.pattern;
+      const { pattern, key } = this.#candidates.get(code) ?? {};
       const verb = verbOf(this.#symbols.alias(code.name, fn.unit) ?? code.name);
       const runsScript =
         this.#symbols.customCommands.has(code.name) ||
@@ -137,6 +154,8 @@ export class CallGraph {
       // A function that is named like a lock may reach Redis through any helper.
       const mayAcquire = runsScript || (isNamed && (usesRedis || verb === 'set'));
       summary.acquires ||= mayAcquire || pattern !== undefined;
+      summary.counts ||=
+        (pattern === 'counter' || pattern === 'collection') && !fn.parameters.some((one) => one.name === key);
       summary.locks ||=
         mayAcquire || (pattern !== undefined && pattern !== 'counter' && pattern !== 'collection');
       summary.sends ||=

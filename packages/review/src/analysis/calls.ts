@@ -163,11 +163,11 @@ function callWith(
 
   const group = groupOf(name, of, args, language);
   if (group !== undefined)
-    return interpreter.sender.group(group, args, state, scope, (fn, given, next) =>
+    return interpreter.sender.group(group, args, state, scope, line, (fn, given, next) =>
       invokeValue(interpreter, fn, given, next, scope, line),
     );
   if (isEnd(name, of, state))
-    return withCallback(interpreter, interpreter.sender.ends(state, scope), args, scope, line);
+    return withCallback(interpreter, interpreter.sender.ends(state, scope, line), args, scope, line);
 
   // A transaction that is conditional on still owning the lock.
   if (name === 'StringEqual' && args[0] !== undefined) {
@@ -179,6 +179,9 @@ function callWith(
       }),
     );
   }
+
+  if (/^(Sorted)?(Set|Hash|List)Length(Equal|LessThan)$/.test(name) && args[0] !== undefined)
+    return on(NULL, interpreter.note(state, scope, line, 'watch', identity(args[0].value)));
 
   const defined = symbols.customCommands.get(name);
   const custom = defined && scriptOf(names.constant(defined.code, defined.unit));

@@ -80,12 +80,20 @@ const NAMES: Readonly<Record<string, string>> = {
   hashset: 'hset',
   hashdelete: 'hdel',
   hashlength: 'hlen',
+  listlength: 'llen',
+  listremove: 'lrem',
+  setmembers: 'smembers',
+  hpexpire: 'hexpire',
+  hkeys: 'hgetall',
+  hashgetall: 'hgetall',
 };
 
 const VERBS = new Set(
   `set setnx setex psetex get getset getdel del expire persist ttl exists incr decr zadd zrem zremrangebyscore zcard zcount zrank
    zscore sadd srem scard lpop rpop lpush rpush llen hincrby hset hsetnx hdel hlen hget hexists watch unwatch multi exec discard time
-   eval evalsha locktake lockrelease lockextend`.split(/\s+/),
+   eval evalsha locktake lockrelease lockextend lrem hexpire mget smembers hgetall zrange lrange`.split(
+    /\s+/,
+  ),
 );
 const KEYLESS = new Set(['multi', 'exec', 'discard', 'time', 'unwatch']);
 /** Methods that take the command name as an argument. */
@@ -104,8 +112,16 @@ const KINDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     count: 'zcount',
   },
   opsforset: { add: 'sadd', remove: 'srem', size: 'scard' },
+  opsforlist: { remove: 'lrem', size: 'llen' },
   opsforhash: { increment: 'hincrby', put: 'hset', putifabsent: 'hsetnx', delete: 'hdel', size: 'hlen' },
 };
+
+/** The command of a method on `opsForSet()`, `boundSetOps(key)` and the like. */
+export function springVerbOf(operations: string, method: string): string | undefined {
+  const kind = operations.toLowerCase().replace(/^bound(\w+)ops$/, 'opsfor$1');
+  const name = method.toLowerCase();
+  return kind.startsWith('opsfor') ? KINDS[kind]?.[name] : undefined;
+}
 
 const verbs = new Map<string, string | undefined>();
 
@@ -146,8 +162,9 @@ export function commandOf(
     const cached = cacheCommand(lowerName, args, language);
     if (cached !== undefined) return cached;
   }
-  const verb =
-    KINDS[kind.replace('bound', 'opsfor').replace(/opsfor(\w+)ops/, 'opsfor$1')]?.[lowerName] ?? verbOf(name);
+  // go-redis and Jedis take the timeout before the keys.
+  if (/^b[lr]pop$/.test(lowerName) && /^(go|java|kotlin)$/.test(language)) args = args.slice(-1);
+  const verb = springVerbOf(kind, name) ?? verbOf(name);
   if (verb === undefined) return undefined;
   if (lowerName === 'putifabsent' && verb === 'setnx' && !/redis|cache/i.test(identity(of ?? NULL)))
     return undefined;

@@ -33,6 +33,8 @@ interface Common extends Place {
   readonly beside: boolean;
   /** The identifiers in the key expression, such as `lockKey`. */
   readonly keyName?: string;
+  /** The key stands for all keys of an MGET. */
+  readonly several?: boolean;
   /** The time to live that the command sets. */
   readonly expiry?: Expiry | undefined;
   /** The file mentions Redis or one of its clients. */
@@ -83,6 +85,8 @@ export type Event =
       readonly same: boolean;
       readonly taken?: boolean;
       readonly above?: boolean;
+      /** The size itself is compared with 0. */
+      readonly withZero?: boolean;
     })
   | (Common & {
       readonly what: 'work';

@@ -19,7 +19,7 @@ export function groupOf(
   const lowerName = name.replace(/Async$/, '').toLowerCase();
   if (of === undefined) return undefined;
   // `db.transaction(…)` is a database transaction.
-  if (lowerName === 'transaction' && !/redis|client|valkey|conn/i.test(identity(of))) return undefined;
+  if (lowerName === 'transaction' && !/redis|client|valkey|conn|\br\b/i.test(identity(of))) return undefined;
   if (ATOMIC.test(lowerName)) return { atomic: true };
   if (!PIPELINED.test(lowerName)) return undefined;
   const transaction = args.find((one) => one.name === 'transaction')?.value ?? args[0]?.value;

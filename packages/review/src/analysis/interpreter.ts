@@ -16,6 +16,7 @@ import { joined, part } from './operators.ts';
 import { mergePaths, type Outcome } from './outcome.ts';
 import { events, note, type Scope, START, type State } from './scope.ts';
 import { Sender } from './send.ts';
+import { isOversized } from './size.ts';
 import type { SymbolTable } from './symbols.ts';
 import { successAfterError, Tries } from './tries.ts';
 import { FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value.ts';
@@ -36,6 +37,8 @@ export interface Path {
 const STEPS = { direct: 8_000, caller: 1_200 };
 /** The second attempt is the last, so it gets more. */
 const SHALLOW_FACTOR = 3;
+/** The budget of a second attempt in which the function has acquired a key, so that it reaches the release. */
+const HOLDER_STEPS = 100_000;
 
 export class Interpreter {
   readonly symbols: SymbolTable;
@@ -48,6 +51,10 @@ export class Interpreter {
    * keys do not keep paths apart.
    */
   shallow = false;
+  /** For each file in which a value exceeded the size limit, a line on which it did. */
+  readonly oversized = new Map<string, number>();
+  /** How each entry point was started. */
+  readonly #starts = new Map<Fn, readonly [Scope, State]>();
   #steps = 0;
   #budget = 0;
   #scopes = 0;
@@ -86,7 +93,20 @@ export class Interpreter {
     return done;
   }
 
+  /**
+   * The paths through an entry point while Redis is down. Counters and sets are too common to fork on an error at
+   * each command, so this is asked only for the keys that turn out to be a semaphore's.
+   */
+  pathsInOutage(entry: Fn, keys: readonly string[]): Path[] {
+    const start = this.#starts.get(entry);
+    this.sender.unreachable = keys;
+    const paths = start ? this.#from(entry, ...start) : [];
+    this.sender.unreachable = undefined;
+    return paths;
+  }
+
   #from(fn: Fn, scope: Scope, state = START): Path[] {
+    this.#starts.set(fn, [scope, state]);
     this.shallow = false;
     const paths = this.#attempt(fn, scope, state);
     if (this.#steps <= this.#budget) return paths;
@@ -137,7 +157,7 @@ export class Interpreter {
       const ended: Outcome =
         one.how === 'return' || one.how === 'throw'
           ? one
-          : { ...one, how: 'return', value: speaks ? one.value : NULL };
+          : { ...one, how: 'return', value: speaks ? this.#bounded(one.value, fn.body, scope) : NULL };
       return this.#deferred(ended, scope);
     });
   }
@@ -183,14 +203,8 @@ export class Interpreter {
       ...this.place(scope, line),
       ...more,
     };
-    const quiet =
-      this.shallow &&
-      !/^(acquire|limit)$/.test(what) &&
-      // An increment matters only once something depends on it.
-      (what === 'enter' ||
-        !events(state).some((one) => one.key === key && (one.what === 'acquire' || one.what === 'enter'))) &&
-      !/lock/i.test(key);
-    return note(state, event as unknown as Event, quiet);
+    if (this.shallow && what === 'acquire' && scope.depth <= 2) this.#budget = HOLDER_STEPS;
+    return note(state, event as unknown as Event, this.shallow && isIncidental(what, key, state));
   }
 
   run(code: Code, state: State, scope: Scope): Outcome[] {
@@ -311,8 +325,18 @@ export class Interpreter {
     const outcomes = this.run(code, state, scope);
     const [only] = outcomes;
     // Nearly all expressions have one outcome, and flatMap is slow.
-    if (outcomes.length === 1 && only?.how === 'on') return next(only.value, only.state);
-    return outcomes.flatMap((one) => (one.how === 'on' ? next(one.value, one.state) : [one]));
+    if (outcomes.length === 1 && only?.how === 'on')
+      return next(this.#bounded(only.value, code, scope), only.state);
+    return outcomes.flatMap((one) =>
+      one.how === 'on' ? next(this.#bounded(one.value, code, scope), one.state) : [one],
+    );
+  }
+
+  /** Every operand and result passes through here, so no value grows for more than one step past the limit. */
+  #bounded(value: Value, code: Code, scope: Scope): Value {
+    if (code.is === 'constant' || !isOversized(value)) return value;
+    this.oversized.set(scope.unit.path, scope.unit.language === 'lua' ? scope.callLine : code.line);
+    return unknown('value');
   }
 
   all(
@@ -355,5 +379,18 @@ function isLogStatement(code: Code): boolean {
     code.is === 'call' &&
     (code.of?.is === 'name' || code.of?.is === 'member') &&
     /^_?log(ger|ging)?$/i.test(code.of.name)
+  );
+}
+
+/** Whether a second attempt may merge paths that differ only in this event. */
+function isIncidental(what: Event['what'], key: string, state: State): boolean {
+  if (what === 'acquire' || what === 'limit') return false;
+  const before = events(state);
+  // The check of a lock's key may be the start of an acquire. After an acquire, it is part of the work.
+  if (/lock/i.test(key) && (what === 'delete' || !before.some((one) => one.what === 'acquire'))) return false;
+  // An increment matters only once something depends on it.
+  return (
+    what === 'enter' ||
+    !before.some((one) => one.key === key && (one.what === 'acquire' || one.what === 'enter'))
   );
 }

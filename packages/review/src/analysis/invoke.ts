@@ -61,7 +61,11 @@ export function invoke(
     const rest: Value | undefined =
       parameter.rest &&
       (parameter.rest === 'positional'
-        ? { is: 'list', items: unnamed.slice(i).map((one) => one.value) }
+        ? {
+            is: 'list',
+            items: unnamed.slice(i).map((one) => one.value),
+            ...(unnamed.length > i && { exact: true }),
+          }
         : { is: 'object', entries: named.map((one) => [one.name ?? '', one.value]) });
     const value =
       rest ??

@@ -27,8 +27,10 @@ export function runLoop(
       );
       return tested.filter(({ how, value }) => how === 'on' && truth(value));
     });
+  const over = code.over === undefined ? undefined : interpreter.names.variable(code.over, state, scope);
+  const hasItems = over?.is === 'list' && over.exact;
   for (let round = 0; round < ROUNDS; round++) {
-    if (!code.testLast) active = check(active);
+    if (!code.testLast && !(hasItems && round === 0)) active = check(active);
     const done = active.flatMap((one) => interpreter.run(code.body, one.state, scope));
     left.push(...done.filter(({ how }) => how === 'return' || how === 'throw' || how === 'retry'));
     left.push(...done.filter(({ how }) => how === 'break').map((one): Outcome => ({ ...one, how: 'on' })));

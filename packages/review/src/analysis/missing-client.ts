@@ -10,6 +10,7 @@ import { truth } from './value.ts';
 
 const CLIENT = /\b(redis|valkey|jedis|rdb|redisson)( (client|conn|connection|template|pool|instance|db))?$/;
 const SENDS = /^(set|setnx|eval|evalsha|locktake|lock|acquire|using)$/;
+const COUNTS = /^(incr|hincrby|[zs](add|card)|[hl]len)$/;
 /** The calls that get a client from a StackExchange.Redis multiplexer or a Jedis pool. */
 const OPENS = /^(GetDatabase|getResource)$/;
 
@@ -56,7 +57,9 @@ function isClient(subject: Code, fn: Fn): boolean {
       sends ||=
         code.is === 'call' &&
         nameOf(code.of) === name &&
-        (OPENS.test(code.name) || (SENDS.test(verbOf(code.name) ?? code.name) && code.args.length > 1));
+        (OPENS.test(code.name) ||
+          COUNTS.test(verbOf(code.name) ?? '') ||
+          (SENDS.test(verbOf(code.name) ?? code.name) && code.args.length > 1));
       initialises ||=
         code.is === 'assign' &&
         nameOf(code.target) === name &&

@@ -1,6 +1,17 @@
 /** Pure operators on abstract values: member access, indexing and addition. */
 import { filled } from './builtins.ts';
-import { contains, FALSE, identity, NULL, plain, TRUE, text, unknown, type Value } from './value.ts';
+import {
+  contains,
+  FALSE,
+  identity,
+  lengthOf,
+  NULL,
+  plain,
+  TRUE,
+  text,
+  unknown,
+  type Value,
+} from './value.ts';
 
 export function entry(value: Value, name: string): Value | undefined {
   return value.is === 'object' ? value.entries.findLast(([key]) => key === name)?.[1] : undefined;
@@ -8,6 +19,8 @@ export function entry(value: Value, name: string): Value | undefined {
 
 /** A part of a stored value or reply inherits its abstract value. */
 export function memberOf(of: Value, name: string): Value {
+  const length = lengthOf(name, of);
+  if (length !== undefined) return length;
   const whole = of.is === 'unknown' ? `${of.name}.${name}` : name;
   if (/^(DateTime|DateTimeOffset)\.(Utc)?Now$/.test(whole)) return { is: 'clock' };
   if (/^Boolean\.(TRUE|FALSE)$/.test(whole)) return whole === 'Boolean.TRUE' ? TRUE : FALSE;
@@ -60,7 +73,10 @@ export function computed(op: string, one: Value, other: Value): Value {
       ? unknown(`${identity(a)}${op}${identity(b)}`)
       : { is: 'constant', value: result };
   }
-  const whole = joined([a, op === '-' && b.is === 'count' ? { ...b, subtracted: !b.subtracted } : b]);
+  const whole = joined([
+    a,
+    op === '-' && (b.is === 'count' || b.is === 'stored') ? { ...b, subtracted: !b.subtracted } : b,
+  ]);
   const known = [a, b].some(
     (one) => SPECIAL.has(one.is) || contains(one, 'clock') || contains(one, 'stored'),
   );

@@ -8,6 +8,7 @@ import type { Timeout } from './event.ts';
 import { type Expiry, expiryOf } from './expiry.ts';
 import type { CommandGroup } from './group.ts';
 import type { Interpreter } from './interpreter.ts';
+import { part } from './operators.ts';
 import { mergePaths, type Outcome } from './outcome.ts';
 import { events, type Scope, type State, set } from './scope.ts';
 import type { Script, ScriptArguments } from './script.ts';
@@ -35,6 +36,8 @@ export class Sender {
   readonly #interpreter: Interpreter;
   readonly #scripts = new Map<string, Fn | undefined>();
   #groups = 0;
+  /** Set to simulate an outage: commands on these keys fail, as do all scripts and batches. */
+  unreachable: readonly string[] | undefined;
   /** For the source of each script, the calls that send it: from `file:line` to the name of the function. */
   readonly scriptSites = new Map<string, Map<string, string>>();
 
@@ -49,6 +52,8 @@ export class Sender {
       before.group === undefined &&
       !events(before).some(({ what }) => what === 'watch');
     const state = reopens ? { ...before, group: { id: ++this.#groups, atomic: false, replies: [] } } : before;
+    if (state.group === undefined && this.unreachable?.includes(identity(command.key)))
+      return [this.#failure(identity(command.key), state, scope, line)];
     this.#interpreter.tries.mayThrow(state);
     const sent = this.#effect(command, state, scope, line);
     if (state.group === undefined) return sent;
@@ -137,6 +142,11 @@ export class Sender {
           ];
 
         return noted('read', { is: 'stored', key });
+      case 'mget': {
+        // As in a loop, the last key stands for all.
+        const last = identity(given.is === 'list' ? part(given) : (rest.at(-1)?.value ?? given));
+        return noted('read', { is: 'stored', key: last }, { key: last, several: true });
+      }
       case 'getset':
         return noted('swap', { is: 'stored', key }, { value, timeout: 'no' });
       case 'getdel':
@@ -218,19 +228,29 @@ export class Sender {
       case 'lpop':
       case 'rpop': {
         const got = interpreter.note(state, scope, line, 'enter', key, { how: 'permits', value: all });
-        return [...done({ is: 'unknown', name: `one of ${key}` }, got), ...done(NULL)];
+        return [
+          ...done({ is: 'unknown', name: `one of ${key}` }, got),
+          ...done(NULL, interpreter.note(state, scope, line, 'absent', key)),
+        ];
       }
       case 'zrem':
       case 'srem':
       case 'hdel':
+      case 'lrem':
       case 'lpush':
       case 'rpush':
         return done(unknown('removed'), interpreter.note(state, scope, line, 'leave', key, { how: verb }));
+      case 'hexpire':
       case 'zremrangebyscore':
         return done(
           unknown('removed'),
           interpreter.note(state, scope, line, contains(all, 'clock') ? 'clock' : 'clean', key),
         );
+      case 'smembers':
+      case 'hgetall':
+      case 'zrange':
+      case 'lrange':
+        return done({ is: 'unknown', name: `${verb} ${line}`, membersOf: key });
       case 'zcard':
       case 'zcount':
       case 'zrank':
@@ -276,18 +296,27 @@ export class Sender {
     args: readonly Arg[],
     state: State,
     scope: Scope,
+    line: number,
     invoke: (fn: Value, args: readonly Arg[], state: State) => Outcome[],
   ): Outcome[] {
     // `redis.pipeline(); …; pipe.multi()` is a single group.
     const began = { ...state, group: { id: ++this.#groups, atomic, replies: [] } };
     const fn = args.find(({ value }) => value.is === 'function')?.value;
     if (fn === undefined) return [{ how: 'on', value: { is: 'batch' }, state: began }];
-    return invoke(fn, [{ value: { is: 'batch' } }], began).flatMap((one) =>
-      one.how === 'on' ? this.ends(one.state, scope) : [one],
+    // redis-py's `transaction(fn, *keys)` watches the keys.
+    const watched = scope.unit.language === 'python' ? args.slice(1).filter(({ name }) => !name) : [];
+    const watching = watched.reduce<State>(
+      (now, key) =>
+        this.#interpreter.note({ ...now, group: undefined }, scope, line, 'watch', identity(key.value)),
+      began,
+    );
+    return invoke(fn, [{ value: { is: 'batch' } }], watching).flatMap((one) =>
+      one.how === 'on' ? this.ends(one.state, scope, line) : [one],
     );
   }
 
-  ends(state: State, scope: Scope): Outcome[] {
+  ends(state: State, scope: Scope, line: number): Outcome[] {
+    if (this.unreachable) return [this.#failure('', { ...state, group: undefined }, scope, line)];
     const replies: Value = { is: 'list', items: state.group?.replies ?? [] };
     const value: Value =
       scope.unit.language === 'go' ? { is: 'answer', value: replies, error: NULL } : replies;
@@ -302,6 +331,8 @@ export class Sender {
     scope: Scope,
     line: number,
   ): Outcome[] {
+    const failure = (): Outcome => this.#failure(identity(keys[0] ?? NULL), state, scope, line);
+    if (this.unreachable) return [failure()];
     const fn = this.#script(source, scope, line);
     this.scriptSites.set(
       source,
@@ -332,19 +363,20 @@ export class Sender {
       }),
     );
     // Any script may be an acquire that gets no reply. The rules drop this event if no path acquires here.
-    if (!/set/i.test(source)) return mergePaths(ended);
-    const failed = interpreter.note(state, scope, line, 'acquire', identity(keys[0] ?? NULL), {
+    return /set/i.test(source) ? [...mergePaths(ended), failure()] : mergePaths(ended);
+  }
+
+  /** A request that may be an acquire gets no reply. */
+  #failure(key: string, before: State, scope: Scope, line: number): Outcome {
+    const state = this.#interpreter.note(before, scope, line, 'acquire', key, {
       got: 'error',
       timeout: 'unknown',
       value: NULL,
     });
     const error: Value = { is: 'error' };
-    return [
-      ...mergePaths(ended),
-      isGo
-        ? { how: 'on', value: { is: 'answer', value: NO, error }, state: failed }
-        : { how: 'throw', value: error, state: failed },
-    ];
+    return scope.unit.language === 'go'
+      ? { how: 'on', value: { is: 'answer', value: NO, error }, state }
+      : { how: 'throw', value: error, state };
   }
 
   #script(source: string, scope: Scope, line: number): Fn | undefined {

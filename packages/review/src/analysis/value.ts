@@ -17,6 +17,8 @@ export type Value =
       readonly name: string;
       /** A parameter whose default is null or 0. */
       readonly optional?: boolean;
+      /** The key of the collection whose members it lists. */
+      readonly membersOf?: string;
     }
   /** A unique random token. */
   | { readonly is: 'random' }
@@ -35,12 +37,18 @@ export type Value =
       readonly key: string;
       /** Only whether the key (EXISTS) or a field of it (HEXISTS) exists. */
       readonly exists?: 'key' | 'field';
+      readonly subtracted?: boolean;
     }
   | { readonly is: 'remaining'; readonly key: string; readonly nullWithoutExpiry: boolean }
   /** A collection's size, or a rank in it. */
   | { readonly is: 'count'; readonly key: string; readonly subtracted?: boolean }
   | { readonly is: 'object'; readonly entries: readonly (readonly [string, Value])[] }
-  | { readonly is: 'list'; readonly items: readonly Value[] }
+  | {
+      readonly is: 'list';
+      readonly items: readonly Value[];
+      /** It is not empty, and its length is known. Other lists may have been changed by code that was not followed. */
+      readonly exact?: true;
+    }
   | { readonly is: 'function'; readonly fn: Fn; readonly scope: Scope }
   /** A (value, error) pair in Go. */
   | { readonly is: 'answer'; readonly value: Value; readonly error: Value }
@@ -120,6 +128,8 @@ export function truth(given: Value): boolean | undefined {
       return Boolean(value.value);
     case 'reply':
       return value.yes;
+    case 'list':
+      return value.exact;
     case 'random':
     case 'clock':
     case 'error':
@@ -167,4 +177,12 @@ export function contains(value: Value, is: Value['is']): boolean {
   if (value.is === 'answer') return contains(value.value, is);
   if (value.is === 'object') return value.entries.some(([, part]) => contains(part, is));
   return false;
+}
+
+/** The value of `x.length`, `x.size()` or `len(x)`, if `name` is one of those and the length matters. */
+export function lengthOf(name: string, given: Value): Value | undefined {
+  if (!/^(len|length|size|count)$/i.test(name)) return undefined;
+  const value = plain(given);
+  if (value.is === 'list' && value.exact) return { is: 'constant', value: value.items.length };
+  return value.is === 'unknown' && value.membersOf ? { is: 'count', key: value.membersOf } : undefined;
 }

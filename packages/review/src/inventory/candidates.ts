@@ -6,8 +6,8 @@ import type { Timeout } from '../analysis/event.ts';
 import { LUA } from '../analysis/script.ts';
 import type { SymbolTable } from '../analysis/symbols.ts';
 import type { Call, Code, Unit } from '../syntax/code.ts';
-import { keyNameOf, namesIn, parts } from '../syntax/walk.ts';
-import { words } from '../vocabulary.ts';
+import { keyNameOf, namesIn, parts, walk } from '../syntax/walk.ts';
+import { OFF, words } from '../vocabulary.ts';
 import { type Pattern, patternOf, timeoutOfCall, verbOfCall } from './patterns.ts';
 import { patternOfScript, timeoutOfScript } from './script-patterns.ts';
 
@@ -31,14 +31,16 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
   const found: Candidate[] = [];
   const seen = new Set<Code>();
   const { language, path: file } = unit;
+  const measures = symbols.usesRedis(unit) && measuresCollection(unit);
   const search = (body: Code, name: string): void => {
     const calls: Call[] = [];
-    let mentionsNx = false;
+    let [mentionsNx, compares] = [false, false];
     const visit = (code: Code, label: string): void => {
       if (code.is === 'function' && code.fn.name !== '') return;
       if (code.is === 'call' && !seen.has(code)) calls.push(code);
       if ('name' in code) mentionsNx ||= /^nx$|if_?absent$|notexists$/i.test(code.name);
       if (code.is === 'constant') mentionsNx ||= /^nx$/i.test(String(code.value));
+      if (code.is === 'binary') compares ||= /^(<|>=)$/.test(code.op);
       const literals = literalsOf(code);
       if (!LUA.test(literals.join(''))) {
         for (const part of parts(code))
@@ -59,9 +61,9 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
     };
     visit(body, name);
     const nameOf = (call: Call): string => symbols.alias(call.name, unit) ?? call.name;
-    const keysOf = (verbs: RegExp): Set<string> =>
+    const keysOf = (verbs: RegExp, among = calls): Set<string> =>
       new Set(
-        calls
+        among
           .filter((call) => verbs.test(verbOfCall(call, nameOf(call)) ?? call.name))
           .map((call) => keyNameOf(call, language)),
       );
@@ -71,7 +73,9 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
       name: words(name),
       mentionsNx,
       read: keysOf(/^(get|exists|has|read)$/),
-      deleted: keysOf(/^del$/),
+      deleted: new Set([...keysOf(/^del$/), ...keysOf(/^(set|put|write)$/, calls.filter(turnsOff))]),
+      countsKeys: compares && calls.some(listsKeys),
+      measures,
     };
     for (const call of calls) {
       const pattern = patternOf(call, nameOf(call), around);
@@ -92,6 +96,30 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
   search(unit.top, '');
   for (const [name, code] of [...unit.constants, ...unit.classes.flatMap(({ fields }) => [...fields])])
     search(code, name);
+  return found;
+}
+
+/** `set(key, '0')` */
+const turnsOff = ({ args }: Call): boolean =>
+  args.slice(1, 3).some(({ value }) => value.is === 'constant' && OFF.test(String(value.value)));
+
+/** `keys('job:*')` */
+const listsKeys = (call: Call): boolean =>
+  /^(keys|scan_iter)$/i.test(call.name) && namesIn(call).some((one) => one.endsWith('*'));
+
+/** `hlen(key)`, `llen(key)` or `len(hgetall(key))` */
+function measuresCollection({ functions, top }: Unit): boolean {
+  const sends = (code: Code, verbs: RegExp): boolean =>
+    code.is === 'call' && verbs.test(verbOfCall(code, code.name) ?? '');
+  let found = false;
+  for (const body of [top, ...functions.map((fn) => fn.body)])
+    walk(body, (code) => {
+      found ||=
+        sends(code, /^[hl]len$/) ||
+        ('name' in code &&
+          /^(len|length|size|count)$/.test(code.name) &&
+          parts(code).some((part) => sends(part, /^(hgetall|lrange)$/)));
+    });
   return found;
 }
 

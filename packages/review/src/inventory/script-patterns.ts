@@ -18,11 +18,11 @@ const setsIfAbsent = (source: string): boolean =>
 
 /** `ZCARD key` and `ZADD key now id` */
 const countsAndAdds = (source: string): boolean =>
-  sends(source, 'zadd|sadd') && sends(source, 'zcard|zcount|zrank|scard');
+  sends(source, 'zadd|sadd|hset|[lr]push') && sends(source, 'zcard|zcount|zrank|scard|[hl]len|smembers');
 
 /** `EXISTS key` and `HSET key id 1` */
 const readsAndWrites = (source: string): boolean =>
-  sends(source, 'h?get|h?exists|p?ttl') && sends(source, 'set|p?setex|hm?set');
+  sends(source, '[hm]?get|h?exists|p?ttl|scan|keys') && sends(source, 'set|p?setex|hm?set');
 
 /** `INCR key` */
 const changesCounter = (source: string): boolean => sends(source, 'h?incr(by)?|decr(by)?');

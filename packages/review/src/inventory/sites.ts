@@ -2,7 +2,7 @@
  * What the syntax alone says about each call: its key, what becomes of its reply, and whether the key is
  * removed anywhere. This is the evidence for the places that the interpreter could not trace.
  */
-import { COLLECTION, verbOf } from '../analysis/command.ts';
+import { COLLECTION } from '../analysis/command.ts';
 import type { SymbolTable } from '../analysis/symbols.ts';
 import { pattern } from '../analysis/value.ts';
 import { push } from '../multimap.ts';
@@ -11,7 +11,7 @@ import type { Call, Code, Fn, Unit } from '../syntax/code.ts';
 import { namesIn, parts, walk } from '../syntax/walk.ts';
 import { REMOVE, words } from '../vocabulary.ts';
 import { keyText, type Resolve } from './keys.ts';
-import { verbOfCall } from './patterns.ts';
+import { RAW, verbOfCall } from './patterns.ts';
 
 export interface Site {
   readonly call: Call;
@@ -40,12 +40,15 @@ export class Sites {
   readonly #byName = new Map<string, Site[]>();
   readonly #removalsByKey = new Map<string, Site[]>();
   readonly #byKey = new Map<string, Site[]>();
+  /** The names of the functions whose result is compared with a limit. */
+  readonly #compared = new Set<string>();
 
   constructor(units: readonly Unit[], symbols: SymbolTable) {
     for (const unit of units) {
       const top: Fn = { name: '', parameters: [], body: unit.top, line: 1, unit, decorators: [] };
       for (const fn of [...unit.functions, ...unit.nested, top])
-        for (const site of sitesIn(fn, symbols)) if (!this.#byCall.has(site.call)) this.#add(site);
+        for (const site of sitesIn(fn, symbols, this.#compared))
+          if (!this.#byCall.has(site.call)) this.#add(site);
     }
   }
 
@@ -71,6 +74,21 @@ export class Sites {
     return this.#byKey.get(idOf(place)) ?? [];
   }
 
+  /** Whether some code reads the key's size, and it or its caller compares that with a limit. */
+  hasLimit(change: Site): boolean {
+    const readsSize = ({ verb, field }: Site): boolean =>
+      /^(get|[sz]card|zcount|zrank|[hl]len)$/.test(verb) || (verb === 'hget' && field === change.field);
+    // A function that checks and removes, but does not add, trims the collection.
+    const trims = (fn: Fn): boolean =>
+      fn !== change.fn && this.removalsOf(change).some((removal) => removal.fn === fn);
+    return this.onKey(change).some(
+      (site) =>
+        readsSize(site) &&
+        !trims(site.fn) &&
+        (site.limited || (site.reply !== 'ignored' && this.#compared.has(site.fn.name))),
+    );
+  }
+
   /** The calls that delete this key, decrement it, or remove a member from it. */
   removalsOf(place: Pick<Site, 'file' | 'key'>): readonly Site[] {
     return (this.#removalsByKey.get(idOf(place)) ?? []).filter((site) => site !== place);
@@ -93,7 +111,8 @@ export function isRemoval({ verb, call }: Site): boolean {
   return REMOVE.test(verb) || (isNegative && call.args.length > 1);
 }
 
-function sitesIn(fn: Fn, symbols: SymbolTable): Site[] {
+/** Also adds to `compared`, since a call without arguments is no site. */
+function sitesIn(fn: Fn, symbols: SymbolTable, compared: Set<string>): Site[] {
   const { unit } = fn;
   const nodes: Code[] = [];
   const collect = (code: Code): void => {
@@ -144,8 +163,9 @@ function sitesIn(fn: Fn, symbols: SymbolTable): Site[] {
   const calls = nodes.filter((code) => code.is === 'call');
   const siblings: Site[] = [];
   for (const call of calls) {
+    if (limited.has(call)) compared.add(call.name);
     const command = verbOfCall(call, call.name);
-    const [key, field] = operandsOf(call, command !== undefined && verbOf(call.name) === undefined);
+    const [key, field] = operandsOf(call, command !== undefined && RAW.test(call.name));
     if (key === undefined || call.makes) continue;
     const resolve = resolver(call.line);
     const receiver = call.of && 'name' in call.of && call.of.is !== 'call' ? call.of.name : '';

@@ -1,9 +1,23 @@
 /** Rewrites acquires without NX (GET or EXISTS and then SET, or GETSET) as acquire events. */
 import type { Acquire, Event } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
-import { identity } from '../analysis/value.ts';
-import { BUSY, LOCK, LOCKOUT, RELEASE, RENEW, words } from '../vocabulary.ts';
+import { identity, pattern } from '../analysis/value.ts';
+import { BUSY, LOCK, LOCKOUT, OFF, RELEASE, RENEW, words } from '../vocabulary.ts';
 import { locationOf } from './location.ts';
+
+/** Rewrites `SET flag 0` as a delete, if other code sets that flag to another constant. Takes all paths. */
+export function withFlagResets(paths: readonly Path[]): readonly Path[] {
+  const resets = new Map<Event, Event>();
+  const flags = new Set<string>();
+  for (const { events } of paths)
+    for (const event of events) {
+      if (event.what !== 'write' || event.value.is !== 'constant') continue;
+      if (OFF.test(identity(event.value))) resets.set(event, { ...event, what: 'delete' });
+      else flags.add(pattern(event.key));
+    }
+  for (const event of resets.keys()) if (!flags.has(pattern(event.key))) resets.delete(event);
+  return paths.map((path) => ({ ...path, events: path.events.map((event) => resets.get(event) ?? event) }));
+}
 
 /** Takes the paths of one entry point. */
 export function withCheckThenSet(paths: readonly Path[]): readonly Path[] {

@@ -4,8 +4,9 @@ import { contains, identity } from '../analysis/value.ts';
 import { ACQUIRE, BUSY, DATA, LOCK, NOT_A_LOCK, RELEASE, words } from '../vocabulary.ts';
 import type { Confidence } from './fault.ts';
 import { type Hold, hasLiteral } from './hold.ts';
-import { locationOf } from './location.ts';
+import { locationId, locationOf } from './location.ts';
 import type { Lock } from './lock.ts';
+import type { Semaphore } from './semaphore.ts';
 
 export type Classification =
   | { readonly status: 'judged'; readonly sure: Confidence }
@@ -30,7 +31,7 @@ const OTHER_USE = 'its name suggests deduplication, a one-time token or a rate l
 const LIKELY = 3;
 const CERTAIN = 5;
 
-export function classify(lock: Lock): Classification {
+export function classify(lock: Lock, semaphores: readonly Semaphore[]): Classification {
   const { acquire, holds, won, keys, elsewhere } = lock;
   if (acquire.library !== undefined) return { status: 'judged', sure: 'certain' };
   const at = locationOf(acquire);
@@ -52,6 +53,8 @@ export function classify(lock: Lock): Classification {
   const releases = (hold: Hold): boolean => hold.deletes.length + hold.releases.length > 0;
   const completed = won.filter((hold) => !hold.failed && !hold.truncated);
   const released = completed.some(releases);
+  if (!released && semaphores.some(({ initialisers }) => initialisers.includes(locationId(acquire))))
+    return notALock("it marks a semaphore's list of permits as filled");
   const kept = completed.some(
     (hold) => !releases(hold) && !hold.readsKey && hold.works.size > 0 && hold.ends === 'return',
   );

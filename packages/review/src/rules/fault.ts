@@ -12,6 +12,7 @@ export const FAULTS = [
   'breaks-others-lock',
   'blind-renew',
   'semaphore-leak',
+  'count-then-add',
 ] as const;
 
 export type Fault = (typeof FAULTS)[number];

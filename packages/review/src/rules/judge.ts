@@ -4,15 +4,17 @@ import type { Expiry } from '../analysis/expiry.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import type { Priority } from '../finding.ts';
 import { groupBy } from '../multimap.ts';
-import { withCheckThenSet } from './check-then-set.ts';
+import { withCheckThenSet, withFlagResets } from './check-then-set.ts';
 import { type Classification, classify } from './classify.ts';
 import type { Client } from './clients.ts';
+import { fallsBack } from './fallback.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
-import { type Lock, locksOf } from './lock.ts';
+import { isSlot, type Lock, locksOf } from './lock.ts';
+import type { Outage } from './permit-attempts.ts';
 import { ignoresRefusal } from './refusal.ts';
 import type { Violation } from './rule.ts';
 import { RULES } from './rules.ts';
-import { semaphoresOf } from './semaphore.ts';
+import { type Semaphore, semaphoresOf } from './semaphore.ts';
 import { timeoutOf } from './timeout.ts';
 
 export type Verdict = Classification & {
@@ -56,15 +58,22 @@ function noteOn({ acquire, holds, elsewhere }: Lock): string | undefined {
   const isReleased = [...holds, elsewhere].some(
     ({ deletes, releases }) => deletes.length + releases.length > 0,
   );
-  return isReleased || acquire.library ? undefined : 'no release was found, so none was checked';
+  return isReleased || acquire.library ? noteOnFallback(holds) : 'no release was found, so none was checked';
 }
 
-export function judge(interpreted: readonly Path[]): Verdict[] {
-  const paths = groupBy(interpreted, ({ entry }) => entry).flatMap(withCheckThenSet);
+function noteOnFallback(holds: Lock['holds']): string | undefined {
+  return holds.some((hold) => fallsBack(hold, holds))
+    ? 'after an error it falls back to another lock, which does not exclude the holders of this one'
+    : undefined;
+}
+
+export function judge(interpreted: readonly Path[], inOutage: Outage): Verdict[] {
+  const paths = groupBy(withFlagResets(interpreted), ({ entry }) => entry).flatMap(withCheckThenSet);
+  const semaphores = semaphoresOf(paths, inOutage);
   const locks = locksOf(paths);
   const writes = [
     ...new Set(
-      paths.flatMap(({ events }) =>
+      interpreted.flatMap(({ events }) =>
         events.filter(
           ({ what }) =>
             what === 'write' || what === 'swap' || what === 'enter' || what === 'leave' || what === 'expire',
@@ -81,7 +90,7 @@ export function judge(interpreted: readonly Path[]): Verdict[] {
     .map((lock): Verdict => {
       const { acquire, holds, keys } = lock;
       const { file, line, function: name } = locationOf(acquire);
-      const classification = classify(lock);
+      const classification = classify(lock, semaphores);
       const timeout = timeoutOf(lock);
       const found = Object.values(RULES).flatMap((rule) => rule.checkLock?.(lock) ?? []);
       const latent = found.filter(({ fault }) => timeout === 'no' && RULES[fault].needsExpiry);
@@ -96,7 +105,7 @@ export function judge(interpreted: readonly Path[]): Verdict[] {
         line,
         function: name,
         key: acquire.key,
-        kind: 'lock',
+        kind: isSlot(lock) ? 'semaphore' : 'lock',
         timeout,
         expiry: expiryOfLock(lock),
         ...(isJudged && note && { note }),
@@ -108,5 +117,27 @@ export function judge(interpreted: readonly Path[]): Verdict[] {
         ],
       };
     });
-  return [...verdicts, ...semaphoresOf(paths)];
+  return [...verdicts, ...semaphores.map(verdictOnSemaphore)];
+}
+
+function verdictOnSemaphore(semaphore: Semaphore): Verdict {
+  const { acquire, holds, sure, timeout, covers } = semaphore;
+  const { file, line, function: name } = locationOf(acquire);
+  const note = semaphore.sweeps
+    ? 'it removes stale holders itself, which was not checked'
+    : noteOnFallback(holds);
+  const violations = Object.values(RULES).flatMap((rule) => rule.checkSemaphore?.(semaphore) ?? []);
+  return {
+    status: 'judged',
+    sure,
+    file,
+    line,
+    function: name,
+    key: acquire.key,
+    kind: 'semaphore',
+    timeout,
+    ...(note && { note }),
+    violations,
+    covers,
+  };
 }

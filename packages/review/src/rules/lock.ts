@@ -11,7 +11,8 @@ import { type Access, follow, type Hold, hasLiteral, holdsOf, sameKey } from './
 import { callersOf, locationId, locationOf } from './location.ts';
 import { type Bypasses, bypassesOf, skipsAcquire } from './offline.ts';
 
-export interface Lock {
+/** What locks and semaphores have in common. A rule that needs no more applies to both. */
+export interface Attempts {
   readonly acquire: Acquire;
   readonly holds: readonly Hold[];
   /** The holds whose acquire succeeded. */
@@ -19,6 +20,9 @@ export interface Lock {
   /** Its key in each calling context. */
   readonly keys: readonly string[];
   readonly bypasses: Bypasses;
+}
+
+export interface Lock extends Attempts {
   /** Accesses on paths that do not acquire it: `unlock()`, `extend()`. */
   readonly elsewhere: {
     readonly deletes: Access[];
@@ -73,6 +77,13 @@ export function locksOf(paths: readonly Path[]): Lock[] {
       }
     }
   return locks;
+}
+
+/** It reads several keys with MGET and takes only one of them, so each key is a permit of a semaphore. */
+export function isSlot({ won }: Lock): boolean {
+  return won.every(
+    ({ before, overwritten, waits }) => before.some((event) => event.several) && !overwritten && !waits,
+  );
 }
 
 /** A plain SET with an expiry, in a function that renews or in a loop that sleeps other than to retry. */

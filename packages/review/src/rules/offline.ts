@@ -61,7 +61,7 @@ function placeOf(check: Event, holds: readonly Hold[]): Pick<Event, 'scope' | 'l
 }
 
 /** A holder makes the same call, and a refused contender does not. */
-function isProtected(work: Work, holds: readonly Hold[]): boolean {
+export function isProtected(work: Work, holds: readonly Hold[]): boolean {
   const makes = (got: Hold['got']): boolean =>
     holds.some(
       (hold) => hold.got === got && !hold.failed && hold.calls.some((call) => isSameCall(work, call)),

@@ -4,6 +4,7 @@ import type { Client } from './clients.ts';
 import type { Fault } from './fault.ts';
 import { locationOf } from './location.ts';
 import type { Lock } from './lock.ts';
+import type { Semaphore } from './semaphore.ts';
 import type { Ttl } from './ttl.ts';
 
 export interface Rule {
@@ -15,6 +16,7 @@ export interface Rule {
   /** The bug does harm only if the lock expires, because otherwise it cannot change hands while it is held. */
   readonly needsExpiry?: true;
   readonly checkLock?: (lock: Lock) => Violation[];
+  readonly checkSemaphore?: (semaphore: Semaphore) => Violation[];
 }
 
 export interface Violation {

@@ -12,6 +12,7 @@ import { blindRenew } from './faults/blind-renew.ts';
 import { breaksOthersLock } from './faults/breaks-others-lock.ts';
 import { clientClock } from './faults/client-clock.ts';
 import { compareThenDelete } from './faults/compare-then-delete.ts';
+import { countThenAdd } from './faults/count-then-add.ts';
 import { expiryInSecondStep } from './faults/expiry-in-second-step.ts';
 import { failsOpen } from './faults/fails-open.ts';
 import { noExpiry } from './faults/no-expiry.ts';
@@ -35,4 +36,5 @@ export const RULES: Readonly<Record<Fault, Rule>> = {
   'breaks-others-lock': breaksOthersLock,
   'fails-open': failsOpen,
   'semaphore-leak': semaphoreLeak,
+  'count-then-add': countThenAdd,
 };

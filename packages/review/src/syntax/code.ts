@@ -59,6 +59,8 @@ export type Code =
       readonly body: Code;
       readonly after?: Code;
       readonly testLast?: boolean;
+      /** The variable whose items a for-each loop visits. */
+      readonly over?: string;
     })
   | (Node & {
       readonly is: 'try';

@@ -185,6 +185,7 @@ export function each(over: Code, target: Code, body: Code, line: number): Code {
   const element: Code = { is: 'index', of: over, index: { is: 'name', name: 'each item', line }, line };
   return {
     is: 'loop',
+    ...(over.is === 'name' && { over: over.name }),
     // A condition of its own, or the end of one loop would imply that the next is empty.
     test: { is: 'name', name: `more items ${line}`, line },
     body: {

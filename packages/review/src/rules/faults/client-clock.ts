@@ -14,4 +14,9 @@ export const clientClock: Rule = {
     const clock = clockOf(lock);
     return clock ? [violation('client-clock', clock)] : [];
   },
+  checkSemaphore: ({ prunes }) =>
+    prunes
+      .filter(({ what }) => what === 'clock')
+      .slice(0, 1)
+      .map((clock) => violation('client-clock', clock)),
 };

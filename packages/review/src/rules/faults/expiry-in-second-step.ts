@@ -2,19 +2,23 @@
 import { callStack } from '../../analysis/event.ts';
 import { atomicAcquire } from '../fixes.ts';
 import type { Hold } from '../hold.ts';
-import type { Lock } from '../lock.ts';
+import type { Attempts } from '../lock.ts';
 import { type Rule, type Violation, violation } from '../rule.ts';
 import { expiries } from '../timeout.ts';
 
 export const expiryInSecondStep: Rule = {
   title: 'The expiry is set by a second command',
   why: 'If the holder crashes between the two commands, the lock never expires.',
-  fix: atomicAcquire,
+  fix: (client, ttl, kind) =>
+    kind === 'semaphore'
+      ? 'take the permit and set the expiry in one script, or in one MULTI/EXEC'
+      : atomicAcquire(client, ttl),
   shown: { step: '2', scenario: 'a crash between SETNX and EXPIRE' },
   checkLock: check,
+  checkSemaphore: check,
 };
 
-function check({ won }: Lock): Violation[] {
+function check({ won }: Attempts): Violation[] {
   const hold = won.find(expiresSeparately);
   return hold ? [secondStep(hold)] : [];
 }

@@ -1,8 +1,10 @@
 /** Example: `try { return await acquire() } catch { return true }`, or `if (!redis) return true`. */
 import { groupBy } from '../../multimap.ts';
+import { fallsBack } from '../fallback.ts';
 import type { Hold } from '../hold.ts';
 import { locationOf } from '../location.ts';
-import type { Lock } from '../lock.ts';
+import type { Attempts } from '../lock.ts';
+import { isProtected } from '../offline.ts';
 import { type Rule, type Violation, violation } from '../rule.ts';
 
 export const failsOpen: Rule = {
@@ -12,10 +14,11 @@ export const failsOpen: Rule = {
     'fail if Redis is unavailable, or retry until a deadline; proceed only if Redis granted the lock',
   shown: { step: '11', scenario: 'an error is treated as success' },
   checkLock: check,
+  checkSemaphore: check,
 };
 
-function check({ acquire, holds, bypasses }: Lock): Violation[] {
-  const own = holds.filter(({ entry }) => entry === locationOf(acquire).scope.fn);
+function check({ acquire, holds, bypasses }: Attempts): Violation[] {
+  const own = holds.filter((hold) => hold.entry === locationOf(hold.acquire).scope.fn);
   const offline = [...(returnsSuccess(own) ? bypasses.grants : []), ...bypasses.works].map(
     (event): Violation => ({ ...violation('fails-open', event), key: acquire.key, inferred: true }),
   );
@@ -36,14 +39,40 @@ function proceedsAfterError(holds: readonly Hold[]): Violation[] {
     !holds.some(({ shallow }) => shallow) &&
     !refused.some(({ truncated }) => truncated);
   const signals = returnsSuccess(holds);
+  // An acquire function may return the caller's own token on success, or return nothing and throw on a refusal.
+  const returnsLikeHolder = ({ entry, result }: Hold): boolean => {
+    const refusesWithError =
+      entry.unit.language === 'go' || refused.some(({ ends, failed }) => ends === 'throw' && !failed);
+    const isSame = (hold: Hold): boolean => hold.ends === 'return' && hold.result === result;
+    return (
+      isComplete &&
+      /acquire/i.test(entry.name) &&
+      won.some((hold) => isSame(hold) && hold.deletes.length + hold.releases.length === 0) &&
+      refused.some(({ waits }) => !waits) &&
+      !refused.some(isSame) &&
+      ((result === 'null' && refusesWithError) || entry.parameters.some(({ name }) => result === `{${name}}`))
+    );
+  };
+  // The handler has its own call of the callback, as in `catch { return work() }`.
+  const runsCallback = ({ calls }: Hold): boolean =>
+    calls.some(
+      (call) =>
+        (call.name.startsWith('yield') || call.scope.fn.parameters.some(({ name }) => name === call.name)) &&
+        won.some((hold) =>
+          hold.calls.some(({ name, args }) => name === call.name && args?.length === call.args?.length),
+        ) &&
+        isProtected(call, holds),
+    );
   const open = holds.find(
     (hold) =>
       hold.got === 'error' &&
       hold.ends === 'return' &&
       !hold.reportsError &&
       !hold.recurses &&
+      !fallsBack(hold, holds) &&
       ((hold.returnsTruthy === true && signals) ||
-        (isComplete && [...hold.works].some((work) => protectedWork.has(work)))),
+        returnsLikeHolder(hold) ||
+        (isComplete && (runsCallback(hold) || [...hold.works].some((work) => protectedWork.has(work))))),
   );
   return open
     ? [
@@ -59,5 +88,7 @@ function proceedsAfterError(holds: readonly Hold[]): Violation[] {
 /** Whether a truthy result of the function means that the lock was acquired. */
 function returnsSuccess(holds: readonly Hold[]): boolean {
   const truthy = holds.filter(({ returnsTruthy, failed }) => returnsTruthy === true && !failed);
-  return truthy.some(({ got }) => got === 'yes') && !truthy.some(({ got }) => got === 'no');
+  return (
+    truthy.some(({ got }) => got === 'yes') && !truthy.some(({ got, reenters }) => got === 'no' && !reenters)
+  );
 }

@@ -2,6 +2,7 @@
 
 import { CLIENTS } from '../clients.ts';
 import { atomicAcquire } from '../fixes.ts';
+import { isSlot } from '../lock.ts';
 import { type Rule, violation } from '../rule.ts';
 import { timeoutOf } from '../timeout.ts';
 
@@ -13,5 +14,6 @@ export const noExpiry: Rule = {
       ? `${atomicAcquire(client, ttl)}; with r.lock(name) pass timeout=30`
       : atomicAcquire(client, ttl),
   shown: { step: '1', scenario: 'the holder crashes' },
-  checkLock: (lock) => (timeoutOf(lock) === 'no' ? [violation('no-expiry', lock.acquire)] : []),
+  checkLock: (lock) =>
+    timeoutOf(lock) === 'no' && !isSlot(lock) ? [violation('no-expiry', lock.acquire)] : [],
 };

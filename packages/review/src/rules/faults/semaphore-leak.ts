@@ -1,5 +1,8 @@
 /** Example: `INCR key` before the work, and `DECR key` after it. */
-import type { Rule } from '../rule.ts';
+
+import { isSlot } from '../lock.ts';
+import { type Rule, violation } from '../rule.ts';
+import { timeoutOf } from '../timeout.ts';
 
 export const semaphoreLeak: Rule = {
   title: 'A crashed process leaks its permit',
@@ -7,4 +10,8 @@ export const semaphoreLeak: Rule = {
   fix: () =>
     'keep permits in a sorted set scored by expiry (server time), and prune expired ones in the acquire script',
   shown: { step: '11', scenario: 'a counter as a semaphore: a holder crashes' },
+  checkSemaphore: ({ acquire, prunes, sweeps }) =>
+    prunes.length === 0 && !sweeps ? [violation('semaphore-leak', acquire)] : [],
+  checkLock: (lock) =>
+    isSlot(lock) && timeoutOf(lock) === 'no' ? [violation('semaphore-leak', lock.acquire)] : [],
 };

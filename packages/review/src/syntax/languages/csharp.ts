@@ -31,6 +31,8 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
       const type = reader.text(field(one, 'type'));
       const at = one.children.findIndex((part) => part.type === '=');
       const name = reader.text(field(one, 'name') ?? one);
+      // The grammar puts the parts of a `params` array directly into the list.
+      if (one.type === 'identifier' && tree && child(tree, 'params')) return { name, rest: 'positional' };
       return { name, ...(type && { type }), ...(at > 0 && { byDefault: reader.code(one.children[at + 1]) }) };
     });
 }

@@ -27,6 +27,8 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
       const type = reader.text(one.children.find((part) => /type$/.test(part.type)));
       const at = one.children.findIndex((part) => part.type === '=');
       const name = reader.text(one.type === 'identifier' ? one : child(one, 'identifier'));
+      const modifiers = tree?.children[tree.children.indexOf(one) - 1];
+      if (/\bvararg$/.test(reader.text(modifiers))) return { name, rest: 'positional' };
       return { name, ...(type && { type }), ...(at > 0 && { byDefault: reader.code(one.children[at + 1]) }) };
     });
 }

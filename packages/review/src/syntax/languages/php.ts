@@ -31,6 +31,7 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
     return {
       name: plain(reader.text(field(one, 'name'))),
       ...(type && { type }),
+      ...(one.type === 'variadic_parameter' && { rest: 'positional' as const }),
       ...(value && { byDefault: reader.code(value) }),
     };
   });

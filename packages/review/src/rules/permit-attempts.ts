@@ -1,0 +1,99 @@
+/** Rewrites the paths through a semaphore as attempts to acquire a lock, so that the same rules apply. */
+import type { Acquire, AcquireResult, Event } from '../analysis/event.ts';
+import type { Path } from '../analysis/interpreter.ts';
+import { NULL } from '../analysis/value.ts';
+import type { Fn } from '../syntax/code.ts';
+import { type Hold, holdsOf } from './hold.ts';
+import type { Attempts } from './lock.ts';
+import { bypassesOf, skipsAcquire } from './offline.ts';
+import { type Change, isChange, refusalAfter, refuses, undoes } from './permit-use.ts';
+
+/** See `Interpreter.pathsInOutage`. */
+export type Outage = (entry: Fn, keys: readonly string[]) => Path[];
+
+/** The paths of an entry point that takes a permit, or only checks whether one is free. */
+export interface Entry {
+  readonly paths: readonly Path[];
+  /** The change or the check. */
+  readonly event: Event;
+}
+
+/** @param expires whether each permit has an expiry of its own */
+export function attemptsOf(
+  change: Change,
+  entries: readonly Entry[],
+  expires: boolean,
+  inOutage: Outage,
+): Attempts {
+  const asAcquire = (event: Event, got: AcquireResult): Acquire => ({
+    ...event,
+    what: 'acquire',
+    got,
+    timeout: expires ? 'yes' : 'no',
+    value: NULL,
+  });
+  const perEntry = entries.map(({ paths, event }) => {
+    const holdAt = (path: Path, at: number, acquire: Acquire): Hold[] =>
+      holdsOf({ ...path, events: [acquire, ...untilReleased(path.events.slice(at + 1), event.key, change)] });
+    const answered = paths.flatMap((path) => {
+      const decision = decisionOn(path.events, event, change);
+      return decision
+        ? holdAt(path, path.events.indexOf(decision.event), asAcquire(decision.event, decision.got))
+        : [];
+    });
+    const failed = (paths[0] ? inOutage(paths[0].entry, [event.key]) : []).flatMap((path) => {
+      const [first, second] = path.events.filter((one) => one.what === 'acquire' && one.got === 'error');
+      // After an earlier failure, the command that fails is the release.
+      if (first === undefined || first.failed) return [];
+      // The work has been done even if the release then throws.
+      const ended: Path =
+        second && path.ends === 'throw' ? { ...path, ends: 'return', value: { is: 'error' } } : path;
+      return holdAt(ended, path.events.indexOf(first), asAcquire(event, 'error'));
+    });
+    // A refused caller whose rollback fails ends up in the error handler, which says nothing about refusals.
+    const decided = answered.filter((hold) => hold.got === 'yes' || !hold.failed || hold.ends === 'throw');
+    // Go code can discard an error, which leaves no handler to report.
+    const holds = [...decided, ...failed.filter(({ failOpenEvent }) => failOpenEvent)];
+    const skipping = paths.filter(
+      (path) => skipsAcquire(path) && !path.events.some(({ key }) => key === event.key),
+    );
+    return { holds, ...bypassesOf(asAcquire(event, 'yes'), holds, skipping) };
+  });
+  const holds = perEntry.flatMap((one) => one.holds);
+  return {
+    acquire: asAcquire(change, 'yes'),
+    holds,
+    won: holds.filter(({ got }) => got === 'yes'),
+    keys: [...new Set(entries.map(({ event }) => event.key))],
+    bypasses: {
+      grants: perEntry.flatMap(({ grants }) => grants),
+      works: perEntry.flatMap(({ works }) => works),
+    },
+  };
+}
+
+/** The result of the path's last attempt, and the event with which that begins. */
+function decisionOn(
+  events: readonly Event[],
+  { key, what }: Event,
+  change: Change,
+): { readonly event: Event; readonly got: AcquireResult } | undefined {
+  const own = events.filter((event) => event.key === key);
+  const taken = own.filter(isChange).findLast((event) => !undoes(event, change));
+  if (taken !== undefined) return { event: taken, got: refusalAfter(taken, own) ? 'no' : 'yes' };
+  const check = own.findLast((event) => event.what === (change.how === 'permits' ? 'absent' : 'limit'));
+  if (check === undefined || check.failed) return undefined;
+  const onlyChecks = what === 'limit';
+  if (check.what !== 'limit' || check.above === undefined || refuses(check, change))
+    return { event: check, got: 'no' };
+  return onlyChecks ? { event: check, got: 'yes' } : undefined;
+}
+
+/** Turns the return of the permit into a release, and drops later events on its key and the acquires of locks. */
+function untilReleased(events: readonly Event[], key: string, change: Change): Event[] {
+  const end = events.findIndex((event) => event.key === key && isChange(event) && undoes(event, change));
+  return events.flatMap((event, at): Event[] => {
+    if (at === end) return [{ ...event, what: 'release' }];
+    return event.what === 'acquire' || (end >= 0 && at > end && event.key === key) ? [] : [event];
+  });
+}
