@@ -8,12 +8,16 @@ import { INTRODUCTION } from './contents.mjs';
 const NOTICE = '<!-- Generated from the doc comments by npm run generate. Do not edit. -->';
 
 const BIOME = fileURLToPath(new URL('../../node_modules/.bin/biome', import.meta.url));
+const EXAMPLE = /(?<=^Example:\n\n```ts\n).*?(?=\n```$)/gms;
+const SEPARATOR = '\n\n// next example\n\n';
 
-/** The site shows 80 columns, and a doc comment may be wider. */
-function narrowed(example) {
-  if (!/.{81}/.test(example)) return example;
-  const args = ['format', '--line-width=80', '--stdin-file-path=example.ts'];
-  return execFileSync(BIOME, args, { input: example, encoding: 'utf8' }).trimEnd();
+/** Formats a page's examples to the site's 80 columns. One call does all, since Biome is slow to start. */
+function withNarrowExamples(page) {
+  const input = page.match(EXAMPLE)?.join(SEPARATOR) ?? '';
+  if (!/.{81}/.test(input)) return page;
+  const args = ['format', '--line-width=80', '--stdin-file-path=examples.ts'];
+  const examples = execFileSync(BIOME, args, { input, encoding: 'utf8' }).trimEnd().split(SEPARATOR);
+  return page.replace(EXAMPLE, () => examples.shift());
 }
 
 const fenced = (text) => `\`\`\`ts\n${text}\n\`\`\``;
@@ -23,7 +27,7 @@ const anchorOf = (heading) =>
     .replace(/[^\w -]/g, '')
     .replaceAll(' ', '-');
 const pageText = (title, blocks) =>
-  `${[`# ${title}`, NOTICE, ...blocks].filter(Boolean).join('\n\n')}\n`.replace(
+  withNarrowExamples(`${[`# ${title}`, NOTICE, ...blocks].filter(Boolean).join('\n\n')}\n`).replace(
     /^(- .*)\n\n(?=- )/gm,
     '$1\n',
   );
@@ -111,7 +115,7 @@ function linksFrom(file, pages, places) {
 }
 
 const capitalised = (word) => word[0].toUpperCase() + word.slice(1);
-const examplesOf = ({ examples }) => examples.flatMap((code) => ['Example:', fenced(narrowed(code))]);
+const examplesOf = ({ examples }) => examples.flatMap((code) => ['Example:', fenced(code)]);
 
 /** @type {(section: Section) => string} */
 function originOf({ name, kind, exports }) {
