@@ -20,19 +20,19 @@ export type LimitedOptions = SemaphoreOptions & { readonly permits?: number | un
 /** The options of `@OncePerTick`. */
 export interface TickOptions extends LockOptions {
   /**
-   * How long other replicas are kept from running the same tick, in ms. With `@Cron`: longer than the clock
+   * How long other processes are kept from running the same tick, in ms. With `@Cron`: longer than the clock
    * skew, and shorter than the period. With `@Interval`: 90% of the period; a lower value is raised to that,
    * with a warning.
    */
   readonly minHoldMs: number;
 }
 
-/** The rest of the period allows for timer jitter, so that a replica does not block its own next tick. */
+/** The rest of the period allows for timer jitter, so that a process does not block its own next tick. */
 const INTERVAL_SHARE = 0.9;
 
 /**
  * Runs the method under a lock. `@Locked('invoice:{0.id}')` allows one call per invoice at a time, across all
- * replicas. If the method returns an Observable, a generator or a stream, the lock is held until that ends.
+ * processes. If the method returns an Observable, a generator or a stream, the lock is held until that ends.
  * Errors and round trips are those of `Lock.use`.
  * @throws TypeError or RangeError for an invalid name or option, when the class is defined
  * @example
@@ -62,7 +62,7 @@ export function Locked(name: NameOf, options: LockedOptions = {}): MethodDecorat
 
 /**
  * Runs the method under a semaphore, as `@Locked` does under a lock. `@Limited('payments', { limit: 5 })`
- * allows five concurrent calls across all replicas. With `minHoldMs: 1_000`, at most five start per second.
+ * allows five concurrent calls across all processes. With `minHoldMs: 1_000`, at most five start per second.
  * Errors and round trips are those of `Semaphore.use`.
  * @example
  * ```ts
@@ -91,9 +91,9 @@ export function Limited(name: NameOf, options: LimitedOptions = {}): MethodDecor
 }
 
 /**
- * Runs a method that `@nestjs/schedule` calls on every replica only once. On the other replicas, the calls
+ * Runs a method that `@nestjs/schedule` calls in every process only once. In the other processes, the calls
  * resolve with `undefined`. Place it above or below `@Cron` or `@Interval`. Ticks are skipped while an
- * earlier run is in progress, and during shutdown. It costs one round trip per replica and tick.
+ * earlier run is in progress, and during shutdown. It costs one round trip per process and tick.
  * @example
  * ```ts
  * import { Cron } from '@nestjs/schedule';
@@ -127,7 +127,7 @@ function validateLock(options: LockOptions): void {
   withLeaseOptions(DEFAULT_SETTINGS, options, 'lock');
 }
 
-/** `@Interval` counts from each replica's startup, so their ticks are spread over the whole period. */
+/** `@Interval` counts from each process's startup, so their ticks are spread over the whole period. */
 function tickHoldMs({ metadata, warn }: Site, { minHoldMs }: TickOptions): number {
   const interval = metadata('SCHEDULE_INTERVAL_OPTIONS') as { timeout: number } | undefined;
   const neededMs = Math.min(MAX_PERIOD_MS, Math.floor((interval?.timeout ?? 0) * INTERVAL_SHARE));

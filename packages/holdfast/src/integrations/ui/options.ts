@@ -20,7 +20,7 @@ export interface DashboardOptions {
    */
   readonly by?: ((request: { header(name: string): string | undefined }) => string) | undefined;
   /**
-   * The secret that authorises a release: at least 16 characters. Replicas behind a load balancer must share
+   * The secret that authorises a release: at least 16 characters. Processes behind a load balancer must share
    * it. Default: random.
    */
   readonly token?: string | undefined;
