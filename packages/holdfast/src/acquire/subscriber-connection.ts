@@ -1,20 +1,19 @@
 /**
  * The subscriber connection on which this process receives its grants. All waits share it, and it is closed
- * when nobody has waited for a while. In a cluster there is one channel for each slot. No wait depends on
- * this connection: until a channel works, the waiters poll the server at intervals. Each poll also calls
- * `listen`, so that a connection that failed is retried.
+ * when nobody has waited for a while. In a cluster there is one channel for each slot, and each is left in
+ * the same way. No wait depends on this connection: until a channel works, the waiters poll the server at
+ * intervals. Each poll also calls `listen`, so that a connection that failed is retried.
  */
 
 import { PollingOnlyError, type Subscriber } from '../clients/client.ts';
 import { isTransient } from '../failure.ts';
 import type { Session } from '../session/session.ts';
 import type { Requestable } from '../store/target.ts';
-import { backgroundTimeout, inRootContext } from '../util/background.ts';
+import { inRootContext } from '../util/background.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { CALLS_SHARE_WORK } from '../util/runtime.ts';
+import { ChannelUses } from './channel-uses.ts';
 
-/** A connection that nobody has used for this long is closed. Its timer never keeps the process alive. */
-const IDLE_MS = 5_000;
 /** If nobody has waited for this long, it is no longer known whether messages are missing on a channel. */
 const PAUSE_MS = 1_000;
 const RETRY = { firstMs: 100, maxMs: 5_000 };
@@ -59,9 +58,10 @@ const UNKNOWN: Channel = {
 export class SubscriberConnection {
   private subscriber: Promise<Subscriber> | undefined;
   private readonly channels = new Map<string, Channel>();
-  private users = 0;
-  private lastUsed = 0;
-  private idleTimer: NodeJS.Timeout | undefined;
+  readonly uses = new ChannelUses((idle, areAll) => {
+    if (areAll) void this.close();
+    else for (const channel of idle) this.forget(channel);
+  });
 
   constructor(
     private readonly session: Session,
@@ -121,20 +121,8 @@ export class SubscriberConnection {
     });
   }
 
-  /** A wait begins. The connection stays open until `left` is called. */
-  entered(): void {
-    this.users++;
-  }
-
-  left(): void {
-    this.users--;
-    this.lastUsed = performance.now();
-    this.idleTimer ??= backgroundTimeout(this.closeIfIdle, IDLE_MS).unref();
-  }
-
   async close(): Promise<void> {
-    clearTimeout(this.idleTimer);
-    this.idleTimer = undefined;
+    this.uses.clear();
     const { subscriber } = this;
     this.subscriber = undefined;
     this.channels.clear();
@@ -145,13 +133,10 @@ export class SubscriberConnection {
     );
   }
 
-  private readonly closeIfIdle = (): void => {
-    this.idleTimer = undefined;
-    const idleMs = performance.now() - this.lastUsed;
-    if (this.users === 0 && idleMs >= IDLE_MS) void this.close();
-    else if (this.users === 0)
-      this.idleTimer = backgroundTimeout(this.closeIfIdle, IDLE_MS - idleMs + 1).unref();
-  };
+  private forget(channel: string): void {
+    this.channels.delete(channel);
+    void this.leave(channel);
+  }
 
   /** Subscribes, and checks that the message of a release would arrive. Never rejects. */
   private async open({ channel, key }: Requestable, its: Channel): Promise<void> {
@@ -216,7 +201,9 @@ export class SubscriberConnection {
       },
       failing: (channel, reason) => {
         const its = this.channels.get(channel);
-        if (its?.state === 'subscribed') its.state = 'interrupted';
+        // A dead node may have had thousands of idle channels, and each would keep retrying.
+        if (this.channels.size > 1 && !this.uses.hasWaits(channel)) this.forget(channel);
+        else if (its?.state === 'subscribed') its.state = 'interrupted';
         this.events.unsubscribed(reason);
       },
       dropped: (channel) => {

@@ -82,7 +82,7 @@ export class Waiters implements WaiterHost {
   /** Adds a waiter whose first request has not got the lease. */
   add(waiter: Waiter): void {
     const { holderId, target } = waiter;
-    this.connection.entered();
+    this.connection.uses.entered(target.channel);
     this.waiters.set(holderId, waiter);
     // A release may have been unable to notify it.
     if (waiter.beganUnsubscribed && this.isSubscribed(target.channel)) waiter.invalidate();
@@ -186,7 +186,7 @@ export class Waiters implements WaiterHost {
     // An acquire that got its lease at once has left nothing behind.
     if (wasQueued || waiter.grant === undefined) this.remember(waiter);
     if (!wasQueued || !this.waiters.delete(waiter.holderId)) return;
-    this.connection.left();
+    this.connection.uses.left(waiter.target.channel);
     const { key } = waiter.target;
     const poller = this.pollers.get(key);
     poller?.remove(waiter);

@@ -43,8 +43,11 @@ export class QuorumSubscriber implements Subscriber {
   private readonly subscribers: readonly Promise<Subscriber>[];
   private readonly collected = new Map<string, Collected>();
   private closed = false;
-  /** Maps the channel on one node to the combined channel of all nodes. */
-  private readonly logical = new Map<string, string>();
+  /**
+   * Maps the channel on one node to the combined channels of all nodes. There are several if that node is a
+   * plain server and another is a Cluster.
+   */
+  private readonly logical = new Map<string, Set<string>>();
 
   constructor(
     private readonly quorum: Quorum,
@@ -58,7 +61,8 @@ export class QuorumSubscriber implements Subscriber {
   /** Resolves when a majority has confirmed. The subscribers of the other nodes keep trying. */
   async subscribe(channel: string): Promise<void> {
     const parts = channel.split(' ');
-    for (const part of parts) this.logical.set(part, channel);
+    for (const part of parts)
+      this.logical.set(part, (this.logical.get(part) ?? new Set<string>()).add(channel));
     const confirm = async (i: number) => {
       await (await this.subscribers[i])?.subscribe(parts[i] ?? '');
       return true;
@@ -69,7 +73,13 @@ export class QuorumSubscriber implements Subscriber {
 
   async unsubscribe(channel: string): Promise<void> {
     const parts = channel.split(' ');
-    const each = this.subscribers.map(async (one, i) => (await one).unsubscribe(parts[i] ?? ''));
+    const each = parts.map(async (part, i) => {
+      const users = this.logical.get(part);
+      users?.delete(channel);
+      if (users?.size) return;
+      this.logical.delete(part);
+      await (await this.subscribers[i])?.unsubscribe(part);
+    });
     await Promise.allSettled(each);
   }
 
@@ -83,7 +93,9 @@ export class QuorumSubscriber implements Subscriber {
     return store.listen({
       message: (channel, text) => this.receive(index, channel, text),
       resubscribed: () => this.events.resubscribed(),
-      dropped: (channel) => this.events.dropped(this.logical.get(channel) ?? channel),
+      dropped: (part) => {
+        for (const channel of this.logical.get(part) ?? []) this.events.dropped(channel);
+      },
     });
   }
 
@@ -92,8 +104,7 @@ export class QuorumSubscriber implements Subscriber {
     if (message === undefined || this.closed) return;
     const { holderId } = message.kind === 'grant' ? message.grant : message;
     if (this.proposals.isOver(holderId, node)) return;
-    const tell = (what: string) =>
-      this.events.message(this.logical.get(channel) ?? channel, `${holderId} ${what}`);
+    const tell = (what: string) => this.events.message(channel, `${holderId} ${what}`);
     const collected = this.collected.get(holderId) ?? this.collect(holderId, () => tell('ask'));
     collected.nodes.add(node);
     const granted = message.kind === 'grant' ? this.granted(collected, node, message.grant) : undefined;
