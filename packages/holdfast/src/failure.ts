@@ -74,6 +74,16 @@ function isErrorReply(error: unknown): boolean {
   return error.name === 'ReplyError' || /^(SimpleError|BlobError|ErrorReply)$/.test(error.constructor.name);
 }
 
+/**
+ * A Cluster client gives up with this after following redirections in a circle. It still counts as
+ * `unreachable`, since one of those attempts may have lost its connection after the command had run.
+ */
+const REDIRECTED = /Too many Cluster redirections(?:$|\. Last error: \w+: (?:MOVED|ASK|TRYAGAIN) )/;
+
+export function isSlotMoving(error: unknown): boolean {
+  return ['MOVED', 'ASK', 'TRYAGAIN'].includes(classify(error).word) || REDIRECTED.test(String(error));
+}
+
 /** The client speaks to one node of a Cluster, so it cannot reach the names on the other nodes. */
 export class ClusterNeededError extends ServerRefusedError {
   constructor(subject: Subject | undefined) {
@@ -152,7 +162,12 @@ function serverWord(text: string): string {
   return wrapped ?? /^-?([A-Z]{3,})(?=\s)/.exec(text)?.[1] ?? '';
 }
 
+const MIGRATING =
+  'its Cluster slot is migrating; if no resharding is in progress, finish the interrupted one with `redis-cli --cluster fix`';
+
 const ADVICE: Record<string, string> = {
+  TRYAGAIN: MIGRATING,
+  ASK: MIGRATING,
   OOM: 'the server is out of memory (maxmemory), so nothing new can be acquired; release and renewal still work',
   MISCONF:
     'the server cannot write to its disk, and refuses writes until it can; check its log and free space',
@@ -254,11 +269,13 @@ export function describeTlsFailure(error: unknown): string | undefined {
 /**
  * The error that the user gets.
  * @param deadlineMs how long the call was tried, for its message
+ * @param place see `LastReply`
  */
 export function failureError(
   error: unknown,
   subject: Subject | undefined,
   deadlineMs: number,
+  place?: string,
 ): HoldfastError {
   if (error instanceof HoldfastError) return error;
   const { kind, word } = classify(error);
@@ -266,23 +283,31 @@ export function failureError(
   if (kind === 'unreachable') {
     const tls = describeTlsFailure(error);
     if (tls !== undefined) return new ConnectionError(tls, subject, error);
-    const what = `no reply from the server within ${Math.round(deadlineMs)} ms; is it up and reachable?`;
-    return new ConnectionError(`${what}${detail(error)}`, subject, error);
+    const what = isSlotMoving(error)
+      ? MIGRATING
+      : `no reply from the server within ${Math.round(deadlineMs)} ms; is it up and reachable?`;
+    return new ConnectionError(`${what}${detail(error, place)}`, subject, error);
   }
-  return new ServerRefusedError(`${adviceFor(error, word)}${detail(error)}`, subject, word, error);
+  return new ServerRefusedError(`${adviceFor(error, word)}${detail(error, place)}`, subject, word, error);
 }
 
 /**
  * Rebuilds the last connection error with the total elapsed time. `undefined` means that no request got a
  * reply.
  */
-export function withTotalElapsed(error: unknown, subject: Subject | undefined, tookMs: number): unknown {
+export function withTotalElapsed(
+  error: unknown,
+  subject: Subject | undefined,
+  tookMs: number,
+  place: string | undefined,
+): unknown {
   if (error !== undefined && !(error instanceof ConnectionError)) return error;
-  return failureError(error?.cause, subject, tookMs);
+  return failureError(error?.cause, subject, tookMs, place);
 }
 
-function detail(error: unknown): string {
+function detail(error: unknown, place: string | undefined): string {
   // The DeadlineError of one attempt says nothing about the whole call.
   const text = error instanceof Error && !(error instanceof DeadlineError) ? error.message : '';
-  return text === '' ? '' : ` (${withoutSecrets(text).slice(0, 300)})`;
+  const parts = [place, withoutSecrets(text).slice(0, 300)].filter(Boolean);
+  return parts.length === 0 ? '' : ` (${parts.join(': ')})`;
 }

@@ -10,7 +10,7 @@ import type { Client, Command } from './client.ts';
 const SLOW_MS = 200;
 
 /** A plain write, which a demoted master does redirect. The master refuses it, since it has no number. */
-function redirectedWrite(key: string): Command {
+export function redirectedWrite(key: string): Command {
   return { name: 'PEXPIRE', keys: [key], tail: ['holdfast-redirect'] };
 }
 

@@ -8,6 +8,8 @@ export interface LastReply {
   readonly refusal?: { readonly error: unknown; readonly at: number } | undefined;
   /** Whether the client knows that it has no connection. */
   readonly isDisconnected?: boolean | undefined;
+  /** In a Cluster, for error messages: `slot 3300 on node 10.0.0.2:6379`. */
+  readonly place?: string | undefined;
 }
 
 /** A healthy server may be silent for two round trips plus half of a wait, within these bounds. */

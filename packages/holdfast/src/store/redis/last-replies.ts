@@ -1,24 +1,35 @@
 /** Records the `LastReply` of each node. A late reply counts too: a saturated server is not a silent one. */
 import type { Client } from '../../clients/client.ts';
-import { classify } from '../../failure.ts';
+import { classify, isSlotMoving } from '../../failure.ts';
 import type { Script } from '../../lua/script.ts';
+import { keySlot } from '../../protocol/hash-slot.ts';
+import { setBounded } from '../../util/bounded-map.ts';
 import { afterPendingIo } from '../../util/deadline.ts';
 import type { LastReply } from '../last-reply.ts';
 import { nodeOf } from './loaded-scripts.ts';
 
 /** Longer than the pause between two polls that fail, plus a reconnect on that error. */
 const REFUSAL_LASTS_MS = 5_000;
-/** These say nothing about the node's other keys. */
-const ABOUT_ONE_SLOT = ['MOVED', 'ASK', 'TRYAGAIN'];
+const MAX_MOVING_KEYS = 1_000;
+
+type Refusal = LastReply['refusal'];
 
 class NodeReplies {
+  /** How many replies have arrived, including errors of the server. */
+  replies = 0;
   silentSince = Infinity;
   roundTripMs: number | undefined;
-  refusal: { readonly error: unknown; readonly at: number; readonly onlyKey: string | undefined } | undefined;
+  latestKey: string | undefined;
+  latestSentAt = -Infinity;
+  private refusal: Refusal;
+  /** By key, since a slot that is moving says nothing about the node's other keys. */
+  private readonly moving = new Map<string | undefined, Refusal>();
   /** The number of the latest command. A count of those in flight would be wrong once a client loses one. */
   private latest = 0;
 
-  sent(now: number): number {
+  sent(now: number, key: string | undefined): number {
+    this.latestKey = key;
+    this.latestSentAt = now;
     if (this.silentSince === Infinity) {
       this.silentSince = now;
       afterPendingIo(this.written);
@@ -33,20 +44,33 @@ class NodeReplies {
 
   replied(number: number, sentAt: number): void {
     const now = performance.now();
+    this.replies++;
     this.roundTripMs = now - sentAt;
     this.silentSince = number === this.latest ? Infinity : Math.max(this.silentSince, now);
   }
 
   /** A replica serves reads, so not every reply shows that its refusals are over. */
-  ran({ acquires }: Script): void {
-    if (acquires) this.refusal = undefined;
+  ran({ acquires }: Script, key: string | undefined): void {
+    if (!acquires) return;
+    this.refusal = undefined;
+    if (this.moving.size > 0) this.moving.delete(key);
+  }
+
+  refusalOf(key: string | undefined): Refusal {
+    return [this.refusal, this.moving.get(key)].find(
+      (one) => one && performance.now() - one.at < REFUSAL_LASTS_MS,
+    );
   }
 
   /** Returns whether the error is a reply. */
   failed(error: unknown, key: string | undefined): boolean {
-    const { kind, word } = classify(error);
-    const onlyKey = ABOUT_ONE_SLOT.includes(word) ? key : undefined;
-    if (kind === 'refused now') this.refusal = { error, at: performance.now(), onlyKey };
+    const refusal = { error, at: performance.now() };
+    if (isSlotMoving(error)) {
+      setBounded(this.moving, key, refusal, MAX_MOVING_KEYS);
+      return true;
+    }
+    const { kind } = classify(error);
+    if (kind === 'refused now') this.refusal = refusal;
     return kind !== 'unreachable';
   }
 }
@@ -66,11 +90,30 @@ export class LastReplies {
     return replies;
   }
 
+  /** The nodes that have not replied to their latest command, and that still have its key. */
+  unanswered(): NodeReplies[] {
+    return [...this.byNode.values()].filter(
+      (node) => node.silentSince < Infinity && this.at(node.latestKey) === node,
+    );
+  }
+
   read(key: string | undefined): LastReply {
-    const { silentSince, roundTripMs, refusal } = this.at(key);
-    const applies =
-      refusal && performance.now() - refusal.at < REFUSAL_LASTS_MS && (refusal.onlyKey ?? key) === key;
+    const node = this.at(key);
+    const { silentSince, roundTripMs } = node;
     const isDisconnected = this.client.isDisconnected?.();
-    return { silentSince, roundTripMs, refusal: applies ? refusal : undefined, isDisconnected };
+    return {
+      silentSince,
+      roundTripMs,
+      refusal: node.refusalOf(key),
+      isDisconnected,
+      place: this.placeOf(key),
+    };
+  }
+
+  private placeOf(key: string | undefined): string | undefined {
+    const { client } = this;
+    if (!client.cluster || key === undefined) return undefined;
+    const address = client.nodeOf?.(key);
+    return `slot ${keySlot(client.keyPrefix + key)}${address === undefined ? '' : ` on node ${address}`}`;
   }
 }
