@@ -4,7 +4,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ConnectionError } from '../../src/index.ts';
 import { Broadcast, type BroadcastRequest } from '../../src/store/quorum/broadcast.ts';
-import type { QuorumNode } from '../../src/store/quorum/node.ts';
+import { QuorumNode } from '../../src/store/quorum/node.ts';
 import { isClear, type NodeReply } from '../../src/store/quorum/votes.ts';
 import { monotonicClock } from '../../src/util/clock.ts';
 import { Registry } from '../../src/util/registry.ts';
@@ -25,7 +25,8 @@ let replies: Reply[];
 let decision: readonly NodeReply<boolean>[] | undefined;
 beforeEach(() => {
   vi.useFakeTimers();
-  nodes = [0, 1, 2].map((index) => ({ index, silent: false }) as QuorumNode);
+  const store = { isBackedUp: () => false } as never;
+  nodes = [0, 1, 2].map((index) => new QuorumNode(index, store, monotonicClock, () => {}));
   replies = [];
   decision = undefined;
 });

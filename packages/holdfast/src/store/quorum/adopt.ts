@@ -72,6 +72,7 @@ export async function unadoptOnAllNodes(
   const limits = quorum.giveBackLimits();
   const replies = await quorum.broadcast({
     send: (node) => undo(node, value, limits),
+    mustReach: (node) => node.mayKnow(valueParts(value)[0]),
     decided: () => false,
     deadlineAt: limits.deadlineAt,
   });
@@ -96,5 +97,5 @@ export async function detachOnAllNodes(
   const leave = (node: number) =>
     release(node, nothing, quorum.stamps.next(0), quorum.giveBackLimits(), entry).catch(() => undefined);
   proposals.ended(holderId, (node) => void leave(node));
-  await Promise.all(quorum.nodes.map(({ index }) => leave(index)));
+  await Promise.all(quorum.nodes.filter((node) => node.mayKnow(holderId)).map(({ index }) => leave(index)));
 }

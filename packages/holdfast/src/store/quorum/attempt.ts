@@ -15,6 +15,8 @@ import type { NodeReply } from './votes.ts';
 
 export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   readonly deadlineAt: number;
+  /** The nodes that were asked for their votes. */
+  readonly asked: number[] = [];
   private readonly call: OpenBroadcast;
   private readonly limits: CallLimits;
   private readonly quorum: Quorum;
@@ -47,6 +49,10 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   }
 
   send(node: number): Promise<V> {
+    // A node that is down is asked late, and its vote must not follow the release.
+    if (this.call.ended) return Promise.reject(new GivenUpError(this.subject));
+    this.asked.push(node);
+    this.quorum.nodes[node]?.stopTracking(this.ballot.holderId);
     const unknown = this.quorum.nodes[node]?.identify(this.limits);
     return unknown === undefined ? this.vote(node) : this.voteAfter(unknown, node);
   }

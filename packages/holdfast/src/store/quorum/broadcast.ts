@@ -2,6 +2,8 @@
  * Sends one request to all nodes at once, and ends as soon as the replies decide the outcome. Until a
  * majority has replied, every node has until the deadline. After that, the others are awaited only until they
  * are overdue, so that a silent minority does not hold up the call.
+ *
+ * A node that is down is spared the request, unless the others fail, are overdue, or cannot decide.
  */
 
 import { ConnectionError, GivenUpError, type Subject } from '../../errors.ts';
@@ -13,7 +15,7 @@ import type { Registered, Registry } from '../../util/registry.ts';
 import { withResolvers } from '../../util/resolvers.ts';
 import { SilenceTimer } from '../../util/silence-timer.ts';
 import type { QuorumNode } from './node.ts';
-import { majoritySettled, type NodeReply } from './votes.ts';
+import { majorityOf, majoritySettled, type NodeReply } from './votes.ts';
 
 /** An overdue node still gets twice the time that the others took, within these bounds. */
 const GRACE = { minMs: 5, maxMs: 100 };
@@ -26,13 +28,15 @@ const PENDING = { state: 'pending' } as const;
 export interface BroadcastRequest<T> {
   send(node: number): Promise<T>;
   decided(replies: readonly NodeReply<T>[]): boolean;
+  /** Whether this node gets the request even while it is down, so that it runs it when it returns. */
+  mustReach?(node: QuorumNode): boolean;
   /** The deadline of all nodes, with a single timer, for calls that are `untimed` themselves. */
   readonly deadlineAt?: number;
   readonly ttlMs?: number;
   readonly subject?: Subject;
   /** Called with each reply that comes before the deadline. */
   onReply?(node: number, value: T): void;
-  /** Called once for each node, when it has replied, failed or timed out. */
+  /** Called once for each node, when it has replied, failed or timed out, or has been spared. */
   settled?(): void;
   /**
    * Called when the remaining nodes time out. That may be up to a millisecond before the deadline by the
@@ -64,6 +68,8 @@ export class Broadcast<T> implements Timed, Unanswered {
   private readonly replies: NodeReply<T>[];
   /** The nodes that have not replied yet. */
   private open: readonly QuorumNode[];
+  /** Those of them that have not been asked. */
+  private spared: QuorumNode[] = [];
   private readonly startedAt: number;
   private timeout: SilenceTimer | undefined;
   private blockedMs = 0;
@@ -81,7 +87,11 @@ export class Broadcast<T> implements Timed, Unanswered {
     this.startedAt = clock.now();
     this.replies = nodes.map(() => PENDING);
     this.open = nodes;
-    for (const node of nodes) this.sendTo(node);
+    for (const node of nodes) {
+      if (node.isDown && !request.mustReach?.(node)) this.spared.push(node);
+      else this.sendTo(node);
+    }
+    this.askSparedWhenNeeded();
     // Start the timer after sending, so that it does not delay the commands.
     this.checkLater(this.startedAt);
     unanswered.add(this);
@@ -119,24 +129,39 @@ export class Broadcast<T> implements Timed, Unanswered {
   }
 
   private giveUp(): void {
+    this.spared = [];
     this.request.expired?.();
     const error = new DeadlineError('no reply from a node');
     const tookMs = this.clock.now() - this.startedAt;
     for (const node of this.open) this.failed(node, failureError(error, this.request.subject, tookMs));
   }
 
-  private sendTo(node: QuorumNode): void {
-    node.unansweredSince ??= this.startedAt;
+  private askSparedWhenNeeded(): void {
+    if (this.spared.length === 0) return;
+    clearTimeout(this.grace);
+    const awaited = this.open.filter((node) => !this.spared.includes(node));
+    const usable = this.replies.filter(({ state }) => state !== 'failed').length - this.spared.length;
+    const ask = (): void => {
+      for (const node of this.spared.splice(0)) this.sendTo(node, this.clock.now());
+    };
+    if (awaited.length === 0 || usable < majorityOf(this.replies.length)) ask();
+    else {
+      const halfTimeAt = (this.startedAt + (this.request.deadlineAt ?? Infinity)) / 2;
+      const dueAt = Math.min(halfTimeAt, Math.max(...awaited.map((node) => this.overdueAt(node))));
+      this.grace = setTimeout(afterPendingIo, Math.max(GRACE.maxMs, dueAt - this.clock.now()), ask);
+    }
+  }
+
+  private sendTo(node: QuorumNode, sentAt = this.startedAt): void {
+    node.unansweredSince ??= sentAt;
     this.request.send(node.index).then(
-      (value) => this.onReply(node, value),
+      (value) => this.onReply(node, value, sentAt),
       (error: unknown) => this.failed(node, error),
     );
   }
 
-  private onReply(node: QuorumNode, value: T): void {
-    node.roundTripMs = this.clock.now() - this.startedAt;
-    node.unansweredSince = undefined;
-    node.silent = false;
+  private onReply(node: QuorumNode, value: T, sentAt: number): void {
+    node.replied(this.clock.now() - sentAt);
     const inTime = this.settle(node);
     if (inTime) this.request.onReply?.(node.index, value);
     if (this.isDecided || !inTime) {
@@ -169,6 +194,7 @@ export class Broadcast<T> implements Timed, Unanswered {
   private checkDecided(): void {
     if (this.open.length === 0 || this.request.decided(this.replies)) this.end();
     else if (!this.request.waitsForSilent && majoritySettled(this.replies)) this.endWhenOverdue();
+    else this.askSparedWhenNeeded();
   }
 
   private endWhenOverdue(): void {
@@ -182,6 +208,7 @@ export class Broadcast<T> implements Timed, Unanswered {
   private end(): void {
     this.isDecided = true;
     clearTimeout(this.grace);
+    for (const node of this.spared.splice(0)) this.settle(node);
     this.outcome.resolve(this.replies);
   }
 }

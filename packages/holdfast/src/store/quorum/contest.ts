@@ -45,6 +45,7 @@ export async function contest<B extends Ballot, V>(
   const unready = quorum.ready(rules.subject, limits);
   if (unready !== undefined) await unready;
   let { ticket } = request;
+  if (ticket === undefined) for (const node of quorum.nodes) node.acquireBegins(holderId);
   let above = offer?.fencingToken ?? 0;
   let splits = 0;
   let stale = 0;
@@ -79,6 +80,10 @@ export async function contest<B extends Ballot, V>(
       return rules.won(ballot, replies, startedAt);
     }
     attempt.failed();
+    const suspects = attempt.asked.filter((node) => {
+      const reply = replies[node];
+      return reply?.state !== 'replied' || !rules.refused(reply.value);
+    });
     const isAbandoned = limits.isCancelled?.() === true;
     const retriesNow =
       outcome.kind === 'stale' &&
@@ -88,8 +93,8 @@ export async function contest<B extends Ballot, V>(
     // The votes and reservations stay in place, so nobody can raise the fences before the next attempt
     // arrives.
     if (retriesNow)
-      releaseReserved = () => rollBack(parts, rules, { ...ballot, entry: undefined }, replies, false);
-    else rollBack(parts, rules, ballot, replies, isAbandoned);
+      releaseReserved = () => rollBack(parts, rules, { ...ballot, entry: undefined }, suspects, false);
+    else rollBack(parts, rules, ballot, suspects, isAbandoned);
     last = replies;
     if (outcome.kind !== 'unreachable') limits.refused?.();
     above = Math.max(above, outcome.above);
@@ -105,7 +110,10 @@ export async function contest<B extends Ballot, V>(
     const isTooLate = clock.now() + delay + stamps.roundTripMs >= limits.deadlineAt;
     if (outcome.kind === 'held' || splits++ >= maxRetries.splits || isTooLate) {
       const { foreign } = outcome;
-      if (entry === undefined) return { status: 'busy', remainingMs: outcome.remainingMs, foreign };
+      if (entry === undefined) {
+        for (const node of quorum.nodes) node.stopTracking(holderId);
+        return { status: 'busy', remainingMs: outcome.remainingMs, foreign };
+      }
       const remainingMs = outcome.kind === 'held' ? outcome.remainingMs : FREE_MS;
       const position = rules.position(replies);
       return {
@@ -121,21 +129,20 @@ export async function contest<B extends Ballot, V>(
   }
 }
 
-/** Rolls back a failed attempt on every node except those that certainly refused. */
+/** Rolls back a failed attempt on the nodes that may have granted it. */
 function rollBack<B extends Ballot, V>(
   parts: QuorumParts,
   rules: Rules<B, V>,
   ballot: B,
-  replies: readonly NodeReply<V>[],
+  nodes: readonly number[],
   over: boolean,
 ): void {
   const { value, entry, ticket } = ballot;
-  replies.forEach((reply, node) => {
-    if (reply.state === 'replied' && rules.refused(reply.value)) return;
+  for (const node of nodes) {
     if (entry === undefined || ticket === undefined || over)
       giveBackAt(parts.quorum, rules, ballot, node, value, entry);
     else void retract(parts, rules, ballot, node, entry, ticket);
-  });
+  }
 }
 
 /**

@@ -4,7 +4,7 @@ import { isGone } from '../../protocol/grant.ts';
 import { tokenIn } from '../../protocol/holder-id.ts';
 import type { CallLimits, ReleaseReply } from '../target.ts';
 import type { Quorum } from './quorum.ts';
-import { never, valuesOf, verdict } from './votes.ts';
+import { always, never, valuesOf, verdict } from './votes.ts';
 
 export interface Forced {
   /** The lease's value on this node; `undefined` if it has none. The release compares it again. */
@@ -36,6 +36,7 @@ export async function forceReleaseOnAllNodes(
   const releaseLimits = quorum.nodeLimits(limits);
   const replies = await quorum.broadcast({
     send: (i) => release(i, value, stamp, releaseLimits),
+    mustReach: always,
     decided: never,
   });
   if (verdict(replies, () => true) !== true) throw quorum.error(subject, replies, (reply) => reply);

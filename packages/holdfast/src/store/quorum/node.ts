@@ -1,8 +1,11 @@
 /** One of the independent servers of a quorum. */
 
+import { setBounded } from '../../util/bounded-map.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { CompleteStore } from '../complete-store.ts';
 import type { CallLimits } from '../target.ts';
+
+const MAX_STRANGERS = 10_000;
 
 export class QuorumNode {
   /** True if it did not reply the last time. Then calls wait for it only if they need its reply. */
@@ -18,6 +21,8 @@ export class QuorumNode {
   runId: string | undefined;
   private identifying: { readonly done: Promise<void>; readonly deadlineAt: number } | undefined;
   private known = false;
+  /** The holderIds of which it has never heard, because it was down. They have nothing to release there. */
+  private readonly strangers = new Map<string, true>();
 
   constructor(
     readonly index: number,
@@ -29,6 +34,33 @@ export class QuorumNode {
   /** For error messages: `node 2 (ioredis, 10.0.0.2:6379)`. */
   get label(): string {
     return `node ${this.index + 1} (${this.store.where})`;
+  }
+
+  /** A client keeps every command for a node that is down, so such a node gets only those that it must. */
+  get isDown(): boolean {
+    return this.unansweredSince !== undefined && this.store.isBackedUp(this.clock.now());
+  }
+
+  /** Called before the first attempt of an acquire. */
+  acquireBegins(holderId: string): void {
+    if (this.isDown) setBounded(this.strangers, holderId, true, MAX_STRANGERS);
+  }
+
+  mayKnow(holderId: string): boolean {
+    return !this.strangers.has(holderId);
+  }
+
+  /** Called when the node gets a vote for this acquire after all, or when the acquire is over. */
+  stopTracking(holderId: string): void {
+    if (this.strangers.size > 0) this.strangers.delete(holderId);
+  }
+
+  replied(roundTripMs: number): void {
+    this.roundTripMs = roundTripMs;
+    this.unansweredSince = undefined;
+    this.silent = false;
+    // From now on, a renewal may restore any lease there.
+    if (this.strangers.size > 0) this.strangers.clear();
   }
 
   /** Requests the `run_id` once, and again if that failed. Returns `undefined` if it is already known. */

@@ -9,7 +9,7 @@ import { type GrantMessage, parseMessage } from '../../protocol/wire-format.ts';
 import type { QuorumNode } from './node.ts';
 import type { Proposals } from './proposals.ts';
 import type { Quorum } from './quorum.ts';
-import { isClear, verdict } from './votes.ts';
+import { always, isClear, verdict } from './votes.ts';
 
 /** How long to wait for the messages of the other nodes after the first one. */
 const COLLECT_MS = 10;
@@ -67,7 +67,7 @@ export class QuorumSubscriber implements Subscriber {
       await (await this.subscribers[i])?.subscribe(parts[i] ?? '');
       return true;
     };
-    const replies = await this.quorum.broadcast({ send: confirm, decided: isClear });
+    const replies = await this.quorum.broadcast({ send: confirm, mustReach: always, decided: isClear });
     if (verdict(replies, Boolean) !== true) throw this.quorum.reason(replies);
   }
 

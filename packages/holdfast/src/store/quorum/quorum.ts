@@ -12,7 +12,7 @@ import { type CallLimits, postpone } from '../target.ts';
 import { Broadcast, type BroadcastRequest, type Unanswered } from './broadcast.ts';
 import { QuorumNode } from './node.ts';
 import { Stamps } from './stamps.ts';
-import { majorityOf, type NodeReply, verdict } from './votes.ts';
+import { always, majorityOf, type NodeReply, verdict } from './votes.ts';
 
 /** A node has at least this long for its vote, however short the ttl is. */
 const MIN_NODE_MS = 50;
@@ -148,7 +148,7 @@ export class Quorum {
     const [deadlineAt, nodeDeadlineAt] = [limits.deadlineAt, nodeLimits.deadlineAt];
     const all = this.nodes.map(async (node) => node.identify(nodeLimits));
     const enough = (replies: readonly NodeReply<void>[]) => verdict(replies, () => true) === true;
-    const replies = await this.broadcast({ send: async (i) => all[i], decided: enough });
+    const replies = await this.broadcast({ send: async (i) => all[i], mustReach: always, decided: enough });
     postpone(limits, deadlineAt, nodeLimits.deadlineAt - nodeDeadlineAt);
     if (!enough(replies)) return this.error(subject, replies, () => 'reached');
     await atMost(IDENTIFY_GRACE_MS, Promise.allSettled(all));

@@ -35,12 +35,14 @@ export async function releaseOnAllNodes<B extends Ballot, V>(
   const stamp = quorum.stamps.next(Number(token ?? 0));
   const replies = await quorum.broadcast({
     send: (i) => rules.release(i, named, stamp, nodeLimits, entry, takenMs),
+    mustReach: (node) => node.mayKnow(holderId),
     // A waiter that gives up has to leave the queue of every node, so it waits for all replies.
     decided: (sofar) => token !== undefined && isDecided(sofar, wasOurs),
     deadlineAt,
     waitsForSilent: token !== undefined,
     subject: rules.subject,
   });
+  if (token !== undefined) for (const node of quorum.nodes) node.stopTracking(holderId);
   const results = valuesOf(replies);
   if (verdict(replies, wasOurs) === true)
     return results.find((reply) => reply !== 'released' && wasOurs(reply)) ?? 'released';

@@ -29,7 +29,7 @@ export async function renewOnAllNodes<T, C>(
   const call = openBroadcasts.begin(value, quorum.nodes.length);
   const byMajority = withResolvers<C>();
   const one = async (node: number) => {
-    const reply = await renewal.renew(node).finally(() => call.settled());
+    const reply = await renewal.renew(node);
     void byMajority.promise.then(
       (confirmed) => renewal.lacks(reply, confirmed) && topUp(node, confirmed, call),
     );
@@ -47,6 +47,7 @@ export async function renewOnAllNodes<T, C>(
   };
   const replies = await quorum.broadcast({
     send: one,
+    settled: () => call.settled(),
     decided: (sofar) => renewal.confirmed(sofar) !== undefined || renewal.decided(sofar),
     waitsForSilent: true,
   });

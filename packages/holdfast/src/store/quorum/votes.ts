@@ -54,6 +54,11 @@ export function never(): boolean {
   return false;
 }
 
+/** A `mustReach` for rare requests that no node may miss. */
+export function always(): boolean {
+  return true;
+}
+
 /** Whether a majority has replied, or can no longer reply. */
 export function majoritySettled<T>(replies: readonly NodeReply<T>[]): boolean {
   return verdict(replies, () => true) !== undefined;

@@ -10,6 +10,7 @@ import { nodeOf } from './loaded-scripts.ts';
 
 /** Longer than the pause between two polls that fail, plus a reconnect on that error. */
 const REFUSAL_LASTS_MS = 5_000;
+const BACKED_UP_MS = 1_000;
 const MAX_MOVING_KEYS = 1_000;
 
 type Refusal = LastReply['refusal'];
@@ -26,8 +27,24 @@ class NodeReplies {
   private readonly moving = new Map<string | undefined, Refusal>();
   /** The number of the latest command. A count of those in flight would be wrong once a client loses one. */
   private latest = 0;
+  private isLatestRejected = false;
+
+  /**
+   * Whether another command would only queue in the client, behind others that have long had no reply. In
+   * case the client has lost those, this ends each time that the silence has doubled.
+   */
+  isBackedUp(now: number): boolean {
+    const silentMs = now - this.silentSince;
+    return silentMs > BACKED_UP_MS && !this.isLatestRejected && now - this.latestSentAt < silentMs / 2;
+  }
+
+  /** The client has given up on that command without a reply. */
+  rejected(number: number): void {
+    this.isLatestRejected ||= number === this.latest;
+  }
 
   sent(now: number, key: string | undefined): number {
+    this.isLatestRejected = false;
     this.latestKey = key;
     this.latestSentAt = now;
     if (this.silentSince === Infinity) {

@@ -33,6 +33,8 @@ export interface Peer extends AsyncDisposable {
 
 export interface PeerOptions extends HoldfastOptions {
   readonly kind?: ClientName;
+  /** Further options for ioredis. */
+  readonly client?: object;
 }
 
 /** Makes ioredis reconnect quickly, as node-redis does by default. */
@@ -47,9 +49,9 @@ const DRAIN_ROUND_TRIPS = 6;
 /** Opens an instance on these servers, in this order. */
 export async function openQuorum(
   addresses: readonly Address[],
-  { kind = 'ioredis 6', ...options }: PeerOptions = {},
+  { kind = 'ioredis 6', client: more, ...options }: PeerOptions = {},
 ): Promise<Peer> {
-  const clientOptions = kind.startsWith('node') ? {} : RECONNECT;
+  const clientOptions = kind.startsWith('node') ? {} : { ...RECONNECT, ...more };
   const made = await Promise.all(addresses.map((address) => clients[kind](address, clientOptions)));
   const holdfast = new Holdfast(
     made.map(({ client }) => client),
