@@ -110,6 +110,15 @@ export class WorkerPool implements AsyncDisposable {
     return parts.some(({ status }) => status === 'fulfilled');
   }
 
+  /** The bytes in each worker's heap, after a garbage collection; `NaN` for a worker that has exited. */
+  heaps(): Promise<number[]> {
+    const heapOf = async (worker: Worker): Promise<number> => {
+      worker.send('heap');
+      return worker.waitFor<number>((message) => typeof message === 'number', START_MS);
+    };
+    return Promise.all(this.#workers.map((worker) => heapOf(worker).catch(() => Number.NaN)));
+  }
+
   /** Asks all workers to exit, and waits for them. */
   async end(): Promise<void> {
     this.#ending = true;
@@ -162,6 +171,7 @@ export class WorkerPool implements AsyncDisposable {
     this.files.push(file);
     const worker = startWorker(SCRIPT, {
       args: [JSON.stringify({ ...workload, ...own })],
+      execArgv: ['--expose-gc'],
       ...(env && { env: env(index) }),
     });
     this.#workers[index] = worker;

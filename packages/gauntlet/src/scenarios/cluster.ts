@@ -26,8 +26,10 @@ function migration(cluster: Cluster): Fault {
     exclusive: true,
     async inject({ names }, random) {
       const slot = keySlot(random.pick(names));
-      const home = cluster.nodes.indexOf(await cluster.nodeForSlot(slot));
-      const moving = await cluster.startMigration(slot, (home + 1 + random.below(2)) % 3);
+      const home = await cluster.nodeForSlot(slot);
+      const [target] = await somePair(cluster, random);
+      if (target === home) return undefined;
+      const moving = await cluster.startMigration(slot, cluster.nodes.indexOf(target));
       await sleep(BETWEEN_MS);
       await moving.moveKeys();
       await sleep(BETWEEN_MS / 2);
@@ -86,6 +88,42 @@ function death(cluster: Cluster): Fault {
     },
   };
 }
+
+/** The old primary stays stopped, with its connections open, until every worker has found the new one. */
+function silence(cluster: Cluster): Fault {
+  return {
+    what: 'Cluster primary silent',
+    graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
+    exclusive: true,
+    losesData: true,
+    async inject({ pool }, random) {
+      const [primary, { server: replica }] = await somePair(cluster, random);
+      const hasRole = async ({ server }: Pick<ClusterNode, 'server'>, role: string) =>
+        String(await server.command('ROLE')).startsWith(role);
+      const users = async () =>
+        String(await replica.command('CLIENT', 'LIST')).match(/ idle=[01] .* cmd=eval/g) ?? [];
+      primary.server.stop();
+      try {
+        await eventually(() => hasRole({ server: replica }, 'master'), {
+          withinMs: 30_000,
+          what: 'its replica is promoted',
+        });
+        await eventually(async () => (await users()).length >= pool.running.length, {
+          what: 'every worker uses the new primary',
+        });
+      } finally {
+        primary.server.cont();
+      }
+      await eventually(() => hasRole(primary, 'slave'), { what: 'the old primary is a replica' });
+      await cluster.settled();
+      return {};
+    },
+  };
+}
+
+/** For one run with all of them. After each, the nodes get the time to agree on their new roles. */
+export const clusterFaults = (cluster: Cluster): Fault[] =>
+  [migration, planned, death, silence].map((fault) => ({ ...fault(cluster), quietMs: 10_000 }));
 
 interface Part {
   readonly what: string;

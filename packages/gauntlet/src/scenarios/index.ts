@@ -18,6 +18,7 @@ import type { Scenario } from './scenario.ts';
 import { semaphores } from './semaphores.ts';
 import { sentinel } from './sentinel.ts';
 import { severalLocks } from './several.ts';
+import { soak } from './soak.ts';
 import { stalls } from './stalls.ts';
 import { tidy } from './tidy.ts';
 import { transfers } from './transfers.ts';
@@ -43,6 +44,7 @@ export const scenarios: readonly Scenario[] = [
   refusals,
   clocks,
   quorum,
+  soak,
   versions,
   probes,
   controls,

@@ -100,6 +100,8 @@ async function heal(replica: RedisProcess): Promise<void> {
   await replica.command('CONFIG', 'SET', 'masteruser', '');
 }
 
+export const sentinelFaults = (group: SentinelGroup): Fault[] => [planned(group), unreplicated(group, [])];
+
 interface Part {
   readonly what: string;
   readonly fault: (group: SentinelGroup, cuts: Cut[]) => Fault;
