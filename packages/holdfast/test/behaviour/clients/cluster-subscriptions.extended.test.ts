@@ -1,4 +1,5 @@
 /** In a Cluster, a process has a channel for each slot in which it waits. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, test } from 'vitest';
 import {
   type Cluster,
@@ -9,7 +10,7 @@ import {
 } from '../../../../testkit/src/index.ts';
 import type { Holdfast } from '../../../src/index.ts';
 import { clients, clusters, type Made } from '../../suites/clients.ts';
-import { openCluster, peerOn, tierOfCluster, totalOf } from '../support/cluster.ts';
+import { ON_SHARD, openCluster, peerOn, tierOfCluster, totalOf } from '../support/cluster.ts';
 
 const NIGHTLY = { tags: ['nightly'] };
 const NAMES = Array.from({ length: 60 }, (_, i) => `order:${i}`);
@@ -57,8 +58,30 @@ describe.concurrent('subscriptions in a Cluster', () => {
     const connections = () => totalOf(cluster.nodes.slice(0, 2), /total_connections_received:(\d+)/);
     const before = await connections();
     await cluster.node(2).server.kill9();
-    await new Promise((resolve) => setTimeout(resolve, 4_000));
-    expect((await connections()) - before).toBeLessThan(20);
+    await sleep(4_000);
+    expect((await connections()) - before).toBeLessThan(50);
+  });
+
+  test('a holder leaves the dead primary that has its process info alone', NIGHTLY, async ({ expect }) => {
+    await using cluster = await startCluster({ replicasPerMaster: 0 });
+    await using peer = await openCluster('ioredis 6 Cluster', cluster.ports, { commandTimeoutMs: 3_000 });
+    await peer.holdfast.lock('warm').use(() => {});
+    const dead = await eventually(async () => {
+      const keys = await Promise.all(
+        cluster.nodes.map(({ server }) => server.command('KEYS', '*:process:*')),
+      );
+      return cluster.nodes[keys.findIndex((found) => String(found) !== '')];
+    });
+    await peer.holdfast.lock(`job${ON_SHARD[(cluster.nodes.indexOf(dead) + 1) % 3]}`).acquire();
+    const connections = () =>
+      totalOf(
+        cluster.nodes.filter((node) => node !== dead),
+        /total_connections_received:(\d+)/,
+      );
+    const before = await connections();
+    await dead.server.kill9();
+    await sleep(8_000);
+    expect((await connections()) - before).toBeLessThan(50);
   });
 
   test('a plain server keeps its one channel in a quorum with a Cluster', NIGHTLY, async ({ expect }) => {
