@@ -37,7 +37,7 @@ const ALLOWED: Footprint = {
   subscriptions: 10_000 / WORKLOAD.crowdMs,
   connections: 10,
   'new connections a second': 10,
-  'MB of heap growth': 25,
+  'MB of heap growth': 15,
 };
 
 const NODE_DOWN_MS = 40_000;
