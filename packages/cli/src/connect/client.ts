@@ -189,8 +189,7 @@ function create(address: Address, retryDelay: (times: number) => number | null, 
   const discoveryMs = hosts.length > 1 ? DISCOVERY_MS : TIMEOUT_MS;
   if (kind === 'cluster')
     return new Cluster([...hosts], {
-      // Commands for a replaced primary are resent only once its connection has closed.
-      redisOptions: { ...common, disconnectTimeout: 100 },
+      redisOptions: common,
       lazyConnect: true,
       clusterRetryStrategy: retryDelay,
       // The check asks a random node, and would keep `doctor` from examining a Cluster that is down.

@@ -35,8 +35,6 @@ export function replaceDeadConnections(client: Redis | Cluster, overdueMs: numbe
       stall.nextProbeAt = performance.now() + Math.max(MIN_PROBE_GAP_MS, 2 * intervalMs);
       // A failed probe means that reconnecting would not help either.
       replaceIfDead(redis, stall).catch(() => {});
-      // A silent primary cannot redirect its clients to the replica that has replaced it.
-      if (!(client instanceof Redis)) client.refreshSlotsCache();
     }
   };
   const timer = setInterval(

@@ -7,7 +7,7 @@ import { fromNodeRedis, type NodeRedisLike } from '../clients/node-redis/node-re
 import { recogniseClient } from '../clients/recognise.ts';
 import { GivenUpError } from '../errors.ts';
 import { classify } from '../failure.ts';
-import { keySlot } from '../protocol/hash-slot.ts';
+import { keySlot, tagOfSlot } from '../protocol/hash-slot.ts';
 
 export interface Primary extends Pick<Client, 'send'> {
   readonly address: string;
@@ -110,6 +110,18 @@ export class Shards {
       return address === undefined ? client.send(command) : Promise.reject(noReply(address));
     };
     return Object.create(client, { send: { value: send } });
+  }
+
+  /**
+   * Makes node-redis look for the successor of an unreachable primary, since it has no call that refreshes its
+   * slots. That takes a key on the shard, which needs `prefix` to pass an ACL rule.
+   */
+  findSuccessor(client: Client, prefix: string): void {
+    const { cluster, unreachable } = this;
+    if (!('masters' in cluster) || unreachable.length === 0) return;
+    const address = unreachable[Math.floor(Math.random() * unreachable.length)];
+    const slot = cluster.slots.findIndex((shard) => shard?.master.address === address);
+    if (slot >= 0) void client.findPrimary?.(`${prefix}holdfast:{${tagOfSlot(slot)}}`);
   }
 
   private async refresh(): Promise<void> {
