@@ -52,3 +52,6 @@ export const CAPPED_DATA =
   /\b(wait(ing|ers|list)?|queued?|backlog|members?(hip)?|favou?rites?|bookmarks?|wishlist|cart|attendees|bookings?|logins?|devices)\b/;
 /** The values that turn a flag off. This pattern matches the value itself. */
 export const OFF = /^(0|false|no|off|idle|free|unlocked|released|)$/i;
+/** Functions that say whether a limit has room: `canStart`, `checkCapacity`. */
+export const ADMISSION =
+  /\b(can|may|has|check|ensure|assert|allow\w*|admit|capacity|limit\w*|full|available)\b/;

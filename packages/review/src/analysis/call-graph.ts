@@ -4,7 +4,7 @@ import type { Candidate } from '../inventory/candidates.ts';
 import { verbOfCall } from '../inventory/patterns.ts';
 import type { Code, Fn, Unit } from '../syntax/code.ts';
 import { keyNameOf, walk } from '../syntax/walk.ts';
-import { ACQUIRE, LOCK, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.ts';
+import { ACQUIRE, ADMISSION, LOCK, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.ts';
 import { verbOf } from './command.ts';
 import { COMMON_NAME, type SymbolTable } from './symbols.ts';
 
@@ -66,7 +66,8 @@ export class CallGraph {
       removes ||
       ((size < SMALL || RELEASE.test(words(fn.name)) || RENEW.test(words(fn.name))) && this.sends(fn));
     // The check, the increment and the decrement of a semaphore may each have a function of their own.
-    const mayCheck = compares && size < SMALL * 3 && this.sends(fn);
+    const mayCheck =
+      compares && (this.#calls(fn, this.#adders) || (ADMISSION.test(words(fn.name)) && this.sends(fn)));
     return (
       acquires ||
       releases ||

@@ -4,6 +4,7 @@
  */
 
 import type { Code, Fn, Unit } from '../syntax/code.ts';
+import { LOCK, words } from '../vocabulary.ts';
 import { using, yields } from './blocks.ts';
 import type { CallGraph } from './call-graph.ts';
 import { call } from './calls.ts';
@@ -37,7 +38,7 @@ export interface Path {
 const STEPS = { direct: 8_000, caller: 1_200 };
 /** The second attempt is the last, so it gets more. */
 const SHALLOW_FACTOR = 3;
-/** The budget of a second attempt in which the function has acquired a key, so that it reaches the release. */
+/** The budget of a second attempt in which the function has acquired a lock, so that it reaches the release. */
 const HOLDER_STEPS = 100_000;
 
 export class Interpreter {
@@ -203,7 +204,8 @@ export class Interpreter {
       ...this.place(scope, line),
       ...more,
     };
-    if (this.shallow && what === 'acquire' && scope.depth <= 2) this.#budget = HOLDER_STEPS;
+    if (this.shallow && 'got' in more && more.got === 'yes' && isOwnLock(key, scope))
+      this.#budget = HOLDER_STEPS;
     return note(state, event as unknown as Event, this.shallow && isIncidental(what, key, state));
   }
 
@@ -393,4 +395,9 @@ function isIncidental(what: Event['what'], key: string, state: State): boolean {
     what === 'enter' ||
     !before.some((one) => one.key === key && (one.what === 'acquire' || one.what === 'enter'))
   );
+}
+
+/** The entry point acquires the key itself, or through one helper whose name or key says that it is a lock. */
+function isOwnLock(key: string, { depth, fn }: Scope): boolean {
+  return depth === 1 || (depth === 2 && LOCK.test(words(key, fn.name)));
 }

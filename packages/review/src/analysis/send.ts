@@ -306,9 +306,8 @@ export class Sender {
     // redis-py's `transaction(fn, *keys)` watches the keys.
     const watched = scope.unit.language === 'python' ? args.slice(1).filter(({ name }) => !name) : [];
     const watching = watched.reduce<State>(
-      (now, key) =>
-        this.#interpreter.note({ ...now, group: undefined }, scope, line, 'watch', identity(key.value)),
-      began,
+      (now, key) => this.#interpreter.note(now, scope, line, 'watch', identity(key.value)),
+      watched.length > 0 ? state : began,
     );
     return invoke(fn, [{ value: { is: 'batch' } }], watching).flatMap((one) =>
       one.how === 'on' ? this.ends(one.state, scope, line) : [one],

@@ -31,7 +31,11 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
   const found: Candidate[] = [];
   const seen = new Set<Code>();
   const { language, path: file } = unit;
-  const measures = symbols.usesRedis(unit) && measuresCollection(unit);
+  let measured: Set<string> | undefined;
+  const isMeasured = (key: string): boolean => {
+    measured ??= measuredKeys(unit);
+    return measured.has(key);
+  };
   const search = (body: Code, name: string): void => {
     const calls: Call[] = [];
     let [mentionsNx, compares] = [false, false];
@@ -75,7 +79,7 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
       read: keysOf(/^(get|exists|has|read)$/),
       deleted: new Set([...keysOf(/^del$/), ...keysOf(/^(set|put|write)$/, calls.filter(turnsOff))]),
       countsKeys: compares && calls.some(listsKeys),
-      measures,
+      isMeasured,
     };
     for (const call of calls) {
       const pattern = patternOf(call, nameOf(call), around);
@@ -107,20 +111,20 @@ const turnsOff = ({ args }: Call): boolean =>
 const listsKeys = (call: Call): boolean =>
   /^(keys|scan_iter)$/i.test(call.name) && namesIn(call).some((one) => one.endsWith('*'));
 
-/** `hlen(key)`, `llen(key)` or `len(hgetall(key))` */
-function measuresCollection({ functions, top }: Unit): boolean {
-  const sends = (code: Code, verbs: RegExp): boolean =>
-    code.is === 'call' && verbs.test(verbOfCall(code, code.name) ?? '');
-  let found = false;
+/** The key expressions in `hlen(key)`, `llen(key)` and `len(hgetall(key))`. */
+function measuredKeys({ functions, top, language }: Unit): Set<string> {
+  const keys = new Set<string>();
+  const collect = (code: Code, verbs: RegExp): void => {
+    if (code.is === 'call' && verbs.test(verbOfCall(code, code.name) ?? ''))
+      keys.add(keyNameOf(code, language));
+  };
   for (const body of [top, ...functions.map((fn) => fn.body)])
     walk(body, (code) => {
-      found ||=
-        sends(code, /^[hl]len$/) ||
-        ('name' in code &&
-          /^(len|length|size|count)$/.test(code.name) &&
-          parts(code).some((part) => sends(part, /^(hgetall|lrange)$/)));
+      collect(code, /^[hl]len$/);
+      if ('name' in code && /^(len|length|size|count)$/.test(code.name))
+        for (const part of parts(code)) collect(part, /^(hgetall|lrange)$/);
     });
-  return found;
+  return keys;
 }
 
 function literalsOf(code: Code): string[] {

@@ -2,7 +2,7 @@
 import type { Event, Timeout } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import { groupBy } from '../multimap.ts';
-import { words } from '../vocabulary.ts';
+import { ADMISSION, words } from '../vocabulary.ts';
 import { confidenceIn, mayAcquire, onKeyOf, type Site } from './classify-permits.ts';
 import type { Confidence } from './fault.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
@@ -84,12 +84,7 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
 
 /** `canStart()`: an entry point that compares a size with a limit, and leaves the change to its caller. */
 function asChecker(paths: readonly [Path, ...Path[]]): Entry[] {
-  if (
-    !/\b(can|may|has|check|ensure|assert|allow\w*|admit|capacity|limit\w*|full|available)\b/.test(
-      words(paths[0].entry.name),
-    )
-  )
-    return [];
+  if (!ADMISSION.test(words(paths[0].entry.name))) return [];
   const events = paths.flatMap((path) => path.events);
   return groupBy(events, ({ key }) => key)
     .filter((own) => !own.some(isChange))
