@@ -16,7 +16,7 @@ export function chapterComparison({ cells, seconds }: MarketFigures): string[] {
     const cell = cells.find((one) => one.label === label && one.chapter !== null);
     if (cell === undefined) return [];
     const waited = cell.bought > 0 ? ` A buyer waited ${ms(cell.buying.meanMs)} on average.` : '';
-    return `${opening}: ${number(cell.bought)} trades and ${number(cell.retries)} retries.${waited}`;
+    return `${opening}: ${number(cell.bought)} ${cell.bought === 1 ? 'trade' : 'trades'} and ${number(cell.retries)} ${cell.retries === 1 ? 'retry' : 'retries'}.${waited}`;
   });
   return sentences.length === 0
     ? []
