@@ -4,7 +4,7 @@ import { walk } from '../syntax/walk.ts';
 import { test } from './conditions.ts';
 import type { Interpreter } from './interpreter.ts';
 import { mergePaths, type Outcome } from './outcome.ts';
-import { get, nextRound, type Scope, type State, set } from './scope.ts';
+import { events, get, nextRound, type Scope, type State, set } from './scope.ts';
 import { NULL, TRUE, truth, unknown } from './value.ts';
 
 const ROUNDS = 2;
@@ -29,7 +29,10 @@ export function runLoop(
     });
   const over = code.over === undefined ? undefined : interpreter.names.variable(code.over, state, scope);
   const hasItems = over?.is === 'list' && over.exact;
-  for (let round = 0; round < ROUNDS; round++) {
+  // The second round shows retries, which a holder is past. A function that is short of steps does without it.
+  const isHolder =
+    interpreter.shallow && events(state).some((one) => one.what === 'acquire' && one.got === 'yes');
+  for (let round = 0; round < (isHolder ? 1 : ROUNDS); round++) {
     if (!code.testLast && !(hasItems && round === 0)) active = check(active);
     const done = active.flatMap((one) => interpreter.run(code.body, one.state, scope));
     left.push(...done.filter(({ how }) => how === 'return' || how === 'throw' || how === 'retry'));
