@@ -4,7 +4,7 @@
  * of the functions that believe they hold each name, which is kept outside Holdfast and Redis.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Holdfast, type Lease } from '../../../holdfast/src/index.ts';
+import { Holdfast, type Lease } from 'holdfast';
 import type { Made } from '../../../holdfast/test/suites/clients.ts';
 import { aborted, eventually } from '../../../testkit/src/index.ts';
 
