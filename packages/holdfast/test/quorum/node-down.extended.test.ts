@@ -84,6 +84,26 @@ for (const kind of ['ioredis 6', 'node-redis 6'] as const)
       });
     });
 
+test('a frozen node does not keep a lease that was adopted and released meanwhile', async () => {
+  await using nodes = await Nodes.start();
+  await using peer = await nodes.openFar();
+  const detach = async (name: string) =>
+    (await peer.holdfast.lock(name).acquire()).detach({ ttlMs: 600_000 });
+  // The nodes have to know the scripts, since a call that is over does not send them.
+  const first = await peer.holdfast.adopt(await detach('first'));
+  await eventually(async () => new Set(await nodes.values('first')).size === 1);
+  await first.release();
+  const text = await detach('passed');
+  await peer.drain();
+  const proxy = peer.proxies[0] as TcpProxy;
+  proxy.silence('both');
+  await notice(peer);
+  await (await peer.holdfast.adopt(text)).release();
+  proxy.heal();
+  await peer.drain();
+  await nodes.nothingLeft('passed');
+});
+
 test('an error names the nodes that do not reply', async ({ expect }) => {
   await using nodes = await Nodes.start();
   await using peer = await nodes.openFar({ commandTimeoutMs: 1_000 });

@@ -3,7 +3,7 @@
 import type { QueueEntry } from '../../protocol/grant.ts';
 import { leaseValue, valueParts } from '../../protocol/holder-id.ts';
 import type { Ballot, Vote } from '../redis/redis-voter.ts';
-import type { AcquireReply, AcquireRequest, CallLimits, ReleaseReply } from '../target.ts';
+import type { AcquireReply, AcquireRequest, CallLimits, ReleaseReply, ReplacedLease } from '../target.ts';
 import { contest } from './contest.ts';
 import type { QuorumParts, Rules } from './rules.ts';
 import { proposed } from './slots.ts';
@@ -14,6 +14,7 @@ type AdoptVote = Vote & { readonly slots: readonly number[] };
 
 export interface Adoption {
   readonly subject: Rules<Ballot, AdoptVote>['subject'];
+  readonly from: ReplacedLease;
   readonly permits: number;
   adopt(node: number, ballot: Ballot, limits: CallLimits): Promise<AdoptVote>;
   undo(node: number, value: string, limits: CallLimits): Promise<ReleaseReply>;
@@ -28,7 +29,7 @@ export function adoptOnAllNodes(
   request: AcquireRequest,
   limits: CallLimits,
 ): Promise<AcquireReply> {
-  const { subject, permits, slotted } = adoption;
+  const { subject, from, permits, slotted } = adoption;
   const slotsOf = (replies: readonly NodeReply<AdoptVote>[]) =>
     proposed(replies, (vote) => (vote.kind === 'yes' ? vote.slots : []));
   const isWon = (replies: readonly NodeReply<AdoptVote>[]) => slotsOf(replies).length >= permits;
@@ -36,6 +37,8 @@ export function adoptOnAllNodes(
     subject,
     ballot: (ballot) => ballot,
     vote: (node, ballot, its) => adoption.adopt(node, ballot, its),
+    // Otherwise the node would keep the detached lease, which the adopter's release does not match.
+    mustReach: (node) => node.mayKnow(valueParts(from.value)[0]),
     refused: ({ kind }) => kind === 'held',
     clockOf: ({ serverUs }) => serverUs,
     decided: (replies) =>

@@ -8,6 +8,7 @@ import { leaseValue } from '../../protocol/holder-id.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
 import type { CallLimits } from '../target.ts';
 import type { BroadcastRequest } from './broadcast.ts';
+import type { QuorumNode } from './node.ts';
 import type { OpenBroadcast } from './open-broadcasts.ts';
 import type { Quorum } from './quorum.ts';
 import type { QuorumParts, Rules } from './rules.ts';
@@ -55,6 +56,10 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
     this.quorum.nodes[node]?.stopTracking(this.ballot.holderId);
     const unknown = this.quorum.nodes[node]?.identify(this.limits);
     return unknown === undefined ? this.vote(node) : this.voteAfter(unknown, node);
+  }
+
+  mustReach(node: QuorumNode): boolean {
+    return this.rules.mustReach?.(node) === true;
   }
 
   decided(replies: readonly NodeReply<V>[]): boolean {

@@ -4,6 +4,7 @@ import type { Subject } from '../../errors.ts';
 import type { QueueEntry } from '../../protocol/grant.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
 import type { AcquireReply, CallLimits, ReleaseReply } from '../target.ts';
+import type { QuorumNode } from './node.ts';
 import type { OpenBroadcasts } from './open-broadcasts.ts';
 import type { Proposals } from './proposals.ts';
 import type { Quorum } from './quorum.ts';
@@ -25,6 +26,8 @@ export interface Rules<B extends Ballot, V> {
    */
   ballot(ballot: Ballot, last: readonly NodeReply<V>[] | undefined, offered?: readonly number[]): B;
   vote(node: number, ballot: B, limits: CallLimits): Promise<V>;
+  /** Whether this node is asked for its vote even while it is down. */
+  mustReach?(node: QuorumNode): boolean;
   /** True if a node that votes like this has granted nothing. */
   refused(vote: V): boolean;
   clockOf(vote: V): number | undefined;
