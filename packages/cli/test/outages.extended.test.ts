@@ -6,6 +6,7 @@ import {
   eventually,
   type RedisProcess,
   startCluster,
+  startProxy,
   startSentinel,
   startServer,
 } from '../../testkit/src/index.ts';
@@ -199,4 +200,19 @@ test('every subcommand gets past a frozen first Sentinel, which doctor names', G
     checks: { sentinels: { status: 'warn', found: `no reply from ${addressOf(frozen)}` } },
   });
   await eventually(() => ui.text.stdout.includes('#token='));
+});
+
+test.for(['Sentinel', 'Cluster'])('%s hosts that are all slow are not skipped', NIGHTLY, async (kind) => {
+  await using group = await (kind === 'Cluster'
+    ? startCluster({ replicasPerMaster: 0 })
+    : startSentinel({ replicas: 0, sentinels: 1 }));
+  const host = 'sentinels' in group ? (group.sentinels[0] as RedisProcess) : group.node(0).server;
+  await using first = await startProxy(host);
+  await using second = await startProxy(host);
+  // The first command takes two round trips, including the handshake.
+  for (const proxy of [first, second]) proxy.delay({ downMs: 800 });
+  const hosts = `127.0.0.1:${first.port},127.0.0.1:${second.port}`;
+  const url =
+    'sentinels' in group ? `redis-sentinel://${hosts}/${group.masterName}` : `redis-cluster://${hosts}`;
+  expect(await run(url, ['run', 'job', '--no-wait', '--', 'true'])).toMatchObject({ code: 0, stderr: '' });
 });

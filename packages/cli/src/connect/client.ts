@@ -6,7 +6,7 @@ import { registerSecret } from '../format/redact.ts';
 import { majorityOf, Shards, tlsFailure } from '../internal.ts';
 import type { Address } from './address.ts';
 import { connectionError, Unreachable } from './errors.ts';
-import { connectTimeoutMs, DISCOVERY_MS, TIMEOUT_MS, withTimeout } from './timeout.ts';
+import { connectTimeoutMs, TIMEOUT_MS, withTimeout } from './timeout.ts';
 import { withTlsCause } from './tls.ts';
 import { ignoreLaterTlsErrors } from './tls-sockets.ts';
 
@@ -27,12 +27,16 @@ function connectionOf(address: Address, client: Client): Connection {
 }
 
 /** Resolves once the server replies. From then on, the client reconnects automatically. */
-export async function connect(address: Address, tlsOptions: TlsOptions): Promise<Connection> {
+export async function connect(
+  address: Address,
+  tlsOptions: TlsOptions,
+  discoveryMs: number,
+): Promise<Connection> {
   try {
-    return await connectOnce(address, tlsOptions).catch((error: Error) => {
+    return await connectOnce(address, tlsOptions, discoveryMs).catch((error: Error) => {
       // The URL says that the master uses TLS. Its Sentinels may or may not.
       if (!address.tls || !/^All sentinels.*Connection is closed/s.test(error.message)) throw error;
-      return connectOnce(address, tlsOptions, { sentinelTLS: tlsOptions });
+      return connectOnce(address, tlsOptions, discoveryMs, { sentinelTLS: tlsOptions });
     });
   } catch (error) {
     throw connectionError(address, await withTlsCause(error as Error, address, tlsOptions), tlsOptions);
@@ -42,9 +46,10 @@ export async function connect(address: Address, tlsOptions: TlsOptions): Promise
 async function connectOnce(
   address: Address,
   tlsOptions: TlsOptions,
+  discoveryMs: number,
   overrides?: Options,
 ): Promise<Connection> {
-  const attempt = open(address, tlsOptions, overrides);
+  const attempt = open(address, tlsOptions, discoveryMs, overrides);
   try {
     await withTimeout(connectTimeoutMs(address.hosts), attempt.client.connect());
     await withTimeout(TIMEOUT_MS, handshake(attempt.client, address));
@@ -66,10 +71,11 @@ const STRAGGLERS_MS = 300;
 export async function connectMajority(
   addresses: readonly Address[],
   tlsOptions: TlsOptions,
+  discoveryMs: number,
 ): Promise<Connection[]> {
   const attempts = addresses.map((address) => ({
     address,
-    ...open(address, tlsOptions, { enableOfflineQueue: false }),
+    ...open(address, tlsOptions, discoveryMs, { enableOfflineQueue: false }),
   }));
   const majority = majorityOf(addresses.length);
   const errors = new Map<Address, Error>();
@@ -143,12 +149,20 @@ interface Attempt {
   lastError(): Error | undefined;
 }
 
-function open(address: Address, tlsOptions: TlsOptions, overrides: Options = {}): Attempt {
+function open(
+  address: Address,
+  tlsOptions: TlsOptions,
+  discoveryMs: number,
+  overrides: Options = {},
+): Attempt {
   if (address.tls) ignoreLaterTlsErrors();
   let last: Error | undefined;
   let reconnects = false;
   const retryDelay = (times: number) => (reconnects ? Math.min(50 * times, 1_000) : null);
-  const client = create(address, retryDelay, { ...(address.tls && { tls: tlsOptions }), ...overrides });
+  const client = create(address, retryDelay, discoveryMs, {
+    ...(address.tls && { tls: tlsOptions }),
+    ...overrides,
+  });
   // Remember the last error: when a connection closes, that is the reason.
   client.on('error', (error: Error) => {
     // The reset that follows a refused handshake must not hide its cause.
@@ -160,13 +174,17 @@ function open(address: Address, tlsOptions: TlsOptions, overrides: Options = {})
     client,
     connected: () => {
       reconnects = true;
-      if (client instanceof Cluster) client.options.slotsRefreshTimeout = DISCOVERY_MS;
     },
     lastError: () => last,
   };
 }
 
-function create(address: Address, retryDelay: (times: number) => number | null, overrides: Options): Client {
+function create(
+  address: Address,
+  retryDelay: (times: number) => number | null,
+  discoveryMs: number,
+  overrides: Options,
+): Client {
   const { kind, hosts, db, path, tls, username, password, master } = address;
   const [first] = hosts;
   const common: Options = {
@@ -186,7 +204,6 @@ function create(address: Address, retryDelay: (times: number) => number | null, 
     retryStrategy: retryDelay,
     ...overrides,
   };
-  const discoveryMs = hosts.length > 1 ? DISCOVERY_MS : TIMEOUT_MS;
   if (kind === 'cluster')
     return new Cluster([...hosts], {
       redisOptions: common,

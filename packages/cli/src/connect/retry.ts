@@ -1,7 +1,9 @@
 /** Retries the initial connection through restarts, failovers and DNS errors. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDuration } from '../format/duration.ts';
+import type { Address } from './address.ts';
 import { Unreachable } from './errors.ts';
+import { DISCOVERY_MS, TIMEOUT_MS } from './timeout.ts';
 
 const BACKOFF = { firstMs: 100, maxMs: 1_000 };
 
@@ -37,4 +39,25 @@ export async function withRetries<T>(
       await sleep(Math.min(delayMs, leftMs));
     }
   }
+}
+
+/**
+ * Connects with a short timeout for each Sentinel or Cluster node, to get past a silent one. On a slow link
+ * none of them meets that, so a second attempt has the full timeout, which its client keeps for reconnects.
+ */
+export async function withDiscovery<T>(
+  addresses: readonly Address[],
+  connect: (discoveryMs: number) => Promise<T>,
+): Promise<T> {
+  // A Cluster client learns of more nodes than its address lists.
+  if (addresses.some(({ kind, hosts }) => kind === 'cluster' || hosts.length > 1)) {
+    const startedAt = performance.now();
+    try {
+      return await connect(DISCOVERY_MS);
+    } catch (error) {
+      const failedFast = performance.now() - startedAt < DISCOVERY_MS / 2;
+      if (!(error instanceof Unreachable) || failedFast) throw error;
+    }
+  }
+  return await connect(TIMEOUT_MS);
 }

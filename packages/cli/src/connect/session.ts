@@ -10,7 +10,7 @@ import { type Client, type Connection, connect, connectMajority } from './client
 import { endpointKinds } from './endpoint.ts';
 import { replaceDeadConnections } from './liveness.ts';
 import { splitUrls, trimUrl } from './normalize.ts';
-import { type RetryPolicy, withRetries } from './retry.ts';
+import { type RetryPolicy, withDiscovery, withRetries } from './retry.ts';
 import { checkShards } from './servers.ts';
 import { type TlsFlags, tlsOptionsOf } from './tls.ts';
 
@@ -124,15 +124,14 @@ async function connectAll(options: ServerOptions): Promise<Connection[]> {
   if (quorum === undefined) {
     const [one, source] = addressOf(url);
     if (splitUrls(one).length > 1) throw usage(`multiple URLs (${source}) require --quorum`);
-    return [await connect(checked(parseAddress(one, source)), tlsOptions)];
+    const address = checked(parseAddress(one, source));
+    return [await withDiscovery([address], (ms) => connect(address, tlsOptions, ms))];
   }
   if (url !== undefined) throw usage('--url and --quorum are mutually exclusive');
   const urls = splitUrls(quorum);
   if (urls.length < 2) throw usage('--quorum requires multiple comma-separated URLs, ideally 3 or 5');
-  return connectMajority(
-    urls.map((one) => checked(parseAddress(one, 'from --quorum'))),
-    tlsOptions,
-  );
+  const addresses = urls.map((one) => checked(parseAddress(one, 'from --quorum')));
+  return withDiscovery(addresses, (ms) => connectMajority(addresses, tlsOptions, ms));
 }
 
 function addressOf(url: string | undefined): [address: string, source: string] {
