@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { controlled, serversForFile, stoppedClock } from '../support/controlled.ts';
 import { freshName } from '../support/server.ts';
 
@@ -28,4 +28,35 @@ test.each([
   await idle();
   clock.advance(row.silentMs);
   expect(await ended).toBe(row.name);
+});
+
+describe.each([
+  { call: 'all()', first: 'acquireAll' },
+  { call: 'identifier', first: 'acquire' },
+] as const)('after a block has outlasted the grant of a call with $call', ({ call, first }) => {
+  test.each([
+    { leftMs: -500, name: 'AcquireTimeoutError' },
+    { leftMs: 100, name: 'AcquireTimeoutError' },
+    { leftMs: 8_000, name: 'ConnectionError' },
+  ])('no reply in the remaining $leftMs ms ends it with an $name', async ({ leftMs, name }) => {
+    const clock = stoppedClock();
+    const { holdfast, wire, idle } = await controlled(server(), { ttlMs: 1_000, waitMs: 2_000 + leftMs });
+    const names = [freshName(), freshName()];
+    const granting = wire.hold(first);
+    const acquiring =
+      call === 'all()'
+        ? holdfast.all(names).acquire()
+        : holdfast.lock(freshName()).acquire({ identifier: 'owner' });
+    const ended = acquiring.catch((error) => error.name);
+    const grant = await granting;
+    await grant.run();
+    await idle();
+    server().stop();
+    onTestFinished(() => server().cont());
+    clock.block(2_000);
+    await grant.reply();
+    for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate);
+    clock.advance(Math.max(leftMs, 100));
+    expect(await ended).toBe(name);
+  });
 });
