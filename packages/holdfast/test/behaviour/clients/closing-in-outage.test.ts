@@ -9,7 +9,9 @@ import { clients, clusters } from '../../suites/clients.ts';
 type Closable = { close?(): Promise<unknown>; quit(): Promise<unknown> };
 
 async function pool(create: typeof createClientPool, port: number) {
-  const client = create({ socket: { host: '127.0.0.1', port } }, { maximum: 2, acquireTimeout: 600_000 });
+  // A pool that grows during the outage waits for its new connection, which nobody can withdraw.
+  const options = { minimum: 2, maximum: 2, acquireTimeout: 600_000 };
+  const client = create({ socket: { host: '127.0.0.1', port } }, options);
   await client.on('error', () => {}).connect();
   return { client };
 }
