@@ -251,12 +251,12 @@ describe.runIf(hasLinuxTools).concurrent('SIGINT', () => {
   /** bash continues after Ctrl-C unless its child dies of the signal. */
   function startCaller(site: Site, ...command: string[]) {
     const script = '"$@"; echo "continued after $?" >> rows';
-    const { child, says, exitCode } = site.start('setsid', 'bash', '-c', script, 'caller', ...command);
+    const { child, exitCode } = site.start('setsid', 'bash', '-c', script, 'caller', ...command);
     async function pressCtrlC(): Promise<void> {
       process.kill(-(child.pid as number), 'SIGINT');
       await exitCode;
     }
-    return { says, pressCtrlC };
+    return { pressCtrlC };
   }
   const trapping = (action: string) => [
     'sh',
@@ -264,35 +264,22 @@ describe.runIf(hasLinuxTools).concurrent('SIGINT', () => {
     `trap '${action}' INT; echo started >> rows; ${UNTIL_TOLD}`,
   ];
 
-  test.each([
-    ['flock', '-'],
-    ['holdfast', '-'],
-    ['holdfast', 'exit 130'],
-  ])("stops the script that called %s, if the command's trap is '%s'", async (tool, action) => {
+  test.each(['flock', 'holdfast'])('stops the script that called %s', async (tool) => {
     const site = new Site();
     const wrapper = tool === 'flock' ? ['flock', 'lock'] : site.holdfastRun();
-    const { pressCtrlC } = startCaller(site, ...wrapper, ...trapping(action));
+    const { pressCtrlC } = startCaller(site, ...wrapper, ...trapping('-'));
     await site.wrote(1);
     await pressCtrlC();
     expect(site.rows).toEqual(['started']);
     expect(await redis.exists(site.name)).toBe(0);
   });
 
-  test('stops the calling script during the wait for the lock', async () => {
+  test.each([3, 130])('leaves the exit code %i to a command that handles it', async (code) => {
     const site = new Site();
-    await using _ = await holdfast.lock(site.name).acquire({ ttlMs: 60_000 });
-    const { says, pressCtrlC } = startCaller(site, ...site.holdfastRun('-v', '--wait', '1m'), 'true');
-    await says(/waiting for job/);
-    await pressCtrlC();
-    expect(site.rows).toEqual([]);
-  });
-
-  test('leaves the exit code to a command that handles it', async () => {
-    const site = new Site();
-    const { pressCtrlC } = startCaller(site, ...site.holdfastRun(), ...trapping('exit 3'));
+    const { pressCtrlC } = startCaller(site, ...site.holdfastRun(), ...trapping(`exit ${code}`));
     await site.wrote(1);
     await pressCtrlC();
-    expect(site.rows).toEqual(['started', 'continued after 3']);
+    expect(site.rows).toEqual(['started', `continued after ${code}`]);
   });
 
   test("leaves the caller's pipe blocking", async () => {
@@ -409,6 +396,24 @@ describe.runIf(hasTmux('holdfast run on a terminal')).concurrent('on a terminal'
     terminal.type('C-q');
     await terminal.shows(/timed out/);
   });
+
+  test.each(['the wait for the lock', 'a command that exits with 130'])(
+    'Ctrl-C stops the calling script during %s',
+    async (phase) => {
+      const site = new Site();
+      const isBusy = phase === 'the wait for the lock';
+      await using _ = isBusy ? await holdfast.lock(site.name).acquire({ ttlMs: 60_000 }) : undefined;
+      const script = `trap 'echo exited >> rows' EXIT; echo started >> rows
+${site.holdfastRun('--wait', '1m').join(' ')} sh -c 'trap "exit 130" INT; echo migrating; ${UNTIL_TOLD}'
+echo continued >> rows`;
+      writeFileSync(join(site.dir, 'deploy.sh'), script);
+      using terminal = await typed(site, 'bash deploy.sh');
+      await terminal.shows(isBusy ? /waiting for job/ : /migrating/);
+      terminal.type('C-c');
+      await site.wrote(2);
+      expect(site.rows).toEqual(['started', 'exited']);
+    },
+  );
 
   test('a second Ctrl-C ends a background step, which ignores SIGINT', async () => {
     const site = new Site();

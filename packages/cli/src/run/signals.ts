@@ -1,4 +1,5 @@
 /** Signals abort the wait for the lock. Once the command has started, they are forwarded to it. */
+import { isatty } from 'node:tty';
 import { EXIT } from '../format/exit.ts';
 import { note } from '../format/report.ts';
 import { type Command, signalNumber } from './command.ts';
@@ -19,7 +20,7 @@ export class Signals implements Disposable {
   constructor() {
     for (const signal of JOB_SIGNALS) process.on(signal, this.#onJobSignal);
     for (const signal of COMMAND_SIGNALS) process.on(signal, this.#onCommandSignal);
-    process.once('SIGINT', reraiseAtExit);
+    process.once('SIGINT', this.#onInterrupt);
     // A suspended process cannot renew, and the command would keep running without the lock.
     process.on('SIGTSTP', this.#onStop);
   }
@@ -54,7 +55,7 @@ export class Signals implements Disposable {
   [Symbol.dispose](): void {
     for (const signal of JOB_SIGNALS) process.off(signal, this.#onJobSignal);
     for (const signal of COMMAND_SIGNALS) process.off(signal, this.#onCommandSignal);
-    process.off('SIGINT', reraiseAtExit);
+    process.off('SIGINT', this.#onInterrupt);
     process.off('SIGTSTP', this.#onStop);
   }
 
@@ -65,6 +66,17 @@ export class Signals implements Disposable {
       this.interruptedBy ??= signal;
       this.#wait.abort();
     } else if (!(await this.#wasBroadcast(signal))) target.job.signal(signal);
+  };
+
+  /**
+   * Ctrl-C on a terminal also has to stop the calling script during the wait, or if the command turns it into
+   * exit code 130. Elsewhere, the program that sent the signal expects that exit code.
+   */
+  readonly #onInterrupt = (): void => {
+    process.once('exit', (code) => {
+      if (code !== EXIT.signal + signalNumber('SIGINT')) return;
+      if (this.#target?.killedBy === 'SIGINT' || [0, 1, 2].some(isatty)) dieOfSigint();
+    });
   };
 
   readonly #onCommandSignal = (signal: NodeJS.Signals): void => this.#target?.signal(signal);
@@ -81,13 +93,9 @@ interface StdioStream {
  * Dies of SIGINT instead of exiting with 130. A shell reports both as 130, but bash takes an exit to mean that
  * Ctrl-C was handled, and continues its script. PID 1 is immune to the signal, and exits as usual.
  */
-function reraiseAtExit(): void {
-  process.once('exit', (code) => {
-    if (code !== EXIT.signal + signalNumber('SIGINT')) return;
-    // Node.js makes pipes non-blocking for all processes that share them, and undoes that only when it exits.
-    for (const stream of [process.stdout, process.stderr] as StdioStream[])
-      stream._handle?.setBlocking?.(true);
-    process.removeAllListeners('SIGINT');
-    process.kill(process.pid, 'SIGINT');
-  });
+function dieOfSigint(): void {
+  // Node.js makes pipes non-blocking for all processes that share them, and undoes that only when it exits.
+  for (const stream of [process.stdout, process.stderr] as StdioStream[]) stream._handle?.setBlocking?.(true);
+  process.removeAllListeners('SIGINT');
+  process.kill(process.pid, 'SIGINT');
 }
