@@ -3,7 +3,8 @@ import type { Redis } from 'ioredis';
 
 const FRESH_MS = 60_000;
 const MAX_AGE_MS = 3_600_000;
-const MAX_HOLD_MS = 5_000; // below waitMs, so that a waiter can take over
+const MAX_HOLD_MS = 5_000; // well above your slowest call
+const waitMs = 3 * MAX_HOLD_MS; // leaves a waiter time to take over
 
 export async function exchangeRates(
   holdfast: Holdfast,
@@ -18,7 +19,7 @@ export async function exchangeRates(
       await lease.guard([['SET', 'rates:last', rates, 'PX', MAX_AGE_MS]]);
       return rates;
     },
-    { keepMs: FRESH_MS, maxHoldMs: MAX_HOLD_MS },
+    { keepMs: FRESH_MS, maxHoldMs: MAX_HOLD_MS, waitMs },
   );
   if (last === null) return refreshed;
   refreshed.catch((error) => {

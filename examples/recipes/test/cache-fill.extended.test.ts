@@ -13,6 +13,16 @@ describe.concurrent('cache fill', () => {
     expect(fleet.journal.outcomes()).toEqual(['done']);
   });
 
+  it('waits for a slow query if only MAX_HOLD_MS is raised', async () => {
+    await using fleet = await startFleet('cache-fill', {
+      options: { waitMs: 500 },
+      constants: { 'cache-fill': { MAX_HOLD_MS: 60_000 } },
+    });
+    expect(await burst(fleet, 1, (replica) => replica.call('get', 1, { ms: 2_000 }))).toEqual(
+      Array(3).fill(PRODUCT),
+    );
+  });
+
   it('queries each product once during a rolling restart', async () => {
     await using fleet = await startFleet('cache-fill');
     await trafficDuring(
@@ -27,7 +37,10 @@ describe.concurrent('cache fill', () => {
   it.for(['killed', 'failed', 'aborted'] as const)(
     'lets another process take over from a query that ends as "%s"',
     async (outcome) => {
-      await using fleet = await startFleet('cache-fill', { options: { ...SHORT_TTL, waitMs: 60_000 } });
+      await using fleet = await startFleet('cache-fill', {
+        options: SHORT_TTL,
+        constants: { 'cache-fill': { waitMs: 60_000 } },
+      });
       const [first, ...rest] = fleet.replicas;
       const own = first.call('get', 1, { until: 'fail', throws: 'bad query' });
       await fleet.journal.started();
@@ -43,7 +56,7 @@ describe.concurrent('cache fill', () => {
   it.for(['READONLY', 'OOM'] as const)(
     'does not stampede the database during %s, and recovers',
     async (fault) => {
-      await using fleet = await startFleet('cache-fill', { options: { waitMs: 3_000 } });
+      await using fleet = await startFleet('cache-fill', { constants: { 'cache-fill': { waitMs: 3_000 } } });
       const heal = await fleet.fault(fault);
       const replies = await burst(fleet, 10, (replica) => replica.call('get', 1));
       expect(replies.filter(({ error }) => !error)).toEqual([]);

@@ -7,8 +7,7 @@ const OLD = { value: 'old' };
 
 const start = (MAX_HOLD_MS = 60_000) =>
   startFleet('stale-while-refreshing', {
-    options: { waitMs: 60_000 },
-    constants: { 'stale-while-refreshing': { FRESH_MS: 600_000, MAX_HOLD_MS } },
+    constants: { 'stale-while-refreshing': { FRESH_MS: 600_000, MAX_HOLD_MS, waitMs: 60_000 } },
   });
 
 /** The state after `FRESH_MS`: the last value is still there, and no result is kept. */
@@ -22,7 +21,6 @@ async function untilRefreshed(fleet: Fleet): Promise<void> {
 describe.concurrent('serving a stale value while refreshing', () => {
   it('downloads the first value once, and again only when it is no longer fresh', async () => {
     await using fleet = await startFleet('stale-while-refreshing', {
-      options: { waitMs: 60_000 },
       constants: { 'stale-while-refreshing': { FRESH_MS: 1_000, MAX_HOLD_MS: 60_000 } },
     });
     const first = burst(fleet, 1, (replica) => replica.call('get', 'old', { until: 'finish' }));
