@@ -32,9 +32,14 @@ class Lifecycle {
     const instances = [...this.modules.values()]
       .flatMap(({ providers, controllers }) => [...providers.values(), ...controllers.values()])
       .map(({ instance }) => instance);
-    if (phase !== 'init') return await shutdown?.drain(queueWorkersOf(instances));
-    shutdown?.trackRequests(this.http.httpAdapter?.getHttpServer());
-    for (const instance of instances) bindProvider(instance, this.holdfast);
+    if (phase === 'init') {
+      shutdown?.trackRequests(this.http.httpAdapter?.getHttpServer());
+      for (const instance of instances) bindProvider(instance, this.holdfast);
+      return;
+    }
+    await shutdown?.drain(queueWorkersOf(instances));
+    // Redis modules usually disconnect in the last phase.
+    if (phase === 'shutdown') await shutdown?.releasePermanentLeases();
   }
 
   private async end(phase: Phase): Promise<void> {

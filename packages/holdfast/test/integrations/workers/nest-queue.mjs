@@ -9,7 +9,7 @@ import { HoldfastModule, Locked } from 'holdfast/nestjs';
 import { Redis } from 'ioredis';
 
 const LONG = 600_000;
-const { port, source, direct, hook, drainMs = LONG } = JSON.parse(process.argv[2]);
+const { port, source, direct, hook, awaitsJob, drainMs = LONG } = JSON.parse(process.argv[2]);
 const connection = { host: '127.0.0.1', port };
 const settings = { connection, concurrency: 4 };
 const client = new Redis(connection);
@@ -43,6 +43,7 @@ const resources = {
   // A worker that only a closure knows stands for any queue that Holdfast cannot pause.
   worker: source === 'field' ? own : undefined,
   async [hook]() {
+    while (awaitsJob && (await queue.getCompletedCount()) < 40) await sleep(5);
     await own?.close();
     database.disconnect();
   },

@@ -240,21 +240,42 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
   },
 
   async hooks() {
-    let heldInLastHook = 0;
+    const client = new Redis(url);
     class Outbox {
       flushed = false;
       @Locked('flush') async onModuleDestroy() {
         this.flushed = await isHeld();
       }
-      async onApplicationShutdown() {
-        heldInLastHook = await redis.exists('leader');
+      onApplicationShutdown() {
+        return client.quit();
       }
     }
     // The lease below is never released, so it uses up the drain.
-    const app = await boot([Outbox], [holdfastModule({ drainMs: 200 })]);
+    const app = await boot([Outbox], [holdfastModule({ client, drainMs: 200 })]);
     await app.get(Holdfast).lock('leader').acquire();
     await app.close();
-    return { flushed: app.get(Outbox).flushed, heldInLastHook, locksLeft: await redis.exists('leader') };
+    return { flushed: app.get(Outbox).flushed, locksLeft: await redis.exists('leader') };
+  },
+
+  async permanentWork() {
+    const hooks = { onApplicationShutdown: (): Promise<unknown> => work };
+    const app = await boot([{ provide: 'hooks', useValue: hooks }], [holdfastModule({ drainMs: 50 })]);
+    const lock = app.get(Holdfast).lock('permanent');
+    const work = outcome(lock.use(({ signal }) => once(signal, 'abort')));
+    await until(() => redis.exists('permanent'));
+    await app.close();
+    return await work;
+  },
+
+  async standby(wait) {
+    const options = wait === 'infinite' ? { waitMs: Infinity } : { drainMs: 3_000 };
+    const hooks = { onModuleDestroy: (): Promise<unknown> => waiter };
+    const app = await boot([{ provide: 'hooks', useValue: hooks }], [holdfastModule(options)]);
+    await redis.set(wait, 'another process', 'PX', LONG);
+    const waiter = outcome(app.get(Holdfast).lock(wait).acquire());
+    await until(async () => (await app.get(Holdfast).inspect(wait)).queueLength === 1);
+    await app.close();
+    return await waiter;
   },
 
   async leader() {
