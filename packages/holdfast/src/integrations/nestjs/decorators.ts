@@ -134,7 +134,7 @@ function tickHoldMs({ metadata, warn }: Site, { minHoldMs }: TickOptions): numbe
   if (!(neededMs > minHoldMs)) return minHoldMs;
   warn(
     'HOLDFAST_INTERVAL_TICK',
-    `@Interval fires at a different time on each replica, so minHoldMs ${minHoldMs} would allow several runs per period; using ${neededMs} instead. Set minHoldMs to ${neededMs}, or use @Cron`,
+    `@Interval fires at a different time in each process, so minHoldMs ${minHoldMs} would allow several runs per period; using ${neededMs} instead. Set minHoldMs to ${neededMs}, or use @Cron`,
   );
   return neededMs;
 }

@@ -16,7 +16,7 @@ interface Task {
 export function checkNodeCronVersion(): void {
   if (!('setRunCoordinator' in cron))
     throw argumentError(
-      'holdfast/node-cron requires node-cron 4.4 or later; older versions would run the task on every replica. Run "npm install node-cron@4"',
+      'holdfast/node-cron requires node-cron 4.4 or later; older versions would run the task in every process. Run "npm install node-cron@4"',
     );
 }
 
