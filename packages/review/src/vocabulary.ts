@@ -23,6 +23,9 @@ export const ACQUIRE =
   /\b(ac?quire|obtain|take|enter|claim|grab|reserve|hold|begin|start|checkout)|^(try ?|get |do |with )?lock/;
 export const RELEASE =
   /\b(release|un ?lock|leave|exit|aexit|free|dispose|resign|relinquish)|\b(del|delete|remove|clear|drop|give)\b.*\b(lock|mutex|lease|slot|permit)/;
+/** The two ends of an activity: weaker evidence than `ACQUIRE` and `RELEASE`, so both are needed. */
+export const STARTS = /\b(start(ed)?|begin|connect(ed)?)\b/;
+export const STOPS = /\b(stop(ped)?|finish(ed)?|disconnect(ed)?)\b/;
 export const RENEW =
   /\b(renew|extend|prolong|heartbeat|keep ?alive|watch ?dog)|\b(refresh|touch|update)\b.*\b(lock|lease)/;
 /** Maintenance code, which removes the locks of others on purpose. */
@@ -49,7 +52,7 @@ export const ACTIVE =
   /\b(active|running|busy|ongoing|processing|parallel|in (use|progress)|holders|leases|workers)\b/;
 /** Collections that have a maximum size, but whose entries are meant to outlive the process that adds them. */
 export const CAPPED_DATA =
-  /\b(wait(ing|ers|list)?|queued?|backlog|members?(hip)?|favou?rites?|bookmarks?|wishlist|cart|attendees|bookings?|logins?|devices)\b/;
+  /\b(wait(ing|ers|list)?|queued?|backlog|members?(hip)?|favou?rites?|bookmarks?|wishlist|watchlist|follow(s|ing|ers)|subscriptions|cart|attendees|bookings?|logins?|devices)\b/;
 /** The values that turn a flag off. This pattern matches the value itself. */
 export const OFF = /^(0|false|no|off|idle|free|unlocked|released|)$/i;
 /** Functions that say whether a limit has room: `canStart`, `checkCapacity`. */

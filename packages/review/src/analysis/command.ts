@@ -84,6 +84,7 @@ const NAMES: Readonly<Record<string, string>> = {
   listremove: 'lrem',
   setmembers: 'smembers',
   hpexpire: 'hexpire',
+  hvals: 'hgetall',
   hkeys: 'hgetall',
   hashgetall: 'hgetall',
 };
@@ -91,7 +92,7 @@ const NAMES: Readonly<Record<string, string>> = {
 const VERBS = new Set(
   `set setnx setex psetex get getset getdel del expire persist ttl exists incr decr zadd zrem zremrangebyscore zcard zcount zrank
    zscore sadd srem scard lpop rpop lpush rpush llen hincrby hset hsetnx hdel hlen hget hexists watch unwatch multi exec discard time
-   eval evalsha locktake lockrelease lockextend lrem hexpire mget smembers hgetall zrange lrange`.split(
+   eval evalsha locktake lockrelease lockextend lrem hexpire mget smembers hgetall zrange zrangebyscore lrange`.split(
     /\s+/,
   ),
 );
@@ -111,7 +112,7 @@ const KINDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     rank: 'zrank',
     count: 'zcount',
   },
-  opsforset: { add: 'sadd', remove: 'srem', size: 'scard' },
+  opsforset: { add: 'sadd', remove: 'srem', size: 'scard', members: 'smembers' },
   opsforlist: { remove: 'lrem', size: 'llen' },
   opsforhash: { increment: 'hincrby', put: 'hset', putifabsent: 'hsetnx', delete: 'hdel', size: 'hlen' },
 };

@@ -30,6 +30,9 @@ export function languageCall(
   if (name === 'Promise' && first?.is === 'function')
     return runExecutor(interpreter, first, state, scope, line);
   if (of !== undefined && /^(filter|sort|compact|flat|flatten)$/.test(name)) return on(of);
+  // Flask and Laravel end the request with an exception.
+  if (name === 'abort' && of === undefined && /^(python|php)$/.test(scope.unit.language))
+    return interpreter.run({ is: 'throw', line }, state, scope);
   if (name === 'bind' && of?.is === 'function') return on(of);
   if (call.of?.is === 'name' && of?.is === 'list' && /^(push|append|add|Add)$/.test(name))
     return on(

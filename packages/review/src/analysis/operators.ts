@@ -50,6 +50,14 @@ export function joined(parts: readonly Value[]): Value {
     (one) => one.is === 'constant' && typeof one.value === 'string' && one.value !== '',
   );
   const special = values.filter(({ is }) => SPECIAL.has(is));
+  const [first, step] = values;
+  if (
+    values.length === 2 &&
+    first?.is === 'stored' &&
+    step?.is === 'constant' &&
+    typeof step.value === 'number'
+  )
+    return { ...first, added: (first.added ?? 0) + step.value };
   if (!isText && special[0] !== undefined)
     return special.length === 1 ? special[0] : { is: 'text', parts: values };
   const numbers = values.map((one) =>
@@ -73,6 +81,8 @@ export function computed(op: string, one: Value, other: Value): Value {
       ? unknown(`${identity(a)}${op}${identity(b)}`)
       : { is: 'constant', value: result };
   }
+  if (a.is === 'stored' && b.is === 'constant' && typeof b.value === 'number')
+    return op === '-' ? joined([a, { ...b, value: -b.value }]) : a;
   const whole = joined([
     a,
     op === '-' && (b.is === 'count' || b.is === 'stored') ? { ...b, subtracted: !b.subtracted } : b,

@@ -82,6 +82,8 @@ export class Sender {
     const noted = (what: Parameters<Interpreter['note']>[3], value: Value, more: object = {}) =>
       done(value, interpreter.note(state, scope, line, what, key, { keyName, expiry, ...more }));
     const value = rest[0]?.value ?? NULL;
+    const step = stepOf(command);
+    if (step !== undefined) return noted(step, YES, { how: 'counter', value });
     switch (verb) {
       case 'setnx':
         return this.acquire(
@@ -202,6 +204,13 @@ export class Sender {
     };
     const count: Value = { is: 'count', key };
     const isNegative = values.some((one) => /^\{?-/.test(identity(one)));
+    // Counting only the scores in a period of time expires the other permits.
+    const counted = (): State =>
+      /^(zcount|zrangebyscore)$/.test(verb) && (contains(all, 'clock') || contains(all, 'server clock'))
+        ? pruned()
+        : state;
+    const pruned = (): State =>
+      interpreter.note(state, scope, line, contains(all, 'clock') ? 'clock' : 'clean', key);
     switch (verb) {
       case 'incr':
       case 'hincrby':
@@ -242,27 +251,20 @@ export class Sender {
         return done(unknown('removed'), interpreter.note(state, scope, line, 'leave', key, { how: verb }));
       case 'hexpire':
       case 'zremrangebyscore':
-        return done(
-          unknown('removed'),
-          interpreter.note(state, scope, line, contains(all, 'clock') ? 'clock' : 'clean', key),
-        );
+        return done(unknown('removed'), pruned());
       case 'smembers':
       case 'hgetall':
       case 'zrange':
+      case 'zrangebyscore':
       case 'lrange':
-        return done({ is: 'unknown', name: `${verb} ${line}`, membersOf: key });
+        return done({ is: 'unknown', name: `${verb} ${line}`, membersOf: key }, counted());
       case 'zcard':
       case 'zcount':
       case 'zrank':
       case 'scard':
       case 'llen':
       case 'hlen':
-        return done(
-          count,
-          verb === 'zcount' && contains(all, 'clock')
-            ? interpreter.note(state, scope, line, 'clock', key)
-            : state,
-        );
+        return done(count, counted());
       default:
         return done(unknown(`${verb} ${key}`));
     }
@@ -393,6 +395,14 @@ export class Sender {
     }
     return this.#scripts.get(source);
   }
+}
+
+/** `SET key (GET key) + 1` changes a counter as INCR does. */
+function stepOf({ verb, key, rest }: Command): 'enter' | 'leave' | undefined {
+  if (!/^(h?set|p?setex)$/.test(verb)) return undefined;
+  const value = rest[verb === 'set' ? 0 : 1]?.value;
+  if (value?.is !== 'stored' || value.key !== identity(key) || setOptions(rest).ifAbsent) return undefined;
+  return value.added === 1 ? 'enter' : value.added === -1 ? 'leave' : undefined;
 }
 
 function scriptReply(value: Value): Value {

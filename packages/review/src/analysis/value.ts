@@ -37,6 +37,8 @@ export type Value =
       readonly key: string;
       /** Only whether the key (EXISTS) or a field of it (HEXISTS) exists. */
       readonly exists?: 'key' | 'field';
+      /** The number that was added to it. */
+      readonly added?: number;
       readonly subtracted?: boolean;
     }
   | { readonly is: 'remaining'; readonly key: string; readonly nullWithoutExpiry: boolean }

@@ -36,15 +36,21 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
     measured ??= measuredKeys(unit);
     return measured.has(key);
   };
+  let lowered: Set<string> | undefined;
+  const isLowered = (key: string): boolean => {
+    lowered ??= loweredKeys(unit);
+    return lowered.has(key);
+  };
   const search = (body: Code, name: string): void => {
     const calls: Call[] = [];
-    let [mentionsNx, compares] = [false, false];
+    let [mentionsNx, compares, addsOne] = [false, false, false];
     const visit = (code: Code, label: string): void => {
       if (code.is === 'function' && code.fn.name !== '') return;
       if (code.is === 'call' && !seen.has(code)) calls.push(code);
       if ('name' in code) mentionsNx ||= /^nx$|if_?absent$|notexists$/i.test(code.name);
       if (code.is === 'constant') mentionsNx ||= /^nx$/i.test(String(code.value));
       if (code.is === 'binary') compares ||= /^(<|>=)$/.test(code.op);
+      if (code.is === 'text') addsOne ||= isNumber(code.parts[1], 1);
       const literals = literalsOf(code);
       if (!LUA.test(literals.join(''))) {
         for (const part of parts(code))
@@ -80,6 +86,8 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
       deleted: new Set([...keysOf(/^del$/), ...keysOf(/^(set|put|write)$/, calls.filter(turnsOff))]),
       countsKeys: compares && calls.some(listsKeys),
       isMeasured,
+      isLowered,
+      countsUp: compares && addsOne,
     };
     for (const call of calls) {
       const pattern = patternOf(call, nameOf(call), around);
@@ -103,6 +111,9 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
   return found;
 }
 
+const isNumber = (code: Code | undefined, value: number): boolean =>
+  code?.is === 'constant' && code.value === value;
+
 /** `set(key, '0')` */
 const turnsOff = ({ args }: Call): boolean =>
   args.slice(1, 3).some(({ value }) => value.is === 'constant' && OFF.test(String(value.value)));
@@ -111,6 +122,8 @@ const turnsOff = ({ args }: Call): boolean =>
 const listsKeys = (call: Call): boolean =>
   /^(keys|scan_iter)$/i.test(call.name) && namesIn(call).some((one) => one.endsWith('*'));
 
+const isLength = (name: string): boolean => /^(len|length|size|count)$/.test(name);
+
 /** The key expressions in `hlen(key)`, `llen(key)` and `len(hgetall(key))`. */
 function measuredKeys({ functions, top, language }: Unit): Set<string> {
   const keys = new Set<string>();
@@ -118,13 +131,36 @@ function measuredKeys({ functions, top, language }: Unit): Set<string> {
     if (code.is === 'call' && verbs.test(verbOfCall(code, code.name) ?? ''))
       keys.add(keyNameOf(code, language));
   };
-  for (const body of [top, ...functions.map((fn) => fn.body)])
+  for (const body of [top, ...functions.map((fn) => fn.body)]) {
+    const variables = new Map<string, Code>();
     walk(body, (code) => {
+      if (code.is === 'assign' && code.target.is === 'name') variables.set(code.target.name, code.value);
       collect(code, /^[hl]len$/);
-      if ('name' in code && /^(len|length|size|count)$/.test(code.name))
+      if ('name' in code && isLength(code.name))
         for (const part of parts(code)) collect(part, /^(hgetall|lrange)$/);
+      // `jobs.length >= limit`, but not the usual check for an empty record.
+      if (code.is === 'binary' && /^(<|>=)$/.test(code.op) && namesIn(code.left).some(isLength))
+        for (const name of namesIn(code.left)) collect(variables.get(name) ?? code, /^(hgetall|lrange)$/);
     });
+  }
   return keys;
+}
+
+/** The key expressions that are written by a function that subtracts 1, as in `set(key, count - 1)`. */
+function loweredKeys({ functions, language }: Unit): Set<string> {
+  return new Set(
+    functions.flatMap(({ body }) => {
+      const written: string[] = [];
+      let subtracts = false;
+      walk(body, (code) => {
+        if (code.is === 'binary') subtracts ||= code.op === '-' && isNumber(code.right, 1);
+        if (code.is === 'text') subtracts ||= isNumber(code.parts[1], -1);
+        if (code.is === 'call' && /^(h?set|p?setex)$/.test(verbOfCall(code, code.name) ?? ''))
+          written.push(keyNameOf(code, language));
+      });
+      return subtracts ? written : [];
+    }),
+  );
 }
 
 function literalsOf(code: Code): string[] {

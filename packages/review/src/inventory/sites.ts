@@ -78,12 +78,18 @@ export class Sites {
   hasLimit(change: Site): boolean {
     const readsSize = ({ verb, field }: Site): boolean =>
       /^(get|[sz]card|zcount|zrank|[hl]len)$/.test(verb) || (verb === 'hget' && field === change.field);
+    // Elsewhere, the members are usually listed to be shown.
+    const listsFirst = ({ verb, fn, call, limited }: Site): boolean =>
+      /^(smembers|hgetall|[zl]range|zrangebyscore)$/.test(verb) &&
+      limited &&
+      fn === change.fn &&
+      call.line <= change.call.line;
     // A function that checks and removes, but does not add, trims the collection.
     const trims = (fn: Fn): boolean =>
       fn !== change.fn && this.removalsOf(change).some((removal) => removal.fn === fn);
     return this.onKey(change).some(
       (site) =>
-        readsSize(site) &&
+        (readsSize(site) || listsFirst(site)) &&
         !trims(site.fn) &&
         (site.limited || (site.reply !== 'ignored' && this.#compared.has(site.fn.name))),
     );
@@ -219,8 +225,11 @@ function conditionsOf(code: Code): Code[] {
 
 function isLimitCheck(code: Code): boolean {
   if (code.is !== 'binary') return false;
-  const isOne = [code.left, code.right].some((side) => side.is === 'constant' && Number(side.value) === 1);
-  return /^[<>]=?$/.test(code.op) || (/^[=!]=$/.test(code.op) && isOne);
+  const isBound = (side: Code): boolean =>
+    side.is === 'constant'
+      ? Number(side.value) === 1
+      : 'name' in side && /\b(max|limit|capacity)\b/.test(words(side.name));
+  return /^[<>]=?$/.test(code.op) || (/^[=!]=$/.test(code.op) && [code.left, code.right].some(isBound));
 }
 
 /** The expression that a function returns without saying so. */

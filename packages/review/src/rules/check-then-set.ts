@@ -4,6 +4,7 @@ import type { Path } from '../analysis/interpreter.ts';
 import { identity, pattern } from '../analysis/value.ts';
 import { BUSY, LOCK, LOCKOUT, OFF, RELEASE, RENEW, words } from '../vocabulary.ts';
 import { locationOf } from './location.ts';
+import { takesFirstFreeSlot } from './slots.ts';
 
 /** Rewrites `SET flag 0` as a delete, if other code sets that flag to another constant. Takes all paths. */
 export function withFlagResets(paths: readonly Path[]): readonly Path[] {
@@ -105,7 +106,9 @@ function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire 
   )
     return undefined;
   const isNamed =
-    LOCK.test(keyWords) || ((LOCK.test(name) || /acquire/.test(name)) && !/cache/.test(keyWords));
+    LOCK.test(keyWords) ||
+    takesFirstFreeSlot(event) ||
+    ((LOCK.test(name) || /acquire/.test(name)) && !/cache/.test(keyWords));
   const hasLimit = after.some((one) => one.what === 'limit' && one.taken === undefined);
   // Only the first caller proceeds, and it deletes the counter after its work.
   const isFirstOnly =

@@ -4,7 +4,19 @@ import type { Event } from '../analysis/event.ts';
 import { familyOf } from '../analysis/symbols.ts';
 import { identity, pattern, truth } from '../analysis/value.ts';
 import { groupBy } from '../multimap.ts';
-import { ACQUIRE, ACTIVE, CAPPED_DATA, MONEY, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.ts';
+import { namesIn } from '../syntax/walk.ts';
+import {
+  ACQUIRE,
+  ACTIVE,
+  CAPPED_DATA,
+  MONEY,
+  RELEASE,
+  RENEW,
+  SEMAPHORE,
+  STARTS,
+  STOPS,
+  words,
+} from '../vocabulary.ts';
 import type { Confidence } from './fault.ts';
 import { hasLiteral, indicatesSuccess, sameKey } from './hold.ts';
 import { locationOf } from './location.ts';
@@ -30,7 +42,11 @@ export function mayAcquire(change: Change): boolean {
 }
 
 /** How sure it is that the site takes a permit; `undefined` if it seems to keep data. */
-export function confidenceIn(site: Site, changes: readonly Change[]): Confidence | undefined {
+export function confidenceIn(
+  site: Site,
+  changes: readonly Change[],
+  checks: readonly Event[],
+): Confidence | undefined {
   const [{ change }] = site;
   const at = locationOf(change);
   const onKey = onKeyOf(site);
@@ -49,9 +65,16 @@ export function confidenceIn(site: Site, changes: readonly Change[]): Confidence
   const isRelease = (other: Change): boolean =>
     RELEASE.test(words(locationOf(other).function)) &&
     (named || acquires || !/\b(leave|exit)/.test(words(locationOf(other).function)));
+  const endsActivity = (other: Change): boolean =>
+    STARTS.test(name) && STOPS.test(words(locationOf(other).function));
   const paired = releases.some((other) =>
     onKey(other)
-      ? named || isRelease(other) || /acquire|\b(try enter|admit)/.test(name) || ACTIVE.test(key)
+      ? named ||
+        isRelease(other) ||
+        /acquire|\b(try enter|admit)/.test(name) ||
+        ACTIVE.test(key) ||
+        endsActivity(other) ||
+        limitsConcurrency(site, checks)
       : (named || acquires) &&
         isRelease(other) &&
         locationOf(other).file === at.file &&
@@ -80,6 +103,14 @@ export function confidenceIn(site: Site, changes: readonly Change[]): Confidence
   )
     return undefined;
   return named && (returned || paired) ? 'certain' : 'likely';
+}
+
+/** The function that checks the limit has a name such as `MAX_CONCURRENT_JOBS` in it. */
+function limitsConcurrency([{ context, change }]: Site, elsewhere: readonly Event[]): boolean {
+  const checks = [...elsewhere, ...context.filter((event) => isLimitOn(event, change.key))];
+  return [...new Set(checks.map(({ scope }) => scope.fn))].some(({ body }) =>
+    namesIn(body).some((name) => /max.*(concurren|parallel|simultaneous)|concurren.*limit/i.test(name)),
+  );
 }
 
 /** The end of a key says what it holds: `slots:waiting` is a waiting list, and `queue:slots` a semaphore. */

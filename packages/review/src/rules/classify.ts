@@ -7,6 +7,7 @@ import { type Hold, hasLiteral } from './hold.ts';
 import { locationId, locationOf } from './location.ts';
 import type { Lock } from './lock.ts';
 import type { Semaphore } from './semaphore.ts';
+import { takesFirstFreeSlot } from './slots.ts';
 
 export type Classification =
   | { readonly status: 'judged'; readonly sure: Confidence }
@@ -38,12 +39,10 @@ export function classify(lock: Lock, semaphores: readonly Semaphore[]): Classifi
   const name = words(at.function);
   const key = words(...keys, at.keyName);
   const context = words(at.scope.class?.name, basename(at.file));
-  const named = [
-    key,
-    name,
-    context,
-    acquire.value.is === 'constant' ? words(identity(acquire.value)) : '',
-  ].filter((one) => LOCK.test(one) || /acquire/.test(one)).length;
+  const named =
+    [key, name, context, acquire.value.is === 'constant' ? words(identity(acquire.value)) : ''].filter(
+      (one) => LOCK.test(one) || /acquire/.test(one),
+    ).length + Number(takesFirstFreeSlot(acquire));
   if (at.inWrapper && !LOCK.test(`${key} ${context}`))
     return notUnderstood('a SET NX wrapper whose callers were not found');
   if (named === 0 && keys.every((one) => one.includes('{random}')))

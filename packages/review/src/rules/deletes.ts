@@ -49,7 +49,8 @@ function refusedDeletesIn(holds: readonly Hold[], won: readonly Hold[]): Violati
   // delete. A path on which a call fails, such as the delete itself, says nothing about that.
   const always = refused.every(
     (hold) =>
-      !hold.truncated && (hold.deletes.length > 0 || hold.waits || hold.failed || hold.result === '{error}'),
+      !hold.truncated &&
+      (hold.deletes.length > 0 || hold.findsAbsent || hold.waits || hold.failed || hold.result === '{error}'),
   );
   const alwaysIfCaught = refused.every((hold) => !hold.catchesOwnError || hold.deletes.length > 0);
   return refused.flatMap((hold) =>

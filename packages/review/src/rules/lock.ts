@@ -10,6 +10,7 @@ import { ACQUIRE, FORCED, LOCK, RELEASE, RENEW, words } from '../vocabulary.ts';
 import { type Access, follow, type Hold, hasLiteral, holdsOf, sameKey } from './hold.ts';
 import { callersOf, locationId, locationOf } from './location.ts';
 import { type Bypasses, bypassesOf, skipsAcquire } from './offline.ts';
+import { takesFirstFreeSlot } from './slots.ts';
 
 /** What locks and semaphores have in common. A rule that needs no more applies to both. */
 export interface Attempts {
@@ -79,8 +80,9 @@ export function locksOf(paths: readonly Path[]): Lock[] {
   return locks;
 }
 
-/** It reads several keys with MGET and takes only one of them, so each key is a permit of a semaphore. */
-export function isSlot({ won }: Lock): boolean {
+/** It reads several keys and takes only one of them, so each key is a permit of a semaphore. */
+export function isSlot({ acquire, won }: Lock): boolean {
+  if (takesFirstFreeSlot(acquire)) return true;
   return won.every(
     ({ before, overwritten, waits }) => before.some((event) => event.several) && !overwritten && !waits,
   );

@@ -47,7 +47,14 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
     const onKey = onKeyOf(site);
     const mayBeCheckedElsewhere = first === undefined && (change.what === 'enter' || isPush(change));
     const checks = mayBeCheckedElsewhere ? checkers.filter(({ event }) => onKey(event)) : [];
-    const sure = first || checks.length > 0 ? confidenceIn(site, changes) : undefined;
+    const sure =
+      first || checks.length > 0
+        ? confidenceIn(
+            site,
+            changes,
+            checks.map(({ event }) => event),
+          )
+        : undefined;
     if (sure === undefined) return [];
 
     // A fair semaphore expires its permits in one sorted set and ranks them in another.
@@ -60,7 +67,10 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
     const entries = groupBy(site, ({ siblings }) => siblings).map(
       ([use]): Entry => ({ paths: use.siblings, event: use.change }),
     );
-    const expires = prunes.length > 0 || context.some((event) => event.what === 'expire' && onKey(event));
+    const expires =
+      prunes.length > 0 ||
+      change.expiry !== undefined ||
+      context.some((event) => event.what === 'expire' && onKey(event));
     return [
       {
         ...attemptsOf(change, [...entries, ...checks], prunes.length > 0, inOutage),

@@ -53,7 +53,8 @@ function countsAgain({ path: { events }, change }: Use): boolean {
 
 /** A call that was not followed counts if it is given a key. `mutex.lock()` guards only its own process. */
 function locks(event: Event): boolean {
-  if (event.what === 'acquire') return event.got !== 'no';
+  // A library's lock may block until it is free, so that there is no reply to check.
+  if (event.what === 'acquire') return event.got !== 'no' || event.library !== undefined;
   if (event.what !== 'work' || !event.args?.some(({ value }) => value.is !== 'function')) return false;
   const name = words(event.name);
   return (LOCK.test(name) || /^(acquire|using|obtain)\b/.test(name)) && !RELEASE.test(name);

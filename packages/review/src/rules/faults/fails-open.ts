@@ -17,6 +17,9 @@ export const failsOpen: Rule = {
   checkSemaphore: check,
 };
 
+/** `Result.GRANTED`, `Decision.allow()`, `Decision(True)` */
+const GRANTED = /\b(granted|acquired|admitted|allow(ed)?)\W*$|\(true\)/i;
+
 function check({ acquire, holds, bypasses }: Attempts): Violation[] {
   const own = holds.filter((hold) => hold.entry === locationOf(hold.acquire).scope.fn);
   const offline = [...(returnsSuccess(own) ? bypasses.grants : []), ...bypasses.works].map(
@@ -44,13 +47,17 @@ function proceedsAfterError(holds: readonly Hold[]): Violation[] {
     const refusesWithError =
       entry.unit.language === 'go' || refused.some(({ ends, failed }) => ends === 'throw' && !failed);
     const isSame = (hold: Hold): boolean => hold.ends === 'return' && hold.result === result;
+    const standsForSuccess =
+      GRANTED.test(result) ||
+      (/acquire/i.test(entry.name) &&
+        ((result === 'null' && refusesWithError) ||
+          entry.parameters.some(({ name }) => result === `{${name}}`)));
     return (
       isComplete &&
-      /acquire/i.test(entry.name) &&
+      standsForSuccess &&
       won.some((hold) => isSame(hold) && hold.deletes.length + hold.releases.length === 0) &&
       refused.some(({ waits }) => !waits) &&
-      !refused.some(isSame) &&
-      ((result === 'null' && refusesWithError) || entry.parameters.some(({ name }) => result === `{${name}}`))
+      !refused.some(isSame)
     );
   };
   // The handler has its own call of the callback, as in `catch { return work() }`.
