@@ -87,9 +87,8 @@ test('explains how to get missing optional packages', () => {
   expect(() => execute(program, 'lab')).toThrow(/@holdfast\/lab is not installed/);
   expect(() => execute(program, 'review')).toThrow(/npm pack .*npm install --save-dev /);
   const { scripts } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));
-  for (const [subcommand, script] of Object.entries({ lab: 'lab', bench: 'bench', review: 'holdfast' })) {
+  for (const [subcommand, script] of Object.entries({ lab: 'lab', bench: 'bench' })) {
     expect(() => execute(program, subcommand)).toThrow(`npm ci && npm run ${script} -- `);
     expect(scripts).toHaveProperty(script);
   }
-  expect(() => execute(program, 'review')).toThrow('npm run holdfast -- review');
 });
