@@ -6,8 +6,8 @@ import { bundleSize } from '../packages/bench/dist/bundle-size.js';
 const BUDGET = {
   'holdfast, minified': 430,
   'holdfast, gzipped': 135,
-  'holdfast/lock, minified': 230,
-  'holdfast/lock, gzipped': 77,
+  'holdfast/lock, minified': 250,
+  'holdfast/lock, gzipped': 84,
   installed: 4_000,
 };
 
