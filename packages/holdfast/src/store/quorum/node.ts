@@ -36,12 +36,9 @@ export class QuorumNode {
     return `node ${this.index + 1} (${this.store.where})`;
   }
 
-  /**
-   * A client keeps every command for a node that is down, so such a node gets only those that it must. It has
-   * to have missed a timeout, since after a blocked event loop its reply may merely be unread.
-   */
+  /** A client keeps every command for a node that is down, so such a node gets only those that it must. */
   get isDown(): boolean {
-    return this.silent && this.store.isBackedUp(this.clock.now());
+    return this.unansweredSince !== undefined && this.store.isBackedUp(this.clock.now());
   }
 
   /** Called before the first attempt of an acquire. */

@@ -1,5 +1,5 @@
 /** A skip means that somebody else has the lock, and never that the caller's own lease has expired. */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Holdfast } from '../../../src/index.ts';
 import { controlled, serversForFile, stoppedClock, TTL } from '../support/controlled.ts';
 import { recorded } from '../support/events.ts';
@@ -26,6 +26,9 @@ const CASES = Object.entries(TRIES).flatMap(([what, call]) =>
 describe.each(CASES)('$what on $nodes servers', ({ call, nodes }) => {
   async function prepared() {
     const clock = stoppedClock();
+    // A node whose reply is still unread after a block is asked only after a short timer.
+    const ticking = setInterval(() => clock.advance(20), 20);
+    onTestFinished(() => clearInterval(ticking));
     const one = await controlled(nodes === 1 ? server() : [0, 1, 2].map((i) => server(i)));
     await call(one.holdfast, freshName(), () => {});
     await one.idle();
