@@ -98,6 +98,19 @@ describe('silent nodes', () => {
   });
 });
 
+it('does not wait for a node that it has not asked, even if that node is back', async () => {
+  const node = nodes[2] as QuorumNode;
+  vi.spyOn(node, 'isDown', 'get').mockReturnValueOnce(true);
+  send({ deadlineAt: monotonicClock.now() + 10_000 });
+  // The reply to an earlier request, which a blocked event loop has left unread.
+  node.replied(3_000);
+  await says(0, true);
+  await says(1, false);
+  await pass(LONG_MS);
+  expect(replies).toHaveLength(2);
+  expect(decision?.map(({ state }) => state)).toEqual(['replied', 'replied', 'pending']);
+});
+
 describe('a slow node', () => {
   it('has until the deadline if there is no majority without it', async () => {
     send({ deadlineAt: monotonicClock.now() + 10_000 });

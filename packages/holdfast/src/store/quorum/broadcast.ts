@@ -199,7 +199,8 @@ export class Broadcast<T> implements Timed, Unanswered {
 
   private endWhenOverdue(): void {
     const now = this.clock.now();
-    const leftMs = this.open.map((node) => (node.silent ? 0 : this.overdueAt(node) - now));
+    const awaited = this.open.filter((node) => !node.silent && !this.spared.includes(node));
+    const leftMs = awaited.map((node) => this.overdueAt(node) - now);
     const ms = Math.max(clamp(2 * (now - this.startedAt), GRACE), ...leftMs);
     clearTimeout(this.grace);
     this.grace = setTimeout(afterPendingIo, ms, () => this.end());

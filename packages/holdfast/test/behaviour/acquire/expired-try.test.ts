@@ -27,14 +27,9 @@ describe.each(CASES)('$what on $nodes servers', ({ call, nodes }) => {
   async function prepared() {
     const clock = stoppedClock();
     // A node whose reply is still unread after a block is asked only after a short timer.
-    let stepMs = 20;
-    const ticking = setInterval(() => clock.advance(stepMs), 20);
+    const ticking = setInterval(() => clock.advance(20), 20);
     onTestFinished(() => clearInterval(ticking));
     const one = await controlled(nodes === 1 ? server() : [0, 1, 2].map((i) => server(i)));
-    // A heartbeat that has left out such a node can hold up close() until commandTimeoutMs.
-    onTestFinished(() => {
-      stepMs = TTL;
-    });
     await call(one.holdfast, freshName(), () => {});
     await one.idle();
     return { ...one, block: () => clock.block(TTL), name: freshName(), job: vi.fn() };
