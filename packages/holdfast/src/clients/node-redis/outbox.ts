@@ -16,10 +16,10 @@ export class Outbox {
   private spare: Entry | undefined;
 
   /** @param send has to pass the signal to the client, which drops the command unless it is written */
-  send(send: (withdrawal: AbortController) => Promise<unknown>): Promise<unknown> {
+  send(send: (withdrawal: AbortSignal) => Promise<unknown>): Promise<unknown> {
     const entry = this.spare ?? { withdrawal: new AbortController(), number: 0, place: -1 };
     this.spare = undefined;
-    const reply = send(entry.withdrawal);
+    const reply = send(entry.withdrawal.signal);
     entry.number = ++this.sent;
     this.pending.add(entry);
     reply.then(
@@ -32,7 +32,7 @@ export class Outbox {
     return reply;
   }
 
-  /** Newest first: the queue of node-redis 5 breaks if the first of several commands is removed first. */
+  /** Newest first: the queue of node-redis 6.1 breaks if the first of several commands is removed first. */
   withdraw(): void {
     for (const { withdrawal } of this.pending.all().toSorted((a, b) => b.number - a.number))
       withdrawal.abort();

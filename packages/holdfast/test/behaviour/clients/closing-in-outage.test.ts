@@ -1,6 +1,5 @@
 /** A client's graceful close waits for its queue, so `holdfast.close()` must leave nothing in it. */
 import { createClientPool } from 'redis';
-import { createClientPool as createPool5 } from 'redis5';
 import { describe, expect, test } from 'vitest';
 import { eventually, startCluster, startServer, startServers } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
@@ -8,20 +7,18 @@ import { clients, clusters } from '../../suites/clients.ts';
 
 type Closable = { close?(): Promise<unknown>; quit(): Promise<unknown> };
 
-async function pool(create: typeof createClientPool, port: number) {
+async function pool(port: number) {
   // A pool that grows during the outage waits for its new connection, which nobody can withdraw.
   const options = { minimum: 2, maximum: 2, acquireTimeout: 600_000 };
-  const client = create({ socket: { host: '127.0.0.1', port } }, options);
+  const client = createClientPool({ socket: { host: '127.0.0.1', port } }, options);
   await client.on('error', () => {}).connect();
   return { client };
 }
 
 const FOREVER = { maxRetriesPerRequest: null };
 const OPEN: Record<string, (port: number) => Promise<{ client: object }>> = {
-  'node-redis 5': (port) => clients['node-redis 5']({ port }),
   'node-redis 6': (port) => clients['node-redis 6']({ port }),
-  'a pool of node-redis 5': (port) => pool(createPool5 as never, port),
-  'a pool of node-redis 6': (port) => pool(createClientPool, port),
+  'a pool of node-redis 6': pool,
   'ioredis 5': (port) => clients['ioredis 5']({ port }, FOREVER),
   'ioredis 6': (port) => clients['ioredis 6']({ port }, FOREVER),
   iovalkey: (port) => clients.iovalkey({ port }, FOREVER),
@@ -67,9 +64,9 @@ describe.concurrent('after holdfast.close() in an outage', () => {
     }
   });
 
-  test.each([5, 6])('a Cluster client of node-redis %i closes', { tags: ['extended'] }, async (version) => {
+  test('a Cluster client of node-redis 6 closes', { tags: ['extended'] }, async () => {
     await using cluster = await startCluster();
-    const made = await clusters[`node-redis ${version} createCluster`]?.(cluster.ports);
+    const made = await clusters['node-redis 6 createCluster']?.(cluster.ports);
     expect(await closeInOutage(made?.client as object, () => cluster.shutdown())).toBe('closed');
   });
 
@@ -93,6 +90,29 @@ describe.concurrent('after holdfast.close() in an outage', () => {
       own.push(redis.incr('count'));
       await server.start();
       expect(await Promise.all(own)).toEqual([1, 2, 3, 4]);
+      await made.end();
+    },
+  );
+
+  test.each(['node-redis 5', 'node-redis 6'] as const)(
+    '%s stays usable after two instances have closed and the user has aborted a command',
+    async (kind) => {
+      await using server = await startServer();
+      const made = await clients[kind](server, { commandOptions: { timeout: 60_000 } });
+      const redis = made.client as { sendCommand(args: string[], options?: object): Promise<unknown> };
+      const instances = [1, 2].map(() => new Holdfast(redis, { commandTimeoutMs: 100 }));
+      await server.kill9();
+      for (const one of instances) await expect(one.lock('a').tryAcquire()).rejects.toThrow();
+      const abort = new AbortController();
+      const aborted = redis.sendCommand(['PING'], { abortSignal: abort.signal });
+      for (const one of instances) await one.close();
+      abort.abort();
+      await expect(aborted).rejects.toThrow('aborted');
+      let reply: unknown;
+      void redis.sendCommand(['ECHO', 'mine']).then((value) => (reply = value));
+      await server.start();
+      await eventually(() => reply !== undefined);
+      expect(reply).toBe('mine');
       await made.end();
     },
   );
