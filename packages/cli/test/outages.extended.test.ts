@@ -65,7 +65,8 @@ async function expectPartialResults(fail: (server: RedisProcess) => unknown): Pr
     code: 69,
     stderr: `holdfast: the shard at ${addressOf(server)} is not responding\n`,
   });
-  expect(await run(url, ['release', NAMES[0], '--force'])).toMatchObject({ code: 0 });
+  const released = await run(url, ['release', NAMES[0], '--force']);
+  expect(released).toMatchObject({ code: 0, stderr: expect.not.stringContaining('XADD') });
   expect(await run(url, ['run', NAMES[0], '--', 'true'])).toMatchObject({ code: 0 });
 }
 
@@ -95,6 +96,17 @@ describe('in a Cluster', () => {
       expect(code).toBe(69);
     }
     expect(await run(urlOf(cluster), ['run', 'job', '--no-wait', '--', 'true'])).toMatchObject({ code: 69 });
+  });
+
+  test('a dead shard does not fail the listing of a quorum that has its majority', NIGHTLY, async () => {
+    await using cluster = await startCluster({ replicasPerMaster: 0, requireFullCoverage: false });
+    await using second = await startServer();
+    await using third = await startServer();
+    await cluster.node(2).server.kill9();
+    const quorum = [urlOf(cluster).split(',')[0], second.url, third.url].join(',');
+    const { code, stdout } = await run('', ['ls', '--json', '--quorum', quorum]);
+    expect(code).toBe(0);
+    expect(JSON.parse(stdout)).not.toHaveProperty('unreachable');
   });
 
   test('a wrong password is not taken for an outage', NIGHTLY, async () => {

@@ -6,7 +6,11 @@ import { hostname, userInfo } from 'node:os';
 import type { ForceReleaseOutcome } from 'holdfast';
 import { sender } from '../connect/sender.ts';
 import type { AdminSession } from '../connect/session.ts';
+import { EXIT } from '../format/exit.ts';
+import { toFailure } from '../format/failure.ts';
 import { type AuditEntry, appendAuditLog, type Location, readAuditLog } from '../internal.ts';
+
+const REQUIREMENT = 'requires XADD on holdfast:trace';
 
 export interface ForcedRelease {
   /** By the server's clock, ISO 8601. */
@@ -19,17 +23,20 @@ export interface ForcedRelease {
   readonly by: string;
 }
 
-/** Resolves with the number of servers that have stored the entry. */
+/** Resolves with the reason if no server has stored the entry. */
 export async function logForcedRelease(
   { connections, proxied }: AdminSession,
   location: Location,
   { outcome, holder, fencingToken }: Omit<ForcedRelease, 'at' | 'by' | 'name'>,
-): Promise<number> {
-  if (proxied) return 0;
+): Promise<string | undefined> {
+  if (proxied) return REQUIREMENT;
   const by = `${userName()}@${hostname()}, pid ${process.pid}`;
   const entry = { outcome, holder: holder ?? '', token: String(fencingToken ?? ''), by };
   const writes = connections.map(({ client }) => appendAuditLog(sender(client), location, entry));
-  return (await Promise.allSettled(writes)).filter(({ status }) => status === 'fulfilled').length;
+  const results = await Promise.allSettled(writes);
+  const failures = results.flatMap((one) => (one.status === 'rejected' ? [toFailure(one.reason)] : []));
+  if (failures.length < results.length) return undefined;
+  return failures.find(({ exitCode }) => exitCode !== EXIT.noPermission)?.message ?? REQUIREMENT;
 }
 
 /** The entries for this lock from the first server that has any. */

@@ -34,7 +34,7 @@ export async function scanServers(
   if (session.proxied) throw unavailable(NO_SCAN_MESSAGE);
   const { connections, quorum } = session;
   const all = servers(connections);
-  const unreachable = unreachableShards(connections);
+  const unreachable = quorum ? [] : unreachableShards(connections);
   const results = await Promise.allSettled(all.map(scan));
   const scans = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   for (const [i, { display }] of all.entries()) {

@@ -192,7 +192,7 @@ async function forceRelease(
   { holder, fencingToken, text }: Target,
 ) {
   const outcome = await FORCE[kind](holdfast, location.name, fencingToken);
-  const logged = await logForcedRelease(session, location, { outcome, holder, fencingToken });
-  if (logged === 0) note('could not write the audit log (requires XADD on holdfast:trace)');
+  const problem = await logForcedRelease(session, location, { outcome, holder, fencingToken });
+  if (problem !== undefined) note(`could not write the audit log (${problem})`);
   return { outcome, holder, fencingToken, text };
 }
