@@ -5,7 +5,7 @@
  */
 import type { Step } from '../explore/scenario.ts';
 import { majorityFailOver, majorityForgets } from './fail-over/majority.ts';
-import { handMadeFailOver, holdfastFailOver } from './fail-over/one-master.ts';
+import { handMadeFailOver, holdfastFailOver } from './fail-over/one-primary.ts';
 import { pausedClient } from './fail-over/paused-client.ts';
 import { quorumFailOver, quorumForgets, quorumKilled } from './fail-over/quorum.ts';
 
