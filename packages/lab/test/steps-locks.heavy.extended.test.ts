@@ -177,17 +177,17 @@ describe('scripts', () => {
   });
 
   test('the two servers disagree on the holder after a failover', async () => {
-    const { lines } = await playByName('one master, its replica is promoted');
+    const { lines } = await playByName('one primary, its replica is promoted');
     expect(textOf(lines)).toEqual([
-      'network: the link from the master to its replica is cut',
-      'A: SET lock a1 NX PX 100000 → the master OK',
-      'sentinel: cannot reach the master, and promotes its replica',
-      'B: SET lock b1 NX PX 100000 → the new master OK',
-      'A: GET lock → the master a1',
-      'B: GET lock → the new master b1',
+      'network: the link from the primary to its replica is cut',
+      'A: SET lock a1 NX PX 100000 → the primary OK',
+      'sentinel: cannot reach the primary, and promotes its replica',
+      'B: SET lock b1 NX PX 100000 → the new primary OK',
+      'A: GET lock → the primary a1',
+      'B: GET lock → the new primary b1',
     ]);
     expect(lines.at(-1)).toMatchObject({
-      keys: { 'lock on the master': 'a1', 'lock on the new master': 'b1' },
+      keys: { 'lock on the primary': 'a1', 'lock on the new primary': 'b1' },
       inside: ['A', 'B'],
     });
   });
@@ -198,7 +198,7 @@ describe('scripts', () => {
   });
 
   test('after a failover, the later lease has the higher token', async () => {
-    const { lines } = await playByName('Holdfast on one master, its replica is promoted');
+    const { lines } = await playByName('Holdfast on one primary, its replica is promoted');
     const keys = lines.at(-1)?.keys ?? {};
     expect(Number(keys['token of B'])).toBeGreaterThan(Number(keys['token of A']));
   });

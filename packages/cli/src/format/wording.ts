@@ -8,7 +8,7 @@ const TERMS: readonly (readonly [library: RegExp, cli: string])[] = [
   [/use holdfast\.lock\(\), or /, 'omit --limit, or use '],
   [/use holdfast\.semaphore\(\), or /, 'pass --limit, or use '],
   [/use holdfast\.\w+\(\), or /, 'use '],
-  [/make the client reconnect .*/, 'point --url at the master, or use a redis-sentinel:// address'],
+  [/make the client reconnect .*/, 'point --url at the primary, or use a redis-sentinel:// address'],
 ];
 
 /** Names and other text of the user are quoted as JSON strings, and stay as they are. */

@@ -69,7 +69,7 @@ function planned(cluster: Cluster): Fault {
 
 function death(cluster: Cluster): Fault {
   return {
-    what: 'Cluster master killed',
+    what: 'Cluster primary killed',
     graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
     exclusive: true,
     losesData: true,
@@ -138,7 +138,7 @@ const parts: readonly Part[] = [
   { what: 'slots', fault: migration, times: 10, durationMs: 8_000, allowedShortErrors: DOWN },
   { what: 'planned failovers', fault: planned, times: 5, durationMs: 10_000 },
   {
-    what: 'master crashes',
+    what: 'primary crashes',
     fault: death,
     times: 3,
     durationMs: 9_000,
@@ -168,7 +168,7 @@ async function run({ what, fault, times, ...rest }: Part, cluster: Cluster, seed
 
 export const cluster: Scenario = {
   id: 'cluster',
-  what: 'slot migrations, planned failovers and master crashes in a Cluster',
+  what: 'slot migrations, planned failovers and primary crashes in a Cluster',
   onlyFull: true,
   async run({ seed }) {
     await using started = await startCluster({ nodeTimeoutMs: 1_000 });

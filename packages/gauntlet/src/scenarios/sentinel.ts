@@ -43,7 +43,7 @@ function planned(group: SentinelGroup): Fault {
 
 function unreplicated(group: SentinelGroup, cuts: Cut[]): Fault {
   return {
-    what: 'replication cut, then the master killed',
+    what: 'replication cut, then the primary killed',
     graceMs: (ttlMs) => ttlMs + DISCOVERY_MS,
     exclusive: true,
     losesData: true,
@@ -53,7 +53,7 @@ function unreplicated(group: SentinelGroup, cuts: Cut[]): Fault {
       // cut.
       await eventually(() => isGranting(master), {
         withinMs: 2 * DISCOVERY_MS,
-        what: 'the master grants locks',
+        what: 'the primary grants locks',
       });
       await cutOff(master, replica);
       const from = now();
@@ -92,7 +92,7 @@ async function cutOff(master: RedisProcess, replica: RedisProcess): Promise<void
   await master.command('CLIENT', 'KILL', 'TYPE', 'replica');
   const isDown = async () =>
     /master_link_status:down/.test(String(await replica.command('INFO', 'replication')));
-  await eventually(isDown, { everyMs: 5, what: 'the replica has lost its master' });
+  await eventually(isDown, { everyMs: 5, what: 'the replica has lost its primary' });
 }
 
 async function heal(replica: RedisProcess): Promise<void> {

@@ -18,14 +18,14 @@ export const failOver: Step = {
   scripts: [
     {
       ...handMadeFailOver,
-      name: 'one master, its replica is promoted',
+      name: 'one primary, its replica is promoted',
       about:
-        'A acquires the lock of step 3 on a master whose replica is disconnected, and B on the promoted replica.',
+        'A acquires the lock of step 3 on a primary whose replica is disconnected, and B on the promoted replica.',
       expects: 'bug',
     },
     {
       ...holdfastFailOver,
-      name: 'Holdfast on one master, its replica is promoted',
+      name: 'Holdfast on one primary, its replica is promoted',
       about:
         "Holdfast on a single server also grants two leases. B's fencing token is higher, so the resource can tell them apart.",
       expects: 'bug',

@@ -24,12 +24,12 @@ async function verdict({ recorder }: Quorum): Promise<ScriptResult> {
   return { lines: recorder.lines, why };
 }
 
-/** All three servers have granted the lock. Node 1 is the master of a replica that does not have it. */
+/** All three servers have granted the lock. Node 1 is the primary of a replica that does not have it. */
 async function oneFailsOver(): Promise<ScriptResult> {
   await using pair = await cutPair();
   await using second = await startServer();
   await using third = await startServer();
-  const places = [place('node 1', pair.master), place('node 2', second), place('node 3', third)];
+  const places = [place('node 1', pair.primary), place('node 2', second), place('node 3', third)];
   const quorum = quorumOf(places);
   await quorum.recorder.say('network', 'the link from node 1 to its replica is cut');
   await take(quorum, 'A');

@@ -1,4 +1,4 @@
-/** A lock on one master. If the master is lost, the data that its replica did not get is lost, too. */
+/** A lock on one primary. If the primary is lost, the data that its replica did not get is lost, too. */
 import { Holdfast, type Lease } from 'holdfast';
 import { Redis } from 'ioredis';
 import type { Actor } from '../../explore/scenario.ts';
@@ -10,19 +10,19 @@ const LOCK = 'lock';
 
 /** A kind of lock that can be used on either server. */
 interface Strategy {
-  take(who: string, where: keyof Pick<Pair, 'master' | 'replica'>): Promise<void>;
+  take(who: string, where: keyof Pick<Pair, 'primary' | 'replica'>): Promise<void>;
   /** Whether this actor still holds the lock, according to the server that it knows. */
   look(who: string): Promise<boolean>;
 }
 
 /**
- * A acquires the lock on the master, the replica is promoted, and B acquires it there. Then both check
+ * A acquires the lock on the primary, the replica is promoted, and B acquires it there. Then both check
  * whether they hold it.
  */
 async function failOver(pair: Pair, recorder: Recorder, { take, look }: Strategy): Promise<ScriptResult> {
-  await recorder.say('network', 'the link from the master to its replica is cut');
-  await take('A', 'master');
-  await pair.promote(recorder, 'the master');
+  await recorder.say('network', 'the link from the primary to its replica is cut');
+  await take('A', 'primary');
+  await pair.promote(recorder, 'the primary');
   await take('B', 'replica');
   const both = [await look('A'), await look('B')].every(Boolean);
   return { lines: recorder.lines, why: both ? 'A and B hold the same lock' : undefined };
@@ -30,7 +30,10 @@ async function failOver(pair: Pair, recorder: Recorder, { take, look }: Strategy
 
 async function handMade(): Promise<ScriptResult> {
   await using pair = await cutPair();
-  const places = { master: place('the master', pair.master), replica: place('the new master', pair.replica) };
+  const places = {
+    primary: place('the primary', pair.primary),
+    replica: place('the new primary', pair.replica),
+  };
   const recorder = new Recorder(() => holders(Object.values(places), LOCK));
   const actors: Record<string, { actor: Actor; id: string | undefined }> = {};
   return await failOver(pair, recorder, {

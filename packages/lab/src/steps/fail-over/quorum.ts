@@ -95,11 +95,11 @@ async function withServers(
   }
 }
 
-/** All servers have granted the lock. Node 1 is the master of a replica that does not have it. */
+/** All servers have granted the lock. Node 1 is the primary of a replica that does not have it. */
 async function oneFailsOver(servers: readonly RedisProcess[]): Promise<ScriptResult> {
   await using pair = await cutPair();
   const others = servers.map((server, i) => node(i + 2, server));
-  await using members = new Members([node(1, pair.master), ...others]);
+  await using members = new Members([node(1, pair.primary), ...others]);
   await members.recorder.say('network', 'the link from node 1 to its replica is cut');
   await members.take('A');
   await pair.promote(members.recorder, 'node 1');
