@@ -1,17 +1,21 @@
-/** Reads the data of the transfers after a run, and deletes it so that the leak check sees only locks. */
+/** Reads the data of the transfers. After a run, it is deleted so that the leak check sees only locks. */
 import type { Redis } from 'ioredis';
 import { accountsOf, type Books, ENTRIES_KEY, type Entry, OPENING_BALANCE } from '../books.ts';
 import type { Topology } from '../topology.ts';
 import { connectTo } from '../worker/connect.ts';
 
-export async function takeBooks(topology: Topology, wallets: readonly string[]): Promise<Books> {
+export async function takeBooks(
+  topology: Topology,
+  wallets: readonly string[],
+  { keep = false }: { keep?: boolean } = {},
+): Promise<Books> {
   const { client, end } = await connectTo(topology, 'ioredis 6');
   const redis = client as Redis;
   try {
     const accounts = wallets.flatMap(accountsOf);
     const texts = await redis.lrange(ENTRIES_KEY, 0, -1);
     const values = await redis.mget(accounts);
-    await redis.del(ENTRIES_KEY, ...accounts);
+    if (!keep) await redis.del(ENTRIES_KEY, ...accounts);
     return {
       entries: texts.map((text) => JSON.parse(text) as Entry),
       balances: Object.fromEntries(accounts.map((key, i) => [key, Number(values[i] ?? OPENING_BALANCE)])),

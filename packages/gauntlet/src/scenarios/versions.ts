@@ -3,7 +3,7 @@
  * under faults.
  */
 import { RELEASES, releaseOf, whyMissing } from '@holdfast/testkit';
-import { accountsOf, WALLETS } from '../books.ts';
+import { accountsOf, type Books, WALLETS } from '../books.ts';
 import type { Evidence } from '../check/evidence.ts';
 import { groupBy } from '../check/group-by.ts';
 import type { FaultName } from '../faults/index.ts';
@@ -128,9 +128,8 @@ async function run(
   // Two workers per version. Workers take the clients in turn, so the reversal gives each version two clients.
   const libraries = [...modules, ...modules.toReversed()];
   const libraryOf = (worker: number) => libraries[worker % libraries.length];
-  // The order of transfers is known only from the books, after the run.
-  const isEnough = (evidence: Evidence): boolean =>
-    evidence.transfers.length > 0 || areEnough(successions({ evidence, books: undefined }, modules));
+  const isEnough = (evidence: Evidence, books: Books | undefined): boolean =>
+    areEnough(successions({ evidence, books }, modules));
   const result = await runTrial(
     servers,
     { ...WORKLOAD, ...subject, planned, libraryOf, isEnough, durationMs: 18_000 },
