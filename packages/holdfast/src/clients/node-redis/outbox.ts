@@ -6,21 +6,18 @@ import { type Registered, Registry } from '../../util/registry.ts';
 
 interface Entry extends Registered {
   readonly withdrawal: AbortController;
-  number: number;
 }
 
 export class Outbox {
   private readonly pending = new Registry<Entry>();
-  private sent = 0;
   /** Creating a signal is slow, so the next command reuses that of the last. */
   private spare: Entry | undefined;
 
   /** @param send has to pass the signal to the client, which drops the command unless it is written */
   send(send: (withdrawal: AbortSignal) => Promise<unknown>): Promise<unknown> {
-    const entry = this.spare ?? { withdrawal: new AbortController(), number: 0, place: -1 };
+    const entry = this.spare ?? { withdrawal: new AbortController(), place: -1 };
     this.spare = undefined;
     const reply = send(entry.withdrawal.signal);
-    entry.number = ++this.sent;
     this.pending.add(entry);
     reply.then(
       () => {
@@ -32,9 +29,7 @@ export class Outbox {
     return reply;
   }
 
-  /** Newest first: the queue of node-redis 6.1 breaks if the first of several commands is removed first. */
   withdraw(): void {
-    for (const { withdrawal } of this.pending.all().toSorted((a, b) => b.number - a.number))
-      withdrawal.abort();
+    for (const { withdrawal } of this.pending.all()) withdrawal.abort();
   }
 }

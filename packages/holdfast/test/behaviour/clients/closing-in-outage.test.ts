@@ -1,7 +1,14 @@
 /** A client's graceful close waits for its queue, so `holdfast.close()` must leave nothing in it. */
+import { createRequire } from 'node:module';
 import { createClientPool } from 'redis';
 import { describe, expect, test } from 'vitest';
-import { eventually, startCluster, startServer, startServers } from '../../../../testkit/src/index.ts';
+import {
+  eventually,
+  installPackages,
+  startCluster,
+  startServer,
+  startServers,
+} from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
 import { clients, clusters } from '../../suites/clients.ts';
 
@@ -39,6 +46,33 @@ async function closeInOutage(client: object | object[], outage: () => Promise<un
   void Promise.all(closing).then(() => (state = 'closed'));
   await eventually(() => state === 'closed');
   return state;
+}
+
+/** Before node-redis 6.2, removing queued commands from the front corrupts the queue. */
+async function echoAfterAbort({ createClient }: typeof import('redis')): Promise<unknown> {
+  await using server = await startServer();
+  const redis = createClient({ url: server.url, commandOptions: { timeout: 60_000 } });
+  await redis.on('error', () => {}).connect();
+  try {
+    const instances = [1, 2].map(() => new Holdfast(redis, { commandTimeoutMs: 100 }));
+    await server.kill9();
+    for (const one of instances) await expect(one.lock('a').tryAcquire()).rejects.toThrow();
+    const abort = new AbortController();
+    const aborted = redis.sendCommand(['PING'], { abortSignal: abort.signal });
+    for (const one of instances) await one.close();
+    abort.abort();
+    await expect(aborted).rejects.toThrow('aborted');
+    let reply: unknown;
+    void redis
+      .echo('mine')
+      .catch(String)
+      .then((value) => (reply = value));
+    await server.start();
+    await eventually(() => reply !== undefined);
+    return reply;
+  } finally {
+    redis.destroy();
+  }
 }
 
 describe.concurrent('after holdfast.close() in an outage', () => {
@@ -94,26 +128,16 @@ describe.concurrent('after holdfast.close() in an outage', () => {
     },
   );
 
-  test.each(['node-redis 5', 'node-redis 6'] as const)(
-    '%s stays usable after two instances have closed and the user has aborted a command',
-    async (kind) => {
-      await using server = await startServer();
-      const made = await clients[kind](server, { commandOptions: { timeout: 60_000 } });
-      const redis = made.client as { sendCommand(args: string[], options?: object): Promise<unknown> };
-      const instances = [1, 2].map(() => new Holdfast(redis, { commandTimeoutMs: 100 }));
-      await server.kill9();
-      for (const one of instances) await expect(one.lock('a').tryAcquire()).rejects.toThrow();
-      const abort = new AbortController();
-      const aborted = redis.sendCommand(['PING'], { abortSignal: abort.signal });
-      for (const one of instances) await one.close();
-      abort.abort();
-      await expect(aborted).rejects.toThrow('aborted');
-      let reply: unknown;
-      void redis.sendCommand(['ECHO', 'mine']).then((value) => (reply = value));
-      await server.start();
-      await eventually(() => reply !== undefined);
-      expect(reply).toBe('mine');
-      await made.end();
+  test.each(['redis5', 'redis'])("%s stays usable after the user's own abort", async (name) => {
+    expect(await echoAfterAbort(await import(name))).toBe('mine');
+  });
+
+  test.each(['6.1.0', '6.2.0'])(
+    "node-redis %s stays usable after the user's own abort",
+    { tags: ['nightly'], timeout: 400_000 },
+    async (version) => {
+      const require = createRequire(`${await installPackages({ '@redis/client': version })}/`);
+      expect(await echoAfterAbort(require('@redis/client'))).toBe('mine');
     },
   );
 });
