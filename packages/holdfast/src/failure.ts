@@ -175,7 +175,7 @@ const ADVICE: Record<string, string> = {
   NOAUTH: 'the server requires a password; pass a client that has one',
   WRONGPASS: 'the server rejected the password; pass a client with the right username and password',
   READONLY:
-    "this server is a read-only replica, possibly after a failover: make the client reconnect (ioredis: `reconnectOnError: (error) => error.message.startsWith('READONLY')`; node-redis has no such option, so create a new client), or pass one that follows the primary (Sentinel, Cluster)",
+    "this server is a read-only replica, possibly after a failover: make the client reconnect (ioredis: `reconnectOnError: (error) => error.message.startsWith('READONLY')`; node-redis has no such option, so call `destroy()` and `connect()`), or pass one that follows the primary (Sentinel, Cluster)",
   QUEUED:
     'the client has an open MULTI, so commands are queued until EXEC; give Holdfast a dedicated client, or send the transaction as a whole (`multi()…exec()`)',
   NOREPLICAS:
