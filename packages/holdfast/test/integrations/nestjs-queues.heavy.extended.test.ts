@@ -56,6 +56,9 @@ for (const { common, nest, module, bullmq, tags } of INSTALLATIONS)
       { hook: 'onApplicationShutdown' },
       { hook: 'onApplicationShutdown', direct: true, drainMs: 20 },
     ])('fails no job of a worker that it cannot pause: %j', async (options) => {
-      expect(await shutDown({ source: 'closure', ...options })).toMatchObject({ failures: [], active: 0 });
+      expect(await shutDown({ source: 'closure', ...options })).toMatchObject({
+        failures: [],
+        unfinished: 0,
+      });
     });
   });

@@ -15,6 +15,7 @@ const settings = { connection, concurrency: 4 };
 const client = new Redis(connection);
 const database = new Redis(connection);
 let closing;
+let begun = 0;
 
 async function charge() {
   while (!closing) await sleep(5);
@@ -25,6 +26,7 @@ async function charge() {
 
 class Payments extends WorkerHost {
   async process() {
+    begun++;
     await (direct ? app.get(Holdfast).lock('account').use(charge) : this.charge());
     await database.incr('receipts');
   }
@@ -65,7 +67,9 @@ while ((await app.get(Holdfast).inspect('account')).queueLength < 3) await sleep
 closing = app.close();
 await closing;
 const failures = (await queue.getFailed()).map((job) => job.failedReason);
-console.log(JSON.stringify({ ...(await queue.getJobCounts()), failures }));
+const counts = await queue.getJobCounts();
+// BullMQ 5.34 leaves a job active, without beginning it, if it arrives while the worker is closing.
+console.log(JSON.stringify({ ...counts, failures, unfinished: begun - counts.completed }));
 await queue.close();
 client.disconnect();
 database.disconnect();
