@@ -25,7 +25,7 @@ export const STEPS = {
     'remove the node',
   ],
   'If resharding is interrupted': ['fix the slot'],
-  'A quorum': ['check the quorum'],
+  'A quorum': ['check the quorum', 'list the leases that need a node'],
   'Replace a node with an empty one at the same address': ['find the longest lease'],
 } as const;
 

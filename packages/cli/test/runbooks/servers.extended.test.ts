@@ -3,9 +3,10 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Holdfast } from 'holdfast';
 import { describe, expect, test } from 'vitest';
 import { clients } from '../../../holdfast/test/suites/clients.ts';
-import { type RedisProcess, startServer } from '../../../testkit/src/index.ts';
+import { eventually, type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import { Application, type Connect, DEFAULT_TTL_MS } from './application.ts';
 import { hasTools, run, shell } from './page.ts';
 
@@ -55,6 +56,39 @@ describe('a quorum', OPTIONS, () => {
     await sleep(longest);
   }
 
+  async function leasesThatNeed(node: RedisProcess, nodes: RedisProcess[]): Promise<unknown[]> {
+    const OTHER_URLS = urlsOf(nodes.filter((one) => one !== node)).REDIS_URLS;
+    return JSON.parse(await run('list the leases that need a node', { ...urlsOf(nodes), OTHER_URLS }));
+  }
+
+  const waitUntilUnneeded = (node: RedisProcess, nodes: RedisProcess[]) =>
+    eventually(async () => (await leasesThatNeed(node, nodes)).length === 0, {
+      withinMs: 120_000,
+      everyMs: 2_000,
+    });
+
+  test('the leases that an empty node lacks are listed as needing the others', async () => {
+    await using a = await startServer();
+    await using b = await startServer();
+    await using c = await startServer();
+    const nodes = [a, b, c];
+    const { client, end } = await connectTo(nodes)('ioredis 6');
+    const holdfast = new Holdfast(client as never, { prefix: 'lock', ttlMs: 3_600_000 });
+    try {
+      await holdfast.lock('job').acquire();
+      await holdfast.semaphore('pool', { limit: 2 }).acquire();
+      await waitUntilUnneeded(b, nodes);
+      await a.command('FLUSHALL');
+      expect(await leasesThatNeed(b, nodes)).toMatchObject([{ name: 'job' }, { name: 'pool' }]);
+      expect(await leasesThatNeed(a, nodes)).toEqual([]);
+      await c.shutdown();
+      await expect(leasesThatNeed(b, nodes)).rejects.toThrow('the step failed');
+    } finally {
+      await holdfast.close();
+      await end();
+    }
+  });
+
   test.for(['restarting', 'emptying'])('%s each node in turn costs no lease and no call', async (work) => {
     await using a = await startServer({ appendonly: true });
     await using b = await startServer({ appendonly: true });
@@ -64,6 +98,7 @@ describe('a quorum', OPTIONS, () => {
     await using application = await Application.start(connectTo(nodes));
     for (const node of nodes) {
       if (node !== a) await sleep(DEFAULT_TTL_MS);
+      await waitUntilUnneeded(node, nodes);
       if (work === 'emptying') {
         await node.kill9();
         for (const name of ['appendonlydir', 'appendonly.aof'])
@@ -82,6 +117,7 @@ describe('a quorum', OPTIONS, () => {
     await using c = await startServer();
     await using d = await startServer();
     await using application = await Application.start(connectTo([a, b, c]));
+    await waitUntilUnneeded(a, [a, b, c]);
     await a.shutdown();
     await waitForLongestLease([a, b, c]);
     await application.deploy(connectTo([b, c, d]));
