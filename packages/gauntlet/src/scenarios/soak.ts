@@ -40,6 +40,15 @@ const ALLOWED: Footprint = {
   'MB of heap growth': 15,
 };
 
+/** What limits.md allows for finished waits. On other topologies, they fit into `ALLOWED`. */
+const QUORUM_WAITS = { max: 10_000, bytes: 3_000 };
+
+function allowedOverQuorum({ leases }: Evidence): Footprint {
+  const waits = Math.min(QUORUM_WAITS.max, leases.length / WORKLOAD.workers);
+  const extraMb = Math.floor((waits * QUORUM_WAITS.bytes) / 1e6);
+  return { ...ALLOWED, 'MB of heap growth': ALLOWED['MB of heap growth'] + extraMb };
+}
+
 const NODE_DOWN_MS = 40_000;
 
 /** One node of three, which excuses no error. */
@@ -62,7 +71,8 @@ function nodeDown(how: 'killed' | 'stopped'): Fault {
 
 async function run(what: string, started: Testbed, faults: readonly Fault[], seed: number): Promise<Outcome> {
   await using testbed = started;
-  const errors = testbed.direct.kind === 'quorum' ? [] : DOWN;
+  const isQuorum = testbed.direct.kind === 'quorum';
+  const errors = isQuorum ? [] : DOWN;
   const wanted = Object.fromEntries(faults.map((fault) => [fault.what, 1]));
   const plan = {
     ...WORKLOAD,
@@ -73,12 +83,13 @@ async function run(what: string, started: Testbed, faults: readonly Fault[], see
   };
   const result = await runTrial(testbed, plan, seed);
   const peak = result.footprint as Footprint;
+  const allowed = isQuorum ? allowedOverQuorum(result.evidence) : ALLOWED;
   const notes = Object.entries(peak).map(([unit, value]) => `${value} ${unit}`);
   const outcome = outcomeOf({ what, result, wanted, notes });
   return {
     ...outcome,
     hits: [...outcome.hits, { fault: 'names', hits: namesIn(result.evidence), wanted: MIN_NAMES }],
-    violations: [...outcome.violations, ...excessOf(peak, ALLOWED)],
+    violations: [...outcome.violations, ...excessOf(peak, allowed)],
   };
 }
 
