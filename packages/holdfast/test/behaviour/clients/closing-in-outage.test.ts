@@ -136,8 +136,8 @@ describe.concurrent('after holdfast.close() in an outage', () => {
     "node-redis %s stays usable after the user's own abort",
     { tags: ['nightly'], timeout: 400_000 },
     async (version) => {
-      const require = createRequire(`${await installPackages({ '@redis/client': version })}/`);
-      expect(await echoAfterAbort(require('@redis/client'))).toBe('mine');
+      const require = createRequire(`${await installPackages({ redis: version })}/`);
+      expect(await echoAfterAbort(require('redis'))).toBe('mine');
     },
   );
 });
