@@ -9,6 +9,7 @@ const PAGE = readFileSync(new URL('../../../../docs/operations/operating.md', im
 
 /** The names that the tests give to the blocks under each heading, in the page's order. */
 export const STEPS = {
+  'Restarts, failovers and monitoring': ['define leases'],
   'Restart one server': ['check persistence'],
   'Without persistence': ['count holders'],
   'Fail over with Sentinel': ['check replicas', 'require no replicas', 'failover.sh'],
@@ -51,6 +52,7 @@ export function codeOf(step: Step): string {
 const COMMANDS = `
 holdfast() { "${process.execPath}" "${PROGRAM}" "$@"; }
 systemctl() { kill "$SERVER_PID"; while kill -0 "$SERVER_PID" 2>/dev/null; do sleep 0.05; done; }
+${codeOf('define leases')}
 `;
 
 /** Resolves with stdout. If the exit code is not 0, it rejects with all output, but not the code's text. */

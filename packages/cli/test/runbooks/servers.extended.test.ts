@@ -8,7 +8,7 @@ import { describe, expect, test } from 'vitest';
 import { clients } from '../../../holdfast/test/suites/clients.ts';
 import { eventually, type RedisProcess, startServer } from '../../../testkit/src/index.ts';
 import { Application, type Connect, DEFAULT_TTL_MS } from './application.ts';
-import { hasTools, run, shell } from './page.ts';
+import { codeOf, hasTools, run, shell } from './page.ts';
 
 const OPTIONS = { skip: !hasTools(), concurrent: true, timeout: 240_000 };
 
@@ -88,6 +88,41 @@ describe('a quorum', OPTIONS, () => {
       await end();
     }
   });
+
+  test.for(['count holders', 'list the leases that need a node', 'find the longest lease'] as const)(
+    'the step "%s" prints no result if its listing is incomplete',
+    async (step) => {
+      await using a = await startServer();
+      await using b = await startServer();
+      await using c = await startServer();
+      const nodes = [a, b, c];
+      const variables = { ...urlsOf(nodes), REDIS_URL: a.url, OTHER_URLS: urlsOf([a, b]).REDIS_URLS };
+      const setRule = (...rule: string[]) =>
+        Promise.all(nodes.map((node) => node.command('ACL', 'SETUSER', 'default', ...rule)));
+      async function expectNoResult(code: string) {
+        expect(await shell(`{ ${code} } || true`, variables)).toBe('');
+        expect(await shell(`{ ${code} } 2>&1 || true`, variables)).toContain('incomplete list');
+      }
+      const { client, end } = await connectTo(nodes)('ioredis 6');
+      const holdfast = new Holdfast(client as never, { prefix: 'lock', ttlMs: 3_600_000 });
+      try {
+        await holdfast.lock('visible').acquire();
+        for (let i = 0; i < 10; i++) await holdfast.lock(`job:${i}`).acquire();
+        expect(await run(step, variables)).not.toBe('');
+
+        await expectNoResult(codeOf(step).replace('leases', 'leases --max-keys 5'));
+        await setRule('resetkeys', '~*visible*', '~*holdfast:process:*');
+        await expectNoResult(codeOf(step));
+        // The scan finds every name, but the queues of some cannot be read.
+        await setRule('~lock:job:?');
+        await expectNoResult(codeOf(step));
+      } finally {
+        await setRule('allkeys');
+        await holdfast.close();
+        await end();
+      }
+    },
+  );
 
   test.for(['restarting', 'emptying'])('%s each node in turn costs no lease and no call', async (work) => {
     await using a = await startServer({ appendonly: true });
