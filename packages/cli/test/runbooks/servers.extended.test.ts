@@ -90,7 +90,7 @@ describe('a quorum', OPTIONS, () => {
   });
 
   test.for(['count holders', 'list the leases that need a node', 'find the longest lease'] as const)(
-    'the step "%s" prints no result if its listing is incomplete',
+    'the step "%s" fails without a result if its listing is incomplete',
     async (step) => {
       await using a = await startServer();
       await using b = await startServer();
@@ -101,7 +101,7 @@ describe('a quorum', OPTIONS, () => {
         Promise.all(nodes.map((node) => node.command('ACL', 'SETUSER', 'default', ...rule)));
       async function expectNoResult(code: string) {
         expect(await shell(`{ ${code} } || true`, variables)).toBe('');
-        expect(await shell(`{ ${code} } 2>&1 || true`, variables)).toContain('incomplete list');
+        await expect(shell(code, variables)).rejects.toThrow('incomplete list');
       }
       const { client, end } = await connectTo(nodes)('ioredis 6');
       const holdfast = new Holdfast(client as never, { prefix: 'lock', ttlMs: 3_600_000 });
