@@ -67,7 +67,7 @@ describe('a quorum', OPTIONS, () => {
       everyMs: 2_000,
     });
 
-  test('the leases that an empty node lacks are listed as needing the others', async () => {
+  test('the leases that a node lacks are listed as needing the others', async () => {
     await using a = await startServer();
     await using b = await startServer();
     await using c = await startServer();
@@ -76,8 +76,11 @@ describe('a quorum', OPTIONS, () => {
     const holdfast = new Holdfast(client as never, { prefix: 'lock', ttlMs: 3_600_000 });
     try {
       await holdfast.lock('job').acquire();
-      await holdfast.semaphore('pool', { limit: 2 }).acquire();
+      await holdfast.semaphore('pool', { limit: 2 }).acquire({ permits: 2 });
       await waitUntilUnneeded(b, nodes);
+      // A node votes on each slot, so it can have only part of a lease.
+      expect(await a.command('HDEL', 'lock:pool', '0')).toBe(1);
+      expect(await leasesThatNeed(b, nodes)).toMatchObject([{ name: 'pool' }]);
       await a.command('FLUSHALL');
       expect(await leasesThatNeed(b, nodes)).toMatchObject([{ name: 'job' }, { name: 'pool' }]);
       expect(await leasesThatNeed(a, nodes)).toEqual([]);
