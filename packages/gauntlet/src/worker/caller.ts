@@ -170,6 +170,15 @@ const isOwnTimeout = (mode: AcquireMode, why: string): boolean =>
   (mode === 'short' && (why === 'AcquireTimeoutError' || why === 'ConnectionError')) ||
   (mode === 'abort' && why === 'TimeoutError');
 
+/** The least time that the library allows for the reply to a `WAIT`. */
+const WAIT_REPLY_MS = 200;
+
+/** What `minReplicas` may add to a call: the `WAIT` that is in flight and its own, each with its reply. */
+function confirmationMs(ttlMs: number): number {
+  const waitMs = Math.min(ttlMs, COMMAND_TIMEOUT_MS) / 3;
+  return 2 * (waitMs + Math.max(waitMs, WAIT_REPLY_MS));
+}
+
 function sendRequest(
   caller: Caller,
   { id, name, permits }: Request,
@@ -179,8 +188,7 @@ function sendRequest(
   const shortMs = caller.random.below(SHORT_MS);
   const signal = mode === 'abort' ? AbortSignal.timeout(shortMs) : undefined;
   const waits = { try: undefined, short: shortMs, abort: waitMs, wait: waitMs, both: waitMs }[mode];
-  // With `minReplicas`, the confirmation may take this much longer: a renewal, WAIT, and its reply.
-  const replicasMs = caller.settings.minReplicas > 0 ? caller.settings.ttlMs : 0;
+  const replicasMs = caller.settings.minReplicas > 0 ? confirmationMs(caller.settings.ttlMs) : 0;
   // With `waitMs: 0` the call does not wait, and has the deadline of a single command.
   const shortest = shortMs === 0 ? COMMAND_TIMEOUT_MS : shortMs;
   const endMs = { try: COMMAND_TIMEOUT_MS, short: shortest, abort: shortMs, wait: waitMs, both: waitMs }[
