@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { clusters, type Made } from '../../../holdfast/test/suites/clients.ts';
 import { type Cluster, eventually, keySlot, startCluster, startServer } from '../../../testkit/src/index.ts';
 import { Application } from './application.ts';
-import { hasTools, run } from './page.ts';
+import { hasTools, run, type Variables } from './page.ts';
 
 /** How long the page lets a node redirect clients before it is stopped. */
 const REDIRECT_MS = 10_000;
@@ -14,6 +14,9 @@ const CLIENTS = { 'ioredis 6': 'ioredis 6 Cluster', 'node-redis 6': 'node-redis 
 
 const startOn = ({ ports }: Cluster): Promise<Application> =>
   Application.start((client) => clusters[CLIENTS[client]]?.(ports) as Promise<Made>);
+
+const isKnownToAll = async (variables: Variables): Promise<boolean> =>
+  !(await run('ask every node', variables)).includes('Unknown node');
 
 describe('a Cluster', { skip: !hasTools(), concurrent: true, timeout: 400_000 }, () => {
   test('a failover costs no lease and no call', async () => {
@@ -46,7 +49,8 @@ describe('a Cluster', { skip: !hasTools(), concurrent: true, timeout: 400_000 },
     await run('add the node', variables);
     await checkShows(new RegExp(variables.NEW));
     const ID = String(await added.command('CLUSTER', 'MYID'));
-    await run('add its replica', { ...variables, NEW: `127.0.0.1:${replica.port}`, ID });
+    await eventually(() => isKnownToAll({ ...variables, ID }), POLLING);
+    await run('add its replica', { ...variables, NEW_REPLICA: `127.0.0.1:${replica.port}`, ID });
     await checkShows(new RegExp(`replicates ${ID}`));
     await run('fill the shard', variables);
     expect(await added.command('KEYS', 'lock:long*')).not.toEqual([]);
@@ -58,6 +62,19 @@ describe('a Cluster', { skip: !hasTools(), concurrent: true, timeout: 400_000 },
     await run('remove the node', variables);
     await removed.server.shutdown();
     expect(await application.faultsAfterOneTtl()).toEqual([]);
+  });
+
+  test('a node that does not know the new shard is found, although the Cluster passes its check', async () => {
+    await using cluster = await startCluster({ replicasPerMaster: 0 });
+    await using added = await startServer({ lines: ['cluster-enabled yes'] });
+    const ID = String(await added.command('CLUSTER', 'MYID'));
+    const variables = { NODE: `127.0.0.1:${cluster.ports[0]}`, NEW: `127.0.0.1:${added.port}`, ID };
+    await run('add the node', variables);
+    await eventually(async () => (await run('check the Cluster', variables)).includes(ID), POLLING);
+    await eventually(() => isKnownToAll(variables), POLLING);
+    await cluster.node(2).server.command('CLUSTER', 'FORGET', ID);
+    expect(await run('check the Cluster', variables)).toContain(ID);
+    expect(await isKnownToAll(variables)).toBe(false);
   });
 
   test('fixing a slot that was left migrating lets the waiting calls through', async () => {

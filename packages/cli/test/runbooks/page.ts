@@ -20,6 +20,7 @@ export const STEPS = {
   Reshard: [
     'add the node',
     'check the Cluster',
+    'ask every node',
     'add its replica',
     'fill the shard',
     'empty the shard',
