@@ -188,7 +188,9 @@ function sendRequest(
   const shortMs = caller.random.below(SHORT_MS);
   const signal = mode === 'abort' ? AbortSignal.timeout(shortMs) : undefined;
   const waits = { try: undefined, short: shortMs, abort: waitMs, wait: waitMs, both: waitMs }[mode];
-  const replicasMs = caller.settings.minReplicas > 0 ? confirmationMs(caller.settings.ttlMs) : 0;
+  // An abort also ends the wait for replicas.
+  const replicasMs =
+    caller.settings.minReplicas > 0 && mode !== 'abort' ? confirmationMs(caller.settings.ttlMs) : 0;
   // With `waitMs: 0` the call does not wait, and has the deadline of a single command.
   const shortest = shortMs === 0 ? COMMAND_TIMEOUT_MS : shortMs;
   const endMs = { try: COMMAND_TIMEOUT_MS, short: shortest, abort: shortMs, wait: waitMs, both: waitMs }[
