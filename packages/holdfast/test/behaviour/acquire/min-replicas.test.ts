@@ -110,6 +110,23 @@ describe('minReplicas', () => {
     await eventually(async () => (await master.command('EXISTS', name)) === 0);
   });
 
+  it('if the server stalls, calls wait for the WAIT in flight and then share one more', async () => {
+    paceClock();
+    const holdfast = open(1, { ttlMs: 3_000, commandTimeoutMs: 600_000 });
+    await (await holdfast.lock(fresh('warm-up')).acquire()).release();
+    replica.stop();
+    // The grants arrive together. The first one starts a WAIT, and the others find it in flight.
+    const calls = Promise.allSettled(
+      Array.from({ length: 10 }, () => holdfast.lock(fresh('stalled')).acquire()),
+    );
+    await eventually(isBlocked);
+    master.stop();
+    const stoppedAt = performance.now();
+    for (const call of await calls) expect(call).toMatchObject({ reason: expect.any(ConnectionError) });
+    // Each WAIT takes two thirds of the ttl, so a third one would end after 6 s.
+    expect(performance.now() - stoppedAt).toBeLessThan(5_000);
+  });
+
   it('a lease that is confirmed too late is rejected', async () => {
     const name = fresh('late');
     const lock = open(1, { commandTimeoutMs: 600_000 }).lock(name, { ttlMs: 60_000 });
