@@ -7,6 +7,7 @@ import { openHistory } from '@holdfast/testkit';
 
 const TICK_MS = 10;
 const TICKS_PER_HEARTBEAT = 10;
+export const HEARTBEAT_MS = TICK_MS * TICKS_PER_HEARTBEAT;
 /** If a timer is later than this, the process did not run. */
 const LATE_MS = 15;
 
