@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import type { HoldfastOptions } from '../../../src/index.ts';
 import { controlled, serversForFile, stoppedClock, TTL, VALID } from '../support/controlled.ts';
+import { PRIMITIVES } from '../support/primitives.ts';
 import { freshName, queueKey } from '../support/server.ts';
 
 const server = serversForFile();
@@ -304,6 +305,33 @@ describe('an acquire that is aborted releases', () => {
     await idle();
     expect(await holder()).toBeNull();
   });
+
+  const ACQUIRE_SCRIPTS = {
+    lock: 'acquire',
+    semaphore: 'semaphoreAcquire',
+    'read-write lock': 'readWriteAcquire',
+  } as const;
+
+  test.each(PRIMITIVES)(
+    'a $kind that is handed to it after its request was queued late',
+    async ({ kind, of }) => {
+      const { holdfast, wire, name, abort, idle } = await setUp();
+      const other = of((await controlled(server())).holdfast, name);
+      const held = await other.acquire();
+      const holding = wire.hold(ACQUIRE_SCRIPTS[kind as keyof typeof ACQUIRE_SCRIPTS]);
+      const acquiring = of(holdfast, name).acquire({ signal: abort.signal });
+      const request = await holding;
+      abort.abort();
+      await expect(acquiring).rejects.toThrow();
+      await idle();
+      // The undo has overtaken the request. The process is not subscribed, so the hand-off sends no message.
+      expect(await request.run()).toContain('queued');
+      await held.release();
+      await request.reply();
+      await idle();
+      expect(await other.tryAcquire()).toBeDefined();
+    },
+  );
 
   test('a grant that was waiting for a local release, and does not return it as well', async () => {
     const all = await setUp();
