@@ -52,6 +52,10 @@ describe('a Cluster', { skip: !hasTools(), concurrent: true, timeout: 400_000 },
     await eventually(() => isKnownToAll({ ...variables, ID }), POLLING);
     await run('add its replica', { ...variables, NEW_REPLICA: `127.0.0.1:${replica.port}`, ID });
     await checkShows(new RegExp(`replicates ${ID}`));
+    await eventually(
+      async () => String(await replica.command('INFO', 'replication')).includes('master_link_status:up'),
+      POLLING,
+    );
     await run('fill the shard', variables);
     expect(await added.command('KEYS', 'lock:long*')).not.toEqual([]);
     await checkShows(/All nodes agree/);
