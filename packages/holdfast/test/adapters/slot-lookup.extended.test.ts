@@ -1,53 +1,51 @@
 /** A slot lookup runs in the background, so it can outlast the user's client. */
-import { createCluster } from 'redis';
-import { createCluster as createCluster5 } from 'redis5';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { spawn } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
 import { type ClusterNode, eventually, startCluster } from '../../../testkit/src/index.ts';
-import { fromNodeRedisCluster } from '../../src/index.ts';
 import { ON_SHARD } from '../behaviour/support/cluster.ts';
 
-test.each([
-  { version: 5, create: createCluster5 as unknown as typeof createCluster },
-  { version: 6, create: createCluster },
-])(
-  'node-redis $version keeps no connection if it is ended during a lookup',
-  async ({ create }) => {
-    await using cluster = await startCluster();
-    const rootNodes = cluster.nodes.map(({ server }) => ({
-      socket: { host: '127.0.0.1', port: server.port },
-    }));
-    const endings = ['destroy', 'close'] as const;
-    const clients = await Promise.all(
-      endings.map(async (end) => {
-        const client = create({ rootNodes, defaults: { name: 'ended' } }).on('error', () => {});
-        await client.connect();
-        onTestFinished(() => client.destroy());
-        // No event marks the start of a lookup.
-        const slots = (client as unknown as { _slots: { rediscover(from: object): Promise<void> } })._slots;
-        const rediscover = slots.rediscover.bind(slots);
-        vi.spyOn(slots, 'rediscover').mockImplementationOnce(async (from) => {
-          await Promise.all([rediscover(from), client[end]()]);
-        });
-        return client;
-      }),
-    );
-    const replica = cluster.nodes.find(({ masterIndex }) => masterIndex === 0) as ClusterNode;
+const WORKER = fileURLToPath(new URL('fixtures/slot-lookup-worker.mjs', import.meta.url));
+const PINGING = { defaults: { pingInterval: 100 } };
+const CASES = ['destroy', 'close'].flatMap((end) => [
+  { end, moment: 'as the lookup begins' },
+  { end, moment: 'as the lookup begins', options: { minimizeConnections: true } },
+  { end, moment: 'while connecting to the new primary' },
+  { end, moment: 'while connecting to the new primary', options: PINGING },
+  { end, moment: 'after a reconnect to the old primary' },
+]);
+
+async function startWorker(settings: object) {
+  const child = spawn(process.execPath, [WORKER, JSON.stringify(settings)]);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (output += data));
+  await expect.poll(() => output, { timeout: 30_000 }).toBe('connected\n');
+  return { go: () => child.stdin.end(), result: () => ({ output, exitCode: child.exitCode }) };
+}
+
+test.each(['redis5', 'redis'])(
+  'with %s, the process exits if its client is ended during a lookup',
+  async (module) => {
+    await using cluster = await startCluster({ nodeTimeoutMs: 15_000 });
+    const [replica] = cluster.replicasOf(0) as [ClusterNode];
+    const [oldPort, port] = cluster.ports;
+    const [key] = ON_SHARD;
+    const newPort = replica.server.port;
+    const workers: Awaited<ReturnType<typeof startWorker>>[] = [];
+    for (const how of CASES) workers.push(await startWorker({ module, port, key, oldPort, newPort, ...how }));
     await cluster.failover(replica);
     for (const { server } of cluster.nodes.filter((node) => node !== replica))
       await eventually(
-        async () =>
-          String(await server.command('DEL', ON_SHARD[0]).catch(String)).endsWith(`:${replica.server.port}`),
+        async () => String(await server.command('DEL', key).catch(String)).endsWith(`:${newPort}`),
         { what: 'every node redirects to the new primary' },
       );
 
-    await Promise.all(clients.map((client) => fromNodeRedisCluster(client).findPrimary?.(ON_SHARD[0])));
+    for (const worker of workers) worker.go();
 
-    expect(clients.map(({ isOpen }) => isOpen)).toEqual([false, false]);
-    const connections = () =>
-      Promise.all(cluster.nodes.map(({ server }) => server.command('CLIENT', 'LIST')));
-    await eventually(async () => !String(await connections()).includes('name=ended'), {
-      what: 'all connections are closed',
-    });
+    await expect
+      .poll(() => workers.map((worker, i) => ({ ...CASES[i], ...worker.result() })), { timeout: 30_000 })
+      .toEqual(CASES.map((how) => ({ ...how, output: 'connected\nended\n', exitCode: 0 })));
   },
   120_000,
 );
