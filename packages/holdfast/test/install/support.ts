@@ -61,14 +61,9 @@ export async function serveRepository(folder: string): Promise<GitHost> {
   const port = await freePort();
   const daemon = join((await execute(folder, ['git', '--exec-path'])).trim(), 'git-daemon');
   const where = ['--listen=127.0.0.1', `--port=${port}`, `--base-path=${folder}`, '--export-all'];
-  const host = spawn(daemon, where, { stdio: 'ignore' });
+  const host = spawn(daemon, where, { stdio: ['ignore', 'ignore', 'inherit'] });
   const url = `git://127.0.0.1:${port}/holdfast.git`;
-  await eventually(() =>
-    execute(folder, ['git', 'ls-remote', url]).then(
-      () => true,
-      () => false,
-    ),
-  );
+  await eventually(() => execute(folder, ['git', 'ls-remote', url]), { what: 'a reply from git daemon' });
   return { url, stop: () => void host.kill() };
 }
 
