@@ -12,7 +12,7 @@
    -DPAIR=n      the first n nodes may use the fast path: SET NX, then ZADD GT CH, two steps; then vote.lua unless both
                  said yes (XX, that the fence is there, only makes it say no more often)
    -DRESERVE=1   a stale vote sets the key, but neither counts nor changes the fence
-   -DTOPUP=1     a holder renews, and a node that has nobody, another of its values or a lower token is topped up if a
+   -DTOPUP=1     a holder renews, and a node that has nobody or another of its values is topped up if a
                  majority renewed: key := its value, fence := max(fence, token). A round of renewals is one step
    -DTOPUP=2     … and the top-up is in flight for arbitrarily long
    -DRESTARTS=n  nodes restart without their key …
@@ -70,7 +70,7 @@
 #define AT(c, n) ((c) * NODES + (n))
 #define value(c, t) ((c) * (STAMPS + 1) + (t) + 1)
 #define isFor(n, c) (key[n] == 0 || (key[n] - 1) / (STAMPS + 1) == c)      /* free, or its own */
-#define mayTopUp(n, c) (key[n] != value(c, stamp[c]) && (isFor(n, c) || (key[n] - 1) % (STAMPS + 1) < stamp[c]))
+#define mayTopUp(n, c) (key[n] != value(c, stamp[c]) && isFor(n, c))
 #define above(t, n) ((t) > fence[n] || (!STRICT && (t) == fence[n]))
 #define max(a, b) ((a) > (b) -> (a) : (b))
 #define majority(bits) ((bits) == 3 || (bits) > 4)

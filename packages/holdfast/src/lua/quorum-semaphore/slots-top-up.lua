@@ -1,6 +1,6 @@
 -- Restores the vote of a node that has lost slots, for a holder that has just renewed them on a majority. A
 -- fence never goes down. The holder's other slots on this node are freed: in a hand-off, a node may have
--- chosen different slots from the majority.
+-- chosen different slots from the majority. It replaces the same votes as top-up.lua.
 -- KEYS[1] permits
 -- ARGV[1] value     holderId:token
 -- ARGV[2] ttlMs
@@ -10,7 +10,6 @@
 local nowUs, clockError = clockUs()
 if clockError then return clockError end
 --! slots
---! leftover
 local node = { key = KEYS[1], nowUs = nowUs }
 local holder, token = string.match(ARGV[1], '^([^:]+):(%d+)$')
 for slot in slotsOf(node, holder) do
@@ -18,6 +17,6 @@ for slot in slotsOf(node, holder) do
 end
 for slot in string.gmatch(ARGV[3], '%d+') do
   local other, otherToken, ends = slotAt(node, slot)
-  if ends <= nowUs or isLeftover(ARGV[1], other, otherToken) then take(node, slot, holder, token, ARGV[2]) end
+  if ends <= nowUs or (other == holder and otherToken ~= token) then take(node, slot, holder, token, ARGV[2]) end
 end
 return 'topped up'

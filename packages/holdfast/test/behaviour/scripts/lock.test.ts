@@ -457,8 +457,8 @@ describe('a node of a quorum', () => {
   test.each([
     { stored: null, last: 6, after: [`${A}:7`, 2, [7]] },
     { stored: null, last: 9, after: [`${A}:7`, 2, [9]] },
-    { stored: `${B}:6`, last: 6, after: [`${A}:7`, 2, [7]] },
-    { stored: `${B}:0`, last: 9, after: [`${A}:7`, 2, [9]] },
+    { stored: `${B}:6`, last: 6, after: [`${B}:6`, 1, [6]] },
+    { stored: `${A}:0`, last: 9, after: [`${A}:7`, 2, [9]] },
     { stored: `${A}:9`, last: 9, after: [`${A}:7`, 2, [9]] },
     { stored: `${A}:7`, last: 7, after: [`${A}:7`, 1, [7]] },
     { stored: `${B}:8`, last: 8, after: [`${B}:8`, 1, [8]] },

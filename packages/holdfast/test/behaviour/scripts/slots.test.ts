@@ -170,12 +170,13 @@ test.each([
 });
 
 test.each([
-  ['an earlier holder', B, 99],
-  ['the same acquire', A, 101],
-])('a top-up replaces the vote for %s', async (_, holder, stamp) => {
+  ['keeps the vote for an earlier holder', B, 99, [`${B}:99 ${END}`, null, ',0,']],
+  ['replaces an earlier vote for the same acquire', A, 99, [`${A}:100 ${END}`, ',0,', null]],
+  ['replaces a later vote for the same acquire', A, 101, [`${A}:100 ${END}`, ',0,', null]],
+])('a top-up %s', async (_, holder, stamp, after) => {
   await vote(holder, stamp, '0');
   await run('slotsTopUp', ['slots'], [`${A}:100`, HOUR, '0'], { nowUs: NOW });
-  expect(await command('HMGET', 'slots', 0, `=${A}`, `=${B}`)).toEqual([`${A}:100 ${END}`, ',0,', null]);
+  expect(await command('HMGET', 'slots', 0, `=${A}`, `=${B}`)).toEqual(after);
 });
 
 test.each([
