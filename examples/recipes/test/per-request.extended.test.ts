@@ -82,6 +82,8 @@ describe.each(['Express', 'Fastify'])('a lock per request in %s', (FRAMEWORK) =>
       options: { maxHoldMs: 2_000 },
     });
     expect(await endless).toMatchObject({ status: 'cut off' });
+    // The client can see the connection end before the server has emitted `close`.
+    await eventually(() => app.journal.outcomes('endless')[0] === 'aborted');
     expect(await app.download(b, { job: 'next' })).toMatchObject({ status: 200, body: 'first,last' });
     a.open('finish');
     expect(await complete).toMatchObject({ status: 200, body: 'first,last' });
