@@ -4,8 +4,11 @@ import { SHORT_TTL, startFleet } from './harness/fleet.ts';
 import { burst, tally } from './harness/traffic.ts';
 
 const IMAGE = { value: 'image' };
-/** For tests that expect the lock: on a busy machine, a healthy server can take over 500 ms to reply. */
-const PATIENT = { 'carry-on': { MAX_OUTAGE_MS: 20_000 } };
+/**
+ * For tests that expect the lock. On a busy machine, a healthy server can take over 500 ms to reply, and the
+ * work has to outlast a shutdown that waits 12.5 s for its lock.
+ */
+const PATIENT = { 'carry-on': { MAX_OUTAGE_MS: 20_000, TIMEOUT_MS: 60_000 } };
 
 describe.concurrent('carrying on without Redis', () => {
   it.for(['READONLY', 'OOM', 'an outage'] as const)(
