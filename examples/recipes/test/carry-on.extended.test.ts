@@ -4,11 +4,8 @@ import { SHORT_TTL, startFleet } from './harness/fleet.ts';
 import { burst, tally } from './harness/traffic.ts';
 
 const IMAGE = { value: 'image' };
-/**
- * For tests that expect the lock. On a busy machine, a healthy server can take over 500 ms to reply, and the
- * work has to outlast a shutdown that waits 12.5 s for its lock.
- */
-const PATIENT = { 'carry-on': { MAX_OUTAGE_MS: 20_000, TIMEOUT_MS: 60_000 } };
+/** For tests that expect the lock: on a busy machine, a healthy server can take over 500 ms to reply. */
+const PATIENT = { 'carry-on': { MAX_OUTAGE_MS: 20_000 } };
 
 describe.concurrent('carrying on without Redis', () => {
   it.for(['READONLY', 'OOM', 'an outage'] as const)(
@@ -75,7 +72,9 @@ describe.concurrent('carrying on without Redis', () => {
   });
 
   it('keeps to the lock while Redis is healthy, also in a replica that is shutting down', async () => {
-    await using fleet = await startFleet('carry-on', { constants: PATIENT });
+    // The holder has to outlast a shutdown that waits 12.5 s for the lock, and the start of a new replica.
+    const constants = { 'carry-on': { ...PATIENT['carry-on'], TIMEOUT_MS: 60_000 } };
+    await using fleet = await startFleet('carry-on', { constants });
     const [first, second] = fleet.replicas;
     const holding = first.call('render', { until: 'finish' });
     await fleet.journal.started();
