@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { explore } from '../src/explore/explore.ts';
 import type { Actor, Scenario } from '../src/explore/scenario.ts';
 import { checkThenAct } from '../src/steps/0-check-then-act.ts';
+import { oneCommand } from '../src/steps/3-one-command.ts';
 import { ownServer } from './own-server.ts';
 
 const lab = ownServer();
@@ -61,4 +62,14 @@ test('the shortest failing interleaving is shown with replies and keys', async (
     'A: SET stock 0 OK',
     'A: sells a ticket',
   ]);
+});
+
+test.each([
+  ['DELEX', 'Redis 8.4'],
+  ['DELIFEQ', 'Valkey 9.0'],
+])('skipping the scenario of %s names %s', async (command, server) => {
+  const scenario = oneCommand.scenarios.find(({ needs }) => needs?.[0] === command);
+  // The server of this test may have the real command.
+  const { skipped } = await explore(of({ ...scenario, needs: ['MISSING'] }), lab.own, bounds);
+  expect(skipped).toBe(`this server does not support MISSING, which needs ${server} or later`);
 });

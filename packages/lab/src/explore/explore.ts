@@ -63,13 +63,13 @@ const NOTHING = { orders: 0, bad: 0, complete: false, share: 0, shortest: undefi
  * Finds out whether the server lacks a command, by trying it. Version numbers do not show that, since those
  * of Redis and Valkey mean different things.
  */
-async function missingCommand({ needs }: Scenario, { own }: Connections): Promise<string | undefined> {
+async function missingCommand({ needs, since }: Scenario, { own }: Connections): Promise<string | undefined> {
   const [command, ...args] = needs ?? [];
   if (command === undefined) return undefined;
   const reply = await own.call(command, args).catch((error: Error) => error);
   if (!(reply instanceof Error)) return undefined;
   if (!/unknown command/i.test(reply.message)) throw reply;
-  return `this server does not support ${command}`;
+  return `this server does not support ${command}${since ? `, which needs ${since} or later` : ''}`;
 }
 
 type RunInterleaving = (pick: (depth: number, count: number) => number) => Promise<Choice[]>;

@@ -88,6 +88,8 @@ export interface Scenario {
    * A harmless call of a command that not every server has. If the server lacks it, the scenario is skipped.
    */
   readonly needs?: readonly string[];
+  /** The first server that has this command, such as "Redis 8.4". */
+  readonly since?: string;
   /** Whether there is an interleaving with a bug. */
   readonly expects: 'bug' | 'no bug';
 }

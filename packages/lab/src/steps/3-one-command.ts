@@ -72,12 +72,14 @@ export const oneCommand: Step = {
       ...lateRelease(releaseByDelifeq),
       name: 'release by DELIFEQ',
       needs: ['DELIFEQ', NONE, '-'],
+      since: 'Valkey 9.0',
       expects: 'no bug',
     },
     {
       ...lateRelease(releaseByDelex),
       name: 'release by DELEX IFEQ',
       needs: ['DELEX', NONE, 'IFEQ', '-'],
+      since: 'Redis 8.4',
       expects: 'no bug',
     },
     {

@@ -4,6 +4,7 @@ import type { Step } from '../explore/step.ts';
 import { acquireBasic, releaseBasic } from './semaphores/basic.ts';
 import { acquiresAndReleases } from './semaphores/permit.ts';
 import { inMulti, oneByOne } from './semaphores/pipeline.ts';
+import { REFUSES_AT_ONCE } from './semaphores/refusal.ts';
 
 /** The best case for this semaphore: the clock is read at the same moment at which all its commands run. */
 const atOnce = acquiresAndReleases(
@@ -67,7 +68,6 @@ const scenarios: readonly Scenario[] = [
 export const basicSemaphore: Step = {
   id: '4',
   name: 'basic semaphore',
-  about:
-    "A sorted set has one entry per holder, scored by the client's clock. A client prunes expired entries, adds its own, and holds a permit if it ranks below the limit. This is correct only if entries arrive in timestamp order. Clock skew, a tie, or a pause after reading the clock can each exceed the limit.",
+  about: `A sorted set has one entry per holder, scored by the client's clock. A client prunes expired entries, adds its own, and holds a permit if it ranks below the limit. This is correct only if entries arrive in timestamp order. Clock skew, a tie, or a pause after reading the clock can each exceed the limit. ${REFUSES_AT_ONCE}`,
   scenarios,
 };

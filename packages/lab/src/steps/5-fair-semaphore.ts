@@ -10,6 +10,7 @@ import {
   KEYS,
 } from './semaphores/permit.ts';
 import { inMulti, oneByOne, type Pipeline } from './semaphores/pipeline.ts';
+import { REFUSES_AT_ONCE } from './semaphores/refusal.ts';
 
 const shows = Object.values(KEYS);
 const tries = (pipeline: Pipeline) => acquiresAndHolds((actor) => acquireFair(actor, { pipeline, limit: 2 }));
@@ -64,7 +65,6 @@ const scenarios: readonly Scenario[] = [
 export const fairSemaphore: Step = {
   id: '5',
   name: 'fair semaphore',
-  about:
-    'A server-side counter ranks the holders. Clocks only decide expiry, so a little skew is harmless. But the client with the lower number may add its entry last, and take a permit that was already granted.',
+  about: `A server-side counter ranks the holders. Clocks only decide expiry, so a little skew is harmless. But the client with the lower number may add its entry last, and take a permit that was already granted. ${REFUSES_AT_ONCE}`,
   scenarios,
 };

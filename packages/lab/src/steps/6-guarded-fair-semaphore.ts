@@ -12,6 +12,7 @@ import {
   TIMEOUT_MS,
 } from './semaphores/permit.ts';
 import { inMulti, oneByOne } from './semaphores/pipeline.ts';
+import { REFUSES_AT_ONCE } from './semaphores/refusal.ts';
 
 const shows = [GUARD, ...Object.values(KEYS)];
 
@@ -88,7 +89,6 @@ const scenarios: readonly Scenario[] = [
 export const guardedFairSemaphore: Step = {
   id: '6',
   name: 'guarded fair semaphore',
-  about:
-    'The fair semaphore, acquired under a short-lived guard lock. It is only as safe as that lock, so a client should proceed only if the release confirms that it still held the guard. Clock skew must stay below the permit timeout.',
+  about: `The fair semaphore, acquired under a short-lived guard lock. It is only as safe as that lock, so a client should proceed only if the release confirms that it still held the guard. Clock skew must stay below the permit timeout. ${REFUSES_AT_ONCE}`,
   scenarios,
 };
