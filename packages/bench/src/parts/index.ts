@@ -1,4 +1,5 @@
 import type { Part } from '../part.ts';
+import { busySemaphore } from './busy-semaphore/busy-semaphore.ts';
 import { dropIns } from './drop-ins.ts';
 import { growth } from './growth.ts';
 import { market } from './market/market.ts';
@@ -8,11 +9,18 @@ import { recovery } from './recovery.ts';
 import { semaphore } from './semaphore.ts';
 import { singleFlight } from './single-flight.ts';
 import { tightLoop } from './tight-loop.ts';
-import { otherClients, uncontended } from './uncontended.ts';
+import { freeSemaphore, otherClients, uncontended } from './uncontended.ts';
 import { weight } from './weight.ts';
 
 /** These give the headline table. */
-export const defaultParts: readonly Part[] = [uncontended, overload, market, weight];
+export const defaultParts: readonly Part[] = [
+  uncontended,
+  overload,
+  freeSemaphore,
+  busySemaphore,
+  market,
+  weight,
+];
 
 export const parts: readonly Part[] = [
   ...defaultParts,

@@ -6,13 +6,23 @@ import { type Contender, originalId } from '../libraries/contender.ts';
 import { holdfastWithoutContext } from '../libraries/holdfast.ts';
 import { headliners, withDefaults } from '../libraries/index.ts';
 import { startLink } from '../link/link.ts';
-import { atMost, type Column, figureOf, type Part, type Row, type Table, type Target } from '../part.ts';
+import {
+  atMost,
+  type Column,
+  figureOf,
+  type Part,
+  type Row,
+  ratioOf,
+  type Table,
+  type Target,
+} from '../part.ts';
 import { Pool } from '../pool.ts';
 import { inRounds, summaryRow, warmUntilFlat } from '../rounds.ts';
 import { commandUs, resetStats } from '../server-usage.ts';
 import type { Assignment, Job } from './uncontended-worker.ts';
 
 const IN_FLIGHT = 64;
+const SEMAPHORE_LIMIT = 5;
 const WARM_UP_CALLS = 1_200;
 
 interface Size {
@@ -110,6 +120,17 @@ export const uncontended: Part = {
   },
 };
 
+export const freeSemaphore: Part = {
+  id: 'free-semaphore',
+  what: 'a free semaphore: latency, throughput and server time',
+  async run({ quick }) {
+    const rows = await measure([baseline, ...headliners], 'ioredis6', SEMAPHORE_LIMIT, quick ? QUICK : FULL);
+    const ratio = ratioOf(rows, 'holdfast', 'redis-semaphore', 'pairUs');
+    const aim = atMost('free semaphore: time on loopback / redis-semaphore', ratio, 1.5);
+    return [{ ...semaphoreTable(rows), id: 'free-semaphore', aims: [aim] }];
+  },
+};
+
 export const otherClients: Part = {
   id: 'clients',
   what: 'a free lock with every library and client, and a free semaphore',
@@ -122,6 +143,6 @@ export const otherClients: Part = {
       tables.push(lockTable(client, await measure(all, client, 1, size)));
     }
     progress('semaphore');
-    return [...tables, semaphoreTable(await measure(all, 'ioredis6', 5, size))];
+    return [...tables, semaphoreTable(await measure(all, 'ioredis6', SEMAPHORE_LIMIT, size))];
   },
 };

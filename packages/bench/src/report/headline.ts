@@ -8,6 +8,12 @@ const MAX_NOISE = 1.1;
 
 type Line = readonly [label: string, table: string, column: string, ours?: string];
 
+/** Deals alone would mislead: with `WATCH`, nearly all of them are listings. */
+const marketLines = (table: string, variant: string): Line[] => [
+  [`marketplace, ${variant}: purchases/s`, table, 'purchasesPerSecond', 'holdfast-transact'],
+  [`marketplace, ${variant}: all deals/s`, table, 'perSecond', 'holdfast-transact'],
+];
+
 const LINES: readonly Line[] = [
   ['free lock: acquire and release on a local Redis, µs', 'uncontended', 'pairUs'],
   ['free lock: server time, µs', 'uncontended', 'serverUs'],
@@ -16,9 +22,15 @@ const LINES: readonly Line[] = [
   ['busy lock: 99th percentile of the wait, ms', 'busy', 'p99'],
   ['threefold overload: finished calls/s', 'spike', 'perSecond'],
   ['threefold overload, work with a deadline: finished calls/s', 'spike-deadline', 'perSecond'],
-  ['marketplace, a lock per item, local Redis: deals/s', 'market', 'perSecond', 'holdfast-transact'],
-  ['marketplace, a lock per item, 2 ms round trip: deals/s', 'market-lan', 'perSecond', 'holdfast-transact'],
-  ['marketplace, one lock, 2 ms round trip: deals/s', 'market-one-lock', 'perSecond', 'holdfast-transact'],
+  ['free semaphore: acquire and release on a local Redis, µs', 'free-semaphore', 'pairUs'],
+  ['free semaphore: server time, µs', 'free-semaphore', 'serverUs'],
+  ['semaphore, limit 5, 70 % load: mean wait, ms', 'busy-semaphore-5', 'mean'],
+  ['semaphore, limit 5, 70 % load: 99th percentile, ms', 'busy-semaphore-5', 'p99'],
+  ['semaphore, limit 100, 95 % load: mean wait, ms', 'busy-semaphore-100', 'mean'],
+  ['semaphore, limit 100, 95 % load: 99th percentile, ms', 'busy-semaphore-100', 'p99'],
+  ...marketLines('market', 'a lock per item, local Redis'),
+  ...marketLines('market-lan', 'a lock per item, 2 ms round trip'),
+  ...marketLines('market-one-lock', 'one lock, 2 ms round trip'),
   ['cold start: import and first lock, ms', 'weight', 'coldMs'],
 ];
 

@@ -31,6 +31,8 @@ const MAX_BUSY = 0.25;
 const TOPICS: Readonly<Record<string, string>> = {
   uncontended: 'the free lock',
   overload: 'the busy lock, the overload',
+  'free-semaphore': 'the free semaphore',
+  'busy-semaphore': 'the busy semaphores',
   flood: 'the flood',
   market: 'the marketplace',
   weight: 'the cold start',

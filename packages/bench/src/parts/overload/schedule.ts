@@ -11,8 +11,8 @@ export interface Arrival {
 /**
  * A Poisson process with a fixed number of arrivals, so that even a short run has exactly the stated load.
  */
-export function scheduleOf(perSecond: number, runMs: number, processes: number): Arrival[] {
-  const generator = xoroshiro128plus(1);
+export function scheduleOf(perSecond: number, runMs: number, processes: number, seed = 1): Arrival[] {
+  const generator = xoroshiro128plus(seed);
   // The first outputs after a small seed are poorly mixed.
   generator.jump();
   const random = () => uniformFloat64(generator);
