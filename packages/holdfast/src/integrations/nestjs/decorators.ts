@@ -1,5 +1,6 @@
 /** Decorators for methods of providers and controllers. */
 
+import { holdsOf } from '../../lease/held-by-caller.ts';
 import {
   checkAcquireOptions,
   checkLockOptions,
@@ -14,9 +15,10 @@ import type { NameOf } from './names.ts';
 import { type Site, wrapMethod } from './wrap-method.ts';
 
 /** The options of `@Locked`. */
-export type LockedOptions = LockOptions & Pick<AcquireOptions, 'signal'>;
+export type LockedOptions = LockOptions & Pick<AcquireOptions, 'signal' | 'within'>;
 /** The options of `@Limited`. Each call takes `permits` permits, by default 1. */
-export type LimitedOptions = SemaphoreOptions & { readonly permits?: number | undefined };
+export type LimitedOptions = SemaphoreOptions &
+  Pick<AcquireOptions, 'within'> & { readonly permits?: number | undefined };
 /** The options of `@OncePerTick`. */
 export interface TickOptions extends LockOptions {
   /**
@@ -33,7 +35,8 @@ const INTERVAL_SHARE = 0.9;
 /**
  * Runs the method under a lock. `@Locked('invoice:{0.id}')` allows one call per invoice at a time, across all
  * processes. If the method returns an Observable, a generator or a stream, the lock is held until that ends.
- * Errors and round trips are those of `Lock.use`.
+ * Pass `within: []` if its caller does not await it, as with an `@OnEvent` listener. Errors and round trips
+ * are those of `Lock.use`.
  * @throws TypeError or RangeError for an invalid name or option, when the class is defined
  * @example
  * ```ts
@@ -46,16 +49,17 @@ const INTERVAL_SHARE = 0.9;
  * ```
  */
 export function Locked(name: NameOf, options: LockedOptions = {}): MethodDecorator {
-  const { signal, ...rules } = options;
+  const { signal, within, ...rules } = options;
   return wrapMethod(name, {
     decorator: 'Locked',
     validate() {
       validateLock(typeof options === 'object' ? rules : options);
       checkAcquireOptions({ signal });
+      validateWithin(within);
     },
     prepare({ holdfast }, lockName) {
       const lock = holdfast.lock(lockName, rules);
-      return (work) => lock.use(work, { signal });
+      return (work) => lock.use(work, { signal, within });
     },
   });
 }
@@ -75,17 +79,18 @@ export function Locked(name: NameOf, options: LockedOptions = {}): MethodDecorat
  * ```
  */
 export function Limited(name: NameOf, options: LimitedOptions = {}): MethodDecorator {
-  const { permits = 1, ...rules } = options;
+  const { permits = 1, within, ...rules } = options;
   return wrapMethod(name, {
     decorator: 'Limited',
     validate() {
       const { limit, slots } = checkSemaphoreOptions(typeof options === 'object' ? rules : options);
       withLeaseOptions(DEFAULT_SETTINGS, rules);
       checkPermits(permits, limit, slots);
+      validateWithin(within);
     },
     prepare({ holdfast }, semaphoreName) {
       const semaphore = holdfast.semaphore(semaphoreName, rules);
-      return (work) => semaphore.use(work, permits);
+      return (work) => semaphore.use(work, within === undefined ? permits : { permits, within });
     },
   });
 }
@@ -120,6 +125,10 @@ export function OncePerTick(name: NameOf, options: TickOptions): MethodDecorator
       return (work) => lock.use(work, { waitMs: 0 });
     },
   });
+}
+
+function validateWithin(within: AcquireOptions['within'] = []): void {
+  for (const lease of [within].flat()) holdsOf(lease);
 }
 
 function validateLock(options: LockOptions): void {

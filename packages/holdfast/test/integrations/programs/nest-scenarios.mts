@@ -129,6 +129,33 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
     return held;
   },
 
+  async listeners() {
+    @Injectable()
+    class Orders {
+      readonly steps: string[] = [];
+      listening: Promise<unknown> | undefined;
+
+      @Locked('order') @Limited('carrier', { limit: 1 }) async pay() {
+        this.listening = Promise.all([this.ship(), this.book()].map(outcome));
+        // An awaited call is a real deadlock, which takes as long to detect as a false one.
+        this.steps.push(String(await outcome(this.quote())));
+      }
+      @Limited('carrier', { limit: 1, waitMs: 2_000 }) async quote() {}
+      @Locked('order', { within: [] }) async ship() {
+        this.steps.push('listener');
+      }
+      @Limited('carrier', { limit: 1, within: [] }) async book() {
+        this.steps.push('listener');
+      }
+    }
+    const app = await boot([Orders]);
+    const orders = app.get(Orders);
+    await orders.pay();
+    await orders.listening;
+    await app.close();
+    return orders.steps;
+  },
+
   async consumers() {
     const app = await boot([Lazy]);
     const lazy = app.get(Lazy);
