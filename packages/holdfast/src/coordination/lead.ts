@@ -1,5 +1,6 @@
 /** `holdfast.lead()`: leader election as a loop around `lock.use()`. */
 import type { Context } from '../acquire/context.ts';
+import { withoutOptionAdvice } from '../deadlock/advice.ts';
 import { ClosedError } from '../errors.ts';
 import { Lease } from '../lease/lease.ts';
 import { checkFunction } from '../lease/use.ts';
@@ -106,7 +107,10 @@ async function campaign(
       if (!stop.aborted && events.isNewOutage('HOLDFAST_LEADERSHIP_LOST', Lease.holdOf(term.lease)))
         events.warnEachTime('HOLDFAST_LEADERSHIP_LOST', `${lost.message}; campaigning again`);
     } else if (!(stop.aborted && isCausedBy(error, stop.reason))) {
-      const what = `${term === undefined ? 'the campaign' : "the leader's function"} failed: ${describe(error)}`;
+      const what =
+        term === undefined
+          ? `the campaign failed: ${describe(withoutOptionAdvice(error))}`
+          : `the leader's function failed: ${describe(error)}`;
       events.warnEachTime('HOLDFAST_LEADER_FAILED', prefixed({ kind: 'lock', name: lock.name }, what));
     }
   }

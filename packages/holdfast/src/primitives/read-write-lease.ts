@@ -3,6 +3,7 @@
 import { acquire, prepare, timedOut } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { withCallerStack } from '../caller-stack.ts';
+import { withoutOptionAdvice } from '../deadlock/advice.ts';
 import { LeaseLostError } from '../errors.ts';
 import { Hold } from '../lease/hold.ts';
 import { assertBound, Lease } from '../lease/lease.ts';
@@ -173,7 +174,7 @@ export class UpgradeableLease extends WriteLease {
         this.#upgrading = undefined;
       })
       .catch((error: unknown) => {
-        throw withCallerStack(error, options?.signal);
+        throw withCallerStack(withoutOptionAdvice(error), options?.signal);
       });
     return this.#upgrading;
   }
