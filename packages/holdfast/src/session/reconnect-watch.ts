@@ -13,7 +13,7 @@ const SAMPLE_MS = 100;
 
 export class ReconnectWatch {
   private timer: NodeJS.Timeout | undefined;
-  private drops = 0;
+  private changes = 0;
 
   constructor(
     private readonly store: Store,
@@ -27,7 +27,7 @@ export class ReconnectWatch {
    */
   start(): void {
     if (this.timer !== undefined || this.store.capabilities.isLocal || !CALLS_SHARE_WORK) return;
-    this.drops = this.store.drops;
+    this.changes = this.countChanges();
     this.timer = backgroundTimeout(this.sample, SAMPLE_MS).unref();
   }
 
@@ -35,10 +35,14 @@ export class ReconnectWatch {
     clearTimeout(this.timer);
   }
 
+  private countChanges(): number {
+    return this.store.drops + (this.store.nodeReturns ?? 0);
+  }
+
   private readonly sample = (): void => {
     this.timer = undefined;
     if (this.leases.size === 0) return;
-    if (this.store.drops !== this.drops) this.renewals.verifyAll();
+    if (this.countChanges() !== this.changes) this.renewals.verifyAll();
     this.start();
   };
 }
