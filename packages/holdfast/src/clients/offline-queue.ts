@@ -1,24 +1,38 @@
 /**
  * In an outage, the `close()` of node-redis and the `quit()` of ioredis end only if the client's queue is
  * empty, and no public call takes a command back. So Holdfast's commands wait here, in their order, until the
- * client connects or ends. That includes the releases of an instance that has been closed since.
+ * client connects or ends. That includes the releases of an instance that has been closed since, but not
+ * the writes that were abandoned (`revisable.ts`).
  */
-import { errorMonitor } from 'node:events';
+import { type EventEmitter, errorMonitor } from 'node:events';
 import { classify } from '../failure.ts';
 import type { Command } from './client.ts';
 import type { Emitter } from './drops.ts';
+import { sendRevised } from './revisable.ts';
 
 /** In a long outage, a command is dropped when it is this old and has this many behind it. */
 const MAX_AGE_MS = 30_000;
 const MIN_KEPT = 1_000;
 
-interface Waiting {
-  readonly since: number;
-  send(): void;
-  reject(error: Error): void;
+type Send = (command: Command) => Promise<unknown>;
+
+/** What the queue needs to know about a client library. */
+export interface QueueDriver<Client> {
+  /** Whether the client would queue a command until its next connection. */
+  isOffline(client: Client): boolean;
+  /** Another way to the client's events, for a library whose clients can stop passing them on. */
+  eventsOf?(client: Client): Emitter | undefined;
 }
 
-const queues = new WeakMap<Emitter, Set<Waiting>>();
+interface Waiting {
+  readonly since: number;
+  readonly command: Command;
+  readonly send: Send;
+  resolve(reply: Promise<unknown>): void;
+  reject(error: unknown): void;
+}
+
+const queues = new WeakMap<Emitter, Pick<OfflineQueue<Emitter>, 'add' | 'flush'>>();
 const direct = new WeakSet<Command>();
 
 /** For a caller without a timeout, which relies on the client's own limits for its queue. */
@@ -29,40 +43,108 @@ export function bypassingQueue(command: Command): Command {
 
 export const isBypassing = (command: Command): boolean => direct.has(command);
 
-/** @param isOffline whether the client would queue a command until its next connection */
+/** Sends the command now, or when the client is no longer offline. */
 export function whenOnline<Client extends Emitter>(
   client: Client,
-  isOffline: (client: Client) => boolean,
+  driver: QueueDriver<Client>,
   command: Command,
-  send: () => Promise<unknown>,
+  send: Send,
 ): Promise<unknown> {
-  const known = queues.get(client);
-  if ((!known?.size && !isOffline(client)) || isBypassing(command)) return send();
-  const queue = known ?? watch(client, isOffline);
-  const since = performance.now();
-  for (const oldest of queue) {
-    if (queue.size < MIN_KEPT || since - oldest.since < MAX_AGE_MS) break;
-    queue.delete(oldest);
-    oldest.reject(new Error('The client is offline'));
+  if (isBypassing(command)) return send(command);
+  if (!driver.isOffline(client)) {
+    // The queue's listener may not have run yet, or may have been removed.
+    queues.get(client)?.flush();
+    return send(command);
   }
-  return new Promise((resolve, reject) => queue.add({ since, send: () => resolve(send()), reject }));
+  const queue = queues.get(client) ?? new OfflineQueue(client, driver);
+  queues.set(client, queue);
+  return queue.add(command, send);
 }
 
-/** The listeners are never removed, since removing one from node-redis's proxies can remove others, too. */
-function watch<Client extends Emitter>(client: Client, isOffline: (client: Client) => boolean): Set<Waiting> {
-  const queue = new Set<Waiting>();
-  const flush = (error?: unknown): void => {
-    // node-redis reports a refused handshake, such as a wrong password, as an error, and keeps reconnecting.
-    const isRefused = error instanceof Error && ['NOAUTH', 'WRONGPASS'].includes(classify(error).word);
-    if (!isRefused && isOffline(client)) return;
-    const waiting = [...queue];
-    queue.clear();
-    for (const one of waiting)
-      if (isRefused) one.reject(error);
-      else one.send();
+/**
+ * The client may be a `Proxy` that creates a real client whenever it is used and has none. So the queue looks
+ * for its listeners with each command, and touches the client only while commands wait.
+ */
+class OfflineQueue<Client extends Emitter> {
+  private readonly waiting = new Set<Waiting>();
+  /** An event that is never emitted. An emitter with a listener for it has this queue's other listeners too. */
+  private readonly marker = Symbol('holdfast');
+  /** The latest client that got the listeners: the real one behind a wrapper, which its `on` returns. */
+  private watched: Client | undefined;
+
+  constructor(
+    private readonly client: Client,
+    private readonly driver: QueueDriver<Client>,
+  ) {}
+
+  add(command: Command, send: Send): Promise<unknown> {
+    const { waiting } = this;
+    const since = performance.now();
+    this.watch();
+    for (const oldest of waiting) {
+      if (waiting.size < MIN_KEPT || since - oldest.since < MAX_AGE_MS) break;
+      waiting.delete(oldest);
+      oldest.reject(new Error('The client is offline'));
+    }
+    return new Promise((resolve, reject) => waiting.add({ since, command, send, resolve, reject }));
+  }
+
+  /** Hands the commands to the client, unless it is offline. One that has ended rejects them. */
+  readonly flush = (): void => {
+    if (this.waiting.size === 0 || this.driver.isOffline(this.client)) return;
+    for (const { command, send, resolve, reject } of this.takeAll()) {
+      try {
+        resolve(sendRevised(command, send));
+      } catch (error) {
+        reject(error);
+      }
+    }
   };
-  // A client that has ended rejects the commands. If node-redis gives up by itself, it emits only an error.
-  for (const event of ['connect', 'ready', 'end', errorMonitor]) client.on(event, flush);
-  queues.set(client, queue);
-  return queue;
+
+  private readonly ended = (): void => {
+    const { client, watched = client } = this;
+    // A wrapper would create a new client for the commands, which would keep the process alive.
+    if (watched !== client && !this.driver.isOffline(watched))
+      this.rejectAll(new Error('The client is closed'));
+    else this.flush();
+  };
+
+  /**
+   * node-redis emits only an error if it gives up, and if its handshake is refused, as with a wrong password.
+   * In the second case, it keeps reconnecting.
+   */
+  private readonly failed = (error: unknown): void => {
+    if (['NOAUTH', 'WRONGPASS'].includes(classify(error).word)) this.rejectAll(error);
+    else this.flush();
+  };
+
+  private rejectAll(error: unknown): void {
+    for (const { reject } of this.takeAll()) reject(error);
+  }
+
+  private takeAll(): Waiting[] {
+    const all = [...this.waiting];
+    this.waiting.clear();
+    return all;
+  }
+
+  private watch(): void {
+    const { client } = this;
+    if (this.listensTo(client)) return;
+    this.watched = (this.listenTo(client) as Client | undefined) ?? client;
+    const events = this.driver.eventsOf?.(client);
+    if (events !== undefined && !this.listensTo(events)) this.listenTo(events);
+  }
+
+  /** A hand-written wrapper may have no more than `on` and `off`. It gets the listeners once. */
+  private listensTo(emitter: Partial<EventEmitter>): boolean {
+    return emitter.listenerCount ? emitter.listenerCount(this.marker) > 0 : this.watched !== undefined;
+  }
+
+  /** The listeners are never removed, since removing one from node-redis's proxies can remove others, too. */
+  private listenTo(emitter: Emitter): Emitter {
+    for (const event of ['connect', 'ready', this.marker]) emitter.on(event, this.flush);
+    emitter.on(errorMonitor, this.failed);
+    return emitter.on('end', this.ended);
+  }
 }

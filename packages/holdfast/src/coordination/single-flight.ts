@@ -9,6 +9,7 @@ import { checkAcquireOptions } from '../options/checks.ts';
 import { type LeaseSettings, recipeSettings } from '../options/settings.ts';
 import type { AcquireOptions } from '../options/types.ts';
 import { integer, MAX_PERIOD_MS } from '../options/values.ts';
+import { abandonOnRejection } from '../store/abandon.ts';
 import { featureOf } from '../store/capabilities.ts';
 import type { StoredResult } from '../store/results.ts';
 import type { StoredLock } from '../store/stored.ts';
@@ -116,7 +117,7 @@ export class SingleFlight {
     const stored = featureOf(session.store, 'singleFlight', 'forget')(name);
     session.assertOpen(lock);
     const flight = this.flights().get(lock.key);
-    await stored.forget(session.limits()).catch(throwWithCallerStack);
+    await abandonOnRejection(session.limits(), (limits) => stored.forget(limits)).catch(throwWithCallerStack);
     // Later callers of this instance then avoid that run even if it cannot reach the server at its end.
     if (this.flights().get(lock.key) === flight) this.flights().delete(lock.key);
   }

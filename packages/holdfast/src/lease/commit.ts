@@ -5,6 +5,7 @@
 import { ConnectionError, GuardedWriteError } from '../errors.ts';
 import { isTransient } from '../failure.ts';
 import { type Guarded, repliesOf } from '../protocol/guard.ts';
+import { abandonOnRejection } from '../store/abandon.ts';
 import {
   COMMIT_TTL_MS,
   type Committed,
@@ -34,7 +35,7 @@ export async function commit(
   const { session, target } = holds[0] as Hold;
   const sentAt = session.clock.now();
   const limits = session.trackResends(sentAt + session.commandTimeoutMs);
-  const replying = guard.commit(guardedLeases(holds), writes, limits, role);
+  const replying = abandonOnRejection(limits, () => guard.commit(guardedLeases(holds), writes, limits, role));
   const releases = holds.map((hold, i) => hold.quietly(hold.leave(releaseIn(replying, hold, i))));
   await (releases.length === 1 ? releases[0] : Promise.all(releases));
   let reply: Committed | Refusal;

@@ -9,6 +9,7 @@ import {
 import type { Gone } from '../protocol/grant.ts';
 import { type Guarded, MANY_COMMANDS, repliesOf } from '../protocol/guard.ts';
 import type { Session } from '../session/session.ts';
+import { abandonOnRejection } from '../store/abandon.ts';
 import { featureOf, unsupported } from '../store/capabilities.ts';
 import { type Applied, type GuardedLease, type GuardedLeases, isRefusal, type Role } from '../store/guard.ts';
 import type { Target, TrackedLimits } from '../store/target.ts';
@@ -89,13 +90,12 @@ export class GuardQueue {
     session.store.assertUsable(target);
     const number = ++lastNumber;
     const limits = session.trackResends(session.limits().deadlineAt);
-    const reply = await guard
-      .run(guardedLeases(holds), number, commands, limits, role)
-      .catch((error: unknown) => {
-        if (isCertainRefusal(error, limits)) throw error;
-        for (const hold of holds) withStrayCalls.add(hold.target);
-        throw error instanceof ConnectionError ? error : new ConnectionError(INTERRUPTED, target, error);
-      });
+    const send = () => guard.run(guardedLeases(holds), number, commands, limits, role);
+    const reply = await abandonOnRejection(limits, send).catch((error: unknown) => {
+      if (isCertainRefusal(error, limits)) throw error;
+      for (const hold of holds) withStrayCalls.add(hold.target);
+      throw error instanceof ConnectionError ? error : new ConnectionError(INTERRUPTED, target, error);
+    });
     if (limits.wasResent() || reply.status === 'again')
       for (const hold of holds) withStrayCalls.add(hold.target);
     if (isRefusal(reply)) {

@@ -4,6 +4,7 @@ import type { Subject } from '../errors.ts';
 import { Hold } from '../lease/hold.ts';
 import { type ForceReleaseOutcome, isGone } from '../protocol/grant.ts';
 import type { Session } from '../session/session.ts';
+import { abandonOnRejection } from '../store/abandon.ts';
 import type { CallLimits, ReleaseReply } from '../store/target.ts';
 
 /** Releases somebody else's lease, and emits `forceReleased`. A holder in this instance loses it at once. */
@@ -16,7 +17,10 @@ export async function forceRelease<Token extends number | undefined>(
   const onServer = partsForCall().cohorts.revoke(target, fencingToken);
   const holds = holdsOf(session, target, fencingToken);
   const release = async () => {
-    const reply = onServer === 'past' ? 'lost' : await target.forceRelease(onServer, session.limits());
+    const reply =
+      onServer === 'past'
+        ? 'lost'
+        : await abandonOnRejection(session.limits(), (limits) => target.forceRelease(onServer, limits));
     if (!isGone(reply)) for (const hold of holds) hold.refused('lost');
     return reply;
   };

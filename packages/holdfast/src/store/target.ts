@@ -86,6 +86,11 @@ export interface CallLimits {
   readonly untimed?: boolean | undefined;
   /** Checked before a retry: whether nobody wants the reply any more. */
   readonly isCancelled?: (() => boolean) | undefined;
+  /**
+   * Only for a call that writes for the user: whether it has rejected. Its writes that have not reached the
+   * client by then are never sent. A release or an undo has none, since it has to arrive however late.
+   */
+  isAbandoned?: (() => boolean) | undefined;
   /** Called when the server has refused the lease, and the call goes on trying. */
   readonly refused?: (() => void) | undefined;
   /** Called before a command that got no reply is resent. The server may have run it already. */

@@ -35,7 +35,8 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
     const call = openBroadcasts.begin(ballot.value, quorum.nodes.length);
     const isCancelled = () =>
       call.ended || this.isExpired || (!this.hasWon && limits.isCancelled?.() === true);
-    this.limits = { deadlineAt, untimed: true, isCancelled };
+    const isAbandoned = limits.isAbandoned && (() => !this.hasWon && limits.isAbandoned?.() === true);
+    this.limits = { deadlineAt, untimed: true, isCancelled, isAbandoned };
     this.quorum = quorum;
     this.deadlineAt = deadlineAt;
     this.call = call;

@@ -53,8 +53,8 @@ export class Quorum {
   }
 
   nodeLimits(limits = NO_DEADLINE): CallLimits {
-    const { isCancelled, refused, resent } = limits;
-    return { deadlineAt: this.nodeDeadline(limits), isCancelled, refused, resent };
+    const { isCancelled, isAbandoned, refused, resent } = limits;
+    return { deadlineAt: this.nodeDeadline(limits), isCancelled, isAbandoned, refused, resent };
   }
 
   /**

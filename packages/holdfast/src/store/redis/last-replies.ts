@@ -43,6 +43,11 @@ class NodeReplies {
     this.isLatestRejected ||= number === this.latest;
   }
 
+  /** That command was abandoned before it was sent, so the server owes no reply to it. */
+  dropped(number: number): void {
+    if (number === this.latest) this.silentSince = Infinity;
+  }
+
   sent(now: number, key: string | undefined): number {
     this.isLatestRejected = false;
     this.latestKey = key;

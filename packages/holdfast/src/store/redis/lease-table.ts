@@ -130,7 +130,9 @@ export class LeaseTable implements Subject {
    * Serves the rest of a queue that was too long for one call. Each call serves 500 waiters, so the loop
    * ends.
    */
-  async serve(limits: CallLimits): Promise<void> {
+  async serve(ofCall: CallLimits): Promise<void> {
+    // The capacity is free by now, so the waiters get it even if the call rejects.
+    const limits = { ...ofCall, isAbandoned: undefined };
     const args = [...this.driver.serveArgs, NO_CHANNEL];
     for (;;) {
       const [, served] = fieldsOf(await this.run(this.driver.scripts.release, args, limits));

@@ -85,14 +85,14 @@ export class LocalDelivery {
    */
   async watchRelease<T>(limits: CallLimits, release: (limits: CallLimits) => Promise<T>): Promise<T> {
     const { drops } = this.client;
-    const { deadlineAt, isCancelled, refused } = limits;
+    const { deadlineAt, isCancelled, isAbandoned, refused } = limits;
     let sure = true;
     const resent = () => {
       sure = false;
       limits.resent?.();
     };
     try {
-      return await release({ deadlineAt, isCancelled, refused, resent });
+      return await release({ deadlineAt, isCancelled, isAbandoned, refused, resent });
     } catch (error) {
       sure = false;
       throw error;

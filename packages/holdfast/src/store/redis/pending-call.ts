@@ -8,7 +8,7 @@ import type { Subject } from '../../errors.ts';
 import { Deferred } from '../../util/deadline.ts';
 import type { OnLateGrant } from '../target.ts';
 import { type AcquireReply, type CallLimits, isGrant, postpone } from '../target.ts';
-import type { ScriptCall } from './batcher.ts';
+import type { ScriptCall } from './script-call.ts';
 
 export interface Call {
   readonly limits: CallLimits;

@@ -148,13 +148,18 @@ export class RedisGuard implements StoredGuard {
     keys.push(commitKey(name, value, rules));
     // All locks are in one slot, so they have the same channel.
     const own = localDelivery.mayHaveWaiters ? this.channelOf(keys[0] as string) : '';
-    const args = [leasesText(leases), own];
+    // Without commands, the script only releases the leases.
+    const argsIfAbandoned = [leasesText(leases), own];
+    const args = [...argsIfAbandoned];
     appendCommands(keys, args, commands, role);
     const subject = { kind: 'lock', name } as const;
     const read = (raw: unknown) =>
       refusalIn(raw) ?? this.committed(raw as unknown[], leases.length, own, commands, role);
     const send = (its: CallLimits) =>
-      this.runner.run({ script: scripts.commit, keys, args, limits: its, subject, late: read }, read);
+      this.runner.run(
+        { script: scripts.commit, keys, args, argsIfAbandoned, limits: its, subject, late: read },
+        read,
+      );
     return own === '' ? send(limits) : localDelivery.watchRelease(limits, send);
   }
 

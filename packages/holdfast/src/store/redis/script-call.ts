@@ -1,0 +1,43 @@
+/** One call of a script, and the command that sends it. */
+import type { Command } from '../../clients/client.ts';
+import { setRevision } from '../../clients/revisable.ts';
+import type { Script } from '../../lua/script.ts';
+import type { CallLimits } from '../target.ts';
+
+export interface ScriptCall {
+  readonly script: Script;
+  readonly keys: readonly string[];
+  readonly args: readonly string[];
+  readonly limits?: CallLimits;
+  /** The arguments for the part that has to arrive even if the call is abandoned. Without them, it is dropped. */
+  readonly argsIfAbandoned?: readonly string[];
+}
+
+export function mayBeAbandoned({ limits }: ScriptCall): boolean {
+  return limits?.isAbandoned !== undefined;
+}
+
+/** No other call may rely on the command of such a call: neither to share it, nor to load a script. */
+export function mayBeDropped(call: ScriptCall): boolean {
+  return mayBeAbandoned(call) && call.argsIfAbandoned === undefined;
+}
+
+export function isAbandoned({ limits }: ScriptCall): boolean {
+  return limits?.isAbandoned?.() === true;
+}
+
+export function bySha(call: ScriptCall): Command {
+  return commandOf('EVALSHA', call.script.sha, call);
+}
+
+export function byBody(call: ScriptCall): Command {
+  return commandOf('EVAL', call.script.body, call);
+}
+
+function commandOf(name: string, shaOrBody: string, call: ScriptCall): Command {
+  const { keys, args } = call;
+  const command = { name, head: [shaOrBody, String(keys.length)], keys, tail: args };
+  if (mayBeAbandoned(call))
+    setRevision(command, { isAbandoned: () => isAbandoned(call), remainingTail: () => call.argsIfAbandoned });
+  return command;
+}
