@@ -1,12 +1,21 @@
 /** The user's commands overtake those in the offline queue, so a write that has rejected must not be sent. */
 import { describe, test } from 'vitest';
-import { eventually, seededRandom } from '../../../../testkit/src/index.ts';
+import {
+  type ClusterNode,
+  connectResp,
+  eventually,
+  freePort,
+  seededRandom,
+  startCluster,
+} from '../../../../testkit/src/index.ts';
 import { internalsOf } from '../../../src/holdfast-locks.ts';
 import { type Command, fromIoredis, type Holdfast } from '../../../src/index.ts';
 import { scripts } from '../../../src/lua/generated-all.ts';
 import type { Script } from '../../../src/lua/script.ts';
 import { withResolvers } from '../../../src/util/resolvers.ts';
+import { clusters, type Made } from '../../suites/clients.ts';
 import { PATIENT } from '../../suites/timeouts.ts';
+import { ON_SHARD } from '../support/cluster.ts';
 import { open } from '../support/instance.ts';
 import { breakable, impatient, QUEUEING } from '../support/outage.ts';
 import { seed } from '../support/seed.ts';
@@ -67,6 +76,8 @@ for (const [kind, connect] of Object.entries(QUEUEING))
       await Promise.all((await beginAll()).map((commit) => commit()));
       const commits = await beginAll();
       await link.drain();
+      const data = () => link.server.command('MGET', ...NAMES.map((name) => `data:${name}`));
+      const before = await data();
       await link.disconnect();
       const [outcomes] = await Promise.all([
         Promise.all(commits.map((commit) => commit())),
@@ -75,7 +86,7 @@ for (const [kind, connect] of Object.entries(QUEUEING))
       expect(outcomes).toEqual(NAMES.map(() => 'ConnectionError'));
       await link.reconnect();
       await eventually(async () => (await link.server.command('EXISTS', ...NAMES)) === 0);
-      for (const name of NAMES) expect(await link.client.get(`data:${name}`)).toBe('1');
+      expect(await data()).toEqual(before);
     });
 
     test('a rejected guard(), setLimit(), forget() or adopt() changes nothing', async ({ expect }) => {
@@ -245,3 +256,27 @@ test.concurrent('a dropped write does not make the server count as silent', asyn
   await link.reconnect();
   expect(internalsOf(holdfast).context.session.store.lastReply('flight').silentSince).toBe(Infinity);
 });
+
+test.concurrent.for(['node-redis 5 createCluster', 'node-redis 6 createCluster'])(
+  'with %s, a rejected commit writes nothing and frees its lock',
+  { tags: ['nightly'] },
+  async (kind, { expect, onTestFinished }) => {
+    await using cluster = await startCluster();
+    const made = await clusters[kind]?.(cluster.ports);
+    const { client, end } = made as Made;
+    onTestFinished(end);
+    const [name, { server }] = [`{${ON_SHARD[0]}}`, cluster.nodes[0] as ClusterNode];
+    const admin = await connectResp(server); // ends with its server
+    await using holdfast = impatient(client);
+    const commit = await beginTransaction(holdfast, name);
+    await admin.command('CONFIG', 'SET', 'port', await freePort());
+    await admin.command('CLIENT', 'KILL', 'TYPE', 'normal');
+    const { masters } = client as { masters: { client: { isReady: boolean } }[] };
+    await eventually(() => masters.some((node) => !node.client.isReady));
+    expect(await commit()).toBe('ConnectionError');
+    expect(await admin.command('EXISTS', name)).toBe(1);
+    await admin.command('CONFIG', 'SET', 'port', server.port);
+    await eventually(async () => (await admin.command('EXISTS', name)) === 0);
+    expect(await admin.command('GET', `data:${name}`)).toBeNull();
+  },
+);
