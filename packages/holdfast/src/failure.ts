@@ -83,6 +83,14 @@ function isErrorReply(error: unknown): boolean {
 const REDIRECTED =
   /Too many Cluster redirections(?:$|\. Last error: \w+: (?:ASK|TRYAGAIN) )|Cannot find node /;
 
+/** How ioredis and node-redis reject a command while they are disconnected, if they do not queue it. */
+const UNSENT = /^(Stream isn't writeable and enableOfflineQueue|The client is offline$)/;
+
+/** Whether the command has certainly not left this process. */
+export function isUnsent(error: unknown): boolean {
+  return error instanceof Error && UNSENT.test(error.message);
+}
+
 export function isSlotMoving(error: unknown): boolean {
   return ['MOVED', 'ASK', 'TRYAGAIN'].includes(classify(error).word) || REDIRECTED.test(String(error));
 }

@@ -51,8 +51,11 @@ export function fromNodeRedis3(client: NodeRedis3Like): Client {
       return client.closing ? 'closed' : 'usable';
     },
     get drops() {
-      return Math.max(0, client.times_connected - 1);
+      // It grows before the reconnect, since a command that has waited for that is sent only once.
+      const { connected = true } = client as { connected?: boolean };
+      return Math.max(0, client.times_connected - (connected ? 1 : 0));
     },
+    isDisconnected: () => client.ready === false && !client.closing,
     send,
     sendPair: (first, second) => [send(first), send(second)],
     deadConnectionRemedy: () =>
