@@ -14,4 +14,4 @@ jobs:
   debian:
     uses: ./.github/workflows/steps.yml
     with:
-      steps: '["nightly-tests", "nightly-heavy", "explore", "gauntlet-full", "spec-full compare", "node22 node26"]'
+      steps: '["nightly-tests", "nightly-heavy", "explore", "gauntlet-full", "spec-full compare", "node22 node26", "integrations20 integrations26"]'

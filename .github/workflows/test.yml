@@ -33,4 +33,4 @@ jobs:
   debian:
     uses: ./.github/workflows/steps.yml
     with:
-      steps: '["check test", "extended", "heavy", "spec gauntlet"]'
+      steps: '["check node24", "extended", "heavy", "spec gauntlet"]'
