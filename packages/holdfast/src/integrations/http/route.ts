@@ -1,7 +1,7 @@
 /** What the `locked` wrappers of all frameworks share. */
 import { shown } from '../../options/values.ts';
 import { argumentError } from '../../util/argument-errors.ts';
-import { isBusy, isUnavailable } from './unavailable.ts';
+import { isTurnedAway, isUnavailable } from './unavailable.ts';
 
 export const RETRY_AFTER = { 'Retry-After': '1' };
 
@@ -20,9 +20,10 @@ export function checkRoute(call: string, lockOf: unknown, handler: unknown, onBu
 
 /**
  * For an error that came before the handler began. Returns if the answer is 503, and throws it otherwise. The
- * framework never sees the error behind a 503, so an outage has to be logged here.
+ * framework never sees the error behind a 503, so an outage has to be logged here. The requests in the queue
+ * do that; logging all those that find it full would flood the log.
  */
 export function rethrowUnlessUnavailable(error: unknown, log: (error: Error) => unknown): void {
   if (!isUnavailable(error)) throw error;
-  if (!isBusy(error)) log(error);
+  if (!isTurnedAway(error)) log(error);
 }

@@ -29,12 +29,17 @@ export function isUnavailable(
   | QuorumError
   | ClosedError {
   return (
-    isBusy(error) ||
+    isTurnedAway(error) ||
     [ConnectionError, ServerRefusedError, QuorumError, ClosedError].some((type) => error instanceof type)
   );
 }
 
-/** Contention, as opposed to a fault. */
+/** Contention, as opposed to a fault. A queue that an outage has filled gives its error a cause. */
 export function isBusy(error: unknown): error is AcquireTimeoutError | QueueFullError {
+  return isTurnedAway(error) && error.cause === undefined;
+}
+
+/** Whether the caller was refused because others were ahead of it. */
+export function isTurnedAway(error: unknown): error is AcquireTimeoutError | QueueFullError {
   return error instanceof AcquireTimeoutError || error instanceof QueueFullError;
 }
