@@ -1,5 +1,5 @@
 /** What the `locked` wrappers of all frameworks share. */
-import { shown } from '../../options/values.ts';
+import { boolean, shown } from '../../options/values.ts';
 import { argumentError } from '../../util/argument-errors.ts';
 import { isTurnedAway, isUnavailable } from './unavailable.ts';
 
@@ -16,6 +16,10 @@ export function checkRoute(call: string, lockOf: unknown, handler: unknown, onBu
     );
   if (onBusy !== undefined && typeof onBusy !== 'function')
     throw argumentError(`onBusy: expected a function, got ${shown(onBusy)}`);
+}
+
+export function checkAbortOnDisconnect(value: unknown = false): boolean {
+  return boolean('abortOnDisconnect', value);
 }
 
 /**

@@ -5,10 +5,11 @@
 import type { Readable } from 'node:stream';
 import { onAbort } from '../../util/abort.ts';
 import { streamKindOf } from '../../util/stream-kind.ts';
+import { abortQuietly, ignoreLateHeaders } from './quiet-abort.ts';
 import type { NodeResponse } from './response-end.ts';
 import { ignoreErrors, type Upstream } from './upstream.ts';
 
-/** So that a stream that many responses share gets only one listener. */
+/** Who is told of each stream's source. With this map, a stream that many responses share needs one listener. */
 const watchers = new WeakMap<Readable, (source: Readable) => void>();
 
 /**
@@ -20,8 +21,7 @@ export function watchPipes(response: NodeResponse, upstream: Upstream): () => vo
   let isDue = false;
   function abort(): void {
     isDue = true;
-    const isFed = (stream: Readable) => stream.listeners('unpipe').some((one) => one !== onUnpipe);
-    if (![...streams].some(isFed)) upstream.abort();
+    if (![...streams].some(isFed)) abortQuietly(upstream);
   }
   function watch(stream: Readable): void {
     if (streamKindOf(stream) !== 'node') return;
@@ -30,6 +30,7 @@ export function watchPipes(response: NodeResponse, upstream: Upstream): () => vo
     onAbort(upstream.signal, () => ignoreErrors(stream));
     if (isDue) queueMicrotask(abort); // after `pipe` has removed its listener
   }
+  onAbort(upstream.signal, () => ignoreLateHeaders(response));
   response.on('pipe', watch);
   return abort;
 }
@@ -37,6 +38,11 @@ export function watchPipes(response: NodeResponse, upstream: Upstream): () => vo
 /** For a body that the framework pipes only after its hooks, or never if the client has left. */
 export function expectBody(response: NodeResponse, body: unknown): void {
   if (streamKindOf(body) === 'node') response.emit('pipe', body);
+}
+
+/** Whether another stream is piped into this one. `pipe` adds an `unpipe` listener to its destination. */
+function isFed(stream: Readable): boolean {
+  return stream.listeners('unpipe').some((one) => one !== onUnpipe);
 }
 
 function onUnpipe(this: Readable, source: Readable): void {

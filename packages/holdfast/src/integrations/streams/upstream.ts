@@ -11,6 +11,8 @@ import type { Losable } from './open-lease.ts';
 
 /** The reasons with which upstream work has been aborted. */
 const reasons = new WeakSet<object>();
+/** Those of them that are not the loss of a lease. */
+const earlyEnds = new WeakSet<object>();
 let isSubscribed = false;
 
 export class Upstream {
@@ -20,6 +22,10 @@ export class Upstream {
   readonly forget: () => void;
   /** The lease's new signal. */
   readonly signal: AbortSignal;
+  /** Like `signal.aborted`, but reading it has no side effects. */
+  hasAborted = false;
+  /** Called whenever somebody checks whether `signal` has aborted. */
+  onSignalRead: (() => void) | undefined;
   private readonly ended = new AbortController();
 
   /**
@@ -29,9 +35,12 @@ export class Upstream {
   constructor(lease: Losable) {
     this.lossSignal = lease.signal;
     const { signal } = this.ended;
-    this.signal = withCheckOnRead(signal, () => this.lossSignal.aborted);
+    this.signal = withCheckOnRead(signal, () => this.lossSignal.aborted || this.onSignalRead?.());
     this.forget = onAbort(this.lossSignal, () => this.ended.abort(this.lossSignal.reason));
-    onAbort(signal, () => reasons.add(Object(signal.reason)));
+    onAbort(signal, () => {
+      this.hasAborted = true;
+      reasons.add(Object(signal.reason));
+    });
     Reflect.defineProperty(lease, 'signal', { value: signal, configurable: true });
     if (isSubscribed) return;
     isSubscribed = true;
@@ -40,13 +49,20 @@ export class Upstream {
   }
 
   abort(): void {
-    this.ended.abort(new DOMException('The stream that held the lease has ended early', 'AbortError'));
+    const reason = new DOMException('The stream that held the lease has ended early', 'AbortError');
+    earlyEnds.add(reason);
+    this.ended.abort(reason);
   }
 }
 
 /** Whether `error` only reports the abort of upstream work. Node wraps the reason in its own error. */
 export function isUpstreamAbort(error: unknown): boolean {
   return reasons.has(error as object) || reasons.has(Object(error).cause);
+}
+
+/** Like `isUpstreamAbort`, but false if the lease was lost. */
+export function isEarlyEnd(error: unknown): boolean {
+  return earlyEnds.has(error as object) || earlyEnds.has(Object(error).cause);
 }
 
 /**

@@ -2,7 +2,10 @@
  * The contract of `locked` in every framework. Rows are the ways to answer, and columns the moments at which the
  * client leaves or the lease is lost. The witness is a provider that counts its open calls.
  */
+import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
+import { PassThrough } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { eventually, installPackages } from '../../../../testkit/src/index.ts';
@@ -127,7 +130,7 @@ for (const [name, version] of SERVERS) {
       return answer;
     }
 
-    async function startLocked() {
+    async function startLocked(options?: object) {
       const leases: Lease[] = [];
       const hook = { calls: 0, gate: undefined as Promise<void> | undefined };
       const route = wrapperFor(way)(
@@ -136,6 +139,7 @@ for (const [name, version] of SERVERS) {
           leases.push(args[lastArgument] as Lease);
           return way.handler.apply(this, args);
         },
+        options,
       );
       const pass = () => (hook.calls++ === 0 && hook.gate) || sleep(1);
       const send = await start(route, hasHook ? pass : undefined);
@@ -215,6 +219,23 @@ for (const [name, version] of SERVERS) {
       await finish(second, 1);
     });
 
+    if (framework !== 'hono')
+      it.for(moments)(
+        'with abortOnDisconnect, the client leaves %s',
+        nightlyUnless(!hasHook),
+        async (moment) => {
+          const { send, finish, reach } = await startLocked({ abortOnDisconnect: true });
+          const { first, call, lease, leaveHook } = await reach(moment);
+          const second = await send();
+          await first.leave();
+          await provider.call(1);
+          if (!call.writableEnded)
+            expect([lease.signal.reason?.name, call.destroyed]).toEqual(['AbortError', true]);
+          leaveHook();
+          await finish(second, 1);
+        },
+      );
+
     // By then, Hono's `locked` has released.
     const whileHeld = moments.filter((one) => !(framework === 'hono' && way.whole && one === 'in the hook'));
 
@@ -246,6 +267,94 @@ for (const [name, version] of SERVERS) {
       describe(title, () => cells(way, false));
       describe(`${title} behind an async hook`, () => cells(way, true));
     }
+
+    if (framework !== 'hono')
+      describe('abortOnDisconnect', () => {
+        /** Sends a request, and resolves once `work` runs. `errors` are those that reach the framework. */
+        async function begin(work: (lease: Lease, response: ServerResponse) => Promise<unknown>) {
+          const begun = withResolvers<Lease>();
+          const errors = withResolvers<unknown[]>();
+          const route = wrapperFor({})(
+            () => holdfast.lock('seat'),
+            (...args) => {
+              begun.resolve(args.at(-1) as Lease);
+              const context = Object(args.at(-2));
+              return work(args.at(-1) as Lease, context.raw ?? context.res ?? context);
+            },
+            { abortOnDisconnect: true },
+          );
+          const fail = (error: unknown) => errors.resolve([error]);
+          const send = await start((...args) =>
+            Promise.resolve(route(args[0], args[1], fail)).then(() => errors.resolve([]), fail),
+          );
+          return { ...(await send()), lease: await begun.promise, errors: errors.promise };
+        }
+        const endless = ({ signal }: Lease) => sleep(LONG, undefined, { signal });
+
+        it('keeps the lock until the handler has settled, and reports no error', async () => {
+          const cleanup = withResolvers<void>();
+          const { leave, lease, errors } = await begin((held) =>
+            endless(held).finally(() => cleanup.promise),
+          );
+          await leave();
+          expect(lease.signal.aborted).toBe(true);
+          expect(await lease.guard([['SET', 'partial', 'answer']])).toEqual(['OK']);
+          cleanup.resolve();
+          expect(await errors).toEqual([]);
+          await released();
+        });
+
+        it('reports no error for a pipeline that the disconnect has ended', async () => {
+          const { leave, errors } = await begin(({ signal }, res) =>
+            pipeline(new PassThrough(), res, { signal }),
+          );
+          await leave();
+          expect(await errors).toEqual([]);
+        });
+
+        it('reports any other error after the abort', async () => {
+          const bug = new TypeError('no customer');
+          const { leave, errors } = await begin((held) => endless(held).catch(() => Promise.reject(bug)));
+          await leave();
+          expect(await errors).toEqual([bug]);
+        });
+
+        it("reports the handler's own abort, even if that has closed the response", async () => {
+          const { reason } = AbortSignal.abort();
+          const { errors } = await begin(async ({ signal }, response) => {
+            response.destroy(reason);
+            await once(signal, 'abort');
+            throw reason;
+          });
+          expect(await errors).toEqual([reason]);
+        });
+
+        it('reports a lost lease', async () => {
+          const { lease, errors } = await begin(endless);
+          await redis.command('DEL', 'seat');
+          await lease.renew();
+          expect(await errors).toMatchObject([{ cause: expect.any(LeaseLostError) }]);
+        });
+
+        it('aborts nothing after a complete response', async () => {
+          const job = withResolvers<void>();
+          const { answer, leave, lease, errors } = await begin(async (_, response) => {
+            response.writeHead(202).end();
+            await job.promise;
+          });
+          expect(await answer).toMatchObject({ status: 202, isComplete: true });
+          await leave();
+          job.resolve();
+          await released();
+          expect([await errors, lease.signal.aborted]).toEqual([[], false]);
+        });
+
+        it('has to be a boolean', () => {
+          expect(() => wrapperFor({})(vi.fn(), vi.fn(), { abortOnDisconnect: 'false' })).toThrow(
+            'abortOnDisconnect: expected true or false',
+          );
+        });
+      });
 
     // Plugins save sessions and end transactions there.
     if (framework === 'fastify' && version === 1)

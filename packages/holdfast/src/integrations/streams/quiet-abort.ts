@@ -1,0 +1,72 @@
+/**
+ * Keeps the abort after a disconnect from crashing the process through work that nobody awaits. Node reports
+ * what an abort has failed before the next immediate. Until then, `process.emit` and
+ * `Readable.prototype.destroy` are intercepted: abort errors are ignored, and all others pass through.
+ *
+ * This is the only place where the library replaces methods of Node. A listener for `unhandledRejection`
+ * would not do, because many programs have their own, which exits.
+ */
+import { Readable } from 'node:stream';
+import { realImmediate } from '../../util/real-timers.ts';
+import { isDisconnected, type NodeResponse } from './response-end.ts';
+import { ignoreErrors, isEarlyEnd, type Upstream } from './upstream.ts';
+
+type Method = (this: unknown, ...args: unknown[]) => unknown;
+
+/** The wrappers whose turn of the event loop has not ended. */
+const active = new WeakSet<Method>();
+
+export function abortQuietly(upstream: Upstream): void {
+  if (upstream.hasAborted) return;
+  ignoreAbortErrors();
+  upstream.abort();
+  // A listener of the signal may have replaced `process.emit`, as signal-exit does for its first and last hook.
+  ignoreAbortErrors();
+}
+
+/** Until the next immediate, treats abort errors of promises and readable streams as handled. */
+export function ignoreAbortErrors(): void {
+  intercept(process, 'emit', (_, [event, reason]) => event === 'unhandledRejection' && isAbortError(reason));
+  // Node 24's `pipeline` refuses a closed response before it listens to its source, and no event reveals that.
+  intercept(Readable.prototype, 'destroy', (stream, [error]) => {
+    if (isEarlyEnd(error)) ignoreErrors(stream as Readable);
+    return false;
+  });
+}
+
+/** axios, node-fetch and the SDKs of OpenAI and Anthropic make their own errors, without the signal's reason. */
+export function isAbortError(error: unknown): boolean {
+  const { name, message } = Object(error);
+  return (
+    isEarlyEnd(error) || ['AbortError', 'CanceledError'].includes(name) || message === 'Request was aborted.'
+  );
+}
+
+/** Keeps an `error` listener that answers 500 from throwing, if the client has disconnected after the headers. */
+export function ignoreLateHeaders(response: NodeResponse): void {
+  if (!response.headersSent || !isDisconnected(response)) return;
+  for (const name of ['appendHeader', 'removeHeader', 'setHeader', 'setHeaders', 'writeHead'])
+    if (name in response) Reflect.set(response, name, () => response);
+}
+
+/**
+ * Wraps a method until the next immediate.
+ * @param handles if it returns true, so does the call, and the method is skipped
+ */
+function intercept(owner: object, name: string, handles: (self: unknown, args: unknown[]) => boolean): void {
+  const method: Method = Reflect.get(owner, name);
+  if (active.has(method)) return;
+  const wasOwn = Object.hasOwn(owner, name);
+  function wrapper(this: unknown, ...args: unknown[]): unknown {
+    return (active.has(wrapper) && handles(this, args)) || method.apply(this, args);
+  }
+  active.add(wrapper);
+  Reflect.set(owner, name, wrapper);
+  realImmediate(() => {
+    active.delete(wrapper);
+    // If another package has replaced the wrapper meanwhile, that package's method has to stay.
+    if (Reflect.get(owner, name) !== wrapper) return;
+    if (wasOwn) Reflect.set(owner, name, method);
+    else Reflect.deleteProperty(owner, name);
+  });
+}
