@@ -78,7 +78,9 @@ it('a primary that has become a replica is a 503', async () => {
   await server.command('REPLICAOF', '127.0.0.1', primary.port);
   fillQueue(lock);
   await eventually(async () => (await ask()) !== 429);
-  await expect(lock.acquire()).rejects.toMatchObject({ cause: { message: expect.stringMatching(/READONLY|LOADING/) } });
+  await expect(lock.acquire()).rejects.toMatchObject({
+    cause: { message: expect.stringMatching(/READONLY|LOADING/) },
+  });
   await server.command('REPLICAOF', 'NO', 'ONE');
 });
 
