@@ -1,6 +1,7 @@
 -- Tells which helper keys of a name exist, and which processes hold it: see admin/locator.ts. Read-only.
--- KEYS[1] main  followed by the helper keys
+-- KEYS[1] mainKey  followed by the helper keys
 -- Returns {one digit for each helper key, which is 1 if it exists; '1' if the name is taken; clientId, …}
+local mainKey = KEYS[1]
 
 -- The script tries the read of each type, since the documented ACL rule need not allow TYPE.
 local function read(...)
@@ -10,10 +11,10 @@ end
 
 local reply = { '', '0' }
 for i = 2, #KEYS do reply[1] = reply[1] .. redis.call('exists', KEYS[i]) end
-local value = read('get', KEYS[1])
+local value = read('get', mainKey)
 if value then reply[2] = '1' end
-local texts = value and { value } or read('zrange', KEYS[1], -100, -1)
-  or read('hget', KEYS[1], 'limit') and read('hgetall', KEYS[1]) or {}
+local texts = value and { value } or read('zrange', mainKey, -100, -1)
+  or read('hget', mainKey, 'limit') and read('hgetall', mainKey) or {}
 for _, text in ipairs(texts) do
   local clientId = string.match(text, '^hf1%-[%w_-]+%.([%w_-]+)[: ]')
   if clientId and #reply < 102 then reply[2], reply[#reply + 1] = '1', clientId end

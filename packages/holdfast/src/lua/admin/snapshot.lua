@@ -1,8 +1,9 @@
 -- Reads the state of many keys for the dashboard: only what follows the secret part of a holderId. Read-only.
--- KEYS[1…] main keys, and keys of queues
+-- KEYS[1…]  main keys, and keys of queues
 -- Returns {nowUs, {index, kind, holder, token, endsUs, held, limit, oldest holder, its token, …}}; all
 -- strings. The kind is 'l' (lock), 's' (semaphore), 'r' (read-write lock) or 'q' (a queue of `held` waiters).
 -- The oldest holder is '' for a lock, or if none was found.
+
 local time = redis.call('time')
 local now = time[1] * 1000000 + time[2]
 local rows = {}

@@ -2,11 +2,13 @@
 -- twemproxy closes the connection on a command without a key.
 -- ARGV[1] section  of INFO
 -- Returns {seconds, microseconds, INFO, CLUSTER INFO}; the last two are '' if the server refuses them
+local section = ARGV[1]
+
 local function optional(...)
   local ok, reply = pcall(redis.call, ...)
   return ok and type(reply) == 'string' and reply or ''
 end
-local info = optional('info', ARGV[1])
+local info = optional('info', section)
 local time = redis.pcall('time')
 if time.err then return redis.error_reply('ERR TIME failed in a script: ' .. time.err) end
 return { time[1], time[2], info, string.find(info, 'cluster_enabled:1', 1, true) and optional('cluster', 'info') or '' }

@@ -2,5 +2,7 @@
 -- KEYS: the keys to write
 -- ARGV[1] ttlMs
 -- Returns the number of keys
-for _, key in ipairs(KEYS) do redis.call('set', key, '', 'px', ARGV[1]) end
+local ttlMs = ARGV[1]
+
+for _, key in ipairs(KEYS) do redis.call('set', key, '', 'px', ttlMs) end
 return #KEYS

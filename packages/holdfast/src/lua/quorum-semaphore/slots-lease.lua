@@ -1,9 +1,12 @@
 -- Finds a lease by its token, for `forceRelease`. Read-only.
--- KEYS[1] slots
--- ARGV[1] token
+-- KEYS[1] slotsKey
+-- ARGV[1] wantedToken
 -- Returns holderId:token, or '' when it has no slot here
-for _, slot in ipairs(redis.call('hgetall', KEYS[1])) do
+local slotsKey = KEYS[1]
+local wantedToken = ARGV[1]
+
+for _, slot in ipairs(redis.call('hgetall', slotsKey)) do
   local value, token = string.match(slot, '^(hf1%-%S+:(%d+)) %d+$')
-  if token == ARGV[1] then return value end
+  if token == wantedToken then return value end
 end
 return ''

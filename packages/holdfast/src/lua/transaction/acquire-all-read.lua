@@ -1,14 +1,16 @@
 -- The acquire of a transaction on several locks: runs the reads if the reply is a grant.
--- KEYS[1…]  the keys of acquire-all.lua, then the keys of the reads
+-- KEYS[1…]              the keys of acquire-all.lua, then the keys of the reads
 -- ARGV[1] holderId
 -- ARGV[2] ttlMs
--- ARGV[3] keyCount  how many keys belong to the locks
--- ARGV[4…]  the reads: see parts/read-commands.lua
+-- ARGV[3] lockKeyCount  how many keys belong to the locks
+-- ARGV[4…]              the reads: see parts/read-commands.lua
 -- Returns {the reply of acquire-all.lua}, after a grant with the results of parts/run-reads.lua
+local holderId, ttlMs, lockKeyCount = ARGV[1], ARGV[2], ARGV[3]
+
 --! script lock/acquire-all
 local lockKeys = {}
-for i = 1, tonumber(ARGV[3]) do lockKeys[i] = KEYS[i] end
-local reply = acquireAll(lockKeys, { ARGV[1], ARGV[2] })
+for i = 1, tonumber(lockKeyCount) do lockKeys[i] = KEYS[i] end
+local reply = acquireAll(lockKeys, { holderId, ttlMs })
 if reply[1] == 'busy' then return { reply } end
 --! run-reads
 return runReads(KEYS, #lockKeys + 1, ARGV, 4, reply)

@@ -2,6 +2,7 @@
 -- KEYS[1…]  the four keys of acquire.lua, then the keys of the reads
 -- ARGV[1…]  the four arguments of acquire.lua, then the reads: see parts/read-commands.lua
 -- Returns {the reply of acquire.lua}, after a grant with the results of parts/run-reads.lua
+
 --! script lock/acquire
 local reply = acquire(KEYS, ARGV)
 if type(reply) == 'table' and reply[1] ~= 'yours' then return { reply } end

@@ -5,6 +5,7 @@
 -- layout'. The layout has 'k' for each word after the name that is a key, and 'a' for any other. The scope
 -- says what else has that layout: every call with as many words ('fixed', or 'module' for a module's
 -- command), those with the same 'subcommand', or 'none'. The text is '' if the server does not tell
+
 local function info(name)
   local reply = redis.pcall('command', 'info', name)
   return type(reply) == 'table' and type(reply[1]) == 'table' and reply[1]

@@ -1,26 +1,28 @@
 -- Runs the caller's commands atomically if it still has all its leases. A duplicate call does nothing.
--- KEYS[1…]           the locks; then the guard key of each; then the commands' keys. A guard key has the
---                    lease's last call, 'value number', for a day, since the lease may be renewed before the
---                    call is sent again. guard-end.lua shortens that
--- ARGV[1] leases     see parts/check-leases.lua
--- ARGV[2] number     of this call, from 1; '' for reads, which may run twice and need no guard keys
--- ARGV[3] role       'guard', or the 'reads' or 'writes' of a transaction
--- ARGV[4…]           the commands: see parts/read-commands.lua
+-- KEYS[1…]            the locks; then the guard key of each; then the commands' keys. A guard key has the
+--                     lease's last call, 'value number', for a day, since the lease may be renewed before the
+--                     call is sent again. guard-end.lua shortens that
+-- ARGV[1] leasesText  see parts/check-leases.lua
+-- ARGV[2] callNumber  of this call, from 1; '' for reads, which may run twice and need no guard keys
+-- ARGV[3] callRole    'guard', or the 'reads' or 'writes' of a transaction
+-- ARGV[4…]            the commands: see parts/read-commands.lua
 -- Returns {'done', 'ok' or 'error', reply, …} with one pair for each command; {'lost' or 'expired', the
 -- lock's number}; {'again'}; or the error of parts/admit-writes.lua. The reads of a transaction add fields:
 -- see parts/run-reads.lua
+local leasesText, callNumber, callRole = ARGV[1], ARGV[2], ARGV[3]
+
 --! check-leases
 --! read-commands
 --! run-commands
 --! append-results
 --! run-reads
 --! admit-writes
-local leases, gone = checkLeases(KEYS, ARGV[1], 1)
-local count, role = #leases, ARGV[3]
-if ARGV[2] == '' then return gone or runReads(KEYS, count + 1, ARGV, 4, 'done') end
+local leases, gone = checkLeases(KEYS, leasesText, 1)
+local count, role = #leases, callRole
+if callNumber == '' then return gone or runReads(KEYS, count + 1, ARGV, 4, 'done') end
 for i, lease in ipairs(leases) do
   local lastValue, last = string.match(redis.call('get', KEYS[count + i]) or '', '^(%S+) (%d+)$')
-  if lastValue == lease[1] and tonumber(last) >= tonumber(ARGV[2]) then return { 'again' } end
+  if lastValue == lease[1] and tonumber(last) >= tonumber(callNumber) then return { 'again' } end
 end
 if gone then return gone end
 local refusal, commands, afterWrites
@@ -28,7 +30,7 @@ if role == 'writes' then refusal, commands, afterWrites = admitWrites(KEYS, 2 * 
 if refusal then return refusal end
 -- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
 for i, lease in ipairs(leases) do
-  redis.call('set', KEYS[count + i], lease[1] .. ' ' .. ARGV[2], 'px', tostring(DAY_MS))
+  redis.call('set', KEYS[count + i], lease[1] .. ' ' .. callNumber, 'px', tostring(DAY_MS))
 end
 if role == 'reads' then return runReads(KEYS, 2 * count + 1, ARGV, 4, 'done') end
 commands = commands or readCommands(KEYS, 2 * count + 1, ARGV, 4)
