@@ -1,8 +1,10 @@
--- Reads the state of many keys for the dashboard: only what follows the secret part of a holderId. Read-only.
+-- Reads the state of many keys for the dashboard. Read-only.
 -- KEYS[1…]  main keys, and keys of queues
 -- Returns {nowUs, {index, kind, holder, token, endsUs, held, limit, oldest holder, its token, …}}; all
 -- strings. The kind is 'l' (lock), 's' (semaphore), 'r' (read-write lock) or 'q' (a queue of `held` waiters).
--- The oldest holder is '' for a lock, or if none was found.
+-- The index is the key's position in KEYS. Of several holders, the one whose lease ends first is given. The
+-- oldest holder is '' for a lock, or if none was found. A holder is given without its secret: a holderId from
+-- character 27 on (docs/internals/protocol.md, "Formats").
 
 local time = redis.call('time')
 local now = time[1] * 1000000 + time[2]
@@ -10,9 +12,11 @@ local rows = {}
 local function text(us) return string.format('%.0f', us) end
 local function add(...) for _, field in ipairs({ ... }) do rows[#rows + 1] = tostring(field or '') end end
 
+-- Returns the holderId of the oldest lease in a sorted set. It skips the holders in the set `ended`,
+-- cooldowns (parts/leave.lua) and placeholders (parts/placeholder-id.lua), up to 2,000 of them.
+--
 -- The members `=holderId` are scored with minus their token, so the oldest has the highest negative score.
--- This goes down from there by rank, since Redis 6.0 and the ACL rule have no reverse range. It skips expired
--- leases and cooldowns (see parts/leave.lua and parts/placeholder-id.lua), up to 2,000 of them.
+-- This goes down from there by rank, since Redis 6.0 and the ACL rule have no reverse range.
 local function oldest(key, ended)
   for _, lease in ipairs(redis.call('zrange', key, text(now), '+inf', 'byscore', 'limit', 0, 2000)) do
     if string.find(lease, ' 0', 1, true) then ended[string.match(lease, '^%S+')] = true end
@@ -29,9 +33,11 @@ end
 
 local function tokenOf(key, whose) return whose and text(-redis.call('zscore', key, '=' .. whose)) or 0 end
 
+-- Add a row of nine fields for each key that belongs to Holdfast.
 for i, key in ipairs(KEYS) do
   local kind = redis.call('type', key).ok
   if kind == 'string' then
+    -- A lock, whose value is 'holderId:token'.
     local value = redis.call('getrange', key, 0, 150)
     local whose, token = string.match(value, '^(hf1%-[%w_-]+%.[%w_-]+):(%d+)$')
     if whose then
@@ -40,6 +46,7 @@ for i, key in ipairs(KEYS) do
   elseif kind == 'zset' then
     local limit, held, weight = unpack(redis.call('zmscore', key, '#limit', '#held', '#weight'))
     if limit or weight then
+      -- A semaphore (parts/leave.lua) or a read-write lock (parts/read-write-state.lua).
       local first = redis.call('zrange', key, '(' .. text(now), '+inf', 'byscore', 'limit', 0, 1, 'withscores')
       local whose = string.match(first[1] or '', '^(hf1%-%S+) ')
       local expired = {}
@@ -54,6 +61,7 @@ for i, key in ipairs(KEYS) do
         whose and held or 0, limit)
       add(string.sub(old or '', 27), tokenOf(key, old))
     elseif string.find(key, 'holdfast:{', 1, true) then
+      -- A queue.
       add(i, 'q', '', 0, 0, redis.call('zcard', key), '', '', 0)
     end
   end

@@ -1,9 +1,11 @@
 -- Returns the type of a name's key, for error messages. Read-only.
--- KEYS[1] mainKey
+-- KEYS[1] mainKey  of any primitive
 -- Returns 'lock', 'semaphore', 'read-write lock', or the Redis type of a foreign key ('none' if it does not
 -- exist)
 local mainKey = KEYS[1]
 
+-- Each primitive is recognised by something that it always stores: see parts/leave.lua,
+-- parts/read-write-state.lua and parts/slots.lua. A lock's value begins with the mark of a holderId.
 local kind = redis.call('type', mainKey).ok
 if kind == 'zset' and redis.call('zscore', mainKey, '#limit') then return 'semaphore' end
 if kind == 'zset' and redis.call('zscore', mainKey, '#weight') then return 'read-write lock' end

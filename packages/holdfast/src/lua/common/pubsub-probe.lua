@@ -1,9 +1,9 @@
 -- Checks that a hand-off can notify a process, by running the same pub/sub commands. If the server rejects
 -- them, or counts no subscriber although there is one, the script fails.
--- KEYS[1] routingKey  or any other key that the process waits for; only selects the hash slot
+-- KEYS[1] routingKey  any key that the process waits for; it only selects the hash slot
 -- ARGV[1] channel     the channel that the process is subscribed to
--- ARGV[2] isSharded   '1' in a Cluster
--- Returns 'heard'
+-- ARGV[2] isSharded   '1' in a Cluster; otherwise ''
+-- Returns 'heard' after publishing an empty message
 local routingKey = KEYS[1]
 local channel, isSharded = ARGV[1], ARGV[2]
 

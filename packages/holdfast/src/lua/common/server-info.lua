@@ -1,9 +1,10 @@
 -- Reads the server's clock and settings. The caller passes one key, only for routing: a proxy such as
 -- twemproxy closes the connection on a command without a key.
--- ARGV[1] section  of INFO
+-- ARGV[1] section  the section of INFO to read
 -- Returns {seconds, microseconds, INFO, CLUSTER INFO}; the last two are '' if the server refuses them
 local section = ARGV[1]
 
+-- Runs a command, and returns '' if it fails.
 local function optional(...)
   local ok, reply = pcall(redis.call, ...)
   return ok and type(reply) == 'string' and reply or ''

@@ -1,6 +1,7 @@
--- Writes throwaway keys on the server that runs the script: see store/redis/sharding.ts.
--- KEYS: the keys to write
--- ARGV[1] ttlMs
+-- Writes throwaway keys on the server that runs the script. If the caller's DEL then misses some of them, a
+-- proxy spreads keys over several servers: see store/redis/sharding.ts.
+-- KEYS[1…]       the keys to write
+-- ARGV[1] ttlMs  their expiry
 -- Returns the number of keys
 local ttlMs = ARGV[1]
 

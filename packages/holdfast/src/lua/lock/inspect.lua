@@ -1,13 +1,14 @@
--- Returns who holds the lock and who waits, for `inspect`: only what follows the secret part of a holderId.
--- Read-only.
--- KEYS[1] lockKey
--- KEYS[2] fenceKey
--- KEYS[3] queueKey
--- KEYS[4] offersKey
+-- Returns who holds the lock and who waits, for `inspect`. Read-only.
+-- KEYS[1] lockKey    has 'holderId:token' while it is held (docs/internals/protocol.md, "Formats")
+-- KEYS[2] fenceKey   the last token: see parts/fence.lua
+-- KEYS[3] queueKey   the waiters: see parts/join.lua
+-- KEYS[4] offersKey  unconfirmed offers, and records of overload: see parts/offers.lua
 -- Returns {state ('free', 'ours' or 'foreign'), holder, remainingMs, token, queueLength, nowUs, {clientId,
--- ticket, …} (the first 100), overload state}; all strings
+-- ticket, …}, the result of parts/overload-state.lua}; all strings. 'foreign' means another library. A holder
+-- is given without its secret: a holderId from character 27 on (docs/internals/protocol.md, "Formats").
 local lockKey, fenceKey, queueKey, offersKey = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 
+-- Read the holder and its token or, for a free lock, the last token.
 --! fence
 local value = redis.call('get', lockKey)
 local state, holder, token = 'free', '', ''
@@ -18,6 +19,8 @@ else
   local last, member = lastToken(fenceKey)
   token = member and string.format('%.0f', last)
 end
+
+-- Read the clock, and the first 100 waiters. An entry begins with a holderId, which ends with '.clientId'.
 --! now-us
 local nowUs, clockError = clockUs()
 if clockError then return clockError end

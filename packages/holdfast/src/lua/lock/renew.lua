@@ -1,7 +1,7 @@
 -- Sets the remaining time of the lease if this holder still has it. Never creates a key.
--- KEYS[1] lockKey
--- ARGV[1] expected  holderId:token
--- ARGV[2] ttlMs
+-- KEYS[1] lockKey   has 'holderId:token' while it is held (docs/internals/protocol.md, "Formats")
+-- ARGV[1] expected  the caller's 'holderId:token'
+-- ARGV[2] ttlMs     the length of the lease, from now
 -- ARGV[3] shortens  optional; without it, a later expiry is kept
 -- Returns 'renewed', 'lost' (another holder) or 'expired' (no holder)
 -- A '+' at the end means that the lease lasts over a second longer than requested, e.g. because the clock was
@@ -11,6 +11,8 @@ local expected, ttlMs, shortens = ARGV[1], ARGV[2], ARGV[3]
 
 local value = redis.call('get', lockKey)
 if value ~= expected then return value and 'lost' or 'expired' end
+
+-- `excessMs` is by how much the lease already outlasts the requested time.
 local excessMs = shortens and 0 or redis.call('pttl', lockKey) - ttlMs
 if excessMs <= 0 then redis.call('pexpire', lockKey, ttlMs) end
 return excessMs > OVERLONG_MS and 'renewed+' or 'renewed'

@@ -1,8 +1,10 @@
 --! read-commands
 --! expired-keys
 
--- Valkey 9.1 crashes if some commands are checked with fewer than three words, and the caller cannot know the
--- arity of every command. So a short one is filled up with a key of ours, unless the server checks that.
+-- Asks whether this user may run a command. Returns true and the answer, or false and an error. Valkey 9.1
+-- crashes if some commands are checked with fewer than three words, and the caller cannot know the arity of
+-- every command. So a short one is filled up with `ownKey`, a key of ours, unless the server checks the
+-- arity.
 local function checkPermission(command, ownKey)
   if #command >= 3 then return pcall(redis.acl_check_cmd, unpack(command)) end
   local isKnown, reply = pcall(redis.acl_check_cmd, command[1], command[2] or ownKey, ownKey)
@@ -18,6 +20,8 @@ end
 -- them, if any.
 local function admitWrites(keys, key, args, arg, ownKey)
   local commands, expiringAt = readCommands(keys, key, args, arg)
+
+  -- Check each command. An error that is not recognised here refuses nothing.
   for i = 1, redis.acl_check_cmd and #commands or 0 do
     local command = commands[i]
     local isKnown, reply = checkPermission(command, ownKey)
@@ -36,6 +40,8 @@ local function admitWrites(keys, key, args, arg, ownKey)
       end
     end
   end
+
+  -- Check the keys that may have expired, if the caller has listed any.
   if not args[expiringAt] then return nil, commands end
   local afterWrites, expired = keepExpiries(keys, key, args, expiringAt)
   if afterWrites then return nil, commands, afterWrites end

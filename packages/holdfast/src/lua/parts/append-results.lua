@@ -1,6 +1,6 @@
--- A transaction's replies have to be the same with every client and its options. So each value is a string
--- whose first character is its type: ':' an integer, '_' null, '$' text, and '?' text that contains U+FFFD,
--- which a client otherwise puts in place of bytes that are not UTF-8.
+-- Encodes a reply so that it is the same with every client and its options. Each value becomes a string whose
+-- first character is its type: ':' an integer, '_' null, '$' text, and '?' text that contains U+FFFD, which a
+-- client otherwise puts in place of bytes that are not UTF-8. So {7, 'a', false} becomes {':7', '$a', '_'}.
 local function typed(reply)
   local kind = type(reply)
   if kind == 'number' then return string.format(':%.0f', reply) end

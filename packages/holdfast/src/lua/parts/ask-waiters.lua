@@ -2,6 +2,7 @@
 -- outcome at their next poll.
 local function askWaiters(queue)
   for _, member in ipairs(redis.call('zrange', queue, '0', '4999')) do
+    -- An entry is 'holderId leaseMs kind channel' (docs/internals/protocol.md, "Formats").
     local holder, kind, channel = string.match(member, '^(%S+) .* ([ps]) (%S+)$')
     if channel then redis.pcall(kind == 's' and 'spublish' or 'publish', channel, holder .. ' ask') end
   end

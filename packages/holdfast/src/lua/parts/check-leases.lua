@@ -1,6 +1,11 @@
--- `text` has 'value cooldownMs takenMs ' for each lock, and the locks are every `step`th of `keys`, from the
--- first. A lease counts as expired if no more than its cooldown is left. Returns {value, takenMs} for each
--- lock and, if one is no longer held, the reply {'lost' or 'expired', its number}.
+-- Checks that the caller still holds its locks, which are every `step`th of `keys`, from the first.
+--
+-- `text` has 'value cooldownMs takenMs ' for each lock, such as 'hf1-…:1767225600000000 0 0 '. The value is
+-- 'holderId:token'. A lease counts as expired if no more than its cooldown is left. `takenMs` is for
+-- lock/release.lua, except that 0 means none.
+--
+-- Returns {value, takenMs} for each lock and, if one is no longer held, the reply {'lost' or 'expired', its
+-- number}.
 local function checkLeases(keys, text, step)
   local leases, gone = { nil }, nil
   for value, cooldownMs, takenMs in string.gmatch(text, '(%S+) (%d+) (%d+) ') do

@@ -1,8 +1,13 @@
 -- A key may expire, or be deleted, between the reads of a transaction and its writes. As in MULTI, the writes
--- then find no key. But an INCR would create one that never expires, so the new key gets the old one's expiry.
+-- then find no key. But an INCR would create one that never expires, so the new key gets the old one's
+-- expiry.
 --
--- The argument 'expiring' follows the writes if that can happen. Then come four arguments for each such key,
--- which protocol/expiring-keys.ts explains: index, atMs, keepsExpiry and isCombined.
+-- The argument 'expiring' follows the writes if that can happen. Then come four arguments for each such key
+-- (protocol/expiring-keys.ts), such as '0', '1767225600000', '1', '0':
+--   index        its position among the keys of the writes, from 0
+--   atMs         when it expires, by the server's clock
+--   keepsExpiry  '1' unless a write is meant to remove its expiry, as a plain SET is
+--   isCombined   '1' if a write moves or combines data between it and another key
 
 -- Call this before the writes, with the position of their first key and that of 'expiring'. Returns the
 -- function to call after them, or nil and a key that they need and that has expired.

@@ -3,7 +3,7 @@
 -- Records that a caller has given up, in the queue or during its work: see overload.lua. That only counts if
 -- it had about as much time as those at the front have waited. The second waiter stands for them, since the
 -- first may have been moved there.
--- `report` is 'patienceMs agoMs': see protocol/giving-up.ts.
+-- `report` is 'patienceMs agoMs': '2000 15' says that it gave up 15 ms ago, 2 s after its call.
 local function gaveUp(queue, offers, holder, report)
   local ticket = redis.call('zrange', queue, '1', '1', 'withscores')[2]
   if not ticket then return end

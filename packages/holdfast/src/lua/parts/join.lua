@@ -1,5 +1,8 @@
--- Enqueues a waiter, at the tail or at its previous position. Returns its ticket, 1 if it was not in the
--- queue (else 0), and its rank.
+-- Enqueues a waiter. A queue is a sorted set of entries (docs/internals/protocol.md, "Formats"). Each is
+-- scored with its ticket: the time in µs at which it first joined, such as 1767225600000000.
+--
+-- `member` is the entry. With the ticket '' it goes to the tail, and otherwise to that position. Returns its
+-- ticket; `isNew`, which is 1 if it was not in the queue (else 0); and its rank, the number of waiters ahead.
 local function join(queue, member, ticket, nowText, queueTtlMs)
   local place = ticket == '' and nowText or ticket
   local isNew = redis.call('zadd', queue, 'nx', place, member)

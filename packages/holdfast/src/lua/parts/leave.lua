@@ -12,7 +12,14 @@
 --   #token               minus the last fencing token
 --   #version             minus the version of the limit, if it has one
 --
--- Every change to a lease updates #held atomically, so leases never have to be counted.
+-- A slot is a number below the limit, which each permit gets if the semaphore has the option `slots`. The
+-- ranges of scores keep leases and free slots apart, so that one ZRANGE finds either. Every change to a lease
+-- updates #held atomically, so leases never have to be counted.
+--
+-- For example, holder H has one of five permits for 30 s, with slot 1, and slot 0 has been freed:
+--
+--   'H 1'   1767225630000000    '^H 1'  4000001    '#limit'  5    '#slots'  2
+--   '=H'   -1767225600000000    'f0'    2000000    '#held'   1    '#token'  -1767225600000000
 
 -- Removes a lease, and frees its slots. Returns the new #held.
 local function leave(key, holder, permits, slotted)
@@ -25,6 +32,7 @@ local function leave(key, holder, permits, slotted)
     local score = redis.call('zscore', key, member)
     if not score then break end
     redis.call('zrem', key, member)
+    -- The new score equals FREE_SLOT_SCORE + slot: see constants.lua.
     redis.call('zadd', key, score - FREE_SLOT_SCORE, 'f' .. score - TAKEN_SLOT_SCORE)
   end
   return held

@@ -1,6 +1,7 @@
--- A versioned limit takes effect on first use, unless the stored version is the same or later. #version is
--- negated, since positive scores are already in use. The version '-1' replaces any other limit, and removes
--- its version, so that the next caller with a version gets its own limit back.
+-- Stores the limit of a caller with a `limitVersion` in a semaphore's key (leave.lua), unless the stored
+-- version is the same or later. #version is negated, since positive scores are already in use. The version
+-- '-1', which the redis-semaphore drop-in sends, replaces any other limit and removes its version, so that
+-- the next caller with a version gets its own limit back.
 local function applyVersionedLimit(key, limit, version)
   local stored = redis.call('zmscore', key, '#limit', '#version')
   local isSemaphore = stored[1] or redis.call('exists', key) == 0

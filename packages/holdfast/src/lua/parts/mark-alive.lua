@@ -1,5 +1,6 @@
--- Any command for a waiter shows that its process is alive, and a late one that it is slow: see offers.lua.
--- Reads first, since a write would bypass the server's memory limit.
+-- Records that a waiter's process has answered its offer, if it had one: see offers.lua. Any command for a
+-- waiter shows that its process is alive. `member` is the queue entry, which ends with the process's channel.
+-- This reads first, since a write would bypass the server's memory limit.
 local function markAlive(offers, member)
   if redis.call('exists', offers) == 0 then return end
   local channel = string.match(member, ' (%S+)$')
@@ -10,6 +11,7 @@ local function markAlive(offers, member)
     redis.call('zrem', offers, channel)
     return
   end
+  -- The answer is late, so mark the process as slow.
   redis.call('pexpire', offers, tostring(QUEUE_TTL_MS))
   redis.call('zadd', offers, '0', channel)
 end

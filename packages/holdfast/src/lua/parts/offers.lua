@@ -1,3 +1,5 @@
+-- Offers keep a waiter that has fallen silent from blocking the others for a whole lease.
+--
 -- A waiter is granted its full lease if it has just joined. Any other may have fallen silent, and gets an
 -- offer: a short reservation, announced as a grant of 0 ms, which the waiter confirms by calling the acquire
 -- script again. Only a process whose channel ends with ':c' confirms offers; earlier versions put the length
@@ -5,7 +7,8 @@
 --
 -- `offers` is a sorted set of channels. The score is the time in µs from which the oldest unconfirmed offer
 -- counts as unanswered, or 0 if the process answered too late. Its next offer is then longer, or a distant
--- process would miss them all. Members with negative scores are not about offers.
+-- process would miss them all. For example: 'holdfast:grants:<clientId>:c' with 1767225601425000. Members
+-- with negative scores are not about offers: see overload-record.lua.
 
 -- Returns 'grant', 'offer', or 'skip' if the waiter's process has left an offer unanswered. A skipped waiter
 -- is dropped, and told to rejoin.
@@ -19,12 +22,13 @@ local function termsFor(offers, channel, ticket, leaseMs, nowUs)
   return 'offer'
 end
 
--- Records an offer, and returns its length. It is due slightly before it expires, since keys expire by whole
--- milliseconds.
+-- Records an offer, and returns its length in ms. It is due after 95 % of that, slightly before it expires,
+-- since keys expire by whole milliseconds.
 local function offer(offers, channel, leaseMs, nowUs)
   local isSlow = tonumber(redis.call('zscore', offers, channel)) == 0
   if isSlow then redis.call('zrem', offers, channel) end
   local offerMs = math.min(tonumber(leaseMs), isSlow and SLOW_OFFER_MS or OFFER_MS)
+  -- Remove one old member with each offer, so that dead processes do not pile up.
   local stale = redis.call('zrange', offers, '0', string.format('%.0f', nowUs - QUEUE_TTL_US), 'byscore',
     'limit', '0', '1')[1]
   if stale then redis.call('zrem', offers, stale) end

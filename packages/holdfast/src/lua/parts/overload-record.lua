@@ -3,13 +3,17 @@
 -- the `offers` key, 'overload class strikes sinceUs lastUs patienceUs abort isNew', with a score between -1
 -- and 0, which all versions ignore when they look for offers.
 --
+--   class        the character's code. The score is '-0.' followed by it
 --   strikes      rises with each turn before which a caller ran out of time
 --   sinceUs      when the first of those turns was
 --   lastUs       when the last caller ran out of time
 --   patienceUs   how much time that caller had
 --   abort        always this word. Only 1.4 reads it, and writes 'timeout' for a case that it counts faster
 --   isNew        '1' if there has been no turn since
+--
+-- For example: 'overload 90 4 1767225600000000 1767225601000000 2000000 abort 1', with the score -0.90.
 
+-- Returns the class of a holderId, or of a text that begins with one, such as a queue entry.
 local function classOf(holder)
   return string.byte(holder, PATIENCE_CLASS_AT)
 end
@@ -27,6 +31,7 @@ local function readRecord(offers, class, nowUs)
   return math.abs(nowUs - lastUs) < 2 * patienceUs and record, member
 end
 
+-- Replaces the stored record of a class. The key then lasts until that record is outdated, or longer.
 local function writeRecord(offers, record)
   local ttlMs = math.max(redis.call('pttl', offers), 2 * record.patienceUs / 1000)
   -- Remove first: a server that is out of memory allows a removal, and then any later write.

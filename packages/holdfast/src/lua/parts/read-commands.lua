@@ -1,6 +1,7 @@
 -- Parses the caller's commands, whose keys begin at `keys[key]` and whose arguments begin at `args[arg]`.
 -- Each begins with an argument such as 'kaka MSET', with a letter for each further word: k for the next key,
 -- and a for the next argument. They end with `args`, or at the argument 'expiring' (see expired-keys.lua).
+-- For example, the keys {'x', 'y'} and the arguments {'kaka MSET', '1', '2'} give MSET x 1 y 2.
 -- Returns the list of commands, and the position of their end.
 local function readCommands(keys, key, args, arg)
   -- The nils reserve space, since growing a table costs as much as a simple command.

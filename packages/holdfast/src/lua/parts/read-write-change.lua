@@ -1,3 +1,5 @@
+-- Upgrades and downgrades of a read-write lock's lease. See read-write-state.lua for the members, and
+-- read-write-expiry.lua for `lock`.
 --! read-write-expiry
 --! read-write-state
 
@@ -15,7 +17,7 @@ local function isSoleHolder(lock)
   return lock.weight <= UPGRADEABLE_WEIGHT
 end
 
--- Returns the new write token.
+-- Makes a lease a writer, and records the `number` of the attempt. Returns the new write token.
 local function upgrade(lock, holder, mode, endsUs, number)
   change(lock, holder, mode, 'w', endsUs)
   local token = nextToken(lock)

@@ -21,11 +21,13 @@ local function readWriteLock(key, nowUs, scores)
   }
 end
 
--- The tokens of one call may run ahead of the clock, by fewer µs than the call takes.
+-- Whether the clock has yet to pass the last token. While there are leases, it allows for the tokens of one
+-- call, which may run ahead of the clock by fewer µs than the call takes.
 local function isClockBehind(lock)
   return lock.lastToken - lock.nowUs >= (lock.weight == 0 and 0 or MAX_PER_CALL)
 end
 
+-- Returns by how long the key outlives its last lease.
 local function marginMs(lock)
   return lock.state == KEY_SHORT and READ_WRITE_TTL_MS or TABLE_TTL_MS
 end

@@ -6,20 +6,22 @@
 -- read-write-expiry.lua for `lock`, and serve.lua for the other parameters and the results.
 local function serveTurns(lock, queue, offers, self, own)
   local function assess(wants, ageUs)
-    -- An upgrade goes first, because its ticket is 1e15 lower.
+    -- The real wait. An upgrade's ticket is 1e15 lower than its time, so that it goes first.
     local waitedUs = ageUs % 1e15
     if weightOf(wants) then return fits(lock, wants), waitedUs, true end
-    -- It is never granted if its lease is gone. It keeps that lease's expiry, so it needs no offer.
+    -- An upgrade is never granted if its lease is gone. It keeps that lease's expiry, so it needs no offer.
     local mode = upgradeable(lock, string.match(wants, '^(%S+):(%d+)/(%d+)$'))
     return mode and (mode == 'w' or isSoleHolder(lock)), waitedUs, false
   end
   local function grant(waiter, wants, leaseMs, requestedMs)
     local holder, leaseToken, number = string.match(wants, '^(%S+):(%d+)/(%d+)$')
     if not holder then
-      -- Versions after 1.1.0 write the length with a leading zero.
+      -- A new lease. Versions after 1.1.0 write the length with a leading zero, so any other waiter may be
+      -- old.
       local token = take(lock, waiter, wants, leaseMs, string.sub(requestedMs, 1, 1) ~= '0')
       return token, string.format('%.0f', leaseMs), function() leave(lock, waiter, wants) end
     end
+    -- An upgrade of an existing lease.
     local mode, endsUs = upgradeable(lock, holder, leaseToken, number)
     local token = upgrade(lock, holder, mode, endsUs, number)
     local leftMs = math.floor((endsUs - lock.nowUs) / 1000)

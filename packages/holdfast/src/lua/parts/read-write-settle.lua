@@ -1,11 +1,12 @@
 --! read-write-expiry
 
+-- Whether an upgrade waits. It would be the first entry, 'holderId leaseMs holderId:token/attempt …'.
 local function isUpgradeQueued(queue)
   return string.find(redis.call('zrange', queue, '0', '0')[1] or '', '^%S+ %d+ %S+/%d+ ') ~= nil
 end
 
--- Returns the key to its short expiry once nothing needs the long one. `hasChanged` says that the lease that
--- ends last may be another one now.
+-- Returns a read-write lock's key to its short expiry once nothing needs the long one: see
+-- read-write-expiry.lua. `hasChanged` says that the lease that ends last may be another one now.
 local function settle(lock, queue, hasChanged)
   local isShort = lock.weight == 0 or (lock.state == KEY_UPGRADING and not isUpgradeQueued(queue))
   local wanted = isClockBehind(lock) and KEY_LEGACY or isShort and KEY_SHORT or lock.state

@@ -13,13 +13,21 @@
 --
 -- A reader weighs 1, an upgradeable reader M and a writer 2M-1, and the total is at most 2M-1. So one
 -- comparison decides, without iterating over readers. Every change to a lease updates #weight atomically.
+--
+-- For example, holder H reads for 30 s:
+--
+--   'H r'   1767225630000000    '#weight'  1    '#last'  -1767225600000000
+--   '=H'   -1767225600000000    '#token'   0
+--
+-- The parameter `lock` is the table that `readWriteLock` in read-write-expiry.lua returns.
 --! read-write-expiry
 
--- Returns false for anything but a mode.
+-- Returns the weight of a mode, or false for anything else.
 local function weightOf(mode)
   return mode == 'r' and 1 or mode == 'u' and UPGRADEABLE_WEIGHT or mode == 'w' and WRITE_WEIGHT
 end
 
+-- Whether a new lease in this mode is compatible with the stored ones.
 local function fits(lock, mode)
   return lock.weight + weightOf(mode) <= WRITE_WEIGHT
 end
@@ -32,12 +40,13 @@ local function find(lock, holder)
   end
 end
 
--- Fencing token: max(last + 1, microseconds since the epoch).
+-- Returns the next fencing token: max(last + 1, microseconds since the epoch). The caller stores it.
 local function nextToken(lock)
   lock.lastToken = math.max(lock.nowUs, lock.lastToken + 1)
   return string.format('%.0f', lock.lastToken)
 end
 
+-- Whether this is in the same second as the last grant, whose token is its time.
 local function isSameSecond(lock)
   return math.floor(lock.nowUs / 1000000) == math.floor(lock.lastToken / 1000000)
 end
@@ -57,7 +66,8 @@ local function take(lock, holder, mode, leaseMs, mayBeOld)
   return token
 end
 
--- Remove first: a server that is out of memory allows a removal, and then any later write of the same script.
+-- Removes a lease. The ZREM comes first: a server that is out of memory allows a removal, and then any later
+-- write of the same script.
 local function leave(lock, holder, mode)
   redis.call('zrem', lock.key, holder .. ' ' .. mode, '=' .. holder, '^' .. holder, '+' .. holder)
   lock.weight = lock.weight - weightOf(mode)

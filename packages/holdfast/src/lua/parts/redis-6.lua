@@ -24,6 +24,7 @@ if not redis.REDIS_VERSION_NUM then
   local function zrangeByScore(key, min, max, _, ...)
     return call('zrangebyscore', key, min, max, ...)
   end
+  -- Replaces redis.call. It tries a newer form as it is, and falls back to one of the functions above.
   local function compatibleCall(name, ...)
     local _, second, third, fourth = ...
     local older = name == 'zmscore' and zmscore

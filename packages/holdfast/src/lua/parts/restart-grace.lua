@@ -2,7 +2,8 @@
 -- would skip the waiters of all others. So for a moment, a waiter from before the restart counts as alive
 -- without a subscription. It gets a lease until that moment ends, and finds it when it polls.
 
--- In seconds, or false if INFO is refused. A script may skip hundreds of dead waiters, and INFO is slow.
+-- The server's uptime in seconds, or false if INFO is refused. It is cached for one call, since a script may
+-- skip hundreds of dead waiters, and INFO is slow.
 local uptime
 
 -- Returns the length of that lease in ms, or nothing. INFO has the uptime only in whole seconds.

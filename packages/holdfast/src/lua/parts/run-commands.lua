@@ -1,4 +1,5 @@
--- Runs the result of `readCommands`, and replaces each command with its reply. Returns whether one has failed.
+-- Runs the result of `readCommands` (read-commands.lua), and replaces each command with its reply. As in
+-- MULTI, a failure does not stop the later ones. Returns whether one has failed.
 local function runCommands(commands)
   local anyFailed = false
   for i = 1, #commands do

@@ -3,7 +3,8 @@
 --! wake-on-cooldown
 --! serve
 
--- Drops up to 500 expired leases, or about 2,000 slots. Returns whether there may be more.
+-- Drops up to 500 expired leases, or about 2,000 slots. A lease is the member 'holderId permits' of
+-- leave.lua. Returns whether there may be more.
 local function dropExpired(semaphore)
   local key, work = semaphore.key, 0
   local expired = redis.call('zrange', key, tostring(MIN_LEASE_SCORE), semaphore.now, 'byscore',
@@ -18,8 +19,9 @@ local function dropExpired(semaphore)
   return #expired == MAX_PER_CALL
 end
 
--- Serves a semaphore's queue, whose requests are 'permits slotted'. See take-permits.lua for `semaphore`, and
--- serve.lua for the other parameters and the results.
+-- Serves a semaphore's queue, whose requests are 'permits slotted', such as '2 0' for two permits without
+-- slots. See take-permits.lua for `semaphore`, and serve.lua for the callbacks, the other parameters and the
+-- results.
 local function servePermits(semaphore, queue, offers, self, own)
   local function assess(wants, ageUs)
     local permits = string.match(wants, '^(%d+) [01]$') + 0

@@ -1,5 +1,6 @@
 -- A semaphore on one node of a quorum is one hash, so that it is lost as a whole or not at all. A slot is a
--- number below the limit.
+-- number below the limit, which stands for one permit. A stamp is a token that a caller proposes to all
+-- nodes.
 --
 --   field        value
 --   <slot>       'holderId:token endsUs', where the expiry is in this server's time
@@ -10,8 +11,14 @@
 --   version      the version of the limit, if it has one
 --   high         an exclusive upper bound on the held slots
 --
+-- For example, holder H has slot 3 of five for 30 s:
+--
+--   '3'   'H:1767225600000000 1767225630000000'    '=H'   ',3,'                 'limit'  '5 0'
+--   'f3'  '1767225600000000'                       'top'  '1767225600000000'    'high'   '5'
+--
 -- The parameter `node` is a table with the hash's `key`, the time `nowUs` and, if it is known, the `limit`.
 
+-- Returns the holder, token and expiry in a slot's value. An empty slot has the expiry 0.
 local function parseSlot(text)
   if not text then return nil, nil, 0 end
   local holder, token, ends = string.match(text, '^(%S+):(%d+) (%d+)$')
@@ -22,6 +29,7 @@ local function slotAt(node, slot)
   return parseSlot(redis.call('hget', node.key, slot))
 end
 
+-- Adds a slot to the holder's list if `has` is true, and otherwise removes it.
 local function index(node, holder, slot, has)
   local list = redis.call('hget', node.key, '=' .. holder) or ','
   list = (string.gsub(list, ',' .. slot .. ',', ',')) .. (has and slot .. ',' or '')
@@ -32,6 +40,7 @@ local function index(node, holder, slot, has)
   end
 end
 
+-- Frees a slot. Its fence stays.
 local function drop(node, slot, holder)
   redis.call('hdel', node.key, slot)
   index(node, holder, slot, false)
@@ -41,7 +50,7 @@ local function fenceOf(node, slot)
   return tonumber(redis.call('hget', node.key, 'f' .. slot) or 0)
 end
 
--- The key lives 26 hours, which outlasts every lease, or 30 days after setLimit.
+-- Keeps the key alive. It lives 26 hours, which outlasts every lease, or 30 days after setLimit.
 local function refreshTtl(node)
   if redis.call('pttl', node.key) < TABLE_MIN_TTL_MS then redis.call('pexpire', node.key, TABLE_TTL_MS) end
 end
@@ -50,6 +59,7 @@ local function topFence(node)
   return tonumber(redis.call('hget', node.key, 'top') or 0)
 end
 
+-- Gives a slot to a holder, whoever had it before, and raises the fences to the token.
 local function take(node, slot, holder, token, leaseMs)
   local before = slotAt(node, slot)
   if before and before ~= holder then index(node, before, slot, false) end
@@ -60,6 +70,7 @@ local function take(node, slot, holder, token, leaseMs)
   refreshTtl(node)
 end
 
+-- Iterates over a holder's slots, including expired ones.
 local function slotsOf(node, holder)
   return string.gmatch(redis.call('hget', node.key, '=' .. holder) or '', '%d+')
 end

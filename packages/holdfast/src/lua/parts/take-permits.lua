@@ -13,11 +13,14 @@ local function take(semaphore, holder, permits, leaseMs, slotted)
   local token = nowUs > lastToken and semaphore.now or string.format('%.0f', lastToken + 1)
   semaphore.held = semaphore.held + permits
   local negatedToken = '-' .. token
-  -- Redis would format numbers as floats, which is slow. Each %d fits into 32 bits.
+  -- Format the expiry in two halves, each of which fits into 32 bits. Redis would format a number as a float,
+  -- which is slow.
   local endsUs = nowUs + leaseMs * 1000
   local ends = string.format('%d%09d', (endsUs - endsUs % 1e9) / 1e9, endsUs % 1e9)
   redis.call('zadd', key, ends, holder .. ' ' .. permits, negatedToken, '=' .. holder, negatedToken, '#token',
     string.format('%d', semaphore.held), '#held')
+
+  -- Set the key's expiry if it is new, or if the last grant was in another hour.
   if semaphore.isNew then
     redis.call('zadd', key, semaphore.limit, '#limit')
     redis.call('pexpire', key, tostring(TABLE_TTL_MS))
@@ -27,7 +30,9 @@ local function take(semaphore, holder, permits, leaseMs, slotted)
   end
   semaphore.lastToken = nowUs > lastToken and nowUs or lastToken + 1
   if slotted ~= '1' then return token end
-  -- The lowest free slots: if N permits are free, so are N slots below the limit.
+
+  -- Take the lowest free slots: freed ones first, then ones that were never used. If N permits are free, so
+  -- are N slots below the limit.
   local taken, slots = {}, tonumber(redis.call('zscore', key, '#slots')) or 0
   for i = 1, permits do
     local free = redis.call('zrange', key, FREE_SLOT_SCORE, LAST_FREE_SLOT_SCORE, 'byscore', 'limit', 0, 1)[1]

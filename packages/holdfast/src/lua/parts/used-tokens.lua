@@ -1,5 +1,7 @@
 --! slots
 
+-- Whether a slot on this node has this token, in its lease or as its fence: see slots.lua.
+--
 -- A node gives a token to one lease only. Any two majorities share a node, so the leases of a quorum have
 -- distinct tokens. Stamps may arrive out of order. Only then are the slots read, once per script and into
 -- `node.usedTokens`. So a script must not check a token that it has granted itself.

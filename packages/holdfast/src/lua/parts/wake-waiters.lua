@@ -1,9 +1,10 @@
--- A lock or permit that is only reserved (`minHoldMs`) becomes free sooner than its waiters expect. Tells the
--- first waiter of up to three processes to poll again, since one of them may die in the meantime. All keep
--- their queue positions.
+-- Tells the first waiter of up to three processes to poll, because a lock or permit that is only reserved
+-- (`minHoldMs`) becomes free sooner than they expect. One process is not enough, since it may die in the
+-- meantime. All keep their queue positions.
 local function wakeWaiters(queue)
   local notified, delivered = {}, 0
   for _, member in ipairs(redis.call('zrange', queue, '0', '19')) do
+    -- An entry is 'holderId … kind channel' (docs/internals/protocol.md, "Formats").
     local holder, kind, channel = string.match(member, '^(%S+) .* ([psqr]) (%S+)$')
     if delivered < 3 and channel and not notified[channel] then
       notified[channel] = true

@@ -1,9 +1,10 @@
--- Returns a semaphore's state on this node, for `inspect`: never the secret part of a holderId. Read-only.
--- KEYS[1] slotsKey
--- KEYS[2] queueKey
--- KEYS[3] offersKey
--- Returns {nowUs, limit or '', queueLength, {slot, holder, token, endsUs, …}, {clientId, permits, ticket, …}
--- (the first 100), overload state}
+-- Returns a semaphore's state on one node of a quorum, for `inspect`. Read-only.
+-- KEYS[1] slotsKey   the semaphore's hash: see parts/slots.lua
+-- KEYS[2] queueKey   the helper key `waiters`: see parts/join.lua
+-- KEYS[3] offersKey  unconfirmed offers, and records of overload: see parts/offers.lua
+-- Returns {nowUs, limit or '', queueLength, {slot, holder, token, endsUs, …}, {clientId, permits, ticket, …},
+-- the result of parts/overload-state.lua}. A holder is given without its secret: a holderId from character 27
+-- on (docs/internals/protocol.md, "Formats").
 local slotsKey, queueKey, offersKey = KEYS[1], KEYS[2], KEYS[3]
 
 --! now-us
@@ -11,6 +12,8 @@ local nowUs, clockError = clockUs()
 if clockError then return clockError end
 local limit = string.match(redis.call('hget', slotsKey, 'limit') or '', '^%d+')
 local held, waiters = {}, {}
+
+-- List the unexpired slots. Only a slot's field has a value of the form 'holderId:token endsUs'.
 local all = redis.call('hgetall', slotsKey)
 for i = 1, #all, 2 do
   local holder, token, ends = string.match(all[i + 1], '^(hf1%-[%w_-]+%.[%w_-]+):(%d+) (%d+)$')
@@ -18,6 +21,8 @@ for i = 1, #all, 2 do
     for _, field in ipairs({ all[i], string.sub(holder, 27), token, ends }) do held[#held + 1] = field end
   end
 end
+
+-- List the first 100 waiters. An entry begins with 'holderId leaseMs permits'.
 local first = redis.call('zrange', queueKey, 0, 99, 'withscores')
 for i = 1, #first, 2 do
   local clientId, permits = string.match(first[i], '^hf1%-[%w_-]+%.([%w_-]+) %d+ (%d+) ')

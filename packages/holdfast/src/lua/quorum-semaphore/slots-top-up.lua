@@ -1,10 +1,9 @@
 -- Restores the vote of a node that has lost slots, for a holder that has just renewed them on a majority. A
--- fence never goes down. The holder's other slots on this node are freed: in a hand-off, a node may have
--- chosen different slots from the majority. It replaces the same votes as top-up.lua.
--- KEYS[1] slotsKey
--- ARGV[1] leaseValue  holderId:token
--- ARGV[2] ttlMs
--- ARGV[3] slots       '3,7'
+-- fence never goes down.
+-- KEYS[1] slotsKey    the semaphore's hash: see parts/slots.lua
+-- ARGV[1] leaseValue  the caller's 'holderId:token'
+-- ARGV[2] ttlMs       the length of the lease, from now
+-- ARGV[3] slots       the lease's slots, such as '3,7'
 -- Returns 'topped up'
 local slotsKey = KEYS[1]
 local leaseValue, ttlMs, slots = ARGV[1], ARGV[2], ARGV[3]
@@ -15,9 +14,14 @@ if clockError then return clockError end
 --! slots
 local node = { key = slotsKey, nowUs = nowUs }
 local holder, token = string.match(leaseValue, '^([^:]+):(%d+)$')
+
+-- Free the holder's other slots. In a hand-off, this node may have chosen different ones from the majority.
 for slot in slotsOf(node, holder) do
   if not string.find(',' .. slots .. ',', ',' .. slot .. ',', 1, true) then drop(node, slot, holder) end
 end
+
+-- Take each slot that is free, or has another vote for the same acquire. As in quorum-lock/top-up.lua,
+-- another holder's vote stays.
 for slot in string.gmatch(slots, '%d+') do
   local other, otherToken, ends = slotAt(node, slot)
   if ends <= nowUs or (other == holder and otherToken ~= token) then take(node, slot, holder, token, ttlMs) end

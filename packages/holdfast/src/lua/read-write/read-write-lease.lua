@@ -1,10 +1,11 @@
 -- Finds a lease by its token or its upgrade's token, for `forceRelease`. Read-only.
--- KEYS[1] leasesKey
+-- KEYS[1] leasesKey    the lock's sorted set: see parts/read-write-state.lua
 -- ARGV[1] wantedToken
 -- Returns {holderId, the lease's own token}, or {} when there is none; all strings
 local leasesKey = KEYS[1]
 local wantedToken = ARGV[1]
 
+-- '=holderId' is scored with minus the lease's token, and '^holderId' with minus that of its upgrade.
 for _, member in ipairs(redis.call('zrange', leasesKey, '-' .. wantedToken, '-' .. wantedToken, 'byscore')) do
   local holder = string.match(member, '^[=^](%S+)$')
   local score = holder and redis.call('zscore', leasesKey, '=' .. holder)

@@ -1,12 +1,14 @@
 -- Finds a lease by its token, for `forceRelease`. Read-only.
--- KEYS[1] permitsKey
+-- KEYS[1] permitsKey   the semaphore's sorted set: see parts/leave.lua
 -- ARGV[1] wantedToken
 -- Returns {holderId, permits}, or {} when there is none; all strings
 local permitsKey = KEYS[1]
 local wantedToken = ARGV[1]
 
+-- Find the holder: '=holderId' is scored with minus its token.
 for _, member in ipairs(redis.call('zrange', permitsKey, '-' .. wantedToken, '-' .. wantedToken, 'byscore')) do
   local holder = string.match(member, '^=(%S+)$')
+  -- Find its permits. They are part of the member 'holderId permits', so this scans the leases page by page.
   local from = 0
   while holder and from do
     local leases = redis.call('zrange', permitsKey, tostring(MIN_LEASE_SCORE), '+inf', 'byscore', 'limit', from, 1000)

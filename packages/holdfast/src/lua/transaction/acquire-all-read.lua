@@ -1,8 +1,9 @@
--- The acquire of a transaction on several locks: runs the reads if the reply is a grant.
+-- The acquire of a transaction on several locks: runs lock/acquire-all.lua and, if that grants them, the
+-- transaction's reads in the same atomic step.
 -- KEYS[1…]              the keys of acquire-all.lua, then the keys of the reads
--- ARGV[1] holderId
--- ARGV[2] ttlMs
--- ARGV[3] lockKeyCount  how many keys belong to the locks
+-- ARGV[1] holderId      identifies the caller's acquire, and its lease
+-- ARGV[2] ttlMs         the length of the lease, from now
+-- ARGV[3] lockKeyCount  how many of the keys belong to the locks: four for each
 -- ARGV[4…]              the reads: see parts/read-commands.lua
 -- Returns {the reply of acquire-all.lua}, after a grant with the results of parts/run-reads.lua
 local holderId, ttlMs, lockKeyCount = ARGV[1], ARGV[2], ARGV[3]

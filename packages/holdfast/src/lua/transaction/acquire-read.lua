@@ -1,10 +1,12 @@
--- The acquire of a transaction: runs the reads if the reply is a grant.
+-- The acquire of a transaction: runs lock/acquire.lua and, if that grants the lock, the transaction's reads
+-- in the same atomic step.
 -- KEYS[1…]  the four keys of acquire.lua, then the keys of the reads
 -- ARGV[1…]  the four arguments of acquire.lua, then the reads: see parts/read-commands.lua
 -- Returns {the reply of acquire.lua}, after a grant with the results of parts/run-reads.lua
 
 --! script lock/acquire
 local reply = acquire(KEYS, ARGV)
+-- A grant is a bare token, or a list that begins with 'yours'.
 if type(reply) == 'table' and reply[1] ~= 'yours' then return { reply } end
 --! run-reads
 return runReads(KEYS, 5, ARGV, 5, reply)

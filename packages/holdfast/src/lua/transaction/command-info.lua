@@ -4,13 +4,17 @@
 -- Returns a text for each command: 'unknown', 'arity' (wrong number of arguments), 'noscript', or 'scope
 -- layout'. The layout has 'k' for each word after the name that is a key, and 'a' for any other. The scope
 -- says what else has that layout: every call with as many words ('fixed', or 'module' for a module's
--- command), those with the same 'subcommand', or 'none'. The text is '' if the server does not tell
+-- command), those with the same 'subcommand', or 'none'. The text is '' if the server does not tell. For
+-- example, the arguments 3, SET, x, 1 give 'fixed ka'
 
+-- Returns a command's entry in COMMAND INFO, or false. Field 2 is its arity (negative for a minimum), 3 its
+-- flags, and 10 its subcommands.
 local function info(name)
   local reply = redis.pcall('command', 'info', name)
   return type(reply) == 'table' and type(reply[1]) == 'table' and reply[1]
 end
 
+-- Returns the keys among a command's words, or nil if the server does not tell.
 local function keysOf(words)
   if #words == 1 then return {} end
   local reply = redis.pcall('command', 'getkeys', unpack(words))
@@ -18,8 +22,9 @@ local function keysOf(words)
   return (string.find(reply.err, 'no key') or string.find(reply.err, 'Invalid arg')) and {} or nil
 end
 
--- The server names the keys, but not their positions, and a value may have the same text as a key. So each
--- word in question is replaced with a marker, to see whether that comes back as a key.
+-- Returns a command's layout, or nil. The server names the keys, but not their positions, and a value may
+-- have the same text as a key. So each word in question is replaced with a marker, to see whether that comes
+-- back as a key.
 local function layoutOf(words)
   local keys, isNamed, isMarked = keysOf(words), {}, {}
   if not keys then return nil end
@@ -32,7 +37,8 @@ local function layoutOf(words)
     end
     return count
   end
-  -- A key may also have the same text as a number or an option that the server needs to find the keys.
+  -- Mark all words at once and, if that loses a key, one at a time. A key may have the same text as a number
+  -- or an option that the server needs to find the keys.
   if mark(2, #words) < #keys then
     isMarked = {}
     for i = 2, #words do if isNamed[words[i]] then mark(i, i) end end
@@ -42,6 +48,7 @@ local function layoutOf(words)
   return table.concat(layout)
 end
 
+-- Returns the reply's text for one command.
 local function describe(words)
   local found, scope = info(words[1]), 'fixed'
   if found and words[2] and type(found[10]) == 'table' and found[10][1] then
@@ -56,7 +63,7 @@ local function describe(words)
   return layout and (flags.movablekeys and 'none' or flags.module and 'module' or scope) .. ' ' .. layout or ''
 end
 
--- A server that does not know GET answers for no command.
+-- Describe each command. A server that does not know GET answers for none.
 local tells, replies, at = info('get'), {}, 1
 while at <= #ARGV do
   local last = at + ARGV[at]

@@ -1,14 +1,18 @@
 -- Applies the writes of a transaction if the caller still has all its leases, and releases them. A duplicate
--- finds the locks released. The record only tells it what the first call has done.
--- KEYS[1…]            the four keys of release.lua for each lock; then the record; then the keys of the
+-- finds the locks released. The record, a key with the value 'again' or 'failed', tells it what the first
+-- call has done.
+-- KEYS[1…]            the four keys of lock/release.lua for each lock; then the record; then the keys of the
 --                     writes
--- ARGV[1] leasesText  see parts/check-leases.lua
--- ARGV[2] ownChannel  as for release.lua
+-- ARGV[1] leasesText  the caller's leases: see parts/check-leases.lua
+-- ARGV[2] ownChannel  the channel of the caller's process, whose waiters are notified through the reply;
+--                     '' = none
 -- ARGV[3…]            the writes: see parts/read-commands.lua
--- Returns {'done', the reply of release.lua for each lock}. If a write has failed, 'ok' or 'error' and the reply
--- follow for each write. A duplicate gets 'again' in place of 'done', or 'failed' if a write had failed.
--- {'lost' or 'expired', the lock's number} if it has neither written nor released anything. The same holds
--- for the error of parts/admit-writes.lua
+-- Returns one of:
+--   {'done', the reply of lock/release.lua for each lock}; if a write has failed, 'ok' or 'error' and the
+--     reply follow for each write
+--   the same list for a duplicate, with the record in place of 'done', and without the writes' replies
+--   {'lost' or 'expired', the lock's number}, or the error of parts/admit-writes.lua; nothing has been
+--     written or released
 local leasesText, ownChannel = ARGV[1], ARGV[2]
 
 --! check-leases
@@ -17,7 +21,9 @@ local leasesText, ownChannel = ARGV[1], ARGV[2]
 --! script lock/release
 local leases, gone = checkLeases(KEYS, leasesText, 4)
 local record, fields, failedWrites = KEYS[4 * #leases + 1], { 'done', nil }, nil
--- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
+
+-- Write the record, then check and apply the writes. A server that is out of memory refuses only the first
+-- write of a script, so with the record first it refuses all of them or none.
 if not gone and redis.call('set', record, 'again', 'px', tostring(COMMIT_TTL_MS), 'nx') then
   local refusal, writes, afterWrites = admitWrites(KEYS, 4 * #leases + 2, ARGV, 3, record)
   if refusal then
@@ -30,9 +36,12 @@ if not gone and redis.call('set', record, 'again', 'px', tostring(COMMIT_TTL_MS)
   end
   if afterWrites then afterWrites() end
 else
+  -- With a record, this is a duplicate. Without one, a lease has ended before the commit.
   fields[1] = redis.call('get', record)
   if not fields[1] then return gone end
 end
+
+-- Release each lock. The arguments are `expected`, `own`, no entry, no stamp, and `takenMs`.
 for i = 1, #leases do
   local value, takenMs = leases[i][1], leases[i][2]
   local keys = { KEYS[4 * i - 3], KEYS[4 * i - 2], KEYS[4 * i - 1], KEYS[4 * i] }

@@ -1,9 +1,13 @@
 -- Runs the caller's commands atomically if it still has all its leases. A duplicate call does nothing.
--- KEYS[1…]            the locks; then the guard key of each; then the commands' keys. A guard key has the
---                     lease's last call, 'value number', for a day, since the lease may be renewed before the
---                     call is sent again. guard-end.lua shortens that
--- ARGV[1] leasesText  see parts/check-leases.lua
--- ARGV[2] callNumber  of this call, from 1; '' for reads, which may run twice and need no guard keys
+--
+-- A lock's guard key has its lease's last call as 'holderId:token number', such as
+-- 'hf1-…:1767225600000000 3'. It stays for a day, since the lease may be renewed before the call is sent
+-- again. guard-end.lua shortens that.
+--
+-- KEYS[1…]            the locks; then the guard key of each; then the commands' keys
+-- ARGV[1] leasesText  the caller's leases: see parts/check-leases.lua
+-- ARGV[2] callNumber  counts the lease's calls from 1; '' for reads that may run twice, and need no guard
+--                     keys
 -- ARGV[3] callRole    'guard', or the 'reads' or 'writes' of a transaction
 -- ARGV[4…]            the commands: see parts/read-commands.lua
 -- Returns {'done', 'ok' or 'error', reply, …} with one pair for each command; {'lost' or 'expired', the
@@ -20,18 +24,26 @@ local leasesText, callNumber, callRole = ARGV[1], ARGV[2], ARGV[3]
 local leases, gone = checkLeases(KEYS, leasesText, 1)
 local count, role = #leases, callRole
 if callNumber == '' then return gone or runReads(KEYS, count + 1, ARGV, 4, 'done') end
+
+-- Recognise a duplicate. This comes before reporting a loss, since the first call has run under the lease.
 for i, lease in ipairs(leases) do
   local lastValue, last = string.match(redis.call('get', KEYS[count + i]) or '', '^(%S+) (%d+)$')
   if lastValue == lease[1] and tonumber(last) >= tonumber(callNumber) then return { 'again' } end
 end
 if gone then return gone end
+
+-- Refuse a transaction's writes as a whole, before any of them runs.
 local refusal, commands, afterWrites
 if role == 'writes' then refusal, commands, afterWrites = admitWrites(KEYS, 2 * count + 1, ARGV, 4, KEYS[count]) end
 if refusal then return refusal end
--- A server that is out of memory refuses only the first write of a script, so this comes before the commands.
+
+-- Record the call. A server that is out of memory refuses only the first write of a script, so this comes
+-- before the commands.
 for i, lease in ipairs(leases) do
   redis.call('set', KEYS[count + i], lease[1] .. ' ' .. callNumber, 'px', tostring(DAY_MS))
 end
+
+-- Run the commands.
 if role == 'reads' then return runReads(KEYS, 2 * count + 1, ARGV, 4, 'done') end
 commands = commands or readCommands(KEYS, 2 * count + 1, ARGV, 4)
 runCommands(commands)
