@@ -1,6 +1,6 @@
--- Returns what protocol/overload.ts needs to tell whether a queue is overloaded: {{record, …}, {class, ticket,
--- …}}, all strings. The second list covers 100 waiters at each end of the queue, for the classes that have a
--- record. See overload-record.lua for records and classes.
+-- Returns what protocol/overload.ts needs to tell whether a queue is overloaded: {{record, …}, {class,
+-- ticket, …}}, all strings. The second list covers 100 waiters at each end of the queue, for the classes that
+-- have a record. See overload-record.lua for records and classes.
 local function overloadState(queue, offers)
   local records = redis.call('zrange', offers, '-1', '(0', 'byscore')
   local classes, waiters = {}, {}

@@ -24,8 +24,8 @@ local nowMs = nowUs / 1000
 local latest = holder or token
 local mark = redis.call('get', forgottenKey)
 if not mark or string.match(mark, '^%d+') ~= latest then mark = string.format('%s %.3f', latest, nowMs) end
--- The mark has to outlast the run, or else the 10 s for which the result stays. A server that is out of
--- memory accepts a SET only after another write.
+-- The mark has to outlast the run in progress or, without one, the 10 s for which the result stays. A server
+-- that is out of memory accepts a SET only after another write.
 local markMs = holder and tostring(DAY_MS) or '11000'
 redis.call('pexpire', forgottenKey, markMs)
 redis.call('set', forgottenKey, mark, 'px', markMs)
