@@ -67,7 +67,7 @@ export function whenOnline<Client extends Emitter>(
  */
 class OfflineQueue<Client extends Emitter> {
   private readonly waiting = new Set<Waiting>();
-  /** An event that is never emitted. An emitter with a listener for it has this queue's other listeners too. */
+  /** An event that is never emitted. An emitter with a listener for it has the other listeners too. */
   private readonly marker = Symbol('holdfast');
   /** The latest client that got the listeners: the real one behind a wrapper, which its `on` returns. */
   private watched: Client | undefined;

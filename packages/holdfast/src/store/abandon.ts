@@ -1,8 +1,8 @@
 import type { CallLimits } from './target.ts';
 
 /**
- * Runs a call that writes for the user. Once it has rejected, none of its writes that still wait is sent. If it
- * resolves, they all are: a quorum's node that was down needs them.
+ * Runs a call that writes for the user. Once it has rejected, none of its writes that still wait is sent.
+ * If it resolves, they all are: a quorum's node that was down needs them.
  */
 export function abandonOnRejection<T>(
   limits: CallLimits,

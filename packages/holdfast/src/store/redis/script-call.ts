@@ -9,7 +9,7 @@ export interface ScriptCall {
   readonly keys: readonly string[];
   readonly args: readonly string[];
   readonly limits?: CallLimits;
-  /** The arguments for the part that has to arrive even if the call is abandoned. Without them, it is dropped. */
+  /** For the part that has to arrive even if the call is abandoned. Without them, the call is dropped. */
   readonly argsIfAbandoned?: readonly string[];
 }
 

@@ -265,7 +265,7 @@ test.concurrent.for(['node-redis 5 createCluster', 'node-redis 6 createCluster']
     const made = await clusters[kind]?.(cluster.ports);
     const { client, end } = made as Made;
     onTestFinished(end);
-    const [name, { server }] = [`{${ON_SHARD[0]}}`, cluster.nodes[0] as ClusterNode];
+    const [name, { server }] = [ON_SHARD[0], cluster.nodes[0] as ClusterNode];
     const admin = await connectResp(server); // ends with its server
     await using holdfast = impatient(client);
     const commit = await beginTransaction(holdfast, name);

@@ -1,4 +1,4 @@
-/** Clients that use the offline queue, behind a proxy that a test can take down. The server keeps its data. */
+/** Clients that use the offline queue, behind a proxy that a test can take down. */
 import type { EventEmitter } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createClientPool } from 'redis';
