@@ -48,6 +48,8 @@ export interface InventoryEntry {
   readonly silenced?: string;
   /** A caveat about a judged lock. */
   readonly note?: string;
+  /** What to check, if the reviewer has a doubt about this place. */
+  readonly check?: string;
   /** `file:line` of the other places that belong to it: its script, a wrapper, further commands. */
   readonly via?: readonly string[];
   readonly context?: Context;

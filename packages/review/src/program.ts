@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { Command, CommanderError } from 'commander';
 import { UsageError } from './files/find.ts';
 import type { Finding } from './finding.ts';
+import { doubtsOf, inventoryWithChecks, messageOf, placeOf } from './report/doubts.ts';
 import { page } from './report/page.ts';
 import { sarif } from './report/sarif.ts';
 import { caveats, printable, skippedFolders, summary } from './report/summary.ts';
@@ -87,13 +88,16 @@ async function run(paths: readonly string[], options: Options): Promise<number> 
   if (options.html !== undefined) await writeFile(options.html, page(done));
   if (options.json)
     process.stdout.write(
-      `${JSON.stringify(options.inventory ? done.inventory : done.findings.map(plain), null, 2)}\n`,
+      `${JSON.stringify(options.inventory ? inventoryWithChecks(done) : done.findings.map(plain), null, 2)}\n`,
     );
   else if (options.sarif) process.stdout.write(sarif(done));
   else if (options.inventory) process.stdout.write(terminalInventory(done));
   else if (options.html === undefined) process.stdout.write(terminal(done));
   else print(process.stdout, [...summary(done), `Wrote ${printable(options.html)}`]);
   if (options.json || options.sarif) printCaveats(done);
+  // Programs take every item of this array for a bug, so the doubts stay out of it.
+  if (options.json && !options.inventory)
+    for (const doubt of doubtsOf(done)) warn(`${placeOf(doubt)}: ${messageOf(doubt)}`);
   return options.exitCode && done.findings.length > 0 ? 1 : 0;
 }
 

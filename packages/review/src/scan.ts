@@ -30,6 +30,8 @@ export interface Scan {
   readonly skipped: ReadonlyMap<Skipped, readonly string[]>;
   /** Files with a syntax error in code that may concern a lock. */
   readonly broken: readonly string[];
+  /** For a broken or skipped file, the lines to look at, if they are known. */
+  readonly unreadLines: ReadonlyMap<string, readonly number[]>;
   /** The folders of third-party code that were skipped. */
   readonly vendored: readonly string[];
   /** The other folders that were skipped, by reason. */
@@ -51,7 +53,7 @@ export async function scan(
   { exclude = [], includeTests = false, progress }: ScanOptions = {},
 ): Promise<Scan> {
   const { files, unsupported, vendored, unlisted } = await findFiles(paths, exclude);
-  const { sources, lines, skipped } = await load(files, unsupported, (done) =>
+  const { sources, lines, skipped, unreadLines } = await load(files, unsupported, (done) =>
     progress?.('reading', done, files.length),
   );
   let analysed = 0;
@@ -87,7 +89,7 @@ export async function scan(
     if (silence?.reason === '') missingReasons.push(`${verdict.file}:${verdict.line}`);
     return { ...entryOf(verdict, source), ...(silence?.reason && { silenced: silence.reason }) };
   });
-  const broken = sources.filter((source) => source.broken).map(({ path }) => path);
+  const broken = sources.filter((source) => source.brokenLines.length > 0).map(({ path }) => path);
   return {
     findings,
     inTests,
@@ -98,6 +100,7 @@ export async function scan(
     lines,
     skipped,
     broken,
+    unreadLines,
     vendored,
     unlisted,
     missingReasons,

@@ -134,15 +134,17 @@ test('there is no all-clear while a possible lock is not understood', { tags: ['
   const path = project('unclear', { 'grab.lua': ORPHAN });
   const { code, stdout } = await review(path, '--exit-code');
   expect(code).toBe(0);
-  expect(stdout).toContain('1 possible lock of medium or low priority; --inventory lists it');
+  expect(stdout).toContain('unclear/grab.lua:1  possible lock');
   expect(stdout).toContain('The review of 1 file (1 line) is inconclusive: 1 possible lock not understood.');
   expect(stdout).not.toContain('No bugs found');
   expect(await review(path, '--json', '--html', 'unclear.html')).toEqual({
     code: 0,
     stdout: '[]\n',
-    stderr: 'holdfast: 1 possible lock not understood; see --inventory\n',
+    stderr: expect.stringMatching(
+      /^holdfast: 1 possible lock not understood; see --inventory\nholdfast: unclear\/grab.lua:1: Possible lock.* Check /,
+    ),
   });
-  expect(readFileSync(join(folder, 'unclear.html'), 'utf8')).toContain('1 possible lock of medium or low');
+  expect(readFileSync(join(folder, 'unclear.html'), 'utf8')).toContain('unclear/grab.lua:1  possible lock');
 });
 
 test('the inventory gives each place a status and a timeout, also without a caller or a release', {

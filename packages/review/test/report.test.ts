@@ -1,10 +1,14 @@
 /** What the report says: its fixes, its keys, its ranking and its last line. */
+
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, expect, test, vi } from 'vitest';
 import { readableKey } from '../src/inventory/keys.ts';
+import { inventoryWithChecks } from '../src/report/doubts.ts';
+import { page } from '../src/report/page.ts';
+import { sarif } from '../src/report/sarif.ts';
 import { terminal, terminalInventory } from '../src/report/terminal.ts';
 import { type Scan, scan } from '../src/scan.ts';
 
@@ -155,10 +159,45 @@ test.for<[string, string]>([
   expect(report).not.toContain('No bugs found');
 });
 
-test('only possible locks of high priority are printed, and the others are counted', async () => {
+test.for<[string, string, string, number?]>([
+  ['an unknown timeout', 'a.py', SOUND.replace('9', 'settings.TTL'), 2],
+  ['a note', 'a.py', '\ndef acquire(me): return redis.set("lock:a", me, nx=True, ex=9)', 2],
+  ['a possible lock', 'a.py', '\ndef f(): return store.put("lock:a", 1)', 2],
+  ['a possible lock in a test', 'test_a.py', 'def f():\n    return\n    redis.setnx("lock:a", 1)', 3],
+  ['a bug in a test', 'test_a.py', SOUND.replace(', timeout=9', ''), 2],
+  ['a syntax error', 'a.js', '\nfunction lock(redis) {\n  a = = 1;\n}', 3],
+  ['an unsupported language', 'a.rs', 'use redis;\ncon.set_nx("a", 1);', 2],
+  ['a file that is too large', 'a.py', '#'.repeat(1_000_001)],
+])('every format says where %s is and what to check', async ([, file, text, line]) => {
+  const folder = mkdtempSync(join(root, 'project-'));
+  writeFileSync(join(folder, file), text);
+  const done = await scan([folder]);
+  const listed = inventoryWithChecks(done);
+  expect(listed).toMatchObject([{ line: line ?? 1, check: expect.stringMatching(/^Check /) }]);
+  const check = String(listed[0]?.check);
+  for (const report of [terminal(done, 500), terminalInventory(done, 500), page(done)]) {
+    expect(report).toContain(line ? `${file}:${line}` : file);
+    expect(report).toContain(check);
+  }
+  const { results, invocations } = JSON.parse(sarif(done)).runs[0];
+  const [{ message, locations }] = invocations[0].toolExecutionNotifications;
+  expect(results).toEqual([]);
+  expect(message.text).toContain(check);
+  expect(locations[0].physicalLocation).toEqual({
+    artifactLocation: { uri: expect.stringContaining(file) },
+    region: line && { startLine: line },
+  });
+});
+
+test('the page escapes the key of a lock in doubt', async () => {
+  const html = page(await review({ 'a.py': SOUND.replace('9', 'settings.TTL').replace('job', '<img>') }));
+  expect(html).toContain('&#60;img&#62;');
+  expect(html).not.toContain('<img>');
+});
+
+test('all possible locks are printed, those of high priority first', async () => {
   const report = terminal(await review({ 'a.js': possible('') }), 200);
-  expect(report.match(/a\.js:\d/g)).toEqual(['a.js:4']);
-  expect(report).toContain('1 more possible lock of medium or low priority; --inventory lists it');
+  expect(report.match(/a\.js:\d/g)).toEqual(['a.js:4', 'a.js:1']);
 });
 
 test.for([

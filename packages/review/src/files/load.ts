@@ -1,7 +1,7 @@
 /** Reads the files and parses those that may involve a lock. */
 
 import { LUA } from '../analysis/script.ts';
-import { push } from '../multimap.ts';
+import { groupBy, push } from '../multimap.ts';
 import type { Unit } from '../syntax/code.ts';
 import { parse, prepare } from '../syntax/parse.ts';
 import { LOCK_KEY, REDIS, words } from '../vocabulary.ts';
@@ -13,14 +13,15 @@ export interface Source extends SourceFile {
   readonly text: string;
   /** Absent for Lua, which is parsed where it is sent. */
   readonly unit?: Unit;
-  /** It has a syntax error in code that may concern a lock. */
-  readonly broken: boolean;
+  /** The lines of its syntax errors in code that may concern a lock. */
+  readonly brokenLines: readonly number[];
 }
 
 export interface Loaded {
   readonly sources: readonly Source[];
   readonly lines: number;
   readonly skipped: ReadonlyMap<Skipped, readonly string[]>;
+  readonly unreadLines: ReadonlyMap<string, readonly number[]>;
 }
 
 /** A test or example is parsed only if it may acquire something itself. */
@@ -30,12 +31,20 @@ const ACQUIRES =
 const RELATED =
   /(?<![bc])lock|mutex|semaphore|acquire|\blease|[.>:]\w*(incr|bump)|cache\W{1,2}(del|evict|forget|remove)|stringincrement|\.lua\b/i;
 
+const LOCK_WORD = /(?<![bc])lock(?!file)|mutex|semaphore|\bnx\b/i;
+
 /** Whether a file that cannot be parsed deserves a mention. */
 function mayLock(text: string): boolean {
   return (
     /\bset_?nx|setIfAbsent|redlock|\bset\b.{0,200}\bnx\b/i.test(text) ||
-    (REDIS.test(text) && /(?<![bc])lock(?!file)|mutex|semaphore|\bnx\b/i.test(text))
+    (REDIS.test(text) && LOCK_WORD.test(text))
   );
+}
+
+/** The first line that may take a lock, or else the first that mentions one. */
+function firstLockLine(text: string): number {
+  const lines = text.split('\n');
+  return lines.findIndex(mayLock) + 1 || lines.findIndex((line) => LOCK_WORD.test(line)) + 1 || 1;
 }
 
 const LOCK_COMMAND =
@@ -59,6 +68,11 @@ export async function load(
 ): Promise<Loaded> {
   const sources: Source[] = [];
   const skipped = new Map<Skipped, string[]>();
+  const unreadLines = new Map<string, readonly number[]>();
+  const skipSuspect = (reason: Skipped, path: string, text: string): void => {
+    push(skipped, reason, path);
+    unreadLines.set(path, [firstLockLine(text)]);
+  };
   let lines = 0;
   await prepare('lua');
   for (const [i, file] of files.entries()) {
@@ -76,12 +90,12 @@ export async function load(
     if (!file.named && file.language === 'javascript' && isMinified(text)) {
       // Short words such as `nx` also occur as minified names.
       if (/\b(io)?redis|valkey|upstash|\bsetnx/i.test(text) && mayLock(text))
-        push(skipped, 'minified', file.path);
+        skipSuspect('minified', file.path, text);
       continue;
     }
     lines += text.split('\n').length;
     if (file.language === 'lua') {
-      if (LUA.test(text)) sources.push({ ...file, text, broken: false });
+      if (LUA.test(text)) sources.push({ ...file, text, brokenLines: [] });
     } else if (
       (file.context === undefined && (REDIS.test(text) || RELATED.test(text) || /[bc]Lock/.test(text))) ||
       ACQUIRES.test(text)
@@ -91,19 +105,24 @@ export async function load(
   for (const path of unsupported) {
     const read = await readSource(path);
     if ('text' in read && !isGenerated(path, read.text) && mayLock(read.text))
-      push(skipped, 'unsupported language', path);
+      skipSuspect('unsupported language', path, read.text);
   }
-  return { sources, lines, skipped };
+  for (const { path, brokenLines } of sources) if (brokenLines.length > 0) unreadLines.set(path, brokenLines);
+  return { sources, lines, skipped, unreadLines };
 }
 
 async function parsed(file: SourceFile, text: string): Promise<Source> {
   await prepare(file.language);
   try {
     const { unit, unparsed } = parse(file.path, file.language, text);
-    return { ...file, text, unit, broken: [...new Set(unparsed)].some((part) => concernsLock(part, text)) };
+    const brokenLines = groupBy(unparsed, (part) => part.text).flatMap(([first]) =>
+      concernsLock(first.text, text) ? first.line : [],
+    );
+    return { ...file, text, unit, brokenLines };
   } catch (error) {
     // Nested deeper than the stack allows.
-    if (error instanceof RangeError) return { ...file, text, broken: concernsLock(text, text) };
+    if (error instanceof RangeError)
+      return { ...file, text, brokenLines: concernsLock(text, text) ? [firstLockLine(text)] : [] };
     throw error;
   }
 }

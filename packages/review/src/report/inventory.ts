@@ -1,11 +1,16 @@
-/** The inventory and the findings in tests, as titled lists for the terminal and the page. */
+/** The inventory and the doubts, as titled lists for the terminal and the page. */
+
 import type { InventoryEntry } from '../finding.ts';
+import { groupBy } from '../multimap.ts';
 import type { Scan } from '../scan.ts';
-import { entries, mayNeverExpire, pluralise, printable, ranked } from './summary.ts';
+import { type Doubt, doubtsOf, inventoryWithChecks, placeOf } from './doubts.ts';
+import { mayNeverExpire, printable, ranked } from './summary.ts';
 
 export interface Section {
   readonly title: string;
   readonly rows: readonly string[];
+  /** What to check in each row. */
+  readonly check?: string;
 }
 
 const TITLES: Readonly<Record<InventoryEntry['status'], string>> = {
@@ -34,39 +39,33 @@ function row(entry: InventoryEntry): string {
   return printable(cells.filter(Boolean).join('  '));
 }
 
-const filled = (sections: readonly Section[]): Section[] => sections.filter(({ rows }) => rows.length > 0);
-
-export function inventorySections({ inventory }: Scan): Section[] {
-  return filled(
-    Object.entries(TITLES).map(([status, title]) => ({
+export function inventorySections(scan: Scan): Section[] {
+  const inventory = ranked(inventoryWithChecks(scan));
+  return Object.entries(TITLES)
+    .map(([status, title]) => ({
       title,
-      rows: ranked(inventory.filter((entry) => entry.status === status)).map(row),
-    })),
-  );
+      rows: inventory
+        .filter((entry) => entry.status === status)
+        .map((entry) => (entry.check ? `${row(entry)}  ${entry.check}` : row(entry))),
+    }))
+    .filter(({ rows }) => rows.length > 0);
 }
+
+const DOUBT_TITLES: Readonly<Record<Doubt['kind'], string>> = {
+  test: 'In tests and examples (--include-tests reports them in full)',
+  note: 'Notes',
+  timeout: 'Locks with an unknown timeout',
+  possible: `${TITLES['not-understood']} (silence one with the comment "holdfast-ignore possible-lock: REASON")`,
+  unread: 'Not read completely',
+};
 
 /** What follows the findings in every report. */
 export function caveatSections(scan: Scan): Section[] {
-  const possible = entries(scan, 'not-understood');
-  const high = possible.filter(({ priority }) => priority === 'high');
-  const rest = possible.length - high.length;
-  const counted = `${pluralise(rest, high.length > 0 ? 'more possible lock' : 'possible lock')} of medium or low priority; --inventory lists ${rest === 1 ? 'it' : 'them'}`;
-  return filled([
-    {
-      title: 'In tests and examples (--include-tests reports them in full)',
-      rows: scan.inTests.map(({ file, line, context, fault }) =>
-        printable(`${file}:${line}  [${context}]  ${fault}`),
-      ),
-    },
-    {
-      title: 'Notes',
-      rows: entries(scan, 'judged')
-        .filter(({ note }) => note)
-        .map(row),
-    },
-    {
-      title: `${TITLES['not-understood']}${high.length > 0 ? ' (silence one with the comment "holdfast-ignore possible-lock: REASON")' : ''}`,
-      rows: [...high.map(row), ...(rest > 0 ? [counted] : [])],
-    },
-  ]);
+  return groupBy(doubtsOf(scan), ({ kind, check }) => `${kind} ${check}`).map((doubts) => ({
+    title: DOUBT_TITLES[doubts[0].kind],
+    check: doubts[0].check,
+    rows: doubts.map((one) =>
+      one.entry && one.kind !== 'test' ? row(one.entry) : printable(`${placeOf(one)}  ${one.reason}`),
+    ),
+  }));
 }

@@ -34,6 +34,7 @@ const POLICY = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; 
 const STYLE = `
 pre { overflow-x: auto; padding: .6rem .8rem; border: 1px solid var(--rule); border-radius: 8px; background: var(--panel);
   font: .85rem/1.5 ui-monospace, "DejaVu Sans Mono", Menlo, Consolas, monospace; }
+pre.places { white-space: pre-wrap; overflow-wrap: anywhere; }
 pre mark { background: var(--wrong); color: inherit; display: block; }
 article { border-top: 1px solid var(--rule); margin-top: 1.6rem; }`;
 
@@ -63,8 +64,8 @@ ${faults.map((fault) => section(fault, bugs, drawn)).join('\n')}
 ${faults.length > 0 ? scripts(scan.findings) + drawn.key : ''}
 ${caveatSections(scan)
   .map(
-    ({ title, rows }) =>
-      `<section><h2>${escaped(title)}</h2><pre>${escaped(rows.join('\n'))}</pre></section>`,
+    ({ title, rows, check = '' }) =>
+      `<section><h2>${escaped(title)}</h2><p>${escaped(check)}</p><pre class="places">${escaped(rows.join('\n'))}</pre></section>`,
   )
   .join('\n')}
 </main>

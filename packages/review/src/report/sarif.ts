@@ -8,7 +8,7 @@ import type { Rule } from '../rules/rule.ts';
 import { RULES } from '../rules/rules.ts';
 import { ttlOf } from '../rules/ttl.ts';
 import type { Scan } from '../scan.ts';
-import { entries } from './summary.ts';
+import { doubtsOf, messageOf } from './doubts.ts';
 
 /** Silenced findings are left out, because GitHub ignores `suppressions` and would raise alerts for them. */
 export function sarif(scan: Scan): string {
@@ -24,11 +24,16 @@ export function sarif(scan: Scan): string {
       defaultConfiguration: { level: 'warning' },
     };
   });
-  const toolExecutionNotifications = entries(scan, 'not-understood').map(({ file, line, reason }) => ({
+  const toolExecutionNotifications = doubtsOf(scan).map((doubt) => ({
     level: 'note',
-    message: { text: `Possible lock, not understood: ${reason}` },
+    message: { text: messageOf(doubt) },
     locations: [
-      { physicalLocation: { artifactLocation: { uri: uriOf(file) }, region: { startLine: line } } },
+      {
+        physicalLocation: {
+          artifactLocation: { uri: uriOf(doubt.file) },
+          ...(doubt.line && { region: { startLine: doubt.line } }),
+        },
+      },
     ],
   }));
   const occurrences = new Map<string, number>();

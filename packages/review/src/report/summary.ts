@@ -1,7 +1,9 @@
 /** What was reviewed, and what was left out. */
+
 import type { InventoryEntry } from '../finding.ts';
 import type { Scan } from '../scan.ts';
 import { bugsOf } from './bugs.ts';
+import { unreadFiles, unreadFolders } from './unread.ts';
 
 /** Control and bidirectional formatting characters, which could disguise source text. */
 const CONTROL_CHARACTERS = /[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
@@ -111,19 +113,10 @@ export function summary(scan: Scan): string[] {
   return [headline(scan), ...rest];
 }
 
-/** Why the review is inconclusive. Generated and binary files are not the user's source code. */
+/** Why the review is inconclusive. `doubts.ts` has the places. */
 export function inconclusiveReasons(scan: Scan): string[] {
-  const unread = [
-    scan.broken,
-    scan.skipped.get('too large') ?? [],
-    scan.skipped.get('minified') ?? [],
-    scan.skipped.get('not readable') ?? [],
-    scan.skipped.get('unsupported language') ?? [],
-  ].flat().length;
-  const missing = [
-    scan.unlisted.get('submodule not checked out') ?? [],
-    scan.unlisted.get('not readable') ?? [],
-  ].flat().length;
+  const unread = unreadFiles(scan).length;
+  const missing = unreadFolders(scan).length;
   return [
     ...caveats(scan),
     ...(unread > 0 ? [`${pluralise(unread, 'file')} not read completely`] : []),

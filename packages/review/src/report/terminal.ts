@@ -44,10 +44,11 @@ function hint(command: string, columns: number): string[] {
   ];
 }
 
-function list({ title, rows }: Section, columns: number): string[] {
+function list({ title, rows, check }: Section, columns: number): string[] {
   return [
     ...painted('bold', wrapped(`${title}:`, columns)),
     ...rows.flatMap((row) => wrapped(`  ${row}`, columns, '      ')),
+    ...(check ? wrapped(`  ${check}`, columns, '  ') : []),
     '',
   ];
 }

@@ -45,8 +45,8 @@ export async function prepare(language: Language): Promise<void> {
 
 export interface Parsed {
   readonly unit: Unit;
-  /** For each syntax error, the source of the function or statement around it. */
-  readonly unparsed: readonly string[];
+  /** For each syntax error, its line and the source of the function or statement around it. */
+  readonly unparsed: readonly { readonly line: number; readonly text: string }[];
 }
 
 export function parse(path: string, language: Language, source: string): Parsed {
@@ -60,7 +60,10 @@ export function parse(path: string, language: Language, source: string): Parsed 
   if (language === 'go')
     for (const [, file = '', name = ''] of source.matchAll(/\/\/go:embed\s+(\S+\.lua)\s+(?:var\s+)?(\w+)/g))
       reader.unit.constants.set(name, { is: 'constant', value: file, line: 1 });
-  const unparsed = errorsIn(tree.rootNode).map((error) => surroundingsOf(error, source));
+  const unparsed = errorsIn(tree.rootNode).map((error) => ({
+    line: error.startPosition.row + 1,
+    text: surroundingsOf(error, source),
+  }));
   tree.delete();
   return { unit: reader.unit, unparsed };
 }

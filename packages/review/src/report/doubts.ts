@@ -1,0 +1,91 @@
+/** The places that make a review inconclusive, each with what to check. Every format lists these. */
+import type { InventoryEntry } from '../finding.ts';
+import type { Scan } from '../scan.ts';
+import { entries, ranked } from './summary.ts';
+import { unreadPlaces } from './unread.ts';
+
+export interface Doubt {
+  readonly kind: 'test' | 'note' | 'timeout' | 'possible' | 'unread';
+  readonly file: string;
+  /** Absent if it concerns a whole file or folder. */
+  readonly line?: number;
+  readonly reason: string;
+  /** What the reader should do, in full sentences. */
+  readonly check: string;
+  readonly entry?: InventoryEntry | undefined;
+}
+
+const CHECKS = {
+  test: 'Check that the lock is misused on purpose.',
+  note: 'Check that the note does not let two holders overlap or leave the lock behind.',
+  timeout: 'Check that every caller and every setting gives it a positive expiry.',
+  possible: 'Check whether it is a lock, and if so, that it expires and that only its holder releases it.',
+};
+
+export function doubtsOf(scan: Scan): Doubt[] {
+  const { inventory, inTests } = scan;
+  const about = (entry: InventoryEntry, kind: keyof typeof CHECKS, reason = ''): Doubt => ({
+    kind,
+    file: entry.file,
+    line: entry.line,
+    reason,
+    check: (kind === 'timeout' && entry.check) || CHECKS[kind],
+    entry,
+  });
+  const judged = entries(scan, 'judged');
+  const possible = ranked(
+    inventory.filter(({ status, silenced }) => status === 'not-understood' && !silenced),
+  );
+  return [
+    ...inTests.map(
+      ({ file, line, context, fault, lock }): Doubt => ({
+        kind: 'test',
+        file,
+        line,
+        reason: `[${context}]  ${fault}`,
+        check: CHECKS.test,
+        entry: inventory.find((one) => `${one.file}:${one.line}` === lock),
+      }),
+    ),
+    ...judged.filter(({ note }) => note).map((one) => about(one, 'note', one.note)),
+    ...judged.filter(({ timeout }) => timeout === 'unknown').map((one) => about(one, 'timeout', one.key)),
+    ...possible.map((one) => about(one, 'possible', one.reason)),
+    ...unreadPlaces(scan).map((place): Doubt => ({ kind: 'unread', ...place })),
+  ];
+}
+
+export const placeOf = ({ file, line }: Doubt): string => (line === undefined ? file : `${file}:${line}`);
+
+const LABELS: Readonly<Record<Doubt['kind'], string>> = {
+  test: 'Bug outside production code',
+  note: 'Note',
+  timeout: 'Unknown timeout',
+  possible: 'Possible lock, not understood',
+  unread: 'Not read completely',
+};
+
+export const messageOf = ({ kind, reason, check }: Doubt): string => `${LABELS[kind]}: ${reason}. ${check}`;
+
+/** The inventory with a `check` for each doubt. Code that was not read becomes a possible lock. */
+export function inventoryWithChecks(scan: Scan): InventoryEntry[] {
+  const doubts = doubtsOf(scan);
+  const listed = scan.inventory.map((entry) => {
+    const checks = new Set(doubts.filter((one) => one.entry === entry).map(({ check }) => check));
+    return checks.size > 0 ? { ...entry, check: [...checks].join(' ') } : entry;
+  });
+  const unread = unreadPlaces(scan).map(
+    ({ file, line = 1, reason, check }): InventoryEntry => ({
+      file,
+      line,
+      status: 'not-understood',
+      kind: 'lock',
+      key: '{…}',
+      timeout: 'unknown',
+      faults: [],
+      reason,
+      priority: 'low',
+      check,
+    }),
+  );
+  return [...listed, ...unread];
+}
