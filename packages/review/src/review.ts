@@ -1,9 +1,11 @@
 /**
  * From parsed files to verdicts: list the candidates, interpret the code around them, and judge the paths.
  */
+
 import { basename } from 'node:path';
 import { CallGraph } from './analysis/call-graph.ts';
 import { Interpreter, type Path } from './analysis/interpreter.ts';
+import { markSpelledCommands } from './analysis/spelled-commands.ts';
 import { type Project, SymbolTable } from './analysis/symbols.ts';
 import { isTestFunction } from './files/context.ts';
 import type { Source } from './files/load.ts';
@@ -21,6 +23,7 @@ import type { Fn } from './syntax/code.ts';
 export function review(project: Project, sources: readonly Source[], onUnit: () => void): Verdict[] {
   const { units, luaFiles } = project;
   const symbols = new SymbolTable(project);
+  markSpelledCommands(units, symbols);
   const candidates = [
     ...units.flatMap((unit) => candidatesIn(unit, symbols)),
     ...[...luaFiles].flatMap(([file, text]) => scriptCandidate(file, text, basename(file))),

@@ -87,6 +87,7 @@ export class CallGraph {
 
   /** Large functions far from any candidate count as opaque work, which leaves the budget to the lock. */
   shouldInline(fn: Fn, shallow: boolean): boolean {
+    if (fn.forwards) return true;
     const { size, locks, releases } = this.#summary(fn);
     if (shallow)
       return (
@@ -147,11 +148,12 @@ export class CallGraph {
       if (code.is !== 'call') return;
       summary.calls.add(code.name);
       const { pattern, key } = this.#candidates.get(code) ?? {};
-      const verb = verbOf(this.#symbols.alias(code.name, fn.unit) ?? code.name);
+      const verb = verbOf(code.spells?.name ?? this.#symbols.alias(code.name, fn.unit) ?? code.name);
       const runsScript =
         this.#symbols.customCommands.has(code.name) ||
         ((usesRedis || isNamed) &&
-          (RUNS_SCRIPT.test(code.name) || (/^(Run|execute)$/.test(code.name) && code.args.length > 1)));
+          (RUNS_SCRIPT.test(code.spells?.name ?? code.name) ||
+            (/^(Run|execute)$/.test(code.name) && code.args.length > 1)));
       // A function that is named like a lock may reach Redis through any helper.
       const mayAcquire = runsScript || (isNamed && (usesRedis || verb === 'set'));
       summary.acquires ||= mayAcquire || pattern !== undefined;

@@ -1,6 +1,7 @@
 /** Call resolution: by the receiver's class, by its declared type, or else by name.  */
 
 import { basename, dirname } from 'node:path';
+import { RAW } from '../inventory/patterns.ts';
 import type { Call, Class, Code, Fn, Parameter } from '../syntax/code.ts';
 import { verbOf } from './command.ts';
 import type { Scope } from './scope.ts';
@@ -109,6 +110,8 @@ function byReceiver(
     ),
   );
   if (typed.length > 0) return best(typed);
+  const forwarder = call.spells && best(callable.filter(({ forwards }) => forwards));
+  if (forwarder !== undefined && !RAW.test(call.name)) return forwarder;
   if (COMMON_NAME.test(call.name) || (isCommand && verbOf(call.name) !== 'setnx')) return undefined;
   if (isCommand && (scope.unit.language === 'go' || !/util|service|helper|cache|store|manager/i.test(name)))
     return undefined;

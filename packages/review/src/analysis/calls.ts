@@ -9,7 +9,8 @@ import { callOf } from '../syntax/common.ts';
 import { keyNameOf } from '../syntax/walk.ts';
 import { amountAfter, checked, weakest, withAmount } from './amount.ts';
 import { resolveCallee } from './callee.ts';
-import { commandOf } from './command.ts';
+import { type Command, commandOf } from './command.ts';
+import { commandWords, forwardedCommand } from './forwarders.ts';
 import { groupOf, isEnd } from './group.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invoke, invokeValue } from './invoke.ts';
@@ -42,7 +43,8 @@ export function call(interpreter: Interpreter, call: Call, state: State, scope: 
     const args = call.args.map(
       ({ name }, i): Arg => ({ ...(name && { name }), value: checked(values[i + of.length] ?? NULL, next) }),
     );
-    const outcomes = callWith(interpreter, call, receiver, args, next, scope);
+    const isEval = /^eval/i.test(call.spells?.name ?? '');
+    const outcomes = callWith(interpreter, call, receiver, isEval ? commandWords(args) : args, next, scope);
     const amount = amountAfter(call.name, receiver, args);
     return amount ? outcomes.map((one) => ({ ...one, value: withAmount(one.value, amount) })) : outcomes;
   });
@@ -61,6 +63,14 @@ function callWith(
   const { language } = scope.unit;
 
   const { names, symbols, callGraph } = interpreter;
+
+  const send = (command: Command): Outcome[] => {
+    const keyName = keyNameOf(call, language);
+    const sent = interpreter.sender.send({ ...command, keyName }, of, state, scope, line);
+    return withCallback(interpreter, sent, args, scope, line);
+  };
+  const forwarded = forwardedCommand(call, scope);
+  if (forwarded !== undefined) return send(forwarded);
 
   const alias = symbols.alias(name, scope.unit);
   const callee = alias === undefined ? calleeValue(interpreter, call, of, state, scope) : undefined;
@@ -216,14 +226,7 @@ function callWith(
   }
 
   const command = commandOf(alias ?? name, of, args, language);
-  if (command === undefined) return languageCall(interpreter, call, of, args, state, scope);
-  return withCallback(
-    interpreter,
-    interpreter.sender.send({ ...command, keyName: keyNameOf(call, language) }, of, state, scope, line),
-    args,
-    scope,
-    line,
-  );
+  return command === undefined ? languageCall(interpreter, call, of, args, state, scope) : send(command);
 }
 
 /** The value that is called, if a variable, a field or a property holds it. */

@@ -49,6 +49,7 @@ export function invoke(
     unit: fn.unit,
     caller,
     callLine: line,
+    args,
     ...(outer && fn.name !== '' && outer.fn === fn ? {} : outer && { outer }),
     ...(self && { self }),
     ...(block && { block }),

@@ -1,7 +1,7 @@
 /** Scopes and path state. Both are immutable, because a path may fork. */
 import type { Class, Code, Fn, Unit } from '../syntax/code.ts';
 import type { Event } from './event.ts';
-import { shapeOf, type Value } from './value.ts';
+import { type Arg, shapeOf, type Value } from './value.ts';
 
 /** A call frame. */
 export interface Scope {
@@ -20,6 +20,8 @@ export interface Scope {
   readonly block?: Value;
   /** The identifiers in the first argument of the call. */
   readonly keyName?: string;
+  /** The arguments of the call. */
+  readonly args?: readonly Arg[];
 }
 
 interface Variable {

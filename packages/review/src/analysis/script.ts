@@ -80,6 +80,9 @@ export function scriptArguments(given: readonly Arg[], script: Script): ScriptAr
   if (script.keys !== undefined) return split(operands.flatMap(items), script.keys);
   const at = values.findIndex((one) => one.is === 'list' || (isNumber(one) && one === operands[0]));
   if (at < 0) {
+    // A raw command may give the key count as a string.
+    const count = identity(operands[0] ?? NULL);
+    if (/^\d$/.test(count)) return split(operands.slice(1), Number(count));
     const counted = /length|size|len\(|count\(|num_?keys/i.test(identity(operands[0] ?? NULL));
     return split(operands.slice(counted ? 1 : 0), 1);
   }

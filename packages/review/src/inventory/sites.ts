@@ -171,7 +171,8 @@ function sitesIn(fn: Fn, symbols: SymbolTable, compared: Set<string>): Site[] {
   for (const call of calls) {
     if (limited.has(call)) compared.add(call.name);
     const command = verbOfCall(call, call.name);
-    const [key, field] = operandsOf(call, command !== undefined && RAW.test(call.name));
+    const [key, field] =
+      call.spells?.operands ?? operandsOf(call, command !== undefined && RAW.test(call.name));
     if (key === undefined || call.makes) continue;
     const resolve = resolver(call.line);
     const receiver = call.of && 'name' in call.of && call.of.is !== 'call' ? call.of.name : '';

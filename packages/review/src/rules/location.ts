@@ -20,6 +20,7 @@ export interface Location {
 
 /** A function that stands for one command, such as `RedisService.del` or `setCacheObject`. */
 function isWrapper(fn: Fn): boolean {
+  if (fn.forwards) return true;
   const { name, parameters, body, owner } = fn;
   const isCommand =
     verbOf(name) !== undefined ||

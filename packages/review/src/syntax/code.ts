@@ -23,6 +23,12 @@ export interface Resource {
   readonly value: Code;
 }
 
+/** A Redis command in the arguments of a call: `run('SET', key, token, 'NX')`. */
+export interface SpelledCommand {
+  readonly name: string;
+  readonly operands: readonly Code[];
+}
+
 export type Code =
   | (Node & { readonly is: 'constant'; readonly value: string | number | boolean | null })
   | (Node & { readonly is: 'name'; readonly name: string })
@@ -37,6 +43,8 @@ export type Code =
       readonly args: readonly Argument[];
       /** `new X(…)` */
       readonly makes?: boolean;
+      /** Set by `markSpelledCommands`, once all files are parsed. */
+      spells?: SpelledCommand;
     })
   | (Node & { readonly is: 'binary'; readonly op: string; readonly left: Code; readonly right: Code })
   | (Node & { readonly is: 'not'; readonly value: Code })
@@ -99,6 +107,13 @@ export interface Fn {
   readonly unit: Unit;
   /** Decorators and annotations: `@contextmanager`, `@Scheduled`. */
   readonly decorators: readonly string[];
+  /** Set by `markForwarder` if it hands a command from its arguments to a Redis client. */
+  forwards?: {
+    /** Its calls of the client. There are none if it goes through another forwarder. */
+    readonly calls: ReadonlySet<Call>;
+    /** It mentions NX or an expiry itself. */
+    readonly addsOptions: boolean;
+  };
 }
 
 export interface Class {

@@ -62,8 +62,19 @@ export function namesIn(code: Code | undefined): string[] {
   return 'name' in code ? [...inner, code.name] : inner;
 }
 
+/** The first value that the code assigns to each variable. */
+export function localsIn(body: Code): Map<string, Code> {
+  const locals = new Map<string, Code>();
+  walk(body, (code) => {
+    if (code.is === 'assign' && code.target.is === 'name' && !locals.has(code.target.name))
+      locals.set(code.target.name, code.value);
+  });
+  return locals;
+}
+
 /** The identifiers in the argument that would be the key if the call were a command. */
-export function keyNameOf({ args }: Call, language: Language): string {
+export function keyNameOf({ args, spells }: Call, language: Language): string {
+  if (spells !== undefined) return namesIn(spells.operands[0]).join(' ');
   const first = namesIn(args[0]?.value).join(' ');
   const skipped =
     (language === 'go' && /ctx|context/i.test(first)) || /^(set|setnx|del|incr|zadd)$/i.test(first);

@@ -1,0 +1,200 @@
+/** Commands that go through a function of the project. Each language is crossed with its ways to write one. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test, vi } from 'vitest';
+import { scan } from '../src/scan.ts';
+
+vi.setConfig({ testTimeout: 60_000 });
+const root = mkdtempSync(join(tmpdir(), 'holdfast-forwarders-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+/** The line of each lock or possible lock, with the timeout, the faults and the note of a judged one. */
+async function review(extension: string, ...texts: readonly string[]): Promise<string[]> {
+  const folder = mkdtempSync(join(root, 'project-'));
+  const pathOf = (i: number): string => join(folder, `file${i}.${extension}`);
+  for (const [i, text] of texts.entries()) writeFileSync(pathOf(i), text);
+  const { inventory } = await scan(texts.map((_, i) => pathOf(i)));
+  return inventory
+    .filter(({ status }) => status !== 'not-a-lock')
+    .map(({ line, status, timeout, faults, note = '' }) =>
+      status === 'judged' ? [line, timeout, ...faults, note].join(' ').trim() : `${line} possible`,
+    );
+}
+
+/** The function's source, and how to call it if that is not `cmd(NAME, OPERANDS)`. */
+type Form = readonly [source: string, call?: string];
+interface Language {
+  /** The acquire is on line 2. */
+  readonly file: (acquire: string, release: string, helper: string) => string;
+  readonly forms: readonly Form[];
+}
+
+const js: Language['file'] = (acquire, release, helper) =>
+  `export async function closeMonth() { const token = randomUUID();\nif (!(await ${acquire})) return;\ntry { await work(); } finally { await ${release}; } }\n${helper}`;
+const LIST = 'cmd([NAME, OPERANDS])';
+const LANGUAGES: Readonly<Record<string, Language>> = {
+  ts: {
+    file: js,
+    forms: [
+      ["function cmd(...all) { return metrics.time('redis', () => redis.call(...all)); }"],
+      ['const cmd = (name, ...args) => (redis as any)[name.toLowerCase()](...args);'],
+      ['function cmd(all) { return redis.sendCommand(all.map((one) => String(one))); }', LIST],
+      ['function cmd(all) { const [name, ...rest] = all; return redis.call(name, ...rest); }', LIST],
+      [
+        'function cmd(name, args, options) { return redis.send(name, args); }',
+        'cmd(NAME, [OPERANDS], { timeout: 5 })',
+      ],
+      [
+        'function cmd(client, ...all) { return client.call(all[0], all.slice(1)); }',
+        'cmd(redis, NAME, OPERANDS)',
+      ],
+      ['const cmd = (...all) => inner(all); function inner(all) { return redis.sendCommand(all); }'],
+      ['async function cmd(...all) { try { return await redis.call(...all); } catch { return null; } }'],
+      [
+        'function cmd(name, ...args) { return new Promise((resolve, reject) => redis.send_command(name, args, (e, reply) => e ? reject(e) : resolve(reply))); }',
+      ],
+      [
+        'class Gateway { run(...all) { return this.redis.call(...all); } }',
+        'services.store.run(NAME, OPERANDS)',
+      ],
+      ['function command(...all) { return redis.call(...all); }', 'command(NAME, OPERANDS)'],
+    ],
+  },
+  py: {
+    file: (acquire, release, helper) =>
+      `def close_month(token):\n    if ${acquire}:\n        work()\n        ${release}\n${helper}`,
+    forms: [
+      ['def cmd(*args): return redis.execute_command(*args)'],
+      ['def cmd(*args, timeout=1): return redis.execute_command(*args)', 'cmd(NAME, OPERANDS, timeout=5)'],
+      ['def cmd(name, *args):\n    method = getattr(redis, name)\n    return method(*args)'],
+      [
+        'class Store:\n    def cmd(self, name, *args): return self.redis.execute_command(name, *args)',
+        'store.cmd(NAME, OPERANDS)',
+      ],
+    ],
+  },
+  rb: {
+    file: (acquire, release, helper) =>
+      `def close_month(token)\nreturn unless ${acquire}\nwork()\n${release}\nend\n${helper}`,
+    forms: [
+      ['def cmd(*args)\nREDIS.with { |conn| conn.call(*args) }\nend'],
+      ['def cmd(name, *args)\nredis.public_send(name, *args)\nend'],
+    ],
+  },
+  php: {
+    file: (acquire, release, helper) =>
+      `<?php class A { function closeMonth(token) {\nif (!$this->${acquire}) return;\nwork(); $this->${release}; }\n${helper} }`.replaceAll(
+        'token',
+        '$token',
+      ),
+    forms: [
+      ['function cmd(...$args) { return $this->redis->rawCommand(...$args); }'],
+      ['function cmd(array $args) { return $this->redis->executeRaw($args); }', LIST],
+      ['function cmd($name, ...$args) { return $this->redis->$name(...$args); }'],
+      ['function cmd($name, ...$args) { return $this->redis->{$name}(...$args); }'],
+      ['function cmd($name, ...$args) { return call_user_func_array([$this->redis, $name], $args); }'],
+    ],
+  },
+  go: {
+    file: (acquire, release, helper) =>
+      `package a; func CloseMonth(token string) {\nreply, err := ${acquire}\nif err != nil || reply == nil { return }\ndefer ${release}\nwork()\n}\n${helper}\n`,
+    forms: [
+      [
+        'func cmd(name string, args ...any) (any, error) { c := redisPool.Get(); defer c.Close(); return c.Do(name, args...) }',
+      ],
+      [
+        'func cmd(ctx context.Context, args ...any) (any, error) { return rdb.Do(ctx, args...).Result() }',
+        'cmd(ctx, NAME, OPERANDS)',
+      ],
+    ],
+  },
+  java: {
+    file: (acquire, release, helper) =>
+      `class A { void closeMonth(String token) {\nif (${acquire} == null) return;\nwork(); ${release}; }\n${helper} }`,
+    forms: [
+      [
+        'Object cmd(String name, String... args) { try (Jedis jedis = pool.getResource()) { return jedis.sendCommand(Protocol.Command.valueOf(name), args); } }',
+      ],
+      ['Object cmd(String name, String... args) { return jedis.sendCommand(() -> name.getBytes(), args); }'],
+      [
+        'Object cmd(String name, String... args) { return redisTemplate.execute(connection -> connection.execute(name, bytes(args))); }',
+      ],
+      ['Object cmd(List<String> all) { return redis.execute(all); }', 'cmd(List.of(NAME, OPERANDS))'],
+    ],
+  },
+  kt: {
+    file: (acquire, release, helper) =>
+      `fun closeMonth(token: String) {\nif (${acquire} == null) { return }\nwork()\n${release}\n}\n${helper}\n`,
+    forms: [['fun cmd(name: String, vararg args: String) = jedis.sendCommand(Command.valueOf(name), *args)']],
+  },
+  cs: {
+    file: (acquire, release, helper) =>
+      `class A { void CloseMonth(string token) {\nif (${acquire} == null) return;\nWork(); ${release}; }\n${helper} }`,
+    forms: [['RedisResult cmd(string name, params object[] args) => _db.Execute(name, args);']],
+  },
+};
+const UNLOCK = `"if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end"`;
+const ENDLESS = '"lock:close", token, "NX"';
+const EXPIRING = `${ENDLESS}, "EX", "30"`;
+
+describe.each(Object.entries(LANGUAGES))('%s', (extension, { file, forms }) => {
+  test.for(forms)(
+    'a lock is judged at the caller of %s',
+    { tags: ['nightly'] },
+    async ([helper, call = 'cmd(NAME, OPERANDS)']) => {
+      const send = (name: string, operands: string): string =>
+        call.replace('NAME', `"${name}"`).replace('OPERANDS', operands);
+      const verdict = (set: string, release: string) =>
+        review(extension, file(send('SET', set), release, helper));
+      expect(await verdict(ENDLESS, send('DEL', '"lock:close"'))).toEqual(['2 no no-expiry']);
+      expect(await verdict(EXPIRING, send('DEL', '"lock:close"'))).toEqual(['2 yes blind-delete']);
+      expect(await verdict(EXPIRING, send('EVAL', `${UNLOCK}, "1", "lock:close", token`))).toEqual(['2 yes']);
+    },
+  );
+
+  test('it is a possible lock if the function is not found', async () => {
+    expect(await review(extension, file(`cmd("SET", ${ENDLESS})`, 'cmd("DEL", "lock:close")', ''))).toEqual([
+      '2 possible',
+    ]);
+  });
+});
+
+const SET = `cmd("SET", ${ENDLESS})`;
+const FORWARDER = 'export const cmd = (...all) => redis.call(...all);';
+
+test.for([
+  ['the function is in another file', SET, FORWARDER, 'no no-expiry'],
+  ['the command is an enum member', `cmd(Command.SET, ${ENDLESS})`, FORWARDER, 'no no-expiry'],
+  ['the command is SETNX', 'cmd("setnx", "lock:close", token)', FORWARDER, 'no no-expiry'],
+  [
+    'the function adds the expiry',
+    SET,
+    "export const cmd = (...all) => all[0] === 'SET' ? redis.call(...all, 'EX', 9) : redis.call(...all);",
+    'yes blind-delete',
+  ],
+  [
+    'the function uses HTTP',
+    SET,
+    'export const cmd = (...all) => fetch(REDIS_URL, { body: JSON.stringify(all) });',
+    'possible',
+  ],
+  ['the function only queues it', SET, 'export const cmd = (...all) => redisQueue.push(all);', 'possible'],
+  ['the command is one string', 'cmd("SET lock:" + id + " 1 NX")', '', 'possible'],
+  ['the command is in a batch', `batch([\n["SET",\n${ENDLESS}]])`, '', 'possible'],
+] as const)('%s', async ([, acquire, helper, verdict]) => {
+  expect(await review('js', js(acquire, 'cmd("DEL", "lock:close")', ''), helper)).toEqual([`2 ${verdict}`]);
+});
+
+test.for([
+  "instrument(redis, ['set', 'setnx', 'del', 'nx']);",
+  "allow('setnx', 'append', 'strlen');",
+  "complete('set', 'ex', 'px', 'nx');",
+  "logger.debug('SET', key, value, 'NX');",
+  "timed('setnx', key, () => work());",
+  "request('GET', '/locks'); request('DELETE', '/locks');",
+  "if (!(await cmd('GET', 'page:' + id))) await cmd('SET', 'page:' + id, render(), 'EX', 9);",
+  "if (await cmd('SET', 'dedup:' + id, 1, 'NX', 'EX', 9)) work();",
+])('%s is not a lock', async (code) => {
+  expect(await review('js', `${FORWARDER}\nexport async function handle(id) { ${code} }`)).toEqual([]);
+});
