@@ -1,5 +1,7 @@
 /** Reviews files together, and turns the verdicts into findings and an inventory. */
+
 import { findFiles } from './files/find.ts';
+import { mayUseFrameworkCache } from './files/framework.ts';
 import type { Unlisted } from './files/list.ts';
 import { load, type Source } from './files/load.ts';
 import type { Skipped } from './files/read.ts';
@@ -113,6 +115,7 @@ function reviewSources(sources: readonly Source[], onUnit: () => void): Verdict[
     redisFiles: new Set(
       sources.filter(({ text }) => REDIS.test(text) || COMMANDS.test(text)).map(({ path }) => path),
     ),
+    frameworkFiles: new Set(sources.filter(mayUseFrameworkCache).map(({ path }) => path)),
     luaFiles: new Map(
       sources.filter(({ language }) => language === 'lua').map(({ path, text }) => [path, text]),
     ),
@@ -158,7 +161,7 @@ function byLocation(a: Pick<Violation, 'file' | 'line'>, b: Pick<Violation, 'fil
 }
 
 function entryOf(verdict: Verdict, { context }: Source): InventoryEntry {
-  const { file, line, status, kind, key, timeout, note, via, violations } = verdict;
+  const { file, line, status, kind, key, timeout, note, check, via, violations } = verdict;
   const faults = [...new Set(violations.map(({ fault }) => fault))];
   return {
     file,
@@ -171,6 +174,7 @@ function entryOf(verdict: Verdict, { context }: Source): InventoryEntry {
     ...(verdict.status !== 'judged' && { reason: verdict.reason }),
     ...(verdict.priority && { priority: verdict.priority }),
     ...(note && { note }),
+    ...(check && status === 'judged' && timeout === 'unknown' && { check }),
     ...(via && { via }),
     ...(context && { context }),
   };

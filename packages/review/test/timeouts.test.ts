@@ -23,7 +23,7 @@ type Form = readonly [value: string, top?: string, parameter?: string, before?: 
 /** `number` comes from the configuration and may be 0; `setting` may also be null. */
 type Kind = 'set' | 'number' | 'setting' | 'sometimes' | 'empty';
 /** What a client takes for "no expiry". */
-type Endless = 'never' | 'null' | 'zero';
+type Endless = 'never' | 'null' | 'zero' | 'minus one';
 
 interface Language {
   readonly file: (acquire: string, top: string, parameter: string, before: string) => string;
@@ -220,7 +220,7 @@ const LANGUAGES: Readonly<Record<string, Language>> = {
       `class A {\n${top}\nObject acquireLock(String token${parameter && `, ${parameter}`}) {\n${before}\nreturn ${acquire};\n}\n}`,
     clients: [
       ['jedis.set("lock:a", token, SetParams.setParams().nx().px(%))', 'never'],
-      ['redis.opsForValue().setIfAbsent("lock:a", token, %, TimeUnit.SECONDS)', 'never'],
+      ['redis.opsForValue().setIfAbsent("lock:a", token, %, TimeUnit.SECONDS)', 'minus one'],
     ],
     forms: {
       set: [['X', 'static final long X = 30;']],
@@ -377,4 +377,177 @@ test.for([
   ],
 ] as const)('%s', async ([, extension, text, timeout]) => {
   expect(await timeoutsIn(extension, text)).toBe(timeout);
+});
+
+const upstash = (ex: string, top = '', parameter = ''): string =>
+  `${top}\nexport const acquireLock = (token, ${parameter}) => redis.set('lock:a', token, { nx: true, ex: ${ex} });`;
+const spring = (ttl: string, top = '', before = ''): string =>
+  `class A {\n${top}\nBoolean acquireLock(String token, Duration given) { ${before} return redis.opsForValue().setIfAbsent("lock:a", token, ${ttl}); } }`;
+const kotlin = (parameter: string, top = ''): string =>
+  `class A(${parameter}) {\n${top}\nfun acquireLock(token: String) = redis.opsForValue().setIfAbsent("lock:a", token, Duration.ofSeconds(ttl))\n}\n`;
+const python = (call: string, top = 'from django.core.cache import cache, caches'): string =>
+  `${top}\ndef acquire_lock(token):\n    return ${call}\n`;
+const php = (call: string): string => `<?php function acquireLock($token) { return ${call}; }`;
+const SETTING = '@Value("ttl") long ttl = 30;';
+
+test.for<[title: string, extension: string, timeout: string, texts: string[]]>([
+  [
+    'Upstash may be given a string',
+    'js',
+    'unknown',
+    [
+      ...[
+        "'30'",
+        'String(30)',
+        'process.env.TTL || 30',
+        "process.env['TTL'] ?? 5 * 60",
+        'env.TTL ?? 30',
+        "Deno.env.get('TTL') ?? 30",
+        "this.config.get('TTL', 30)",
+        'config.ttl || 30',
+        'LOCK_TTL || 30',
+        'process.env.TTL ? process.env.TTL : 30',
+      ].map((ex) => upstash(ex)),
+      upstash(`\`\${ttl}\``, '', 'ttl'),
+      upstash(`\`\${X}\``, 'const X = 30;'),
+      upstash('(ms / 1000).toFixed(0)', '', 'ms'),
+      upstash('ttl ?? X', 'const X = process.env.TTL || 30;', 'ttl'),
+      upstash('X.ttl', 'const X = { ttl: process.env.TTL || 30 };'),
+      upstash('ttl', '', 'ttl = process.env.TTL || 30'),
+      upstash("read('TTL', 30)", 'function read(name, otherwise) { return process.env[name] ?? otherwise; }'),
+    ],
+  ],
+  [
+    'Upstash may be given a string despite types',
+    'ts',
+    'unknown',
+    [upstash('(process.env.TTL ?? 30) as number'), upstash("config.get<number>('TTL', 30)")],
+  ],
+  [
+    'Upstash is given a number',
+    'js',
+    'yes',
+    [
+      ...[
+        "Number('30')",
+        'Number(process.env.TTL) || 30',
+        "parseInt(process.env.TTL || '30', 10)",
+        '+process.env.TTL || 30',
+        '(process.env.TTL || 1) * 60',
+        'Math.ceil(config.ms / 1000) + 1',
+      ].map((ex) => upstash(ex)),
+      upstash('options.ttl ?? 30', '', 'options'),
+      upstash('ttl + 5', '', 'ttl'),
+      upstash(
+        "getEnv('TTL', 30)",
+        'function getEnv(name, otherwise) { return Number(process.env[name] ?? otherwise); }',
+      ),
+    ],
+  ],
+  [
+    'other clients take a string',
+    'js',
+    'yes',
+    ['{ NX: true, EX: process.env.TTL || 30 }', "'NX', 'ex', '30'"].map((one) => withOptions('', one)),
+  ],
+  [
+    'Spring may be given -1',
+    'java',
+    'unknown',
+    [
+      spring('ttl, TimeUnit.SECONDS', SETTING),
+      spring('Duration.ofSeconds(this.ttl)', SETTING),
+      spring('ttl', 'final Duration ttl; A(@Value("ttl") Duration ttl) { this.ttl = ttl; }'),
+      spring('lockProperties.getLock().getTtl()'),
+      spring('Duration.ofSeconds(limits.getTtl())', 'LockProperties limits;'),
+      spring('env.getProperty("ttl", Long.class, -1L), TimeUnit.SECONDS'),
+      spring('Long.parseLong(System.getenv("TTL")), TimeUnit.SECONDS'),
+      spring('Long.getLong("ttl", -1), TimeUnit.SECONDS'),
+      spring('ttl, TimeUnit.SECONDS', 'long ttl; void setTtl(long ttl) { this.ttl = ttl; }'),
+      spring('Expiration.seconds(ttl), SetOption.ifAbsent()', SETTING).replace(
+        'opsForValue().setIfAbsent',
+        'set',
+      ),
+    ],
+  ],
+  [
+    'Spring may be given -1 in Kotlin',
+    'kt',
+    'unknown',
+    [kotlin('@Value("ttl") private val ttl: Long'), kotlin('', '@Value("ttl")\nprivate var ttl: Long = 0')],
+  ],
+  [
+    'Spring cannot be given -1 by a setting',
+    'java',
+    'yes',
+    [
+      spring('given'),
+      spring('given.toMillis(), TimeUnit.MILLISECONDS'),
+      spring('LockConfig.TTL, TimeUnit.SECONDS'),
+      spring('ttl, TimeUnit.MINUTES', SETTING),
+      spring('Math.max(1, ttl), TimeUnit.SECONDS', SETTING),
+      spring('Duration.ofSeconds(ttl)', SETTING, 'if (ttl <= 0) throw new IllegalStateException();'),
+    ],
+  ],
+  [
+    'Django is given a version or 0',
+    'py',
+    'unknown',
+    [
+      ...[
+        'cache.lock("a", 60).acquire()',
+        'caches["redis"].lock("a", 60, blocking_timeout=1).acquire()',
+        'cache.add("lock:a", token, 0)',
+        'cache.add("lock:a", token, timeout=0)',
+      ].map((call) => python(call)),
+    ],
+  ],
+  [
+    'a lock in Python is given a timeout',
+    'py',
+    'yes',
+    [
+      python('cache.lock("a", None, 60).acquire()'),
+      python('cache.lock("a", 2, timeout=60).acquire()'),
+      python('cache.client.get_client().lock("a", 60).acquire()'),
+      python('get_redis_connection("cache").lock("a", 60).acquire()'),
+      python('cache.lock("a", 60).acquire()', 'import redis\ncache = redis.Redis()'),
+    ],
+  ],
+  [
+    'a cache in Python keeps the key',
+    'py',
+    'no',
+    [
+      python('cache.lock("a").acquire()'),
+      python('cache.add("lock:a", token, None)'),
+      python('cache.add("lock:a", token, 0)', 'from flask_caching import Cache'),
+    ],
+  ],
+  [
+    'Laravel is given 0',
+    'php',
+    'unknown',
+    ['Cache::', 'cache()->', "Cache::store('redis')->"].map((cache) =>
+      php(`${cache}add('lock:a', $token, 0)`),
+    ),
+  ],
+  [
+    'a cache in PHP keeps the key',
+    'php',
+    'no',
+    [
+      php("Cache::add('lock:a', $token)"),
+      php("Cache::lock('a', 0)->get()"),
+      php("Yii::$app->cache->add('lock:a', $token, 0)"),
+    ],
+  ],
+  [
+    "Symfony's store has its own TTL",
+    'php',
+    'yes',
+    ['null', 'ttl: 0', '$this->ttl'].map((ttl) => php(`$factory->createLock('a', ${ttl})->acquire()`)),
+  ],
+])('%s', async ([, extension, timeout, texts]) => {
+  for (const text of texts) expect.soft(await timeoutsIn(extension, text), text).toBe(timeout);
 });

@@ -1,6 +1,8 @@
 /** Whether a value that could not be resolved may be empty, and what that means for an expiry. */
+
 import { DURATION } from '../vocabulary.ts';
 import type { Timeout } from './event.ts';
+import { originOf, riskiest, withOrigin } from './origin.ts';
 import { answered, type State } from './scope.ts';
 import { type Amount, type Arg, FALSE, identity, plain, TRUE, truth, type Value } from './value.ts';
 
@@ -34,11 +36,25 @@ export function withAmount(value: Value, amount: Amount | undefined): Value {
   return value.is === 'unknown' || value.is === 'stored' ? { ...value, amount } : value;
 }
 
+/** An unresolved value that falls back to a default. */
+export function withDefault(value: Value, byDefault: Value | undefined): Value {
+  return withOrigin(
+    withAmount(value, byDefault && amountOf(byDefault)),
+    byDefault && riskiest([value, byDefault]),
+  );
+}
+
 /** The value, with what the path's conditions say about it, as after `if (!ttl) throw …`. */
 export function checked(value: Value, state: State): Value {
-  if (value.is !== 'unknown' || value.amount === 'positive' || !DURATION.test(value.name)) return value;
+  if (value.is !== 'unknown' || !DURATION.test(value.name)) return value;
+  if (answered(state, value.name) === TRUE)
+    return withOrigin(
+      withAmount(value, 'positive'),
+      originOf(value) === 'setting' ? 'checked setting' : undefined,
+    );
+  if (value.amount === 'positive') return value;
   const equals = (empty: string): Value | undefined => answered(state, `${identity(value)} = ${empty}`);
-  if (answered(state, value.name) === TRUE || equals('0') === FALSE) return withAmount(value, 'positive');
+  if (equals('0') === FALSE) return withAmount(value, 'positive');
   return equals('null') === FALSE ? withAmount(value, 'number') : value;
 }
 

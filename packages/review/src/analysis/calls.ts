@@ -9,6 +9,7 @@ import { callOf } from '../syntax/common.ts';
 import { keyNameOf } from '../syntax/walk.ts';
 import { amountAfter, checked, weakest, withAmount } from './amount.ts';
 import { resolveCallee } from './callee.ts';
+import { isFrameworkCache, quirkOf } from './client-quirks.ts';
 import { type Command, commandOf } from './command.ts';
 import { commandWords, forwardedCommand } from './forwarders.ts';
 import { groupOf, isEnd } from './group.ts';
@@ -18,10 +19,12 @@ import { languageCall } from './language-call.ts';
 import { libraryLockOf } from './library.ts';
 import { useLibraryLock } from './library-lock.ts';
 import { entry } from './operators.ts';
+import { originAfter, riskiest, withOrigin } from './origin.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { NO_EVENTS, set } from './scope.ts';
 import { type Script, scriptArguments, scriptOf } from './script.ts';
+import { familyOf } from './symbols.ts';
 import { successAfterError } from './tries.ts';
 import { type Arg, identity, NULL, TRUE, text, truth, unknown, type Value } from './value.ts';
 import { CALLBACK } from './work.ts';
@@ -46,7 +49,12 @@ export function call(interpreter: Interpreter, call: Call, state: State, scope: 
     const isEval = /^eval/i.test(call.spells?.name ?? '');
     const outcomes = callWith(interpreter, call, receiver, isEval ? commandWords(args) : args, next, scope);
     const amount = amountAfter(call.name, receiver, args);
-    return amount ? outcomes.map((one) => ({ ...one, value: withAmount(one.value, amount) })) : outcomes;
+    const origin = originAfter(familyOf(scope.unit), call.name, receiver, args);
+    if (amount === undefined && origin === undefined) return outcomes;
+    return outcomes.map((one) => ({
+      ...one,
+      value: withOrigin(amount ? withAmount(one.value, amount) : one.value, origin),
+    }));
   });
 }
 
@@ -66,7 +74,8 @@ function callWith(
 
   const send = (command: Command): Outcome[] => {
     const keyName = keyNameOf(call, language);
-    const sent = interpreter.sender.send({ ...command, keyName }, of, state, scope, line);
+    const check = quirkOf(command, of, scope.unit, symbols);
+    const sent = interpreter.sender.send({ ...command, keyName, check }, of, state, scope, line);
     return withCallback(interpreter, sent, args, scope, line);
   };
   const forwarded = forwardedCommand(call, scope);
@@ -161,12 +170,16 @@ function callWith(
     if (constructed !== undefined) return on({ is: 'instance', class: constructed, args, scope });
   }
 
-  const lock = libraryLockOf(name, of, args, language, symbols.usesRedis(scope.unit));
+  const lock = libraryLockOf(name, of, args, language, {
+    usesRedis: symbols.usesRedis(scope.unit),
+    isFrameworkCache: name === 'lock' && isFrameworkCache(of, scope.unit, symbols),
+  });
   if (lock !== undefined) {
     const about = [
       { name: 'library', value: { is: 'constant', value: lock.library } as Value },
       { name: 'key', value: lock.key },
       { name: 'timeout', value: text(lock.timeout) },
+      ...(lock.check ? [{ name: 'check', value: text(lock.check) }] : []),
     ];
     // Laravel: Cache::lock("name", 10, …)->get(fn)
     return on({ is: 'made', name: 'a lock', args: about, line, scope });
@@ -281,7 +294,11 @@ function summarised(outcomes: Outcome[], before: State, name: string, args: read
     return outcomes;
   const inputs = args.map(({ value }) => identity(value).replace(/[{}]/g, ''));
   const amount = weakest(returned.map(({ value, state }) => checked(value, state)));
-  const opaque = { ...first, value: withAmount(unknown(`${name}(${inputs.join()})`), amount) };
+  const origin = riskiest(returned.map(({ value }) => value)) ?? 'number';
+  const opaque = {
+    ...first,
+    value: withOrigin(withAmount(unknown(`${name}(${inputs.join()})`), amount), origin),
+  };
   // A key builder whose arguments were lost would make all its keys the same.
   if (
     (first.value.is === 'unknown' ||

@@ -15,6 +15,8 @@ export interface Command {
   readonly keyName?: string;
   /** The name as written, which tells PEXPIRE from EXPIRE. */
   readonly spelling?: string;
+  /** What to check, if the client may not send the expiry as it is written. */
+  readonly check?: string | undefined;
 }
 
 /** Client aliases for commands, in lower case and without `Async`. */
@@ -273,6 +275,7 @@ export function setOptions(options: readonly Arg[], language: Language): SetOpti
 /**
  * Jedis, Lettuce, Spring and phpredis reject an empty expiry. go-redis and PHP's caches take 0 for none.
  * redis-py, redis-rb, node-redis, Upstash, StackExchange.Redis, Django and Rails leave out a null.
+ * `client-quirks.ts` has the exceptions.
  */
 function endlessIn(language: Language, option: string): Endless {
   if (option === UNREAD) return 'null or 0';

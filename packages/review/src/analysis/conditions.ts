@@ -1,7 +1,7 @@
 /** Conditions and operators. Each possible outcome forks the path. */
 
 import type { Code } from '../syntax/code.ts';
-import { amountOf, withAmount } from './amount.ts';
+import { withAmount, withDefault } from './amount.ts';
 import { type Branch, compare, decide } from './branches.ts';
 import type { Interpreter } from './interpreter.ts';
 import { whenMissing, withMissingClient } from './missing-client.ts';
@@ -125,7 +125,6 @@ function withFallback(
   state: State,
   scope: Scope,
 ): Outcome[] {
-  const amount =
-    fallback.is === 'object' ? undefined : amountOf(interpreter.evaluate(fallback, state, scope));
-  return [{ how: 'on', value: withAmount(value, amount), state }];
+  const byDefault = fallback.is === 'object' ? undefined : interpreter.evaluate(fallback, state, scope);
+  return [{ how: 'on', value: withDefault(value, byDefault), state }];
 }

@@ -1,7 +1,9 @@
 /** One value for a constant or a field that may have several, where the path cannot fork. */
+
 import { weakest, withAmount } from './amount.ts';
 import { isLocalCollection } from './command.ts';
 import { entry } from './operators.ts';
+import { riskiest, withOrigin } from './origin.ts';
 import { identity, NULL, truth, unknown, type Value } from './value.ts';
 
 /** It promises no more than each of the values does. `name` is for a result that is unknown. */
@@ -18,7 +20,7 @@ export function either(values: readonly Value[], name: string): Value {
   }
   if (!isText(chosen)) {
     const open = present.find(({ is }) => is === 'unknown' || is === 'stored');
-    if (open !== undefined) return withAmount(open, weakest(values));
+    if (open !== undefined) return withOrigin(withAmount(open, weakest(values)), riskiest(present));
     if (chosen.is === 'constant' && present.length < values.length)
       return withAmount(unknown(name), weakest(values));
   }

@@ -46,6 +46,8 @@ export type Event =
       readonly what: 'acquire';
       readonly got: AcquireResult;
       readonly timeout: Timeout;
+      /** What to check, if a client's quirk makes the timeout unknown. */
+      readonly check?: string | undefined;
       /** The key is checked and then set by two separate commands. */
       readonly racy?: boolean;
       readonly value: Value;

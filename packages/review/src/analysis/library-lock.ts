@@ -31,6 +31,7 @@ export function useLibraryLock(
       {
         key,
         timeout: identity(option('timeout')) as Timeout,
+        check: truth(option('check')) ? identity(option('check')) : undefined,
         value: { is: 'random' },
         library,
         line: lock.scope === undefined || lock.scope.unit === scope.unit ? lock.line : call.line,

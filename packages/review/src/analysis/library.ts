@@ -11,7 +11,13 @@ export interface LibraryLock {
   readonly library: string;
   readonly key: Value;
   readonly timeout: Timeout;
+  /** What to check about an unknown timeout. */
+  readonly check?: string;
 }
+
+/** The backend of python-redis-lock does take the expiry there, so this is not a finding. */
+const VERSION_CHECK =
+  "Check the second argument. In django-redis it is the key's version, so pass timeout= by name.";
 
 /** `**options` */
 const spread = (arg: Arg): Arg[] =>
@@ -32,7 +38,7 @@ export function libraryLockOf(
   of: Value | undefined,
   given: readonly Arg[],
   language: Language,
-  usesRedis: boolean,
+  { usesRedis, isFrameworkCache }: { readonly usesRedis: boolean; readonly isFrameworkCache: boolean },
 ): LibraryLock | undefined {
   const args = language === 'python' ? given.flatMap(spread) : given;
   const values = unnamed(args);
@@ -53,11 +59,11 @@ export function libraryLockOf(
       return undefined;
     const rest = direct ? values.slice(1) : values;
     const key = byName(args, 'name', 'key') ?? rest[0] ?? text('');
-    return {
-      library: 'redis-py',
-      key,
-      timeout: timeoutFrom(byName(args, 'timeout', 'expire', 'ttl', 'lock_timeout') ?? rest[1], 'null or 0'),
-    };
+    const timeout =
+      byName(args, 'timeout', 'expire', 'ttl', 'lock_timeout') ?? rest[isFrameworkCache ? 2 : 1];
+    if (timeout === undefined && timeoutFrom(rest[1], 'null or 0') !== 'no')
+      return { library: 'redis-py', key, timeout: 'unknown', check: VERSION_CHECK };
+    return { library: 'redis-py', key, timeout: timeoutFrom(timeout, 'null or 0') };
   }
   const key = values[0];
   if (key === undefined) return undefined;
@@ -67,10 +73,8 @@ export function libraryLockOf(
       key,
       timeout: timeoutFrom(byName(args, 'seconds') ?? values[1], 'null or 0'),
     };
-  if (language === 'php' && name === 'createLock') {
-    const ttl = byName(args, 'ttl') ?? values[1];
-    return { library: 'Symfony', key, timeout: ttl ? timeoutFrom(ttl, 'null or 0') : 'yes' };
-  }
+  // Symfony's RedisStore gives every lock an initial TTL, which is 300 seconds by default.
+  if (language === 'php' && name === 'createLock') return { library: 'Symfony', key, timeout: 'yes' };
   if (/^get(Fair|Spin|Fenced|Read|Write|ReadWrite)?Lock$/.test(name) && /redisson/i.test(receiver))
     return { library: 'Redisson', key, timeout: 'yes' };
   if (/^getSemaphore|getPermitExpirableSemaphore$/.test(name) && /redisson/i.test(receiver)) return undefined;

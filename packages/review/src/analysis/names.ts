@@ -2,12 +2,13 @@
 
 import type { Class, Code, Fn, Parameter, Unit } from '../syntax/code.ts';
 import { DURATION, REDIS } from '../vocabulary.ts';
-import { amountOf, amountOfType, weakest, withAmount } from './amount.ts';
+import { amountOf, amountOfType, weakest, withAmount, withDefault } from './amount.ts';
 import { methodOf } from './callee.ts';
 import { call } from './calls.ts';
 import { COLLECTION } from './command.ts';
 import type { Interpreter } from './interpreter.ts';
 import { entry, memberOf, part } from './operators.ts';
+import { isSettingsType, originOf, withOrigin } from './origin.ts';
 import type { Outcome } from './outcome.ts';
 import { get, type Scope, START, type State, set, withExpiry } from './scope.ts';
 import { scriptOf } from './script.ts';
@@ -31,13 +32,23 @@ export class Names {
   }
 
   /** The value of a parameter whose caller is not known. */
-  argument({ name, type = '', byDefault, pattern, rest }: Parameter, unit: Unit, owner?: Class): Value {
+  argument(
+    { name, type = '', byDefault, pattern, rest, configured }: Parameter,
+    unit: Unit,
+    owner?: Class,
+  ): Value {
     const amount = byDefault
       ? amountOf(this.constant(byDefault, unit, owner))
       : rest || pattern || amountOfType(type) === 'optional'
         ? 'optional'
         : 'positive';
-    return { is: 'unknown', name: pattern ? 'options' : name, amount };
+    const origin =
+      configured || isSettingsType(type)
+        ? 'setting'
+        : /\bstring\b/.test(type)
+          ? 'string'
+          : byDefault && originOf(this.constant(byDefault, unit, owner));
+    return withOrigin({ is: 'unknown', name: pattern ? 'options' : name, amount }, origin);
   }
 
   lookUp(name: string, line: number, state: State, scope: Scope): Outcome[] {
@@ -67,9 +78,13 @@ export class Names {
   }
 
   /** A field or a property that could not be resolved may still be declared as a number. */
-  #typed(value: Value, name: string, { unit }: Scope): Value {
-    if (value.is !== 'unknown' || value.amount !== undefined) return value;
+  #typed(given: Value, name: string, { unit }: Scope): Value {
+    if (given.is !== 'unknown' || given.amount !== undefined) return given;
     const types = this.#interpreter.symbols.fieldTypes(name, unit);
+    // No reviewed code initialises it, so it may be injected.
+    const isInjected =
+      originOf(given) === undefined && types.some((type) => isSettingsType(type) || DURATION.test(name));
+    const value = withOrigin(given, isInjected ? 'setting' : undefined);
     return types.length > 0 && types.every((type) => amountOfType(type) === 'number')
       ? withAmount(value, 'number')
       : value;
@@ -155,9 +170,7 @@ export class Names {
           value.is === 'object' && value.entries.length > 0 && entry(value, '...') === undefined;
         // An `assign` in a pattern is a default.
         const byDefault = one.is === 'assign' ? this.constant(one.value, scope.unit) : undefined;
-        const absent = isMissing
-          ? (byDefault ?? NULL)
-          : withAmount(memberOf(value, name), byDefault && amountOf(byDefault));
+        const absent = isMissing ? (byDefault ?? NULL) : withDefault(memberOf(value, name), byDefault);
         return this.assign(
           one.is === 'assign' ? one.target : one,
           entry(value, name) ?? absent,
@@ -254,6 +267,7 @@ export class Names {
       ? undefined
       : owner.parents.map((one) => this.#interpreter.symbols.class(one, scope.unit)).find(declares);
     if (parent !== undefined) return this.field(name, state, { ...scope, class: parent });
+    if (owner.settings.has(name)) return { is: 'unknown', name, amount: 'number', origin: 'setting' };
     const type = owner.types.get(name);
     if (type !== undefined && COLLECTION.test(type))
       return { is: 'made', name: type, args: [], line: owner.line };

@@ -1,6 +1,8 @@
 /** Pure operators on abstract values: member access, indexing and addition. */
+
 import { amountAfter, derivedFrom, withAmount } from './amount.ts';
 import { filled } from './builtins.ts';
+import { withOrigin } from './origin.ts';
 import {
   contains,
   FALSE,
@@ -27,7 +29,11 @@ export function memberOf(of: Value, name: string): Value {
   const whole = of.is === 'unknown' ? `${of.name}.${name}` : name;
   if (/^(DateTime|DateTimeOffset)\.(Utc)?Now$/.test(whole)) return { is: 'clock' };
   if (/^Boolean\.(TRUE|FALSE)$/.test(whole)) return whole === 'Boolean.TRUE' ? TRUE : FALSE;
-  if (of.is === 'unknown') return withAmount(unknown(whole), UNIT.test(whole) ? 'positive' : undefined);
+  if (of.is === 'unknown')
+    return withOrigin(
+      withAmount(unknown(whole), UNIT.test(whole) ? 'positive' : undefined),
+      of.origin === 'setting' ? 'setting' : undefined,
+    );
   if (of.is === 'object' || of.is === 'instance' || of.is === 'list' || of.is === 'function')
     return unknown(name);
   if (of.is === 'constant') return withAmount(unknown(`${identity(of)}.${name}`), amountAfter(name, of, []));
@@ -66,10 +72,12 @@ export function joined(parts: readonly Value[]): Value {
   const numbers = values.map((one) =>
     one.is === 'constant' && typeof one.value === 'number' ? one.value : Number.NaN,
   );
+  // A single part is a template, not a sum.
+  const origin = values.length === 1 ? 'string' : undefined;
   const sum = numbers.reduce((all, one) => all + one, 0);
-  if (!Number.isNaN(sum)) return { is: 'constant', value: sum };
+  if (!Number.isNaN(sum)) return withOrigin({ is: 'constant', value: sum }, origin);
   if (values.every((one) => one.is === 'constant')) return text(values.map(identity).join(''));
-  return { is: 'text', parts: values };
+  return withOrigin({ is: 'text', parts: values }, origin);
 }
 const SPECIAL = new Set<Value['is']>(['clock', 'server clock', 'stored', 'count', 'remaining']);
 
@@ -85,7 +93,9 @@ export function computed(op: string, one: Value, other: Value): Value {
       : { is: 'constant', value: result };
   }
   if (a.is === 'stored' && b.is === 'constant' && typeof b.value === 'number')
-    return op === '-' ? joined([a, { ...b, value: -b.value }]) : withAmount(a, derivedFrom([a, b]));
+    return op === '-'
+      ? joined([a, { ...b, value: -b.value }])
+      : withOrigin(withAmount(a, derivedFrom([a, b])), 'number');
   const whole = joined([
     a,
     op === '-' && (b.is === 'count' || b.is === 'stored') ? { ...b, subtracted: !b.subtracted } : b,
@@ -93,5 +103,8 @@ export function computed(op: string, one: Value, other: Value): Value {
   const known = [a, b].some(
     (one) => SPECIAL.has(one.is) || contains(one, 'clock') || contains(one, 'stored'),
   );
-  return known ? whole : withAmount(unknown(`${identity(a)}${op}${identity(b)}`), derivedFrom([a, b]));
+  return withOrigin(
+    known ? whole : withAmount(unknown(`${identity(a)}${op}${identity(b)}`), derivedFrom([a, b])),
+    'number',
+  );
 }

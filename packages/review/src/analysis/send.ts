@@ -18,6 +18,8 @@ import { type Arg, contains, identity, NULL, plain, TRUE, text, unknown, type Va
 interface Acquire {
   readonly key: string;
   readonly timeout: Timeout;
+  /** What to check about the expiry. It makes the timeout unknown. */
+  readonly check?: string | undefined;
   readonly keyName?: string | undefined;
   readonly expiry?: Expiry | undefined;
   readonly value: Value;
@@ -73,7 +75,7 @@ export class Sender {
   }
 
   #effect(command: Command, state: State, scope: Scope, line: number): Outcome[] {
-    const { verb, key: given, rest, keyName } = command;
+    const { verb, key: given, rest, keyName, check } = command;
     const { language } = scope.unit;
     const expiry = expiryOf(command, language);
     const interpreter = this.#interpreter;
@@ -91,7 +93,7 @@ export class Sender {
     switch (verb) {
       case 'setnx':
         return this.acquire(
-          { key, keyName, expiry, timeout: setOptions(rest.slice(1), language).timeout, value, line },
+          { key, keyName, expiry, check, timeout: setOptions(rest.slice(1), language).timeout, value, line },
           state,
           scope,
         );
@@ -122,12 +124,22 @@ export class Sender {
         const options = setOptions(rest.slice(1), language);
         if (options.ifAbsent)
           return this.acquire(
-            { key, keyName, expiry, timeout: options.timeout, value, line, bySet: true, gets: options.gets },
+            {
+              key,
+              keyName,
+              expiry,
+              check,
+              timeout: options.timeout,
+              value,
+              line,
+              bySet: true,
+              gets: options.gets,
+            },
             state,
             scope,
           );
         if (options.ifPresent) return noted('expire', TRUE, { value });
-        return noted('write', YES, { value, timeout: options.timeout });
+        return noted('write', YES, { value, timeout: check ? 'unknown' : options.timeout });
       }
       case 'setex':
       case 'psetex':
@@ -278,13 +290,20 @@ export class Sender {
 
   /** Forks into success, contention and error. */
   acquire(
-    { key, keyName, expiry, timeout, value, library, line, bySet, gets }: Acquire,
+    { key, keyName, expiry, check, timeout, value, library, line, bySet, gets }: Acquire,
     state: State,
     scope: Scope,
   ): Outcome[] {
     const interpreter = this.#interpreter;
     const isGo = scope.unit.language === 'go';
-    const details = { keyName, expiry, timeout, value, ...(library && { library }) };
+    const details = {
+      keyName,
+      expiry,
+      check,
+      timeout: check ? 'unknown' : timeout,
+      value,
+      ...(library && { library }),
+    };
     const after = (got: string) => interpreter.note(state, scope, line, 'acquire', key, { ...details, got });
     const answer = (yes: Value): Value => (isGo ? { is: 'answer', value: yes, error: NULL } : yes);
     const outcomes: Outcome[] = [

@@ -16,6 +16,8 @@ export interface Project {
   readonly units: readonly Unit[];
   /** The paths of the files that mention Redis or one of its clients. */
   readonly redisFiles: ReadonlySet<string>;
+  /** The paths of the files whose `cache` may be that of Django or Laravel. */
+  readonly frameworkFiles: ReadonlySet<string>;
   /** The text of each `.lua` file, by its path. */
   readonly luaFiles: ReadonlyMap<string, string>;
 }
@@ -50,6 +52,10 @@ export class SymbolTable {
 
   usesRedis(unit: Unit): boolean {
     return this.#project.redisFiles.has(unit.path);
+  }
+
+  mayUseFrameworkCache(unit: Unit): boolean {
+    return this.#project.frameworkFiles.has(unit.path);
   }
 
   /** All functions and methods of this name that the unit's language can call. */

@@ -8,20 +8,29 @@ import type { Scope } from './scope.ts';
  */
 export type Amount = 'positive' | 'number' | 'optional';
 
+/**
+ * Where a value that may serve as an expiry comes from. `string`: the environment, or a conversion to text.
+ * `setting`: the configuration. `checked setting`: one that passed a check such as `ttl > 0`. `constant`: a
+ * constant whose definition was not found. `number`: arithmetic or a conversion has made its source irrelevant.
+ */
+export type Origin = 'string' | 'setting' | 'checked setting' | 'constant' | 'number';
+
 export type Value =
   | {
       readonly is: 'constant';
       readonly value: string | number | boolean | null;
       /** For a number with a unit, the expression: `Duration.ofMinutes(5)`. */
       readonly duration?: string;
+      readonly origin?: Origin;
     }
   /** A string concatenation. */
-  | { readonly is: 'text'; readonly parts: readonly Value[] }
+  | { readonly is: 'text'; readonly parts: readonly Value[]; readonly origin?: Origin }
   /** A symbolic value: equal names denote equal values. */
   | {
       readonly is: 'unknown';
       readonly name: string;
       readonly amount?: Amount | undefined;
+      readonly origin?: Origin;
       /** The key of the collection whose members it lists. */
       readonly membersOf?: string;
     }
@@ -46,6 +55,7 @@ export type Value =
       readonly added?: number;
       /** `config.get('ttl')` looks like a GET. */
       readonly amount?: Amount | undefined;
+      readonly origin?: Origin;
       readonly subtracted?: boolean;
     }
   | { readonly is: 'remaining'; readonly key: string; readonly nullWithoutExpiry: boolean }

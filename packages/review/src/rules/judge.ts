@@ -25,6 +25,8 @@ export type Verdict = Classification & {
   readonly kind: 'lock' | 'semaphore';
   readonly timeout: Timeout;
   readonly note?: string;
+  /** What to check, if a client's quirk makes the timeout unknown. */
+  readonly check?: string | undefined;
   /** For a possible lock. */
   readonly priority?: Priority;
   readonly expiry?: Expiry | undefined;
@@ -111,6 +113,7 @@ export function judge(interpreted: readonly Path[], inOutage: Outage): Verdict[]
         key: acquire.key,
         kind: isSlot(lock) ? 'semaphore' : 'lock',
         timeout,
+        check: holds.find((hold) => hold.acquire.check)?.acquire.check,
         expiry: expiryOfLock(lock),
         ...(isJudged && note && { note }),
         violations: isJudged ? found.filter((one) => !latent.includes(one)) : [],

@@ -96,6 +96,8 @@ export interface Parameter {
   readonly pattern?: Code;
   /** Collects the remaining positional (`...args`) or keyword (`**kwargs`) arguments. */
   readonly rest?: 'positional' | 'keyword';
+  /** Spring injects it from the configuration. */
+  readonly configured?: boolean;
 }
 
 export interface Fn {
@@ -123,6 +125,8 @@ export interface Class {
   /** Constants and field initialisers, including assignments in the constructor. */
   readonly fields: Map<string, Code>;
   readonly types: Map<string, string>;
+  /** The fields that Spring injects from the configuration. */
+  readonly settings: Set<string>;
   readonly methods: Map<string, Fn>;
   /** The constructor's parameters. */
   parameters: readonly Parameter[];

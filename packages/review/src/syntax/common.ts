@@ -100,6 +100,7 @@ export const unary: Rule = (tree, reader) => {
   if (text.startsWith('-') && value.is === 'constant' && typeof value.value === 'number')
     return { ...value, value: -value.value };
   if (text.startsWith('-')) return { is: 'call', name: 'negate', args: [{ value }], line: tree.line };
+  if (/^\+(?!\+)/.test(text)) return call(undefined, 'Number', [{ value }], tree.line);
   return value;
 };
 

@@ -119,6 +119,7 @@ export class Reader {
       parameters,
       fields: new Map(),
       types: new Map(),
+      settings: new Set(),
       methods: new Map(),
     };
     for (const { name: field, type } of parameters) if (type) declared.types.set(field, type);

@@ -15,6 +15,7 @@ import {
   tryCode,
 } from '../common.ts';
 import type { Reader, Rule, Rules } from '../reader.ts';
+import { isConfigured, noteSetting } from '../spring.ts';
 import { child, field, fields, named, type Tree } from '../tree.ts';
 
 function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
@@ -25,6 +26,7 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
       name: reader.text(name ?? named(one).at(-1)),
       ...(one.type === 'spread_parameter' && { rest: 'positional' as const }),
       ...(type && { type }),
+      configured: isConfigured(child(one, 'modifiers'), reader),
     };
   });
 }
@@ -62,6 +64,7 @@ const fieldRule: Rule = (tree, reader) => {
       value && reader.code(value),
       reader.text(field(tree, 'type')),
     );
+    noteSetting(reader.text(field(one, 'name')), tree, reader);
   }
   return nothing(tree, reader);
 };

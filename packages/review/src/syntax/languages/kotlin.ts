@@ -1,4 +1,5 @@
 /** The Kotlin grammar has few field names, so most children are found by position. */
+
 import type { Argument, Catch, Code, Parameter } from '../code.ts';
 import {
   assign,
@@ -18,6 +19,7 @@ import {
   unary,
 } from '../common.ts';
 import type { Reader, Rule, Rules } from '../reader.ts';
+import { isConfigured, noteSetting } from '../spring.ts';
 import { child, field, fields, has, named, type Tree } from '../tree.ts';
 
 function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
@@ -29,7 +31,13 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
       const name = reader.text(one.type === 'identifier' ? one : child(one, 'identifier'));
       const modifiers = tree?.children[tree.children.indexOf(one) - 1];
       if (/\bvararg$/.test(reader.text(modifiers))) return { name, rest: 'positional' };
-      return { name, ...(type && { type }), ...(at > 0 && { byDefault: reader.code(one.children[at + 1]) }) };
+      const configured = isConfigured(child(one, 'modifiers') ?? modifiers, reader);
+      return {
+        name,
+        configured,
+        ...(type && { type }),
+        ...(at > 0 && { byDefault: reader.code(one.children[at + 1]) }),
+      };
     });
 }
 
@@ -93,6 +101,7 @@ const property: Rule = (tree, reader) => {
   const type = reader.text(declared?.children.find((part) => /type$/.test(part.type)));
   const node = value && reader.code(value);
   if (!reader.inFunction) reader.declareField(name, node, type);
+  noteSetting(name, tree, reader);
   if (node === undefined || (reader.owner && !reader.inFunction)) return { is: 'nothing', line };
   return { is: 'assign', declares: true, target: { is: 'name', name, line }, value: node, line };
 };
