@@ -58,6 +58,9 @@ const LANGUAGES: Readonly<Record<string, Language>> = {
         'class Gateway { run(...all) { return this.redis.call(...all); } }',
         'services.store.run(NAME, OPERANDS)',
       ],
+      ['function exec(...all) { return redis.call(...all); }', 'exec(NAME, OPERANDS)'],
+      ['function cmd(...all) { return Promise.race([redis.call(...all), timeout(5)]); }'],
+      ['const store = { run(...all) { return redis.call(...all); } };', 'store.run(NAME, OPERANDS)'],
       ['function command(...all) { return redis.call(...all); }', 'command(NAME, OPERANDS)'],
     ],
   },
@@ -166,6 +169,8 @@ const FORWARDER = 'export const cmd = (...all) => redis.call(...all);';
 test.for([
   ['the function is in another file', SET, FORWARDER, 'no no-expiry'],
   ['the command is an enum member', `cmd(Command.SET, ${ENDLESS})`, FORWARDER, 'no no-expiry'],
+  ['the command is in an object', `post({ command: ["SET", ${ENDLESS}] })`, '', 'possible'],
+  ['the key is named like data', 'post(["SET", "queue:run", token, "NX"])', '', 'possible'],
   ['the command is SETNX', 'cmd("setnx", "lock:close", token)', FORWARDER, 'no no-expiry'],
   [
     'the function adds the expiry',
@@ -197,4 +202,9 @@ test.for([
   "if (await cmd('SET', 'dedup:' + id, 1, 'NX', 'EX', 9)) work();",
 ])('%s is not a lock', async (code) => {
   expect(await review('js', `${FORWARDER}\nexport async function handle(id) { ${code} }`)).toEqual([]);
+});
+
+test('a command that is built in steps is a possible lock', async () => {
+  const code = "function take(key) { const all = ['SET', key, 1]; all.push('NX');\nreturn cmd(all); }";
+  expect(await review('js', code)).toEqual(['2 possible']);
 });

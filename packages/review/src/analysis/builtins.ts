@@ -38,6 +38,9 @@ export function known(name: string, of: Value | undefined, args: readonly Arg[])
   if (of?.is === 'random') return of;
   if (of?.is === 'made' && COLLECTION.test(of.name))
     return unknown(`${name}(${values.map(identity).join()})`);
+  // A command that races a timeout.
+  if (whole === 'Promise.race' && values[0]?.is === 'list')
+    return values[0].items.find(({ is }) => is === 'reply');
   if (name === 'negate') return unknown(`-${identity(values[0] ?? NULL)}`);
   if (/^(Date|moment|dayjs)$/.test(name)) return values[0] ?? { is: 'clock' };
   if (

@@ -46,8 +46,14 @@ export function call(interpreter: Interpreter, call: Call, state: State, scope: 
     const args = call.args.map(
       ({ name }, i): Arg => ({ ...(name && { name }), value: checked(values[i + of.length] ?? NULL, next) }),
     );
-    const isEval = /^eval/i.test(call.spells?.name ?? '');
-    const outcomes = callWith(interpreter, call, receiver, isEval ? commandWords(args) : args, next, scope);
+    const outcomes = callWith(
+      interpreter,
+      call,
+      receiver,
+      spellsEval(call) ? commandWords(args) : args,
+      next,
+      scope,
+    );
     const amount = amountAfter(call.name, receiver, args);
     const origin = originAfter(familyOf(scope.unit), call.name, receiver, args);
     if (amount === undefined && origin === undefined) return outcomes;
@@ -57,6 +63,8 @@ export function call(interpreter: Interpreter, call: Call, state: State, scope: 
     }));
   });
 }
+
+const spellsEval = ({ spells }: Call): boolean => /^eval/i.test(spells?.name ?? '');
 
 function callWith(
   interpreter: Interpreter,
@@ -105,7 +113,7 @@ function callWith(
         args[0]?.value ?? NULL,
       ),
     );
-  if (callee?.is === 'function') {
+  if (callee?.is === 'function' && !spellsEval(call)) {
     const bindsThis = /^(call|apply)$/.test(name) && /script$/.test(language);
     const reported =
       args[0]?.value.is === 'error'
@@ -133,6 +141,7 @@ function callWith(
     .find((one) => one !== undefined);
   const runs =
     RUNS.test(name) ||
+    spellsEval(call) ||
     (own !== undefined && args.length > 1 && !/load|create|register|define|build|make|new/i.test(name));
   if (passed !== undefined && runs) return runScript(passed);
   if (passed !== undefined && !(call.makes && args.length > 2)) {

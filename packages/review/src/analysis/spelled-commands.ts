@@ -16,7 +16,9 @@ const MAX_POSITION = 2;
 const MAKES_LIST = /^(asList|of|listOf|arrayOf|mutableListOf)$/;
 /** Calls that take a command's name only to report it or to assert it. */
 const REPORTS =
-  /\b(log(ger|ging)?|console|debug|warn|error|print\w*|metrics?|labels?|track|record|observe|emit|expect|assert|verify|called|mock|equal)\b/;
+  /\b(log(ger|ging)?|console|debug|warn|error|print\w*|expect|assert|verify|called|mock|equal)\b/;
+/** These take a command's name as a label, unless all of SET … NX follows. */
+const MEASURES = /\b(metrics?|labels?|track|record|observe|emit)\b/;
 /** Unlike GET, SET and DELETE, these mean nothing outside Redis. */
 const REDIS_ONLY = /^(H?INCR(BY)?|[ZS]ADD|P?SETEX|GETSET|B?[LR]POP)$/;
 
@@ -31,9 +33,11 @@ type Resolve = (code: Code) => Code;
 
 export function markSpelledCommands(units: readonly Unit[], symbols: SymbolTable): void {
   const all = units.flatMap((unit) => spellingsIn(unit, symbols));
-  const isUnmistakable = ({ call, unit, command }: Spelling): boolean =>
-    !REPORTS.test(words(...namesIn(call.of), call.name)) &&
-    (isSetNx(command) || (REDIS_ONLY.test(command.name) && symbols.usesRedis(unit)));
+  const isUnmistakable = ({ call, unit, command }: Spelling): boolean => {
+    const callee = words(...namesIn(call.of), call.name);
+    if (REPORTS.test(callee) || (MEASURES.test(callee) && verbOf(command.name) !== 'set')) return false;
+    return isSetNx(command) || (REDIS_ONLY.test(command.name) && symbols.usesRedis(unit));
+  };
   // One unmistakable command shows what the other calls of the same function are.
   for (const same of groupBy(all, calleeOf)) {
     const takesCommands = same.some(isUnmistakable);
@@ -81,13 +85,16 @@ function spellingsIn(unit: Unit, symbols: SymbolTable): Spelling[] {
       return value && (itemsOf(value) || /^[a-z]+$/i.test(textOf(value))) ? value : code;
     };
     walk(body, (call) => {
-      if (call.is !== 'call' || found.has(call) || itemsOf(call) || verbOf(call.name) !== undefined) return;
+      if (call.is !== 'call' || found.has(call) || itemsOf(call) || isCommandOnKey(call)) return;
       const spelled = commandIn(call, resolve);
       if (spelled !== undefined) found.set(call, { call, unit, ...spelled });
     });
   }
   return [...found.values()];
 }
+
+/** `hset(key, 'set', 1)`. A function named `exec` or `multi` may well take commands. */
+const isCommandOnKey = ({ name }: Call): boolean => !/^(exec|multi|)$/.test(verbOf(name) ?? '');
 
 function itemsOf(code: Code): readonly Code[] | undefined {
   if (code.is === 'list') return code.items;
@@ -101,7 +108,8 @@ function commandIn({ args }: Call, resolve: Resolve): Pick<Spelling, 'command' |
   );
   for (const [position, value] of values.slice(0, MAX_POSITION + 1).entries()) {
     const items = itemsOf(resolve(value)) ?? inlineWords(value);
-    const batch = items?.flatMap((one) => commandFrom(itemsOf(one) ?? [], resolve) ?? []);
+    const nested = value.is === 'object' ? value.entries.map(([, one]) => one) : items;
+    const batch = nested?.flatMap((one) => commandFrom(itemsOf(one) ?? [], resolve) ?? []);
     const command = commandFrom(items ?? values.slice(position), resolve) ?? batch?.find(isSetNx);
     if (command !== undefined) return { command, position };
   }

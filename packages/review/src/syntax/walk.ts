@@ -62,12 +62,17 @@ export function namesIn(code: Code | undefined): string[] {
   return 'name' in code ? [...inner, code.name] : inner;
 }
 
-/** The first value that the code assigns to each variable. */
+/** The first value that the code assigns to each variable. A list includes what may be appended later. */
 export function localsIn(body: Code): Map<string, Code> {
   const locals = new Map<string, Code>();
   walk(body, (code) => {
     if (code.is === 'assign' && code.target.is === 'name' && !locals.has(code.target.name))
       locals.set(code.target.name, code.value);
+    if (code.is !== 'call' || code.of?.is !== 'name' || !/^(push|append|extend|add)$/i.test(code.name))
+      return;
+    const list = locals.get(code.of.name);
+    if (list?.is === 'list')
+      locals.set(code.of.name, { ...list, items: [...list.items, ...code.args.map(({ value }) => value)] });
   });
   return locals;
 }
