@@ -55,14 +55,16 @@ export async function scan(
   { exclude = [], includeTests = false, progress }: ScanOptions = {},
 ): Promise<Scan> {
   const { files, unsupported, vendored, unlisted } = await findFiles(paths, exclude);
-  const { sources, lines, skipped, unreadLines } = await load(files, unsupported, (done) =>
+  const { sources, lines, skipped, unreadLines, usesDjango } = await load(files, unsupported, (done) =>
     progress?.('reading', done, files.length),
   );
   let analysed = 0;
   // Analysed separately, so that a mock does not resolve a call in production code, and a test's cleanup is
   // not mistaken for a release.
   const verdicts = groupBy(sources, ({ context }) => context)
-    .flatMap((group) => reviewSources(group, () => progress?.('analysing', analysed++, sources.length)))
+    .flatMap((group) =>
+      reviewSources(group, usesDjango, () => progress?.('analysing', analysed++, sources.length)),
+    )
     .sort(byLocation);
   progress?.('analysing', sources.length, sources.length);
 
@@ -109,13 +111,17 @@ export async function scan(
   };
 }
 
-function reviewSources(sources: readonly Source[], onUnit: () => void): Verdict[] {
+function reviewSources(sources: readonly Source[], usesDjango: boolean, onUnit: () => void): Verdict[] {
   const project = {
     units: sources.flatMap(({ unit }) => unit ?? []),
     redisFiles: new Set(
       sources.filter(({ text }) => REDIS.test(text) || COMMANDS.test(text)).map(({ path }) => path),
     ),
-    frameworkFiles: new Set(sources.filter(mayUseFrameworkCache).map(({ path }) => path)),
+    frameworkFiles: new Set(
+      sources
+        .filter(({ language, text }) => mayUseFrameworkCache(language, text, usesDjango))
+        .map(({ path }) => path),
+    ),
     luaFiles: new Map(
       sources.filter(({ language }) => language === 'lua').map(({ path, text }) => [path, text]),
     ),

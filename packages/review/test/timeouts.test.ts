@@ -412,6 +412,8 @@ test.for<[title: string, extension: string, timeout: string, texts: string[]]>([
       upstash(`\`\${X}\``, 'const X = 30;'),
       upstash('(ms / 1000).toFixed(0)', '', 'ms'),
       upstash('ttl ?? X', 'const X = process.env.TTL || 30;', 'ttl'),
+      upstash('req.query.ttl || 30'),
+      upstash('lockTtl || 30', "import { lockTtl } from './config';"),
       upstash('X.ttl', 'const X = { ttl: process.env.TTL || 30 };'),
       upstash('ttl', '', 'ttl = process.env.TTL || 30'),
       upstash("read('TTL', 30)", 'function read(name, otherwise) { return process.env[name] ?? otherwise; }'),
@@ -421,7 +423,11 @@ test.for<[title: string, extension: string, timeout: string, texts: string[]]>([
     'Upstash may be given a string despite types',
     'ts',
     'unknown',
-    [upstash('(process.env.TTL ?? 30) as number'), upstash("config.get<number>('TTL', 30)")],
+    [
+      upstash('(process.env.TTL ?? 30) as number'),
+      upstash('TTL || 30', 'const { TTL } = process.env;'),
+      upstash("config.get<number>('TTL', 30)"),
+    ],
   ],
   [
     'Upstash is given a number',
@@ -458,6 +464,7 @@ test.for<[title: string, extension: string, timeout: string, texts: string[]]>([
       spring('ttl, TimeUnit.SECONDS', SETTING),
       spring('Duration.ofSeconds(this.ttl)', SETTING),
       spring('ttl', 'final Duration ttl; A(@Value("ttl") Duration ttl) { this.ttl = ttl; }'),
+      `@ConfigurationProperties("a") ${spring('ttl, TimeUnit.SECONDS', 'long ttl = 30;')}`,
       spring('lockProperties.getLock().getTtl()'),
       spring('Duration.ofSeconds(limits.getTtl())', 'LockProperties limits;'),
       spring('env.getProperty("ttl", Long.class, -1L), TimeUnit.SECONDS'),
@@ -522,6 +529,7 @@ test.for<[title: string, extension: string, timeout: string, texts: string[]]>([
       python('cache.lock("a").acquire()'),
       python('cache.add("lock:a", token, None)'),
       python('cache.add("lock:a", token, 0)', 'from flask_caching import Cache'),
+      python('cache.add("lock:a", token, 0)', 'from app.extensions import cache'),
     ],
   ],
   [

@@ -74,6 +74,7 @@ export class Names {
     const fn = this.#interpreter.symbols.function(name, scope.unit);
     if (fn !== undefined && fn.owner === undefined)
       return on({ is: 'function', fn, scope: this.#interpreter.scope(fn, { unit: fn.unit }) });
+    if (scope.unit.imports.has(name) && DURATION.test(name)) return on(withOrigin(unknown(name), 'constant'));
     return on(this.#typed(unknown(name), name, scope));
   }
 

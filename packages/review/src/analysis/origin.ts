@@ -1,7 +1,8 @@
 /** Tracks whether a value may be a string or a setting, which some clients do not send as an expiry. */
 import { type Arg, type Origin, plain, type Value } from './value.ts';
 
-const ENVIRONMENT = /^([\w.]+\.)?_?(env[.[]|getenv\()/i;
+/** The environment, the command line and a request hold only strings. */
+const STRINGS = /^([\w.]+\.)?_?((env|argv|query|headers)[.[]|getenv\()/i;
 const CONFIGURATION = /^[\w.{}]*?(conf(ig|\b)|cfg|settings|propert|props)/i;
 /** `LockConfig.TTL` */
 const CONSTANT = /(^|\.)[A-Z][A-Z_\d]+$/;
@@ -14,7 +15,7 @@ export function originOf(given: Value): Origin | undefined {
   if (value.is === 'constant') return typeof value.value === 'string' ? 'string' : undefined;
   if (value.is === 'text') return riskiest(value.parts);
   if (value.is !== 'unknown') return undefined;
-  if (ENVIRONMENT.test(value.name)) return 'string';
+  if (STRINGS.test(value.name)) return 'string';
   if (CONSTANT.test(value.name)) return 'constant';
   return CONFIGURATION.test(value.name) ? 'setting' : undefined;
 }

@@ -1,12 +1,12 @@
 /** Tells from a file's text which library its `cache` may come from. */
-import type { Source } from './load.ts';
+import type { Language } from '../syntax/code.ts';
 
-/** Django's and Laravel's are by far the most common, so they are assumed unless the file suggests another. */
-export function mayUseFrameworkCache({ language, text }: Source): boolean {
-  if (language === 'python')
-    return (
-      /django(\.core\.cache|_redis)/.test(text) ||
-      !/^\s*(import|from) \w*(redis|valkey|flask|cachelib|werkzeug|memcache)/m.test(text)
-    );
+export const DJANGO = /\b(from|import) django|django_redis/;
+const DJANGO_CACHE = /django(\.core\.cache|_redis)/;
+const OTHER_CACHE = /^\s*(import|from) \w*(redis|valkey|flask|cachelib|werkzeug|memcache)/m;
+
+/** Whether it may be Django's or Laravel's. A Django project may import its cache through its own module. */
+export function mayUseFrameworkCache(language: Language, text: string, projectUsesDjango: boolean): boolean {
+  if (language === 'python') return DJANGO_CACHE.test(text) || (projectUsesDjango && !OTHER_CACHE.test(text));
   return language === 'php' && /Illuminate\\|\bCache::|(?<![\w>])cache\(\)/.test(text);
 }

@@ -7,6 +7,7 @@ import { parse, prepare } from '../syntax/parse.ts';
 import { LOCK_KEY, REDIS, words } from '../vocabulary.ts';
 import type { SourceFile } from './find.ts';
 import { isGenerated, isMinified } from './foreign.ts';
+import { DJANGO } from './framework.ts';
 import { readSource, type Skipped } from './read.ts';
 
 export interface Source extends SourceFile {
@@ -22,6 +23,7 @@ export interface Loaded {
   readonly lines: number;
   readonly skipped: ReadonlyMap<Skipped, readonly string[]>;
   readonly unreadLines: ReadonlyMap<string, readonly number[]>;
+  readonly usesDjango: boolean;
 }
 
 /** A test or example is parsed only if it may acquire something itself. */
@@ -74,6 +76,7 @@ export async function load(
     unreadLines.set(path, [firstLockLine(text)]);
   };
   let lines = 0;
+  let usesDjango = false;
   await prepare('lua');
   for (const [i, file] of files.entries()) {
     onFile(i);
@@ -93,6 +96,7 @@ export async function load(
         skipSuspect('minified', file.path, text);
       continue;
     }
+    usesDjango ||= file.language === 'python' && DJANGO.test(text);
     lines += text.split('\n').length;
     if (file.language === 'lua') {
       if (LUA.test(text)) sources.push({ ...file, text, brokenLines: [] });
@@ -108,7 +112,7 @@ export async function load(
       skipSuspect('unsupported language', path, read.text);
   }
   for (const { path, brokenLines } of sources) if (brokenLines.length > 0) unreadLines.set(path, brokenLines);
-  return { sources, lines, skipped, unreadLines };
+  return { sources, lines, skipped, unreadLines, usesDjango };
 }
 
 async function parsed(file: SourceFile, text: string): Promise<Source> {

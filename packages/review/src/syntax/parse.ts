@@ -104,6 +104,16 @@ function surroundingsOf(error: Node, source: string): string {
 /** Top-level assignments. */
 function constantsOf(code: Code): [string, Code][] {
   if (code.is === 'block') return code.items.flatMap(constantsOf);
+  // `const { LOCK_TTL } = process.env`
+  if (
+    code.is === 'assign' &&
+    code.target.is === 'object' &&
+    code.value.is === 'member' &&
+    code.value.name === 'env'
+  )
+    return code.target.entries.flatMap(([, one]): [string, Code][] =>
+      one.is === 'name' ? [[one.name, { ...one, is: 'member', of: code.value }]] : [],
+    );
   return code.is === 'assign' && code.target.is === 'name' && code.value.is !== 'function'
     ? [[code.target.name, code.value]]
     : [];

@@ -1,4 +1,5 @@
 /** The fields and parameters in Java and Kotlin that Spring fills from the configuration. */
+import { DURATION } from '../vocabulary.ts';
 import type { Reader } from './reader.ts';
 import { child, type Tree } from './tree.ts';
 
@@ -12,4 +13,12 @@ export function noteSetting(name: string, declaration: Tree, reader: Reader): vo
   const initial = owner?.fields.get(name);
   const isText = initial?.is === 'text' || (initial?.is === 'constant' && typeof initial.value === 'string');
   if (!isText && isConfigured(child(declaration, 'modifiers'), reader)) owner?.settings.add(name);
+}
+
+/** Records the durations of a class with `@ConfigurationProperties`, except its constants. */
+export function noteBoundFields(declaration: Tree, reader: Reader): void {
+  const { owner } = reader;
+  if (!owner || !reader.text(child(declaration, 'modifiers')).includes('@ConfigurationProperties')) return;
+  for (const name of owner.types.keys())
+    if (DURATION.test(name) && name !== name.toUpperCase()) owner.settings.add(name);
 }

@@ -15,7 +15,7 @@ import {
   tryCode,
 } from '../common.ts';
 import type { Reader, Rule, Rules } from '../reader.ts';
-import { isConfigured, noteSetting } from '../spring.ts';
+import { isConfigured, noteBoundFields, noteSetting } from '../spring.ts';
 import { child, field, fields, named, type Tree } from '../tree.ts';
 
 function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
@@ -53,6 +53,7 @@ const classRule: Rule = (tree, reader) =>
     },
     () => {
       for (const one of named(field(tree, 'body') ?? tree)) reader.code(one);
+      noteBoundFields(tree, reader);
     },
   );
 

@@ -19,7 +19,7 @@ import {
   unary,
 } from '../common.ts';
 import type { Reader, Rule, Rules } from '../reader.ts';
-import { isConfigured, noteSetting } from '../spring.ts';
+import { isConfigured, noteBoundFields, noteSetting } from '../spring.ts';
 import { child, field, fields, has, named, type Tree } from '../tree.ts';
 
 function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
@@ -114,6 +114,7 @@ const classRule: Rule = (tree, reader) => {
   return reader.class(name, tree.line, { parents, parameters: given }, () => {
     for (const one of named(child(tree, 'class_body', 'enum_class_body') ?? { ...tree, children: [] }))
       reader.code(one);
+    noteBoundFields(tree, reader);
   });
 };
 
