@@ -208,3 +208,9 @@ test('a command that is built in steps is a possible lock', async () => {
   const code = "function take(key) { const all = ['SET', key, 1]; all.push('NX');\nreturn cmd(all); }";
   expect(await review('js', code)).toEqual(['2 possible']);
 });
+
+test("a command that goes through a script's function is a possible lock", async () => {
+  const code =
+    "local function run(...) return redis.call(...) end\nreturn run('SET', KEYS[1], ARGV[1], 'NX')";
+  expect(await review('lua', code)).toEqual(['2 possible']);
+});

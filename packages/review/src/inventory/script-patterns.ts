@@ -12,9 +12,10 @@ export function patternOfScript(source: string): Pattern | undefined {
 const sends = (source: string, verbs: string): boolean =>
   new RegExp(`call\\s*\\(\\s*['"](${verbs})['"]`, 'i').test(source);
 
-/** `SET key token NX` */
+/** `SET key token NX`, also through a function of the script. */
 const setsIfAbsent = (source: string): boolean =>
-  sends(source, '[hm]?setnx') || (sends(source, 'set') && /['"]nx['"]/i.test(source));
+  /\w\s*\(\s*['"][hm]?setnx['"]/i.test(source) ||
+  (/\w\s*\(\s*['"]set['"]/i.test(source) && /['"]nx['"]/i.test(source));
 
 /** `ZCARD key` and `ZADD key now id`, or a count or a sum of what a command lists. */
 const countsAndAdds = (source: string): boolean =>
