@@ -17,7 +17,7 @@ export interface Doubt {
 
 const CHECKS = {
   test: 'Check that the lock is misused on purpose.',
-  note: 'Check that the note does not let two holders overlap or leave the lock behind.',
+  note: 'Check the code that the note describes: only a holder may do the work and release the lock.',
   timeout: 'Check that every caller and every setting gives it a positive expiry.',
   possible: 'Check whether it is a lock, and if so, that it expires and that only its holder releases it.',
 };

@@ -7,7 +7,8 @@ import { type Doubt, doubtsOf, inventoryWithChecks, placeOf } from './doubts.ts'
 import { mayNeverExpire, printable, ranked } from './summary.ts';
 
 export interface Section {
-  readonly title: string;
+  /** Absent if it continues the previous section with another check. */
+  readonly title: string | undefined;
   readonly rows: readonly string[];
   /** What to check in each row. */
   readonly check?: string;
@@ -61,8 +62,8 @@ const DOUBT_TITLES: Readonly<Record<Doubt['kind'], string>> = {
 
 /** What follows the findings in every report. */
 export function caveatSections(scan: Scan): Section[] {
-  return groupBy(doubtsOf(scan), ({ kind, check }) => `${kind} ${check}`).map((doubts) => ({
-    title: DOUBT_TITLES[doubts[0].kind],
+  return groupBy(doubtsOf(scan), ({ kind, check }) => `${kind} ${check}`).map((doubts, i, all) => ({
+    title: all[i - 1]?.[0].kind === doubts[0].kind ? undefined : DOUBT_TITLES[doubts[0].kind],
     check: doubts[0].check,
     rows: doubts.map((one) =>
       one.entry && one.kind !== 'test' ? row(one.entry) : printable(`${placeOf(one)}  ${one.reason}`),

@@ -65,7 +65,7 @@ ${faults.length > 0 ? scripts(scan.findings) + drawn.key : ''}
 ${caveatSections(scan)
   .map(
     ({ title, rows, check = '' }) =>
-      `<section><h2>${escaped(title)}</h2><p>${escaped(check)}</p><pre class="places">${escaped(rows.join('\n'))}</pre></section>`,
+      `${title ? `<h2>${escaped(title)}</h2>` : ''}<p>${escaped(check)}</p><pre class="places">${escaped(rows.join('\n'))}</pre>`,
   )
   .join('\n')}
 </main>

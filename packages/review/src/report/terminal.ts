@@ -46,7 +46,7 @@ function hint(command: string, columns: number): string[] {
 
 function list({ title, rows, check }: Section, columns: number): string[] {
   return [
-    ...painted('bold', wrapped(`${title}:`, columns)),
+    ...(title ? painted('bold', wrapped(`${title}:`, columns)) : []),
     ...rows.flatMap((row) => wrapped(`  ${row}`, columns, '      ')),
     ...(check ? wrapped(`  ${check}`, columns, '  ') : []),
     '',
