@@ -414,6 +414,8 @@ test.for<[title: string, extension: string, timeout: string, texts: string[]]>([
       upstash('ttl ?? X', 'const X = process.env.TTL || 30;', 'ttl'),
       upstash('req.query.ttl || 30'),
       upstash('lockTtl || 30', "import { lockTtl } from './config';"),
+      upstash('TTL', 'const TTL = process.env.TTL || 30;'),
+      upstash('TTL', 'const TTL = env.TTL || 30;'),
       upstash('X.ttl', 'const X = { ttl: process.env.TTL || 30 };'),
       upstash('ttl', '', 'ttl = process.env.TTL || 30'),
       upstash("read('TTL', 30)", 'function read(name, otherwise) { return process.env[name] ?? otherwise; }'),
@@ -443,6 +445,7 @@ test.for<[title: string, extension: string, timeout: string, texts: string[]]>([
         'Math.ceil(config.ms / 1000) + 1',
       ].map((ex) => upstash(ex)),
       upstash('options.ttl ?? 30', '', 'options'),
+      upstash('TTL', 'const TTL = Number(process.env.TTL) || 30;'),
       upstash('ttl + 5', '', 'ttl'),
       upstash(
         "getEnv('TTL', 30)",

@@ -238,7 +238,8 @@ export class Names {
       return this.#initial(code.name, this.constant(constant, unit, owner), unit, owner) ?? NULL;
     return (
       entry(of, code.name) ??
-      (of.is === 'unknown' ? this.#property(code.name, scope) : undefined) ??
+      // `process.env.TTL` is not the project's constant `TTL`.
+      (of.is === 'unknown' && !of.name.endsWith('.env') ? this.#property(code.name, scope) : undefined) ??
       this.#typed(memberOf(of, code.name), code.name, scope)
     );
   }
@@ -297,7 +298,7 @@ export class Names {
     const known = self === undefined ? this.#constants.get(code) : undefined;
     if (known !== undefined) return known;
     // The definition may be recursive.
-    if (this.#making.has(code)) return unknown('itself');
+    if (this.#making.has(code)) return withOrigin(unknown('itself'), 'constant');
     this.#making.add(code);
     const fn: Fn = {
       name: '',
