@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vit
 import { eventually, type RedisProcess, startCluster, startServer } from '../../testkit/src/index.ts';
 import { missedRenewalMs } from '../src/inspect/renewal.ts';
 import { run, start } from './support/cli.ts';
+import { instanceOn } from './support/instances.ts';
 import { hasTmux, Terminal } from './support/tmux.ts';
 
 let server: RedisProcess;
@@ -81,6 +82,22 @@ test('never prints the stored result of singleFlight', { tags: ['extended'] }, a
   }
   expect((await json('ls', '--names')).names).toEqual(['lock:token']);
   expect(await json('audit', '--all')).toMatchObject({ locks: { Holdfast: 1 }, findings: [] });
+});
+
+test('the tables of ls and top put the longest queue first, while --json sorts queues by name', async () => {
+  const patient = instanceOn(server.url);
+  for (const [name, length] of Object.entries({ a: 0, b: 1, c: 2, d: 1, e: 10 })) {
+    const lock = name === 'c' ? patient.semaphore(name, { limit: 1 }) : patient.lock(name);
+    await lock.acquire();
+    for (let i = 0; i < length; i++) lock.acquire().catch(() => {});
+    const inspect = () => ('inspect' in lock ? lock.inspect() : patient.inspect(name));
+    await eventually(async () => (await inspect()).queueLength === length);
+  }
+  for (const command of [['ls'], ['top', '--once']]) {
+    const [{ stdout }, { locks }] = await Promise.all([run(server.url, command), json(...command)]);
+    expect(locks).toMatchObject(['b', 'c', 'd', 'e', 'a'].map((name) => ({ name })));
+    expect(stdout.match(/^\w(?= {2})/gm)).toEqual(['e', 'c', 'b', 'd', 'a']);
+  }
 });
 
 describe('ls', () => {

@@ -80,7 +80,7 @@ export async function overview(session: AdminSession, pattern: string, bounds: B
   return await inspectAll(session, await findAll(session, pattern, bounds), deadline);
 }
 
-/** The entries are sorted by `urgency`, and then by name. */
+/** The entries are sorted by `urgency`, and then by name. `--json` prints them in this order. */
 export async function inspectAll(session: AdminSession, scanned: Scan, deadline: number): Promise<Overview> {
   const { found, ...scan } = requireAccess(scanned);
   const until = Math.max(deadline, performance.now() + MIN_INSPECTION_MS);
@@ -116,8 +116,17 @@ export function requireReadable({ entries, failures = [], unread = 0 }: Overview
   if (failure !== undefined && failures.length + unread === entries.length) throw failure;
 }
 
+/** The order of the tables: overloaded locks, then the longest queue, then by `urgency`. */
+export function longestQueueFirst(a: Entry, b: Entry): number {
+  return (
+    Number(!a.overloaded) - Number(!b.overloaded) ||
+    (b.queueLength ?? 0) - (a.queueLength ?? 0) ||
+    urgency(b) - urgency(a)
+  );
+}
+
 /** Highest for an overload; then waiters, a missed renewal, held, cooling down or unknown, and idle. */
-export function urgency(entry: Entry): number {
+function urgency(entry: Entry): number {
   if (entry.overloaded) return 5;
   if (entry.queueLength) return 4;
   if (entry.holders.some(({ missedRenewalMs }) => missedRenewalMs !== undefined)) return 3;
