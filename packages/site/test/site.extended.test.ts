@@ -1,7 +1,7 @@
 // @module-tag nightly
 /** Builds the site with one lab step, under a base path as on GitHub Pages. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -22,6 +22,15 @@ const outDir = join(directory, 'with space');
 const run = (script: string, ...args: string[]) =>
   promisify(execFile)(process.execPath, [join(ROOT, script), ...args], { env: downloadEnv() });
 const build = () => run('packages/site/dist/main.js', '--out', outDir, '--base', BASE, '--steps', '0');
+
+/** The first group of each match of `name`, within the parts of a page of docs/ that match `part`. */
+function namesIn(page: string, part: RegExp, name: RegExp): string[] {
+  const parts = readFileSync(join(ROOT, 'docs', page), 'utf8').match(part) ?? [];
+  return [...parts.join('\n').matchAll(name)].flatMap((match) => match[1] ?? []);
+}
+const optionRows = (page: string) => namesIn(page, /^\| option \|.*(\n\|.*)+/gm, /^\| \W*(\w+)[`(]/gm);
+const optionProperties = (page: string) =>
+  namesIn(page, /^## (\w+Options|Settings)$(\n(?!#).*)+/gm, /^- \*\*`(\w+)/gm);
 
 beforeAll(build, BUILD_TIMEOUT_MS);
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -218,6 +227,64 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     const search = await openSearch();
     for (const code of codes)
       expect.soft((await search(code))[0]).toBe(`${site.url}docs/reference/errors.html#${code}`);
+  });
+
+  test('a search for any option of the manual finds its row first', async () => {
+    const search = await openSearch();
+    const searched = new Set<string>();
+    // Other pages repeat options of options.md, to say how they apply there.
+    for (const page of ['options.md', ...readdirSync(join(ROOT, 'docs/reference'))])
+      for (const name of optionRows(`reference/${page}`)) {
+        if (searched.has(name)) continue;
+        searched.add(name);
+        const row = `docs/reference/${page.replace('.md', '.html')}#option-${name}`;
+        expect.soft((await search(name))[0]).toBe(site.url + row);
+      }
+    expect(searched.size).toBeGreaterThan(25);
+  });
+
+  test('a search for an option of the API reference finds it first, unless its name is a word', async () => {
+    const properties = readdirSync(join(ROOT, 'docs/api')).flatMap((page) => optionProperties(`api/${page}`));
+    const names = new Set(properties.filter((name) => /[A-Z]/.test(name)));
+    expect(names.size).toBeGreaterThan(35);
+    const search = await openSearch();
+    for (const name of [...names, 'codec'])
+      expect.soft((await search(name))[0]?.split('#')[1]).toBe(`option-${name}`);
+  });
+
+  test('options do not hide the topics that their names resemble', async () => {
+    const search = await openSearch();
+    for (const query of ['limits', 'signals', 'cooldown', 'stored limit', 'release', 'token', 'queue'])
+      expect.soft((await search(query))[0], query).not.toContain('#option-');
+  });
+
+  test.each([1366, 390])('at %i px, the result for an option leads to its definition', async (width) => {
+    const { tab, problems } = await open(width, 'light');
+    for (const name of ['commandTimeoutMs', 'graceMs']) {
+      await tab.getByRole('button', { name: 'Search' }).click();
+      await tab.getByRole('searchbox').fill(` ${name.toLowerCase()}:`);
+      await tab.locator(`a.result.selected[href$="#option-${name}"]`).click();
+      // It is on the screen, and not under the navigation bar.
+      await tab.waitForFunction(`{
+        const name = document.querySelector('#option-${name} code');
+        const box = name?.getBoundingClientRect();
+        box && document.elementFromPoint(box.left + 5, box.top + 5) === name;
+      }`);
+    }
+    expect(problems).toEqual([]);
+  });
+
+  test.each(['light', 'dark'] as const)('in %s mode, only linked code looks like a link', async (scheme) => {
+    const { tab, visit } = await open(1366, scheme);
+    await visit('docs/reference/options.html');
+    const colorsOf = (selector: string) =>
+      tab.evaluate(`[...new Set(
+        [...document.querySelectorAll('.vp-doc ${selector}')].map((one) => getComputedStyle(one).color),
+      )]`);
+    const [text, link] = [await colorsOf('p'), await colorsOf('p > a')];
+    expect(link).not.toEqual(text);
+    expect(await colorsOf(':is(p, li, td, h3) > code')).toEqual(text);
+    expect(await colorsOf('a code')).toEqual(link);
   });
 
   test('pages for maintainers are found, but after those for users', async () => {

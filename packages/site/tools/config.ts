@@ -2,7 +2,7 @@
 import { slug } from 'github-slugger';
 import { defineConfig } from 'vitepress';
 import type { SiteData } from '../src/build.ts';
-import { anchorCodes, githubMarkdown, labelCells, rewriteLinks } from './markdown.ts';
+import { anchorCodes, anchorOptions, githubMarkdown, labelCells, rewriteLinks } from './markdown.ts';
 import { search } from './search.ts';
 import { STYLE } from './style.ts';
 
@@ -28,6 +28,7 @@ export function siteConfig({ version, base, outDir, sidebar, lab, targets }: Sit
         rewriteLinks(md, targets);
         labelCells(md);
         anchorCodes(md);
+        anchorOptions(md);
       },
     },
     themeConfig: {

@@ -76,3 +76,28 @@ export function anchorCodes(md: MarkdownRenderer): void {
     }
   });
 }
+
+/**
+ * Lets a link point at the definition of an option, as in `options.html#option-ttlMs`. That is a row of a
+ * reference table whose first column is "option", or a property of an options type in the API reference. If a
+ * page defines a name twice, the first one gets the anchor.
+ */
+export function anchorOptions(md: MarkdownRenderer): void {
+  md.core.ruler.after('inline', 'anchor-options', ({ tokens, env }) => {
+    if (!/^docs\/(reference|api)\//.test(env.relativePath)) return;
+    const anchored = new Set<string>();
+    let heading = '';
+    let firstColumn = '';
+    for (const [i, token] of tokens.entries()) {
+      if (token.type === 'heading_open') heading = tokens[i + 1]?.content ?? '';
+      if (token.type === 'thead_open') firstColumn = tokens[i + 3]?.content ?? '';
+      const isRow = token.type === 'tr_open' && firstColumn === 'option';
+      const isProperty = token.type === 'list_item_open' && /^(\w+Options|Settings)$/.test(heading);
+      if (!isRow && !isProperty) continue;
+      const name = /^[*[]*`(\w+)/.exec(tokens[i + 2]?.content ?? '')?.[1];
+      if (name === undefined || anchored.has(name)) continue;
+      anchored.add(name);
+      token.attrSet('id', `option-${name}`);
+    }
+  });
+}

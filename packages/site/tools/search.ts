@@ -2,6 +2,7 @@
  * The search index and its ranking. VitePress sends the functions under `miniSearch` to the browser as text,
  * so each must be self-contained.
  */
+/// <reference lib="dom" />
 import type { DefaultTheme } from 'vitepress';
 
 /** The row of an error or warning, with the id that `anchorCodes` has given it. */
@@ -15,6 +16,16 @@ function withCodeHeadings(section: string): string {
   return [section.replace(CODE_ROW, ''), ...entries].join('\n');
 }
 
+/** Each option that `anchorOptions` has marked gets an entry for its name. Its text stays in the section. */
+function withOptionHeadings(section: string): string {
+  const tag = `h${Number(/^<h(\d)/.exec(section)?.[1]) + 1}`;
+  const entries = [...section.matchAll(/<(?:tr|li) id="(option-(\w+))"/g)].map(
+    // VitePress skips a heading that is followed by nothing at all.
+    ([, id, name]) => `<${tag}>${name}<a href="#${id}"></a></${tag}>\n`,
+  );
+  return section + entries.join('');
+}
+
 export const search: NonNullable<DefaultTheme.Config['search']> = {
   provider: 'local',
   options: {
@@ -23,6 +34,7 @@ export const search: NonNullable<DefaultTheme.Config['search']> = {
         .render(source, env)
         .split(/(?=<h\d)/)
         .map(withCodeHeadings)
+        .map(withOptionHeadings)
         .join(''),
     miniSearch: {
       options: {
@@ -37,11 +49,24 @@ export const search: NonNullable<DefaultTheme.Config['search']> = {
         // Allow a typo only in long words, or "stuck" would find "stack".
         fuzzy: (term) => term.length > 5 && 0.2,
         boost: { title: 10, titles: 2, text: 1 },
+        // An option is a result only for its exact name: "retry" is not a search for `retryDelay`, nor "limits"
+        // for `limit`. MiniSearch passes on only the processed terms, so the query comes from the search box.
+        filter({ id, title }) {
+          if (!id.includes('#option-')) return true;
+          const query = document.querySelector<HTMLInputElement>('input[type=search]')?.value ?? '';
+          return query.replace(/\W/g, '').toLowerCase() === title.toLowerCase();
+        },
         boostDocument(id: string, term, section) {
           // Pages for maintainers come after all others.
           if (/\/(decisions\/|internals\/|spec\/|ARCHITECTURE\.|CONTRIBUTING\.)[^/]*$/.test(id)) return 1e-6;
           // A code's row comes first for that code, but not for its words, such as "timeout".
           if (/#\w*HOLDFAST_/.test(id)) return term.includes('_') ? 10 : 0.2;
+          // An option's definition comes first, and the manual's before that of the API reference.
+          if (id.includes('/reference/options.html#option-')) return 1e4;
+          if (/\/reference\/[^/]*#option-/.test(id)) return 1e3;
+          // A minor option whose name is an ordinary word, such as the dashboard's `release`, must not hide the
+          // sections on that topic.
+          if (id.includes('#option-')) return /#option-[a-z]+$/.test(id) ? 0.15 : 100;
           // Every export and method in the API reference has a heading, which would outrank the manual's.
           if (/\/api\/[^/]*$/.test(id)) return 0.1;
           if (!/\/docs\/\w+\/[^/]*$/.test(id)) return 0.5;

@@ -12,6 +12,10 @@ const CODE = `
     }
   }`;
 
+/** The theme gives all inline code the colour of links. Code inside a link has its own variable. */
+const INLINE_CODE = `
+  .vp-doc { --vp-code-color: currentColor }`;
+
 /** On a phone, each row of a table becomes a card. `labelCells` supplies the column names. */
 const TABLES = `
   @media (max-width: 639px) {
@@ -26,4 +30,4 @@ const TABLES = `
     #app .vp-doc td[data-label]::before { content: attr(data-label) ": "; color: var(--vp-c-text-2) }
   }`;
 
-export const STYLE = CODE + TABLES;
+export const STYLE = CODE + INLINE_CODE + TABLES;
