@@ -1,20 +1,23 @@
 /**
  * Keeps the abort after a disconnect from crashing the process through work that nobody awaits. Node reports
- * what an abort has failed before the next immediate. Until then, `process.emit` and
- * `Readable.prototype.destroy` are intercepted: abort errors are ignored, and all others pass through.
+ * what an abort has failed before the next immediate. Until then, `process.emit` and the `destroy` of readable
+ * streams are intercepted: abort errors are ignored, and all others pass through.
  *
  * This is the only place where the library replaces methods of Node. A listener for `unhandledRejection`
  * would not do, because many programs have their own, which exits.
  */
-import { Readable } from 'node:stream';
+import { Duplex, Readable } from 'node:stream';
 import { realImmediate } from '../../util/real-timers.ts';
 import { isDisconnected, type NodeResponse } from './response-end.ts';
-import { ignoreErrors, isEarlyEnd, type Upstream } from './upstream.ts';
+import { ENDED_EARLY, ignoreErrors, type Upstream } from './upstream.ts';
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
-/** The wrappers whose turn of the event loop has not ended. */
-const active = new WeakSet<Method>();
+/**
+ * Marks a wrapper until its turn of the event loop has ended. All copies of the library share it, since
+ * wrappers that were stacked on each other could not be removed.
+ */
+const IS_ACTIVE = Symbol.for('holdfast.ignoresAbortErrors');
 
 export function abortQuietly(upstream: Upstream): void {
   if (upstream.hasAborted) return;
@@ -28,17 +31,23 @@ export function abortQuietly(upstream: Upstream): void {
 export function ignoreAbortErrors(): void {
   intercept(process, 'emit', (_, [event, reason]) => event === 'unhandledRejection' && isAbortError(reason));
   // Node 24's `pipeline` refuses a closed response before it listens to its source, and no event reveals that.
-  intercept(Readable.prototype, 'destroy', (stream, [error]) => {
-    if (isEarlyEnd(error)) ignoreErrors(stream as Readable);
-    return false;
-  });
+  for (const { prototype } of [Readable, Duplex])
+    intercept(prototype, 'destroy', (stream, [error]) => {
+      if (isAbortError(error)) ignoreErrors(stream as Readable);
+      return false;
+    });
 }
 
-/** axios, node-fetch and the SDKs of OpenAI and Anthropic make their own errors, without the signal's reason. */
+/**
+ * Whether `error` reports an abort. It goes by names and messages, since axios, got, node-fetch and the SDKs of
+ * OpenAI and Anthropic make their own errors, without the signal's reason.
+ */
 export function isAbortError(error: unknown): boolean {
-  const { name, message } = Object(error);
+  const { name, message, cause } = Object(error);
   return (
-    isEarlyEnd(error) || ['AbortError', 'CanceledError'].includes(name) || message === 'Request was aborted.'
+    cause?.message === ENDED_EARLY ||
+    ['AbortError', 'CanceledError'].includes(name) ||
+    message === 'Request was aborted.'
   );
 }
 
@@ -55,15 +64,15 @@ export function ignoreLateHeaders(response: NodeResponse): void {
  */
 function intercept(owner: object, name: string, handles: (self: unknown, args: unknown[]) => boolean): void {
   const method: Method = Reflect.get(owner, name);
-  if (active.has(method)) return;
+  if (IS_ACTIVE in method) return;
   const wasOwn = Object.hasOwn(owner, name);
   function wrapper(this: unknown, ...args: unknown[]): unknown {
-    return (active.has(wrapper) && handles(this, args)) || method.apply(this, args);
+    return (IS_ACTIVE in wrapper && handles(this, args)) || method.apply(this, args);
   }
-  active.add(wrapper);
+  Reflect.set(wrapper, IS_ACTIVE, true);
   Reflect.set(owner, name, wrapper);
   realImmediate(() => {
-    active.delete(wrapper);
+    Reflect.deleteProperty(wrapper, IS_ACTIVE);
     // If another package has replaced the wrapper meanwhile, that package's method has to stay.
     if (Reflect.get(owner, name) !== wrapper) return;
     if (wasOwn) Reflect.set(owner, name, method);

@@ -9,10 +9,11 @@ import type { Readable } from 'node:stream';
 import { onAbort, withCheckOnRead } from '../../util/abort.ts';
 import type { Losable } from './open-lease.ts';
 
+/** The message of the abort's reason, unless the lease was lost. */
+export const ENDED_EARLY = 'The stream that held the lease has ended early';
+
 /** The reasons with which upstream work has been aborted. */
 const reasons = new WeakSet<object>();
-/** Those of them that are not the loss of a lease. */
-const earlyEnds = new WeakSet<object>();
 let isSubscribed = false;
 
 export class Upstream {
@@ -49,20 +50,13 @@ export class Upstream {
   }
 
   abort(): void {
-    const reason = new DOMException('The stream that held the lease has ended early', 'AbortError');
-    earlyEnds.add(reason);
-    this.ended.abort(reason);
+    this.ended.abort(new DOMException(ENDED_EARLY, 'AbortError'));
   }
 }
 
 /** Whether `error` only reports the abort of upstream work. Node wraps the reason in its own error. */
 export function isUpstreamAbort(error: unknown): boolean {
   return reasons.has(error as object) || reasons.has(Object(error).cause);
-}
-
-/** Like `isUpstreamAbort`, but false if the lease was lost. */
-export function isEarlyEnd(error: unknown): boolean {
-  return earlyEnds.has(error as object) || earlyEnds.has(Object(error).cause);
 }
 
 /**

@@ -28,6 +28,8 @@ it.for([
   'an error listener that answers 500',
   'a download that gets the aborted signal',
   'a promise that gets the aborted signal',
+  'a duplex stream with its own abort error, as in got',
+  'a chain of pipes whose handler awaits the abort',
 ])('the process survives %s', async (route) => {
   expect(await run(route)).toEqual(SURVIVED);
 });
@@ -45,6 +47,13 @@ it("the program's own listener, which exits, gets only other errors", async () =
   const exits = "data:text/javascript,process.on('unhandledRejection', () => process.exit(7))";
   expect(await run(UNAWAITED, exits)).toEqual(SURVIVED);
   expect(await run(BUG, exits)).toMatchObject({ code: 7 });
+});
+
+it('two copies of the library leave no wrapper behind', async () => {
+  const file = new URL('../../../dist/integrations/streams/quiet-abort.js', import.meta.url);
+  const secondCopy = `import { ignoreAbortErrors } from '${file}';
+    export const onRequest = (signal) => (signal.onabort = ignoreAbortErrors);`;
+  expect(await run(UNAWAITED, `data:text/javascript,${encodeURIComponent(secondCopy)}`)).toEqual(SURVIVED);
 });
 
 /** A module that starts each package, and what it prints if the package still does its job. */

@@ -312,6 +312,15 @@ for (const [name, version] of SERVERS) {
           expect(await errors).toEqual([]);
         });
 
+        it('reports a source that ends early while the client is connected', async () => {
+          const source = new PassThrough();
+          const { errors } = await begin(({ signal }, res) =>
+            pipeline(source, res).finally(() => until(() => signal.aborted)),
+          );
+          source.destroy();
+          expect(await errors).toMatchObject([{ code: 'ERR_STREAM_PREMATURE_CLOSE' }]);
+        });
+
         it('reports any other error after the abort', async () => {
           const bug = new TypeError('no customer');
           const { leave, errors } = await begin((held) => endless(held).catch(() => Promise.reject(bug)));
@@ -322,7 +331,7 @@ for (const [name, version] of SERVERS) {
         it("reports the handler's own abort, even if that has closed the response", async () => {
           const { reason } = AbortSignal.abort();
           const { errors } = await begin(async ({ signal }, response) => {
-            response.destroy(reason);
+            response.destroy();
             await once(signal, 'abort');
             throw reason;
           });

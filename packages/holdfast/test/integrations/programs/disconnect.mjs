@@ -4,7 +4,7 @@
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { get } from 'node:http';
-import { Readable } from 'node:stream';
+import { Duplex, PassThrough, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import express from 'express';
@@ -49,6 +49,12 @@ const ROUTES = {
     await sleep(10);
     void work(signal);
   }),
+  'a duplex stream with its own abort error, as in got': (_, signal) =>
+    void aborted(signal).then(() => new PassThrough().destroy(AbortSignal.abort().reason)),
+  'a chain of pipes whose handler awaits the abort': stoppable(async (res, signal) => {
+    source(signal).pipe(new PassThrough()).pipe(res);
+    await work(signal);
+  }),
   'a bug in the cleanup': failsWith(new TypeError('no customer')),
   'a stream that fails for another reason': (_, signal) =>
     void aborted(signal).then(() => source().destroy(new TypeError('no customer'))),
@@ -63,7 +69,7 @@ const ROUTES = {
 
 const route = ROUTES[name];
 const holdfast = Holdfast.inMemory({ ttlMs: 600_000, waitMs: 600_000 });
-const methods = () => [process.emit, Readable.prototype.destroy];
+const methods = () => [process.emit, Readable.prototype.destroy, Duplex.prototype.destroy];
 const before = methods();
 const isUntouched = () => methods().every((method, index) => method === before[index]);
 const handler = locked(
