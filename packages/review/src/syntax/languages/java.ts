@@ -15,6 +15,7 @@ import {
   tryCode,
 } from '../common.ts';
 import type { Reader, Rule, Rules } from '../reader.ts';
+import { isConfigured, noteBoundFields, noteSetting } from '../spring.ts';
 import { child, field, fields, named, type Tree } from '../tree.ts';
 
 function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
@@ -25,6 +26,7 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
       name: reader.text(name ?? named(one).at(-1)),
       ...(one.type === 'spread_parameter' && { rest: 'positional' as const }),
       ...(type && { type }),
+      configured: isConfigured(child(one, 'modifiers'), reader),
     };
   });
 }
@@ -51,6 +53,7 @@ const classRule: Rule = (tree, reader) =>
     },
     () => {
       for (const one of named(field(tree, 'body') ?? tree)) reader.code(one);
+      noteBoundFields(tree, reader);
     },
   );
 
@@ -62,6 +65,7 @@ const fieldRule: Rule = (tree, reader) => {
       value && reader.code(value),
       reader.text(field(tree, 'type')),
     );
+    noteSetting(reader.text(field(one, 'name')), tree, reader);
   }
   return nothing(tree, reader);
 };
