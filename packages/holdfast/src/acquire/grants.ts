@@ -103,5 +103,5 @@ function usableMs({ target, claim }: Grantee, { leaseMs }: { readonly leaseMs: n
 
 /** A grant removes its entry from a single queue. Over a quorum, it stays on the nodes that did not grant. */
 function ifStillQueued({ session }: Grantee, entry: QueueEntry | undefined): QueueEntry | undefined {
-  return session.store.capabilities.hasManyQueues ? entry : undefined;
+  return session.store.capabilities.isQuorum ? entry : undefined;
 }

@@ -36,7 +36,7 @@ export class ReconnectWatch {
   }
 
   private countChanges(): number {
-    return this.store.drops + (this.store.nodeReturns ?? 0);
+    return this.store.drops + (this.store.observeReturns?.() ?? 0);
   }
 
   private readonly sample = (): void => {

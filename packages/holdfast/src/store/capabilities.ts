@@ -20,7 +20,7 @@ export interface Capabilities extends Partial<Features> {
   /**
    * Several servers, each with a queue of its own. Whoever has waited leaves all of them with its release.
    */
-  readonly hasManyQueues: boolean;
+  readonly isQuorum: boolean;
   /** In this process, without a connection. */
   readonly isLocal: boolean;
 }

@@ -46,7 +46,7 @@ export class QuorumNode {
   }
 
   /** How often it has come back since this was first called. It then lacks the leases granted without it. */
-  countReturns(): number {
+  observeReturns(): number {
     const { isDisconnected = false, silentSince } = this.store.lastReply('');
     if ((this.wasDisconnected && !isDisconnected) || silentSince > this.downSince) {
       this.returns++;

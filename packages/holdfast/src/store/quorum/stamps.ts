@@ -43,9 +43,9 @@ export class Stamps {
     const readAt = this.clock.now();
     const aheadUs = serverUs - localUs(readAt);
     const before = this.readings.get(node);
-    const better =
+    const keepsPrevious =
       before !== undefined && before.aheadUs > aheadUs && readAt - before.aheadSince < MAX_AGE_MS;
-    const [most, since] = better ? [before.aheadUs, before.aheadSince] : [aheadUs, readAt];
+    const [most, since] = keepsPrevious ? [before.aheadUs, before.aheadSince] : [aheadUs, readAt];
     this.readings.set(node, { serverUs, readAt, sentAt, aheadUs: most, aheadSince: since });
     const ahead = [...this.readings.values()].map((one) => one.aheadUs);
     ahead.sort((a, b) => a - b);
