@@ -23,7 +23,7 @@ import type {
 import type { Clock } from '../util/clock.ts';
 
 /** Wraps `target` for one acquire if it has to cool down. */
-export function cooling(
+export function withCooldown(
   target: Acquirable,
   { minHoldMs, minHoldFrom }: LeaseSettings,
   clock: Clock,

@@ -24,7 +24,8 @@ export interface Grantee {
   readonly session: Session;
   readonly claim: Claim;
   /** `undefined` if it does not queue. */
-  readonly host: { readonly clocks: ServerClocks } | undefined;
+  readonly queues: boolean;
+  readonly waiters: { readonly clocks: ServerClocks } | undefined;
   readonly target: Requestable;
   readonly holderId: string;
   readonly startedAt: number;
@@ -53,7 +54,7 @@ export function grantFromReply(
 
 export function grantFromMessage(waiter: Grantee, message: GrantMessage, now: number): Granted {
   const { holderId, fencingToken, slots, startedUs } = message;
-  const clocks = waiter.host?.clocks.of(waiter.target.channel);
+  const clocks = waiter.waiters?.clocks.of(waiter.target.channel);
   return {
     holderId,
     fencingToken,
@@ -85,7 +86,7 @@ export function isStale(waiter: Grantee, { startedAt, leaseMs }: Granted): boole
   const now = waiter.session.clock.now();
   if (now - startedAt < leaseMs / 2) return false;
   const mayConfirm =
-    waiter.host !== undefined && waiter.offer === undefined && waiter.claim.deadlineAt - now > MIN_RETRY_MS;
+    waiter.queues && waiter.offer === undefined && waiter.claim.deadlineAt - now > MIN_RETRY_MS;
   return mayConfirm || validUntil(startedAt, leaseMs) <= now;
 }
 

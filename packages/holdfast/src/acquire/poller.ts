@@ -83,9 +83,9 @@ export class Poller {
   /** Adds a waiter whose first request has got its reply. */
   add(waiter: Waiter): void {
     const { first } = this;
-    const position = waiter.seen?.position;
+    const position = waiter.lastPosition?.position;
     // With a pool, replies may come out of order, and `all()` may join at an earlier place.
-    if (position?.rank === 0 && Number(position.ticket) < Number(first?.seen?.position.ticket))
+    if (position?.rank === 0 && Number(position.ticket) < Number(first?.lastPosition?.position.ticket))
       this.waiters = new Set([waiter, ...this.waiters]);
     else this.waiters.add(waiter);
     if (!waiter.joined || position === undefined) void this.poll(waiter);
@@ -138,11 +138,11 @@ export class Poller {
   }
 
   private async poll(waiter: Waiter): Promise<void> {
-    const { joined, seen: before } = waiter;
+    const { joined, lastPosition: before } = waiter;
     const hasPosition = await inRootContext(() => waiter.poll());
     if (waiter.state === 'settled') return this.served(waiter);
-    if (!hasPosition || waiter.seen === undefined) return this.scheduleRetry();
-    const { position } = waiter.seen;
+    if (!hasPosition || waiter.lastPosition === undefined) return this.scheduleRetry();
+    const { position } = waiter.lastPosition;
     // It was invalidated in the meantime, and this reply may be older than the reason.
     if (!waiter.joined) void this.poll(waiter);
     else this.schedulePoll(waiter, position);

@@ -192,7 +192,7 @@ export class Waiters implements WaiterHost {
     poller?.remove(waiter);
     if (poller?.size === 0) this.pollers.delete(key);
     // A waiter that has only seen failures says nothing about the lock.
-    if (waiter.seen !== undefined || waiter.grant !== undefined) this.noteWait(key);
+    if (waiter.lastPosition !== undefined || waiter.grant !== undefined) this.noteWait(key);
   }
 
   private noteWait(key: string): void {

@@ -3,7 +3,7 @@
  */
 import { acquire, noLease, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
-import { cooling } from '../acquire/cooldown.ts';
+import { withCooldown } from '../acquire/cooldown.ts';
 import { ConnectionError, NotAdoptedError, ServerRefusedError } from '../errors.ts';
 import { assertSameKey, type Detached, parseDetached } from '../lease/detached.ts';
 import { Hold } from '../lease/hold.ts';
@@ -39,7 +39,7 @@ export async function adopt(
   const { stored, toLease } = kindOf(context, detached);
   assertSameKey(detached, stored.key);
   const cooled = (target: Acquirable, settings: LeaseSettings) =>
-    cooling(target, settings, context.session.clock, detached.cooldownMs);
+    withCooldown(target, settings, context.session.clock, detached.cooldownMs);
   const mode = options?.waitMs === undefined ? 'try' : 'retry';
   const from = { value: detached.lease, slots: detached.slots, cooldownMs: detached.cooldownMs };
   const lastsMs = Math.max(detached.ttlMs ?? 0, own.ttlMs, own.minHoldMs);
