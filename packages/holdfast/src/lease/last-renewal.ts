@@ -16,7 +16,7 @@ import { prefixed } from '../util/messages.ts';
 const RETRY = { firstMs: 20, maxMs: 500 };
 
 export class LastRenewal implements Endable {
-  place = -1;
+  registryIndex = -1;
   private readonly over = new AbortController();
   private readonly work: Work;
   private readonly done: Promise<void>;

@@ -30,7 +30,7 @@ export interface Stuck {
 }
 
 export class StuckRelease implements Endable {
-  place = -1;
+  registryIndex = -1;
   private inFlight: Promise<ReleaseOutcome> | undefined;
   private outcome: ReleaseOutcome | undefined;
   private timer: NodeJS.Timeout | undefined;

@@ -66,7 +66,7 @@ export interface WatchdogSettings {
 export class Watchdog implements Renewing, Timed {
   ttlMs: number;
   renewAt: number;
-  place = -1;
+  registryIndex = -1;
   private until: number;
   private failures = 0;
   /** The number of the latest renewal. Earlier ones are not retried. */

@@ -26,7 +26,7 @@ const RESERVATION_MARGIN_MS = 5 * INTERVAL_MS;
 export class Heartbeat implements Renewing {
   readonly ttlMs = INTERVAL_MS;
   renewAt = -Infinity;
-  place = -1;
+  registryIndex = -1;
   private writtenAt = -Infinity;
   private infoTtlMs: number = PROCESS_INFO_TTL_MS;
 

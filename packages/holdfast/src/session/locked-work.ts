@@ -17,7 +17,7 @@ export class LockedWork {
   private readonly registry = registryOfCalls<Work>();
 
   begin(names: Work['names']): Work {
-    const work = { place: -1, names };
+    const work = { registryIndex: -1, names };
     this.registry.add(work);
     this.running.begin();
     return work;

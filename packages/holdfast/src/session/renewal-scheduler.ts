@@ -78,7 +78,7 @@ export class RenewalScheduler {
     while (this.next < this.due.length && this.inFlight < MOST_AT_ONCE) {
       const one = this.due[this.next++];
       // It was released or lost in the meantime.
-      if (one === undefined || one.place < 0) continue;
+      if (one === undefined || one.registryIndex < 0) continue;
       this.inFlight++;
       void one.refresh().then(() => this.onReply(one));
     }

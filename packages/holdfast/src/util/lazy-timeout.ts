@@ -32,7 +32,7 @@ let sharedAt = 0;
 let sharedTimer: NodeJS.Timeout | undefined;
 
 export class LazyTimeout implements Registered {
-  place = -1;
+  registryIndex = -1;
   private timer: NodeJS.Timeout | undefined;
 
   /**
@@ -87,5 +87,5 @@ function sharedTimeUp(): void {
   sharedMadeBy = undefined;
   const now = performance.now();
   // A `timeUp` may clear other timeouts of this list.
-  for (const one of withoutTimer.all()) if (one.place >= 0) one.startOwn(now);
+  for (const one of withoutTimer.all()) if (one.registryIndex >= 0) one.startOwn(now);
 }

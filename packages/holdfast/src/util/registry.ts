@@ -8,27 +8,27 @@
 
 export interface Registered {
   /** Its index in the registry, or -1 if it is in none. Only the registry changes it. */
-  place: number;
+  registryIndex: number;
 }
 
 export class Registry<T extends Registered> {
   private readonly members: T[] = [];
 
   add(member: T): void {
-    member.place = this.members.length;
+    member.registryIndex = this.members.length;
     this.members.push(member);
   }
 
   /** Does nothing if the member is not in the registry. */
   delete(member: T): void {
-    const { place } = member;
-    if (place < 0) return;
+    const { registryIndex } = member;
+    if (registryIndex < 0) return;
     const last = this.members.pop();
     if (last !== undefined && last !== member) {
-      this.members[place] = last;
-      last.place = place;
+      this.members[registryIndex] = last;
+      last.registryIndex = registryIndex;
     }
-    member.place = -1;
+    member.registryIndex = -1;
   }
 
   get size(): number {

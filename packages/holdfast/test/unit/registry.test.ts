@@ -9,8 +9,8 @@ describe('a registry', () => {
   it('behaves like a Set under any sequence of adds and deletes', () => {
     fc.assert(
       fc.property(fc.array(fc.nat({ max: 9 })), (ids) => {
-        const members = Array.from({ length: 10 }, (_, id) => ({ id, place: -1 }));
-        const registry = new Registry<{ id: number; place: number }>();
+        const members = Array.from({ length: 10 }, (_, id) => ({ id, registryIndex: -1 }));
+        const registry = new Registry<{ id: number; registryIndex: number }>();
         const model = new Set<{ id: number }>();
         for (const id of ids) {
           const member = members[id];
@@ -21,7 +21,8 @@ describe('a registry', () => {
             registry.add(member);
           }
           expect(sorted(registry.all())).toEqual(sorted(model));
-          for (const { place, ...one } of members) expect(place >= 0).toBe(sorted(model).includes(one.id));
+          for (const { registryIndex, ...one } of members)
+            expect(registryIndex >= 0).toBe(sorted(model).includes(one.id));
         }
       }),
       { seed },
@@ -30,8 +31,8 @@ describe('a registry', () => {
 
   it('ignores the deletion of a non-member', () => {
     const registry = new Registry();
-    const one = { place: -1 };
-    const other = { place: -1 };
+    const one = { registryIndex: -1 };
+    const other = { registryIndex: -1 };
     registry.add(one);
     registry.delete(other);
     registry.delete(one);
@@ -41,7 +42,7 @@ describe('a registry', () => {
 
   it('returns a snapshot of its members', () => {
     const registry = new Registry();
-    const one = { place: -1 };
+    const one = { registryIndex: -1 };
     registry.add(one);
     const before = registry.all();
     registry.delete(one);

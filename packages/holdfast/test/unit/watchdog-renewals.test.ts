@@ -15,7 +15,7 @@ async function renewAll(batchMs: number, ttlMs: number) {
   const answers: (() => void)[] = [];
   for (let i = 0; i < LEASES; i++) {
     const one: Renewing = {
-      place: -1,
+      registryIndex: -1,
       ttlMs,
       renewAt: 0,
       queued: () => void Object.assign(one, { renewAt: Infinity }),

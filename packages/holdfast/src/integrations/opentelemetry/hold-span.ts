@@ -20,7 +20,7 @@ export function end(span: Span, error: string | undefined, at?: number): void {
 }
 
 export class HoldSpan implements Registered {
-  place = -1;
+  registryIndex = -1;
   endedAt = 0;
   error: string | undefined;
   private created: Span | undefined;

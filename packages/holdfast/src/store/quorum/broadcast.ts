@@ -61,7 +61,7 @@ export interface Unanswered extends Registered {
 }
 
 export class Broadcast<T> implements Timed, Unanswered {
-  place = -1;
+  registryIndex = -1;
   isDecided = false;
   /** Never rejects. */
   readonly decision: Promise<readonly NodeReply<T>[]>;

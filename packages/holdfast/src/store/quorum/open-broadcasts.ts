@@ -6,7 +6,7 @@
 import { type Registered, Registry } from '../../util/registry.ts';
 
 export class OpenBroadcast implements Registered {
-  place = -1;
+  registryIndex = -1;
   /** The attempt was rolled back, or the lease was released: undo a late yes. */
   ended = false;
   /** The whole acquire is over: also leave the queue. */
