@@ -112,7 +112,7 @@ export class ResultOrLease {
     } catch (error) {
       if (!isTransient(error)) throw error;
     } finally {
-      if (!isNeeded) void hold.quietly(hold.leave());
+      if (!isNeeded) void hold.quietly(hold.releaseLease());
     }
     return isNeeded;
   }

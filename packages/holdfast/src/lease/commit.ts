@@ -36,7 +36,7 @@ export async function commit(
   const sentAt = session.clock.now();
   const limits = session.trackResends(sentAt + session.commandTimeoutMs);
   const replying = abandonOnRejection(limits, () => guard.commit(guardedLeases(holds), writes, limits, role));
-  const releases = holds.map((hold, i) => hold.quietly(hold.leave(releaseIn(replying, hold, i))));
+  const releases = holds.map((hold, i) => hold.quietly(hold.releaseLease(releaseIn(replying, hold, i))));
   await (releases.length === 1 ? releases[0] : Promise.all(releases));
   let reply: Committed | Refusal;
   try {

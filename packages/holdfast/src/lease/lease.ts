@@ -170,7 +170,7 @@ export class Lease implements AsyncDisposable {
    */
   release(): Promise<ReleaseOutcome> {
     assertBound(this, Lease, 'release');
-    if (this.#released === undefined || this.#hold.isStuck) this.#released = this.#hold.leave();
+    if (this.#released === undefined || this.#hold.isStuck) this.#released = this.#hold.releaseLease();
     return this.#released;
   }
 
@@ -205,7 +205,7 @@ export class Lease implements AsyncDisposable {
     const hold = this.#hold;
     const { kind, name, key } = hold.target;
     hold.detach(ttlMs);
-    this.#released = hold.leave();
+    this.#released = hold.releaseLease();
     return detachedText({
       kind,
       name,

@@ -59,7 +59,7 @@ export interface WatchdogSettings {
   /** Default: a third of the lease. */
   readonly renewEveryMs?: number | undefined;
   /** When `maxHoldMs` ends the hold, even if it is renewed. */
-  readonly endsAt: number;
+  readonly maxHoldEndsAt: number;
   readonly maxHoldMs: number;
 }
 
@@ -84,7 +84,7 @@ export class Watchdog implements Renewing, Timed {
   private timeout: LazyTimeout | undefined;
   private stopped = false;
   private renews: boolean;
-  private endsAt: number;
+  private maxHoldEndsAt: number;
   /** When the latest grant or successful renewal was requested, and when it arrived. */
   private confirmedFrom: number;
   confirmedAt: number;
@@ -102,10 +102,10 @@ export class Watchdog implements Renewing, Timed {
     private readonly watched: () => Watched,
   ) {
     this.ttlMs = settings.ttlMs;
-    this.endsAt = settings.endsAt;
+    this.maxHoldEndsAt = settings.maxHoldEndsAt;
     this.confirmedFrom = settings.startedAt;
     this.confirmedAt = clock.now();
-    this.until = Math.min(validUntil(settings.startedAt, settings.leaseMs), settings.endsAt);
+    this.until = Math.min(validUntil(settings.startedAt, settings.leaseMs), settings.maxHoldEndsAt);
     this.renews = settings.renew;
     this.renewAt = this.renewalAfter(settings.startedAt, settings.leaseMs);
     renewals.add(this);
@@ -152,7 +152,9 @@ export class Watchdog implements Renewing, Timed {
     const isLower = ttlMs < this.ttlMs;
     this.ttlMs = ttlMs;
     const before = this.inFlight;
-    return this.keep(before?.then(() => this.attempt(ttlMs, isLower)) ?? this.attempt(ttlMs, isLower));
+    return this.trackInFlight(
+      before?.then(() => this.attempt(ttlMs, isLower)) ?? this.attempt(ttlMs, isLower),
+    );
   }
 
   /** @internal */
@@ -183,10 +185,13 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private withinMaxHold(ttlMs: number): number {
-    return Math.min(ttlMs, leaseToCover(Math.min(this.settings.maxHoldMs, this.endsAt - this.clock.now())));
+    return Math.min(
+      ttlMs,
+      leaseToCover(Math.min(this.settings.maxHoldMs, this.maxHoldEndsAt - this.clock.now())),
+    );
   }
 
-  private keep(renewal: Promise<RenewOutcome>): Promise<RenewOutcome> {
+  private trackInFlight(renewal: Promise<RenewOutcome>): Promise<RenewOutcome> {
     const attempt = renewal.finally(() => {
       if (this.inFlight === attempt) this.inFlight = undefined;
     });
@@ -219,18 +224,18 @@ export class Watchdog implements Renewing, Timed {
     this.setLimits(renew, (renew ? this.clock.now() : this.confirmedFrom) + maxHoldMs);
   }
 
-  private setLimits(renews: boolean, endsAt: number): void {
-    if (this.stopped || (renews === this.renews && endsAt === this.endsAt)) return;
+  private setLimits(renews: boolean, maxHoldEndsAt: number): void {
+    if (this.stopped || (renews === this.renews && maxHoldEndsAt === this.maxHoldEndsAt)) return;
     this.renews = renews;
-    this.endsAt = endsAt;
-    this.until = Math.min(this.until, endsAt);
-    this.untilIfRenewed = Math.min(this.untilIfRenewed, endsAt);
+    this.maxHoldEndsAt = maxHoldEndsAt;
+    this.until = Math.min(this.until, maxHoldEndsAt);
+    this.untilIfRenewed = Math.min(this.untilIfRenewed, maxHoldEndsAt);
     this.renewAt = this.renewalAfter(this.confirmedFrom, this.until - this.confirmedFrom);
     this.arm();
   }
 
   private renewalAfter(startedAt: number, leaseMs: number): number {
-    if (!this.renews || this.until >= this.endsAt) return Infinity;
+    if (!this.renews || this.until >= this.maxHoldEndsAt) return Infinity;
     const { renewEveryMs = leaseMs } = this.settings;
     return startedAt + (renewEveryMs < leaseMs ? renewEveryMs : leaseMs / 3);
   }
@@ -262,7 +267,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private renewalSent(sentAt: number, leaseMs: number): void {
-    this.untilIfRenewed = Math.min(validUntil(sentAt, leaseMs), this.endsAt);
+    this.untilIfRenewed = Math.min(validUntil(sentAt, leaseMs), this.maxHoldEndsAt);
     // If the new ttl is shorter, it counts from now on, since the server may apply it even if its reply never
     // arrives.
     if (this.untilIfRenewed < this.until) {
@@ -318,7 +323,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private end(): void {
-    if (this.until >= this.endsAt) this.lose('max-hold', `maxHoldMs is ${this.settings.maxHoldMs}`);
+    if (this.until >= this.maxHoldEndsAt) this.lose('max-hold', `maxHoldMs is ${this.settings.maxHoldMs}`);
     else if (!this.renews) this.lose('expired', 'automatic renewal is off, so call renew() or raise ttlMs');
     else {
       const delays = this.beginDelays();
@@ -341,7 +346,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private arm(now = this.clock.now()): void {
-    let dueAt = Math.min(this.endAt, this.renewAt);
+    let dueAt = Math.min(this.expiryTimerAt, this.renewAt);
     if (this.delays !== undefined) {
       this.measure(this.delays, now);
       dueAt = Math.min(dueAt, now + this.ttlMs / TICKS_PER_TTL);
@@ -353,7 +358,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   /** When the timer ends the lease: slightly before the end of its validity. */
-  private get endAt(): number {
+  private get expiryTimerAt(): number {
     return this.until - Math.min(TIMER_SLACK_MS, this.ttlMs / 20);
   }
 
@@ -361,7 +366,7 @@ export class Watchdog implements Renewing, Timed {
   timeUp(): void {
     if (this.stopped) return;
     const now = this.clock.now();
-    if (now >= this.endAt) {
+    if (now >= this.expiryTimerAt) {
       if (this.untilIfRenewed > now) afterPendingIo(() => this.endIfOver());
       else this.end();
       return;
@@ -371,7 +376,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private endIfOver(): void {
-    if (!this.stopped && this.clock.now() >= this.endAt) this.end();
+    if (!this.stopped && this.clock.now() >= this.expiryTimerAt) this.end();
   }
 
   /** @internal */

@@ -19,7 +19,7 @@ function heldFor600Ms() {
     startedAt: clock.ms,
     leaseMs: 300,
     renew: true,
-    endsAt: clock.ms + 600,
+    maxHoldEndsAt: clock.ms + 600,
     maxHoldMs: 600,
   };
   return {
