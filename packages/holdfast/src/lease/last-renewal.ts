@@ -15,18 +15,33 @@ import { prefixed } from '../util/messages.ts';
 /** The pauses between the tries. Each try lasts up to `commandTimeoutMs`. */
 const RETRY = { firstMs: 20, maxMs: 500 };
 
+/** When the lease ends without this renewal, and when the server last confirmed it. */
+interface LeaseTimes {
+  readonly validUntil: number;
+  readonly confirmedAt: number;
+}
+
 export class LastRenewal implements Endable {
   registryIndex = -1;
   private readonly over = new AbortController();
   private readonly work: Work;
   private readonly done: Promise<void>;
 
-  /** @param lease when it ends without this renewal, and when the server last confirmed it */
-  constructor(
+  /** Sends the renewal at once. */
+  static start(
+    session: Session,
+    target: Target,
+    send: () => Promise<RenewReply>,
+    lease: LeaseTimes,
+  ): LastRenewal {
+    return new LastRenewal(session, target, send, lease);
+  }
+
+  private constructor(
     private readonly session: Session,
     private readonly target: Target,
     private readonly send: () => Promise<RenewReply>,
-    private readonly lease: { readonly validUntil: number; readonly confirmedAt: number },
+    private readonly lease: LeaseTimes,
   ) {
     session.leases.add(this);
     this.work = session.running.begin(target.name);

@@ -36,7 +36,12 @@ export class StuckRelease implements Endable {
   private timer: NodeJS.Timeout | undefined;
   private isOver = false;
 
-  constructor(
+  /** Schedules the first retry. */
+  static start(session: Session, stuck: Stuck): StuckRelease {
+    return new StuckRelease(session, stuck);
+  }
+
+  private constructor(
     private readonly session: Session,
     private readonly stuck: Stuck,
   ) {

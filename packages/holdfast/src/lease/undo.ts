@@ -22,7 +22,7 @@ export function undo(
   const undone = session.release(target, value, entry, first).catch((error: unknown) => {
     if (retryMs === 0 || !isRecoverable(error) || session.closed) return;
     const send = (limits: CallLimits) => target.release(value, limits, entry);
-    new StuckRelease(session, { send, wasValid: false, endsAt, released: () => {} });
+    StuckRelease.start(session, { send, wasValid: false, endsAt, released: () => {} });
   });
   return session.inBackground(undone);
 }

@@ -77,7 +77,7 @@ export class Adopting extends Replacing {
   }
 
   private retryUndo(value: string): void {
-    new StuckRelease(this.session, {
+    StuckRelease.start(this.session, {
       send: (limits) => this.undo(value, limits),
       wasValid: false,
       endsAt: this.session.clock.now() + this.lastsMs,
