@@ -4,8 +4,8 @@
  */
 
 import type { Graph } from '../deadlock/graph.ts';
-import { readGraph } from '../deadlock/look.ts';
 import type { Wait } from '../deadlock/notes.ts';
+import { readGraph } from '../deadlock/read-graph.ts';
 import type { Subject, WaitLink } from '../errors.ts';
 import { processInfosOf } from '../session/process-info.ts';
 import type { Session } from '../session/session.ts';
