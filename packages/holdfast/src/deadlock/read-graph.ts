@@ -5,7 +5,7 @@ import type { CallLimits } from '../store/target.ts';
 import type { Edges, Graph } from './graph.ts';
 import { digestOf, type Wait, waitsOf, waitTargetKey } from './notes.ts';
 
-/** Bounds the search. The waits of a larger deadlock time out after their `waitMs`. */
+/** The most waits that one search reads. Those of a larger deadlock time out after their `waitMs`. */
 const MAX_WAITS = 500;
 
 type Target = WantedBy & Pick<Wait, 'own'>;

@@ -6,7 +6,7 @@ import type { CallLimits, ReleaseOptions, Target } from '../store/target.ts';
 import { StuckRelease } from './stuck-release.ts';
 
 /**
- * Resolves after the first attempt, and never rejects.
+ * Sends a release for `value` and `entry`. Resolves after the first attempt, and never rejects.
  * @param retryMs for how long it is retried in the background if that attempt fails
  */
 export function undo(

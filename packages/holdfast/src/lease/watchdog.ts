@@ -24,11 +24,11 @@ import { RenewalDelays } from './renewal-delays.ts';
 /** The pauses after renewals that got no reply. It is retried until the validity ends. */
 const RETRY = { firstMs: 20, maxMs: 500 };
 /**
- * The lease ends this much before its validity does, since timers fire late. For a short lease it is a
- * twentieth of the ttl.
+ * The margin by which the lease ends before its validity does, since timers fire late. For a short lease it
+ * is a twentieth of the ttl.
  */
 const TIMER_SLACK_MS = 5;
-/** While a renewal is outstanding, the timer fires this often per ttl, to tell a block from a silent server. */
+/** How often per ttl the timer fires while a renewal is outstanding, to tell a block from a silent server. */
 const TICKS_PER_TTL = 10;
 
 /**
@@ -39,13 +39,14 @@ const TICKS_PER_TTL = 10;
  */
 export type RenewOutcome = 'renewed' | 'lost' | 'unknown';
 
+/** The hold as its watchdog sees it: how to renew it, and where to report the outcomes. */
 export interface Watched {
   /** The limits of a command that has to settle by `deadlineAt`. */
   limits(deadlineAt: number, isCancelled?: () => boolean): TrackedLimits;
   renew(ttlMs: number, limits: CallLimits, shortens: boolean): Promise<RenewReply>;
   renewed(tookMs: number): void;
   unknown(error: unknown): void;
-  /** @param why the cause and its remedy, if the reason does not say it all */
+  /** Reports the loss. `why` is the cause and its remedy, if the reason does not say it all */
   lost(reason: LeaseLostReason, why?: string): void;
 }
 
@@ -56,7 +57,7 @@ export interface WatchdogSettings {
   /** How long the lease lasts without a renewal. */
   readonly leaseMs: number;
   readonly renew: boolean;
-  /** Default: a third of the lease. */
+  /** The time between renewals. Default: a third of the lease. */
   readonly renewEveryMs?: number | undefined;
   /** When `maxHoldMs` ends the hold, even if it is renewed. */
   readonly maxHoldEndsAt: number;
@@ -65,8 +66,10 @@ export interface WatchdogSettings {
 
 export class Watchdog implements Renewing, Timed {
   ttlMs: number;
+  /** When the next renewal is due; `Infinity` if none is. */
   renewAt: number;
   registryIndex = -1;
+  /** When the validity ends, on the monotonic clock. */
   private until: number;
   private failures = 0;
   /** The number of the latest renewal. Earlier ones are not retried. */
@@ -76,7 +79,7 @@ export class Watchdog implements Renewing, Timed {
    * longer.
    */
   private capMs = Infinity;
-  /** The server's lease is too long: the user has lowered the ttl, or the server's clock was set back. */
+  /** Whether the server's lease is too long: the user has lowered the ttl, or its clock was set back. */
   private mustShorten = false;
   private inFlight: Promise<RenewOutcome> | undefined;
   /** When the validity will end if the renewal that is in flight succeeds. */
@@ -88,7 +91,7 @@ export class Watchdog implements Renewing, Timed {
   /** When the latest grant or successful renewal was requested, and when it arrived. */
   private confirmedFrom: number;
   confirmedAt: number;
-  /** Set from when a renewal is due until one is confirmed. */
+  /** What has delayed the renewal that is due, for the error if the lease expires. Cleared by a renewal. */
   private delays: RenewalDelays | undefined;
   /** When the timer was set, and for when. */
   private armedAt = 0;
@@ -131,7 +134,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   /**
-   * The same, but not while a renewal is in flight that may have extended the lease: its reply may have
+   * Like `check`, but not while a renewal is in flight that may have extended the lease: its reply may have
    * arrived, and the event loop has not read it yet.
    */
   checkUnlessRenewing(): void {
@@ -144,7 +147,7 @@ export class Watchdog implements Renewing, Timed {
     this.renewals.delete(this);
   }
 
-  /** Concurrent calls with the same ttl share one renewal. A renewal with another ttl is sent after it. */
+  /** Renews the lease. Concurrent calls with the same ttl share one renewal; another ttl is sent after it. */
   renewNow(ttlMs = this.ttlMs): Promise<RenewOutcome> {
     this.checkUnlessRenewing();
     if (this.stopped) return Promise.resolve('lost');
@@ -157,7 +160,7 @@ export class Watchdog implements Renewing, Timed {
     );
   }
 
-  /** @internal */
+  /** Renews the lease or, if renewal is off, checks that the server still has it. @internal */
   refresh(): Promise<unknown> {
     return this.renews ? this.renewNow() : this.verify();
   }
@@ -211,7 +214,9 @@ export class Watchdog implements Renewing, Timed {
     return (this.clock.now() - this.confirmedAt) / Math.min(this.ttlMs, this.settings.maxHoldMs);
   }
 
-  /** For a new lease: until `begin()`, it is renewed regardless of `renew` and `maxHoldMs`. */
+  /**
+   * Suspends the limits of a new lease: until `begin()`, it is renewed regardless of `renew` and `maxHoldMs`.
+   */
   postpone(): void {
     // `maxHoldMs` may have cut the validity short of what the server has granted.
     this.until = Math.max(this.until, validUntil(this.settings.startedAt, this.settings.leaseMs));
@@ -240,7 +245,10 @@ export class Watchdog implements Renewing, Timed {
     return startedAt + (renewEveryMs < leaseMs ? renewEveryMs : leaseMs / 3);
   }
 
-  /** @param isLower whether the user has just lowered the ttl */
+  /**
+   * Sends one renewal, and handles its outcome.
+   * @param isLower whether the user has just lowered the ttl
+   */
   private async attempt(ttlMs: number, isLower: boolean): Promise<RenewOutcome> {
     if (this.stopped) return 'lost';
     const sentAt = this.clock.now();
@@ -345,6 +353,7 @@ export class Watchdog implements Renewing, Timed {
     delays.unansweredMs += Math.max(0, Math.min(now, this.dueAt) - this.armedAt);
   }
 
+  /** Sets the one timer, for the next renewal or for the expiry. */
   private arm(now = this.clock.now()): void {
     let dueAt = Math.min(this.expiryTimerAt, this.renewAt);
     if (this.delays !== undefined) {
@@ -362,7 +371,7 @@ export class Watchdog implements Renewing, Timed {
     return this.until - Math.min(TIMER_SLACK_MS, this.ttlMs / 20);
   }
 
-  /** @internal */
+  /** The timer's callback: ends the lease, or starts the renewals that are due. @internal */
   timeUp(): void {
     if (this.stopped) return;
     const now = this.clock.now();
@@ -379,7 +388,7 @@ export class Watchdog implements Renewing, Timed {
     if (!this.stopped && this.clock.now() >= this.expiryTimerAt) this.end();
   }
 
-  /** @internal */
+  /** Notes that the scheduler has queued its renewal, so that the timer does not ask again. @internal */
   queued(): void {
     if (this.renews) this.beginDelays();
     this.renewAt = Infinity;

@@ -12,16 +12,17 @@ export interface Features {
   readonly guard: StoredGuard;
   /** These locks as one request that never waits; `undefined` if they are not on one server. */
   together(locks: readonly StoredLock[], snapshot?: Snapshot): StoredLocks | undefined;
-  /** Its locks and permits are `Passable`. */
+  /** Support for `localTurns`: its locks and permits are `Passable`. */
   readonly localTurns: true;
 }
 
 export interface Capabilities extends Partial<Features> {
   /**
-   * Several servers, each with a queue of its own. Whoever has waited leaves all of them with its release.
+   * Whether the store is a quorum of servers. The client then chooses the fencing token. Each server has a
+   * queue of its own, and whoever has waited leaves all of them with its release.
    */
   readonly isQuorum: boolean;
-  /** In this process, without a connection. */
+  /** Whether the store is in this process, without a connection. */
   readonly isLocal: boolean;
 }
 
@@ -42,6 +43,7 @@ const UNSUPPORTED = {
 type Refusable = keyof typeof UNSUPPORTED;
 
 /**
+ * Returns the store's implementation of a feature.
  * @param what begins the error's message
  * @throws TypeError if the store lacks the feature
  */

@@ -1,6 +1,6 @@
 /**
- * Keeps an abort from crashing the process through the streams that feed a response. The abort fails the first
- * stream of a chain, and `pipe` does not listen for its errors.
+ * Keeps an abort from crashing the process through the streams that feed a response. The abort fails the
+ * first stream of a chain, and `pipe` does not listen for its errors.
  */
 import type { Readable } from 'node:stream';
 import { onAbort } from '../../util/abort.ts';
@@ -9,12 +9,15 @@ import { abortQuietly, ignoreLateHeaders } from './quiet-abort.ts';
 import type { NodeResponse } from './response-end.ts';
 import { ignoreErrors, type Upstream } from './upstream.ts';
 
-/** Who is told of each stream's source. With this map, a stream that many responses share needs one listener. */
+/**
+ * Who is told of each stream's source. With this map, a stream that many responses share needs one listener.
+ */
 const watchers = new WeakMap<Readable, (source: Readable) => void>();
 
 /**
- * Returns a function that aborts `upstream` once the first stream of each chain is known, which may be never. A
- * stream reveals what is piped into it only when it closes, and destroying it would end a broadcast for everybody.
+ * Returns a function that aborts `upstream` once the first stream of each chain is known, which may be never.
+ * A stream reveals what is piped into it only when it closes, and destroying it would end a broadcast for
+ * everybody.
  */
 export function watchPipes(response: NodeResponse, upstream: Upstream): () => void {
   const streams = new Set<Readable>();
@@ -35,7 +38,7 @@ export function watchPipes(response: NodeResponse, upstream: Upstream): () => vo
   return abort;
 }
 
-/** For a body that the framework pipes only after its hooks, or never if the client has left. */
+/** Watches a body that the framework pipes only after its hooks, or never if the client has left. */
 export function expectBody(response: NodeResponse, body: unknown): void {
   if (streamKindOf(body) === 'node') response.emit('pipe', body);
 }

@@ -39,8 +39,8 @@ export function ignoreAbortErrors(): void {
 }
 
 /**
- * Whether `error` reports an abort. It goes by names and messages, since axios, got, node-fetch and the SDKs of
- * OpenAI and Anthropic make their own errors, without the signal's reason.
+ * Whether `error` reports an abort. It goes by names and messages, since axios, got, node-fetch and the SDKs
+ * of OpenAI and Anthropic make their own errors, without the signal's reason.
  */
 export function isAbortError(error: unknown): boolean {
   const { name, message, cause } = Object(error);
@@ -51,7 +51,9 @@ export function isAbortError(error: unknown): boolean {
   );
 }
 
-/** Keeps an `error` listener that answers 500 from throwing, if the client has disconnected after the headers. */
+/**
+ * Keeps an `error` listener that answers 500 from throwing, if the client has disconnected after the headers.
+ */
 export function ignoreLateHeaders(response: NodeResponse): void {
   if (!response.headersSent || !isDisconnected(response)) return;
   for (const name of ['appendHeader', 'removeHeader', 'setHeader', 'setHeaders', 'writeHead'])

@@ -45,7 +45,10 @@ export class QuorumNode {
     return this.unansweredSince !== undefined && this.store.isBackedUp(this.clock.now());
   }
 
-  /** How often it has come back since this was first called. It then lacks the leases granted without it. */
+  /**
+   * Records whether it is down now, and returns how often these calls have seen it come back. It then lacks
+   * the leases that were granted without it.
+   */
   observeReturns(): number {
     const { isDisconnected = false, silentSince } = this.store.lastReply('');
     if ((this.wasDisconnected && !isDisconnected) || silentSince > this.downSince) {

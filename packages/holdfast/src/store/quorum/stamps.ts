@@ -8,9 +8,9 @@
 import { handedOffAt, MAX_DRIFT } from '../../protocol/validity.ts';
 import type { Clock } from '../../util/clock.ts';
 
-/** The estimate falls behind with the age of a reading, so older ones are not used. */
+/** The age up to which a reading of a node's clock is used. The estimate falls behind as it ages. */
 const MAX_AGE_MS = 1_000;
-/** From this round-trip time on, saving a round trip matters more than saving work. */
+/** The round-trip time from which saving a round trip matters more than saving work. */
 const DISTANT_MS = 25;
 
 interface NodeClockReading {
