@@ -1,11 +1,18 @@
 import { DeadlockError } from '../errors.ts';
 import { withMessage } from '../util/messages.ts';
 
-const OPTION_ADVICE = /, or set reentrant: true|; if [^;]*, pass within: \[\]$/g;
+const WITHIN = /; if [^;]*, pass within: \[\]$/;
+const REENTRANT = /, or set reentrant: true/;
 
-/** For a call that accepts neither `within` nor `reentrant`: removes them from a `DeadlockError`'s advice. */
+/** Removes `within` and `reentrant` from a `DeadlockError`'s advice, for a call that accepts neither. */
 export function withoutOptionAdvice(error: unknown): unknown {
-  return error instanceof DeadlockError
-    ? withMessage(error, error.message.replace(OPTION_ADVICE, ''))
-    : error;
+  return without(REENTRANT, withoutWithinAdvice(error));
+}
+
+export function withoutWithinAdvice(error: unknown): unknown {
+  return without(WITHIN, error);
+}
+
+function without(advice: RegExp, error: unknown): unknown {
+  return error instanceof DeadlockError ? withMessage(error, error.message.replace(advice, '')) : error;
 }

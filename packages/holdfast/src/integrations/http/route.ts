@@ -1,4 +1,5 @@
 /** What the `locked` wrappers of all frameworks share. */
+import { withoutWithinAdvice } from '../../deadlock/advice.ts';
 import { boolean, shown } from '../../options/values.ts';
 import { argumentError } from '../../util/argument-errors.ts';
 import { isTurnedAway, isUnavailable } from './unavailable.ts';
@@ -28,6 +29,6 @@ export function checkAbortOnDisconnect(value: unknown = false): boolean {
  * do that; logging all those that find it full would flood the log.
  */
 export function rethrowUnlessUnavailable(error: unknown, log: (error: Error) => unknown): void {
-  if (!isUnavailable(error)) throw error;
+  if (!isUnavailable(error)) throw withoutWithinAdvice(error);
   if (!isTurnedAway(error)) log(error);
 }

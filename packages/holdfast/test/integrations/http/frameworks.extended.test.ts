@@ -448,6 +448,14 @@ for (const [name, version] of SERVERS) {
         });
       });
 
+      if (framework === 'express')
+        it('a deadlock does not advise `within`, which a route cannot pass', async () => {
+          const seat = () => holdfast.lock('seat');
+          const inner = wrapperFor({})(seat, unused);
+          const { body } = await ask(seat, {}, (req, res) => new Promise((_, next) => inner(req, res, next)));
+          expect(body).toMatch(/deadlock.*or set reentrant: true$/);
+        });
+
       it('what is no lock, or of another kind, is a 500, since a retry cannot help', async () => {
         await redis.command('HSET', 'cart', 'a', 1);
         for (const lock of ['seat', holdfast.lock('cart')])
