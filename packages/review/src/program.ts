@@ -95,9 +95,10 @@ async function run(paths: readonly string[], options: Options): Promise<number> 
   else if (options.html === undefined) process.stdout.write(terminal(done));
   else print(process.stdout, [...summary(done), `Wrote ${printable(options.html)}`]);
   if (options.json || options.sarif) printCaveats(done);
-  // Programs take every item of this array for a bug, so the doubts stay out of it.
-  if (options.json && !options.inventory)
-    for (const doubt of doubtsOf(done)) warn(`${placeOf(doubt)}: ${messageOf(doubt)}`);
+  // The findings hold no doubts, and the inventory holds only those that have a line.
+  if (options.json)
+    for (const doubt of doubtsOf(done))
+      if (!options.inventory || doubt.line === undefined) warn(`${placeOf(doubt)}: ${messageOf(doubt)}`);
   return options.exitCode && done.findings.length > 0 ? 1 : 0;
 }
 

@@ -79,7 +79,7 @@ export async function scan(
   for (const found of violationsOf(verdicts.map((one) => withLatent(one, byPath)))) {
     const source = byPath.get(found.file) as Source;
     const shown = explained(found, source, sources, command);
-    const silence = silenceOf(source.text.split('\n'), found.line, found.fault);
+    const silence = silenceFor(found, byPath);
     if (silence?.reason) silenced.push({ ...shown, silenced: silence.reason });
     else (source.context && !includeTests ? inTests : findings).push(shown);
     if (silence?.reason === '') missingReasons.push(`${found.file}:${found.line}`);
@@ -133,13 +133,16 @@ function reviewSources(sources: readonly Source[], usesDjango: boolean, onUnit: 
 const COMMANDS =
   /\b(setnx|p?setex|getset|p?expire|[zs]add|zrem|b?[lr]pop|(in|de)cr(by)?|evalsha)\(|['"]nx['"]|\bnx[:=]/i;
 
+function silenceFor(found: Violation, byPath: ReadonlyMap<string, Source>): ReturnType<typeof silenceOf> {
+  const at = ({ file, line }: Pick<Violation, 'file' | 'line'>) =>
+    silenceOf(byPath.get(file)?.text.split('\n') ?? [], line, found.fault);
+  return at(found) ?? (found.forwardedAt && at(found.forwardedAt));
+}
+
 /** Whoever silences `no-expiry` ends the lock in another way, so it can change hands after all. */
 function withLatent(verdict: Verdict, byPath: ReadonlyMap<string, Source>): Verdict {
   const { violations, latent = [] } = verdict;
-  const isSilenced = violations.some(
-    ({ fault, file, line }) =>
-      fault === 'no-expiry' && silenceOf(byPath.get(file)?.text.split('\n') ?? [], line, fault)?.reason,
-  );
+  const isSilenced = violations.some((one) => one.fault === 'no-expiry' && silenceFor(one, byPath)?.reason);
   if (!isSilenced) return verdict;
   return { ...verdict, violations: [...violations, ...latent.map((one) => ({ ...one, inferred: true }))] };
 }

@@ -168,6 +168,12 @@ const FORWARDER = 'export const cmd = (...all) => redis.call(...all);';
 
 test.for([
   ['the function is in another file', SET, FORWARDER, 'no no-expiry'],
+  [
+    'it also has a common name',
+    `run("SET", ${ENDLESS})`,
+    `${FORWARDER} ${FORWARDER.replace('cmd', 'run')}`,
+    'no no-expiry',
+  ],
   ['the command is an enum member', `cmd(Command.SET, ${ENDLESS})`, FORWARDER, 'no no-expiry'],
   ['the command is in an object', `post({ command: ["SET", ${ENDLESS}] })`, '', 'possible'],
   ['the key is named like data', 'post(["SET", "queue:run", token, "NX"])', '', 'possible'],
@@ -196,6 +202,7 @@ test.for([
   "allow('setnx', 'append', 'strlen');",
   "complete('set', 'ex', 'px', 'nx');",
   "logger.debug('SET', key, value, 'NX');",
+  "throw wrap('setnx', key, err);",
   "timed('setnx', key, () => work());",
   "request('GET', '/locks'); request('DELETE', '/locks');",
   "if (!(await cmd('GET', 'page:' + id))) await cmd('SET', 'page:' + id, render(), 'EX', 9);",
@@ -213,4 +220,53 @@ test("a command that goes through a script's function is a possible lock", async
   const code =
     "local function run(...) return redis.call(...) end\nreturn run('SET', KEYS[1], ARGV[1], 'NX')";
   expect(await review('lua', code)).toEqual(['2 possible']);
+});
+
+test.for([
+  ['(name, key, value, flag) => redis.call(name, key, value, flag)', EXPIRING, 'no no-expiry'],
+  ['(name, key, value, flag) => redis[name](key, value, flag)', EXPIRING, 'possible'],
+  ['(name, ...args) => redis[name](...args.slice(0, 3))', EXPIRING, 'possible'],
+  ['(name, ...args) => { args.splice(3); return redis[name](...args); }', EXPIRING, 'possible'],
+  ['(name, ...args) => { args = withDefaults(args); return redis[name](...args); }', ENDLESS, 'possible'],
+  ['(...all) => redis.call(...all, ...EXPIRY)', ENDLESS, 'yes blind-delete'],
+  ['(...all) => { all.push(...EXPIRY); return redis.call(...all); }', ENDLESS, 'yes blind-delete'],
+  ["(a, b, c, d, unit = 'EX', ttl = 9) => redis.call(a, b, c, d, unit, ttl)", ENDLESS, 'yes blind-delete'],
+])('%s does not send what it is given', async ([helper, operands, verdict]) => {
+  const helpers = `const EXPIRY = ['EX', 9]; const withDefaults = (all) => [...all, ...EXPIRY]; const cmd = ${helper};`;
+  const code = js(`cmd("SET", ${operands})`, 'redis.del("lock:close")', helpers);
+  expect(await review('js', code)).toEqual([`2 ${verdict}`]);
+});
+
+test('a key keeps the prefix that the function adds', async () => {
+  const helper = "const cmd = (name, key, ...args) => redis.call(name, 'app:' + key, ...args);";
+  const code = js(`cmd("SET", ${EXPIRING})`, 'redis.del("app:lock:close")', helper);
+  expect(await review('js', code)).toEqual(['2 yes blind-delete']);
+});
+
+test('node-redis also ignores options that come through a function', async () => {
+  const helper = `import { createClient } from 'redis'; const redis = createClient(); await redis.connect();
+    export const cmd = (name, ...args) => redis[name](...args);
+    export const raw = (...all) => redis.sendCommand(all);`;
+  const through = (name: string) =>
+    review('js', js(`${name}("set", ${EXPIRING})`, 'cmd("del", "lock:close")', ''), helper);
+  expect(await through('cmd')).toEqual([expect.stringMatching(/^2 no no-expiry .*node-redis ignores/)]);
+  expect(await through('raw')).toEqual(['2 yes blind-delete']);
+});
+
+test("a function's own lock is reported once, in the function", async () => {
+  const code = `async function guarded(name, ...args) {
+    if (!(await redis.setnx('lock:a', 1))) return;
+    try { return await redis[name](...args); } finally { await redis.del('lock:a'); } }
+    export const save = () => guarded('set', 'a', 1);
+    export const count = () => guarded('incr', 'b');`;
+  expect(await review('js', code)).toEqual(['2 no no-expiry']);
+});
+
+test("a comment at the client's call silences the finding at the caller", async () => {
+  const path = join(root, 'silenced.js');
+  writeFileSync(
+    path,
+    `export const lock = (token) => ${SET};\n\n// holdfast-ignore no-expiry: a job clears it\n${FORWARDER}`,
+  );
+  expect(await scan([path])).toMatchObject({ findings: [], silenced: [{ fault: 'no-expiry' }] });
 });

@@ -147,6 +147,15 @@ test('there is no all-clear while a possible lock is not understood', { tags: ['
   expect(readFileSync(join(folder, 'unclear.html'), 'utf8')).toContain('unclear/grab.lua:1  possible lock');
 });
 
+test('a file that was not opened is named on stderr, and is not a lock of the inventory', async () => {
+  const path = project('large', { 'data.py': '#'.repeat(1_000_001) });
+  expect(await review(path, '--inventory', '--json')).toEqual({
+    code: 0,
+    stdout: '[]\n',
+    stderr: expect.stringContaining('large/data.py: Not read completely: too large. Check'),
+  });
+});
+
 test('the inventory gives each place a status and a timeout, also without a caller or a release', {
   tags: ['extended'],
 }, async () => {

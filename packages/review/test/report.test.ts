@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, expect, test, vi } from 'vitest';
 import { readableKey } from '../src/inventory/keys.ts';
-import { inventoryWithChecks } from '../src/report/doubts.ts';
+import { doubtsOf, inventoryWithChecks } from '../src/report/doubts.ts';
 import { page } from '../src/report/page.ts';
 import { sarif } from '../src/report/sarif.ts';
 import { terminal, terminalInventory } from '../src/report/terminal.ts';
@@ -172,9 +172,9 @@ test.for<[string, string, string, number?]>([
   const folder = mkdtempSync(join(root, 'project-'));
   writeFileSync(join(folder, file), text);
   const done = await scan([folder]);
-  const listed = inventoryWithChecks(done);
-  expect(listed).toMatchObject([{ line: line ?? 1, check: expect.stringMatching(/^Check /) }]);
-  const check = String(listed[0]?.check);
+  const check = String(doubtsOf(done)[0]?.check);
+  expect(check).toMatch(/^Check /);
+  expect(inventoryWithChecks(done)).toMatchObject(line ? [{ line, check }] : []);
   for (const report of [terminal(done, 500), terminalInventory(done, 500), page(done)]) {
     expect(report).toContain(line ? `${file}:${line}` : file);
     expect(report).toContain(check);

@@ -506,6 +506,9 @@ test.for<[title: string, extension: string, timeout: string, texts: string[]]>([
     [
       ...[
         'cache.lock("a", 60).acquire()',
+        // The receiver may be a plain client, whose third argument is the polling interval.
+        'cache_client.lock("a", None, 0.1).acquire()',
+        'cache_client.lock("a", 60, None).acquire()',
         'caches["redis"].lock("a", 60, blocking_timeout=1).acquire()',
         'cache.add("lock:a", token, 0)',
         'cache.add("lock:a", token, timeout=0)',
@@ -517,7 +520,6 @@ test.for<[title: string, extension: string, timeout: string, texts: string[]]>([
     'py',
     'yes',
     [
-      python('cache.lock("a", None, 60).acquire()'),
       python('cache.lock("a", 2, timeout=60).acquire()'),
       python('cache.client.get_client().lock("a", 60).acquire()'),
       python('get_redis_connection("cache").lock("a", 60).acquire()'),

@@ -33,7 +33,8 @@ export function resolveCallee(
     const owner = scope.self?.is === 'instance' ? scope.self.class : scope.class;
     const method = mayBeMethod ? methodOf(symbols, owner, name, scope, call.args.length) : undefined;
     if (method !== undefined) return { fn: method, ...(scope.self && { self: scope.self }) };
-    const fn = symbols.function(name, scope.unit);
+    const forwarders = call.spells ? candidates.filter(({ forwards, owner }) => forwards && !owner) : [];
+    const fn = symbols.function(name, scope.unit) ?? (candidates.length === 1 ? forwarders[0] : undefined);
     // `this.f()` without a class is a method of an object literal.
     return fn && (call.of === undefined || fn.unit === scope.unit) ? { fn } : undefined;
   }

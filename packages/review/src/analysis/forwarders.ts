@@ -7,12 +7,12 @@ import { type Command, commandOf, verbOf } from './command.ts';
 import type { Scope } from './scope.ts';
 import type { SymbolTable } from './symbols.ts';
 import { type Arg, identity, text, type Value } from './value.ts';
+import { isVerbatim } from './verbatim.ts';
 
 /** How many forwarders may lie between a call and the client. */
 const MAX_DEPTH = 3;
 const CLIENT = /\b(client|conn|connection|pool|db|database|cache|r|c|rc|it)\b/;
 const OTHER_CLIENT = /\b(http|sql|ws|socket)\b/;
-const OPTION = /^(nx|[ep]x(at)?|p?expire(at)?)$/i;
 
 /** Marks the function if it forwards the command whose name is in the argument at `position`. */
 export function markForwarder(fn: Fn, position: number, symbols: SymbolTable, depth = 1): boolean {
@@ -33,22 +33,23 @@ export function markForwarder(fn: Fn, position: number, symbols: SymbolTable, de
     );
   };
   const calls = new Set<Call>();
-  let [delegates, addsOptions] = [false, false];
+  const delegations: Call[] = [];
+  const delegates = ({ name }: Call, at: number): boolean =>
+    symbols
+      .nearest(symbols.functions(name, fn.unit), fn.unit)
+      .some((next) => next !== fn && markForwarder(next, at, symbols, depth + 1));
   walk(fn.body, (code) => {
     if (code.is === 'assign' && carries(code.value))
       for (const name of namesIn(code.target)) carriers.add(name);
-    if (code.is === 'constant') addsOptions ||= OPTION.test(String(code.value));
     if (code.is !== 'call') return;
-    addsOptions ||= verbOf(code.name) === 'expire' || code.args.some(({ name = '' }) => OPTION.test(name));
     const [client, name] = dispatchOf(code, resolve, fn.unit.language);
     const at = code.args.findIndex(({ value }) => carries(value));
     if (client && carries(name) && isClient(client)) calls.add(code);
-    else if (at >= 0)
-      delegates ||= symbols
-        .nearest(symbols.functions(code.name, fn.unit), fn.unit)
-        .some((next) => next !== fn && markForwarder(next, at, symbols, depth + 1));
+    else if (at >= 0 && delegates(code, at)) delegations.push(code);
   });
-  if (calls.size > 0 || delegates) fn.forwards = { calls, addsOptions };
+  const sends = [...calls, ...delegations];
+  if (sends.length > 0)
+    fn.forwards = { calls, verbatim: isVerbatim(fn, fn.parameters.indexOf(parameter), sends, symbols) };
   return fn.forwards !== undefined;
 }
 
@@ -84,8 +85,8 @@ export function forwardedCommand(call: Call, scope: Scope): Command | undefined 
     if (one.fn.forwards) frames.push(one);
   const outermost = frames.at(-1);
   if (!outermost || !frames.some(({ fn }) => fn.forwards?.calls.has(call))) return undefined;
-  // Such a forwarder sends more than it was given.
-  if (frames.some(({ fn }) => fn.forwards?.addsOptions)) return undefined;
+  // A forwarder that changes the command is interpreted like any other function.
+  if (frames.some(({ fn }) => !fn.forwards?.verbatim)) return undefined;
   const { fn, args = [] } = outermost;
   const isOwnOption = ({ name }: Arg): boolean => fn.parameters.some((one) => one.name === name);
   return commandOf(

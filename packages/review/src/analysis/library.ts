@@ -59,11 +59,11 @@ export function libraryLockOf(
       return undefined;
     const rest = direct ? values.slice(1) : values;
     const key = byName(args, 'name', 'key') ?? rest[0] ?? text('');
-    const timeout =
-      byName(args, 'timeout', 'expire', 'ttl', 'lock_timeout') ?? rest[isFrameworkCache ? 2 : 1];
-    if (timeout === undefined && timeoutFrom(rest[1], 'null or 0') !== 'no')
+    const named = byName(args, 'timeout', 'expire', 'ttl', 'lock_timeout');
+    // The timeout comes second in redis-py and third in django-redis, and a cache may be either.
+    if (isFrameworkCache && !named && rest.slice(1, 3).some((one) => timeoutFrom(one, 'null or 0') !== 'no'))
       return { library: 'redis-py', key, timeout: 'unknown', check: VERSION_CHECK };
-    return { library: 'redis-py', key, timeout: timeoutFrom(timeout, 'null or 0') };
+    return { library: 'redis-py', key, timeout: timeoutFrom(named ?? rest[1], 'null or 0') };
   }
   const key = values[0];
   if (key === undefined) return undefined;

@@ -67,7 +67,9 @@ function isSetNx({ name, operands }: SpelledCommand): boolean {
       .flatMap(namesIn)
       .some((one) => /^nx$/i.test(one));
   const isWordList = [key, ...rest].every((one) => /^[a-z]+$/i.test(one)) && !LOCK.test(key);
-  return /^h?setnx$/i.test(name) && rest.length > 0 && !isWordList;
+  // `wrap('setnx', key, err)`
+  const labelsError = namesIn(operands.at(-1)).some((one) => /^err(or)?$/.test(one));
+  return /^h?setnx$/i.test(name) && rest.length > 0 && !isWordList && !labelsError;
 }
 
 function spellingsIn(unit: Unit, symbols: SymbolTable): Spelling[] {

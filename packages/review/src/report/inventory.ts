@@ -42,7 +42,7 @@ function row(entry: InventoryEntry): string {
 
 export function inventorySections(scan: Scan): Section[] {
   const inventory = ranked(inventoryWithChecks(scan));
-  return Object.entries(TITLES)
+  const listed = Object.entries(TITLES)
     .map(([status, title]) => ({
       title,
       rows: inventory
@@ -50,6 +50,7 @@ export function inventorySections(scan: Scan): Section[] {
         .map((entry) => (entry.check ? `${row(entry)}  ${entry.check}` : row(entry))),
     }))
     .filter(({ rows }) => rows.length > 0);
+  return [...listed, ...sectionsOf(doubtsOf(scan).filter(({ line }) => line === undefined))];
 }
 
 const DOUBT_TITLES: Readonly<Record<Doubt['kind'], string>> = {
@@ -62,7 +63,11 @@ const DOUBT_TITLES: Readonly<Record<Doubt['kind'], string>> = {
 
 /** What follows the findings in every report. */
 export function caveatSections(scan: Scan): Section[] {
-  return groupBy(doubtsOf(scan), ({ kind, check }) => `${kind} ${check}`).map((doubts, i, all) => ({
+  return sectionsOf(doubtsOf(scan));
+}
+
+function sectionsOf(given: readonly Doubt[]): Section[] {
+  return groupBy(given, ({ kind, check }) => `${kind} ${check}`).map((doubts, i, all) => ({
     title: all[i - 1]?.[0].kind === doubts[0].kind ? undefined : DOUBT_TITLES[doubts[0].kind],
     check: doubts[0].check,
     rows: doubts.map((one) =>

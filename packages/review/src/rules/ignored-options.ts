@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Source } from '../files/load.ts';
 import type { Candidate } from '../inventory/candidates.ts';
-import type { Call, Code } from '../syntax/code.ts';
+import type { Call, Code, SpelledCommand } from '../syntax/code.ts';
 import { namesIn } from '../syntax/walk.ts';
 import { CLIENTS } from './clients.ts';
 import { importedClients, importsModule } from './detect-client.ts';
@@ -23,9 +23,11 @@ export function withIgnoredOptions(
 ): Verdict {
   if (verdict.status !== 'judged') return verdict;
   for (const { file, line, call } of candidates) {
-    if (call?.name !== 'set' || !verdict.covers.includes(`${file}:${line}`)) continue;
-    const source = project.find(({ path }) => path === file);
-    const ignored = source === undefined ? [] : ignoredOptions(call, source, project);
+    if (!call || (call.spells?.name.toLowerCase() ?? call.name) !== 'set') continue;
+    if (!verdict.covers.includes(`${file}:${line}`)) continue;
+    const sent = call.spells ? dispatched(call.spells, verdict, project) : { call, file };
+    const source = project.find(({ path }) => path === sent?.file);
+    const ignored = sent && source ? ignoredOptions(sent.call, source, project) : [];
     if (ignored.length === 0) continue;
     const effect = ignored.some((one) => NX.test(one)) ? ', so every contender acquires the lock' : '';
     const note = `node-redis ignores ${ignored.join(' and ')} in this form${effect}; it expects { NX: true, PX: ms }`;
@@ -35,6 +37,21 @@ export function withIgnoredOptions(
     return { ...noted, timeout: 'no', violations: [endless, ...verdict.violations] };
   }
   return verdict;
+}
+
+/** The method call that a forwarder's `client[name](...args)` amounts to. */
+function dispatched(
+  { operands }: SpelledCommand,
+  { covers }: Verdict,
+  project: readonly Source[],
+): { readonly call: Call; readonly file: string } | undefined {
+  const args = operands.map((value) => ({ value }));
+  for (const { path: file, unit } of project)
+    for (const { forwards } of unit?.functions ?? [])
+      for (const call of forwards?.calls ?? [])
+        if (call.of?.is === 'index' && covers.includes(`${file}:${call.line}`))
+          return { call: { ...call, of: call.of.of, args }, file };
+  return undefined;
 }
 
 function ignoredOptions(call: Call, source: Source, project: readonly Source[]): string[] {

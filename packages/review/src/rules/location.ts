@@ -20,7 +20,7 @@ export interface Location {
 
 /** A function that stands for one command, such as `RedisService.del` or `setCacheObject`. */
 function isWrapper(fn: Fn): boolean {
-  if (fn.forwards) return true;
+  if (fn.forwards) return !LOCK.test(words(...namesIn(fn.body)));
   const { name, parameters, body, owner } = fn;
   const isCommand =
     verbOf(name) !== undefined ||
@@ -82,6 +82,11 @@ export function locationOf(event: Event): Location {
   };
   locations.set(event, location);
   return location;
+}
+
+/** The client's call, if the event's command went through a forwarder. */
+export function forwardedAt({ scope, line }: Event): Pick<Location, 'file' | 'line'> | undefined {
+  return enclosing(scope).fn.forwards && { file: scope.unit.path, line };
 }
 
 export function locationId(event: Event): string {

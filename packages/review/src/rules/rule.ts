@@ -2,7 +2,7 @@
 import type { Event } from '../analysis/event.ts';
 import type { Client } from './clients.ts';
 import type { Fault } from './fault.ts';
-import { locationOf } from './location.ts';
+import { forwardedAt, locationOf } from './location.ts';
 import type { Lock } from './lock.ts';
 import type { Semaphore } from './semaphore.ts';
 import type { Ttl } from './ttl.ts';
@@ -26,9 +26,11 @@ export interface Violation {
   readonly key: string;
   /** Inferred from names or from a comparison of paths, so never `certain`. */
   readonly inferred?: boolean;
+  /** The client's call in a forwarder, where a comment also silences it. */
+  readonly forwardedAt?: Pick<Violation, 'file' | 'line'> | undefined;
 }
 
 export function violation(fault: Fault, event: Event): Violation {
   const { file, line } = locationOf(event);
-  return { fault, file, line, key: event.key };
+  return { fault, file, line, key: event.key, forwardedAt: forwardedAt(event) };
 }

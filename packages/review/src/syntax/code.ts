@@ -113,8 +113,8 @@ export interface Fn {
   forwards?: {
     /** Its calls of the client. There are none if it goes through another forwarder. */
     readonly calls: ReadonlySet<Call>;
-    /** It mentions NX or an expiry itself. */
-    readonly addsOptions: boolean;
+    /** It sends the command as it was given. */
+    readonly verbatim: boolean;
   };
 }
 
