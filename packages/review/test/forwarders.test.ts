@@ -270,3 +270,19 @@ test("a comment at the client's call silences the finding at the caller", async 
   );
   expect(await scan([path])).toMatchObject({ findings: [], silenced: [{ fault: 'no-expiry' }] });
 });
+
+test('the expiry at the caller proves nothing if the function changes the command', async () => {
+  const path = join(root, 'changed.js');
+  const helper = 'const cmd = (name, ...args) => redis[name](...args.slice(0, 3));';
+  writeFileSync(path, js(`cmd("SET", ${EXPIRING})`, 'redis.del("lock:close")', helper));
+  expect((await scan([path])).inventory).toMatchObject([{ status: 'not-understood', timeout: 'unknown' }]);
+});
+
+test('many HTTP clients with the same methods do not slow the review', { tags: ['nightly'] }, async () => {
+  const client = (_: unknown, i: number): string => `class Api${i} {
+    request(method, path) { return this.http.request(method, path); }
+    list() { return this.request('GET', '/redis'); } }`;
+  const started = performance.now();
+  expect(await review('js', Array.from({ length: 45 }, client).join('\n'))).toEqual([]);
+  expect(performance.now() - started).toBeLessThan(5000);
+});

@@ -14,11 +14,18 @@ const MAX_DEPTH = 3;
 const CLIENT = /\b(client|conn|connection|pool|db|database|cache|r|c|rc|it)\b/;
 const OTHER_CLIENT = /\b(http|sql|ws|socket)\b/;
 
+/** The positions and depths at which a function was examined. Every call of its name leads to it again. */
+const examined = new WeakMap<Fn, Set<string>>();
+
 /** Marks the function if it forwards the command whose name is in the argument at `position`. */
 export function markForwarder(fn: Fn, position: number, symbols: SymbolTable, depth = 1): boolean {
   if (fn.forwards !== undefined) return true;
   const parameter = fn.parameters.find(({ rest }, i) => i === position || (i < position && rest));
   if (parameter === undefined || depth > MAX_DEPTH) return false;
+  const attempts = examined.get(fn) ?? new Set();
+  const attempt = `${position} ${depth}`;
+  if (attempts.has(attempt)) return false;
+  examined.set(fn, attempts.add(attempt));
   const locals = localsIn(fn.body);
   const carriers = new Set([parameter.name, ...namesIn(parameter.pattern)]);
   const carries = (code: Code | undefined): boolean =>

@@ -93,11 +93,14 @@ export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
       const pattern = patternOf(call, nameOf(call), around);
       if (pattern === undefined) continue;
       seen.add(call);
+      const isChanged =
+        call.spells &&
+        symbols.functions(call.name, unit).some(({ forwards }) => forwards?.verbatim === false);
       found.push({
         file,
         line: call.line,
         pattern,
-        timeout: timeoutOfCall(call, (one) => symbols.constant(one, unit)?.code),
+        timeout: isChanged ? 'unknown' : timeoutOfCall(call, (one) => symbols.constant(one, unit)?.code),
         key: keyNameOf(call, language),
         function: name,
         call,
