@@ -95,10 +95,10 @@ async function run(paths: readonly string[], options: Options): Promise<number> 
   else if (options.html === undefined) process.stdout.write(terminal(done));
   else print(process.stdout, [...summary(done), `Wrote ${printable(options.html)}`]);
   if (options.json || options.sarif) printCaveats(done);
-  // The findings hold no doubts, and the inventory holds only those that have a line.
+  // The findings hold no doubts, and the inventory holds none about unread code.
   if (options.json)
     for (const doubt of doubtsOf(done))
-      if (!options.inventory || doubt.line === undefined) warn(`${placeOf(doubt)}: ${messageOf(doubt)}`);
+      if (!options.inventory || doubt.kind === 'unread') warn(`${placeOf(doubt)}: ${messageOf(doubt)}`);
   return options.exitCode && done.findings.length > 0 ? 1 : 0;
 }
 

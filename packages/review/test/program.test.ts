@@ -147,12 +147,12 @@ test('there is no all-clear while a possible lock is not understood', { tags: ['
   expect(readFileSync(join(folder, 'unclear.html'), 'utf8')).toContain('unclear/grab.lua:1  possible lock');
 });
 
-test('a file that was not opened is named on stderr, and is not a lock of the inventory', async () => {
-  const path = project('large', { 'data.py': '#'.repeat(1_000_001) });
+test('code that was not read is named on stderr, and is not a lock of the inventory', async () => {
+  const path = project('large', { 'data.py': '#'.repeat(1_000_001), 'a.rs': 'con.set_nx(key, 1);' });
   expect(await review(path, '--inventory', '--json')).toEqual({
     code: 0,
     stdout: '[]\n',
-    stderr: expect.stringContaining('large/data.py: Not read completely: too large. Check'),
+    stderr: expect.stringMatching(/data\.py: Not read completely: too large\. Check.*a\.rs:1: Not read/s),
   });
 });
 

@@ -174,7 +174,9 @@ test.for<[string, string, string, number?]>([
   const done = await scan([folder]);
   const check = String(doubtsOf(done)[0]?.check);
   expect(check).toMatch(/^Check /);
-  expect(inventoryWithChecks(done)).toMatchObject(line ? [{ line, check }] : []);
+  expect(inventoryWithChecks(done)).toMatchObject(
+    doubtsOf(done)[0]?.kind === 'unread' ? [] : [{ line, check }],
+  );
   for (const report of [terminal(done, 500), terminalInventory(done, 500), page(done)]) {
     expect(report).toContain(line ? `${file}:${line}` : file);
     expect(report).toContain(check);

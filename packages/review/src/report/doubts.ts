@@ -66,31 +66,11 @@ const LABELS: Readonly<Record<Doubt['kind'], string>> = {
 
 export const messageOf = ({ kind, reason, check }: Doubt): string => `${LABELS[kind]}: ${reason}. ${check}`;
 
-/**
- * The inventory with a `check` for each doubt. Unread code becomes a possible lock only if one of its lines
- * suggests a lock, because programs take every entry for a place in a file that may lock.
- */
+/** The inventory with a `check` for each doubt. Unread code stays out, since programs would count it as a lock. */
 export function inventoryWithChecks(scan: Scan): InventoryEntry[] {
   const doubts = doubtsOf(scan);
-  const listed = scan.inventory.map((entry) => {
+  return scan.inventory.map((entry) => {
     const checks = new Set(doubts.filter((one) => one.entry === entry).map(({ check }) => check));
     return checks.size > 0 ? { ...entry, check: [...checks].join(' ') } : entry;
   });
-  const unread = unreadPlaces(scan).flatMap(({ file, line, reason, check }): InventoryEntry | [] =>
-    line === undefined
-      ? []
-      : {
-          file,
-          line,
-          status: 'not-understood',
-          kind: 'lock',
-          key: '{…}',
-          timeout: 'unknown',
-          faults: [],
-          reason,
-          priority: 'low',
-          check,
-        },
-  );
-  return [...listed, ...unread];
 }

@@ -50,7 +50,7 @@ export function inventorySections(scan: Scan): Section[] {
         .map((entry) => (entry.check ? `${row(entry)}  ${entry.check}` : row(entry))),
     }))
     .filter(({ rows }) => rows.length > 0);
-  return [...listed, ...sectionsOf(doubtsOf(scan).filter(({ line }) => line === undefined))];
+  return [...listed, ...sectionsOf(doubtsOf(scan).filter(({ kind }) => kind === 'unread'))];
 }
 
 const DOUBT_TITLES: Readonly<Record<Doubt['kind'], string>> = {
