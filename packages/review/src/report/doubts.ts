@@ -66,26 +66,11 @@ const LABELS: Readonly<Record<Doubt['kind'], string>> = {
 
 export const messageOf = ({ kind, reason, check }: Doubt): string => `${LABELS[kind]}: ${reason}. ${check}`;
 
-/** The inventory with a `check` for each doubt. Code that was not read becomes a possible lock. */
+/** The inventory with a `check` for each doubt. Unread code stays out, since programs would count it as a lock. */
 export function inventoryWithChecks(scan: Scan): InventoryEntry[] {
   const doubts = doubtsOf(scan);
-  const listed = scan.inventory.map((entry) => {
+  return scan.inventory.map((entry) => {
     const checks = new Set(doubts.filter((one) => one.entry === entry).map(({ check }) => check));
     return checks.size > 0 ? { ...entry, check: [...checks].join(' ') } : entry;
   });
-  const unread = unreadPlaces(scan).map(
-    ({ file, line = 1, reason, check }): InventoryEntry => ({
-      file,
-      line,
-      status: 'not-understood',
-      kind: 'lock',
-      key: '{…}',
-      timeout: 'unknown',
-      faults: [],
-      reason,
-      priority: 'low',
-      check,
-    }),
-  );
-  return [...listed, ...unread];
 }
