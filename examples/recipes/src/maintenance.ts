@@ -1,6 +1,6 @@
 import type { Holdfast } from 'holdfast';
 
-const MAX_REQUEST_MS = 30_000;
+const MAX_REQUEST_MS = 20_000;
 const MAX_JOB_MS = 60 * 60_000;
 
 /** Refuses at once while the job is running or waiting. */

@@ -23,7 +23,7 @@ export async function accessToken(
         const token = await refresh(AbortSignal.timeout(TIMEOUT_MS));
         await redis.set('crm:token', token, 'PX', CACHE_MS);
       },
-      { ttlMs: TTL_MS, maxHoldMs: MAX_HOLD_MS, waitMs: MAX_HOLD_MS },
+      { ttlMs: TTL_MS, maxHoldMs: MAX_HOLD_MS, waitMs: MAX_HOLD_MS + TTL_MS },
     );
   }
 }
