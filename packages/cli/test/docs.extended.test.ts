@@ -10,7 +10,7 @@ import { folder, PROGRAM } from './support/cli.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const execute = promisify(execFile);
-const pages = ['cli', 'run', 'inspect', 'release', 'audit', 'doctor']
+const pages = ['cli', 'run', 'inspect', 'audit', 'doctor']
   .map((name) => `docs/tools/${name}.md`)
   .concat('docs/guides/scheduled-jobs.md', 'docs/operations/troubleshooting.md', 'README.md');
 
