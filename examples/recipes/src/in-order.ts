@@ -1,6 +1,6 @@
 import type { Holdfast } from 'holdfast';
 
-const MAX_HOLD_MS = 60_000; // well above your slowest handler
+const MAX_HOLD_MS = 20_000; // well above your slowest handler
 
 /** Call it as each message arrives, before any `await`. */
 export function inOrder<T>(

@@ -1,6 +1,6 @@
 /** Builds the Next.js recipe for production, and runs three servers of that build on one Redis. */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -43,6 +43,9 @@ export function stageApp(packages: string): Build {
     cpSync(join(ROOT, 'examples/recipes', part), app, { recursive: true });
   for (const part of ['package.json', 'packages/holdfast/bundle', 'packages/holdfast/dist'])
     cpSync(join(ROOT, part), join(app, 'node_modules/holdfast', part), { recursive: true });
+  // The tests hold and queue renders for longer than a request should take.
+  const route = join(app, 'app/api/render/route.ts');
+  writeFileSync(route, readFileSync(route, 'utf8').replace('20_000', '60_000').replace('2_000', '10_000'));
   const config = { output: 'standalone', outputFileTracingRoot: packages };
   writeFileSync(join(app, 'next.config.mjs'), `export default ${JSON.stringify(config)};`);
   writeFileSync(join(app, 'package.json'), '{ "private": true }');

@@ -6,7 +6,7 @@ for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   const handlers = process.listeners(signal);
   process.removeAllListeners(signal).on(signal, async () => {
     drained ??= Promise.allSettled([
-      holdfast.close({ drainMs: 10_000 }),
+      holdfast.close({ drainMs: 25_000 }),
       ui.close(), // an open dashboard tab would keep the server alive
     ]);
     await drained;

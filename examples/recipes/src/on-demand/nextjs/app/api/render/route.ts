@@ -6,7 +6,8 @@ import { render } from '../../../lib/work';
 const renderer = holdfast.semaphore('renderer', {
   limit: 2,
   maxWaiters: 4,
-  maxHoldMs: 60_000,
+  waitMs: 2_000,
+  maxHoldMs: 20_000,
 });
 
 export async function POST(request: Request) {
