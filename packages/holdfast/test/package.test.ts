@@ -105,6 +105,13 @@ describe('the packed library', () => {
       expect(links.filter(({ file, path }) => !existsSync(installed(dirname(file), path)))).toEqual([]);
     });
 
+    it('whose pages, like the messages, the help and the man page, never let npx download Holdfast', () => {
+      // The name is not ours on npm, so npx would run somebody else's package.
+      const commands = found(/\.(md|c?js|d\.c?ts|1)$/, /npx\s+((?:\\?-\S+\s+)*)@?holdfast/g);
+      expect(commands.map(({ file }) => file)).toContain('docs/tools/cli.md');
+      expect(commands.filter(({ path: flags }) => !/-no(\\?-install)?\s/.test(flags))).toEqual([]);
+    });
+
     it('so that every page that a message or a doc comment names is installed', () => {
       const mentions = found(/\.(c?js|d\.c?ts|1)$/, /(?<![\w/])(docs\/[\w/-]+\.md)/g);
       expect(mentions.map(({ path }) => path)).toContain('docs/stack/adapters.md');

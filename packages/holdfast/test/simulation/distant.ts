@@ -9,6 +9,10 @@ export interface Distant {
   readonly sent: Command[];
   /** From now on, no command reaches the server. */
   cut(): void;
+  /** For this long, every command fails as if the server were down. */
+  refuse(ms: number): void;
+  /** Blocks the event loop, which all instances share. */
+  block(ms: number): void;
   setRoundTripMs(ms: number): void;
 }
 
@@ -31,6 +35,7 @@ export async function inVirtualTime<T>(scenario: (open: OpenDistant) => Promise<
   const open: OpenDistant = ({ roundTripMs = 0, sharded = false, nodes = 1, ...options } = {}) => {
     const sent: Command[] = [];
     let isCut = false;
+    let refusesUntil = 0;
     const halfWay = () =>
       new Promise<void>((resolve) => time.at(time.now + roundTripMs / 2, 'arrival', owner, resolve));
     const clients = Array.from({ length: nodes }, (_, node) => {
@@ -39,6 +44,7 @@ export async function inVirtualTime<T>(scenario: (open: OpenDistant) => Promise<
       const connection = new Connection({ time, server, random: () => 0.1, log: () => {} }, owner, true);
       const send = async (command: Command) => {
         sent.push(command);
+        if (time.now < refusesUntil) throw new Error('Connection is closed.');
         await (isCut ? new Promise(() => {}) : halfWay());
         const reply = await connection.send(command).finally(halfWay);
         return sharded && command.name === 'DEL' && command.keys.length > 1 ? 1 : reply;
@@ -48,7 +54,14 @@ export async function inVirtualTime<T>(scenario: (open: OpenDistant) => Promise<
     const holdfast = new Holdfast(nodes > 1 ? clients : clients[0], options);
     holdfast.on('warning', () => {});
     instances.push(holdfast);
-    return { holdfast, sent, cut: () => (isCut = true), setRoundTripMs: (ms) => (roundTripMs = ms) };
+    return {
+      holdfast,
+      sent,
+      cut: () => (isCut = true),
+      refuse: (ms) => (refusesUntil = time.now + ms),
+      block: (ms) => (owner.pausedUntil = time.now + ms),
+      setRoundTripMs: (ms) => (roundTripMs = ms),
+    };
   };
   const uninstall = time.install();
   try {
