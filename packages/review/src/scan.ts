@@ -1,5 +1,7 @@
 /** Reviews files together, and turns the verdicts into findings and an inventory. */
+
 import { findFiles } from './files/find.ts';
+import { mayUseFrameworkCache } from './files/framework.ts';
 import type { Unlisted } from './files/list.ts';
 import { load, type Source } from './files/load.ts';
 import type { Skipped } from './files/read.ts';
@@ -30,6 +32,8 @@ export interface Scan {
   readonly skipped: ReadonlyMap<Skipped, readonly string[]>;
   /** Files with a syntax error in code that may concern a lock. */
   readonly broken: readonly string[];
+  /** For a broken or skipped file, the lines to look at, if they are known. */
+  readonly unreadLines: ReadonlyMap<string, readonly number[]>;
   /** The folders of third-party code that were skipped. */
   readonly vendored: readonly string[];
   /** The other folders that were skipped, by reason. */
@@ -51,14 +55,16 @@ export async function scan(
   { exclude = [], includeTests = false, progress }: ScanOptions = {},
 ): Promise<Scan> {
   const { files, unsupported, vendored, unlisted } = await findFiles(paths, exclude);
-  const { sources, lines, skipped } = await load(files, unsupported, (done) =>
+  const { sources, lines, skipped, unreadLines, usesDjango } = await load(files, unsupported, (done) =>
     progress?.('reading', done, files.length),
   );
   let analysed = 0;
   // Analysed separately, so that a mock does not resolve a call in production code, and a test's cleanup is
   // not mistaken for a release.
   const verdicts = groupBy(sources, ({ context }) => context)
-    .flatMap((group) => reviewSources(group, () => progress?.('analysing', analysed++, sources.length)))
+    .flatMap((group) =>
+      reviewSources(group, usesDjango, () => progress?.('analysing', analysed++, sources.length)),
+    )
     .sort(byLocation);
   progress?.('analysing', sources.length, sources.length);
 
@@ -87,7 +93,7 @@ export async function scan(
     if (silence?.reason === '') missingReasons.push(`${verdict.file}:${verdict.line}`);
     return { ...entryOf(verdict, source), ...(silence?.reason && { silenced: silence.reason }) };
   });
-  const broken = sources.filter((source) => source.broken).map(({ path }) => path);
+  const broken = sources.filter((source) => source.brokenLines.length > 0).map(({ path }) => path);
   return {
     findings,
     inTests,
@@ -98,17 +104,23 @@ export async function scan(
     lines,
     skipped,
     broken,
+    unreadLines,
     vendored,
     unlisted,
     missingReasons,
   };
 }
 
-function reviewSources(sources: readonly Source[], onUnit: () => void): Verdict[] {
+function reviewSources(sources: readonly Source[], usesDjango: boolean, onUnit: () => void): Verdict[] {
   const project = {
     units: sources.flatMap(({ unit }) => unit ?? []),
     redisFiles: new Set(
       sources.filter(({ text }) => REDIS.test(text) || COMMANDS.test(text)).map(({ path }) => path),
+    ),
+    frameworkFiles: new Set(
+      sources
+        .filter(({ language, text }) => mayUseFrameworkCache(language, text, usesDjango))
+        .map(({ path }) => path),
     ),
     luaFiles: new Map(
       sources.filter(({ language }) => language === 'lua').map(({ path, text }) => [path, text]),
@@ -155,7 +167,7 @@ function byLocation(a: Pick<Violation, 'file' | 'line'>, b: Pick<Violation, 'fil
 }
 
 function entryOf(verdict: Verdict, { context }: Source): InventoryEntry {
-  const { file, line, status, kind, key, timeout, note, via, violations } = verdict;
+  const { file, line, status, kind, key, timeout, note, check, via, violations } = verdict;
   const faults = [...new Set(violations.map(({ fault }) => fault))];
   return {
     file,
@@ -168,6 +180,7 @@ function entryOf(verdict: Verdict, { context }: Source): InventoryEntry {
     ...(verdict.status !== 'judged' && { reason: verdict.reason }),
     ...(verdict.priority && { priority: verdict.priority }),
     ...(note && { note }),
+    ...(check && status === 'judged' && timeout === 'unknown' && { check }),
     ...(via && { via }),
     ...(context && { context }),
   };
