@@ -299,7 +299,7 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
   });
 
   test.each([
-    ['timeout', 'docs/start/locks.html#timeouts'],
+    ['timeout', 'docs/start/timeouts.html'],
     ['webhook', 'docs/recipes/handle-a-webhook-once.html'],
     ['Express', 'docs/stack/http.html'],
     ['Next.js', 'docs/stack/nextjs.html'],
