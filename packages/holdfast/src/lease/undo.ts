@@ -6,7 +6,7 @@ import type { CallLimits, ReleaseOptions, Target } from '../store/target.ts';
 import { StuckRelease } from './stuck-release.ts';
 
 /**
- * Resolves after the first attempt, and never rejects.
+ * Sends a release for `value` and `entry`. Resolves after the first attempt, and never rejects.
  * @param retryMs for how long it is retried in the background if that attempt fails
  */
 export function undo(
@@ -22,7 +22,7 @@ export function undo(
   const undone = session.release(target, value, entry, first).catch((error: unknown) => {
     if (retryMs === 0 || !isRecoverable(error) || session.closed) return;
     const send = (limits: CallLimits) => target.release(value, limits, entry);
-    new StuckRelease(session, { send, wasValid: false, endsAt, released: () => {} });
+    StuckRelease.start(session, { send, wasValid: false, endsAt, released: () => {} });
   });
   return session.inBackground(undone);
 }

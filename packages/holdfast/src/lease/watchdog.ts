@@ -24,11 +24,11 @@ import { RenewalDelays } from './renewal-delays.ts';
 /** The pauses after renewals that got no reply. It is retried until the validity ends. */
 const RETRY = { firstMs: 20, maxMs: 500 };
 /**
- * The lease ends this much before its validity does, since timers fire late. For a short lease it is a
- * twentieth of the ttl.
+ * The margin by which the lease ends before its validity does, since timers fire late. For a short lease it
+ * is a twentieth of the ttl.
  */
 const TIMER_SLACK_MS = 5;
-/** While a renewal is outstanding, the timer fires this often per ttl, to tell a block from a silent server. */
+/** How often per ttl the timer fires while a renewal is outstanding, to tell a block from a silent server. */
 const TICKS_PER_TTL = 10;
 
 /**
@@ -39,13 +39,14 @@ const TICKS_PER_TTL = 10;
  */
 export type RenewOutcome = 'renewed' | 'lost' | 'unknown';
 
+/** The hold as its watchdog sees it: how to renew it, and where to report the outcomes. */
 export interface Watched {
   /** The limits of a command that has to settle by `deadlineAt`. */
   limits(deadlineAt: number, isCancelled?: () => boolean): TrackedLimits;
   renew(ttlMs: number, limits: CallLimits, shortens: boolean): Promise<RenewReply>;
   renewed(tookMs: number): void;
   unknown(error: unknown): void;
-  /** @param why the cause and its remedy, if the reason does not say it all */
+  /** Reports the loss. `why` is the cause and its remedy, if the reason does not say it all */
   lost(reason: LeaseLostReason, why?: string): void;
 }
 
@@ -56,17 +57,19 @@ export interface WatchdogSettings {
   /** How long the lease lasts without a renewal. */
   readonly leaseMs: number;
   readonly renew: boolean;
-  /** Default: a third of the lease. */
+  /** The time between renewals. Default: a third of the lease. */
   readonly renewEveryMs?: number | undefined;
   /** When `maxHoldMs` ends the hold, even if it is renewed. */
-  readonly endsAt: number;
+  readonly maxHoldEndsAt: number;
   readonly maxHoldMs: number;
 }
 
 export class Watchdog implements Renewing, Timed {
   ttlMs: number;
+  /** When the next renewal is due; `Infinity` if none is. */
   renewAt: number;
-  place = -1;
+  registryIndex = -1;
+  /** When the validity ends, on the monotonic clock. */
   private until: number;
   private failures = 0;
   /** The number of the latest renewal. Earlier ones are not retried. */
@@ -76,7 +79,7 @@ export class Watchdog implements Renewing, Timed {
    * longer.
    */
   private capMs = Infinity;
-  /** The server's lease is too long: the user has lowered the ttl, or the server's clock was set back. */
+  /** Whether the server's lease is too long: the user has lowered the ttl, or its clock was set back. */
   private mustShorten = false;
   private inFlight: Promise<RenewOutcome> | undefined;
   /** When the validity will end if the renewal that is in flight succeeds. */
@@ -84,11 +87,11 @@ export class Watchdog implements Renewing, Timed {
   private timeout: LazyTimeout | undefined;
   private stopped = false;
   private renews: boolean;
-  private endsAt: number;
+  private maxHoldEndsAt: number;
   /** When the latest grant or successful renewal was requested, and when it arrived. */
   private confirmedFrom: number;
   confirmedAt: number;
-  /** Set from when a renewal is due until one is confirmed. */
+  /** What has delayed the renewal that is due, for the error if the lease expires. Cleared by a renewal. */
   private delays: RenewalDelays | undefined;
   /** When the timer was set, and for when. */
   private armedAt = 0;
@@ -102,10 +105,10 @@ export class Watchdog implements Renewing, Timed {
     private readonly watched: () => Watched,
   ) {
     this.ttlMs = settings.ttlMs;
-    this.endsAt = settings.endsAt;
+    this.maxHoldEndsAt = settings.maxHoldEndsAt;
     this.confirmedFrom = settings.startedAt;
     this.confirmedAt = clock.now();
-    this.until = Math.min(validUntil(settings.startedAt, settings.leaseMs), settings.endsAt);
+    this.until = Math.min(validUntil(settings.startedAt, settings.leaseMs), settings.maxHoldEndsAt);
     this.renews = settings.renew;
     this.renewAt = this.renewalAfter(settings.startedAt, settings.leaseMs);
     renewals.add(this);
@@ -131,7 +134,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   /**
-   * The same, but not while a renewal is in flight that may have extended the lease: its reply may have
+   * Like `check`, but not while a renewal is in flight that may have extended the lease: its reply may have
    * arrived, and the event loop has not read it yet.
    */
   checkUnlessRenewing(): void {
@@ -144,7 +147,7 @@ export class Watchdog implements Renewing, Timed {
     this.renewals.delete(this);
   }
 
-  /** Concurrent calls with the same ttl share one renewal. A renewal with another ttl is sent after it. */
+  /** Renews the lease. Concurrent calls with the same ttl share one renewal; another ttl is sent after it. */
   renewNow(ttlMs = this.ttlMs): Promise<RenewOutcome> {
     this.checkUnlessRenewing();
     if (this.stopped) return Promise.resolve('lost');
@@ -152,10 +155,12 @@ export class Watchdog implements Renewing, Timed {
     const isLower = ttlMs < this.ttlMs;
     this.ttlMs = ttlMs;
     const before = this.inFlight;
-    return this.keep(before?.then(() => this.attempt(ttlMs, isLower)) ?? this.attempt(ttlMs, isLower));
+    return this.trackInFlight(
+      before?.then(() => this.attempt(ttlMs, isLower)) ?? this.attempt(ttlMs, isLower),
+    );
   }
 
-  /** @internal */
+  /** Renews the lease or, if renewal is off, checks that the server still has it. @internal */
   refresh(): Promise<unknown> {
     return this.renews ? this.renewNow() : this.verify();
   }
@@ -183,10 +188,13 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private withinMaxHold(ttlMs: number): number {
-    return Math.min(ttlMs, leaseToCover(Math.min(this.settings.maxHoldMs, this.endsAt - this.clock.now())));
+    return Math.min(
+      ttlMs,
+      leaseToCover(Math.min(this.settings.maxHoldMs, this.maxHoldEndsAt - this.clock.now())),
+    );
   }
 
-  private keep(renewal: Promise<RenewOutcome>): Promise<RenewOutcome> {
+  private trackInFlight(renewal: Promise<RenewOutcome>): Promise<RenewOutcome> {
     const attempt = renewal.finally(() => {
       if (this.inFlight === attempt) this.inFlight = undefined;
     });
@@ -206,7 +214,9 @@ export class Watchdog implements Renewing, Timed {
     return (this.clock.now() - this.confirmedAt) / Math.min(this.ttlMs, this.settings.maxHoldMs);
   }
 
-  /** For a new lease: until `begin()`, it is renewed regardless of `renew` and `maxHoldMs`. */
+  /**
+   * Suspends the limits of a new lease: until `begin()`, it is renewed regardless of `renew` and `maxHoldMs`.
+   */
   postpone(): void {
     // `maxHoldMs` may have cut the validity short of what the server has granted.
     this.until = Math.max(this.until, validUntil(this.settings.startedAt, this.settings.leaseMs));
@@ -219,23 +229,26 @@ export class Watchdog implements Renewing, Timed {
     this.setLimits(renew, (renew ? this.clock.now() : this.confirmedFrom) + maxHoldMs);
   }
 
-  private setLimits(renews: boolean, endsAt: number): void {
-    if (this.stopped || (renews === this.renews && endsAt === this.endsAt)) return;
+  private setLimits(renews: boolean, maxHoldEndsAt: number): void {
+    if (this.stopped || (renews === this.renews && maxHoldEndsAt === this.maxHoldEndsAt)) return;
     this.renews = renews;
-    this.endsAt = endsAt;
-    this.until = Math.min(this.until, endsAt);
-    this.untilIfRenewed = Math.min(this.untilIfRenewed, endsAt);
+    this.maxHoldEndsAt = maxHoldEndsAt;
+    this.until = Math.min(this.until, maxHoldEndsAt);
+    this.untilIfRenewed = Math.min(this.untilIfRenewed, maxHoldEndsAt);
     this.renewAt = this.renewalAfter(this.confirmedFrom, this.until - this.confirmedFrom);
     this.arm();
   }
 
   private renewalAfter(startedAt: number, leaseMs: number): number {
-    if (!this.renews || this.until >= this.endsAt) return Infinity;
+    if (!this.renews || this.until >= this.maxHoldEndsAt) return Infinity;
     const { renewEveryMs = leaseMs } = this.settings;
     return startedAt + (renewEveryMs < leaseMs ? renewEveryMs : leaseMs / 3);
   }
 
-  /** @param isLower whether the user has just lowered the ttl */
+  /**
+   * Sends one renewal, and handles its outcome.
+   * @param isLower whether the user has just lowered the ttl
+   */
   private async attempt(ttlMs: number, isLower: boolean): Promise<RenewOutcome> {
     if (this.stopped) return 'lost';
     const sentAt = this.clock.now();
@@ -262,7 +275,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private renewalSent(sentAt: number, leaseMs: number): void {
-    this.untilIfRenewed = Math.min(validUntil(sentAt, leaseMs), this.endsAt);
+    this.untilIfRenewed = Math.min(validUntil(sentAt, leaseMs), this.maxHoldEndsAt);
     // If the new ttl is shorter, it counts from now on, since the server may apply it even if its reply never
     // arrives.
     if (this.untilIfRenewed < this.until) {
@@ -318,7 +331,7 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private end(): void {
-    if (this.until >= this.endsAt) this.lose('max-hold', `maxHoldMs is ${this.settings.maxHoldMs}`);
+    if (this.until >= this.maxHoldEndsAt) this.lose('max-hold', `maxHoldMs is ${this.settings.maxHoldMs}`);
     else if (!this.renews) this.lose('expired', 'automatic renewal is off, so call renew() or raise ttlMs');
     else {
       const delays = this.beginDelays();
@@ -340,8 +353,9 @@ export class Watchdog implements Renewing, Timed {
     delays.unansweredMs += Math.max(0, Math.min(now, this.dueAt) - this.armedAt);
   }
 
+  /** Sets the one timer, for the next renewal or for the expiry. */
   private arm(now = this.clock.now()): void {
-    let dueAt = Math.min(this.endAt, this.renewAt);
+    let dueAt = Math.min(this.expiryTimerAt, this.renewAt);
     if (this.delays !== undefined) {
       this.measure(this.delays, now);
       dueAt = Math.min(dueAt, now + this.ttlMs / TICKS_PER_TTL);
@@ -353,15 +367,15 @@ export class Watchdog implements Renewing, Timed {
   }
 
   /** When the timer ends the lease: slightly before the end of its validity. */
-  private get endAt(): number {
+  private get expiryTimerAt(): number {
     return this.until - Math.min(TIMER_SLACK_MS, this.ttlMs / 20);
   }
 
-  /** @internal */
+  /** The timer's callback: ends the lease, or starts the renewals that are due. @internal */
   timeUp(): void {
     if (this.stopped) return;
     const now = this.clock.now();
-    if (now >= this.endAt) {
+    if (now >= this.expiryTimerAt) {
       if (this.untilIfRenewed > now) afterPendingIo(() => this.endIfOver());
       else this.end();
       return;
@@ -371,10 +385,10 @@ export class Watchdog implements Renewing, Timed {
   }
 
   private endIfOver(): void {
-    if (!this.stopped && this.clock.now() >= this.endAt) this.end();
+    if (!this.stopped && this.clock.now() >= this.expiryTimerAt) this.end();
   }
 
-  /** @internal */
+  /** Notes that the scheduler has queued its renewal, so that the timer does not ask again. @internal */
   queued(): void {
     if (this.renews) this.beginDelays();
     this.renewAt = Infinity;

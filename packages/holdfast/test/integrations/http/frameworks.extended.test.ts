@@ -312,6 +312,15 @@ for (const [name, version] of SERVERS) {
           expect(await errors).toEqual([]);
         });
 
+        it('reports a source that ends early while the client is connected', async () => {
+          const source = new PassThrough();
+          const { errors } = await begin(({ signal }, res) =>
+            pipeline(source, res).finally(() => until(() => signal.aborted)),
+          );
+          source.destroy();
+          expect(await errors).toMatchObject([{ code: 'ERR_STREAM_PREMATURE_CLOSE' }]);
+        });
+
         it('reports any other error after the abort', async () => {
           const bug = new TypeError('no customer');
           const { leave, errors } = await begin((held) => endless(held).catch(() => Promise.reject(bug)));
@@ -322,7 +331,7 @@ for (const [name, version] of SERVERS) {
         it("reports the handler's own abort, even if that has closed the response", async () => {
           const { reason } = AbortSignal.abort();
           const { errors } = await begin(async ({ signal }, response) => {
-            response.destroy(reason);
+            response.destroy();
             await once(signal, 'abort');
             throw reason;
           });
@@ -438,6 +447,14 @@ for (const [name, version] of SERVERS) {
           retryAfter: undefined,
         });
       });
+
+      if (framework === 'express')
+        it('a deadlock does not advise `within`, which a route cannot pass', async () => {
+          const seat = () => holdfast.lock('seat');
+          const inner = wrapperFor({})(seat, unused);
+          const { body } = await ask(seat, {}, (req, res) => new Promise((_, next) => inner(req, res, next)));
+          expect(body).toMatch(/deadlock.*or set reentrant: true$/);
+        });
 
       it('what is no lock, or of another kind, is a 500, since a retry cannot help', async () => {
         await redis.command('HSET', 'cart', 'a', 1);
