@@ -14,7 +14,13 @@ const SLOW_FILE_MS = 20_000;
 export default class CountsReporter implements Reporter {
   #lines = ['0 passed, 1 failed, 0 skipped'];
   #isSelected: (test: TestCase) => boolean = () => true;
-  readonly #running = new Map<string, string>();
+  /** The names of the files and tests that have started, by id. */
+  readonly #started = new Map<string, string>();
+  /**
+   * The ids of those that have ended. Vitest processes a worker's batches of events concurrently, so a test's
+   * result can be reported before its start.
+   */
+  readonly #ended = new Set<string>();
 
   /** Prints at the exit of the process, so that the summary comes after those of all other reporters. */
   onInit({ config }: Vitest): void {
@@ -24,25 +30,32 @@ export default class CountsReporter implements Reporter {
     // Vitest exits only after a timer, and a repeated signal would end it first, without an `exit` event.
     process.prependListener('SIGTERM', () => process.exit(143));
     process.once('exit', () => {
-      const unfinished = [...this.#running.values()].map((what) => `UNFINISHED: ${what}`);
+      const unfinished = [...this.#started]
+        .filter(([id]) => !this.#ended.has(id))
+        .map(([, name]) => `UNFINISHED: ${name}`);
       console.log([...unfinished, ...this.#lines].join('\n'));
     });
   }
 
+  onTestRunStart(): void {
+    this.#started.clear();
+    this.#ended.clear();
+  }
+
   onTestModuleQueued({ id, relativeModuleId }: TestModule): void {
-    this.#running.set(id, relativeModuleId);
+    this.#started.set(id, relativeModuleId);
   }
 
   onTestModuleEnd({ id }: TestModule): void {
-    this.#running.delete(id);
+    this.#ended.add(id);
   }
 
   onTestCaseReady({ id, module, fullName }: TestCase): void {
-    this.#running.set(id, `${module.relativeModuleId} > ${fullName}`);
+    this.#started.set(id, `${module.relativeModuleId} > ${fullName}`);
   }
 
   onTestCaseResult({ id }: TestCase): void {
-    this.#running.delete(id);
+    this.#ended.add(id);
   }
 
   onTestRunEnd(

@@ -33,6 +33,7 @@ test.each([
       '0 passed, 2 failed, 1 skipped',
     ],
   ],
+  ['overtaken', ['21 passed, 0 failed, 0 skipped']],
   ['unhandled', ['FAILED: outside a test: nobody looks', '1 passed, 1 failed, 0 skipped']],
   [
     'broken',
