@@ -1,7 +1,7 @@
 // Fails if a test of the gate asserts an upper bound on real elapsed time, which a busy machine would exceed.
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { parseAst } from 'rolldown/parseAst';
+import { globSync } from 'tinyglobby';
 
 const UPPER_BOUND = /^toBeLessThan(OrEqual)?$/;
 /** A reading of a clock, or one of the names that the tests give to a measured duration. */
@@ -10,11 +10,9 @@ const CONTROLS_THE_CLOCK = /\b(pace\w*Clock|stoppedClock|useFakeTimers|in(Simula
 const TEST = /^(test|it)\b/;
 const TEST_OR_SUITE = /^(test|it|describe)\b/;
 
-const files = execFileSync('git', ['ls-files', '*.test.ts', '*-contract.ts', ':!*/test/simulation/*'], {
-  encoding: 'utf8',
-})
-  .split('\n')
-  .filter((file) => file !== '');
+const files = globSync('{packages,examples}/*/test/**/*{.test,-contract}.ts', {
+  ignore: ['**/node_modules', '**/test/simulation'],
+}).sort();
 
 for (const file of files) {
   const source = readFileSync(file, 'utf8');
