@@ -1,6 +1,7 @@
 // Bundles the compiled library into a few files, since resolving a hundred modules would dominate the import
 // time. The output is ASCII without comments (the declarations have them), and is not minified.
 // Entry points share their modules, and so their state. The declarations go into bundle/types/.
+import { utimesSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
 import { bundleTypes } from './bundle-types.mjs';
@@ -59,3 +60,5 @@ for (const { format, extension, input } of FORMATS) {
 for (const [path, text] of bundleTypes(`${root}dist`, Object.values(ENTRIES)))
   files.set(`types/${path}`, text);
 syncFolder(`${root}bundle`, files);
+// The folder's time tells current-lua.ts when the build ran, even if no file has changed.
+utimesSync(`${root}bundle`, new Date(), new Date());

@@ -1,0 +1,77 @@
+/**
+ * Global setup: keeps tests from running on stale Lua scripts. A script reaches a test through the generated
+ * modules, and from there also through the build, which tests of programs and of the command line use.
+ */
+import { spawnSync } from 'node:child_process';
+import { existsSync, statSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { globSync } from 'tinyglobby';
+import type { TestProject } from 'vitest/node';
+
+declare module 'vitest' {
+  interface ProvidedContext {
+    /** Why the scripts could not be updated in watch mode. `test-setup.ts` fails each file with it. */
+    luaError: string | undefined;
+  }
+}
+
+const ROOT = fileURLToPath(new URL('../', import.meta.url));
+const BUNDLE = `${ROOT}packages/holdfast/bundle`;
+const GENERATED = globSync('packages/holdfast/src/lua/**/generated*.ts', { cwd: ROOT, absolute: true });
+const GENERATE = 'node scripts/generate-lua.mjs';
+
+export default function requireCurrentLua(project: TestProject): void {
+  // Every project inherits this setup.
+  if (!project.isRootProject()) return;
+  if (project.vitest.config.watch) {
+    updateBeforeEachRun(project);
+  } else {
+    // The generated modules are committed, so updating them here would let a stale commit pass CI.
+    run(`${GENERATE} --check`);
+    updateBuild();
+  }
+}
+
+function updateBeforeEachRun(project: TestProject): void {
+  const { vitest } = project;
+  let mayBeStale = true;
+  vitest.vite.watcher.on('all', (_, file) => {
+    if (file.endsWith('.lua')) mayBeStale = true;
+  });
+  // Saving a script already starts a run, so writing these must not start another.
+  vitest.vite.watcher.unwatch(GENERATED);
+
+  function update(): void {
+    if (!mayBeStale) return;
+    try {
+      if (!isGenerated()) run(GENERATE);
+      for (const file of GENERATED) vitest.invalidateFile(file);
+      updateBuild();
+      mayBeStale = false;
+      project.provide('luaError', undefined);
+    } catch (error) {
+      // Throwing would end watch mode for a typo in a script.
+      project.provide('luaError', (error as Error).message);
+    }
+  }
+
+  update();
+  project.onTestsRerun(update);
+}
+
+function isGenerated(): boolean {
+  return spawnSync(`${GENERATE} --check`, { cwd: ROOT, shell: true }).status === 0;
+}
+
+/** Rebuilds the library and the command line if their build is older than the generated modules. */
+function updateBuild(): void {
+  if (!existsSync(BUNDLE)) return;
+  const builtAt = statSync(BUNDLE).mtimeMs;
+  if (GENERATED.some((file) => statSync(file).mtimeMs > builtAt)) run('npm run --silent prepare');
+}
+
+/** Blocks until the command has ended, so that no test run starts meanwhile. */
+function run(command: string): void {
+  const { status, stdout, stderr } = spawnSync(command, { cwd: ROOT, shell: true, encoding: 'utf8' });
+  if (status !== 0) throw new Error(`the Lua scripts are stale: \`${command}\` failed\n${stdout}${stderr}`);
+}
