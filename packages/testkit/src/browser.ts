@@ -1,6 +1,7 @@
 /** A real browser for page tests: Debian's chromium, or the binary in HOLDFAST_CHROMIUM. */
 import { existsSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
+import { test } from 'vitest';
 
 const program = process.env.HOLDFAST_CHROMIUM ?? '/usr/bin/chromium';
 const QUIET = ['background-networking', 'component-update', 'sync', 'quic', 'gpu'].map(
@@ -8,13 +9,15 @@ const QUIET = ['background-networking', 'component-update', 'sync', 'quic', 'gpu
 );
 
 /**
- * Whether there is a browser. If not, it prints a warning.
+ * Whether there is a browser. If not, a skipped test says so in the extended tier.
  * @param what the test that is skipped
  */
 export function hasBrowser(what: string): boolean {
   const installed = existsSync(program);
   if (!installed)
-    console.warn(`\nNOT RUN: ${what} in a browser: ${program} not found (apt-get install chromium)\n`);
+    test.skip(`NOT RUN: ${what} in a browser: ${program} not found (apt-get install chromium)`, {
+      tags: ['extended'],
+    }, () => {});
   return installed;
 }
 

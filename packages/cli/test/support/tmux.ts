@@ -1,15 +1,18 @@
 /** A real terminal, driven through tmux. */
 import { execFileSync } from 'node:child_process';
+import { test } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { PROGRAM } from './cli.ts';
 
-/** Logs the skipped tests if tmux is missing. */
+/** Whether tmux is installed. If not, a skipped test says so in the extended tier. */
 export function hasTmux(what: string): boolean {
   try {
     execFileSync('tmux', ['-V']);
     return true;
   } catch {
-    console.warn(`\nNOT RUN: ${what}: tmux is not installed (apt-get install tmux)\n`);
+    test.skip(`NOT RUN: ${what}: tmux is not installed (apt-get install tmux)`, {
+      tags: ['extended'],
+    }, () => {});
     return false;
   }
 }

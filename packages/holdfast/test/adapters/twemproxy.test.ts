@@ -25,7 +25,7 @@ const OPTIONS = {
   'node-redis 6': { RESP: 2, disableClientInfo: true },
 };
 
-describe.skipIf(!hasTwemproxy())('twemproxy', () => {
+describe.skipIf(!hasTwemproxy())('twemproxy', { tags: ['extended'] }, () => {
   let servers: RedisProcess[];
   let sharded: Twemproxy;
   let nodes: Twemproxy[];
