@@ -244,7 +244,9 @@ describe('ls', () => {
 });
 
 describe('show', () => {
-  test('shows a free lock, a held one with its queue, and a semaphore', async () => {
+  test('shows a free lock, a held one with its queue, and a semaphore', {
+    meta: { warnings: ['HOLDFAST_LEASE_LEAKED'] },
+  }, async () => {
     expect((await run(server.url, ['show', 'nothing'])).stdout).toMatch(/State: +free/);
     expect((await run(server.url, ['ls', 'nothing*'])).stderr).toBe('holdfast: no locks matching nothing*\n');
     await holdfast.lock('orders').acquire();

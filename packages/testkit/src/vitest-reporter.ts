@@ -2,6 +2,8 @@ import { createTagsFilter } from '@vitest/runner/utils';
 import type { Reporter, SerializedError, TestCase, TestModule, TestRunEndReason, Vitest } from 'vitest/node';
 
 const SLOW_FILE_MS = 20_000;
+/** How many slow files are listed. Outside of CI, the summary has to fit on a screen. */
+const MAX_SLOW_FILES = process.env.CI ? Number.POSITIVE_INFINITY : 3;
 
 /**
  * Prints a summary at the end of the output: a line `FAILED: …` for each failure, and
@@ -94,6 +96,7 @@ function slowFiles(modules: readonly TestModule[]): string[] {
     })
     .filter(({ ms }) => ms >= SLOW_FILE_MS)
     .sort((a, b) => b.ms - a.ms)
+    .slice(0, MAX_SLOW_FILES)
     .map(({ file, ms }) => `Slow: ${Math.round(ms / 1_000)} s ${file}`);
 }
 

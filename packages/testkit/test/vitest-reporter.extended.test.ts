@@ -7,12 +7,18 @@ import { expect, test } from 'vitest';
 const VITEST = join(dirname(createRequire(import.meta.url).resolve('vitest/package.json')), 'vitest.mjs');
 const FIXTURES = fileURLToPath(new URL('./fixtures/', import.meta.url));
 const REPORTER = fileURLToPath(new URL('../src/vitest-reporter.ts', import.meta.url));
+const PROGRESS = fileURLToPath(new URL('../src/progress-reporter.ts', import.meta.url));
+
+function run(fixture: string, ...options: string[]) {
+  const args = ['run', '--root', FIXTURES, '--config', 'vitest.fixture.config.mjs', fixture, ...options];
+  const reporters = ['--reporter', PROGRESS, '--reporter', REPORTER];
+  return spawnSync(process.execPath, [VITEST, ...args, ...reporters], { encoding: 'utf8' });
+}
 
 function lastLines(fixture: string, ...options: string[]): string[] {
-  const args = ['run', '--root', FIXTURES, '--config', 'vitest.fixture.config.mjs', fixture, ...options];
-  const reporters = ['--reporter', 'default', '--reporter', REPORTER];
-  const { stdout } = spawnSync(process.execPath, [VITEST, ...args, ...reporters], { encoding: 'utf8' });
-  const lines = stdout.trimEnd().split('\n');
+  const lines = run(fixture, ...options)
+    .stdout.trimEnd()
+    .split('\n');
   return [
     ...lines.filter((line) => /^(FAILED:|UNFINISHED:|NOT RUN: pass\S+|Of Vitest's) /.test(line)),
     ...lines.slice(-1),
@@ -53,4 +59,11 @@ test.each([
     `Of Vitest's 2 skipped tests, ${split} could not run here.`,
     line,
   ]);
+});
+
+test('only unexpected warnings are printed, and they fail no test', () => {
+  const { status, stderr } = run('warnings');
+  expect(stderr.match(/(?<=HoldfastWarning: ).*/g)).toEqual(['another code', 'another test']);
+  expect(stderr).toContain('warnings.fixture.mjs > expects none');
+  expect(status).toBe(0);
 });

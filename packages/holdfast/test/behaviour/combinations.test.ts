@@ -127,7 +127,9 @@ test.each(PRIMITIVES)('a failed adoption does not shorten a detached $kind', asy
   expect((await api.holdfast.adopt(text)).isHeld).toBe(true);
 });
 
-test('an adoption whose reply outlasts its ttl can be retried', async () => {
+test('an adoption whose reply outlasts its ttl can be retried', {
+  meta: { warnings: ['HOLDFAST_TTL_TOO_SHORT'] },
+}, async () => {
   await using one = intercepted(server.port, { ttlMs: LONG });
   const text = (await one.holdfast.lock(freshName()).acquire()).detach();
   one.wire.forward = (command) => one.wire.deliver(command).finally(() => pass(10));

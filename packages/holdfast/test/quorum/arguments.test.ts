@@ -173,7 +173,9 @@ describe('an inadvisable number of servers', () => {
     expect(await warningsOf(1)).toEqual([]);
   });
 
-  it('emits a process warning if there is no listener', async () => {
+  it('emits a process warning if there is no listener', {
+    meta: { warnings: ['HOLDFAST_QUORUM_SIZE'] },
+  }, async () => {
     const warned = once(process, 'warning');
     await using one = await openQuorum(addresses(0, 1));
     await one.holdfast.lock(freshName()).use(() => {});

@@ -39,7 +39,10 @@ function anyRequest(seed: number, holdfast: Holdfast, patience: Patience) {
 }
 
 for (const seed of SEEDS)
-  test(`callers are served as by a FIFO queue (seed ${seed})`, seed <= 3 ? {} : { tags: ['nightly'] }, () => {
+  test(`callers are served as by a FIFO queue (seed ${seed})`, {
+    tags: seed <= 3 ? [] : ['nightly'],
+    meta: { warnings: ['HOLDFAST_STILL_TRYING'] },
+  }, () => {
     /** Tokens increase with each grant, so they show the order in which the server has served. */
     const callWith =
       (granted: (token: number) => void): Call =>

@@ -102,7 +102,9 @@ describe('a lock with local turns', () => {
     expectGrowing(notes.tokens);
   });
 
-  test('issues a higher token after a process dies mid-round', async () => {
+  test('issues a higher token after a process dies mid-round', {
+    meta: { warnings: ['HOLDFAST_RELEASE_FAILED'] },
+  }, async () => {
     const name = freshName();
     const { first, others } = await contended(name, 3);
     await first.release();

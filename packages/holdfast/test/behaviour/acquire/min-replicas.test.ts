@@ -110,7 +110,9 @@ describe('minReplicas', () => {
     await eventually(async () => (await master.command('EXISTS', name)) === 0);
   });
 
-  it('if the server stalls, calls wait for the WAIT in flight and then share one more', async () => {
+  it('if the server stalls, calls wait for the WAIT in flight and then share one more', {
+    meta: { warnings: ['HOLDFAST_DEAD_CONNECTION'] },
+  }, async () => {
     paceClock();
     const holdfast = open(1, { ttlMs: 3_000, commandTimeoutMs: 600_000 });
     await (await holdfast.lock(fresh('warm-up')).acquire()).release();

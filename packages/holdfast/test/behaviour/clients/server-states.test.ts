@@ -37,7 +37,10 @@ const CLIENTS = {
   'node-redis': { kind: 'node-redis 6' },
 } as const;
 
-describe.concurrent.each(Object.entries(CLIENTS))('with %s', (_, client) => {
+/** With `reconnectOnError`, ioredis adds a listener to its socket for each refused command. */
+const MANY_LISTENERS = { meta: { warnings: ['MaxListenersExceededWarning'] } };
+
+describe.concurrent.each(Object.entries(CLIENTS))('with %s', MANY_LISTENERS, (_, client) => {
   test.for(Object.entries(STATES))('a server that is %s', async ([, [change, error]], { expect }) => {
     await using server = await startServer();
     const options = { ...client, ttlMs: 600_000, commandTimeoutMs: 5_000 };

@@ -112,7 +112,9 @@ it('leads again after each of two restarts, and rejects once its client is close
   await expect(leading).rejects.toThrow(ClosedError);
 });
 
-it('releases at the end of the drain, and resolves when its function has settled', async () => {
+it('releases at the end of the drain, and resolves when its function has settled', {
+  meta: { warnings: ['HOLDFAST_DRAIN_TIMEOUT'] },
+}, async () => {
   const server = new MemoryServer();
   const holdfast = Holdfast.inMemory({ server, ttlMs: FOREVER_MS });
   await using other = Holdfast.inMemory({ server });

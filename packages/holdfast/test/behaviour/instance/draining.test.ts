@@ -79,16 +79,20 @@ describe.each(PLACES)('a close that drains, $place', ({ open }) => {
     ['a permit', (one: Holdfast) => one.semaphore(freshName(), { limit: 2 }).acquire()],
     ['a reader', (one: Holdfast) => one.readWrite(freshName()).read.acquire()],
     ['several locks', (one: Holdfast) => one.all([freshName(), freshName()]).acquire()],
-  ])('waits for the bare lease of %s, up to drainMs', async (_, acquire) => {
-    const [patient, impatient] = [open(), open()];
-    const [lease, kept] = [await acquire(patient), await acquire(impatient)];
-    const closing = patient.close({ drainMs: 600_000 });
-    await impatient.close({ drainMs: 50 });
-    expect(kept?.lost?.reason).toBe('closed');
-    expect(await lease?.renew()).toBe('renewed');
-    expect(await lease?.release()).toBe('released');
-    await closing;
-  });
+  ])(
+    'waits for the bare lease of %s, up to drainMs',
+    { meta: { warnings: ['HOLDFAST_DRAIN_TIMEOUT'] } },
+    async (_, acquire) => {
+      const [patient, impatient] = [open(), open()];
+      const [lease, kept] = [await acquire(patient), await acquire(impatient)];
+      const closing = patient.close({ drainMs: 600_000 });
+      await impatient.close({ drainMs: 50 });
+      expect(kept?.lost?.reason).toBe('closed');
+      expect(await lease?.renew()).toBe('renewed');
+      expect(await lease?.release()).toBe('released');
+      await closing;
+    },
+  );
 
   it('does not wait for a lease that was detached or has expired', async () => {
     const old = open();
@@ -100,7 +104,9 @@ describe.each(PLACES)('a close that drains, $place', ({ open }) => {
     expect(expiring.lost?.reason).toBe('expired');
   });
 
-  it('ends after drainMs or a second close(), and aborts running work', async () => {
+  it('ends after drainMs or a second close(), and aborts running work', {
+    meta: { warnings: ['HOLDFAST_DRAIN_TIMEOUT'] },
+  }, async () => {
     for (const end of ['by time', 'by a second close()']) {
       const old = open();
       const begun = gate();

@@ -43,13 +43,17 @@ describe.each([
   { place: 'in memory', open: inMemory },
   { place: 'on a server', open: onServer },
 ])('$place', ({ open }) => {
-  test.each([0, 1])('close() with a drain of %i ms leaves the cooldown', async (drainMs) => {
-    const [[here, there], name] = [await open(), freshName()];
-    const { outcome } = await working(here.lock(name, COOLDOWN));
-    await here.close({ drainMs });
-    expect(await outcome).toMatchObject({ reason: 'closed' });
-    await expectCooldown(there, name);
-  });
+  test.each([0, 1])(
+    'close() with a drain of %i ms leaves the cooldown',
+    { meta: { warnings: ['HOLDFAST_DRAIN_TIMEOUT'] } },
+    async (drainMs) => {
+      const [[here, there], name] = [await open(), freshName()];
+      const { outcome } = await working(here.lock(name, COOLDOWN));
+      await here.close({ drainMs });
+      expect(await outcome).toMatchObject({ reason: 'closed' });
+      await expectCooldown(there, name);
+    },
+  );
 
   test('close() leaves the cooldown of a part of all(), and frees the other parts', async () => {
     const [[here, there], name, plain] = [await open(), freshName(), freshName()];

@@ -59,7 +59,9 @@ describeUnconnected(({ open }) => {
     expect(next.fencingToken).toBeGreaterThan(lease.fencingToken);
   });
 
-  test('a grant whose reply arrives after its expiry is discarded', async () => {
+  test('a grant whose reply arrives after its expiry is discarded', {
+    meta: { warnings: ['HOLDFAST_TTL_TOO_SHORT'] },
+  }, async () => {
     await using proxy = await startProxy(server);
     await using late = await open(proxy.port);
     const lock = late.holdfast.lock(freshName(), { ttlMs: 100 });
@@ -79,7 +81,9 @@ describeUnconnected(({ open }) => {
     expect(await isHeldBy(server, lease)).toBe(true);
   });
 
-  test('a hand-off whose message arrives after its expiry is released and requested again', async () => {
+  test('a hand-off whose message arrives after its expiry is released and requested again', {
+    meta: { warnings: ['HOLDFAST_TTL_TOO_SHORT'] },
+  }, async () => {
     await using proxy = await startProxy(server);
     await using late = await open(proxy.port);
     await using holder = ioredis(server.port);

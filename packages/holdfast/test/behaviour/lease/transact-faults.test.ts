@@ -102,21 +102,27 @@ describe.each(KINDS.map((kind, i) => ({ kind, count: i + 1 })))(
           server.command('DEL', ...(await allKeys(server)).filter((key) => key.includes(':commit-'))),
       ],
       ['refuses the resent request', () => server.command('ACL', 'SETUSER', 'default', '-eval', '-evalsha')],
-    ])('reports an unknown outcome if the reply is lost and the server %s', async (_, then) => {
-      const { key, lock, dropReplies, reconnect } = await behindProxy();
-      onTestFinished(async () => void (await server.command('ACL', 'SETUSER', 'default', '+@all')));
-      const call = increment(lock, key, dropReplies).catch((error: unknown) => error);
-      await becomes(key, '2');
-      await then(key);
-      reconnect();
-      expect(await call).toMatchObject({
-        name: 'ConnectionError',
-        message: expect.stringContaining('may or may not have been applied'),
-      });
-      expect(await get(key)).toBe('2');
-    });
+    ])(
+      'reports an unknown outcome if the reply is lost and the server %s',
+      { meta: { warnings: ['HOLDFAST_RELEASE_FAILED'] } },
+      async (_, then) => {
+        const { key, lock, dropReplies, reconnect } = await behindProxy();
+        onTestFinished(async () => void (await server.command('ACL', 'SETUSER', 'default', '+@all')));
+        const call = increment(lock, key, dropReplies).catch((error: unknown) => error);
+        await becomes(key, '2');
+        await then(key);
+        reconnect();
+        expect(await call).toMatchObject({
+          name: 'ConnectionError',
+          message: expect.stringContaining('may or may not have been applied'),
+        });
+        expect(await get(key)).toBe('2');
+      },
+    );
 
-    test('reports an unknown outcome if the client is closed before the reply', async () => {
+    test('reports an unknown outcome if the client is closed before the reply', {
+      meta: { warnings: ['HOLDFAST_RELEASE_FAILED'] },
+    }, async () => {
       const { key, lock, dropReplies, end } = await behindProxy();
       const call = increment(lock, key, dropReplies).catch((error: unknown) => error);
       await becomes(key, '2');
@@ -124,7 +130,9 @@ describe.each(KINDS.map((kind, i) => ({ kind, count: i + 1 })))(
       expect(await call).toMatchObject({ name: 'ConnectionError' });
     });
 
-    test('reports an unknown outcome after a timeout, and frees the lock once the link is back', async () => {
+    test('reports an unknown outcome after a timeout, and frees the lock once the link is back', {
+      meta: { warnings: ['HOLDFAST_RELEASE_FAILED'] },
+    }, async () => {
       paceClock(server);
       const { proxy, name, key, lock, reconnect } = await behindProxy({
         commandTimeoutMs: 500,
