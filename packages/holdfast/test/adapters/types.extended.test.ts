@@ -7,6 +7,6 @@ const path = (relative: string) => fileURLToPath(new URL(relative, import.meta.u
 
 test('real clients are accepted without a cast', { timeout: 60_000 }, async () => {
   const tsc = path('../../../../node_modules/typescript/bin/tsc');
-  const run = promisify(execFile)(process.execPath, [tsc, '-p', path('./tsconfig.json')]);
+  const run = promisify(execFile)(process.execPath, [tsc, '-p', path('./tsconfig.types.json')]);
   expect(await run.catch((error) => error)).toMatchObject({ stdout: '' });
 });
