@@ -2,7 +2,7 @@
 import { execSync } from 'node:child_process';
 import { bundleSize } from '../packages/bench/dist/bundle-size.js';
 
-/** In kB of 1,000 bytes. An alarm for accidental growth, about a tenth above the real size. */
+/** In kB of 1,000 bytes. An alarm for accidental growth, not a target. */
 const BUDGET = {
   'holdfast, minified': 430,
   'holdfast, gzipped': 135,
