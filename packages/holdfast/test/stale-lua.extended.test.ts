@@ -24,7 +24,7 @@ const COPIED = [
 const PRINTS_THE_EDIT = `
   import { test } from 'vitest';
   import { scripts } from '../src/lua/generated.ts';
-  test('prints', () => console.log('ran with', /edit \\d/.exec(scripts.release.source)?.[0]));`;
+  test('prints', () => console.log('ran with', /edit \\d/.exec(scripts.release.body)?.[0]));`;
 
 let cwd: string;
 
@@ -52,7 +52,10 @@ test('a single run refuses stale scripts', () => {
   expect(status).toBe(1);
 });
 
-test('watch mode runs the saved scripts, and survives a syntax error', { timeout: 180_000 }, async () => {
+test('watch mode runs the saved scripts, and survives a syntax error', {
+  tags: ['nightly'],
+  timeout: 180_000,
+}, async () => {
   replaceReply("'edit 2'");
   const vitest = spawn(process.execPath, [VITEST, '--watch'], { cwd });
   const closed = once(vitest, 'close');
@@ -65,7 +68,7 @@ test('watch mode runs the saved scripts, and survives a syntax error', { timeout
   async function runShows(text: string): Promise<void> {
     await eventually(() => output.includes(text) && output.includes('for file changes'), {
       what: text,
-      timeoutMs: 60_000,
+      withinMs: 60_000,
     });
     output = '';
   }
