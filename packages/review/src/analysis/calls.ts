@@ -9,7 +9,9 @@ import { callOf } from '../syntax/common.ts';
 import { keyNameOf } from '../syntax/walk.ts';
 import { amountAfter, checked, weakest, withAmount } from './amount.ts';
 import { resolveCallee } from './callee.ts';
-import { commandOf } from './command.ts';
+import { isFrameworkCache, quirkOf } from './client-quirks.ts';
+import { type Command, commandOf } from './command.ts';
+import { commandWords, forwardedCommand } from './forwarders.ts';
 import { groupOf, isEnd } from './group.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invoke, invokeValue } from './invoke.ts';
@@ -17,10 +19,12 @@ import { languageCall } from './language-call.ts';
 import { libraryLockOf } from './library.ts';
 import { useLibraryLock } from './library-lock.ts';
 import { entry } from './operators.ts';
+import { originAfter, riskiest, withOrigin } from './origin.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { NO_EVENTS, set } from './scope.ts';
 import { type Script, scriptArguments, scriptOf } from './script.ts';
+import { familyOf } from './symbols.ts';
 import { successAfterError } from './tries.ts';
 import { type Arg, identity, NULL, TRUE, text, truth, unknown, type Value } from './value.ts';
 import { CALLBACK } from './work.ts';
@@ -42,11 +46,25 @@ export function call(interpreter: Interpreter, call: Call, state: State, scope: 
     const args = call.args.map(
       ({ name }, i): Arg => ({ ...(name && { name }), value: checked(values[i + of.length] ?? NULL, next) }),
     );
-    const outcomes = callWith(interpreter, call, receiver, args, next, scope);
+    const outcomes = callWith(
+      interpreter,
+      call,
+      receiver,
+      spellsEval(call) ? commandWords(args) : args,
+      next,
+      scope,
+    );
     const amount = amountAfter(call.name, receiver, args);
-    return amount ? outcomes.map((one) => ({ ...one, value: withAmount(one.value, amount) })) : outcomes;
+    const origin = originAfter(familyOf(scope.unit), call.name, receiver, args);
+    if (amount === undefined && origin === undefined) return outcomes;
+    return outcomes.map((one) => ({
+      ...one,
+      value: withOrigin(amount ? withAmount(one.value, amount) : one.value, origin),
+    }));
   });
 }
+
+const spellsEval = ({ spells }: Call): boolean => /^eval/i.test(spells?.name ?? '');
 
 function callWith(
   interpreter: Interpreter,
@@ -61,6 +79,15 @@ function callWith(
   const { language } = scope.unit;
 
   const { names, symbols, callGraph } = interpreter;
+
+  const send = (command: Command): Outcome[] => {
+    const keyName = keyNameOf(call, language);
+    const check = quirkOf(command, of, scope.unit, symbols);
+    const sent = interpreter.sender.send({ ...command, keyName, check }, of, state, scope, line);
+    return withCallback(interpreter, sent, args, scope, line);
+  };
+  const forwarded = forwardedCommand(call, scope);
+  if (forwarded !== undefined) return send(forwarded);
 
   const alias = symbols.alias(name, scope.unit);
   const callee = alias === undefined ? calleeValue(interpreter, call, of, state, scope) : undefined;
@@ -86,7 +113,7 @@ function callWith(
         args[0]?.value ?? NULL,
       ),
     );
-  if (callee?.is === 'function') {
+  if (callee?.is === 'function' && !spellsEval(call)) {
     const bindsThis = /^(call|apply)$/.test(name) && /script$/.test(language);
     const reported =
       args[0]?.value.is === 'error'
@@ -114,6 +141,7 @@ function callWith(
     .find((one) => one !== undefined);
   const runs =
     RUNS.test(name) ||
+    spellsEval(call) ||
     (own !== undefined && args.length > 1 && !/load|create|register|define|build|make|new/i.test(name));
   if (passed !== undefined && runs) return runScript(passed);
   if (passed !== undefined && !(call.makes && args.length > 2)) {
@@ -151,12 +179,16 @@ function callWith(
     if (constructed !== undefined) return on({ is: 'instance', class: constructed, args, scope });
   }
 
-  const lock = libraryLockOf(name, of, args, language, symbols.usesRedis(scope.unit));
+  const lock = libraryLockOf(name, of, args, language, {
+    usesRedis: symbols.usesRedis(scope.unit),
+    isFrameworkCache: name === 'lock' && isFrameworkCache(of, scope.unit, symbols),
+  });
   if (lock !== undefined) {
     const about = [
       { name: 'library', value: { is: 'constant', value: lock.library } as Value },
       { name: 'key', value: lock.key },
       { name: 'timeout', value: text(lock.timeout) },
+      ...(lock.check ? [{ name: 'check', value: text(lock.check) }] : []),
     ];
     // Laravel: Cache::lock("name", 10, …)->get(fn)
     return on({ is: 'made', name: 'a lock', args: about, line, scope });
@@ -216,14 +248,7 @@ function callWith(
   }
 
   const command = commandOf(alias ?? name, of, args, language);
-  if (command === undefined) return languageCall(interpreter, call, of, args, state, scope);
-  return withCallback(
-    interpreter,
-    interpreter.sender.send({ ...command, keyName: keyNameOf(call, language) }, of, state, scope, line),
-    args,
-    scope,
-    line,
-  );
+  return command === undefined ? languageCall(interpreter, call, of, args, state, scope) : send(command);
 }
 
 /** The value that is called, if a variable, a field or a property holds it. */
@@ -278,7 +303,11 @@ function summarised(outcomes: Outcome[], before: State, name: string, args: read
     return outcomes;
   const inputs = args.map(({ value }) => identity(value).replace(/[{}]/g, ''));
   const amount = weakest(returned.map(({ value, state }) => checked(value, state)));
-  const opaque = { ...first, value: withAmount(unknown(`${name}(${inputs.join()})`), amount) };
+  const origin = riskiest(returned.map(({ value }) => value)) ?? 'number';
+  const opaque = {
+    ...first,
+    value: withOrigin(withAmount(unknown(`${name}(${inputs.join()})`), amount), origin),
+  };
   // A key builder whose arguments were lost would make all its keys the same.
   if (
     (first.value.is === 'unknown' ||
