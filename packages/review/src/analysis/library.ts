@@ -16,6 +16,7 @@ export interface LibraryLock {
 }
 
 /** The backend of python-redis-lock does take the expiry there, so this is not a finding. */
+const FACTORY_CHECK = "Check that this is Symfony's LockFactory, whose Redis store sets a TTL of its own.";
 const VERSION_CHECK =
   "Check the second argument. In django-redis it is the key's version, so pass timeout= by name.";
 
@@ -73,8 +74,13 @@ export function libraryLockOf(
       key,
       timeout: timeoutFrom(byName(args, 'seconds') ?? values[1], 'null or 0'),
     };
-  // Symfony's RedisStore gives every lock an initial TTL, which is 300 seconds by default.
-  if (language === 'php' && name === 'createLock') return { library: 'Symfony', key, timeout: 'yes' };
+  if (language === 'php' && name === 'createLock') {
+    const ttl = byName(args, 'ttl') ?? values[1];
+    // Symfony's RedisStore gives every lock an initial TTL, which is 300 seconds by default.
+    return !ttl || /factory/i.test(receiver) || timeoutFrom(ttl, 'null or 0') === 'yes'
+      ? { library: 'Symfony', key, timeout: 'yes' }
+      : { library: 'Symfony', key, timeout: 'unknown', check: FACTORY_CHECK };
+  }
   if (/^get(Fair|Spin|Fenced|Read|Write|ReadWrite)?Lock$/.test(name) && /redisson/i.test(receiver))
     return { library: 'Redisson', key, timeout: 'yes' };
   if (/^getSemaphore|getPermitExpirableSemaphore$/.test(name) && /redisson/i.test(receiver)) return undefined;
