@@ -20,7 +20,7 @@ export interface Overload {
 }
 
 const DENIED = Symbol('denied');
-/** Where a queue entry has its class of patience: `PATIENCE_CLASS_AT` in the library's scripts. */
+/** Where a queue entry has its timeout bucket: `PATIENCE_CLASS_AT` in the library's scripts. */
 const PATIENCE_CLASS_INDEX = 25;
 
 /** The helper keys that a lock may have, under each prefix. `--prefix` may hide them from the scan. */

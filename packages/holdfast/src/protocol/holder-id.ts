@@ -1,6 +1,6 @@
 /**
  * A holderId proves ownership of a lease. Each acquisition makes a new one: `hf1-`, 126 random bits, the
- * caller's class of patience, the ttl to which the lease is renewed (in base 36; empty if it is not renewed),
+ * caller's timeout bucket, the ttl to which the lease is renewed (in base 36; empty if it is not renewed),
  * a dot, and the client id. A grant appends the fencing token, and `holderId:token` is the lock's value on
  * the server. By the mark `hf1-`, Holdfast knows its own leases from those of other libraries, whose releases
  * hand over nothing.

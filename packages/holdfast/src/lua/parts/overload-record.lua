@@ -1,5 +1,5 @@
 -- What the server knows about callers that run out of time: see overload.lua. There is at most one record for
--- each class of patience, which is one character of the holderId (protocol/holder-id.ts). It is a member of
+-- each timeout bucket, which is one character of the holderId (protocol/holder-id.ts). It is a member of
 -- the `offers` key, 'overload class strikes sinceUs lastUs patienceUs abort isNew', with a score between -1
 -- and 0, which all versions ignore when they look for offers.
 --
