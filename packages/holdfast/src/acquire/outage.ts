@@ -14,6 +14,7 @@ const GRACE_MS = 25;
 export class Outage {
   /** The last failure since the last reply. */
   error: unknown;
+  /** When the current wait for a reply began; `Infinity` if there is none. A failure does not end it. */
   private since = Infinity;
   private inFlight = 0;
   /** The shortest `maxMs` of any watch. */
@@ -26,6 +27,7 @@ export class Outage {
   constructor(private readonly clock: Clock) {}
 
   /**
+   * Follows a request: the outage counts from now, unless it has already begun, and a reply ends it.
    * @param counts whether a failure says something about the server, rather than about a caller that has
    *   given up
    */
@@ -46,7 +48,7 @@ export class Outage {
     );
   }
 
-  /** For a request that was not tracked. */
+  /** Records the failure of a request that was sent at `sentAt` and not passed to `track`. */
   failedSince(sentAt: number, error: unknown): void {
     this.error ??= error;
     if (this.since === Infinity) this.restart(sentAt);
@@ -70,7 +72,7 @@ export class Outage {
     this.silence ??= new SilenceTimer(this, this.watchedMs, false);
   }
 
-  /** @internal */
+  /** Called when `silence` runs out. Saves the blocked time that it measured, and starts again. @internal */
   timeUp(): void {
     this.pastBlocksMs += this.silence?.blockedMs ?? 0;
     this.silence = undefined;

@@ -127,6 +127,7 @@ export function OncePerTick(name: NameOf, options: TickOptions): MethodDecorator
   });
 }
 
+/** Throws unless `within` contains only leases. `holdsOf` is called just for that check. */
 function validateWithin(within: AcquireOptions['within'] = []): void {
   for (const lease of [within].flat()) holdsOf(lease);
 }
@@ -136,7 +137,10 @@ function validateLock(options: LockOptions): void {
   withLeaseOptions(DEFAULT_SETTINGS, options, 'lock');
 }
 
-/** `@Interval` counts from each process's startup, so their ticks are spread over the whole period. */
+/**
+ * Returns `minHoldMs`, raised if necessary to 90% of the period of an `@Interval`. An interval counts from
+ * each process's startup, so the ticks of different processes are spread over the whole period.
+ */
 function tickHoldMs({ metadata, warn }: Site, { minHoldMs }: TickOptions): number {
   const interval = metadata('SCHEDULE_INTERVAL_OPTIONS') as { timeout: number } | undefined;
   const neededMs = Math.min(MAX_PERIOD_MS, Math.floor((interval?.timeout ?? 0) * INTERVAL_SHARE));

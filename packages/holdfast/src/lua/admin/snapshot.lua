@@ -18,14 +18,17 @@ local function add(...) for _, field in ipairs({ ... }) do rows[#rows + 1] = tos
 -- The members `=holderId` are scored with minus their token, so the oldest has the highest negative score.
 -- This goes down from there by rank, since Redis 6.0 and the ACL rule have no reverse range.
 local function oldest(key, ended)
+  -- Add the cooldowns to `ended`. They have a 0 before their permits, as in 'holderId 02'.
   for _, lease in ipairs(redis.call('zrange', key, text(now), '+inf', 'byscore', 'limit', 0, 2000)) do
     if string.find(lease, ' 0', 1, true) then ended[string.match(lease, '^%S+')] = true end
   end
+  -- `above` is the rank of the first member whose score is not negative. Read down from it, 50 at a time.
   local above = redis.call('zrank', key, redis.call('zrange', key, 0, '+inf', 'byscore', 'limit', 0, 1)[1])
   for last = above - 1, math.max(0, above - 2000), -50 do
     local members = redis.call('zrange', key, math.max(0, last - 49), last)
     for at = #members, 1, -1 do
       local whose = string.match(members[at], '^=(.+)')
+      -- '0.' marks a placeholder, whose holderId has 0 in place of the ttl.
       if whose and not ended[whose] and string.sub(whose, 27, 28) ~= '0.' then return whose end
     end
   end
@@ -46,7 +49,8 @@ for i, key in ipairs(KEYS) do
   elseif kind == 'zset' then
     local limit, held, weight = unpack(redis.call('zmscore', key, '#limit', '#held', '#weight'))
     if limit or weight then
-      -- A semaphore (parts/leave.lua) or a read-write lock (parts/read-write-state.lua).
+      -- A semaphore has #limit (parts/leave.lua), and a read-write lock #weight (parts/read-write-state.lua).
+      -- In both, a lease's score is its expiry in µs. All other members have scores below 1e12.
       local first = redis.call('zrange', key, '(' .. text(now), '+inf', 'byscore', 'limit', 0, 1, 'withscores')
       local whose = string.match(first[1] or '', '^(hf1%-%S+) ')
       local expired = {}

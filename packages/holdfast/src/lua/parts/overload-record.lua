@@ -3,7 +3,7 @@
 -- the `offers` key, 'overload class strikes sinceUs lastUs patienceUs abort isNew', with a score between -1
 -- and 0, which all versions ignore when they look for offers.
 --
---   class        the character's code. The score is '-0.' followed by it
+--   class        the bucket, as the character's code. The score is '-0.' followed by it
 --   strikes      rises with each turn before which a caller ran out of time
 --   sinceUs      when the first of those turns was
 --   lastUs       when the last caller ran out of time

@@ -2,7 +2,8 @@
 -- in the same atomic step.
 -- KEYS[1…]  the four keys of acquire.lua, then the keys of the reads
 -- ARGV[1…]  the four arguments of acquire.lua, then the reads: see parts/read-commands.lua
--- Returns {the reply of acquire.lua}, after a grant with the results of parts/run-reads.lua
+-- Returns a list that begins with the reply of acquire.lua. After a grant, the results of the reads and the
+-- expiries of their keys follow: see parts/run-reads.lua
 
 --! script lock/acquire
 local reply = acquire(KEYS, ARGV)

@@ -1,6 +1,6 @@
 -- Applies the writes of a transaction if the caller still has all its leases, and releases them. A duplicate
--- finds the locks released. The record, a key with the value 'again' or 'failed', tells it what the first
--- call has done.
+-- (the same call, resent) finds the locks released. The record is a key that tells it how the first call
+-- ended: 'again' if every write succeeded, and 'failed' if at least one did not.
 -- KEYS[1…]            the four keys of lock/release.lua for each lock; then the record; then the keys of the
 --                     writes
 -- ARGV[1] leasesText  the caller's leases: see parts/check-leases.lua
@@ -30,10 +30,12 @@ if not gone and redis.call('set', record, 'again', 'px', tostring(COMMIT_TTL_MS)
     redis.call('del', record)
     return refusal
   end
+  -- `runCommands` replaces each write with its reply, and returns whether any of them failed.
   if runCommands(writes) then
     failedWrites = writes
     redis.call('set', record, 'failed', 'px', tostring(COMMIT_TTL_MS))
   end
+  -- `afterWrites` preserves the expiries of keys that were read: see parts/expired-keys.lua.
   if afterWrites then afterWrites() end
 else
   -- With a record, this is a duplicate. Without one, a lease has ended before the commit.
@@ -41,7 +43,8 @@ else
   if not fields[1] then return gone end
 end
 
--- Release each lock. The arguments are `expected`, `own`, no entry, no stamp, and `takenMs`.
+-- Release each lock. The two empty arguments are the queue entry and a quorum's next token. `takenMs` is how
+-- long the lock stays reserved afterwards. The reply 'more' tells the caller to repeat the release.
 for i = 1, #leases do
   local value, takenMs = leases[i][1], leases[i][2]
   local keys = { KEYS[4 * i - 3], KEYS[4 * i - 2], KEYS[4 * i - 1], KEYS[4 * i] }

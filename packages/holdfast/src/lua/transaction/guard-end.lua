@@ -1,6 +1,6 @@
 -- Lets the guard key of a finished lease expire soon, unless another lease has written it since.
 -- KEYS[1] guardKey  the record by which guard.lua recognises a duplicate call
--- ARGV[1] lastCall  what this lease has last stored there: 'holderId:token number'
+-- ARGV[1] lastCall  what this lease last stored there: 'holderId:token callNumber'
 -- Returns 1 if it has shortened the expiry, otherwise 0
 local guardKey = KEYS[1]
 local lastCall = ARGV[1]

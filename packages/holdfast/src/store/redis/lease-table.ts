@@ -26,6 +26,7 @@ import type { ScriptRunner } from './script-runner.ts';
 export interface TableServer {
   readonly runner: ScriptRunner;
   readonly localDelivery: LocalDelivery;
+  /** The letter in a queue entry that says how to notify the waiter: by plain or sharded pub/sub. */
   readonly kindInQueue: EntryKind;
   readonly channelOf: (mainKey: string) => string;
 }
@@ -60,7 +61,10 @@ export class LeaseTable implements Subject {
     return this.server.channelOf(this.key);
   }
 
-  /** The waiter's entry in the queue; `''` for a caller that does not wait. */
+  /**
+   * The waiter's entry in the queue; `''` for a caller that does not wait.
+   * @param wants what it asks for: 'permits slotted', a mode's letter, or 'holderId:token/attempt' to upgrade
+   */
   member(entry: QueueEntry | undefined, wants: string): string {
     return entry === undefined ? '' : entryText(entry, this.server.kindInQueue, `${wants} `);
   }
@@ -75,8 +79,8 @@ export class LeaseTable implements Subject {
   }
 
   /**
-   * Each call that replies 'more' has dropped 500 expired leases or served 500 waiters, so the repetition
-   * ends.
+   * Runs an acquire script, and repeats it while it replies 'more'. Each such call has dropped 500 expired
+   * leases or served 500 waiters, so the repetition ends.
    * @param read maps the fields of the last reply
    */
   acquire<T = readonly string[]>(
@@ -114,6 +118,8 @@ export class LeaseTable implements Subject {
     script = this.driver.scripts.release,
   ): Promise<ReleaseReply> {
     const { runner, localDelivery } = this.server;
+    // `own` is this process's channel, or '' if it has no waiters. `its` are the limits for this command.
+    // `deliver` passes the messages in a late reply on to this process's waiters.
     const served = localDelivery.served(this.channel, limits, (own, its, deliver) => {
       const late = deliver && ((raw: unknown) => deliver(fieldsOf(raw)));
       const all = limits.gaveUp === undefined ? [...args, own] : [...args, own, limits.gaveUp];
@@ -169,7 +175,10 @@ export class LeaseTable implements Subject {
     }
   }
 
-  /** @param what the number of permits, or the letter of the mode */
+  /**
+   * Transfers the lease `from` to the request's holder, with a new token. `unadopt` undoes this.
+   * @param what the number of permits, or the letter of the mode
+   */
   async adopt(
     what: string,
     from: ReplacedLease,

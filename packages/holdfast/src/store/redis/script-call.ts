@@ -9,7 +9,10 @@ export interface ScriptCall {
   readonly keys: readonly string[];
   readonly args: readonly string[];
   readonly limits?: CallLimits;
-  /** For the part that has to arrive even if the call is abandoned. Without them, the call is dropped. */
+  /**
+   * The arguments to send instead of `args` if the call is abandoned: it has rejected while its command still
+   * waits in the adapter. A commit then only releases its locks. Without them, the command is dropped.
+   */
   readonly argsIfAbandoned?: readonly string[];
 }
 
@@ -17,7 +20,7 @@ export function mayBeAbandoned({ limits }: ScriptCall): boolean {
   return limits?.isAbandoned !== undefined;
 }
 
-/** No other call may rely on the command of such a call: neither to share it, nor to load a script. */
+/** Whether the call's command might never be sent. No other call may share it, or load a script with it. */
 export function mayBeDropped(call: ScriptCall): boolean {
   return mayBeAbandoned(call) && call.argsIfAbandoned === undefined;
 }
