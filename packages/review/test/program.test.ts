@@ -134,15 +134,26 @@ test('there is no all-clear while a possible lock is not understood', { tags: ['
   const path = project('unclear', { 'grab.lua': ORPHAN });
   const { code, stdout } = await review(path, '--exit-code');
   expect(code).toBe(0);
-  expect(stdout).toContain('1 possible lock of medium or low priority; --inventory lists it');
+  expect(stdout).toContain('unclear/grab.lua:1  possible lock');
   expect(stdout).toContain('The review of 1 file (1 line) is inconclusive: 1 possible lock not understood.');
   expect(stdout).not.toContain('No bugs found');
   expect(await review(path, '--json', '--html', 'unclear.html')).toEqual({
     code: 0,
     stdout: '[]\n',
-    stderr: 'holdfast: 1 possible lock not understood; see --inventory\n',
+    stderr: expect.stringMatching(
+      /^holdfast: 1 possible lock not understood; see --inventory\nholdfast: unclear\/grab.lua:1: Possible lock.* Check /,
+    ),
   });
-  expect(readFileSync(join(folder, 'unclear.html'), 'utf8')).toContain('1 possible lock of medium or low');
+  expect(readFileSync(join(folder, 'unclear.html'), 'utf8')).toContain('unclear/grab.lua:1  possible lock');
+});
+
+test('code that was not read is named on stderr, and is not a lock of the inventory', async () => {
+  const path = project('large', { 'data.py': '#'.repeat(1_000_001), 'a.rs': 'con.set_nx(key, 1);' });
+  expect(await review(path, '--inventory', '--json')).toEqual({
+    code: 0,
+    stdout: '[]\n',
+    stderr: expect.stringMatching(/data\.py: Not read completely: too large\. Check.*a\.rs:1: Not read/s),
+  });
 });
 
 test('the inventory gives each place a status and a timeout, also without a caller or a release', {

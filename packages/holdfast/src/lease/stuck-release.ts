@@ -30,13 +30,18 @@ export interface Stuck {
 }
 
 export class StuckRelease implements Endable {
-  place = -1;
+  registryIndex = -1;
   private inFlight: Promise<ReleaseOutcome> | undefined;
   private outcome: ReleaseOutcome | undefined;
   private timer: NodeJS.Timeout | undefined;
   private isOver = false;
 
-  constructor(
+  /** Schedules the first retry. */
+  static start(session: Session, stuck: Stuck): StuckRelease {
+    return new StuckRelease(session, stuck);
+  }
+
+  private constructor(
     private readonly session: Session,
     private readonly stuck: Stuck,
   ) {

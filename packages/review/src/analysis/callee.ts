@@ -1,6 +1,7 @@
 /** Call resolution: by the receiver's class, by its declared type, or else by name.  */
 
 import { basename, dirname } from 'node:path';
+import { RAW } from '../inventory/patterns.ts';
 import type { Call, Class, Code, Fn, Parameter } from '../syntax/code.ts';
 import { verbOf } from './command.ts';
 import type { Scope } from './scope.ts';
@@ -32,7 +33,8 @@ export function resolveCallee(
     const owner = scope.self?.is === 'instance' ? scope.self.class : scope.class;
     const method = mayBeMethod ? methodOf(symbols, owner, name, scope, call.args.length) : undefined;
     if (method !== undefined) return { fn: method, ...(scope.self && { self: scope.self }) };
-    const fn = symbols.function(name, scope.unit);
+    const forwarders = call.spells ? candidates.filter(({ forwards, owner }) => forwards && !owner) : [];
+    const fn = symbols.function(name, scope.unit) ?? (candidates.length === 1 ? forwarders[0] : undefined);
     // `this.f()` without a class is a method of an object literal.
     return fn && (call.of === undefined || fn.unit === scope.unit) ? { fn } : undefined;
   }
@@ -109,6 +111,8 @@ function byReceiver(
     ),
   );
   if (typed.length > 0) return best(typed);
+  const forwarder = call.spells && best(callable.filter(({ forwards }) => forwards));
+  if (forwarder !== undefined && !RAW.test(call.name)) return forwarder;
   if (COMMON_NAME.test(call.name) || (isCommand && verbOf(call.name) !== 'setnx')) return undefined;
   if (isCommand && (scope.unit.language === 'go' || !/util|service|helper|cache|store|manager/i.test(name)))
     return undefined;

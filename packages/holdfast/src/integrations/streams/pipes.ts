@@ -1,27 +1,30 @@
 /**
- * Keeps an abort from crashing the process through the streams that feed a response. The abort fails the first
- * stream of a chain, and `pipe` does not listen for its errors.
+ * Keeps an abort from crashing the process through the streams that feed a response. The abort fails the
+ * first stream of a chain, and `pipe` does not listen for its errors.
  */
 import type { Readable } from 'node:stream';
 import { onAbort } from '../../util/abort.ts';
 import { streamKindOf } from '../../util/stream-kind.ts';
+import { abortQuietly, ignoreLateHeaders } from './quiet-abort.ts';
 import type { NodeResponse } from './response-end.ts';
 import { ignoreErrors, type Upstream } from './upstream.ts';
 
-/** So that a stream that many responses share gets only one listener. */
+/**
+ * Who is told of each stream's source. With this map, a stream that many responses share needs one listener.
+ */
 const watchers = new WeakMap<Readable, (source: Readable) => void>();
 
 /**
- * Returns a function that aborts `upstream` once the first stream of each chain is known, which may be never. A
- * stream reveals what is piped into it only when it closes, and destroying it would end a broadcast for everybody.
+ * Returns a function that aborts `upstream` once the first stream of each chain is known, which may be never.
+ * A stream reveals what is piped into it only when it closes, and destroying it would end a broadcast for
+ * everybody.
  */
 export function watchPipes(response: NodeResponse, upstream: Upstream): () => void {
   const streams = new Set<Readable>();
   let isDue = false;
   function abort(): void {
     isDue = true;
-    const isFed = (stream: Readable) => stream.listeners('unpipe').some((one) => one !== onUnpipe);
-    if (![...streams].some(isFed)) upstream.abort();
+    if (![...streams].some(isFed)) abortQuietly(upstream);
   }
   function watch(stream: Readable): void {
     if (streamKindOf(stream) !== 'node') return;
@@ -30,13 +33,19 @@ export function watchPipes(response: NodeResponse, upstream: Upstream): () => vo
     onAbort(upstream.signal, () => ignoreErrors(stream));
     if (isDue) queueMicrotask(abort); // after `pipe` has removed its listener
   }
+  onAbort(upstream.signal, () => ignoreLateHeaders(response));
   response.on('pipe', watch);
   return abort;
 }
 
-/** For a body that the framework pipes only after its hooks, or never if the client has left. */
+/** Watches a body that the framework pipes only after its hooks, or never if the client has left. */
 export function expectBody(response: NodeResponse, body: unknown): void {
   if (streamKindOf(body) === 'node') response.emit('pipe', body);
+}
+
+/** Whether another stream is piped into this one. `pipe` adds an `unpipe` listener to its destination. */
+function isFed(stream: Readable): boolean {
+  return stream.listeners('unpipe').some((one) => one !== onUnpipe);
 }
 
 function onUnpipe(this: Readable, source: Readable): void {

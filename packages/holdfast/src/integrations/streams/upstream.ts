@@ -9,6 +9,9 @@ import type { Readable } from 'node:stream';
 import { onAbort, withCheckOnRead } from '../../util/abort.ts';
 import type { Losable } from './open-lease.ts';
 
+/** The message of the abort's reason, unless the lease was lost. */
+export const ENDED_EARLY = 'The stream that held the lease has ended early';
+
 /** The reasons with which upstream work has been aborted. */
 const reasons = new WeakSet<object>();
 let isSubscribed = false;
@@ -20,6 +23,10 @@ export class Upstream {
   readonly forget: () => void;
   /** The lease's new signal. */
   readonly signal: AbortSignal;
+  /** Like `signal.aborted`, but reading it has no side effects. */
+  hasAborted = false;
+  /** Called whenever somebody checks whether `signal` has aborted. */
+  onSignalRead: (() => void) | undefined;
   private readonly ended = new AbortController();
 
   /**
@@ -29,9 +36,12 @@ export class Upstream {
   constructor(lease: Losable) {
     this.lossSignal = lease.signal;
     const { signal } = this.ended;
-    this.signal = withCheckOnRead(signal, () => this.lossSignal.aborted);
+    this.signal = withCheckOnRead(signal, () => this.lossSignal.aborted || this.onSignalRead?.());
     this.forget = onAbort(this.lossSignal, () => this.ended.abort(this.lossSignal.reason));
-    onAbort(signal, () => reasons.add(Object(signal.reason)));
+    onAbort(signal, () => {
+      this.hasAborted = true;
+      reasons.add(Object(signal.reason));
+    });
     Reflect.defineProperty(lease, 'signal', { value: signal, configurable: true });
     if (isSubscribed) return;
     isSubscribed = true;
@@ -40,7 +50,7 @@ export class Upstream {
   }
 
   abort(): void {
-    this.ended.abort(new DOMException('The stream that held the lease has ended early', 'AbortError'));
+    this.ended.abort(new DOMException(ENDED_EARLY, 'AbortError'));
   }
 }
 

@@ -8,9 +8,9 @@
 import { handedOffAt, MAX_DRIFT } from '../../protocol/validity.ts';
 import type { Clock } from '../../util/clock.ts';
 
-/** The estimate falls behind with the age of a reading, so older ones are not used. */
+/** The age up to which a reading of a node's clock is used. The estimate falls behind as it ages. */
 const MAX_AGE_MS = 1_000;
-/** From this round-trip time on, saving a round trip matters more than saving work. */
+/** The round-trip time from which saving a round trip matters more than saving work. */
 const DISTANT_MS = 25;
 
 interface NodeClockReading {
@@ -43,9 +43,9 @@ export class Stamps {
     const readAt = this.clock.now();
     const aheadUs = serverUs - localUs(readAt);
     const before = this.readings.get(node);
-    const better =
+    const keepsPrevious =
       before !== undefined && before.aheadUs > aheadUs && readAt - before.aheadSince < MAX_AGE_MS;
-    const [most, since] = better ? [before.aheadUs, before.aheadSince] : [aheadUs, readAt];
+    const [most, since] = keepsPrevious ? [before.aheadUs, before.aheadSince] : [aheadUs, readAt];
     this.readings.set(node, { serverUs, readAt, sentAt, aheadUs: most, aheadSince: since });
     const ahead = [...this.readings.values()].map((one) => one.aheadUs);
     ahead.sort((a, b) => a - b);
