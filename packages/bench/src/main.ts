@@ -28,7 +28,7 @@ The benchmark starts its own servers on free ports of 127.0.0.1.`;
 const collect = (value: string, all: readonly string[]): string[] => [...all, value];
 
 const program = new Command('bench')
-  .description('Compare Holdfast with other libraries and the bare commands. Takes about twelve minutes.')
+  .description('Compare Holdfast with other libraries and the bare commands. Takes about thirteen minutes.')
   .addOption(
     new Option('--only <part>', 'run only this part (repeatable; see --list)')
       .argParser(collect)
