@@ -561,7 +561,12 @@ test.for<[title: string, extension: string, timeout: string, texts: string[]]>([
     'yes',
     ['null', 'ttl: 0', '$this->ttl'].map((ttl) => php(`$factory->createLock('a', ${ttl})->acquire()`)),
   ],
-  ["createLock may not be Symfony's", 'php', 'unknown', [php("$mutexes->createLock('a', 0)->acquire()")]],
+  [
+    "createLock may not be Symfony's",
+    'php',
+    'unknown',
+    [php("$cacheMutexes->createLock('a', 0)->acquire()")],
+  ],
 ])('%s', async ([, extension, timeout, texts]) => {
   for (const text of texts) expect.soft(await timeoutsIn(extension, text), text).toBe(timeout);
 });

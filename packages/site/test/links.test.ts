@@ -24,7 +24,9 @@ test('the sidebar opens with the pages that a newcomer needs, and collapses the 
   const shown = sidebar
     .filter(({ collapsed }) => !collapsed)
     .map(({ items }) => items.map(({ text }) => text));
-  expect(shown).toEqual([['Installing', 'Which one do I need?', 'Locks', 'Semaphores', 'Before production']]);
+  expect(shown).toEqual([
+    ['Installing', 'Which one do I need?', 'Locks', 'Semaphores', 'Choosing timeouts', 'Before production'],
+  ]);
 });
 
 test.each([

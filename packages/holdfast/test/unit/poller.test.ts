@@ -11,7 +11,7 @@ it('keeps polling for the next waiter after a scheduled poll has confirmed an of
     target,
     state: 'queued',
     joined: true,
-    seen: { position },
+    lastPosition: { position },
     poll: vi.fn(async () => true),
   });
   const [first, second] = [waiter(), waiter()];

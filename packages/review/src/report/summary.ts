@@ -12,7 +12,7 @@ export function printable(text: string): string {
   return text.replace(/\t/g, '  ').replace(CONTROL_CHARACTERS, '\ufffd');
 }
 
-export const pluralise = (count: number, one: string, plural = `${one}s`) =>
+const pluralise = (count: number, one: string, plural = `${one}s`) =>
   `${count.toLocaleString('en')} ${count === 1 ? one : plural}`;
 
 /** The entries that count: not the silenced ones, and those in tests and examples only on request. */
