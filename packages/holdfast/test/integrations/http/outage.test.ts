@@ -5,7 +5,7 @@ import { eventually, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast, type Lock, QueueFullError, type Semaphore } from '../../../src/index.ts';
 import { locked } from '../../../src/integrations/express/index.ts';
 import { isUnavailable } from '../../../src/integrations/http/index.ts';
-import { ioredis, KINDS, open } from '../../behaviour/support/instance.ts';
+import { ioredis, KINDS, nodeRedis, open } from '../../behaviour/support/instance.ts';
 import { PATIENT } from '../../suites/timeouts.ts';
 import { serve } from './support/exchange.ts';
 
@@ -69,6 +69,15 @@ it.for(['lock', 'semaphore'])('a server that stops responding is a 503 for a %s'
   expect(await ask()).toBe(503);
 });
 
+it.for([ioredis, nodeRedis])('the first connection is no outage (%#)', async (connect) => {
+  await using server = await startServer();
+  await using instance = connect(server.port, PATIENT);
+  const lock = instance.holdfast.lock('cart', OPTIONS);
+  fillQueue(lock);
+  const error = await lock.acquire().catch((refusal) => refusal);
+  expect([error.name, error.cause]).toEqual(['QueueFullError', undefined]);
+});
+
 it('a primary that has become a replica is a 503', async () => {
   await using server = await startServer();
   await using primary = await startServer();
@@ -84,7 +93,9 @@ it('a primary that has become a replica is a 503', async () => {
   await server.command('REPLICAOF', 'NO', 'ONE');
 });
 
-it('a quorum is busy while a majority is up, and a 503 without one', async () => {
+it('a quorum is busy while a majority is up, and a 503 without one', {
+  meta: { warnings: ['HOLDFAST_RELEASE_FAILED'] },
+}, async () => {
   await using a = await startServer();
   await using b = await startServer();
   await using c = await startServer();
