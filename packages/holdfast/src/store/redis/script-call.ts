@@ -20,7 +20,7 @@ export function mayBeAbandoned({ limits }: ScriptCall): boolean {
   return limits?.isAbandoned !== undefined;
 }
 
-/** Whether the call's command might never be sent. No other call may share it, or load a script with it. */
+/** Whether the call's command might never be sent, if it has to wait. No other call may rely on it then. */
 export function mayBeDropped(call: ScriptCall): boolean {
   return mayBeAbandoned(call) && call.argsIfAbandoned === undefined;
 }

@@ -1,5 +1,5 @@
 /** The user's commands overtake those in the offline queue, so a write that has rejected must not be sent. */
-import { describe, test } from 'vitest';
+import { describe, test, vi } from 'vitest';
 import {
   type ClusterNode,
   connectResp,
@@ -233,6 +233,7 @@ async function breakables(count: number) {
 
 test.concurrent.for([
   ['reaches a node that returns after it has succeeded', 1, 'done', true],
+  ['reaches the other nodes if one took it before it rejected', 2, 'QuorumError', true],
   ['reaches no node that returns after it has rejected', 3, 'QuorumError', false],
 ] as const)("a quorum's setLimit() %s", async ([, down, result, arrives], { expect }) => {
   await using nodes = await breakables(3);
@@ -280,3 +281,17 @@ test.concurrent.for(['node-redis 5 createCluster', 'node-redis 6 createCluster']
     expect(await admin.command('GET', `data:${name}`)).toBeNull();
   },
 );
+
+test.concurrent('a burst of forceRelease() sends the text of its script once', async ({ expect }) => {
+  await using link = await breakable(QUEUEING['ioredis 6']);
+  await using holder = await open(link.server.port);
+  await using operator = impatient(link.client, PATIENT);
+  const names = Array.from({ length: 50 }, (_, i) => `stuck:${i}`);
+  await Promise.all(names.map((name) => holder.holdfast.lock(name).acquire()));
+  const call = vi.spyOn(
+    link.client as unknown as { sendCommand(command: { args: unknown[] }): void },
+    'sendCommand',
+  );
+  await Promise.all(names.map((name) => operator.lock(name).forceRelease()));
+  expect(call.mock.calls.filter(([{ args }]) => args[0] === scripts.release.body)).toHaveLength(1);
+});

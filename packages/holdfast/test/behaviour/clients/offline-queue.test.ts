@@ -5,6 +5,8 @@ import { createClient as createClient5 } from 'redis5';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { closedPort, eventually, startProxy } from '../../../../testkit/src/index.ts';
 import { recogniseClient } from '../../../src/clients/index.ts';
+import { fromIoredis } from '../../../src/index.ts';
+import { scripts } from '../../../src/lua/generated-all.ts';
 import { clients } from '../../suites/clients.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
 import { breakable, IOREDIS_OPTIONS, impatient, nodeRedisOptions, QUEUEING } from '../support/outage.ts';
@@ -77,6 +79,11 @@ describe.concurrent.each([
   });
 });
 
+test.each([ignore, undefined])('a fake of node-redis needs no real on() (%#)', (on) => {
+  const methods = { on, sendCommand: ignore, duplicate: ignore, destroy: ignore };
+  expect(recogniseClient({ isOpen: true, isReady: true, ...methods }).drops).toBe(0);
+});
+
 describe.concurrent('ioredis', () => {
   test.each([false, true])(
     'works each time that it is recreated behind a Proxy (lazyConnect: %s)',
@@ -115,6 +122,28 @@ describe.concurrent('ioredis', () => {
     link.client.removeAllListeners('connect').removeAllListeners('ready');
     await link.reconnect();
     expect(await settled(Promise.all([first, count()]))).toBe('1,2');
+  });
+
+  test('with lazyConnect, quit() waits for a write that has started the connection', async () => {
+    await server.command('SCRIPT', 'LOAD', scripts.semaphoreLimit.body);
+    const client = new Redis(server.url, { lazyConnect: true });
+    const holdfast = impatient(client, { commandTimeoutMs: 30_000 });
+    const setting = settled(
+      holdfast
+        .semaphore('lazy')
+        .setLimit(7)
+        .then(() => 'set'),
+    );
+    await holdfast.close();
+    await client.quit();
+    expect(await setting).toBe('set');
+  });
+
+  test('with lazyConnect, works behind a wrapper without connect()', async () => {
+    const client = new Redis(server.url, { lazyConnect: true });
+    const module = lazy(() => client);
+    const wrapper = Object.create(module.client, { connect: { value: undefined } });
+    expect(await settled(fromIoredis(wrapper).send(PING)).finally(() => client.disconnect())).toBe('PONG');
   });
 
   test.each(['ioredis 5', 'ioredis 6', 'iovalkey'] as const)(
