@@ -286,3 +286,13 @@ test('many HTTP clients with the same methods do not slow the review', { tags: [
   expect(await review('js', Array.from({ length: 45 }, client).join('\n'))).toEqual([]);
   expect(performance.now() - started).toBeLessThan(5000);
 });
+
+test.for([
+  ['cmd("SET", ...["lock:close", token, "NX"], "PX", 30000)', 'yes'],
+  ['cmd(...["SET", "lock:close", token, "NX"], "PX", 30000)', 'yes'],
+  ['cmd("SET", ...["lock:close", token], "NX")', 'no'],
+] as const)('the operands after a list count: %s', async ([acquire, timeout]) => {
+  const helper = 'function cmd(name, ...args) { return redis.call(name, ...args); }';
+  const [verdict] = await review('js', js(acquire, 'redis.del("lock:close")', helper));
+  expect(verdict?.split(' ')[1]).toBe(timeout);
+});

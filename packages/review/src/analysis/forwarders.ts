@@ -99,13 +99,19 @@ export function forwardedCommand(call: Call, scope: Scope): Command | undefined 
   return commandOf(
     'call',
     undefined,
-    commandWords(args.filter((one) => !isOwnOption(one))),
+    commandWords(
+      args.filter((one) => !isOwnOption(one)),
+      { takesRest: fn.parameters.some(({ rest }) => rest) },
+    ),
     scope.unit.language,
   );
 }
 
-/** The command's name and its operands, without the arguments around them. */
-export function commandWords(args: readonly Arg[]): Arg[] {
+/**
+ * The command's name and its operands, without the arguments around them. What follows a list of operands is
+ * part of the command only if the function has a rest parameter.
+ */
+export function commandWords(args: readonly Arg[], { takesRest = false } = {}): Arg[] {
   const spread = (value: Value): Arg[] => (value.is === 'list' ? value.items.flatMap(spread) : [{ value }]);
   for (const [i, { value }] of args.entries()) {
     // `List.of(…)` is not evaluated if it holds a script.
@@ -120,7 +126,10 @@ export function commandWords(args: readonly Arg[]): Arg[] {
     if (name === undefined || verbOf(name) === undefined) continue;
     const next = args[i + 1]?.value;
     const listed = items ? operands : next?.is === 'list' ? next.items : undefined;
-    return [{ value: text(name) }, ...(listed?.flatMap(spread) ?? args.slice(i + 1))];
+    if (listed === undefined) return [{ value: text(name) }, ...args.slice(i + 1)];
+    const further = takesRest ? args.slice(i + (items ? 1 : 2)) : [];
+    const flat = further.flatMap((one) => (one.value.is === 'list' ? spread(one.value) : one));
+    return [{ value: text(name) }, ...listed.flatMap(spread), ...flat];
   }
   return [];
 }
