@@ -56,8 +56,11 @@ export function isAbortError(error: unknown): boolean {
  */
 export function ignoreLateHeaders(response: NodeResponse): void {
   if (!response.headersSent || !isDisconnected(response)) return;
-  for (const name of ['appendHeader', 'removeHeader', 'setHeader', 'setHeaders', 'writeHead'])
-    if (name in response) Reflect.set(response, name, () => response);
+  for (const name of ['appendHeader', 'removeHeader', 'setHeader', 'setHeaders', 'writeHead']) {
+    const method = Reflect.get(response, name);
+    // A proxy keeps the method's properties, such as those of a test's spy.
+    if (method) Reflect.set(response, name, new Proxy(method, { apply: () => response }));
+  }
 }
 
 /**

@@ -292,3 +292,10 @@ describe('useForRequest', () => {
     expect(listeners.size).toBe(2);
   });
 });
+
+it("keeps a test's spies on a response whose client has disconnected", async () => {
+  const { response, leave } = await overHttp1();
+  vi.spyOn(response, 'writeHead');
+  await useForRequest(lock(), response, () => response.writeHead(200) && leave());
+  expect(response.writeHead).toHaveBeenCalledWith(200);
+});
