@@ -22,6 +22,7 @@ class NodeReplies {
   roundTripMs: number | undefined;
   latestKey: string | undefined;
   latestSentAt = -Infinity;
+  resumedAt: number | undefined;
   private refusal: Refusal;
   /** By key, since a slot that is moving says nothing about the node's other keys. */
   private readonly moving = new Map<string | undefined, Refusal>();
@@ -49,6 +50,7 @@ class NodeReplies {
   }
 
   sent(now: number, key: string | undefined): number {
+    if (this.isLatestRejected) this.resumedAt = now;
     this.isLatestRejected = false;
     this.latestKey = key;
     this.latestSentAt = now;
@@ -128,6 +130,7 @@ export class LastReplies {
       roundTripMs,
       refusal: node.refusalOf(key),
       isDisconnected,
+      resumedAt: isDisconnected === false ? node.resumedAt : undefined,
       place: this.placeOf(key),
     };
   }

@@ -1,7 +1,8 @@
 /** A queue that an outage has filled is a 503, and one that a holder has filled goes to `onBusy`. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import express from 'express';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { eventually, startServer } from '../../../../testkit/src/index.ts';
+import { closedPort, eventually, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast, type Lock, QueueFullError, type Semaphore } from '../../../src/index.ts';
 import { locked } from '../../../src/integrations/express/index.ts';
 import { isUnavailable } from '../../../src/integrations/http/index.ts';
@@ -77,6 +78,30 @@ it.for([ioredis, nodeRedis])('the first connection is no outage (%#)', async (co
   const error = await lock.acquire().catch((refusal) => refusal);
   expect([error.name, error.cause]).toEqual(['QueueFullError', undefined]);
 });
+
+it.for(['down', 'read-only'])(
+  'the first burst after the server was %s is no outage',
+  { tags: ['nightly'] },
+  async (fault) => {
+    await using server = await startServer();
+    await using instance = await open(server.port, {
+      commandTimeoutMs: 500,
+      client: { enableOfflineQueue: false },
+    });
+    await eventually(() => Object(instance.client).status === 'ready');
+    const lock = instance.holdfast.lock('cart', OPTIONS);
+    await lock.use(() => {});
+    await (fault === 'down' ? server.kill9() : server.command('REPLICAOF', '127.0.0.1', await closedPort()));
+    if (fault === 'down') await eventually(() => isOffline(instance.client));
+    await expect(lock.acquire({ waitMs: 100 })).rejects.toThrow();
+    await sleep(1_500); // longer than the silence that means an outage
+    await (fault === 'down' ? server.restart() : server.command('REPLICAOF', 'NO', 'ONE'));
+    await eventually(() => Object(instance.client).status === 'ready');
+    fillQueue(lock);
+    const error = await lock.acquire().catch((refusal) => refusal);
+    expect([error.name, error.cause]).toEqual(['QueueFullError', undefined]);
+  },
+);
 
 it('a primary that has become a replica is a 503', async () => {
   await using server = await startServer();

@@ -1,0 +1,19 @@
+/** Tells a queue that an outage has filled from one that is full because the lock is busy. */
+import type { Session } from '../session/session.ts';
+import { isSilent } from '../store/last-reply.ts';
+import type { Backlog } from './backlog.ts';
+
+/** Returns why the server is unavailable, or `undefined` if nothing shows that it is. */
+export function outageBehind(backlog: Backlog, { store, clock }: Session, key: string): unknown {
+  const last = store.lastReply(key);
+  const { isDisconnected, roundTripMs, refusal, resumedAt = -Infinity } = last;
+  // A client is also disconnected during its first attempt to connect, which is no outage.
+  const isCutOff = isDisconnected && (roundTripMs !== undefined || store.drops > 0);
+  const silentSince = Math.max(last.silentSince, resumedAt);
+  // Only a long silence counts, since a blocked event loop may not have read the reply yet. The backlog's
+  // stall timer has allowed for that already.
+  if (isCutOff || isSilent({ ...last, silentSince }, clock.now(), backlog.isStalled ? 0 : Infinity))
+    return new Error('no reply from the server');
+  // A refusal from before these callers may belong to an outage that has ended.
+  return refusal !== undefined && refusal.at >= backlog.createdAt ? refusal.error : undefined;
+}
