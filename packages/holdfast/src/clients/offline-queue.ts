@@ -69,8 +69,7 @@ class OfflineQueue<Client extends Emitter> {
   private readonly waiting = new Set<Waiting>();
   /** An event that is never emitted. An emitter with a listener for it has the other listeners too. */
   private readonly marker = Symbol('holdfast');
-  /** The latest client that got the listeners: the real one behind a wrapper, which its `on` returns. */
-  private watched: Client | undefined;
+  private hasListened = false;
 
   constructor(
     private readonly client: Client,
@@ -101,14 +100,6 @@ class OfflineQueue<Client extends Emitter> {
     }
   };
 
-  private readonly ended = (): void => {
-    const { client, watched = client } = this;
-    // A wrapper would create a new client for the commands, which would keep the process alive.
-    if (watched !== client && !this.driver.isOffline(watched))
-      this.rejectAll(new Error('The client is closed'));
-    else this.flush();
-  };
-
   /**
    * node-redis emits only an error if it gives up, and if its handshake is refused, as with a wrong password.
    * In the second case, it keeps reconnecting.
@@ -131,20 +122,20 @@ class OfflineQueue<Client extends Emitter> {
   private watch(): void {
     const { client } = this;
     if (this.listensTo(client)) return;
-    this.watched = (this.listenTo(client) as Client | undefined) ?? client;
+    this.listenTo(client);
+    this.hasListened = true;
     const events = this.driver.eventsOf?.(client);
     if (events !== undefined && !this.listensTo(events)) this.listenTo(events);
   }
 
   /** A hand-written wrapper may have no more than `on` and `off`. It gets the listeners once. */
   private listensTo(emitter: Partial<EventEmitter>): boolean {
-    return emitter.listenerCount ? emitter.listenerCount(this.marker) > 0 : this.watched !== undefined;
+    return emitter.listenerCount ? emitter.listenerCount(this.marker) > 0 : this.hasListened;
   }
 
   /** The listeners are never removed, since removing one from node-redis's proxies can remove others, too. */
-  private listenTo(emitter: Emitter): Emitter {
-    for (const event of ['connect', 'ready', this.marker]) emitter.on(event, this.flush);
+  private listenTo(emitter: Emitter): void {
+    for (const event of ['connect', 'ready', 'end', this.marker]) emitter.on(event, this.flush);
     emitter.on(errorMonitor, this.failed);
-    return emitter.on('end', this.ended);
   }
 }

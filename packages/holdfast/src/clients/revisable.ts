@@ -22,10 +22,6 @@ export function setRevision(command: Command, revision: Revision): void {
   (command as Revisable)[REVISION] = revision;
 }
 
-export function isUserWrite(command: Command): boolean {
-  return REVISION in command;
-}
-
 /** Sends what is still wanted of the command. If that is nothing, it rejects with a `GivenUpError`. */
 export function sendRevised(
   command: Command,

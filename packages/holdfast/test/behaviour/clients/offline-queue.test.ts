@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { createClient as createClient5 } from 'redis5';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { closedPort, eventually, startProxy } from '../../../../testkit/src/index.ts';
+import { eventually, startProxy } from '../../../../testkit/src/index.ts';
 import { recogniseClient } from '../../../src/clients/index.ts';
 import { fromIoredis } from '../../../src/index.ts';
 import { scripts } from '../../../src/lua/generated-all.ts';
@@ -69,6 +69,19 @@ describe.concurrent.each([
     }
   });
 
+  test('passes a waiting command on to the client that has replaced it behind a Proxy', async () => {
+    await using proxy = await startProxy(server);
+    const first = await create(nodeRedisOptions(proxy.port)).on('error', ignore).connect();
+    const second = await create(nodeRedisOptions(server.port)).on('error', ignore).connect();
+    const module = lazy(() => first);
+    await proxy.shutdown();
+    await eventually(() => !first.isReady);
+    const reply = recogniseClient(module.client).send(PING);
+    module.current = second;
+    first.destroy();
+    expect(await settled(reply).finally(() => second.destroy())).toBe('PONG');
+  });
+
   test('destroys a pool for which commands wait', async () => {
     await using link = await breakable(QUEUEING[`a pool of ${kind}`]);
     await link.disconnect();
@@ -99,20 +112,15 @@ describe.concurrent('ioredis', () => {
     },
   );
 
-  test.each(['has been answered', 'still waits'])(
-    'is not recreated by its own end if a command %s',
-    async (state) => {
-      const module = lazy(() => new Redis(server.url).on('error', ignore));
-      const reply = settled(recogniseClient(module.client).send(PING));
-      if (state === 'has been answered') await reply;
-      const client = module.current as Redis;
-      module.current = undefined;
-      client.disconnect();
-      await new Promise((resolve) => client.once('end', resolve));
-      expect(module.current === undefined).toBe(true);
-      expect(await reply).toMatch(state === 'still waits' ? /closed/ : /PONG/);
-    },
-  );
+  test('is not recreated by its own end if no command waits', async () => {
+    const module = lazy(() => new Redis(server.url).on('error', ignore));
+    expect(await settled(recogniseClient(module.client).send(PING))).toBe('PONG');
+    const client = module.current as Redis;
+    module.current = undefined;
+    client.disconnect();
+    await new Promise((resolve) => client.once('end', resolve));
+    expect(module.current === undefined).toBe(true);
+  });
 
   test("sends waiting commands with the next one if the user has removed the queue's listeners", async () => {
     await using link = await breakable(QUEUEING['ioredis 6']);
@@ -147,14 +155,11 @@ describe.concurrent('ioredis', () => {
   });
 
   test.each(['ioredis 5', 'ioredis 6', 'iovalkey'] as const)(
-    '%s with lazyConnect quits in an outage',
+    '%s with lazyConnect answers its first command before a quit() that follows at once',
     async (kind) => {
-      const options = { ...IOREDIS_OPTIONS, lazyConnect: true };
-      const { client, end } = await clients[kind]({ port: await closedPort() }, options);
-      const holdfast = impatient(client, { commandTimeoutMs: 100 });
-      await expect(holdfast.lock('a').tryAcquire()).rejects.toThrow();
-      await holdfast.close();
-      expect(await settled((client as Redis).quit()).finally(end)).toBe('OK');
+      const { client, end } = await clients[kind](server, { ...IOREDIS_OPTIONS, lazyConnect: true });
+      const replies = Promise.all([recogniseClient(client).send(PING), (client as Redis).quit()]);
+      expect(await settled(replies).finally(end)).toBe('PONG,OK');
     },
   );
 });
