@@ -100,18 +100,11 @@ class OfflineQueue<Client extends Emitter> {
     }
   };
 
-  /**
-   * node-redis emits only an error if it gives up, and if its handshake is refused, as with a wrong password.
-   * In the second case, it keeps reconnecting.
-   */
-  private readonly failed = (error: unknown): void => {
-    if (['NOAUTH', 'WRONGPASS'].includes(classify(error).word)) this.rejectAll(error);
-    else this.flush();
-  };
-
-  private rejectAll(error: unknown): void {
+  /** node-redis reports a refused handshake, such as a wrong password, as an error, and keeps reconnecting. */
+  private readonly rejectIfRefused = (error: unknown): void => {
+    if (!['NOAUTH', 'WRONGPASS'].includes(classify(error).word)) return;
     for (const { reject } of this.takeAll()) reject(error);
-  }
+  };
 
   private takeAll(): Waiting[] {
     const all = [...this.waiting];
@@ -123,9 +116,9 @@ class OfflineQueue<Client extends Emitter> {
     const { client } = this;
     if (this.listensTo(client)) return;
     this.listenTo(client);
-    this.hasListened = true;
     const events = this.driver.eventsOf?.(client);
     if (events !== undefined && !this.listensTo(events)) this.listenTo(events);
+    this.hasListened = true;
   }
 
   /** A hand-written wrapper may have no more than `on` and `off`. It gets the listeners once. */
@@ -135,7 +128,12 @@ class OfflineQueue<Client extends Emitter> {
 
   /** The listeners are never removed, since removing one from node-redis's proxies can remove others, too. */
   private listenTo(emitter: Emitter): void {
-    for (const event of ['connect', 'ready', 'end', this.marker]) emitter.on(event, this.flush);
-    emitter.on(errorMonitor, this.failed);
+    for (const event of ['connect', 'ready', this.marker]) emitter.on(event, this.flush);
+    emitter.on(errorMonitor, this.rejectIfRefused);
+    // A wrapper that has replaced its client once would create yet another for a flush at this one's end, which
+    // would keep the process alive. Its commands wait for the next command instead.
+    if (this.hasListened) return;
+    // If node-redis gives up by itself, it emits only an error.
+    for (const event of ['end', errorMonitor]) emitter.on(event, this.flush);
   }
 }

@@ -122,6 +122,20 @@ describe.concurrent('ioredis', () => {
     expect(module.current === undefined).toBe(true);
   });
 
+  test('is not recreated by the end of a replacement for which a command waits', async () => {
+    const module = lazy(() => new Redis(server.url).on('error', ignore));
+    const adapter = recogniseClient(module.client);
+    for (const isAnswered of [true, false]) {
+      const reply = adapter.send(PING);
+      if (isAnswered) await reply;
+      const client = module.current as Redis;
+      module.current = undefined;
+      client.disconnect();
+      await new Promise((resolve) => client.once('end', resolve));
+      expect(module.current === undefined).toBe(true);
+    }
+  });
+
   test("sends waiting commands with the next one if the user has removed the queue's listeners", async () => {
     await using link = await breakable(QUEUEING['ioredis 6']);
     const count = () => recogniseClient(link.client).send({ name: 'INCR', keys: ['count'] });
