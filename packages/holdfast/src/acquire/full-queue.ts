@@ -6,10 +6,12 @@ import type { Backlog } from './backlog.ts';
 /** Returns why the server is unavailable, or `undefined` if nothing shows that it is. */
 export function outageBehind(backlog: Backlog, { store, clock }: Session, key: string): unknown {
   const last = store.lastReply(key);
-  const { isDisconnected, roundTripMs, refusal, resumedAt = -Infinity } = last;
+  const { isDisconnected, roundTripMs, refusal, rejectedAt = -Infinity, resumedAt = -Infinity } = last;
   // A client is also disconnected during its first attempt to connect, which is no outage.
   const isCutOff = isDisconnected && (roundTripMs !== undefined || store.drops > 0);
-  const silentSince = Math.max(last.silentSince, resumedAt);
+  // A client that does not report its state is judged by whether it has failed since these callers arrived.
+  const isFailing = isDisconnected ?? rejectedAt >= backlog.createdAt;
+  const silentSince = isFailing ? last.silentSince : Math.max(last.silentSince, resumedAt);
   // Only a long silence counts, since a blocked event loop may not have read the reply yet. The backlog's
   // stall timer has allowed for that already.
   if (isCutOff || isSilent({ ...last, silentSince }, clock.now(), backlog.isStalled ? 0 : Infinity))

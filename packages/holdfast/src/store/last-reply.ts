@@ -8,10 +8,9 @@ export interface LastReply {
   readonly refusal?: { readonly error: unknown; readonly at: number } | undefined;
   /** Whether the client knows that it has no connection. */
   readonly isDisconnected?: boolean | undefined;
-  /**
-   * For a client that is connected: when a command last followed one that the client had rejected. The silence
-   * before that may belong to an outage that has ended.
-   */
+  /** When the client last gave up on a command without a reply. */
+  readonly rejectedAt?: number | undefined;
+  /** When a command last followed a rejected one. The silence before it may belong to a past outage. */
   readonly resumedAt?: number | undefined;
   /** In a Cluster, for error messages: `slot 3300 on node 10.0.0.2:6379`. */
   readonly place?: string | undefined;

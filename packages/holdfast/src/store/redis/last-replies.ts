@@ -22,6 +22,7 @@ class NodeReplies {
   roundTripMs: number | undefined;
   latestKey: string | undefined;
   latestSentAt = -Infinity;
+  rejectedAt: number | undefined;
   resumedAt: number | undefined;
   private refusal: Refusal;
   /** By key, since a slot that is moving says nothing about the node's other keys. */
@@ -41,6 +42,7 @@ class NodeReplies {
 
   /** The client has given up on that command without a reply. */
   rejected(number: number): void {
+    this.rejectedAt = performance.now();
     this.isLatestRejected ||= number === this.latest;
   }
 
@@ -123,14 +125,14 @@ export class LastReplies {
 
   read(key: string | undefined): LastReply {
     const node = this.at(key);
-    const { silentSince, roundTripMs } = node;
-    const isDisconnected = this.client.isDisconnected?.();
+    const { silentSince, roundTripMs, rejectedAt, resumedAt } = node;
     return {
       silentSince,
       roundTripMs,
       refusal: node.refusalOf(key),
-      isDisconnected,
-      resumedAt: isDisconnected === false ? node.resumedAt : undefined,
+      isDisconnected: this.client.isDisconnected?.(),
+      rejectedAt,
+      resumedAt,
       place: this.placeOf(key),
     };
   }

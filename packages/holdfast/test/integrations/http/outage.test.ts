@@ -1,6 +1,7 @@
 /** A queue that an outage has filled is a 503, and one that a holder has filled goes to `onBusy`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import express from 'express';
+import { createClientPool } from 'redis';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { closedPort, eventually, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast, type Lock, QueueFullError, type Semaphore } from '../../../src/index.ts';
@@ -102,6 +103,31 @@ it.for(['down', 'read-only'])(
     expect([error.name, error.cause]).toEqual(['QueueFullError', undefined]);
   },
 );
+
+it('a pool without an offline queue reports an outage only while it lasts', {
+  tags: ['nightly'],
+}, async () => {
+  await using server = await startServer();
+  const pool = createClientPool({ url: server.url, disableOfflineQueue: true }).on('error', () => {});
+  await pool.connect();
+  onTestFinished(() => pool.destroy());
+  await using holdfast = new Holdfast(pool, { commandTimeoutMs: 500 });
+  const lock = holdfast.lock('cart', { maxWaiters: 1, ttlMs: 600, waitMs: 2_500 });
+  const burst = () => Promise.allSettled([lock.use(() => {}), lock.use(() => {})]);
+  const refusal = () => lock.acquire().catch((error) => [error.name, error.cause]);
+  await lock.use(() => {});
+  await server.kill9();
+  const during = burst();
+  await sleep(1_500); // longer than the silence that means an outage
+  expect(await refusal()).toEqual(['QueueFullError', expect.any(Error)]);
+  await during;
+  await sleep(8_000); // until no cleanup is retried, whose reply would end the silence
+  await server.restart();
+  await eventually(() => pool.ping().catch(() => false));
+  const after = burst();
+  expect(await refusal()).toEqual(['QueueFullError', undefined]);
+  await after;
+});
 
 it('a primary that has become a replica is a 503', async () => {
   await using server = await startServer();
