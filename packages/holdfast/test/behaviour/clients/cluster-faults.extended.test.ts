@@ -11,6 +11,8 @@ import {
   startServer,
 } from '../../../../testkit/src/index.ts';
 import { SlotMigration } from '../../../../testkit/src/slot-migration.ts';
+import { recogniseClient } from '../../../src/clients/index.ts';
+import { isSlotMoving } from '../../../src/failure.ts';
 import { clusters } from '../../suites/clients.ts';
 import {
   type ClusterPeer,
@@ -111,6 +113,25 @@ for (const kind of Object.keys(clusters))
       expect(await lock.use(() => 'held')).toBe('held');
     });
   });
+
+test.concurrent.for([{}, { keyPrefix: 'app:' }, { redisOptions: { keyPrefix: 'app:' } }])(
+  'ioredis with %j reports a migration whichever node it has asked last, until the primary dies',
+  async (options, { expect, onTestFinished }) => {
+    await using cluster = await startCluster({ replicasPerMaster: 0 });
+    const seed = { host: '127.0.0.1', port: cluster.node(1).server.port };
+    const client = new IoredisCluster([seed], options).on('error', () => {});
+    onTestFinished(() => client.disconnect());
+    const adapter = recogniseClient(client);
+    const read = () => adapter.send({ name: 'MGET', keys: [`present${TAG}`, `missing${TAG}`] });
+    const verdicts = async () =>
+      new Set(await Promise.all(Array.from({ length: 40 }, () => read().catch(isSlotMoving))));
+    await client.set(`present${TAG}`, 1);
+    await cluster.startMigration(SLOT, 1);
+    expect(await verdicts()).toEqual(new Set([true]));
+    await cluster.node(0).server.kill9();
+    expect(await verdicts()).toEqual(new Set([false]));
+  },
+);
 
 test('node-redis blames the migration if it does not know the new shard', async ({ expect }) => {
   await using cluster = await startCluster({ masters: 1, replicasPerMaster: 0 });
