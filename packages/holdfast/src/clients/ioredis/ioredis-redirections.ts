@@ -2,9 +2,12 @@
  * After a TRYAGAIN or a lost connection, ioredis tries a random node, which answers MOVED. If the client gives
  * up just then, its error does not tell a migrating slot from a dead primary. The primary itself does.
  */
+import { atMost } from '../../util/deadline.ts';
 import type { IoredisCommander, IoredisOptions } from './ioredis.ts';
 
 const GAVE_UP = 'Too many Cluster redirections. Last error: ';
+/** The primary may have frozen, and the drop-ins have no timeout of their own. */
+const PROBE_TIMEOUT_MS = 500;
 
 type Primary = Partial<Pick<IoredisCommander, 'status' | 'call'>> & { readonly options: IoredisOptions };
 
@@ -21,13 +24,13 @@ export async function migrationError(
   keyPrefix: string,
   keys: readonly string[],
 ): Promise<Error | undefined> {
-  if (primary?.status !== 'ready') return undefined;
+  if (primary?.status !== 'ready' || !primary.call) return undefined;
   // A node adds the prefix itself if that was given in `redisOptions`.
   const prefix = primary.options.keyPrefix ? '' : keyPrefix;
-  try {
-    await primary.call?.('exists', ...keys.map((key) => prefix + key));
-  } catch (reply) {
-    if (/^ReplyError: (ASK|TRYAGAIN) /.test(String(reply))) return new Error(GAVE_UP + String(reply));
-  }
-  return undefined;
+  let refusal = '';
+  const probe = primary.call('exists', ...keys.map((key) => prefix + key)).catch((error: unknown) => {
+    refusal = String(error);
+  });
+  await atMost(PROBE_TIMEOUT_MS, probe);
+  return /^ReplyError: (ASK|TRYAGAIN) /.test(refusal) ? new Error(GAVE_UP + refusal) : undefined;
 }

@@ -133,6 +133,32 @@ test.concurrent.for([{}, { keyPrefix: 'app:' }, { redisOptions: { keyPrefix: 'ap
   },
 );
 
+test('a command that ioredis has given up on rejects, even if the primary freezes just then', async ({
+  expect,
+  onTestFinished,
+}) => {
+  await using cluster = await startCluster({ replicasPerMaster: 0 });
+  const { server } = cluster.node(0);
+  using _resume = { [Symbol.dispose]: () => server.cont() };
+  const client = new IoredisCluster([{ host: '127.0.0.1', port: server.port }]).on('error', () => {});
+  onTestFinished(() => client.disconnect());
+  await client.set(`present${TAG}`, 1);
+  await cluster.startMigration(SLOT, 1);
+  const sendCommand = client.sendCommand.bind(client);
+  client.sendCommand = (command, ...rest) => {
+    command.promise.catch((error) => String(error).includes('MOVED') && server.stop());
+    return sendCommand(command, ...rest);
+  };
+  const adapter = recogniseClient(client);
+  const errors: string[] = [];
+  for (let i = 0; i < 60; i++)
+    adapter
+      .send({ name: 'MGET', keys: [`present${TAG}`, `missing${TAG}`] })
+      .catch((error) => errors.push(String(error)));
+  const moved = await eventually(() => errors.find((text) => text.includes('MOVED')));
+  expect(moved).toContain('Too many Cluster redirections');
+});
+
 test('node-redis blames the migration if it does not know the new shard', async ({ expect }) => {
   await using cluster = await startCluster({ masters: 1, replicasPerMaster: 0 });
   await using server = await startServer({ lines: ['cluster-enabled yes'] });
