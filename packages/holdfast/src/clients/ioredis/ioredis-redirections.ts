@@ -6,7 +6,7 @@ import { atMost } from '../../util/deadline.ts';
 import type { IoredisCommander, IoredisOptions } from './ioredis.ts';
 
 const GAVE_UP = 'Too many Cluster redirections. Last error: ';
-/** The primary may have frozen, and the drop-ins have no timeout of their own. */
+/** The primary may have frozen, and the caller may have no timeout of its own. */
 const PROBE_TIMEOUT_MS = 500;
 
 type Primary = Partial<Pick<IoredisCommander, 'status' | 'call'>> & { readonly options: IoredisOptions };

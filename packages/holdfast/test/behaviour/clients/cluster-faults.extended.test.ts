@@ -13,6 +13,7 @@ import {
 import { SlotMigration } from '../../../../testkit/src/slot-migration.ts';
 import { recogniseClient } from '../../../src/clients/index.ts';
 import { isSlotMoving } from '../../../src/failure.ts';
+import { Connection, clientErrorOf } from '../../../src/integrations/drop-in/connection.ts';
 import { clusters } from '../../suites/clients.ts';
 import {
   type ClusterPeer,
@@ -157,6 +158,20 @@ test('a command that ioredis has given up on rejects, even if the primary freeze
       .catch((error) => errors.push(String(error)));
   const moved = await eventually(() => errors.find((text) => text.includes('MOVED')));
   expect(moved).toContain('Too many Cluster redirections');
+});
+
+test('the drop-ins get the last error of ioredis without a probe', async ({ expect, onTestFinished }) => {
+  await using cluster = await startCluster({ replicasPerMaster: 0 });
+  const { server } = cluster.node(0);
+  const client = new IoredisCluster([{ host: '127.0.0.1', port: server.port }]).on('error', () => {});
+  onTestFinished(() => client.disconnect());
+  await client.set(`present${TAG}`, 1);
+  await cluster.startMigration(SLOT, 1);
+  const connection = new Connection(client);
+  const call = { script: 'return 1', keys: [`present${TAG}`, `missing${TAG}`], args: [] };
+  const calls = Array.from({ length: 60 }, () => connection.run(call).catch(clientErrorOf));
+  expect(String(await Promise.all(calls))).toContain('Last error: ReplyError: MOVED');
+  expect(String(await server.command('INFO', 'commandstats'))).not.toContain('cmdstat_exists');
 });
 
 test('node-redis blames the migration if it does not know the new shard', async ({ expect }) => {
