@@ -55,13 +55,14 @@ export interface GitHost {
   stop(): void;
 }
 
-export async function serveRepository(folder: string): Promise<GitHost> {
+export async function serveRepository(folder: string, chosenPort?: number): Promise<GitHost> {
   await execute(folder, ['git', 'clone', '--quiet', ROOT, 'holdfast.git']);
   await execute(join(folder, 'holdfast.git'), ['git', 'branch', 'fix']);
-  const port = await freePort();
+  const port = chosenPort ?? (await freePort());
   const daemon = join((await execute(folder, ['git', '--exec-path'])).trim(), 'git-daemon');
   const where = ['--listen=127.0.0.1', `--port=${port}`, `--base-path=${folder}`, '--export-all'];
-  const host = spawn(daemon, where, { stdio: ['ignore', 'ignore', 'inherit'] });
+  // A free port may still have connections in TIME_WAIT. Unlike Node and Redis, git refuses it by default.
+  const host = spawn(daemon, ['--reuseaddr', ...where], { stdio: ['ignore', 'ignore', 'inherit'] });
   const url = `git://127.0.0.1:${port}/holdfast.git`;
   await eventually(() => execute(folder, ['git', 'ls-remote', url]), { what: 'a reply from git daemon' });
   return { url, stop: () => void host.kill() };
