@@ -63,6 +63,15 @@ async function introduced(one: Holdfast, label: string): Promise<void> {
   await eventually(isKnown, { what: `${label} is known on the server` });
 }
 
+/**
+ * Over a quorum, a caller can overtake a waiter that joined within its round-trip time, which has no bound on
+ * a busy machine (docs/reference/safety.md). After this round trip, the instance's next caller queues behind
+ * all current waiters. The name has to be new, because the fast path for a known one reads no clock.
+ */
+export function readNodeClocks(one: Holdfast): Promise<void> {
+  return one.lock(fresh('clocks')).use(() => {});
+}
+
 export interface Opened {
   readonly here: Holdfast;
   readonly there: Holdfast;

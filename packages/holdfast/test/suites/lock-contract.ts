@@ -12,6 +12,7 @@ import {
   type Backend,
   fresh,
   NAMES,
+  readNodeClocks,
   SHORT_TTL_MS,
   SHORT_WAIT_MS,
   stopwatch,
@@ -51,7 +52,9 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       const served: number[] = [];
       const waits: Promise<void>[] = [];
       for (let i = 0; i < 12; i++) {
-        const wait = (i % 2 ? here : there).lock(name, { ttlMs: 60_000 }).acquire();
+        const caller = i % 2 ? here : there;
+        if (overQuorum) await readNodeClocks(caller);
+        const wait = caller.lock(name, { ttlMs: 60_000 }).acquire();
         const served1 = async (lease: Lease) => {
           served.push(i);
           await lease.release();
