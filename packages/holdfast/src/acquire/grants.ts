@@ -23,8 +23,8 @@ const MIN_RETRY_MS = 1_000;
 export interface Grantee {
   readonly session: Session;
   readonly claim: Claim;
-  /** `undefined` if it does not queue. */
   readonly queues: boolean;
+  /** `undefined` if it does not queue. */
   readonly waiters: { readonly clocks: ServerClocks } | undefined;
   readonly target: Requestable;
   readonly holderId: string;
