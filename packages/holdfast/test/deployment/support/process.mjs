@@ -43,6 +43,7 @@ const COMMANDS = {
     return { handedOff, token: lease.fencingToken, remainingMs: lease.remainingMs() };
   },
   release: ({ name }) => leases.get(name).release(),
+  'read the clock': async () => performance.timeOrigin + performance.now(),
   /**
    * Waits three times for `wanted` under the lease of `name`, and releases that. Returns how the waits ended.
    */
