@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster, startSentinel } from '@holdfast/testkit';
 import type { Evidence } from '../check/evidence.ts';
+import { failedReleasesWithMajority } from '../check/failed-calls.ts';
 import type { Fault } from '../faults/fault.ts';
 import { excessOf, type Footprint } from '../harness/footprint.ts';
 import { clusterTestbed, sentinelTestbed, startTestbed, type Testbed } from '../harness/testbed.ts';
@@ -51,7 +52,7 @@ function allowedOverQuorum({ leases }: Evidence): Footprint {
 
 const NODE_DOWN_MS = 40_000;
 
-/** One node of three, which excuses no error. */
+/** One node of three, which excuses only the failed release of a lease that it may have granted. */
 function nodeDown(how: 'killed' | 'stopped'): Fault {
   return {
     what: `quorum node ${how} for ${NODE_DOWN_MS / 1_000} s`,
@@ -77,7 +78,8 @@ async function run(what: string, started: Testbed, faults: readonly Fault[], see
   const plan = {
     ...WORKLOAD,
     allowedErrors: errors.length > 0 ? [...errors, 'AcquireTimeoutError'] : [],
-    allowedReleaseErrors: errors,
+    allowedReleaseErrors: isQuorum ? ['QuorumError'] : errors,
+    ...(isQuorum && { checks: failedReleasesWithMajority }),
     customFaults: Object.fromEntries(faults.map((fault) => [fault.what, fault])),
     customPlanned: wanted,
   };
