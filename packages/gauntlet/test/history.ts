@@ -26,6 +26,7 @@ export interface LeaseSpec {
   readonly queued?: number;
   readonly pid?: number;
   readonly permits?: number;
+  readonly library?: string | undefined;
 }
 
 /** The events of one lease of lock `a`, from request to release. */
@@ -46,7 +47,13 @@ export function lease(one: LeaseSpec): HistoryEvent[] {
   return [
     event(requestedAt, 'ask', { ...mine, name: 'a', mode: 'wait', permits }),
     ...(queued === undefined ? [] : [event(queued, 'queued', mine)]),
-    event(got, 'got', { ...mine, token, slots: [[0, token]], until: ns(got + validMs) }),
+    event(got, 'got', {
+      ...mine,
+      library: one.library,
+      token,
+      slots: [[0, token]],
+      until: ns(got + validMs),
+    }),
     ...(lost === undefined ? [] : [event(lost, 'lost', { ...mine, reason: one.reason ?? 'expired' })]),
     ...(released === undefined
       ? []
