@@ -6,6 +6,7 @@
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../random.ts';
 import type { Record } from './journal.ts';
+import { isOwnTimeout, SHORT_MS } from './own-timeout.ts';
 import type { Pending } from './pending.ts';
 import type { Resource } from './resource.ts';
 import type { AcquireMode, Patience, WorkerSettings } from './settings.ts';
@@ -38,7 +39,6 @@ export interface Caller {
 }
 
 export const COMMAND_TIMEOUT_MS = 1_000;
-const SHORT_MS = 40;
 /**
  * How long after its deadline a call may settle: the time a healthy server takes to reply to it and to its
  * undo.
@@ -103,7 +103,8 @@ async function acquire(caller: Caller, request: Request): Promise<Hold | undefin
     return hold;
   } catch (error) {
     const { name: why = '' } = error as Error;
-    const isOrdinary = isOwnTimeout(mode, why) || (why === 'ClosedError' && caller.ending());
+    const timedOut = isOwnTimeout(mode, error as Error, performance.now() - calledAt);
+    const isOrdinary = timedOut || (why === 'ClosedError' && caller.ending());
     if (!isOrdinary) recordRejection(caller, `${mode} for ${name}`, error as Error, calledAt, mode);
     record('none', { id, why });
     return undefined;
@@ -161,14 +162,6 @@ export function recordRejection(
 /** Whether a fault explains this error of a call whose own deadline is shorter than the fault. */
 const isAllowedIfShort = ({ allowedShortErrors }: WorkerSettings, mode: AcquireMode, why: string): boolean =>
   (mode === 'short' || mode === 'try') && allowedShortErrors.includes(why);
-
-/**
- * Whether the call has just reached its own short deadline. With many callers, the reply may come too late
- * for a very short wait.
- */
-const isOwnTimeout = (mode: AcquireMode, why: string): boolean =>
-  (mode === 'short' && (why === 'AcquireTimeoutError' || why === 'ConnectionError')) ||
-  (mode === 'abort' && why === 'TimeoutError');
 
 /** The least time that the library allows for the reply to a `WAIT`. */
 const WAIT_REPLY_MS = 200;
