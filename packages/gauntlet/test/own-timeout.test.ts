@@ -24,4 +24,6 @@ it('a late majority is an ordinary timeout only for a short wait that has run ou
     expect(isOwnTimeout(mode, error, SHORT_MS)).toBe(false);
   const refused = { ...error, votes: [...error.votes, { reason: new Error('OOM') }] };
   expect(isOwnTimeout('short', refused, SHORT_MS)).toBe(false);
+  const split = { ...error, votes: [{ vote: 'yes' }, { vote: 'no' }, { vote: 'stale' }] };
+  expect(isOwnTimeout('short', split, SHORT_MS)).toBe(false);
 });

@@ -11,5 +11,5 @@ export function isOwnTimeout(mode: AcquireMode, error: Error, tookMs: number): b
   if (mode !== 'short') return false;
   if (error.name !== 'QuorumError') return ['AcquireTimeoutError', 'ConnectionError'].includes(error.name);
   const reasons = (error as QuorumError).votes.flatMap(({ reason }) => reason ?? []);
-  return tookMs >= SHORT_MS && reasons.every(({ name }) => name === 'ConnectionError');
+  return tookMs >= SHORT_MS && reasons.length > 0 && reasons.every(({ name }) => name === 'ConnectionError');
 }
