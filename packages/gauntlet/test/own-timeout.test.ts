@@ -26,4 +26,6 @@ it('a late majority is an ordinary timeout only for a short wait that has run ou
   expect(isOwnTimeout('short', refused, SHORT_MS)).toBe(false);
   const split = { ...error, votes: [{ vote: 'yes' }, { vote: 'no' }, { vote: 'stale' }] };
   expect(isOwnTimeout('short', split, SHORT_MS)).toBe(false);
+  const oneLate = { ...error, votes: [{ vote: 'yes' }, { vote: 'no' }, error.votes[1]] };
+  expect(isOwnTimeout('short', oneLate, SHORT_MS)).toBe(false);
 });

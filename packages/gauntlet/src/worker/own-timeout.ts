@@ -10,6 +10,9 @@ export function isOwnTimeout(mode: AcquireMode, error: Error, tookMs: number): b
   if (mode === 'abort') return error.name === 'TimeoutError';
   if (mode !== 'short') return false;
   if (error.name !== 'QuorumError') return ['AcquireTimeoutError', 'ConnectionError'].includes(error.name);
-  const reasons = (error as QuorumError).votes.flatMap(({ reason }) => reason ?? []);
-  return tookMs >= SHORT_MS && reasons.length > 0 && reasons.every(({ name }) => name === 'ConnectionError');
+  const { votes, majority } = error as QuorumError;
+  const reasons = votes.flatMap(({ reason }) => reason ?? []);
+  const lacksMajority = votes.length - reasons.length < majority;
+  // However short the wait, the library gives a reply 50 ms, which is more than SHORT_MS.
+  return tookMs >= SHORT_MS && lacksMajority && reasons.every(({ name }) => name === 'ConnectionError');
 }
