@@ -27,8 +27,8 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   constructor(
     { quorum, openBroadcasts }: QuorumParts,
     private readonly rules: Rules<B, V>,
-    private readonly ballot: B,
-    private readonly sentAt: number,
+    readonly ballot: B,
+    readonly sentAt: number,
     limits: CallLimits,
   ) {
     const deadlineAt = quorum.nodeDeadline(limits, ballot.ttlMs);

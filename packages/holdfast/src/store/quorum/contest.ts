@@ -7,166 +7,174 @@
  */
 
 import { GivenUpError } from '../../errors.ts';
-import type { QueueEntry } from '../../protocol/grant.ts';
 import { leaseValue } from '../../protocol/holder-id.ts';
 import { pause } from '../../util/deadline.ts';
 import type { Ballot } from '../redis/redis-voter.ts';
 import { type AcquireReply, type AcquireRequest, type CallLimits, FREE_MS } from '../target.ts';
-import { Attempt, giveBackAt, placeOnly } from './attempt.ts';
+import { Attempt } from './attempt.ts';
+import { keepsVotes, nextStep, type Retries, type Step } from './next-step.ts';
 import { toUs } from './quorum-subscriber.ts';
+import { rollBack } from './roll-back.ts';
 import type { QuorumParts, Rules } from './rules.ts';
-import type { NodeReply } from './votes.ts';
+import type { NodeReply, VoteOutcome } from './votes.ts';
 
-/**
- * The retry limits of one call. `stale`: immediate retries, since a greater stamp could win. `splits`:
- * retries after a random delay, since nobody had a majority. A queued caller retries less, because it learns
- * its rank and polls again later.
- */
-const RETRIES = { once: { stale: 5, splits: 5 }, waiting: { stale: 2, splits: 0 } };
-const MAX_CORRECTIONS = 3;
-/**
- * The range of the random delay after a split vote, which makes it likely that one caller reaches a majority
- * first. It doubles with each split, up to `mostMs` plus a round trip.
- */
-const SPLIT = { leastMs: 2, mostMs: 50 };
-
-export async function contest<B extends Ballot, V>(
+export function contest<B extends Ballot, V>(
   parts: QuorumParts,
   rules: Rules<B, V>,
   request: AcquireRequest,
   limits: CallLimits,
 ): Promise<AcquireReply> {
-  const { quorum, proposals } = parts;
-  const { clock, stamps } = quorum;
-  const { entry, holderId, ttlMs, offer } = request;
-  // The waiter confirms an offer by a new attempt, which replaces the offer on each node.
-  if (offer !== undefined) proposals.declined(holderId);
-  const calledAt = clock.now();
-  const unready = quorum.ready(rules.subject, limits);
-  if (unready !== undefined) await unready;
-  let { ticket } = request;
-  if (ticket === undefined) for (const node of quorum.nodes) node.acquireBegins(holderId);
-  let above = offer?.fencingToken ?? 0;
-  let splits = 0;
-  let stale = 0;
-  let corrections = 0;
-  let last: readonly NodeReply<V>[] | undefined;
+  return new Contest(parts, rules, request, limits).run();
+}
+
+class Contest<B extends Ballot, V> {
+  private readonly retries: Retries = { stale: 0, splits: 0, corrections: 0, failures: 0 };
+  private ticket: string | undefined;
+  /** The next stamp has to be greater than this. */
+  private above: number;
+  /** The replies to the previous attempt. */
+  private last: readonly NodeReply<V>[] | undefined;
   /** Releases the previous attempt's reservations, wherever this attempt has not replaced them. */
-  let releaseReserved: (() => void) | undefined;
-  const maxRetries = entry === undefined ? RETRIES.once : RETRIES.waiting;
-  for (let failures = 0; ; ) {
+  private releaseReserved: (() => void) | undefined;
+
+  constructor(
+    private readonly parts: QuorumParts,
+    private readonly rules: Rules<B, V>,
+    private readonly request: AcquireRequest,
+    private readonly limits: CallLimits,
+  ) {
+    this.ticket = request.ticket;
+    this.above = request.offer?.fencingToken ?? 0;
+  }
+
+  async run(): Promise<AcquireReply> {
+    const { parts, rules, request, limits, retries } = this;
+    const { quorum } = parts;
+    // The waiter confirms an offer by a new attempt, which replaces the offer on each node.
+    if (request.offer !== undefined) parts.proposals.declined(request.holderId);
+    const calledAt = quorum.clock.now();
+    const unready = quorum.ready(rules.subject, limits);
+    if (unready !== undefined) await unready;
+    if (this.ticket === undefined) for (const node of quorum.nodes) node.acquireBegins(request.holderId);
+    for (;;) {
+      const attempt = this.propose();
+      const replies = await quorum.broadcast(attempt);
+      const outcome = this.count(attempt, replies);
+      if (outcome.kind === 'won') {
+        if (!limits.isCancelled?.()) attempt.won();
+        // Otherwise the next acquire could win a majority of nodes that do not know the limit yet.
+        await rules.corrected?.(attempt.ballot);
+        return rules.won(attempt.ballot, replies, attempt.sentAt);
+      }
+      const step = await this.recover(attempt, replies, outcome);
+      if (step.kind === 'correction') retries.corrections++;
+      if (step.kind === 'correction' || step.kind === 'stale') continue;
+      const impossible = rules.impossible?.(replies);
+      if (impossible !== undefined) throw impossible;
+      if (step.kind === 'refusal') return this.refusal(replies, outcome, calledAt);
+      if (step.kind === 'split') {
+        retries.splits++;
+        await pause(step.delayMs);
+      } else {
+        const error = quorum.error(rules.subject, replies, rules.describe);
+        await quorum.pauseOrThrow(error, retries.failures++, limits);
+      }
+    }
+  }
+
+  /** Prepares the next attempt. Throws if the caller has left, or a release has granted it the lease. */
+  private propose(): Attempt<B, V> {
+    const { parts, rules, limits, last } = this;
+    const { clock, stamps } = parts.quorum;
+    const { entry, holderId, ttlMs, offer } = this.request;
     const startedAt = clock.now();
-    const stamp = stamps.next(above);
-    const granted = entry !== undefined && !proposals.propose(holderId, stamp);
+    const stamp = stamps.next(this.above);
+    const granted = entry !== undefined && !parts.proposals.propose(holderId, stamp);
     if (granted || limits.isCancelled?.()) {
-      releaseReserved?.();
+      this.releaseReserved?.();
       throw new GivenUpError(rules.subject);
     }
-    ticket ??= entry && String(stamp);
+    this.ticket ??= entry && String(stamp);
     const value = leaseValue(holderId, stamp);
     // If the fast path fails, it costs another round trip.
-    const plain = releaseReserved === undefined && stamps.fresh && !stamps.isDistant;
+    const plain = this.releaseReserved === undefined && stamps.fresh && !stamps.isDistant;
     const offered = last === undefined ? offer?.slots : undefined;
-    const ballot = rules.ballot({ holderId, value, ttlMs, stamp, entry, ticket, plain }, last, offered);
-    const attempt = new Attempt(parts, rules, ballot, startedAt, limits);
-    const replies = await quorum.broadcast(attempt);
-    releaseReserved?.();
-    releaseReserved = undefined;
-    const outcome = rules.outcome(replies, ballot);
-    if (outcome.kind === 'won') {
-      if (!limits.isCancelled?.()) attempt.won();
-      // Otherwise the next acquire could win a majority of nodes that do not know the limit yet.
-      await rules.corrected?.(ballot);
-      return rules.won(ballot, replies, startedAt);
-    }
+    const common = { holderId, value, ttlMs, stamp, entry, ticket: this.ticket, plain };
+    return new Attempt(parts, rules, rules.ballot(common, last, offered), startedAt, limits);
+  }
+
+  /** Counts the votes for an attempt, which has replaced the previous one. */
+  private count({ ballot }: Attempt<B, V>, replies: readonly NodeReply<V>[]): VoteOutcome {
+    this.releaseReserved?.();
+    this.releaseReserved = undefined;
+    return this.rules.outcome(replies, ballot);
+  }
+
+  /** Cleans up after a failed attempt, and chooses what to do next. */
+  private async recover(
+    attempt: Attempt<B, V>,
+    replies: readonly NodeReply<V>[],
+    { kind, above }: VoteOutcome,
+  ): Promise<Step> {
+    const { rules, limits } = this;
+    const { clock, stamps } = this.parts.quorum;
+    const hasKeptVotes = this.withdraw(attempt, replies, kind);
+    this.last = replies;
+    this.above = Math.max(this.above, above);
+    if (kind !== 'unreachable') limits.refused?.();
+    const wasCorrected = (await rules.corrected?.(attempt.ballot)) === true;
+    const now = clock.now();
+    const setback = {
+      kind,
+      isQueued: this.request.entry !== undefined,
+      hasKeptVotes,
+      wasCorrected,
+      tookMs: now - attempt.sentAt,
+      leftMs: limits.deadlineAt - now,
+      roundTripMs: stamps.roundTripMs,
+    };
+    return nextStep(setback, this.retries, Math.random);
+  }
+
+  /** Rolls a failed attempt back. Returns true if it keeps the votes for the next attempt instead. */
+  private withdraw(
+    attempt: Attempt<B, V>,
+    replies: readonly NodeReply<V>[],
+    kind: VoteOutcome['kind'],
+  ): boolean {
+    const { parts, rules, limits, retries } = this;
+    const { ballot } = attempt;
     attempt.failed();
     const suspects = attempt.asked.filter((node) => {
       const reply = replies[node];
       return reply?.state !== 'replied' || !rules.refused(reply.value);
     });
     const isAbandoned = limits.isCancelled?.() === true;
-    const retriesNow =
-      outcome.kind === 'stale' &&
-      !isAbandoned &&
-      stale++ < maxRetries.stale &&
-      clock.now() < limits.deadlineAt;
-    // The votes and reservations stay in place, so nobody can raise the fences before the next attempt
-    // arrives.
-    if (retriesNow)
-      releaseReserved = () => rollBack(parts, rules, { ...ballot, entry: undefined }, suspects, false);
-    else rollBack(parts, rules, ballot, suspects, isAbandoned);
-    last = replies;
-    if (outcome.kind !== 'unreachable') limits.refused?.();
-    above = Math.max(above, outcome.above);
-    if ((await rules.corrected?.(ballot)) && corrections++ < MAX_CORRECTIONS) continue;
-    if (retriesNow) continue;
-    const impossible = rules.impossible?.(replies);
-    if (impossible !== undefined) throw impossible;
-    if (outcome.kind === 'unreachable') {
-      await quorum.pauseOrThrow(quorum.error(rules.subject, replies, rules.describe), failures++, limits);
-      continue;
+    const leftMs = limits.deadlineAt - parts.quorum.clock.now();
+    if (isAbandoned || !keepsVotes({ kind, isQueued: ballot.entry !== undefined, leftMs }, retries)) {
+      rollBack(parts, rules, ballot, suspects, isAbandoned);
+      return false;
     }
-    const delay = splitDelayMs(splits, clock.now() - startedAt, stamps.roundTripMs);
-    const isTooLate = clock.now() + delay + stamps.roundTripMs >= limits.deadlineAt;
-    if (outcome.kind === 'held' || splits++ >= maxRetries.splits || isTooLate) {
-      const { foreign } = outcome;
-      if (entry === undefined) {
-        for (const node of quorum.nodes) node.stopTracking(holderId);
-        return { status: 'busy', remainingMs: outcome.remainingMs, foreign };
-      }
-      const remainingMs = outcome.kind === 'held' ? outcome.remainingMs : FREE_MS;
-      const position = rules.position(replies);
-      return {
-        status: 'queued',
-        remainingMs,
-        foreign,
-        ticket: ticket ?? '',
-        serverUs: toUs(calledAt),
-        ...position,
-      };
+    retries.stale++;
+    this.releaseReserved = () => rollBack(parts, rules, { ...ballot, entry: undefined }, suspects, false);
+    return true;
+  }
+
+  /** The reply for a caller that has not won: it is busy, or the caller is queued. */
+  private refusal(replies: readonly NodeReply<V>[], outcome: VoteOutcome, calledAt: number): AcquireReply {
+    const { entry, holderId } = this.request;
+    const { kind, remainingMs, foreign } = outcome;
+    if (entry === undefined) {
+      for (const node of this.parts.quorum.nodes) node.stopTracking(holderId);
+      return { status: 'busy', remainingMs, foreign };
     }
-    await pause(delay);
+    return {
+      status: 'queued',
+      remainingMs: kind === 'held' ? remainingMs : FREE_MS,
+      foreign,
+      ticket: this.ticket ?? '',
+      serverUs: toUs(calledAt),
+      ...this.rules.position(replies),
+    };
   }
-}
-
-/** Rolls back a failed attempt on the nodes that may have granted it. */
-function rollBack<B extends Ballot, V>(
-  parts: QuorumParts,
-  rules: Rules<B, V>,
-  ballot: B,
-  nodes: readonly number[],
-  over: boolean,
-): void {
-  const { value, entry, ticket } = ballot;
-  for (const node of nodes) {
-    if (entry === undefined || ticket === undefined || over)
-      giveBackAt(parts.quorum, rules, ballot, node, value, entry);
-    else void retract(parts, rules, ballot, node, entry, ticket);
-  }
-}
-
-/**
- * Deletes the lock on a node and requeues the waiter at its old position. If the waiter has left in the
- * meantime, its entry is removed again, since the script may be resent after the waiter's release. Never
- * rejects.
- */
-async function retract<B extends Ballot, V>(
-  { quorum, openBroadcasts }: QuorumParts,
-  rules: Rules<B, V>,
-  ballot: B,
-  node: number,
-  entry: QueueEntry,
-  ticket: string,
-): Promise<void> {
-  const { value } = ballot;
-  const call = openBroadcasts.begin(value, 1);
-  const { deadlineAt } = quorum.nodeLimits();
-  const limits = { deadlineAt, isCancelled: () => call.over };
-  await rules.retract(node, value, entry, ticket, limits).catch(() => {});
-  call.settled();
-  if (call.over) giveBackAt(quorum, rules, ballot, node, placeOnly(ballot), entry);
-}
-
-function splitDelayMs(round: number, tookMs: number, roundTripMs: number): number {
-  return Math.random() * Math.min(SPLIT.mostMs + roundTripMs, (SPLIT.leastMs + tookMs) * 2 ** round);
 }

@@ -1,0 +1,85 @@
+/** What an acquire over a quorum does after an attempt that has won no majority. Pure functions. */
+
+import type { VoteOutcome } from './votes.ts';
+
+/**
+ * The retry limits of one call. `stale`: immediate retries, since a greater stamp could win. `splits`:
+ * retries after a random delay, since nobody had a majority. A queued caller retries less, because it learns
+ * its rank and polls again later.
+ */
+const RETRIES = { once: { stale: 5, splits: 5 }, waiting: { stale: 2, splits: 0 } };
+const MAX_CORRECTIONS = 3;
+/**
+ * The range of the random delay after a split vote, which makes it likely that one caller reaches a majority
+ * first. It doubles with each split, up to `mostMs` plus a round trip.
+ */
+const SPLIT = { leastMs: 2, mostMs: 50 };
+
+/** How often a call has retried so far, for each reason. */
+export interface Retries {
+  stale: number;
+  splits: number;
+  /** Nodes had voted with an outdated limit. */
+  corrections: number;
+  /** Too few nodes had replied. */
+  failures: number;
+}
+
+/** What is known about a failed attempt once it has been rolled back, or its votes have been kept. */
+export interface Setback {
+  readonly kind: VoteOutcome['kind'];
+  /** Whether the caller is in the nodes' queues. */
+  readonly isQueued: boolean;
+  /** See `keepsVotes`. */
+  readonly hasKeptVotes: boolean;
+  /** Whether nodes have voted with an outdated limit, and have the right one now. */
+  readonly wasCorrected: boolean;
+  readonly tookMs: number;
+  /** The time until the caller's deadline. */
+  readonly leftMs: number;
+  readonly roundTripMs: number;
+}
+
+/**
+ * - `correction`, `stale`: try again at once
+ * - `split`: try again after `delayMs`
+ * - `unreachable`: back off and try again, or throw
+ * - `refusal`: tell the caller that it is busy, or where it is queued
+ */
+export type Step =
+  | { readonly kind: 'correction' }
+  | { readonly kind: 'stale' }
+  | { readonly kind: 'unreachable' }
+  | { readonly kind: 'refusal' }
+  | { readonly kind: 'split'; readonly delayMs: number };
+
+/**
+ * Whether the attempt's votes and reservations stay in place for an immediate retry, so that nobody can raise
+ * the fences before it arrives.
+ */
+export function keepsVotes(
+  { kind, isQueued, leftMs }: Pick<Setback, 'kind' | 'isQueued' | 'leftMs'>,
+  retries: Readonly<Retries>,
+): boolean {
+  return kind === 'stale' && retries.stale < limitsOf(isQueued).stale && leftMs > 0;
+}
+
+/** @param random returns a number in [0, 1) */
+export function nextStep(setback: Setback, retries: Readonly<Retries>, random: () => number): Step {
+  const { kind, isQueued, leftMs, roundTripMs } = setback;
+  if (setback.wasCorrected && retries.corrections < MAX_CORRECTIONS) return { kind: 'correction' };
+  if (setback.hasKeptVotes) return { kind: 'stale' };
+  if (kind === 'unreachable') return { kind };
+  const delayMs = random() * maxSplitDelayMs(setback, retries.splits);
+  const isTooLate = delayMs + roundTripMs >= leftMs;
+  if (kind === 'held' || retries.splits >= limitsOf(isQueued).splits || isTooLate) return { kind: 'refusal' };
+  return { kind: 'split', delayMs };
+}
+
+function limitsOf(isQueued: boolean): typeof RETRIES.once {
+  return isQueued ? RETRIES.waiting : RETRIES.once;
+}
+
+function maxSplitDelayMs({ tookMs, roundTripMs }: Setback, splits: number): number {
+  return Math.min(SPLIT.mostMs + roundTripMs, (SPLIT.leastMs + tookMs) * 2 ** splits);
+}

@@ -1,0 +1,44 @@
+/** Undoes an attempt that has won no majority. */
+
+import type { QueueEntry } from '../../protocol/grant.ts';
+import type { Ballot } from '../redis/redis-voter.ts';
+import { giveBackAt, placeOnly } from './attempt.ts';
+import type { QuorumParts, Rules } from './rules.ts';
+
+/** Rolls back a failed attempt on the nodes that may have granted it. */
+export function rollBack<B extends Ballot, V>(
+  parts: QuorumParts,
+  rules: Rules<B, V>,
+  ballot: B,
+  nodes: readonly number[],
+  over: boolean,
+): void {
+  const { value, entry, ticket } = ballot;
+  for (const node of nodes) {
+    if (entry === undefined || ticket === undefined || over)
+      giveBackAt(parts.quorum, rules, ballot, node, value, entry);
+    else void retract(parts, rules, ballot, node, entry, ticket);
+  }
+}
+
+/**
+ * Deletes the lock on a node and requeues the waiter at its old position. If the waiter has left in the
+ * meantime, its entry is removed again, since the script may be resent after the waiter's release. Never
+ * rejects.
+ */
+async function retract<B extends Ballot, V>(
+  { quorum, openBroadcasts }: QuorumParts,
+  rules: Rules<B, V>,
+  ballot: B,
+  node: number,
+  entry: QueueEntry,
+  ticket: string,
+): Promise<void> {
+  const { value } = ballot;
+  const call = openBroadcasts.begin(value, 1);
+  const { deadlineAt } = quorum.nodeLimits();
+  const limits = { deadlineAt, isCancelled: () => call.over };
+  await rules.retract(node, value, entry, ticket, limits).catch(() => {});
+  call.settled();
+  if (call.over) giveBackAt(quorum, rules, ballot, node, placeOnly(ballot), entry);
+}
