@@ -4,13 +4,13 @@
 --! offers
 --! overload
 
--- Returns the lowest of the `free` slots whose fences are below the stamp, or false if there are too few.
+-- Returns the lowest of the `free` slots whose fences are below the stamp, or nil if there are too few.
 local function choose(node, free, permits, stamp)
   local chosen = {}
   for _, slot in ipairs(free) do
     if #chosen < permits and stamp > fenceOf(node, slot) then chosen[#chosen + 1] = slot end
   end
-  return #chosen == permits and chosen
+  if #chosen == permits then return chosen end
 end
 
 -- Whether a holder has an unexpired slot on this node. It is then not treated as a waiter: its attempt is in
@@ -34,28 +34,34 @@ local function serveSlots(node, queue, offers, self, stamp)
   local given = 0
   local function hasRoom() return #freeFor(node, '') > 0 end
   for _ = 1, MAX_PER_CALL do
-    -- Find the next waiter, as {entry, ticket}, and parse its entry (docs/internals/protocol.md, "Formats").
+    -- Find the next waiter, and parse its entry (docs/internals/protocol.md, "Formats").
     local first = redis.call('zrange', queue, 0, 0, 'withscores')
     if not first[1] then return 'empty', given end
-    local record
-    first, record = nextInLine(queue, offers, first, node.nowUs, hasRoom, stamp)
-    local holder, leaseMs, permits, kind, channel = string.match(first[1], '^(%S+) (%d+) (%d+) %d ([qr]) (.*)$')
+    local waiter, record = nextInLine(queue, offers, first, node.nowUs, hasRoom, stamp)
+    local entry, ticket = waiter[1], waiter[2]
+    local holder, leaseMs, permits, kind, channel = string.match(entry, '^(%S+) (%d+) (%d+) %d ([qr]) (.*)$')
     permits = tonumber(permits)
     if holder == self then return 'self', given end
 
     -- Check that it still waits. reply[2] is the number of subscribers of its channel.
     local reply = redis.pcall('pubsub', kind == 'r' and 'shardnumsub' or 'numsub', channel)
     if reply.err then return 'mute', given end
-    if reply[2] == 0 and joinedUnsubscribed(leaseMs) and node.nowUs - first[2] < SUBSCRIBE_GRACE_US
-      and not holds(node, holder) then return 'full', given end
-    local waits = reply[2] > 0 and not holds(node, holder)
-    local terms = waits and termsFor(offers, channel, first[2], leaseMs, node.nowUs)
+    local waits = false
+    if reply[2] > 0 then
+      waits = not holds(node, holder)
+    elseif joinedUnsubscribed(leaseMs) and node.nowUs - ticket < SUBSCRIBE_GRACE_US then
+      if not holds(node, holder) then return 'full', given end
+    end
 
     -- Choose its token and its slots. Stop if it has to wait for more of them.
-    local free = waits and terms ~= 'skip' and permits <= node.limit and freeFor(node, holder)
-    if free and #free < permits then return 'full', given end
-    while free and isUsed(node, stamp) do stamp = stamp + 1 end
-    local chosen = free and choose(node, free, permits, stamp)
+    local terms, chosen
+    if waits then terms = termsFor(offers, channel, ticket, leaseMs, node.nowUs) end
+    if waits and terms ~= 'skip' and permits <= node.limit then
+      local free = freeFor(node, holder)
+      if #free < permits then return 'full', given end
+      while isUsed(node, stamp) do stamp = stamp + 1 end
+      chosen = choose(node, free, permits, stamp)
+    end
 
     -- Write the grant. A live waiter that gets none is told to poll instead.
     local message = holder .. ' ask'
@@ -69,15 +75,14 @@ local function serveSlots(node, queue, offers, self, stamp)
     end
 
     -- Dequeue and notify it. If the message is refused, undo the grant, and put the waiter back.
-    redis.call('zrem', queue, first[1])
+    redis.call('zrem', queue, entry)
     if record and given == 0 then countTurn(offers, record, node.nowUs) end
-    local sent = not waits or redis.pcall(kind == 'r' and 'spublish' or 'publish', channel, message)
-    if type(sent) == 'table' then
+    if waits and type(redis.pcall(kind == 'r' and 'spublish' or 'publish', channel, message)) == 'table' then
       for _, slot in ipairs(chosen or {}) do drop(node, slot, holder) end
-      redis.call('zadd', queue, first[2], first[1])
+      redis.call('zadd', queue, ticket, entry)
       return 'mute', given
     end
-    given = given + (chosen and 1 or 0)
+    if chosen then given = given + 1 end
   end
   return 'more', given
 end
