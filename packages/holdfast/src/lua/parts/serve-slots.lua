@@ -6,20 +6,26 @@
 
 -- Returns the lowest of the `free` slots whose fences are below the stamp, or nil if there are too few.
 local function choose(node, free, permits, stamp)
-  local chosen = {}
-  for _, slot in ipairs(free) do
-    if #chosen < permits and stamp > fenceOf(node, slot) then chosen[#chosen + 1] = slot end
+  local chosen, from = {}, 1
+  -- Nearly always, the first ones will do.
+  while #chosen < permits do
+    local to = from + permits - #chosen - 1
+    if to > #free then return nil end
+    local slots = { unpack(free, from, to) }
+    for i, fence in ipairs(fencesOf(node, slots)) do
+      if stamp > fence then chosen[#chosen + 1] = slots[i] end
+    end
+    from = to + 1
   end
-  if #chosen == permits then return chosen end
+  return chosen
 end
 
 -- Whether a holder has an unexpired slot on this node. It is then not treated as a waiter: its attempt is in
 -- flight or has won, or a late command has requeued it. Slots that a majority has granted must keep their
 -- token. A failed attempt rejoins at its old position.
 local function holds(node, holder)
-  for slot in slotsOf(node, holder) do
-    local _, _, ends = slotAt(node, slot)
-    if ends > node.nowUs then return true end
+  for _, lease in ipairs(leasesOf(node, holder)) do
+    if lease.ends > node.nowUs then return true end
   end
 end
 
@@ -31,8 +37,12 @@ end
 -- the caller's holderId, or ''. Returns a status and the number of grants, like serve.lua, except that 'self'
 -- does not mean that the caller's slots are free.
 local function serveSlots(node, queue, offers, self, stamp)
-  local given = 0
-  local function hasRoom() return #freeFor(node, '') > 0 end
+  local given, free = 0, nil
+  local function freeSlots()
+    free = free or freeFor(node, '')
+    return free
+  end
+  local function hasRoom() return #freeSlots() > 0 end
   for _ = 1, MAX_PER_CALL do
     -- Find the next waiter, and parse its entry (docs/internals/protocol.md, "Formats").
     local first = redis.call('zrange', queue, 0, 0, 'withscores')
@@ -57,8 +67,7 @@ local function serveSlots(node, queue, offers, self, stamp)
     local terms, chosen
     if waits then terms = termsFor(offers, channel, ticket, leaseMs, node.nowUs) end
     if waits and terms ~= 'skip' and permits <= node.limit then
-      local free = freeFor(node, holder)
-      if #free < permits then return 'full', given end
+      if #freeSlots() < permits then return 'full', given end
       while isUsed(node, stamp) do stamp = stamp + 1 end
       chosen = choose(node, free, permits, stamp)
     end
@@ -69,7 +78,8 @@ local function serveSlots(node, queue, offers, self, stamp)
       local token = string.format('%.0f', stamp)
       stamp = stamp + 1
       if terms == 'offer' then leaseMs = offer(offers, channel, leaseMs, node.nowUs) end
-      for _, slot in ipairs(chosen) do take(node, slot, holder, token, leaseMs) end
+      take(node, chosen, holder, token, leaseMs)
+      free = without(free, chosen)
       message = table.concat({ holder, token, string.format('%.0f', node.nowUs),
         terms == 'offer' and '0' or leaseMs, table.concat(chosen, ',') }, ' ')
     end
@@ -78,7 +88,7 @@ local function serveSlots(node, queue, offers, self, stamp)
     redis.call('zrem', queue, entry)
     if record and given == 0 then countTurn(offers, record, node.nowUs) end
     if waits and type(redis.pcall(kind == 'r' and 'spublish' or 'publish', channel, message)) == 'table' then
-      for _, slot in ipairs(chosen or {}) do drop(node, slot, holder) end
+      drop(node, chosen or {}, holder)
       redis.call('zadd', queue, ticket, entry)
       return 'mute', given
     end

@@ -17,6 +17,24 @@
 --   'f3'  '1767225600000000'                       'top'  '1767225600000000'    'high'   '5'
 --
 -- The parameter `node` is a table with the hash's `key`, the time `nowUs` and, if it is known, the `limit`.
+-- `slots` is a list of strings. They are read and written together, since a command costs far more than a
+-- further field.
+
+local function slotList(text)
+  local slots = {}
+  for slot in string.gmatch(text, '%d+') do slots[#slots + 1] = slot end
+  return slots
+end
+
+-- Returns the `slots` that are not among the `others`.
+local function without(slots, others)
+  local isOther, rest = {}, {}
+  for _, slot in ipairs(others) do isOther[slot] = true end
+  for _, slot in ipairs(slots) do
+    if not isOther[slot] then rest[#rest + 1] = slot end
+  end
+  return rest
+end
 
 -- Returns the holder, token and expiry in a slot's value. An empty slot has the expiry 0.
 local function parseSlot(text)
@@ -25,29 +43,61 @@ local function parseSlot(text)
   return holder, token, tonumber(ends)
 end
 
-local function slotAt(node, slot)
-  return parseSlot(redis.call('hget', node.key, slot))
+-- Groups the slots by their values, as a list of {holder, token, ends, slots}. The empty ones form a group
+-- without a holder.
+local function leasesAt(node, slots)
+  local leases, byText = {}, {}
+  if #slots == 0 then return leases end
+  for i, text in ipairs(redis.call('hmget', node.key, unpack(slots))) do
+    local lease = byText[text]
+    if lease then
+      lease.slots[#lease.slots + 1] = slots[i]
+    else
+      local holder, token, ends = parseSlot(text)
+      byText[text] = { holder = holder, token = token, ends = ends, slots = { slots[i] } }
+      leases[#leases + 1] = byText[text]
+    end
+  end
+  return leases
 end
 
--- Adds a slot to the holder's list if `has` is true, and otherwise removes it.
-local function index(node, holder, slot, has)
-  local list = redis.call('hget', node.key, '=' .. holder) or ','
-  list = (string.gsub(list, ',' .. slot .. ',', ',')) .. (has and slot .. ',' or '')
-  if list == ',' then
+-- Returns a holder's slots, including expired ones.
+local function slotsOf(node, holder)
+  return slotList(redis.call('hget', node.key, '=' .. holder) or '')
+end
+
+-- Returns the same, grouped like `leasesAt`. There is usually one group or none.
+local function leasesOf(node, holder)
+  return leasesAt(node, slotsOf(node, holder))
+end
+
+-- Removes slots from the holder's list.
+local function unlist(node, slots, holder)
+  local rest = without(slotsOf(node, holder), slots)
+  if #rest == 0 then
     redis.call('hdel', node.key, '=' .. holder)
   else
-    redis.call('hset', node.key, '=' .. holder, list)
+    redis.call('hset', node.key, '=' .. holder, ',' .. table.concat(rest, ',') .. ',')
   end
 end
 
--- Frees a slot. Its fence stays.
-local function drop(node, slot, holder)
-  redis.call('hdel', node.key, slot)
-  index(node, holder, slot, false)
+-- Frees slots. Their fences stay.
+local function drop(node, slots, holder)
+  if #slots == 0 then return end
+  redis.call('hdel', node.key, unpack(slots))
+  unlist(node, slots, holder)
 end
 
-local function fenceOf(node, slot)
-  return tonumber(redis.call('hget', node.key, 'f' .. slot) or 0)
+-- Returns the fences of one slot or more, in the same order.
+local function fencesOf(node, slots)
+  local names = {}
+  for i, slot in ipairs(slots) do names[i] = 'f' .. slot end
+  local fences, lastText, last = redis.call('hmget', node.key, unpack(names)), false, 0
+  for i, text in ipairs(fences) do
+    if text ~= lastText then lastText, last = text, tonumber(text or 0) end
+    fences[i] = last
+  end
+  return fences
 end
 
 -- Keeps the key alive. It lives 26 hours, which outlasts every lease, or 30 days after setLimit.
@@ -59,20 +109,24 @@ local function topFence(node)
   return tonumber(redis.call('hget', node.key, 'top') or 0)
 end
 
--- Gives a slot to a holder, whoever had it before, and raises the fences to the token.
-local function take(node, slot, holder, token, leaseMs)
-  local before = slotAt(node, slot)
-  if before and before ~= holder then index(node, before, slot, false) end
-  redis.call('hset', node.key, slot, string.format('%s:%s %.0f', holder, token, node.nowUs + leaseMs * 1000))
-  if tonumber(token) > fenceOf(node, slot) then redis.call('hset', node.key, 'f' .. slot, token) end
-  if tonumber(token) > topFence(node) then redis.call('hset', node.key, 'top', token) end
-  index(node, holder, slot, true)
+-- Gives slots to a holder, whoever had them before, and raises the fences to the token.
+local function take(node, slots, holder, token, leaseMs)
+  if #slots == 0 then return end
+  for _, before in ipairs(leasesAt(node, slots)) do
+    if before.holder and before.holder ~= holder then unlist(node, before.slots, before.holder) end
+  end
+  local listed = without(slotsOf(node, holder), slots)
+  local value, stamp = string.format('%s:%s %.0f', holder, token, node.nowUs + leaseMs * 1000), tonumber(token)
+  local fields = {}
+  local function set(name, text) fields[#fields + 1], fields[#fields + 2] = name, text end
+  for i, fence in ipairs(fencesOf(node, slots)) do
+    listed[#listed + 1] = slots[i]
+    set(slots[i], value)
+    if stamp > fence then set('f' .. slots[i], token) end
+  end
+  if stamp > topFence(node) then set('top', token) end
+  redis.call('hset', node.key, '=' .. holder, ',' .. table.concat(listed, ',') .. ',', unpack(fields))
   refreshTtl(node)
-end
-
--- Iterates over a holder's slots, including expired ones.
-local function slotsOf(node, holder)
-  return string.gmatch(redis.call('hget', node.key, '=' .. holder) or '', '%d+')
 end
 
 -- Returns the slots that are free or this holder's, and the ms until the next other slot expires (-1 if there
@@ -82,15 +136,18 @@ local function freeFor(node, holder)
   local free, firstUs = {}, nil
   local high = tonumber(redis.call('hget', node.key, 'high') or node.limit)
   local blocked, names = false, {}
-  for slot = 0, math.max(node.limit, high) - 1 do names[slot + 1] = slot end
-  local texts = redis.call('hmget', node.key, unpack(names))
-  for slot = 0, #names - 1 do
-    local other, _, ends = parseSlot(texts[slot + 1])
-    if other and other ~= holder and ends > node.nowUs then
-      firstUs = math.min(firstUs or ends, ends)
-      blocked = blocked or slot >= node.limit
-    elseif slot < node.limit then
-      free[#free + 1] = slot
+  for slot = 0, math.max(node.limit, high) - 1 do names[slot + 1] = string.format('%d', slot) end
+  local isTaken = { [false] = false }
+  for i, text in ipairs(redis.call('hmget', node.key, unpack(names))) do
+    if isTaken[text] == nil then
+      local other, _, ends = parseSlot(text)
+      isTaken[text] = other ~= holder and ends > node.nowUs
+      if isTaken[text] then firstUs = math.min(firstUs or ends, ends) end
+    end
+    if i > node.limit then
+      blocked = blocked or isTaken[text]
+    elseif not isTaken[text] then
+      free[#free + 1] = names[i]
     end
   end
   if blocked then free = {} elseif high > node.limit then redis.call('hset', node.key, 'high', node.limit) end

@@ -9,13 +9,16 @@ local function isUsed(node, token)
   if token > topFence(node) then return false end
   if not node.usedTokens then
     node.usedTokens = {}
-    local names = {}
+    local names, seen = {}, { [false] = true }
     for slot = 0, tonumber(redis.call('hget', node.key, 'high') or node.limit or 1) - 1 do
-      names[2 * slot + 1], names[2 * slot + 2] = slot, 'f' .. slot
+      local name = string.format('%d', slot)
+      names[2 * slot + 1], names[2 * slot + 2] = name, 'f' .. name
     end
     for _, text in ipairs(redis.call('hmget', node.key, unpack(names))) do
-      local used = text and tonumber(string.match(text, ':(%d+) ') or text)
-      if used then node.usedTokens[used] = true end
+      if not seen[text] then
+        seen[text] = true
+        node.usedTokens[tonumber(string.match(text, ':(%d+) ') or text) or 0] = true
+      end
     end
   end
   return node.usedTokens[token]

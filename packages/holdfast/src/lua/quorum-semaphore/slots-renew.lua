@@ -16,14 +16,14 @@ if clockError then return clockError end
 local node = { key = slotsKey, nowUs = nowUs }
 local holder, token = string.match(leaseValue, '^([^:]+):(%d+)$')
 
--- Rewrite each unexpired slot that has the lease's token.
+-- Rewrite the unexpired slots that have the lease's token.
 local renewed, mark = {}, ''
-for slot in slotsOf(node, holder) do
-  local _, slotToken, ends = slotAt(node, slot)
-  if slotToken == token and ends > nowUs then
-    if shortens or ends < nowUs + ttlMs * 1000 then take(node, slot, holder, token, ttlMs) end
+for _, lease in ipairs(leasesOf(node, holder)) do
+  local ends = lease.ends
+  if lease.token == token and ends > nowUs then
+    if shortens or ends < nowUs + ttlMs * 1000 then take(node, lease.slots, holder, token, ttlMs) end
     if not shortens and (ends - nowUs) / 1000 - ttlMs > OVERLONG_MS then mark = '+' end
-    renewed[#renewed + 1] = slot
+    renewed[#renewed + 1] = table.concat(lease.slots, ',')
   end
 end
 return table.concat(renewed, ',') .. mark

@@ -16,14 +16,13 @@ local node = { key = slotsKey, nowUs = nowUs }
 local holder, token = string.match(leaseValue, '^([^:]+):(%d+)$')
 
 -- Free the holder's other slots. In a hand-off, this node may have chosen different ones from the majority.
-for slot in slotsOf(node, holder) do
-  if not string.find(',' .. slots .. ',', ',' .. slot .. ',', 1, true) then drop(node, slot, holder) end
-end
+local owned = slotList(slots)
+drop(node, without(slotsOf(node, holder), owned), holder)
 
 -- Take each slot that is free, or has another vote for the same acquire. As in quorum-lock/top-up.lua,
 -- another holder's vote stays.
-for slot in string.gmatch(slots, '%d+') do
-  local other, otherToken, ends = slotAt(node, slot)
-  if ends <= nowUs or (other == holder and otherToken ~= token) then take(node, slot, holder, token, ttlMs) end
+for _, lease in ipairs(leasesAt(node, owned)) do
+  local isOwnVote = lease.holder == holder and lease.token ~= token
+  if lease.ends <= nowUs or isOwnVote then take(node, lease.slots, holder, token, ttlMs) end
 end
 return 'topped up'
