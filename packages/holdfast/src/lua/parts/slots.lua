@@ -129,20 +129,24 @@ local function take(node, slots, holder, token, leaseMs)
   refreshTtl(node)
 end
 
--- Returns the slots that are free or this holder's, and the ms until the next other slot expires (-1 if there
--- is none). After the limit is lowered, none are free until the slots above it are released. Each of those is
--- held on a majority, so every later majority includes a node that refuses.
+-- Returns the slots that are free or this holder's, the ms until the next other slot expires (-1 if there is
+-- none), and the other leases as a list of {holder, token}. After the limit is lowered, none are free until
+-- the slots above it are released. Each of those is held on a majority, so every later majority includes a
+-- node that refuses.
 local function freeFor(node, holder)
-  local free, firstUs = {}, nil
+  local free, others, firstUs = {}, {}, nil
   local high = tonumber(redis.call('hget', node.key, 'high') or node.limit)
   local blocked, names = false, {}
   for slot = 0, math.max(node.limit, high) - 1 do names[slot + 1] = string.format('%d', slot) end
   local isTaken = { [false] = false }
   for i, text in ipairs(redis.call('hmget', node.key, unpack(names))) do
     if isTaken[text] == nil then
-      local other, _, ends = parseSlot(text)
+      local other, token, ends = parseSlot(text)
       isTaken[text] = other ~= holder and ends > node.nowUs
-      if isTaken[text] then firstUs = math.min(firstUs or ends, ends) end
+      if isTaken[text] then
+        firstUs = math.min(firstUs or ends, ends)
+        others[#others + 1] = { other, token }
+      end
     end
     if i > node.limit then
       blocked = blocked or isTaken[text]
@@ -151,5 +155,5 @@ local function freeFor(node, holder)
     end
   end
   if blocked then free = {} elseif high > node.limit then redis.call('hset', node.key, 'high', node.limit) end
-  return free, firstUs and math.ceil((firstUs - node.nowUs) / 1000) or -1
+  return free, firstUs and math.ceil((firstUs - node.nowUs) / 1000) or -1, others
 end

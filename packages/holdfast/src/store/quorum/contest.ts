@@ -16,7 +16,7 @@ import { keepsVotes, nextStep, type Retries, type Step } from './next-step.ts';
 import { toUs } from './quorum-subscriber.ts';
 import { rollBack } from './roll-back.ts';
 import type { QuorumParts, Rules } from './rules.ts';
-import type { NodeReply, VoteOutcome } from './votes.ts';
+import { type NodeReply, type VoteOutcome, valuesOf } from './votes.ts';
 
 export function contest<B extends Ballot, V>(
   parts: QuorumParts,
@@ -124,9 +124,11 @@ class Contest<B extends Ballot, V> {
     if (kind !== 'unreachable') limits.refused?.();
     const wasCorrected = (await rules.corrected?.(attempt.ballot)) === true;
     const now = clock.now();
+    const [first] = valuesOf(replies);
     const setback = {
       kind,
       isQueued: this.request.entry !== undefined,
+      lacksFirstVote: first !== undefined && rules.refused(first),
       hasKeptVotes,
       wasCorrected,
       tookMs: now - attempt.sentAt,

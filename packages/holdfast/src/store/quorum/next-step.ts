@@ -14,6 +14,8 @@ const MAX_CORRECTIONS = 3;
  * first. It doubles with each split, up to `mostMs` plus a round trip.
  */
 const SPLIT = { leastMs: 2, mostMs: 50 };
+/** How long the others leave the nodes to the caller that has the first node's vote. */
+const YIELD_ROUND_TRIPS = 4;
 
 /** How often a call has retried so far, for each reason. */
 export interface Retries {
@@ -30,6 +32,8 @@ export interface Setback {
   readonly kind: VoteOutcome['kind'];
   /** Whether the caller is in the nodes' queues. */
   readonly isQueued: boolean;
+  /** Whether the first of the nodes that have replied has given the caller nothing. */
+  readonly lacksFirstVote: boolean;
   /** See `keepsVotes`. */
   readonly hasKeptVotes: boolean;
   /** Whether nodes have voted with an outdated limit, and have the right one now. */
@@ -73,7 +77,22 @@ export function nextStep(setback: Setback, retries: Readonly<Retries>, random: (
   const delayMs = random() * maxSplitDelayMs(setback, retries.splits);
   const isTooLate = delayMs + roundTripMs >= leftMs;
   if (kind === 'held' || retries.splits >= limitsOf(isQueued).splits || isTooLate) return { kind: 'refusal' };
-  return { kind: 'split', delayMs };
+  return { kind: 'split', delayMs: delayMs + yieldMs(setback, retries.splits, delayMs) };
+}
+
+/**
+ * Of callers that have split the vote, only one has the first node's, and the others let it retry
+ * undisturbed. They do so only once, since it does not help against a holder, or against callers that keep
+ * arriving.
+ */
+function yieldMs(
+  { kind, lacksFirstVote, leftMs, roundTripMs }: Setback,
+  splits: number,
+  delayMs: number,
+): number {
+  const ms = YIELD_ROUND_TRIPS * roundTripMs;
+  const hasTime = ms + delayMs + 2 * roundTripMs < leftMs;
+  return kind === 'split' && splits === 0 && lacksFirstVote && hasTime ? ms : 0;
 }
 
 function limitsOf(isQueued: boolean): typeof RETRIES.once {

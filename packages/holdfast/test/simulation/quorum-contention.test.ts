@@ -1,0 +1,161 @@
+/** Callers that compete over a quorum, in virtual time: somebody wins, and nobody waits in vain. */
+import { describe, expect, test } from 'vitest';
+import type { Holdfast, Lease } from '../../src/index.ts';
+import { sleep } from './distant.ts';
+import { inRegions, type Regions, times } from './regions.ts';
+
+const { HOLDFAST_TICKS = '12' } = process.env;
+const TICKS = Number(HOLDFAST_TICKS);
+const TRIES = {
+  'a lock': (one: Holdfast, name: string) => one.lock(name).tryAcquire(),
+  'the only permit': (one: Holdfast, name: string) => one.semaphore(name, { limit: 1 }).tryAcquire(),
+  'six permits of ten': (one: Holdfast, name: string) =>
+    one.semaphore(name, { limit: 10 }).tryAcquire({ permits: 6 }),
+};
+
+/** A replica beside one node, and a round trip of 80 ms from the others. */
+const beside = ({ open, random }: Regions, home: number) =>
+  open((node) => (node === home ? 0.1 : 40) + random());
+
+async function timed<T>(call: () => Promise<T>): Promise<{ value: T; ms: number }> {
+  const from = performance.now();
+  return { value: await call(), ms: performance.now() - from };
+}
+
+describe.each(Object.entries(TRIES))('of simultaneous tries for %s', (_, attempt) => {
+  test.each([
+    { nodes: 3, down: [] },
+    { nodes: 3, down: [0] },
+    { nodes: 5, down: [1, 4] },
+  ])(
+    'one wins, over $nodes regions with the nodes $down down',
+    { tags: ['extended'] },
+    async ({ nodes, down }) => {
+      const winners = await inRegions({ nodes, down }, async (regions) => {
+        const replicas = await times(2 * nodes, (i) => beside(regions, i % nodes));
+        return times(TICKS, async (tick) => {
+          await sleep(3_000 * tick);
+          const leases = await Promise.all(replicas.map((one) => attempt(one, `job:${tick}`)));
+          return leases.filter(Boolean).length;
+        });
+      });
+      expect(winners.filter((count) => count !== 1)).toEqual([]);
+    },
+  );
+});
+
+describe('beside a holder with a bare majority, one of whose nodes is down', () => {
+  /** The first node has lost the holder's vote. */
+  const withHolder = <T>(take: (one: Holdfast) => Promise<unknown>, then: (regions: Regions) => Promise<T>) =>
+    inRegions({ down: [2] }, async (regions) => {
+      await take(await regions.open(() => 1));
+      regions.servers[0]?.call('DEL', 'job');
+      return then(regions);
+    });
+
+  test.each(Object.entries(TRIES))('a try for %s says that it is busy', async (_, attempt) => {
+    const lease = await withHolder(
+      (one) => attempt(one, 'job'),
+      async ({ open }) => attempt(await open(() => 40), 'job'),
+    );
+    expect(lease).toBeUndefined();
+  });
+
+  test('a full semaphore refuses without a retry', async () => {
+    const attempt = TRIES['the only permit'];
+    const refusal = await withHolder(
+      (one) => attempt(one, 'job'),
+      async ({ open, commands }) => {
+        const caller = await open(() => 40);
+        // This one gives the first node the limit again.
+        await attempt(caller, 'job');
+        await sleep(500);
+        const before = commands();
+        const lease = await attempt(caller, 'job');
+        await sleep(500);
+        return { lease, commands: commands() - before };
+      },
+    );
+    // A vote on both nodes, and its rollback on the first.
+    expect(refusal).toEqual({ lease: undefined, commands: 1.5 });
+  });
+});
+
+describe.each([{ down: [] }, { down: [1] }])('with the nodes $down down', ({ down }) => {
+  test.each([
+    { limit: 3, held: 2, wanted: 3 },
+    { limit: 10, held: 5, wanted: 6 },
+  ])('a waiter for $wanted permits of $limit misses no release, whenever it comes', async (row) => {
+    const { limit, held, wanted } = row;
+    const delays = await inRegions({ down }, async ({ open }) => {
+      const [near, far] = await Promise.all([open(() => 0.1), open(() => 20)]);
+      return times(30, async (i) => {
+        const name = `seats:${i}`;
+        const lease = await near.semaphore(name, { limit }).acquire({ permits: held });
+        const waiting = far.semaphore(name, { limit }).acquire({ permits: wanted });
+        await sleep(7 * i);
+        await lease.release();
+        return (await timed(() => waiting)).ms;
+      });
+    });
+    // Its next poll would come after a second.
+    expect(delays.filter((ms) => ms > 400)).toEqual([]);
+  });
+
+  test('waiters that have split the vote do not sleep while the permit is free', async () => {
+    const waits = await inRegions({ down }, async (regions) => {
+      const replicas = await times(3, (home) => regions.open((node) => (node === home ? 0.1 : 10)));
+      return times(5, async (round) => {
+        await sleep(3_000 * round);
+        const take = (one: Holdfast) => one.semaphore(`job:${round}`, { limit: 1 }).use(() => {});
+        return (await timed(() => Promise.all(replicas.map(take)))).ms;
+      });
+    });
+    expect(waits.filter((ms) => ms > 700)).toEqual([]);
+  });
+});
+
+test('distant callers are not refused while permits are spare', async () => {
+  const refused = await inRegions({}, async ({ open, random }) => {
+    const near = (await open(() => 0.1)).semaphore('api', { limit: 100 });
+    const replicas = await times(4, () => open(() => 13 + 8 * random()));
+    for (let i = 0; i < 10; i++) await near.acquire({ permits: 5 });
+    const tries: (Lease | undefined)[] = [];
+    for (let round = 0; round < 4; round++) {
+      const leases = await times(16, async (i) =>
+        replicas[i % 4]?.semaphore('api', { limit: 100 }).tryAcquire(),
+      );
+      await Promise.all(leases.map((lease) => lease?.release()));
+      tries.push(...leases);
+    }
+    return tries.filter((lease) => lease === undefined).length;
+  });
+  expect(refused).toBe(0);
+});
+
+test('callers of many permits keep most of them in use, and never exceed the limit', {
+  tags: ['extended'],
+}, async () => {
+  const [limit, holdMs, forMs] = [100, 20, 500];
+  const { used, most } = await inRegions({}, async ({ open, random }) => {
+    const replicas = await times(4, () => open(() => 0.5 + random()));
+    const endsAt = performance.now() + forMs;
+    let [held, most, permitMs] = [0, 0, 0];
+    await times(12, async (i) => {
+      const permits = 5 * (1 + (i % 6));
+      const work = async () => {
+        held += permits;
+        most = Math.max(most, held);
+        const from = performance.now();
+        await sleep(holdMs * (0.5 + random()));
+        permitMs += permits * Math.max(0, Math.min(endsAt, performance.now()) - from);
+        held -= permits;
+      };
+      while (performance.now() < endsAt)
+        await replicas[i % 4]?.semaphore('memory', { limit }).use(work, { permits });
+    });
+    return { used: permitMs / (limit * forMs), most };
+  });
+  expect(most).toBeLessThanOrEqual(limit);
+  expect(used).toBeGreaterThan(0.5);
+});

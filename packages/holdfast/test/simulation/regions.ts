@@ -1,0 +1,65 @@
+/** A quorum in virtual time, whose replicas are at different distances from its nodes. */
+import { Holdfast } from '../../src/index.ts';
+import { Connection } from './connection.ts';
+import { sleep } from './distant.ts';
+import { ModelServer } from './server/model-server.ts';
+import { EPOCH_MS, seeded } from './world.ts';
+
+export interface Regions {
+  readonly servers: readonly ModelServer[];
+  random(): number;
+  /**
+   * An instance that has waited once, so that it is subscribed and its scripts are cached.
+   * @param oneWayMs the delay of each packet to or from that node
+   */
+  open(oneWayMs: (node: number) => number): Promise<Holdfast>;
+  /** How many commands the nodes have run so far, per node that is up. */
+  commands(): number;
+}
+
+/** Runs `scenario`, and closes its instances. The nodes in `down` refuse every connection. */
+export function inRegions<T>(
+  { seed = 1, nodes = 3, down = [] }: { seed?: number; nodes?: number; down?: readonly number[] },
+  scenario: (regions: Regions) => Promise<T>,
+): Promise<T> {
+  return seeded(seed, async (time, random) => {
+    const owner = { pausedUntil: 0, isDead: false };
+    const servers = Array.from({ length: nodes }, () => new ModelServer(() => EPOCH_MS + time.now));
+    const instances: Holdfast[] = [];
+    let commands = 0;
+    const serve = (run: () => void) => {
+      commands++;
+      run();
+    };
+    const refuse = { value: () => Promise.reject(new Error('Connection is closed.')) };
+    async function open(oneWayMs: (node: number) => number): Promise<Holdfast> {
+      const clients = servers.map((server, node) => {
+        const network = { time, server, random, serve, delayMs: () => oneWayMs(node), log: () => {} };
+        const connection = new Connection(network, owner, true);
+        if (!down.includes(node)) return connection;
+        return Object.create(connection, { send: refuse, openSubscriber: refuse });
+      });
+      const holdfast = new Holdfast(clients, { ttlMs: 30_000 });
+      holdfast.on('warning', () => {});
+      const name = `warm:${instances.push(holdfast)}`;
+      for (const one of [holdfast.lock(name), holdfast.semaphore(`${name}:permits`, { limit: 1 })]) {
+        const first = await one.acquire();
+        await Promise.all([one.use(() => {}), sleep(500).then(() => first.release())]);
+      }
+      return holdfast;
+    }
+    const regions = { servers, random, open, commands: () => commands / (nodes - down.length) };
+    let isOver = false;
+    const outcome = time.as(owner, () =>
+      scenario(regions).finally(() => Promise.all(instances.map((one) => one.close()))),
+    );
+    void Promise.allSettled([outcome]).then(() => (isOver = true));
+    await time.run(() => isOver);
+    await time.run(() => false);
+    return outcome;
+  });
+}
+
+export function times<T>(count: number, make: (index: number) => Promise<T>): Promise<T[]> {
+  return Promise.all(Array.from({ length: count }, (_, index) => make(index)));
+}
