@@ -11,6 +11,8 @@ export interface AcquireRequest {
   readonly ttlMs: number;
   /** Join the queue when the lock is taken. */
   readonly entry?: QueueEntry | undefined;
+  /** Even without an `entry`, a refusal is not final: the caller joins the queue with its next request. */
+  readonly waits?: boolean;
   /**
    * The place in the queue that an earlier reply reported. The waiter gets it again if the queue was lost
    * meanwhile.

@@ -86,7 +86,7 @@ class Contest<B extends Ballot, V> {
   private propose(): Attempt<B, V> {
     const { parts, rules, limits, last } = this;
     const { clock, stamps } = parts.quorum;
-    const { entry, holderId, ttlMs, offer } = this.request;
+    const { entry, holderId, ttlMs, offer, waits } = this.request;
     const startedAt = clock.now();
     const stamp = stamps.next(this.above);
     const granted = entry !== undefined && !parts.proposals.propose(holderId, stamp);
@@ -99,7 +99,7 @@ class Contest<B extends Ballot, V> {
     // If the fast path fails, it costs another round trip.
     const plain = this.releaseReserved === undefined && stamps.fresh && !stamps.isDistant;
     const offered = last === undefined ? offer?.slots : undefined;
-    const common = { holderId, value, ttlMs, stamp, entry, ticket: this.ticket, plain };
+    const common = { holderId, value, ttlMs, stamp, entry, ticket: this.ticket, plain, waits };
     return new Attempt(parts, rules, rules.ballot(common, last, offered), startedAt, limits);
   }
 
@@ -128,7 +128,8 @@ class Contest<B extends Ballot, V> {
     const setback = {
       kind,
       isQueued: this.request.entry !== undefined,
-      lacksFirstVote: first !== undefined && rules.refused(first),
+      // The queue settles a tie between waiters, and a pause would only cost them their places in it.
+      yields: !this.request.waits && first !== undefined && rules.refused(first),
       hasKeptVotes,
       wasCorrected,
       tookMs: now - attempt.sentAt,

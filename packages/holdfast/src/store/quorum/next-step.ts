@@ -32,8 +32,8 @@ export interface Setback {
   readonly kind: VoteOutcome['kind'];
   /** Whether the caller is in the nodes' queues. */
   readonly isQueued: boolean;
-  /** Whether the first of the nodes that have replied has given the caller nothing. */
-  readonly lacksFirstVote: boolean;
+  /** See `yieldMs`. */
+  readonly yields: boolean;
   /** See `keepsVotes`. */
   readonly hasKeptVotes: boolean;
   /** Whether nodes have voted with an outdated limit, and have the right one now. */
@@ -81,18 +81,14 @@ export function nextStep(setback: Setback, retries: Readonly<Retries>, random: (
 }
 
 /**
- * Of callers that have split the vote, only one has the first node's, and the others let it retry
+ * Of tries that have split the vote, only one has that of the first node that is up, and the others let it retry
  * undisturbed. They do so only once, since it does not help against a holder, or against callers that keep
  * arriving.
  */
-function yieldMs(
-  { kind, lacksFirstVote, leftMs, roundTripMs }: Setback,
-  splits: number,
-  delayMs: number,
-): number {
+function yieldMs({ kind, yields, leftMs, roundTripMs }: Setback, splits: number, delayMs: number): number {
   const ms = YIELD_ROUND_TRIPS * roundTripMs;
   const hasTime = ms + delayMs + 2 * roundTripMs < leftMs;
-  return kind === 'split' && splits === 0 && lacksFirstVote && hasTime ? ms : 0;
+  return kind === 'split' && splits === 0 && yields && hasTime ? ms : 0;
 }
 
 function limitsOf(isQueued: boolean): typeof RETRIES.once {

@@ -19,6 +19,8 @@ export interface Ballot {
   readonly stamp: number;
   /** The entry with which it joins the queue if it is refused. */
   readonly entry?: QueueEntry | undefined;
+  /** See `AcquireRequest`. */
+  readonly waits?: boolean | undefined;
   /** Its place in the queue, which is the same on all nodes. */
   readonly ticket?: string | undefined;
   /** True if the short script `take.lua` may be tried. */
