@@ -8,7 +8,7 @@ it('does not report a lease as gone while an unreachable node may complete its m
   const lease = await one.holdfast.lock('job').acquire();
   await eventually(async () => (await lease.renew()) && (await nodes.values('job')).every(Boolean));
   const text = lease.detach();
-  await one.holdfast.inspect('job');
+  await one.drain();
   await nodes.server(0).command('SET', 'job', 'another');
   await nodes.server(2).kill9();
   await expect(one.holdfast.adopt(text)).rejects.toMatchObject({ name: 'QuorumError' });

@@ -22,6 +22,7 @@ it('polling does not forfeit a lease that was won during a pending release', asy
   const name = freshName();
   const lock = far.holdfast.lock(name);
   const first = await near.holdfast.lock(name).acquire();
+  await near.drain();
   // Subscribes.
   await expect(lock.acquire({ waitMs: SHORT_WAIT_MS })).rejects.toThrow('not acquired within');
   await far.drain();

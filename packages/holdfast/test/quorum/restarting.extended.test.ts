@@ -221,6 +221,7 @@ describe('nodes that lose their data', () => {
     await using one = await nodes.open(LONG);
     const name = freshName();
     const before = await one.holdfast.lock(name).use(({ fencingToken }) => fencingToken);
+    await one.drain();
     await Promise.all(nodes.servers.map((server) => server.restart()));
     await using other = await nodes.open(LONG);
     const after = await other.holdfast.lock(name).use(({ fencingToken }) => fencingToken);

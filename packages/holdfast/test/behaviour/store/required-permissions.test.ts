@@ -199,9 +199,10 @@ describe.each(KINDS)('%s', (kind) => {
       // The permissions to restore a lease on a node that lost it.
       const lease = await one.holdfast.lock('kept').acquire();
       const seat = await one.holdfast.semaphore('kept seats', { limit: 2 }).acquire();
+      const there = async () => (await servers[0]?.command('EXISTS', 'app:kept', 'app:kept seats')) === 2;
+      await eventually(there);
       await servers[0]?.command('DEL', 'app:kept', 'app:kept seats');
       expect([await lease.renew(), await seat.renew()]).toEqual(['renewed', 'renewed']);
-      const there = async () => (await servers[0]?.command('EXISTS', 'app:kept', 'app:kept seats')) === 2;
       await eventually(there, { withinMs: 1_000, everyMs: 5 });
       await Promise.all([one.holdfast.close(), two.holdfast.close()]);
       expect([...one.warnings, ...two.warnings]).toEqual([]);
