@@ -40,7 +40,8 @@ function compile(folder: string): void {
   }
 }
 
-function setConstant(file: string, name: string, value: number): void {
+/** Throws if the file has no top-level constant of that name. */
+export function setConstant(file: string, name: string, value: number): void {
   const code = readFileSync(file, 'utf8');
   const declaration = new RegExp(`^const ${name} = [^;]+;`, 'm');
   if (!declaration.test(code)) throw new Error(`${file} has no constant ${name}`);

@@ -1,6 +1,6 @@
 /** Builds the Next.js recipe for production, and runs three servers of that build on one Redis. */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -13,6 +13,7 @@ import {
   startWorker,
 } from '../../../../packages/testkit/src/index.ts';
 import { Journal } from '../harness/journal.ts';
+import { setConstant } from '../harness/stage.ts';
 import { post } from './http.ts';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
@@ -45,7 +46,8 @@ export function stageApp(packages: string): Build {
     cpSync(join(ROOT, part), join(app, 'node_modules/holdfast', part), { recursive: true });
   // The tests hold and queue renders for longer than a request should take.
   const route = join(app, 'app/api/render/route.ts');
-  writeFileSync(route, readFileSync(route, 'utf8').replace('20_000', '60_000').replace('2_000', '10_000'));
+  setConstant(route, 'WAIT_MS', 10_000);
+  setConstant(route, 'MAX_HOLD_MS', 60_000);
   const config = { output: 'standalone', outputFileTracingRoot: packages };
   writeFileSync(join(app, 'next.config.mjs'), `export default ${JSON.stringify(config)};`);
   writeFileSync(join(app, 'package.json'), '{ "private": true }');

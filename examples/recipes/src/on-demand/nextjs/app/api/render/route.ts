@@ -3,11 +3,14 @@ import { isUnavailable } from 'holdfast/http';
 import { holdfast } from '../../../lib/holdfast';
 import { render } from '../../../lib/work';
 
+const WAIT_MS = 2_000;
+const MAX_HOLD_MS = 20_000;
+
 const renderer = holdfast.semaphore('renderer', {
   limit: 2,
   maxWaiters: 4,
-  waitMs: 2_000,
-  maxHoldMs: 20_000,
+  waitMs: WAIT_MS,
+  maxHoldMs: MAX_HOLD_MS,
 });
 
 export async function POST(request: Request) {
