@@ -6,7 +6,7 @@
  * many really called at once. A call whose connection breaks counts until its work is done: the API does not
  * cancel it. That is the harder rule for the semaphore, since a dead process's calls go on without it.
  */
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,6 +17,7 @@ export class Marketplace {
   /** The current scene's. */
   ledger = new Ledger();
   private readonly server = createServer((request, response) => void this.answer(request, response));
+  private readonly arrivals = new EventEmitter();
 
   private constructor() {
     // Longer than any pause between two calls: a connection must not be closed while a call is in flight.
@@ -38,6 +39,11 @@ export class Marketplace {
     return this.ledger;
   }
 
+  /** Resolves when the next call of that client arrives, before it is answered. */
+  async nextCallFrom(client: string, signal: AbortSignal): Promise<void> {
+    await once(this.arrivals, `call from ${client}`, { signal });
+  }
+
   async close(): Promise<void> {
     const closed = once(this.server, 'close');
     this.server.close();
@@ -53,6 +59,7 @@ export class Marketplace {
       if (!response.writableEnded) ledger.brokenOff++;
     });
     const admitted = ledger.page(account).begin(performance.now());
+    this.arrivals.emit(`call from ${request.headers['user-agent']}`);
     await sleep(between(CALL_MS));
     // Decrement before responding, so that the caller can safely reuse its permit.
     ledger.page(account).end();

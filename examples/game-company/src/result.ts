@@ -25,7 +25,7 @@ export interface Guarded extends CallStats {
   lost: number;
 }
 
-/** All times are from the moment when the process was stopped, right before the kill. */
+/** All times are from the moment when the process was killed. */
 export interface OrphanedPermits {
   account: number;
   seats: number;
@@ -42,10 +42,7 @@ export interface OrphanedPermits {
 /** The busy statistics cover only the surviving processes. */
 export interface Killed extends Guarded {
   ttlMs: number;
-  /**
-   * Calls whose connection broke with the process. Those that completed while it was stopped are not among
-   * them.
-   */
+  /** Calls whose connection broke with the process. */
   brokenOff: number;
   dead: OrphanedPermits[];
   /** Calls by the surviving processes until the last permit expired. */

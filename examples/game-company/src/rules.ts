@@ -4,7 +4,7 @@
 export const LIMIT = 5;
 export const ACCOUNTS = 20;
 /** The first few accounts get most of the calls, so that their limit is reached all the time. */
-export const HOT_ACCOUNTS = 3;
+const HOT_ACCOUNTS = 3;
 const HOT_SHARE = 0.6;
 
 /** One worker process each. */

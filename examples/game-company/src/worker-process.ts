@@ -30,14 +30,6 @@ export class WorkerProcess {
     return (await this.report('rested')).tally;
   }
 
-  freeze(): void {
-    this.process.stop();
-  }
-
-  thaw(): void {
-    this.process.cont();
-  }
-
   /** SIGKILL. Resolves when the process is gone. */
   async kill(): Promise<void> {
     await this.process.kill9();

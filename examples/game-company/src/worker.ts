@@ -22,7 +22,7 @@ async function open({ name, url, prefix, marketplacePort }: OpenCommand): Promis
   redis.on('error', () => {}); // a command that fails is reported; ioredis would print each attempt
   await redis.ping();
   const holdfast = new Holdfast(redis, { prefix, label: `process ${name}` });
-  team = new Team(holdfast, new MarketplaceClient(marketplacePort));
+  team = new Team(holdfast, new MarketplaceClient(marketplacePort, name));
   sendReport({ is: 'ready' });
 }
 

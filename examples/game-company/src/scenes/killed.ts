@@ -2,30 +2,26 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { bad, good, ms, number } from '@holdfast/example-common';
 import { withTallies } from '../judge.ts';
 import type { Killed, OrphanedPermits } from '../result.ts';
-import { HOT_ACCOUNTS, LIMIT, TTL_MS } from '../rules.ts';
+import { LIMIT, TTL_MS } from '../rules.ts';
 import type { WorkerProcess } from '../worker-process.ts';
-import { ALL_ACCOUNTS, type SceneContext } from './context.ts';
+import { ALL_ACCOUNTS, type SceneContext, semaphoreOf } from './context.ts';
 import { LoadPhase } from './load-phase.ts';
 import { look, type Taken, untilExpired } from './orphaned-permits.ts';
 
 const WORK_FIRST_MS = 500;
 const WORK_AFTER_MS = 500;
-/** Where the process is most likely to hold something. */
-const HOT = ALL_ACCOUNTS.slice(0, HOT_ACCOUNTS);
-const POLL_MS = 30;
-const MAX_POLLS = 200;
+const GIVE_UP_MS = 30_000;
 
 export async function killed(context: SceneContext, victim: WorkerProcess): Promise<Killed> {
   const { screen, processes } = context;
   screen.heading(`3  A worker process is killed in the middle of its calls (TTL ${ms(TTL_MS)})`);
   const load = new LoadPhase(context, true);
   await sleep(WORK_FIRST_MS);
-  const frozenAt = await freezeHolding(context, victim);
-  await victim.kill();
+  const killedAt = await killDuringCall(context, victim);
   const callsBefore = load.ledger.calls;
-  const first = await look(context, victim.pid, ALL_ACCOUNTS, frozenAt);
+  const first = await look(context, victim.pid, ALL_ACCOUNTS, killedAt);
   screen.print(...loss(victim, first.taken));
-  const dead = await untilExpired(context, victim.pid, first, frozenAt);
+  const dead = await untilExpired(context, victim.pid, first, killedAt);
   const callsMeanwhile = load.ledger.calls - callsBefore;
   screen.print(...back(dead, callsMeanwhile));
   await sleep(WORK_AFTER_MS);
@@ -35,20 +31,18 @@ export async function killed(context: SceneContext, victim: WorkerProcess): Prom
 }
 
 /**
- * Stops the process, then checks whether it holds a permit: what it holds now, it holds when it is killed. (A
- * call lasts 10 to 40 ms: a process that ran on might release its permits between the check and the kill.)
- * @returns when it was stopped; from then on it can neither renew nor release
+ * Kills the process while the marketplace has yet to answer one of its calls, so it holds that call's permit.
+ * @returns when it was killed
  */
-async function freezeHolding(context: SceneContext, victim: WorkerProcess): Promise<number> {
-  for (let looks = 0; looks < MAX_POLLS; looks++) {
-    const frozenAt = performance.now();
-    victim.freeze();
-    const { taken } = await look(context, victim.pid, HOT, frozenAt);
-    if (taken.length > 0) return frozenAt;
-    victim.thaw();
-    await sleep(POLL_MS);
-  }
-  throw new Error(`worker process ${victim.name} was never seen with a permit`);
+async function killDuringCall(context: SceneContext, victim: WorkerProcess): Promise<number> {
+  await context.marketplace.nextCallFrom(victim.name, AbortSignal.timeout(GIVE_UP_MS)).catch((cause) => {
+    throw new Error(`worker process ${victim.name} made no call in ${ms(GIVE_UP_MS)}`, { cause });
+  });
+  const killedAt = performance.now();
+  await victim.kill();
+  // Its last acquires and releases may still be unread. After a round trip, the server has run them.
+  await semaphoreOf(context, 1).inspect();
+  return killedAt;
 }
 
 function loss({ name, pid }: WorkerProcess, taken: readonly Taken[]): string[] {

@@ -1,7 +1,4 @@
-/*
- * Tracks a killed process's permits with `inspect`. All times are from the moment when the process was
- * stopped.
- */
+/* Tracks a killed process's permits with `inspect`. All times are from the moment of the kill. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ms } from '@holdfast/example-common';
 import type { SemaphoreHolder } from 'holdfast';
@@ -32,9 +29,9 @@ export async function look(
   context: SceneContext,
   pid: number,
   accounts: readonly number[],
-  stoppedAt: number,
+  killedAt: number,
 ): Promise<Snapshot> {
-  const askedMs = performance.now() - stoppedAt;
+  const askedMs = performance.now() - killedAt;
   const looks = accounts.map(async (account) => {
     const { leases } = await semaphoreOf(context, account).inspect();
     return sum(
@@ -43,7 +40,7 @@ export async function look(
     );
   });
   const taken = (await Promise.all(looks)).filter(({ seats }) => seats > 0);
-  return { askedMs, answeredMs: performance.now() - stoppedAt, taken };
+  return { askedMs, answeredMs: performance.now() - killedAt, taken };
 }
 
 function sum(account: number, leases: readonly SemaphoreHolder[]): Taken {
@@ -59,7 +56,7 @@ export async function untilExpired(
   context: SceneContext,
   pid: number,
   first: Snapshot,
-  stoppedAt: number,
+  killedAt: number,
 ): Promise<OrphanedPermits[]> {
   const { ledger } = context.marketplace;
   const callsBefore = ledger.pages.map(({ calls }) => calls);
@@ -68,7 +65,7 @@ export async function untilExpired(
   while (waiting.length > 0) {
     await sleep(POLL_MS);
     const accounts = waiting.map(({ account }) => account);
-    const next = await look(context, pid, accounts, stoppedAt);
+    const next = await look(context, pid, accounts, killedAt);
     if (next.answeredMs > GIVE_UP_MS) throw new Error(`permits still taken after ${ms(next.answeredMs)}`);
     const isTaken = ({ account }: Taken) => next.taken.some((each) => each.account === account);
     for (const { account, seats, leftMs } of waiting.filter((each) => !isTaken(each))) {
