@@ -14,4 +14,5 @@ jobs:
   debian:
     uses: ./.github/workflows/steps.yml
     with:
-      steps: '["nightly-tests", "nightly-heavy", "explore", "gauntlet-full", "spec-full compare", "node22 node26", "integrations20 integrations26"]'
+      # test.yml runs `npm test` on Node 22 and 24.
+      steps: '["nightly-tests", "nightly-heavy", "explore", "gauntlet-full", "spec-full compare", "node26", "integrations20 integrations26"]'
