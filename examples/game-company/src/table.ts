@@ -36,13 +36,15 @@ function guardedCell(guarded: Guarded): string {
   ].join('\n');
 }
 
-function killedCell({ ttlMs, dead, highest, callsMeanwhile, brokenOff }: Killed): string {
+function killedCell({ ttlMs, dead, inspectedAfterMs, highest, callsMeanwhile, brokenOff }: Killed): string {
   const seats = dead.reduce((sum, each) => sum + each.seats, 0);
   const last = Math.max(0, ...dead.map(({ backAfterMs }) => backAfterMs));
   const paint = highest > LIMIT ? bad : good;
   const broke = brokenOff > 0 ? ` (${brokenOff} aborted)` : '';
   return [
-    `TTL ${ms(ttlMs)}; its ${seats} permits expired after ${good(ms(last))}`,
+    dead.length > 0
+      ? `TTL ${ms(ttlMs)}; its ${seats} permits expired after ${good(ms(last))}`
+      : `TTL ${ms(ttlMs)}; no permit left after ${bad(ms(inspectedAfterMs))}`,
     `the others made ${number(callsMeanwhile)} calls meanwhile${broke}`,
     paint(`up to ${highest} calls at once on one account`),
   ].join('\n');

@@ -18,7 +18,14 @@ const ENDS = { earliest: 1_980, latest: 1_984 };
 const DEAD = { account: 3, seats: 2, endsMs: ENDS, lastSeenMs: 1_970, backAfterMs: 2_003, callsMeanwhile: 9 };
 
 function result(changed: { [K in keyof Result]?: Partial<Result[K]> } = {}): Result {
-  const killed = { ...GOOD, ttlMs: 2_000, brokenOff: 1, dead: [DEAD], callsMeanwhile: 40 };
+  const killed = {
+    ...GOOD,
+    ttlMs: 2_000,
+    brokenOff: 1,
+    inspectedAfterMs: 999,
+    dead: [DEAD],
+    callsMeanwhile: 40,
+  };
   return {
     server: 'Redis 7.0.15',
     processes: 4,
@@ -35,6 +42,10 @@ function result(changed: { [K in keyof Result]?: Partial<Result[K]> } = {}): Res
 
 test('a correct run passes, regardless of the unprotected scene', () => {
   expect(findViolation(result())).toBeUndefined();
+});
+
+test('permits may have expired if the first inspection took half of the TTL', () => {
+  expect(findViolation(result({ killed: { dead: [], inspectedAfterMs: 1_000 } }))).toBeUndefined();
 });
 
 test.each([

@@ -20,14 +20,15 @@ export async function killed(context: SceneContext, victim: WorkerProcess): Prom
   const killedAt = await killDuringCall(context, victim);
   const callsBefore = load.ledger.calls;
   const first = await look(context, victim.pid, ALL_ACCOUNTS, killedAt);
+  const inspectedAfterMs = first.answeredMs;
   screen.print(...loss(victim, first.taken));
   const dead = await untilExpired(context, victim.pid, first, killedAt);
   const callsMeanwhile = load.ledger.calls - callsBefore;
-  screen.print(...back(dead, callsMeanwhile));
+  screen.print(...back(dead, callsMeanwhile, inspectedAfterMs));
   await sleep(WORK_AFTER_MS);
   const { stats, tallies } = await load.end(processes.filter((process) => process !== victim));
   const { brokenOff } = load.ledger;
-  return { ...withTallies(stats, tallies), ttlMs: TTL_MS, brokenOff, dead, callsMeanwhile };
+  return { ...withTallies(stats, tallies), ttlMs: TTL_MS, brokenOff, inspectedAfterMs, dead, callsMeanwhile };
 }
 
 /**
@@ -53,8 +54,9 @@ function loss({ name, pid }: WorkerProcess, taken: readonly Taken[]): string[] {
   ];
 }
 
-function back(dead: readonly OrphanedPermits[], callsMeanwhile: number): string[] {
-  if (dead.length === 0) return [`   ${bad('They were free before the first inspection.')}`];
+function back(dead: readonly OrphanedPermits[], callsMeanwhile: number, inspectedAfterMs: number): string[] {
+  if (dead.length === 0)
+    return [`   They were free at the first inspection, ${bad(ms(inspectedAfterMs))} after the kill.`];
   const times = dead.map(({ backAfterMs }) => backAfterMs);
   const [first, last] = [ms(Math.min(...times)), ms(Math.max(...times))];
   return [
